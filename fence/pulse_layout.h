@@ -47,6 +47,8 @@ enum pulse_replay {
     PULSE_REPLAY_BUSY = 0,
     PULSE_REPLAY_AT_END, /* for WAL that is not there: it has replayed all that is */
     PULSE_REPLAY_PAUSED,
+    PULSE_REPLAY_DELAYED, /* for the end of recovery_min_apply_delay */
+    PULSE_REPLAY_BLOCKED, /* for a query that still needs what the next record removes */
 };
 
 /* May a primary acknowledge? */
@@ -118,6 +120,7 @@ struct pulse_layout {
 #define PULSE_SUM_FROM offsetof(struct pulse_layout, writer)
 
 _Static_assert(offsetof(struct pulse_layout, facts) == 48, "place of the facts");
+_Static_assert(offsetof(struct pulse, lease_file) == 1432, "a new field goes to the end");
 _Static_assert(sizeof(struct pulse_layout) % 8 == 0, "whole words for the sum");
 _Static_assert(sizeof(struct pulse_layout) <= PULSE_PAGE_SIZE_MAX, "a size every reader takes");
 

@@ -95,6 +95,22 @@ candidate_is_long_gone(const struct core *core, const struct candidate *c)
 }
 
 const char *
+candidate_why_held_up(const struct pg_facts *pg)
+{
+    static const char *const WHY[PG_REPLAY_COUNT] = {
+        [PG_REPLAY_PAUSED] = "its replay is paused",
+        [PG_REPLAY_DELAYED] = "its replay is delayed",
+        [PG_REPLAY_BLOCKED] = "its replay waits for a query",
+        [PG_REPLAY_UNCLEAR] = "its replay stands still",
+    };
+
+    if (pg->replay != PG_REPLAY_RUNS) {
+        return WHY[pg->replay < PG_REPLAY_COUNT ? pg->replay : PG_REPLAY_UNCLEAR];
+    }
+    return pg->run == PG_RUN_UP && pg->is_streaming ? NULL : "it does not stream";
+}
+
+const char *
 core_why_unfit(const struct core *core, uint64_t id)
 {
     struct candidate list[HA_MEMBER_SLOTS];

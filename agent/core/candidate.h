@@ -43,6 +43,9 @@ candidate_best_listed(const struct core *core, const struct candidate *list, siz
 /* True when `a` has more WAL than `b`: timeline first, then LSN. */
 bool candidate_has_more(const struct pg_facts *a, const struct pg_facts *b);
 
+/* Why a standby would not replay the primary's next record at once; NULL = it would. */
+const char *candidate_why_held_up(const struct pg_facts *pg);
+
 /* Why that member could not take the reign over now, as far as this one knows; NULL = it could. */
 const char *core_why_unfit(const struct core *core, uint64_t id);
 

@@ -23,7 +23,7 @@
 #define FREEZE_PATIENCE_MS 5000 /* for a standby that answers but cannot disconnect */
 #define FETCH_PATIENCE_MS 30000 /* for a declared member to get what an undeclared one has */
 #define PROOF_PATIENCE_MS 1000  /* for a standby to report the last record of a planned stop */
-#define HANDOVER_PAUSE_MS 10000
+#define HANDOVERS_OFF_MAX 7     /* that count: the longest pause is about ten minutes */
 #define TRANSFER_EVERY_MS 5000
 
 /* The standbys may follow the holder again: nobody is being chosen any more. */
@@ -454,5 +454,13 @@ governor_step(struct core *core, struct effect_list *fx)
 void
 governor_on_handover_off(struct core *core)
 {
-    core->governor.handover_after = mono_add(core->now, HANDOVER_PAUSE_MS);
+    struct governor *g = &core->governor;
+
+    if (g->off_reign != core->state.reign || g->off_generation != core->state.generation) {
+        g->off_reign = core->state.reign;
+        g->off_generation = core->state.generation;
+        g->n_handovers_off = 0;
+    }
+    g->n_handovers_off += g->n_handovers_off < HANDOVERS_OFF_MAX;
+    g->handover_after = mono_add(core->now, HANDOVER_PAUSE_MS);
 }

@@ -32,8 +32,30 @@ is_close(const struct core *core, const struct candidate *holder, const struct c
     const uint64_t max_lag =
         core->state.declaration.max_lag != 0 ? core->state.declaration.max_lag : 16U << 20;
 
-    return c->status->pg.is_streaming && c->status->health <= HEALTH_WELL && holder->is_fresh &&
-           holder->status->pg.lsn <= c->status->pg.lsn + max_lag;
+    return candidate_why_held_up(&c->status->pg) == NULL && c->status->health <= HEALTH_WELL &&
+           holder->is_fresh && holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag;
+}
+
+static const char *
+why_not_close(const struct candidate *c)
+{
+    const char *why = candidate_why_held_up(&c->status->pg);
+
+    return why != NULL ? why : c->status->health > HEALTH_WELL ? "it is sick" : "it lags";
+}
+
+/* Each one that is called off may have stopped the primary, so the pause doubles. A new declaration,
+ * and a holder that has to leave, wait for the first pause only. */
+static bool
+is_too_soon(const struct core *core, bool is_urgent)
+{
+    const struct governor *g = &core->governor;
+    const bool is_again = !is_urgent && g->n_handovers_off > 1 &&
+                          g->off_reign == core->state.reign &&
+                          g->off_generation == core->state.generation;
+    const int64_t more = is_again ? (INT64_C(1) << (g->n_handovers_off - 1)) - 1 : 0;
+
+    return !mono_reached(core->now, mono_add(g->handover_after, more * HANDOVER_PAUSE_MS));
 }
 
 /* Either gets all of it before it takes over: the priority counts more than a moment's lag. One
@@ -84,7 +106,7 @@ relieve(struct core *core,
 {
     const struct candidate *to = successor_of(core, list, n, holder);
 
-    if (core->state.handover != 0 || !mono_reached(core->now, core->governor.handover_after)) {
+    if (core->state.handover != 0 || is_too_soon(core, true)) {
         return;
     }
     if (to == NULL || core->state.is_paused || !core->state.is_opened) {
@@ -148,7 +170,7 @@ governor_keep_or_hand_over(struct core *core,
         governor_explain(core, fx, RULE_OTHER_IS_PRIMARY, holder->member->address);
         return;
     }
-    if (!mono_reached(core->now, core->governor.handover_after)) {
+    if (is_too_soon(core, false)) {
         return; /* one was called off a moment ago */
     }
     if (!s->is_opened || s->is_paused || to->unfit != NULL || !is_close(core, holder, to)) {
@@ -159,7 +181,7 @@ governor_keep_or_hand_over(struct core *core,
                          s->is_paused    ? "the cluster is paused"
                          : !s->is_opened ? "the reign is not open yet"
                          : to->unfit     ? to->unfit
-                                         : "it does not stream, lags, or is sick");
+                                         : why_not_close(to));
         return;
     }
     hand_over(core, fx, to->member->id, to->member->address);

@@ -7,6 +7,8 @@
 
 #include "agent/core/candidate.h"
 
+#define HANDOVER_PAUSE_MS 10000 /* after the first one that was called off */
+
 /* `list` holds the `n` candidates of now. */
 void governor_keep_or_hand_over(struct core *core,
                                 struct effect_list *fx,

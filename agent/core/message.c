@@ -59,6 +59,8 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     codec_put_u64(w, f->clone_done_bytes);
     codec_put_u64(w, f->clone_total_bytes);
     codec_put_u64(w, f->clone_rate);
+    codec_put_u8(w, f->replay);
+    codec_put_bool(w, f->lacks_snapshot);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -96,6 +98,10 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
     f->clone_done_bytes = codec_get_u64(r);
     f->clone_total_bytes = codec_get_u64(r);
     f->clone_rate = codec_get_u64(r);
+    if (codec_has_more(r)) {
+        f->replay = codec_get_enum(r, PG_REPLAY_UNCLEAR, PG_REPLAY_UNCLEAR);
+        f->lacks_snapshot = codec_get_bool(r);
+    }
     next_level_get(r);
     outer->failed = outer->failed || r->failed;
 }

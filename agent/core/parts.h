@@ -156,11 +156,13 @@ struct holder {
 
 struct standby {
     struct mono streamed_since; /* 0 = it does not */
+    uint64_t replay_lsn;        /* as it was seen last */
     uint64_t frozen_reign;
 };
 
 struct settings {
-    struct mono held_since; /* its replay is paused for want of a setting; 0 = it is not */
+    struct mono held_since;      /* its replay is paused for want of a setting; 0 = it is not */
+    struct mono unapplied_since; /* a promotion waits for the rule of commits; 0 = none does */
 };
 
 struct slots {
@@ -239,6 +241,9 @@ struct governor {
     uint64_t fetch_lsn;
     struct mono transfer_at;
     struct mono handover_after; /* a pause after one that was called off */
+    uint32_t n_handovers_off;   /* in a row, */
+    uint64_t off_reign;         /* under this reign */
+    uint64_t off_generation;    /* and this declaration */
 };
 
 #endif

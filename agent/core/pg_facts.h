@@ -15,8 +15,8 @@
 enum pg_run {
     PG_RUN_UNKNOWN = 0, /* not looked yet, or in a state that only a later version knows */
     PG_RUN_STOPPED,     /* no process of ours; the volume's lock is ours, so none of anybody's */
-    PG_RUN_STARTING,    /* postmaster lives, does not accept SQL yet */
-    PG_RUN_UP,          /* answered SQL */
+    PG_RUN_STARTING,    /* its postmaster lives, and it is not up yet */
+    PG_RUN_UP,          /* it takes connections, or would but for lacks_snapshot */
     PG_RUN_STOPPING,
     PG_RUN_COUNT,
 };
@@ -30,6 +30,16 @@ enum pg_data {
     PG_DATA_DAMAGED, /* something is there, but no control file that can be read */
     PG_DATA_UNCLEAR, /* what a later version says: there may be data; never sent */
     PG_DATA_COUNT,
+};
+
+/* Why a standby does not replay WAL that it has. */
+enum pg_replay {
+    PG_REPLAY_RUNS = 0, /* it does, or it has replayed all of it */
+    PG_REPLAY_PAUSED,
+    PG_REPLAY_DELAYED, /* by recovery_min_apply_delay */
+    PG_REPLAY_BLOCKED, /* by a query */
+    PG_REPLAY_UNCLEAR, /* for a reason that only a later version knows; never sent */
+    PG_REPLAY_COUNT,
 };
 
 #define PG_PENDING_MAX 64
@@ -51,6 +61,10 @@ struct pg_facts {
     uint32_t timeline_before; /* the parent, from its own history file; 0 on timeline 1 */
     uint64_t fork_lsn;        /* where its timeline began, from the same */
     uint64_t lineage; /* of `timeline`, of control_timeline while stopped; 0 = no history file */
+    uint8_t replay;   /* enum pg_replay; not said: it runs, and replay_lsn alone tells */
+    /* A standby that follows and can be promoted, but lets no client in: it does not know yet which
+     * transactions run on the primary. Not said: false. */
+    bool lacks_snapshot;
 
     /* While stopped, from the control file: */
     bool is_shut_down;         /* "shut down" or "shut down in recovery" */

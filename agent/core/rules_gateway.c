@@ -80,7 +80,8 @@ judge(const struct core *core,
     const bool is_up = c->is_fresh && c->status->pg.run == PG_RUN_UP;
     const bool is_standby =
         is_up && c->status->pg.is_in_recovery && health_serves(c->status->health);
-    const bool is_unwanted = is_standby && c->status->is_noloadbalance;
+    const bool is_unwanted =
+        is_standby && (c->status->is_noloadbalance || c->status->pg.lacks_snapshot);
     const bool is_good =
         is_standby && !is_unwanted && holder != NULL && streams_from(core, c, holder);
     const bool is_stray =

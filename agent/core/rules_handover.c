@@ -138,6 +138,8 @@ stop_serving(struct core *core, struct effect_list *fx)
 
     if (to == NULL || to->status.pg.run != PG_RUN_UP || !to->status.pg.is_streaming) {
         call_off(core, fx, "the successor does not stream");
+    } else if (to->status.pg.replay != PG_REPLAY_RUNS) {
+        call_off(core, fx, "the successor does not replay");
     } else if (core->raft.leader == 0) {
         call_off(core, fx, "Raft has no leader, which would appoint the successor");
     } else if (effect_pg(core, fx, PG_OP_STOP_FAST, NULL)) {

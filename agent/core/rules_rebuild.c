@@ -248,8 +248,9 @@ may_copy_from(const struct core *core, const struct candidate *c)
     const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;
 
     return pg != NULL && c->member->id != core->durable.id && pg->run == PG_RUN_UP &&
-           pg->is_in_recovery && pg->is_streaming && pg->sysid == core->state.sysid &&
-           pg->timeline == core->state.timeline && c->status->health <= HEALTH_WELL &&
+           pg->is_in_recovery && pg->is_streaming && !pg->lacks_snapshot &&
+           pg->sysid == core->state.sysid && pg->timeline == core->state.timeline &&
+           c->status->health <= HEALTH_WELL &&
            rejoin_is_of_ledger(&core->state, pg->timeline, pg->lineage);
 }
 

@@ -10,9 +10,11 @@
 #include "agent/core/effects.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/server.h"
+#include "agent/core/sync_wish.h"
 
-#define WORD_MS 300    /* by then every standby that waits as well has said so */
-#define TURNS_MS 20000 /* nobody is waited for longer */
+#define WORD_MS 300     /* by then every standby that waits as well has said so */
+#define RELOAD_MS 10000 /* one that takes effect needs a restartpoint at most */
+#define TURNS_MS 20000  /* nobody is waited for longer */
 
 /* Another standby is on its way, or goes first. */
 static bool
@@ -59,13 +61,34 @@ settings_standby_step(struct core *core, struct effect_list *fx)
     return true;
 }
 
+/* That a reload has put synchronous_standby_names in force shows only in a session, and a standby
+ * may let nobody in. A start puts it in force without one. */
+static bool
+waits_for_reload_in_vain(struct core *core)
+{
+    struct mono *since = &core->settings.unapplied_since;
+
+    if (core->rule != RULE_SYNC_SET_UNCONFIRMED || sync_is_applied(core)) {
+        *since = (struct mono){0};
+        return false;
+    }
+    if (since->ms == 0) {
+        *since = core->now;
+    }
+    return mono_sub(core->now, *since) > (core->pg.lacks_snapshot ? WORD_MS : RELOAD_MS);
+}
+
 bool
 settings_holder_step(struct core *core, struct effect_list *fx)
 {
-    if (!core->pg.is_held) {
+    if (!core->pg.is_held && !waits_for_reload_in_vain(core)) {
         return false;
     }
-    core_explain(core, fx, RULE_RESTART_TO_PROMOTE);
+    core_explain(core,
+                 fx,
+                 RULE_RESTART_TO_PROMOTE,
+                 core->pg.is_held ? "replay is paused, a setting is too low"
+                                  : "it does not confirm its settings");
     (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     return true;
 }

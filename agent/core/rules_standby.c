@@ -150,16 +150,22 @@ streams_steadily(const struct core *core)
            mono_sub(core->now, core->standby.streamed_since) >= STEADY_MS;
 }
 
-/* The primary serves, this one does not stream: something is in the way for good. */
+/* The primary serves, this one does not stream: something is in the way for good. But PostgreSQL
+ * asks for WAL only when it has replayed what it has: until then nothing is wrong with its data. */
 static void
 note_unstreamed(struct core *core, struct effect_list *fx)
 {
+    const bool wants_wal =
+        core->pg.replay == PG_REPLAY_RUNS && core->pg.replay_lsn == core->standby.replay_lsn;
+
+    core->standby.replay_lsn = core->pg.replay_lsn;
     if (!core->pg.is_streaming) {
         core->standby.streamed_since = (struct mono){0};
     } else if (core->standby.streamed_since.ms == 0) {
         core->standby.streamed_since = core->now;
     }
-    rebuild_note_stream(core, fx, !streams_steadily(core) && rebuild_sees_primary(core));
+    rebuild_note_stream(
+        core, fx, wants_wal && !streams_steadily(core) && rebuild_sees_primary(core));
     /* Between two tries: a primary that was promoted just now may refuse the first and serve the
      * next. */
     if (core->rebuild.machine.state == REBUILD_CUT_OFF && core->pg.misses_wal &&
@@ -178,6 +184,26 @@ is_on_unopened(const struct core *core)
 
     return m != NULL && !s->is_vacant && !s->is_opened &&
            strcmp(core->pg.upstream, m->address) == 0;
+}
+
+static void
+explain_following(struct core *core, struct effect_list *fx)
+{
+    if (core->pg.replay == PG_REPLAY_PAUSED) {
+        core_explain(core, fx, RULE_REPLAY_PAUSED);
+    } else if (core->pg.replay == PG_REPLAY_DELAYED && !core->config.is_nofailover) {
+        core_explain(core, fx, RULE_REPLAY_DELAYED);
+    } else if (core->pg.replay == PG_REPLAY_BLOCKED) {
+        core_explain(core, fx, RULE_REPLAY_BLOCKED);
+    } else if (!core->pg.is_streaming) {
+        core_explain(core, fx, RULE_NOT_STREAMING);
+    } else if (core->pg.lacks_snapshot) {
+        core_explain(core, fx, RULE_STANDBY_LACKS_SNAPSHOT);
+    } else if (core->pg.pending[0] != 0) {
+        core_explain(core, fx, RULE_STANDBY_NEEDS_RESTART, core->pg.pending);
+    } else {
+        core_explain(core, fx, RULE_STREAMING);
+    }
 }
 
 /* A standby follows the holder of an open reign only: the WAL of a promotion that is not on record
@@ -222,15 +248,7 @@ follow(struct core *core, struct effect_list *fx)
         survey_explain_obstacle(core, fx);
         return;
     }
-    if (core->pg.is_streaming && core->pg.pending[0] != 0) {
-        core_explain(core, fx, RULE_STANDBY_NEEDS_RESTART, core->pg.pending);
-        return;
-    }
-    if (core->pg.is_streaming) {
-        core_explain(core, fx, RULE_STREAMING);
-    } else {
-        core_explain(core, fx, RULE_NOT_STREAMING);
-    }
+    explain_following(core, fx);
 }
 
 /* Its data must be replaced: it goes on reading until the log allows that. */
@@ -266,6 +284,13 @@ standby_up(struct core *core, struct effect_list *fx)
 
     if (core->state.sysid != 0 && core->pg.sysid != core->state.sysid) {
         effect_pg_kill(core, fx, "the data belong to another cluster");
+        return;
+    }
+    /* It goes on writing to files that have no name any more, and commits would be acknowledged
+     * because of it (INV-9). */
+    if (core->sick.verdict == HEALTH_DATA_GONE) {
+        core_explain(core, fx, RULE_STANDBY_DATA_GONE);
+        effect_pg_kill(core, fx, "its data directory is gone");
         return;
     }
     /* Forks may lie on one timeline, where neither end of a stream can tell: it would say that it

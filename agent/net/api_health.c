@@ -70,7 +70,7 @@ is_replica(const struct picture *p, const char *query)
     char value[32];
     uint64_t limit;
 
-    if (pg->run != PG_RUN_UP || !pg->is_in_recovery || !tags_pass(p, query) ||
+    if (pg->run != PG_RUN_UP || !pg->is_in_recovery || pg->lacks_snapshot || !tags_pass(p, query) ||
         p->view->core->config.is_noloadbalance || !health_serves(p->view->core->sick.verdict)) {
         return false;
     }
@@ -94,7 +94,7 @@ is_ready(const struct picture *p, const char *query)
         return true;
     }
     if (core->raft.leader == 0 || core->pg.run != PG_RUN_UP || !core->pg.is_streaming ||
-        !health_serves(core->sick.verdict)) {
+        core->pg.lacks_snapshot || !health_serves(core->sick.verdict)) {
         return false;
     }
     is_write = http_query_get(query, "mode", value, sizeof value) && strcmp(value, "write") == 0;

@@ -221,7 +221,7 @@ member_json(const struct picture *p, const struct picture_member *m)
         put_health(o, st);
     }
     put_int(o, "lease_left_ms", st->lease_left_ms);
-    put_bool(o, "is_closed", st->is_closed);
+    put_bool(o, "is_closed", st->is_closed || st->pg.lacks_snapshot);
     put_text(o, "raft_role", raft_role_text(st->raft_role));
     put_u64(o, "raft_term", st->raft_term);
     put_u64(o, "raft_applied", st->raft_applied);
@@ -298,7 +298,11 @@ is_amiss(uint16_t rule)
                                      RULE_STATE_DISK_FAILS,
                                      RULE_LOG_TAKES_NOTHING,
                                      RULE_RECOVERY_HANGS,
-                                     RULE_REBUILD_OVERDUE};
+                                     RULE_REBUILD_OVERDUE,
+                                     RULE_REPLAY_PAUSED,
+                                     RULE_REPLAY_DELAYED,
+                                     RULE_REPLAY_BLOCKED,
+                                     RULE_STANDBY_LACKS_SNAPSHOT};
     bool is_found = false;
 
     for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {

@@ -81,11 +81,26 @@ get_number(const struct pg_answer *answer, int column, int base)
 static uint32_t
 replay_of(const char *wait)
 {
-    if (strcmp(wait, "RecoveryWalStream") == 0 ||
-        strcmp(wait, "RecoveryRetrieveRetryInterval") == 0) {
-        return PULSE_REPLAY_AT_END;
+    static const struct {
+        const char *wait;
+        enum pulse_replay replay;
+    } WAITS[] = {
+        {"RecoveryWalStream", PULSE_REPLAY_AT_END},
+        {"RecoveryRetrieveRetryInterval", PULSE_REPLAY_AT_END},
+        {"RecoveryPause", PULSE_REPLAY_PAUSED},
+        {"RecoveryApplyDelay", PULSE_REPLAY_DELAYED},
+        {"RecoveryConflictSnapshot", PULSE_REPLAY_BLOCKED},
+        {"RecoveryConflictTablespace", PULSE_REPLAY_BLOCKED},
+        {"BufferPin", PULSE_REPLAY_BLOCKED},
+        {"relation", PULSE_REPLAY_BLOCKED},
+    };
+
+    for (size_t i = 0; i < HA_COUNT_OF(WAITS); i++) {
+        if (strcmp(wait, WAITS[i].wait) == 0) {
+            return WAITS[i].replay;
+        }
     }
-    return strcmp(wait, "RecoveryPause") == 0 ? PULSE_REPLAY_PAUSED : PULSE_REPLAY_BUSY;
+    return PULSE_REPLAY_BUSY;
 }
 
 static uint32_t

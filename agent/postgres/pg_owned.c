@@ -260,6 +260,9 @@ pg_owned_care(struct postgres *pg)
         return;
     }
     memcpy(pg->owned.judged, before, sizeof before); /* what is put there now is looked at again */
+    if (before[0].ino == 0) {
+        return; /* somebody is emptying the directory: a new file would make it look damaged */
+    }
     if (pg_owned_adapt(pg, pg->config.pgdata, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_ERROR, "settings", "%s", err.text);
         return;

@@ -18,6 +18,7 @@ struct pg_session {
     struct pg_session_config config; /* texts are in `memory` */
     char *memory;
     enum session_phase phase;
+    bool was_refused;
     PGconn *conn;
     PGresult *result;  /* what the question has brought so far */
     uv_poll_t *poll;   /* on the heap: a fresh one for each step of a connect */
@@ -131,6 +132,7 @@ session_fail(struct pg_session *s, int rc, const char *text)
     struct pg_answer answer = {.rc = rc, .text = line};
 
     copy_line(line, sizeof line, text);
+    s->was_refused = s->phase == PHASE_CONNECTING;
     session_drop(s);
     if (s->done != NULL) {
         session_answer(s, &answer, NULL);
@@ -244,6 +246,7 @@ connecting_step(struct pg_session *s)
     poll_drop(s);
     switch (PQconnectPoll(s->conn)) {
     case PGRES_POLLING_OK:
+        s->was_refused = false;
         (void)PQsetnonblocking(s->conn, 1);
         question_send(s);
         return;
@@ -377,6 +380,12 @@ bool
 pg_session_is_open(const struct pg_session *s)
 {
     return s->phase == PHASE_IDLE;
+}
+
+bool
+pg_session_was_refused(const struct pg_session *s)
+{
+    return s->was_refused;
 }
 
 void

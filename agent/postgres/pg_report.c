@@ -90,6 +90,8 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.is_fresh_copy = false;
     pg->facts.misses_wal = false;
     pg->facts.is_held = false;
+    pg->facts.replay = PG_REPLAY_RUNS;
+    pg->facts.lacks_snapshot = false;
     pg_report_run(pg, PG_RUN_STARTING);
 }
 

@@ -31,6 +31,7 @@
 #include "agent/postgres/pg_wal.h"
 
 #define LOOK_MS 50
+#define FAILED_MS_MAX 2000 /* each session that is refused is a line in the server's log */
 #define TIMEOUT_MS 5000
 #define PUT_BACK_MS 1000
 #define CHECKPOINT_MS (3600 * 1000)
@@ -68,6 +69,7 @@ struct pg_sync_control {
     int old_senders[SENDERS_MAX];
     int n_old_senders;
     uint64_t asked_ms;
+    uint64_t pause_ms;   /* between two questions */
     uint64_t read_look;  /* looks after this one show the value that is read */
     bool is_foreign;     /* somebody else's value was found, and ours is not in force again */
     uint64_t written_ms; /* the settings file, last */
@@ -119,6 +121,7 @@ pg_sync_start(struct postgres *pg)
     s->n_old_senders = 0;
     s->read_look = pg->look.asked;
     s->is_foreign = false;
+    s->pause_ms = LOOK_MS;
     s->seen = (struct pg_sync){0};
 }
 
@@ -353,18 +356,40 @@ judge(struct postgres *pg, const char *names, const char *commit)
     tell(pg);
 }
 
+/* In recovery no commit waits: once the value is in force there is nothing to ask. */
+static bool
+rests_as_standby(struct postgres *pg)
+{
+    struct pg_sync_control *s = pg->sync;
+
+    if (!pg->facts.is_in_recovery || s->applied != s->wanted.version || s->is_foreign) {
+        return false;
+    }
+    pg_session_reset(s->session);
+    s->pause_ms = LOOK_MS;
+    if (s->seen.version != s->applied) {
+        s->seen.version = s->applied;
+        tell(pg);
+    }
+    return true;
+}
+
 /* One step at a time, each over the same session. */
 static void
 next_step(struct postgres *pg)
 {
     struct pg_sync_control *s = pg->sync;
     const uint64_t now = uv_now(pg->config.loop);
+    const bool is_in = !pg_session_was_refused(s->session);
 
     if (s->wanted.version == 0 || pg->facts.run != PG_RUN_UP || pg_session_is_busy(s->session) ||
-        now - s->asked_ms < LOOK_MS) {
+        rests_as_standby(pg) || now - s->asked_ms < (is_in ? LOOK_MS : s->pause_ms)) {
         return;
     }
     s->asked_ms = now;
+    s->pause_ms = is_in                             ? LOOK_MS
+                  : s->pause_ms < FAILED_MS_MAX / 2 ? 2 * s->pause_ms
+                                                    : FAILED_MS_MAX;
     if (!s->is_read) {
         pg_session_reset(s->session); /* only a new one shows what the postmaster has */
         (void)pg_session_ask(s->session, SHOW, TIMEOUT_MS, on_show, pg);

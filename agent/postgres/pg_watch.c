@@ -33,6 +33,8 @@
 #define SILENT_MS 2000 /* without a beat: then it is asked */
 #define KNOCK_MS 1000  /* between two questions to a server that should beat */
 #define STEADY_MS 2000
+#define STILL_MS 1000    /* replay waits for less than this all the time */
+#define SNAPSHOT_MS 2000 /* a standby that has replayed all WAL usually opens at once */
 #define NO_LEASE_STATE "25006"
 #define MISFIT_STATE "0A000" /* ha_fence and this agent are of two versions */
 
@@ -41,8 +43,10 @@ struct pg_watch {
     uv_timer_t timer;
     bool is_running;
     bool is_fast;
-    bool is_lost;        /* the last look failed and the log has it */
-    uint64_t judged_lsn; /* up to where the timeline of the WAL was looked at */
+    bool is_lost;           /* the last look failed and the log has it */
+    uint64_t judged_lsn;    /* up to where the timeline of the WAL was looked at */
+    uint64_t replayed_ms;   /* when replay last went on, or had nothing to do */
+    uint64_t consistent_ms; /* since when a standby could be promoted; 0 = it could not yet */
 
     struct pulse_page page;
     uint64_t heard_ns; /* when it was new, or when the server was started */
@@ -92,6 +96,26 @@ timeline_of_wal(const struct postgres *pg, const struct pg_facts *f, uint64_t se
     return timeline;
 }
 
+/* Between two of its waits for the same record a look may find replay busy. */
+static uint8_t
+replay_of(struct postgres *pg, const struct pulse *p)
+{
+    const uint64_t now = uv_now(pg->config.loop);
+
+    if (p->replayed_lsn != pg->facts.replay_lsn || p->replay == PULSE_REPLAY_AT_END) {
+        pg->watch->replayed_ms = now;
+    }
+    if (p->replay == PULSE_REPLAY_PAUSED) {
+        return PG_REPLAY_PAUSED;
+    }
+    if (now - pg->watch->replayed_ms < STILL_MS) {
+        return PG_REPLAY_RUNS;
+    }
+    return p->replay == PULSE_REPLAY_DELAYED   ? (uint8_t)PG_REPLAY_DELAYED
+           : p->replay == PULSE_REPLAY_BLOCKED ? (uint8_t)PG_REPLAY_BLOCKED
+                                               : pg->facts.replay;
+}
+
 static void
 facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
 {
@@ -110,6 +134,7 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
         f->misses_wal = false; /* not the moment of each try */
     }
     f->has_receiver = p->receiver_pid != 0;
+    f->replay = replay_of(pg, p);
     f->replay_lsn = p->replayed_lsn;
     f->lsn = p->received_lsn > p->replayed_lsn ? p->received_lsn : p->replayed_lsn;
     /* What was received once counts for as long as the server runs: the receiver may be gone. */
@@ -133,6 +158,7 @@ facts_of_primary(const struct postgres *pg, const struct pulse *p, struct pg_fac
 {
     f->is_streaming = false;
     f->has_receiver = false;
+    f->replay = PG_REPLAY_RUNS;
     f->replay_lsn = 0;
     memset(f->upstream, 0, sizeof f->upstream);
     f->lsn = p->flushed_lsn;
@@ -161,6 +187,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     f.is_in_recovery = p->is_in_recovery != 0;
     f.data = f.is_in_recovery ? PG_DATA_STANDBY : PG_DATA_PRIMARY;
     f.sysid = p->sysid;
+    f.lacks_snapshot = p->is_open == 0;
     if (f.is_in_recovery) {
         facts_of_standby(pg, p, &f);
     } else {
@@ -293,6 +320,29 @@ on_sql(void *data, const struct pg_answer *answer)
     look_later(pg);
 }
 
+/*
+ * A standby lets nobody in while a transaction with more than 64 subtransactions is open on the
+ * primary, for hours if need be. It follows and is promoted without that, once it is consistent: it
+ * has replayed all that it has, and as far as its control file demanded at the start.
+ */
+static bool
+lacks_only_snapshot(struct postgres *pg, const struct pulse *p)
+{
+    const struct pg_facts *f = &pg->facts;
+    const uint64_t now = uv_now(pg->config.loop);
+    struct pg_watch *w = pg->watch;
+
+    if (!f->is_in_recovery || p->is_in_recovery == 0) {
+        return false;
+    }
+    if (w->consistent_ms == 0 && p->replay == PULSE_REPLAY_AT_END &&
+        p->timeline >= f->control_timeline && p->replayed_lsn >= f->min_recovery_lsn &&
+        p->replayed_lsn > f->checkpoint_lsn) {
+        w->consistent_ms = now;
+    }
+    return w->consistent_ms != 0 && now - w->consistent_ms >= SNAPSHOT_MS;
+}
+
 /* True when the server beats: then nobody needs to ask it. */
 static bool
 look_at_page(struct postgres *pg)
@@ -310,7 +360,7 @@ look_at_page(struct postgres *pg)
     }
     if (w->asked_ns != 0 && p.began_ns >= w->asked_ns) {
         w->asked_ns = 0;
-        if (p.is_open != 0) {
+        if (p.is_open != 0 || lacks_only_snapshot(pg, &p)) {
             look_answered(pg,
                           &p,
                           p.fence != PULSE_FENCE_OPEN,
@@ -381,6 +431,7 @@ pg_watch_start(struct postgres *pg)
 {
     pg->watch->is_running = true;
     pg->watch->judged_lsn = 0;
+    pg->watch->consistent_ms = 0;
     pg->look.beats = 0;
     pg->watch->heard_ns = uv_hrtime();
     pg->watch->asked_ns = 0;

@@ -19,16 +19,12 @@
 #include "access/xlogrecovery.h"
 #endif
 #include "miscadmin.h"
-#include "pgstat.h"
 #include "replication/syncrep.h"
 #include "replication/walreceiver.h"
 #include "replication/walsender.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
 #include "storage/spin.h"
-#if PG_VERSION_NUM >= 140000
-#include "utils/wait_event.h"
-#endif
 
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/pulse_layout.h"
@@ -82,26 +78,6 @@ look_at_primary(struct pulse *p)
     p->canary.took_ns = __atomic_load_n(&fence_shared->canary.took_ns, __ATOMIC_RELAXED);
 }
 
-/* Only the startup process waits for these, and it is one of the auxiliary processes, which have
- * their places behind all backends. */
-static enum pulse_replay
-look_at_replay(void)
-{
-    for (uint32 i = (uint32)MaxBackends; i < ProcGlobal->allProcCount; i++) {
-        const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
-        const uint32 wait = proc->wait_event_info;
-
-        if (wait == WAIT_EVENT_RECOVERY_PAUSE) {
-            return PULSE_REPLAY_PAUSED;
-        }
-        if (wait == WAIT_EVENT_RECOVERY_WAL_STREAM ||
-            wait == WAIT_EVENT_RECOVERY_RETRIEVE_RETRY_INTERVAL) {
-            return PULSE_REPLAY_AT_END;
-        }
-    }
-    return PULSE_REPLAY_BUSY;
-}
-
 static void
 look_at_receiver(struct pulse *p)
 {
@@ -131,7 +107,7 @@ look_at_standby(struct pulse *p)
 
     p->replayed_lsn = GetXLogReplayRecPtr(&timeline);
     p->timeline = timeline;
-    p->replay = look_at_replay();
+    p->replay = fence_replay_look();
     look_at_receiver(p);
 }
 

@@ -119,6 +119,7 @@ ha_fence_worker(Datum arg)
                 end_server(fault);
             }
         }
+        fence_replay_clear_way();
         fence_pulse_beat();
         fence_process_wait(Max(wait_ms, 1), fence_pulse_ask_fd());
     }

@@ -69,8 +69,24 @@ golden_check(const char *name, const char *text)
     free(wanted);
 }
 
+/* The bytes of tests/golden/levels/1/NAME.bin; returns how many. */
+static inline size_t
+golden_read_level_1(const char *name, void *out, size_t size)
+{
+    char path[512];
+    FILE *file;
+    size_t len;
+
+    (void)snprintf(path, sizeof path, "%s/levels/1/%s.bin", GOLDEN_DIR, name);
+    file = fopen(path, "re");
+    assert_non_null(file);
+    len = fread(out, 1, size, file);
+    assert_int_equal(fclose(file), 0);
+    return len;
+}
+
 /* What the first program of level 1 wrote of a message: tests/golden/levels/1/NAME.bin. `bytes` are
- * this program's, and must be the same. They are written with --rewrite only. */
+ * this program's, and must be the same. --rewrite writes a file that is not there yet, and changes none: a longer form gets a name of its own. */
 static inline void
 golden_check_level_1(const char *name, const void *bytes, size_t len)
 {
@@ -80,15 +96,13 @@ golden_check_level_1(const char *name, const void *bytes, size_t len)
 
     assert_in_range(len, 1, sizeof wanted - 1);
     (void)snprintf(path, sizeof path, "%s/levels/1/%s.bin", GOLDEN_DIR, name);
-    file = fopen(path, golden_is_rewriting ? "we" : "re");
-    assert_non_null(file);
-    if (golden_is_rewriting) {
+    file = golden_is_rewriting ? fopen(path, "wxe") : NULL;
+    if (file != NULL) {
         assert_int_equal(fwrite(bytes, 1, len, file), len);
-    } else {
-        assert_int_equal(fread(wanted, 1, sizeof wanted, file), len);
-        assert_memory_equal(bytes, wanted, len);
+        assert_int_equal(fclose(file), 0);
     }
-    assert_int_equal(fclose(file), 0);
+    assert_int_equal(golden_read_level_1(name, wanted, sizeof wanted), len);
+    assert_memory_equal(bytes, wanted, len);
 }
 
 #endif

@@ -33,6 +33,11 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_RELEASE] = "message_release",
 };
 
+/* Where a message has grown since: the file of what is written today. */
+static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
+    [MESSAGE_STATUS] = "message_status_with_replay",
+};
+
 /* As the program before the made-up level, in a build that has it. */
 static void
 speak_level_1(void)
@@ -105,7 +110,9 @@ a_status(void)
                              .has_old = true,
                              .clone_done_bytes = 39,
                              .clone_total_bytes = 40,
-                             .clone_rate = 41};
+                             .clone_rate = 41,
+                             .replay = PG_REPLAY_DELAYED,
+                             .lacks_snapshot = true};
     return s;
 }
 
@@ -164,9 +171,32 @@ level_1_is_written_and_read_as_ever(void **state)
         uint8_t bytes[MESSAGE_BYTES_MAX];
         const size_t len = agent_message_encode(&m, bytes, sizeof bytes);
 
-        golden_check_level_1(NAMES[type], bytes, len);
+        golden_check_level_1(NEWEST[type] != NULL ? NEWEST[type] : NAMES[type], bytes, len);
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);
+    }
+}
+
+/* The first form of a message is the shortest: what it does not say has its default. */
+static void
+what_the_first_version_wrote_is_read(void **state)
+{
+    (void)state;
+    for (uint8_t type = MESSAGE_STATUS; type < MESSAGE_TYPE_COUNT; type++) {
+        struct message m = a_message(type);
+        struct message got;
+        uint8_t bytes[MESSAGE_BYTES_MAX];
+        const size_t len = golden_read_level_1(NAMES[type], bytes, sizeof bytes);
+
+        if (type == MESSAGE_STATUS) {
+            m.status.pg.replay = PG_REPLAY_RUNS;
+            m.status.pg.lacks_snapshot = false;
+        }
+        assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
+        assert_same(&m, &got);
+        for (size_t cut = 0; cut < len; cut++) {
+            assert_int_equal(agent_message_decode(&got, type, bytes, cut), HA_ECORRUPT);
+        }
     }
 }
 
@@ -185,9 +215,6 @@ what_a_later_version_adds_is_skipped(void **state)
         for (size_t more = 1; more <= MESSAGE_BYTES_MAX; more += more < 20 ? 1 : 300) {
             assert_int_equal(agent_message_decode(&got, type, bytes, len + more), HA_OK);
             assert_same(&m, &got);
-        }
-        for (size_t cut = 0; cut < len; cut++) {
-            assert_int_equal(agent_message_decode(&got, type, bytes, cut), HA_ECORRUPT);
         }
     }
 }
@@ -232,6 +259,7 @@ a_value_of_a_later_version_is_not_known(void **state)
     m.status.health = LATER;
     m.status.pg.run = LATER;
     m.status.pg.data = LATER;
+    m.status.pg.replay = LATER;
     const size_t len = agent_message_encode(&m, bytes, sizeof bytes);
     assert_int_equal(agent_message_decode(&got, MESSAGE_STATUS, bytes, len), HA_OK);
     assert_int_equal(got.status.raft_role, RAFT_ROLE_UNCLEAR);
@@ -239,6 +267,7 @@ a_value_of_a_later_version_is_not_known(void **state)
     assert_int_equal(got.status.health, HEALTH_UNCLEAR);
     assert_int_equal(got.status.pg.run, PG_RUN_UNKNOWN);
     assert_int_equal(got.status.pg.data, PG_DATA_UNCLEAR);
+    assert_int_equal(got.status.pg.replay, PG_REPLAY_UNCLEAR);
     assert_false(health_serves(got.status.health));
     assert_true(got.status.health > HEALTH_WELL);
 }
@@ -355,6 +384,7 @@ int
 main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_the_first_version_wrote_is_read),
         cmocka_unit_test(level_1_is_written_and_read_as_ever),
         cmocka_unit_test(what_a_later_version_adds_is_skipped),
         cmocka_unit_test(what_a_later_version_adds_to_a_block_is_skipped),

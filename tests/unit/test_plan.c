@@ -16,6 +16,7 @@
 
 #include <cmocka.h>
 
+#include "agent/core/governor.h"
 #include "agent/core/plan.h"
 #include "tests/lib/corelab.h"
 #include "tests/unit/governor_scenes.h"
@@ -29,6 +30,18 @@ request(uint8_t type, const char *primary)
     e.request.is_anew = true;
     (void)snprintf(e.request.primary, sizeof e.request.primary, "%s", primary);
     return e;
+}
+
+static void
+n3_does_not_replay(struct core *core)
+{
+    status_of(core, N3)->pg.replay = PG_REPLAY_PAUSED;
+}
+
+static void
+n3_has_much_to_replay(struct core *core)
+{
+    status_of(core, N3)->pg.replay_lsn = 1;
 }
 
 struct row {
@@ -47,6 +60,8 @@ static const struct row ROWS[] = {
     {"its failure", all_is_well, N2, PLAN_SWITCHOVER, 221, "whatever fails, 10.0.0.1 serves again"},
     {"paused", n3_is_declared_and_paused, N3, PLAN_WAITS, 220, "the cluster is paused"},
     {"too far behind", n3_is_declared_and_lags, N3, PLAN_WAITS, 220, "lags"},
+    {"replay paused", n3_does_not_replay, N3, PLAN_WAITS, 220, "its replay is paused"},
+    {"received, not replayed", n3_has_much_to_replay, N3, PLAN_WAITS, 220, "lags"},
     {"away", n3_is_declared_and_away, N3, PLAN_WAITS, 220, "it does not answer"},
     {"called off", n3_is_declared_after_one_called_off, N3, PLAN_WAITS, 0, "a moment ago"},
     {"lost, auto", lost, N2, PLAN_FAILOVER, 250, "what only 10.0.0.1 has"},
@@ -126,6 +141,34 @@ a_pause_and_its_end_are_told_too(void **state)
     assert_int_equal(core_plan(&core, &e, &plan), HA_OK);
     assert_int_equal(plan.kind, PLAN_WAITS);
     assert_int_equal(plan.waits.rule, 210);
+}
+
+/* What a request for a switchover comes to, so long after the third that was called off. */
+static uint8_t
+after_three_called_off(int64_t ms, uint8_t type, unsigned to)
+{
+    static struct core core;
+    const struct event e = request(type, SCENE_IPS[to]);
+    struct plan plan;
+
+    scene_healthy(&core, N2);
+    declare(&core, N3);
+    core.now.ms -= ms;
+    for (unsigned i = 0; i < 3; i++) {
+        governor_on_handover_off(&core);
+    }
+    core.now.ms += ms;
+    assert_int_equal(core_plan(&core, &e, &plan), HA_OK);
+    return plan.kind;
+}
+
+static void
+a_switchover_that_fails_is_tried_ever_more_rarely(void **state)
+{
+    (void)state;
+    assert_int_equal(after_three_called_off(39000, REQUEST_RESUME, N3), PLAN_WAITS);
+    assert_int_equal(after_three_called_off(41000, REQUEST_RESUME, N3), PLAN_SWITCHOVER);
+    assert_int_equal(after_three_called_off(11000, REQUEST_DECLARE, N2), PLAN_SWITCHOVER);
 }
 
 static void
@@ -296,6 +339,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_scene_is_told_to_its_end),
         cmocka_unit_test(a_pause_and_its_end_are_told_too),
+        cmocka_unit_test(a_switchover_that_fails_is_tried_ever_more_rarely),
         cmocka_unit_test(who_does_not_judge_plans_nothing),
         cmocka_unit_test(what_is_planned_is_what_becomes_of_it),
     };

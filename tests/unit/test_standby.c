@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "agent/core/machines.h"
+#include "agent/core/rules.h"
 #include "agent/core/rules_standby.h"
 #include "tests/unit/three_members.h"
 
@@ -82,6 +83,41 @@ one_that_does_not_gets_a_copy_after_30_s(void **unused)
     assert_false(run(30000, 1000, 0));
     assert_true(run(1000, 1000, 0));
     assert_string_equal(core.rebuild.why, "it could not stream for 30 s");
+}
+
+static void
+one_whose_replay_is_held_up_keeps_its_data_and_says_why(void **unused)
+{
+    static const uint16_t RULES[] = {[PG_REPLAY_PAUSED] = RULE_REPLAY_PAUSED,
+                                     [PG_REPLAY_DELAYED] = RULE_REPLAY_DELAYED,
+                                     [PG_REPLAY_BLOCKED] = RULE_REPLAY_BLOCKED};
+
+    (void)unused;
+    for (unsigned why = PG_REPLAY_PAUSED; why <= PG_REPLAY_BLOCKED; why++) {
+        core.pg.replay = (uint8_t)why;
+        assert_false(run(60000, 1000, 0));
+        assert_int_equal(core.rule, RULES[why]);
+    }
+}
+
+static void
+one_that_still_replays_keeps_its_data(void **unused)
+{
+    (void)unused;
+    for (unsigned i = 0; i < 10; i++) {
+        core.pg.replay_lsn += 8192;
+        assert_false(run(20000, 1000, 0));
+    }
+    assert_true(run(11000, 1000, 0));
+}
+
+static void
+one_without_its_data_directory_is_ended(void **unused)
+{
+    (void)unused;
+    core.sick.verdict = HEALTH_DATA_GONE;
+    (void)run(STEP_MS, 1000, 1000);
+    assert_true(core.server.is_killing);
 }
 
 static void
@@ -182,6 +218,9 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(one_that_streams_gets_no_copy, set_up),
         cmocka_unit_test_setup(one_that_does_not_gets_a_copy_after_30_s, set_up),
+        cmocka_unit_test_setup(one_whose_replay_is_held_up_keeps_its_data_and_says_why, set_up),
+        cmocka_unit_test_setup(one_that_still_replays_keeps_its_data, set_up),
+        cmocka_unit_test_setup(one_without_its_data_directory_is_ended, set_up),
         cmocka_unit_test_setup(a_moment_of_streaming_at_each_try_is_none, set_up),
         cmocka_unit_test_setup(what_has_diverged_streams_from_nobody, set_up),
         cmocka_unit_test_setup(who_streams_lets_go_of_a_holder_whose_new_reign_is_not_open, set_up),

@@ -160,8 +160,8 @@ take_member(const struct hapool_config *config,
             continue;
         }
         out->is_standby[i] = primary != NULL && is_true(m, "is_fresh") &&
-                             is_false(m, "is_noloadbalance") && is_useful(m) &&
-                             is_close(m, primary, max_lag);
+                             is_false(m, "is_noloadbalance") && !is_true(m, "is_closed") &&
+                             is_useful(m) && is_close(m, primary, max_lag);
         out->is_harmful[i] =
             primary != NULL && is_up(m) &&
             (is_useless(m) || (is_false(m, "is_in_recovery") && is_false(m, "is_streaming")));

@@ -1,0 +1,103 @@
+/*
+ * replay.c - what replay waits for; and that no query makes a promotion wait.
+ *
+ * PostgreSQL replays all WAL before it promotes, and gives a query that is in the way of a record
+ * max_standby_streaming_delay: 30 s by default, and without end at -1. Meanwhile the cluster has no
+ * primary. Reads shared memory without a lock, like all that the fence's worker does.
+ */
+#include "postgres.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include "access/xlog.h"
+#if PG_VERSION_NUM >= 150000
+#include "access/xlogrecovery.h"
+#endif
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "storage/proc.h"
+#if PG_VERSION_NUM >= 140000
+#include "utils/wait_event.h"
+#endif
+
+#include "fence/ha_fence/ha_fence.h"
+
+#define WAIT_CLASS_MASK 0xFF000000U
+#if PG_VERSION_NUM >= 170000
+#define WAIT_CLASS_PIN PG_WAIT_BUFFERPIN
+#define TRANSACTION_OF(proc) ((proc)->vxid.lxid)
+#else
+#define WAIT_CLASS_PIN PG_WAIT_BUFFER_PIN
+#define TRANSACTION_OF(proc) ((proc)->lxid)
+#endif
+#define PATIENCE_NS 200000000 /* a short query ends by itself */
+
+static enum pulse_replay
+replay_of(uint32 wait)
+{
+    const uint32 kind = wait & WAIT_CLASS_MASK;
+
+    switch (wait) {
+    case WAIT_EVENT_RECOVERY_WAL_STREAM:
+    case WAIT_EVENT_RECOVERY_RETRIEVE_RETRY_INTERVAL:
+        return PULSE_REPLAY_AT_END;
+    case WAIT_EVENT_RECOVERY_PAUSE:
+        return PULSE_REPLAY_PAUSED;
+    case WAIT_EVENT_RECOVERY_APPLY_DELAY:
+        return PULSE_REPLAY_DELAYED;
+    case WAIT_EVENT_RECOVERY_CONFLICT_SNAPSHOT:
+    case WAIT_EVENT_RECOVERY_CONFLICT_TABLESPACE:
+        return PULSE_REPLAY_BLOCKED;
+    default:
+        return kind == PG_WAIT_LOCK || kind == WAIT_CLASS_PIN ? PULSE_REPLAY_BLOCKED
+                                                              : PULSE_REPLAY_BUSY;
+    }
+}
+
+/* Of the auxiliary processes, which have their places behind all backends, only the startup process
+ * waits for any of these. */
+enum pulse_replay
+fence_replay_look(void)
+{
+    for (uint32 i = (uint32)MaxBackends; i < ProcGlobal->allProcCount; i++) {
+        const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+        const enum pulse_replay replay = replay_of(proc->wait_event_info);
+
+        if (replay != PULSE_REPLAY_BUSY) {
+            return replay;
+        }
+    }
+    return PULSE_REPLAY_BUSY;
+}
+
+/* Which of them is in the way shows only under locks. Sessions outside a transaction stay. */
+static void
+end_transactions(void)
+{
+    for (int i = 0; i < MaxConnections; i++) {
+        const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+        const pid_t pid = proc->pid;
+
+        if (pid > 0 && TRANSACTION_OF(proc) != InvalidLocalTransactionId) {
+            (void)kill(pid, SIGTERM);
+        }
+    }
+}
+
+/* The startup process removes the file when it notices it, which it does not while it waits. */
+void
+fence_replay_clear_way(void)
+{
+    static uint64_t since_ns = 0;
+
+    if (!RecoveryInProgress() || fence_replay_look() != PULSE_REPLAY_BLOCKED ||
+        (!PromoteIsTriggered() && access(PROMOTE_SIGNAL_FILE, F_OK) != 0)) {
+        return;
+    }
+    if (since_ns == 0) {
+        since_ns = fence_now_ns();
+    } else if (fence_now_ns() - since_ns >= PATIENCE_NS) {
+        end_transactions();
+    }
+}
