@@ -34,6 +34,7 @@ enum effect_type {
     EFFECT_PG_SLOTS,   /* whose replication slots it keeps */
     EFFECT_PG_DISCARD, /* remove what the data replaced, or keep so many of it */
     EFFECT_PG_BALLAST, /* remove the file that keeps room on its disk */
+    EFFECT_PG_ROLES,   /* see that the replication role can log in */
     EFFECT_RAFT_START, /* start Raft as this member, founding first or not */
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,

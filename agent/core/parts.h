@@ -152,6 +152,7 @@ struct server {
 /* The holder's server, under the current reign. */
 struct holder {
     bool was_promoting;
+    struct mono roles_at; /* its roles are looked at, if a member does not stream until then */
 };
 
 struct standby {

@@ -42,6 +42,12 @@ enum pg_replay {
     PG_REPLAY_COUNT,
 };
 
+/* What keeps a session of the agent from its usual way into a server; bits. */
+enum pg_detour {
+    PG_DETOUR_ROLE = 1,     /* POSTGRES_USER cannot log in as a superuser */
+    PG_DETOUR_DATABASE = 2, /* the database `postgres` is gone or closed */
+};
+
 #define PG_PENDING_MAX 64
 
 struct pg_facts {
@@ -83,6 +89,7 @@ struct pg_facts {
     /* Of the own server only; the status message has no place for them: */
     uint64_t work;                /* grows while the processes of an operation do something */
     bool is_held;                 /* replay has paused: a setting is lower than the primary's was */
+    uint8_t detours;              /* enum pg_detour, of the newest session that was tried */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
 
     /* While a copy is made, or data are rewound: */

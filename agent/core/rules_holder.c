@@ -19,7 +19,9 @@
 #include "agent/core/successor.h"
 #include "base/require.h"
 
-#define START_MS 60000 /* HA_START_TIMEOUT_MS, where it is not set */
+#define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
+#define ROLES_FIRST_MS 500 /* a standby connects again within 200 ms */
+#define ROLES_AGAIN_MS 4000
 
 /* The server ended: somebody else may and can take the reign now. While the cluster is paused
  * nobody would be appointed. */
@@ -278,10 +280,36 @@ explain_serving(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_PRIMARY_ASYNCHRONOUS);
     } else if (core->sync.phase == SYNC_PHASE_WAITING) {
         core_explain(core, fx, RULE_COMMITS_WAIT);
+    } else if ((core->pg.detours & PG_DETOUR_ROLE) != 0) {
+        core_explain(core, fx, RULE_SUPERUSER_LOCKED_OUT);
+    } else if ((core->pg.detours & PG_DETOUR_DATABASE) != 0) {
+        core_explain(core, fx, RULE_DATABASE_CLOSED);
     } else if (core->pg.pending[0] != 0) {
         core_explain(core, fx, RULE_PRIMARY_NEEDS_RESTART, core->pg.pending);
     } else {
         core_explain(core, fx, RULE_PRIMARY);
+    }
+}
+
+/* A member says that it neither streams nor copies: this server may be refusing its role. While all
+ * stream, nothing is asked. */
+static void
+watch_followers(struct core *core, struct effect_list *fx)
+{
+    bool is_anybody_out = false;
+
+    for (size_t i = 0; i < CORE_PEERS_MAX && !is_anybody_out; i++) {
+        const struct peer_view *p = &core->peers[i];
+
+        is_anybody_out = p->address[0] != 0 && peer_is_fresh(core, p) &&
+                         p->status.pg.run != PG_RUN_UNKNOWN && !p->status.pg.is_streaming &&
+                         p->status.pg.clone_total_bytes == 0 && !core_is_witness(core, p->address);
+    }
+    if (!is_anybody_out) {
+        core->holder.roles_at = mono_add(core->now, ROLES_FIRST_MS);
+    } else if (mono_reached(core->now, core->holder.roles_at)) {
+        core->holder.roles_at = mono_add(core->now, ROLES_AGAIN_MS);
+        (void)effect_push(fx, EFFECT_PG_ROLES);
     }
 }
 
@@ -315,6 +343,7 @@ serve(struct core *core, struct effect_list *fx)
         c.settle.holder = core->durable.id;
         (void)effect_propose(core, fx, &c);
     }
+    watch_followers(core, fx);
     if (!sick_holder_step(core, fx)) {
         explain_serving(core, fx);
     }

@@ -299,6 +299,8 @@ is_amiss(uint16_t rule)
                                      RULE_LOG_TAKES_NOTHING,
                                      RULE_RECOVERY_HANGS,
                                      RULE_REBUILD_OVERDUE,
+                                     RULE_SUPERUSER_LOCKED_OUT,
+                                     RULE_DATABASE_CLOSED,
                                      RULE_REPLAY_PAUSED,
                                      RULE_REPLAY_DELAYED,
                                      RULE_REPLAY_BLOCKED,

@@ -49,6 +49,7 @@ pg_lib = static_library('pg',
   'pg_user_conf.c',
   'pg_wal.c',
   'pg_watch.c',
+  'pg_way.c',
   'pg_work.c',
   'postgres.c',
   include_directories: root_inc, dependencies: [base_dep, store_dep, lease_dep, uv, libpq, openssl])

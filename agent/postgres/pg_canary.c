@@ -10,6 +10,7 @@
  */
 #include "agent/postgres/pg_canary.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,10 +21,12 @@
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_probe_host.h"
 #include "agent/postgres/pg_query.h"
+#include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
 
 #define EVERY_MS 1000
 #define NO_LEASE_STATE "25006"
+#define NO_FILE_STATE "58P01"
 #define LEAST_TIMEOUT_MS 500
 
 static const char QUESTION[] = "BEGIN READ WRITE; SET LOCAL synchronous_commit = local;"
@@ -117,6 +120,16 @@ tell_beat(struct postgres *pg)
     return own->began_ns != 0 || now - c->done_ms < timeout_ms(pg);
 }
 
+/* "too many clients" and its like are an answer. Silence is none, nor is a socket or a segment of
+ * shared memory that a cleaner has removed: no session begins any more until the next start. */
+static bool
+is_answered(const struct pg_answer *answer)
+{
+    return answer->rc != HA_ETIMEOUT &&
+           !(answer->rc == HA_EUNREACHABLE && (strstr(answer->text, NO_FILE_STATE) != NULL ||
+                                               strstr(answer->text, strerror(ENOENT)) != NULL));
+}
+
 static void
 on_answer(void *data, const struct pg_answer *answer)
 {
@@ -127,8 +140,7 @@ on_answer(void *data, const struct pg_answer *answer)
     const struct pg_probe probe = {
         .kind = PG_PROBE_SERVER,
         .is_new_session = c->is_new_session,
-        /* "too many clients" and its like are an answer; silence is none. */
-        .is_answered = answer->rc != HA_ETIMEOUT,
+        .is_answered = is_answered(answer),
         .is_done = !c->is_knock && (answer->rc == HA_OK || is_no_lease),
         .took_us =
             (uint32_t)((c->is_knock ? pg->look.canary.took_ns : uv_hrtime() - c->asked_ns) / 1000),
@@ -145,6 +157,7 @@ on_answer(void *data, const struct pg_answer *answer)
     }
     if (c->is_new_session && probe.is_answered) {
         c->new_session_at_ms = uv_now(pg->config.loop);
+        pg_report_detours(pg, answer->detours);
     }
     tell(pg, &probe);
 }
@@ -300,7 +313,7 @@ pg_canary_open(struct postgres *pg, struct err *err)
     if (c == NULL) {
         return err_set(err, HA_ENOMEM, "canary: %s", err_code_text(HA_ENOMEM));
     }
-    rc = pg_postmaster_session(pg, pg->config.run_dir, "postgres", &c->session, err);
+    rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &c->session, err);
     if (rc != HA_OK) {
         free(c);
         return rc;

@@ -8,6 +8,7 @@
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "agent/postgres/pg_way.h"
 
 static void
 add_hba_line(struct pg_text *text, const char *database, const char *user, const char *address)
@@ -56,7 +57,9 @@ pg_hba_write(struct postgres *pg, struct err *err)
 
     pg_text_add(&hba, "# Written by the agent; changes are lost.\nlocal all ");
     pg_text_add_name(&hba, pg->config.superuser);
-    pg_text_add(&hba, " peer map=hawser\n");
+    pg_text_add(&hba,
+                " peer map=hawser\nlocal all " PG_SPARE_ROLE
+                " peer map=hawser\nhost all " PG_SPARE_ROLE " all reject\n");
     if (is_open) {
         pg_text_add(&hba, "local all all scram-sha-256\n");
     }
@@ -78,7 +81,9 @@ pg_hba_write(struct postgres *pg, struct err *err)
     pg_text_add_name(&ident, pg->paths.os_user);
     pg_text_add(&ident, " ");
     pg_text_add_name(&ident, pg->config.superuser);
-    pg_text_add(&ident, "\n");
+    pg_text_add(&ident, "\nhawser root " PG_SPARE_ROLE "\nhawser ");
+    pg_text_add_name(&ident, pg->paths.os_user);
+    pg_text_add(&ident, " " PG_SPARE_ROLE "\n");
 
     rc = pg_file_put(pg, pg->paths.ident, &ident, err);
     if (rc != HA_OK) {

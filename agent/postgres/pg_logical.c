@@ -286,5 +286,6 @@ pg_logical_open(struct postgres *pg, struct err *err)
     if (pg->logical == NULL) {
         return err_set(err, HA_ENOMEM, "slots: %s", err_code_text(HA_ENOMEM));
     }
-    return pg_postmaster_session(pg, pg->config.run_dir, "postgres", &pg->logical->session, err);
+    return pg_postmaster_session(
+        pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->logical->session, err);
 }

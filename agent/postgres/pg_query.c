@@ -6,6 +6,9 @@
 #include <string.h>
 
 #include "agent/postgres/pg_pins.h"
+#include "agent/postgres/pg_way.h"
+
+#define DETOUR_MS 5000 /* then the usual way is tried again, which may be a line in the log */
 
 enum session_phase {
     PHASE_DOWN = 0,
@@ -19,6 +22,8 @@ struct pg_session {
     char *memory;
     enum session_phase phase;
     bool was_refused;
+    uint8_t detours;    /* enum pg_detour */
+    uint64_t detour_ms; /* when the last one was found to be needed */
     PGconn *conn;
     PGresult *result;  /* what the question has brought so far */
     uv_poll_t *poll;   /* on the heap: a fresh one for each step of a connect */
@@ -30,6 +35,7 @@ struct pg_session {
 };
 
 static void session_step(struct pg_session *s);
+static void connect_begin(struct pg_session *s);
 
 static void
 on_closed_free(uv_handle_t *handle)
@@ -120,6 +126,7 @@ session_answer(struct pg_session *s, struct pg_answer *answer, PGresult *result)
     s->sql = NULL;
     s->done = NULL;
     answer->result = result;
+    answer->detours = s->detours;
     done(s->data, answer);
     PQclear(result);
 }
@@ -173,6 +180,9 @@ session_complete(struct pg_session *s)
         answer.rc = HA_EREFUSED;
         (void)snprintf(answer.sqlstate, sizeof answer.sqlstate, "%s", state == NULL ? "" : state);
         copy_line(line, sizeof line, PQresultErrorMessage(result));
+    }
+    if ((s->detours & PG_DETOUR_DATABASE) != 0) {
+        session_drop(s); /* CREATE DATABASE fails while anybody is in its template */
     }
     session_answer(s, &answer, result);
 }
@@ -238,6 +248,32 @@ question_send(struct pg_session *s)
     asking_step(s);
 }
 
+/* Another way is tried at once, if there is one. */
+static void
+connect_failed(struct pg_session *s)
+{
+    const unsigned allowed = (s->config.is_superuser ? PG_DETOUR_ROLE : 0U) |
+                             (s->config.database[0] == '\0' ? PG_DETOUR_DATABASE : 0U);
+    const char *said = PQerrorMessage(s->conn);
+    const unsigned detour = pg_way_around(said) & allowed & ~(unsigned)s->detours;
+    const char *source = strstr(said, "\nLOCATION:");
+    char text[512];
+
+    if (detour == 0) {
+        (void)snprintf(text,
+                       sizeof text,
+                       "%.*s",
+                       (int)(source == NULL ? strlen(said) : (size_t)(source - said)),
+                       said);
+        session_fail(s, HA_EUNREACHABLE, text);
+        return;
+    }
+    s->detours |= (uint8_t)detour;
+    s->detour_ms = uv_now(s->config.loop);
+    session_drop(s);
+    connect_begin(s);
+}
+
 static void
 connecting_step(struct pg_session *s)
 {
@@ -247,11 +283,12 @@ connecting_step(struct pg_session *s)
     switch (PQconnectPoll(s->conn)) {
     case PGRES_POLLING_OK:
         s->was_refused = false;
+        (void)PQsetErrorVerbosity(s->conn, PQERRORS_DEFAULT);
         (void)PQsetnonblocking(s->conn, 1);
         question_send(s);
         return;
     case PGRES_POLLING_FAILED:
-        session_fail(s, HA_EUNREACHABLE, PQerrorMessage(s->conn));
+        connect_failed(s);
         return;
     case PGRES_POLLING_WRITING:
         events = UV_WRITABLE;
@@ -274,6 +311,15 @@ session_step(struct pg_session *s)
     } else {
         asking_step(s);
     }
+}
+
+static const char *
+database_of(const struct pg_session *s)
+{
+    if (s->config.database[0] != '\0') {
+        return s->config.database;
+    }
+    return (s->detours & PG_DETOUR_DATABASE) != 0 ? PG_SPARE_DATABASE : PG_USUAL_DATABASE;
 }
 
 /* Every setting is given. For those that are empty libpq asks the environment all the same, out of
@@ -307,8 +353,8 @@ connect_begin(struct pg_session *s)
     const char *const values[] = {c->host,
                                   is_socket ? "" : c->host,
                                   port,
-                                  c->user,
-                                  c->database,
+                                  (s->detours & PG_DETOUR_ROLE) != 0 ? PG_SPARE_ROLE : c->user,
+                                  database_of(s),
                                   "",
                                   c->passfile[0] != '\0' ? c->passfile : "/dev/null/none",
                                   "",
@@ -334,6 +380,7 @@ connect_begin(struct pg_session *s)
             s, HA_EUNREACHABLE, s->conn == NULL ? "out of memory" : PQerrorMessage(s->conn));
         return;
     }
+    (void)PQsetErrorVerbosity(s->conn, PQERRORS_VERBOSE);
     /* The first wait is for writing, before any PQconnectPoll: so says its manual. */
     if (!poll_arm(s, UV_WRITABLE)) {
         session_fail(s, HA_EUNREACHABLE, "the socket cannot be watched");
@@ -347,9 +394,12 @@ on_begin(uv_timer_t *timer)
 
     if (s->phase == PHASE_IDLE) {
         question_send(s);
-    } else {
-        connect_begin(s);
+        return;
     }
+    if (uv_now(s->config.loop) - s->detour_ms >= DETOUR_MS) {
+        s->detours = 0;
+    }
+    connect_begin(s);
 }
 
 int

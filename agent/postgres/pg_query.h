@@ -20,6 +20,8 @@
 
 #include "base/err.h"
 
+#define PG_ANY_DATABASE "" /* `postgres`, or another where that refuses: see pg_way.h */
+
 struct pg_session;
 
 struct pg_session_config {
@@ -27,7 +29,7 @@ struct pg_session_config {
     const char *host; /* directory of a unix socket, or a numeric address */
     uint16_t port;
     const char *user;
-    const char *database;
+    const char *database; /* or PG_ANY_DATABASE */
     const char *passfile; /* "" = none */
     bool is_replication;  /* a walsender that takes replication commands */
     bool is_superuser;    /* the user is one: more settings are pinned, see pg_pins.h */
@@ -42,7 +44,8 @@ struct pg_answer {
     char sqlstate[6];
     const char *text; /* what the server or libpq said, one line; "" when all is well */
     int n_rows;
-    int version; /* PG_VERSION_NUM of the server, 0 when it was not reached */
+    int version;     /* PG_VERSION_NUM of the server, 0 when it was not reached */
+    uint8_t detours; /* enum pg_detour: those that this connection took, or tried */
     const void *result;
 };
 

@@ -152,6 +152,15 @@ pg_report_misses_wal(struct postgres *pg)
 }
 
 void
+pg_report_detours(struct postgres *pg, uint8_t detours)
+{
+    if (pg->facts.detours != detours) {
+        pg->facts.detours = detours;
+        pg_report_tell(pg);
+    }
+}
+
+void
 pg_report_held(struct postgres *pg)
 {
     pg->facts.is_held = true;

@@ -1,7 +1,8 @@
 /*
- * The two roles that the environment gives passwords to, on a primary: a password that was changed
- * there (a new Docker secret) is put into the server, and a replication role that is not there (the
- * data came from elsewhere) is made. Once for each time that the server is a primary.
+ * The roles that the cluster needs, on a primary. A password that was changed in the environment (a
+ * new Docker secret) is put into the server; a replication role that is missing or cannot log in is
+ * put right; the agent's spare role is made. Once for each time that the server is a primary, and
+ * the replication role again whenever a member does not stream.
  *
  * The fence refuses it without a lease, so no other server than the primary is ever changed.
  */
@@ -16,116 +17,155 @@
 #include "agent/postgres/pg_scram.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "agent/postgres/pg_upkeep.h"
+#include "agent/postgres/pg_way.h"
 #include "agent/postgres/postgres.h"
 
 #define RETRY_MS 2000
 #define TIMEOUT_MS 10000
 #define NO_LEASE_STATE "25006"
 
+/* In the order in which they are looked at. */
+enum role { ROLE_REPLICATION = 0, ROLE_SUPERUSER, ROLE_SPARE, ROLE_COUNT };
+enum column { COL_PASSWORD = 0, COL_MAY_REPLICATE };
+
+#define ROLE_BIT(role) (1U << (role))
+
 struct pg_roles {
     struct pg_session *session;
-    bool is_right; /* seen to be so since the server became a primary */
-    bool is_asking;
+    unsigned right; /* ROLE_BIT()s: seen to be so, or made so */
+    enum role role; /* that is being looked at */
     uint64_t again_at_ms;
-    int role; /* index of the role that is being put right */
 };
 
-struct role {
-    const char *name;
-    const char *password;
-    bool is_replication;
-};
-
-static struct role
-role_of(const struct postgres *pg, int index)
+static const char *
+name_of(const struct postgres *pg)
 {
-    const struct postgres_config *c = &pg->config;
+    const char *const names[ROLE_COUNT] = {
+        pg->config.replication_user, pg->config.superuser, PG_SPARE_ROLE};
 
-    return index == 0 ? (struct role){c->superuser, c->superuser_password, false}
-                      : (struct role){c->replication_user, c->replication_password, true};
+    return names[pg->roles->role];
+}
+
+static const char *
+password_of(const struct postgres *pg)
+{
+    return pg->roles->role == ROLE_REPLICATION ? pg->config.replication_password
+                                               : pg->config.superuser_password;
 }
 
 static void
-roles_again(struct postgres *pg, const struct pg_answer *answer)
+try_later(struct postgres *pg, const struct pg_answer *answer)
 {
-    struct pg_roles *r = pg->roles;
-
     if (answer != NULL && answer->rc == HA_EREFUSED &&
         strcmp(answer->sqlstate, NO_LEASE_STATE) != 0) {
         pg_log(pg, LOG_LEVEL_WARN, "roles", "%s", answer->text);
     }
-    r->is_asking = false;
-    r->again_at_ms = uv_now(pg->config.loop) + RETRY_MS;
-    pg_session_reset(r->session);
+    pg->roles->again_at_ms = uv_now(pg->config.loop) + RETRY_MS;
+    pg_session_reset(pg->roles->session);
+}
+
+/* Frees `sql`. */
+static void
+ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
+{
+    if (sql->has_failed ||
+        pg_session_ask(pg->roles->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
+        try_later(pg, NULL);
+    }
+    pg_text_free(sql);
 }
 
 static void
 on_changed(void *data, const struct pg_answer *answer)
 {
+    static const char *const DONE[ROLE_COUNT] = {
+        [ROLE_REPLICATION] =
+            "it may log in and replicate now; set the password that the environment has",
+        [ROLE_SUPERUSER] = "set the password that the environment has",
+        [ROLE_SPARE] = "created, for when the superuser cannot log in",
+    };
     struct postgres *pg = data;
+    struct pg_roles *r = pg->roles;
 
-    if (answer->rc == HA_OK) {
-        pg_log(pg,
-               LOG_LEVEL_INFO,
-               "roles",
-               "role %s: set the password that the environment has",
-               role_of(pg, pg->roles->role).name);
+    if (answer->rc != HA_OK) {
+        try_later(pg, answer);
+        return;
     }
-    roles_again(pg, answer); /* and then the look that finds all right */
+    pg_log(pg, LOG_LEVEL_INFO, "roles", "role %s: %s", name_of(pg), DONE[r->role]);
+    r->right |= ROLE_BIT(r->role);
+    if (r->role == ROLE_REPLICATION) {
+        pg_upkeep_start(pg); /* one that was dropped has lost its rights, too */
+    }
 }
 
 /* The server gets the verifier: not even its log can hold the password. */
 static void
-role_change(struct postgres *pg, const struct role *role, bool is_there)
+add_password(struct postgres *pg, struct pg_text *sql)
 {
-    struct pg_text sql = {0};
     struct err err = {0};
-    char *verifier = pg_scram_verifier(role->name, role->password, &err);
+    char *verifier = pg_scram_verifier(name_of(pg), password_of(pg), &err);
 
     if (verifier == NULL) {
         pg_log(pg, LOG_LEVEL_WARN, "roles", "%s", err.text);
-        roles_again(pg, NULL);
+        sql->has_failed = true;
         return;
     }
-    /* No standby is waited for: with the password of before it could not even log in. */
-    pg_text_add(&sql, "SET LOCAL synchronous_commit = local; ");
-    pg_text_add(&sql, is_there ? "ALTER ROLE " : "CREATE ROLE ");
-    pg_text_add_name(&sql, role->name);
-    pg_text_add(&sql, role->is_replication ? " LOGIN REPLICATION PASSWORD " : " PASSWORD ");
-    pg_text_add_literal(&sql, verifier);
+    pg_text_add(sql, " PASSWORD ");
+    pg_text_add_literal(sql, verifier);
     free(verifier);
-    if (sql.has_failed ||
-        pg_session_ask(pg->roles->session, sql.data, TIMEOUT_MS, on_changed, pg) != HA_OK) {
-        roles_again(pg, NULL);
+}
+
+static void
+change(struct postgres *pg, bool is_there)
+{
+    static const char *const ATTRIBUTES[ROLE_COUNT] = {
+        [ROLE_REPLICATION] = " LOGIN REPLICATION CONNECTION LIMIT -1 VALID UNTIL 'infinity'",
+        [ROLE_SUPERUSER] = "",
+        [ROLE_SPARE] = " LOGIN SUPERUSER",
+    };
+    struct pg_text sql = {0};
+
+    /* No standby is waited for: with the role as it was it could not even log in. */
+    pg_text_add(
+        &sql, "SET LOCAL synchronous_commit = local; %s ROLE ", is_there ? "ALTER" : "CREATE");
+    pg_text_add_name(&sql, name_of(pg));
+    pg_text_add(&sql, "%s", ATTRIBUTES[pg->roles->role]);
+    if (pg->roles->role != ROLE_SPARE) {
+        add_password(pg, &sql);
     }
-    pg_text_free(&sql);
+    ask(pg, &sql, on_changed);
+}
+
+/* Nobody is made a superuser again, and a role that somebody else has given the spare one's name
+ * does not become one. */
+static bool
+is_right(const struct postgres *pg, const struct pg_answer *answer)
+{
+    const enum role role = pg->roles->role;
+
+    if (answer->n_rows == 0) {
+        return role == ROLE_SUPERUSER;
+    }
+    if (role == ROLE_REPLICATION && pg_answer_get(answer, 0, COL_MAY_REPLICATE)[0] != 't') {
+        return false;
+    }
+    return role == ROLE_SPARE ||
+           pg_scram_matches(pg_answer_get(answer, 0, COL_PASSWORD), password_of(pg));
 }
 
 static void
 on_seen(void *data, const struct pg_answer *answer)
 {
     struct postgres *pg = data;
-    struct pg_roles *r = pg->roles;
 
     if (answer->rc != HA_OK) {
-        roles_again(pg, answer);
-        return;
+        try_later(pg, answer);
+    } else if (is_right(pg, answer)) {
+        pg->roles->right |= ROLE_BIT(pg->roles->role);
+    } else {
+        change(pg, answer->n_rows > 0);
     }
-    for (r->role = 0; r->role < 2; r->role++) {
-        const struct role role = role_of(pg, r->role);
-        int row = 0;
-
-        while (row < answer->n_rows && strcmp(pg_answer_get(answer, row, 0), role.name) != 0) {
-            row++;
-        }
-        if (!pg_scram_matches(pg_answer_get(answer, row, 1), role.password)) {
-            role_change(pg, &role, row < answer->n_rows);
-            return;
-        }
-    }
-    r->is_right = true;
-    r->is_asking = false;
-    pg_session_reset(r->session);
 }
 
 void
@@ -135,29 +175,37 @@ pg_roles_on_look(struct postgres *pg)
     struct pg_text sql = {0};
 
     if (pg->facts.run != PG_RUN_UP || pg->facts.is_in_recovery) {
-        r->is_right = false;
+        r->right = 0;
         return;
     }
-    if (r->is_right || r->is_asking || pg->look.is_refused ||
-        uv_now(pg->config.loop) < r->again_at_ms || pg_session_is_busy(r->session)) {
+    if (pg->look.is_refused || uv_now(pg->config.loop) < r->again_at_ms ||
+        pg_session_is_busy(r->session)) {
         return;
     }
-    pg_text_add(&sql, "SELECT rolname, rolpassword FROM pg_authid WHERE rolname IN (");
-    pg_text_add_literal(&sql, role_of(pg, 0).name);
-    pg_text_add(&sql, ", ");
-    pg_text_add_literal(&sql, role_of(pg, 1).name);
-    pg_text_add(&sql, ")");
-    if (!sql.has_failed && pg_session_ask(r->session, sql.data, TIMEOUT_MS, on_seen, pg) == HA_OK) {
-        r->is_asking = true;
+    if (r->right == ROLE_BIT(ROLE_COUNT) - 1) {
+        pg_session_reset(r->session);
+        return;
     }
-    pg_text_free(&sql);
+    r->role = (enum role)__builtin_ctz(~r->right);
+    pg_text_add(&sql,
+                "SELECT rolpassword, rolcanlogin AND rolreplication AND rolconnlimit < 0 AND"
+                " coalesce(rolvaliduntil = 'infinity', true) FROM pg_authid WHERE rolname = ");
+    pg_text_add_literal(&sql, name_of(pg));
+    ask(pg, &sql, on_seen);
+}
+
+void
+pg_roles_check(struct postgres *pg)
+{
+    pg->roles->right &= ~ROLE_BIT(ROLE_REPLICATION);
 }
 
 void
 pg_roles_stop(struct postgres *pg)
 {
-    pg->roles->is_right = false;
+    pg->roles->right = 0;
     pg->roles->again_at_ms = 0;
+    pg_session_reset(pg->roles->session);
 }
 
 void
@@ -183,7 +231,7 @@ pg_roles_open(struct postgres *pg, struct err *err)
     if (r == NULL) {
         return err_set(err, HA_ENOMEM, "roles: %s", err_code_text(HA_ENOMEM));
     }
-    rc = pg_postmaster_session(pg, pg->config.run_dir, "postgres", &r->session, err);
+    rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &r->session, err);
     if (rc != HA_OK) {
         free(r);
         return rc;

@@ -1,5 +1,5 @@
 /*
- * pg_roles.h - puts the passwords of the environment into the server.
+ * pg_roles.h - keeps the roles that the cluster needs as it needs them.
  */
 #ifndef HA_POSTGRES_PG_ROLES_H
 #define HA_POSTGRES_PG_ROLES_H
@@ -7,6 +7,9 @@
 #include "base/err.h"
 
 struct postgres;
+
+/* The replication role is looked at again. */
+void pg_roles_check(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
 int pg_roles_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;

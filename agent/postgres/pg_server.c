@@ -420,7 +420,7 @@ pg_server_checkpoint(struct postgres *pg, struct err *err)
 
     if (rc == HA_OK) {
         pg_logical_release(pg); /* on a primary it is the first half of a stop */
-        rc = pg_postmaster_session(pg, pg->config.run_dir, "postgres", &session, err);
+        rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &session, err);
     }
     if (rc == HA_OK) {
         pg_op_use_session(pg, session);

@@ -419,7 +419,7 @@ upstream_open(struct postgres *pg)
         .host = pg->settings.follow,
         .port = pg->config.port,
         .user = pg->config.replication_user,
-        .database = "postgres",
+        .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
         .major = pg->facts.version, /* WAL streams between equals only */
         .connect_ms = CONNECT_MS,
@@ -538,9 +538,9 @@ pg_slots_open(struct postgres *pg, struct err *err)
     if (s == NULL) {
         return err_set(err, HA_ENOMEM, "slots: %s", err_code_text(HA_ENOMEM));
     }
-    rc = pg_postmaster_session(pg, pg->config.run_dir, "postgres", &s->own, err);
+    rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->own, err);
     if (rc == HA_OK) {
-        rc = pg_postmaster_session(pg, pg->config.run_dir, "postgres", &s->users, err);
+        rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->users, err);
     }
     if (rc != HA_OK) {
         pg_session_close(s->own);

@@ -24,7 +24,7 @@ pg_source_ask(
         .host = pg->op.from,
         .port = pg->config.port,
         .user = pg->config.replication_user,
-        .database = "postgres",
+        .database = PG_ANY_DATABASE,
         .passfile = pg->paths.clone_passfile,
         .is_replication = is_replication,
         .connect_ms = CONNECT_MS,

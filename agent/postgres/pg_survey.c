@@ -164,7 +164,7 @@ pg_survey_begin(struct postgres *pg,
         .host = from,
         .port = pg->config.port,
         .user = pg->config.replication_user,
-        .database = "postgres",
+        .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
         .connect_ms = CONNECT_MS,
     };

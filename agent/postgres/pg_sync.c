@@ -442,5 +442,5 @@ pg_sync_open(struct postgres *pg, struct err *err)
     if (pg->sync == NULL) {
         return err_set(err, HA_ENOMEM, "sync: %s", err_code_text(HA_ENOMEM));
     }
-    return pg_postmaster_session(pg, pg->config.run_dir, "postgres", &pg->sync->session, err);
+    return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->sync->session, err);
 }

@@ -9,12 +9,15 @@
 #include "agent/postgres/pg_text.h"
 
 #define TIMEOUT_MS (3600 * 1000)
-#define RETRY_MS 5000
+#define RETRY_MS 1000
+#define DOUBLINGS_MAX 6
 
 struct pg_upkeep {
     struct pg_session *session;
     bool has_granted;
+    bool has_checkpointed; /* the pulse page shows it up to a second later */
     bool is_checkpointing;
+    unsigned n_failures; /* in a row */
     uint64_t at_ms;
 };
 
@@ -25,10 +28,16 @@ on_upkeep(void *data, const struct pg_answer *answer)
     struct pg_upkeep *u = pg->upkeep;
 
     if (answer->rc != HA_OK) {
-        u->at_ms = uv_now(pg->config.loop) + RETRY_MS;
-        pg_log(pg, LOG_LEVEL_WARN, "rewind_source", "%s", answer->text);
-    } else if (!u->is_checkpointing) {
+        u->at_ms = uv_now(pg->config.loop) + ((uint64_t)RETRY_MS << u->n_failures);
+        if (u->n_failures == 0) {
+            pg_log(pg, LOG_LEVEL_WARN, "rewind_source", "%s", answer->text);
+        }
+        u->n_failures += u->n_failures < DOUBLINGS_MAX;
+    } else if (u->is_checkpointing) {
+        u->has_checkpointed = true;
+    } else {
         u->has_granted = true;
+        u->n_failures = 0;
         pg_log(pg, LOG_LEVEL_INFO, "rewind_source", "pg_rewind can use this primary as its source");
     }
     u->is_checkpointing = false;
@@ -69,16 +78,18 @@ ask_grants(struct postgres *pg)
 void
 pg_upkeep_on_look(struct postgres *pg)
 {
-    const uint32_t checkpoint_timeline = pg->look.checkpoint_timeline;
     struct pg_upkeep *u = pg->upkeep;
+    const bool is_checkpoint_due = !u->has_checkpointed && pg->look.checkpoint_timeline != 0 &&
+                                   pg->look.checkpoint_timeline < pg->facts.timeline;
 
     if (pg->look.is_refused || pg->facts.is_in_recovery || pg->facts.run != PG_RUN_UP ||
         pg_session_is_busy(u->session) || uv_now(pg->config.loop) < u->at_ms) {
         return;
     }
-    if (!u->has_granted) {
+    /* Where a GRANT fails, the rights are usually there from an earlier primary. */
+    if (!u->has_granted && (u->n_failures == 0 || !is_checkpoint_due)) {
         ask_grants(pg);
-    } else if (checkpoint_timeline != 0 && checkpoint_timeline < pg->facts.timeline) {
+    } else if (is_checkpoint_due) {
         u->is_checkpointing =
             pg_session_ask(u->session, "CHECKPOINT", TIMEOUT_MS, on_upkeep, pg) == HA_OK;
     }
@@ -90,6 +101,8 @@ void
 pg_upkeep_start(struct postgres *pg)
 {
     pg->upkeep->has_granted = false;
+    pg->upkeep->has_checkpointed = false;
+    pg->upkeep->n_failures = 0;
     pg->upkeep->at_ms = 0;
 }
 

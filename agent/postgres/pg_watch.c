@@ -473,5 +473,5 @@ pg_watch_open(struct postgres *pg, struct err *err)
     pg->watch->page = PULSE_PAGE_NONE;
     (void)uv_timer_init(pg->config.loop, &pg->watch->timer);
     pg->watch->timer.data = pg;
-    return pg_postmaster_session(pg, pg->config.run_dir, "postgres", &pg->watch->session, err);
+    return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->watch->session, err);
 }

@@ -307,6 +307,12 @@ postgres_release_ballast(struct postgres *pg)
 }
 
 void
+postgres_check_roles(struct postgres *pg)
+{
+    pg_roles_check(pg);
+}
+
+void
 postgres_get_facts(const struct postgres *pg, struct pg_facts *facts)
 {
     *facts = pg->facts;

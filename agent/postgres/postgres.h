@@ -133,6 +133,9 @@ void postgres_discard(struct postgres *pg);
 /* Removes the file that keeps room on its disk; it is made anew when there is plenty of it. */
 void postgres_release_ballast(struct postgres *pg);
 
+/* A primary looks at the replication role once more, and puts right what keeps it out. */
+void postgres_check_roles(struct postgres *pg);
+
 void postgres_get_facts(const struct postgres *pg, struct pg_facts *facts);
 
 #endif
