@@ -22,20 +22,21 @@
 #define EFFECTS_MAX 48
 
 enum effect_type {
-    EFFECT_SEND = 1,   /* a message to a member, or to all others */
-    EFFECT_PERSIST,    /* write and sync the durable record */
-    EFFECT_PROPOSE,    /* a command for the log */
-    EFFECT_LEASE,      /* the lease page: PostgreSQL may acknowledge until `deadline` */
-    EFFECT_PG,         /* begin an operation on PostgreSQL */
-    EFFECT_PG_KILL,    /* immediate end of PostgreSQL, whatever it does */
-    EFFECT_PG_WATCH,   /* look at it often, or at leisure */
-    EFFECT_PG_SYNC,    /* whom PostgreSQL waits for before it acknowledges */
-    EFFECT_PG_GATE,    /* clients may enter, or only members */
-    EFFECT_PG_SLOTS,   /* whose replication slots it keeps */
-    EFFECT_PG_DISCARD, /* remove what the data replaced, or keep so many of it */
-    EFFECT_PG_BALLAST, /* remove the file that keeps room on its disk */
-    EFFECT_PG_ROLES,   /* see that the replication role can log in */
-    EFFECT_RAFT_START, /* start Raft as this member, founding first or not */
+    EFFECT_SEND = 1,    /* a message to a member, or to all others */
+    EFFECT_PERSIST,     /* write and sync the durable record */
+    EFFECT_PROPOSE,     /* a command for the log */
+    EFFECT_LEASE,       /* the lease page: PostgreSQL may acknowledge until `deadline` */
+    EFFECT_PG,          /* begin an operation on PostgreSQL */
+    EFFECT_PG_KILL,     /* immediate end of PostgreSQL, whatever it does */
+    EFFECT_PG_WATCH,    /* look at it often, or at leisure */
+    EFFECT_PG_SYNC,     /* whom PostgreSQL waits for before it acknowledges */
+    EFFECT_PG_GATE,     /* clients may enter, or only members */
+    EFFECT_PG_SLOTS,    /* whose replication slots it keeps */
+    EFFECT_PG_DISCARD,  /* remove what the data replaced, or keep so many of it */
+    EFFECT_PG_BALLAST,  /* remove the file that keeps room on its disk */
+    EFFECT_PG_ROLES,    /* see that the replication role can log in */
+    EFFECT_PG_CUT_STOP, /* end what is left of it after its shutdown checkpoint */
+    EFFECT_RAFT_START,  /* start Raft as this member, founding first or not */
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,
     EFFECT_RAFT_REMOVE,

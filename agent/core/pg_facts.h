@@ -87,9 +87,10 @@ struct pg_facts {
     bool misses_wal;    /* its upstream has removed the WAL that it needs */
 
     /* Of the own server only; the status message has no place for them: */
-    uint64_t work;                /* grows while the processes of an operation do something */
-    bool is_held;                 /* replay has paused: a setting is lower than the primary's was */
-    uint8_t detours;              /* enum pg_detour, of the newest session that was tried */
+    uint64_t work;        /* grows while the processes of an operation do something */
+    bool is_held;         /* replay has paused: a setting is lower than the primary's was */
+    uint8_t detours;      /* enum pg_detour, of the newest session that was tried */
+    uint64_t lingers_lsn; /* its shutdown checkpoint, while it does not end after it; else 0 */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
 
     /* While a copy is made, or data are rewound: */

@@ -7,6 +7,8 @@
  */
 #include "agent/core/rules_ending.h"
 
+#include <string.h>
+
 #include "agent/core/effects.h"
 
 #define END_MS_MIN 1500 /* after a clean end the last children have a second for their own */
@@ -30,11 +32,33 @@ is_overdue(const struct core *core)
            mono_sub(core->now, core->ending.since) > (lease > END_MS_MIN ? lease : END_MS_MIN);
 }
 
+/* The successor has the last record; where none is named, every member that streams from here. */
+static bool
+is_last_record_delivered(const struct core *core)
+{
+    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        const struct peer_view *p = &core->peers[i];
+        const bool is_owed = core->state.handover != 0
+                                 ? p->status.id == core->state.handover
+                                 : peer_is_fresh(core, p) && p->status.pg.is_streaming &&
+                                       strcmp(p->status.pg.upstream, core->config.address) == 0;
+
+        if (p->address[0] != 0 && is_owed && p->status.pg.lsn <= core->pg.lingers_lsn) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void
 rules_ending(struct core *core, struct effect_list *fx)
 {
     const bool was_stuck = core->ending.is_stuck;
 
+    if (core->server.op == PG_OP_STOP_FAST && core->pg.lingers_lsn != 0 &&
+        is_last_record_delivered(core)) {
+        (void)effect_push(fx, EFFECT_PG_CUT_STOP);
+    }
     if (!is_ending(core)) {
         core->ending.since = (struct mono){0};
     } else if (core->ending.since.ms == 0) {

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -135,7 +136,13 @@ struct head {
     uint64_t sysid;
     uint32_t version;
     uint32_t catalog;
+    uint32_t state;
+    int64_t time;
+    uint64_t checkpoint_lsn;
 };
+
+#define STATE_SHUT_DOWN 1
+#define STATE_SHUT_DOWN_IN_RECOVERY 2
 
 static int
 head_read(const char *pgdata, struct head *head, struct err *err)
@@ -155,7 +162,7 @@ head_read(const char *pgdata, struct head *head, struct err *err)
     }
     len = pread(fd, head, sizeof *head, 0);
     (void)close(fd);
-    if (len != (ssize_t)sizeof *head || head->sysid == 0) {
+    if (len < (ssize_t)offsetof(struct head, state) || head->sysid == 0) {
         return err_set(err, HA_ECORRUPT, "%s: no system identifier in it", path);
     }
     return HA_OK;
@@ -179,4 +186,15 @@ pg_control_read_catalog(const char *pgdata)
     struct head head = {0};
 
     return head_read(pgdata, &head, NULL) == HA_OK ? head.catalog : 0;
+}
+
+uint64_t
+pg_control_read_shutdown(const char *pgdata)
+{
+    struct head head = {0};
+
+    return head_read(pgdata, &head, NULL) == HA_OK &&
+                   (head.state == STATE_SHUT_DOWN || head.state == STATE_SHUT_DOWN_IN_RECOVERY)
+               ? head.checkpoint_lsn
+               : 0;
 }

@@ -3,7 +3,7 @@
  *
  * The text comes from pg_controldata of the data directory's own major version,
  * run with LC_ALL=C: the file's layout differs between majors. Only its first
- * 16 bytes (system identifier, version of the file, catalog version) are the same
+ * 40 bytes (system identifier, versions, state, time, last checkpoint) are the same
  * in all, and are read directly.
  *
  * pg_control_parse() is pure and fit for hostile input.
@@ -41,5 +41,8 @@ int pg_control_read_sysid(const char *pgdata, uint64_t *sysid, struct err *err) 
 
 /* The catalog version of the data directory, from the same; 0 when the file cannot be read. */
 uint32_t pg_control_read_catalog(const char *pgdata);
+
+/* Where the last checkpoint is, from the same; 0 unless the file says "shut down". */
+uint64_t pg_control_read_shutdown(const char *pgdata);
 
 #endif

@@ -89,6 +89,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.exit_status = 0;
     pg->facts.is_fresh_copy = false;
     pg->facts.misses_wal = false;
+    pg->facts.lingers_lsn = 0;
     pg->facts.is_held = false;
     pg->facts.replay = PG_REPLAY_RUNS;
     pg->facts.lacks_snapshot = false;
@@ -158,6 +159,13 @@ pg_report_detours(struct postgres *pg, uint8_t detours)
         pg->facts.detours = detours;
         pg_report_tell(pg);
     }
+}
+
+void
+pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn)
+{
+    pg->facts.lingers_lsn = shutdown_lsn;
+    pg_report_tell(pg);
 }
 
 void

@@ -430,20 +430,6 @@ pg_server_checkpoint(struct postgres *pg, struct err *err)
 }
 
 int
-pg_server_stop(struct postgres *pg, struct err *err)
-{
-    (void)err;
-    if (pg->postmaster.child == NULL) {
-        pg_op_finish(pg, HA_OK, "%s", "");
-    } else if (pg->facts.run != PG_RUN_STOPPING) {
-        pg_parts_stop(pg);
-        pg_report_run(pg, PG_RUN_STOPPING);
-        pg_child_signal(pg->postmaster.child, SIGINT);
-    }
-    return HA_OK;
-}
-
-int
 pg_server_reload(struct postgres *pg, struct err *err)
 {
     int rc = require_up(pg, false, err);

@@ -20,7 +20,6 @@ void pg_server_followed(struct postgres *pg);
 int pg_server_promote(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_server_promoted(struct postgres *pg);
 int pg_server_checkpoint(struct postgres *pg, struct err *err) HA_MUST_CHECK;
-int pg_server_stop(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 int pg_server_reload(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 #endif

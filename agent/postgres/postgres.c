@@ -25,6 +25,7 @@
 #include "agent/postgres/pg_server.h"
 #include "agent/postgres/pg_slots.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_stop.h"
 #include "agent/postgres/pg_survey.h"
 #include "agent/postgres/pg_swap.h"
 #include "agent/postgres/pg_swap_old.h"
@@ -45,7 +46,7 @@ static const struct pg_op_kind OPERATIONS[PG_OP_COUNT] = {
     [PG_OP_FOLLOW]        = {.text = "follow", .begin = pg_server_follow, .on_look = pg_server_followed},
     [PG_OP_PROMOTE]       = {.text = "promote", .begin = pg_server_promote, .on_look = pg_server_promoted},
     [PG_OP_CHECKPOINT]    = {.text = "checkpoint", .begin = pg_server_checkpoint, .deadline_ms = PG_CHECKPOINT_MS, .gives_way_to = PG_OP_STOP_FAST},
-    [PG_OP_STOP_FAST]     = {.text = "stop_fast", .begin = pg_server_stop},
+    [PG_OP_STOP_FAST]     = {.text = "stop_fast", .begin = pg_stop_begin},
     [PG_OP_RELOAD]        = {.text = "reload", .begin = pg_server_reload},
     [PG_OP_SURVEY]        = {.text = "survey", .request = pg_survey_request},
 };
@@ -258,6 +259,12 @@ postgres_kill(struct postgres *pg, const char *why)
         pg_child_kill(pg->tool.child);
     }
     pg_op_cancel(pg);
+}
+
+void
+postgres_cut_stop(struct postgres *pg)
+{
+    pg_stop_cut(pg);
 }
 
 /* --- what the parts are told --- */

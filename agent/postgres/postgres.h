@@ -136,6 +136,9 @@ void postgres_release_ballast(struct postgres *pg);
 /* A primary looks at the replication role once more, and puts right what keeps it out. */
 void postgres_check_roles(struct postgres *pg);
 
+/* Ends what is left of a server after its shutdown checkpoint; the stop counts as a clean one. */
+void postgres_cut_stop(struct postgres *pg);
+
 void postgres_get_facts(const struct postgres *pg, struct pg_facts *facts);
 
 #endif

@@ -181,6 +181,15 @@ run_pg_roles(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_pg_cut_stop(struct agent *agent, const struct effect *e)
+{
+    (void)e;
+    if (agent->postgres != NULL) {
+        postgres_cut_stop(agent->postgres);
+    }
+}
+
+static void
 run_pg_ballast(struct agent *agent, const struct effect *e)
 {
     (void)e;
@@ -329,6 +338,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_SLOTS] = run_pg_slots,
     [EFFECT_PG_DISCARD] = run_pg_discard,
     [EFFECT_PG_BALLAST] = run_pg_ballast,
+    [EFFECT_PG_CUT_STOP] = run_pg_cut_stop,
     [EFFECT_PG_ROLES] = run_pg_roles,
     [EFFECT_RAFT_START] = run_raft_start,
     [EFFECT_RAFT_TRANSFER] = run_raft_change,

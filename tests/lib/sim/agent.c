@@ -150,6 +150,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         postgres_discard(n);
         break;
     case EFFECT_PG_BALLAST:
+    case EFFECT_PG_CUT_STOP:
     case EFFECT_PG_ROLES:
         break;
     case EFFECT_RAFT_START:
