@@ -91,6 +91,7 @@ struct pg_facts {
     bool is_held;         /* replay has paused: a setting is lower than the primary's was */
     uint8_t detours;      /* enum pg_detour, of the newest session that was tried */
     uint64_t lingers_lsn; /* its shutdown checkpoint, while it does not end after it; else 0 */
+    char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
 
     /* While a copy is made, or data are rewound: */

@@ -284,6 +284,8 @@ explain_serving(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_SUPERUSER_LOCKED_OUT);
     } else if ((core->pg.detours & PG_DETOUR_DATABASE) != 0) {
         core_explain(core, fx, RULE_DATABASE_CLOSED);
+    } else if (core->pg.refused[0] != 0) {
+        core_explain(core, fx, RULE_SETTING_REFUSED, core->pg.refused);
     } else if (core->pg.pending[0] != 0) {
         core_explain(core, fx, RULE_PRIMARY_NEEDS_RESTART, core->pg.pending);
     } else {

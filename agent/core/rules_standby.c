@@ -199,6 +199,8 @@ explain_following(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_NOT_STREAMING);
     } else if (core->pg.lacks_snapshot) {
         core_explain(core, fx, RULE_STANDBY_LACKS_SNAPSHOT);
+    } else if (core->pg.refused[0] != 0) {
+        core_explain(core, fx, RULE_SETTING_REFUSED, core->pg.refused);
     } else if (core->pg.pending[0] != 0) {
         core_explain(core, fx, RULE_STANDBY_NEEDS_RESTART, core->pg.pending);
     } else {

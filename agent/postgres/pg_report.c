@@ -169,6 +169,13 @@ pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn)
 }
 
 void
+pg_report_refused(struct postgres *pg, const char refused[PG_PENDING_MAX])
+{
+    memcpy(pg->facts.refused, refused, sizeof pg->facts.refused);
+    pg_report_tell(pg);
+}
+
+void
 pg_report_held(struct postgres *pg)
 {
     pg->facts.is_held = true;

@@ -25,6 +25,7 @@
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
+#include "agent/postgres/pg_refused.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_state.h"
@@ -56,6 +57,10 @@ on_ended(struct postgres *pg)
 
     if (pg_op_check_canceled(pg) || pg->op.type == PG_OP_NONE ||
         pg_least_ask_again(pg, on_settings_known)) {
+        return;
+    }
+    if (pg_refused_try_next(pg)) {
+        on_settings_known(pg, false);
         return;
     }
     pg_log_tail(pg, tail, sizeof tail);

@@ -59,6 +59,7 @@ struct postgres {
     struct pg_upkeep *upkeep;           /* pg_upkeep.c */
     struct pg_canary *canary;           /* pg_canary.c */
     struct pg_work *work;               /* pg_work.c */
+    struct pg_refused *refused;         /* pg_refused.c */
     struct pg_roles *roles;             /* pg_roles.c */
     struct pg_slots_control *slots;     /* pg_slots.c */
     struct pg_sync_control *sync;       /* pg_sync.c */

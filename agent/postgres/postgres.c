@@ -19,6 +19,7 @@
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_probe_host.h"
+#include "agent/postgres/pg_refused.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_rewind.h"
 #include "agent/postgres/pg_roles.h"
@@ -41,8 +42,8 @@ static const struct pg_op_kind OPERATIONS[PG_OP_COUNT] = {
     [PG_OP_INITDB]        = {.text = "initdb", .begin = pg_initdb_begin, .end = pg_initdb_end},
     [PG_OP_CLONE]         = {.text = "clone", .begin = pg_clone_begin, .end = pg_clone_end},
     [PG_OP_REWIND]        = {.text = "rewind", .begin = pg_rewind_begin, .end = pg_rewind_end},
-    [PG_OP_START_PRIMARY] = {.text = "start_primary", .begin = pg_server_start, .on_look = pg_server_started_primary},
-    [PG_OP_START_STANDBY] = {.text = "start_standby", .begin = pg_server_start, .on_look = pg_server_started_standby},
+    [PG_OP_START_PRIMARY] = {.text = "start_primary", .begin = pg_server_start, .on_look = pg_server_started_primary, .end = pg_refused_end},
+    [PG_OP_START_STANDBY] = {.text = "start_standby", .begin = pg_server_start, .on_look = pg_server_started_standby, .end = pg_refused_end},
     [PG_OP_FOLLOW]        = {.text = "follow", .begin = pg_server_follow, .on_look = pg_server_followed},
     [PG_OP_PROMOTE]       = {.text = "promote", .begin = pg_server_promote, .on_look = pg_server_promoted},
     [PG_OP_CHECKPOINT]    = {.text = "checkpoint", .begin = pg_server_checkpoint, .deadline_ms = PG_CHECKPOINT_MS, .gives_way_to = PG_OP_STOP_FAST},
@@ -60,6 +61,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_slots_open, .on_look = pg_slots_on_look, .stop = pg_slots_stop, .close = pg_slots_close, .free = pg_slots_free},
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close, .free = pg_logical_free,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
+    {.open = pg_refused_open, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .close = pg_upkeep_close, .free = pg_upkeep_free},
     {.open = pg_sync_open, .start = pg_sync_start, .on_look = pg_sync_on_look, .stop = pg_sync_stop, .close = pg_sync_close, .free = pg_sync_free,
