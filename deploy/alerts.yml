@@ -83,6 +83,22 @@ groups:
           summary: "the server of {{ $labels.instance }} needs an operator: rule {{ $value }}"
           description: "Data, disk, start or copy: hactl explain says which, docs/rules.md what to do."
 
+      - alert: HawserNotReady
+        expr: max by (scope) (hawser_ready) == 0 and max by (scope) (hawser_members) > 2
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }} is not ready for a failover"
+          description: "The first line of hactl status says why."
+
+      - alert: HawserWaitsForOperator
+        expr: hawser_waits_for_operator == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} waits for an operator"
+          description: "hactl explain says what to do."
+
       - alert: HawserPaused
         expr: max by (scope) (patroni_is_paused) == 1
         for: 1h

@@ -299,9 +299,11 @@ choose_synchronous(struct core *core,
 
 /* Before one is chosen the standbys disconnect from the old primary: what they have does not change
  * any more then, and that primary can finish no synchronous commit behind the choice. */
-static void
-fail_over(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
+void
+governor_fail_over(struct core *core, struct effect_list *fx)
 {
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
     const struct state *s = &core->state;
     const struct candidate *d = candidate_declared(core, list, n);
     const struct candidate *proven = proven_successor(core, list, n);
@@ -448,7 +450,7 @@ governor_step(struct core *core, struct effect_list *fx)
         governor_explain(core, fx, RULE_PAUSED);
         return;
     }
-    fail_over(core, fx, list, n);
+    governor_fail_over(core, fx);
 }
 
 void

@@ -8,6 +8,9 @@
 
 void governor_step(struct core *core, struct effect_list *fx);
 
+/* The part of it that chooses a successor, when the holder is lost and the cluster not paused. */
+void governor_fail_over(struct core *core, struct effect_list *fx);
+
 /* A planned switchover was called off: the next one waits for a while. */
 void governor_on_handover_off(struct core *core);
 

@@ -8,6 +8,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/governor.h"
 #include "agent/core/proposer.h"
+#include "base/require.h"
 #include "store/apply.h"
 
 #define ROUNDS_MAX 16 /* changes of members come first, one in each */
@@ -39,14 +40,14 @@ add(struct plan *plan, uint16_t rule, const char *fmt, ...)
 
 /* A rule logs itself when it is news, so it is made news; behind a proposal stands why it was. */
 static struct decision
-decide(struct core *copy, struct effect_list *fx)
+decide(struct core *copy, struct effect_list *fx, void (*step)(struct core *, struct effect_list *))
 {
     struct decision d = {0};
 
     governor_explain_again(copy);
     proposer_skip_waiting(copy);
     fx->n = 0;
-    governor_step(copy, fx);
+    step(copy, fx);
     for (uint32_t i = 0; i < fx->n; i++) {
         const struct effect *e = &fx->at[i];
 
@@ -177,6 +178,7 @@ note_failover(const struct core *copy, const struct command *c, struct plan *pla
         s->is_vacant && s->final_lsn != 0 && copy->governor.freeze_reign != s->reign;
 
     plan->kind = PLAN_FAILOVER;
+    plan->successor = c->appoint.holder;
     add(plan,
         0,
         s->sysid == 0 ? "%s founds the data and opens reign %llu"
@@ -272,7 +274,7 @@ core_plan(const struct core *core, const struct event *request, struct plan *out
     note_primary(core, out);
     is_news = note_request(&core->state, &copy.state, out);
     for (unsigned round = 0; round < ROUNDS_MAX; round++) {
-        d = decide(&copy, &fx);
+        d = decide(&copy, &fx, governor_step);
         if (d.proposal == NULL && !let_standbys_act(&copy)) {
             break;
         }
@@ -295,4 +297,44 @@ core_plan(const struct core *core, const struct event *request, struct plan *out
     }
     note_wait(&copy, &d, is_news, out);
     return HA_OK;
+}
+
+/* ---- the loss of the primary ---- */
+
+/* What it said last stays known, as it would. */
+static void
+silence_holder(struct core *copy)
+{
+    copy->was_holder_live = true;
+    if (copy->state.holder == copy->durable.id) {
+        copy->status_at = (struct mono){0};
+    }
+    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        if (copy->peers[i].status.id == copy->state.holder) {
+            copy->peers[i].heard_at = mono_add(copy->now, -2 * (int64_t)STATUS_FRESH_MS);
+        }
+    }
+}
+
+void
+core_plan_loss(const struct core *core, uint8_t failover, struct plan *out)
+{
+    struct core copy = *core;
+    struct effect_list fx;
+    struct decision d;
+    unsigned round = 0;
+
+    REQUIRE(core->state.is_opened && !core->state.is_vacant, "only a primary can be lost");
+    memset(out, 0, sizeof *out);
+    copy.state.declaration.failover = failover;
+    silence_holder(&copy);
+    do {
+        d = decide(&copy, &fx, governor_fail_over);
+    } while (d.proposal == NULL && let_standbys_act(&copy) && ++round < ROUNDS_MAX);
+    if (d.proposal == NULL) {
+        note_wait(&copy, &d, false, out);
+    } else {
+        note_failover(&copy, d.proposal, out);
+        ENSURE(out->successor != core->state.holder, "a lost member does not succeed itself");
+    }
 }

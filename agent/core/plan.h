@@ -37,6 +37,7 @@ struct plan {
     uint8_t kind;                 /* enum plan_kind */
     char from[HA_ADDRESS_MAX];    /* who is the primary; "" = nobody */
     char primary[HA_ADDRESS_MAX]; /* who is declared after the request */
+    uint64_t successor;           /* PLAN_FAILOVER: who is appointed */
     uint32_t n_steps;
     struct plan_step steps[PLAN_STEPS_MAX];
     struct plan_step waits; /* PLAN_WAITS: the rule that does, and what for */
@@ -46,5 +47,10 @@ struct plan {
 
 /* `request` is an EVENT_REQUEST to declare, to pause or to resume. */
 int core_plan(const struct core *core, const struct event *request, struct plan *out) HA_MUST_CHECK;
+
+/* What would come of the loss of the holder's node under that policy (FAILOVER_*):
+ * PLAN_FAILOVER or PLAN_WAITS. Any member can ask: it judges as if it led Raft. The reign is open,
+ * the cluster not paused, and a majority would be left. */
+void core_plan_loss(const struct core *core, uint8_t failover, struct plan *out);
 
 #endif

@@ -43,3 +43,45 @@ rule_text(uint16_t rule)
         return "";
     }
 }
+
+bool
+rule_waits_for_operator(uint16_t rule)
+{
+    static const uint16_t RULES[] = {
+        RULE_STATE_DISK_FAILS,
+        RULE_LOG_TAKES_NOTHING,
+        RULE_RECOVERY_HANGS,
+        RULE_TOO_OLD,
+        RULE_FOUNDER_UNREADABLE,
+        RULE_DATA_ELSEWHERE,
+        RULE_NOT_A_MEMBER,
+        RULE_PAUSED,
+        RULE_PRIMARY_LOST,
+        RULE_DECLARED_UNFIT,
+        RULE_NO_STANDBY_FIT,
+        RULE_COMMITS_UNACCOUNTED,
+        RULE_LAGS_TOO_MUCH,
+        RULE_PRIMARY_DATA_UNREADABLE,
+        RULE_PRIMARY_DOES_NOT_START,
+        RULE_SYNC_COMMIT_OFF,
+        RULE_SUPERUSER_LOCKED_OUT,
+        RULE_DATABASE_CLOSED,
+        RULE_SETTING_REFUSED,
+        RULE_SICK,
+        RULE_KILL_HANGS,
+        RULE_STANDBY_DATA_UNREADABLE,
+        RULE_CANNOT_COPY,
+        RULE_REBUILD_OVERDUE,
+        RULE_REPLAY_PAUSED,
+        RULE_REPLAY_DELAYED,
+        RULE_STANDBY_DOES_NOT_START,
+        RULE_INITDB_FAILS,
+    };
+
+    for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {
+        if (RULES[i] == rule) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -52,4 +52,7 @@ const char *rule_to_do(uint16_t rule);
 /* Its text, with the places for its values; "" of a number that is none of a rule. */
 const char *rule_text(uint16_t rule);
 
+/* What it says lasts until somebody does what rule_to_do() says. */
+bool rule_waits_for_operator(uint16_t rule);
+
 #endif

@@ -18,6 +18,8 @@
 
 #include "agent/core/core.h"
 #include "agent/core/plan.h"
+#include "agent/core/readiness.h"
+#include "agent/core/rules.h"
 #include "agent/net/http.h"
 #include "base/mono.h"
 

@@ -191,6 +191,23 @@ put_hawser(struct page *page, const struct picture *p)
     metric(page, "hawser_log_lost", "counter", "Log lines that were dropped.", p->view->log_lost);
 }
 
+static void
+put_readiness(struct page *page, const struct core *core)
+{
+    struct readiness r;
+
+    core_readiness(core, &r);
+    gauge(page, "hawser_ready", "1 if a standby could take over from the primary now.", r.is_ready);
+    if (r.is_ready) {
+        gauge(
+            page, "hawser_ready_lost_bytes", "Acknowledged WAL that it would lack.", r.lost_bytes);
+    }
+    gauge(page,
+          "hawser_waits_for_operator",
+          "1 if this member, or the governor on it, waits for an operator.",
+          rule_waits_for_operator(core->rule) || rule_waits_for_operator(core->governor_rule));
+}
+
 char *
 api_metrics_text(const struct picture *p)
 {
@@ -203,5 +220,6 @@ api_metrics_text(const struct picture *p)
     make_labels(&page, p->view->core->config.name);
     put_patroni(&page, p);
     put_hawser(&page, p);
+    put_readiness(&page, p->view->core);
     return page.text;
 }

@@ -403,6 +403,24 @@ level_json(const struct core *core)
     return o;
 }
 
+static json_t *
+readiness_json(const struct picture *p)
+{
+    json_t *o = json_object();
+    struct readiness r;
+
+    core_readiness(p->view->core, &r);
+    put_bool(o, "is_ready", r.is_ready);
+    put_text(o, "text", r.text);
+    if (r.is_ready) {
+        put_text_or_null(o, "successor", picture_address(p, r.successor));
+        put_bool(o, "needs_operator", r.needs_operator);
+        put_bool(o, "is_lossless", r.is_lossless);
+        put_u64(o, "lost_bytes", r.lost_bytes);
+    }
+    return o;
+}
+
 json_t *
 api_status_json(const struct picture *p)
 {
@@ -431,6 +449,7 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "raft", raft_json(p));
     (void)json_object_set_new(o, "governor", governor_json(core));
     (void)json_object_set_new(o, "sync", api_sync_json(p));
+    (void)json_object_set_new(o, "readiness", readiness_json(p));
     for (size_t i = 0; i < p->n; i++) {
         (void)json_array_append_new(members, member_json(p, &p->members[i]));
     }

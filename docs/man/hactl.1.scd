@@ -153,7 +153,8 @@ the answer with the newest reign: an agent that is isolated knows an older one.
 
 # EXIT STATUS
 
-0 yes, done; 1 no, not yet; 2 wrong usage; 3 no agent answers; 4 refused.
+0 yes, done; 1 no, not yet; 2 wrong usage; 3 no agent answers; 4 refused; 5, of
+*status* only: there is a primary, but the cluster is not ready for a failover.
 
 # EXAMPLES
 

@@ -160,3 +160,28 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations: {summary: "a loses lines of its log: its reader is slow"}
+
+  - name: nobody could take over, and a member waits for an operator; two members never could
+    interval: 15s
+    input_series:
+      - {series: 'hawser_ready{scope="s",instance="a"}', values: '1 0+0x40'}
+      - {series: 'hawser_members{scope="s",instance="a"}', values: '3+0x40'}
+      - {series: 'hawser_ready{scope="pair",instance="p"}', values: '0+0x40'}
+      - {series: 'hawser_members{scope="pair",instance="p"}', values: '2+0x40'}
+      - {series: 'hawser_waits_for_operator{scope="s",instance="a"}', values: '0 1+0x40'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HawserNotReady}  # a standby restarts
+      - eval_time: 3m
+        alertname: HawserNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s}
+            exp_annotations:
+              summary: "s is not ready for a failover"
+              description: "The first line of hactl status says why."
+      - eval_time: 6m
+        alertname: HawserWaitsForOperator
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a waits for an operator"
+              description: "hactl explain says what to do."

@@ -220,7 +220,7 @@ def the_status_says_how_to_have_a_primary_again(run):
     lab = run.cluster()
     n1 = lab.wait_primary()
     w = run.writers(lab)
-    check(lab.hactl("status").returncode == 0, "exit status is not 0 with a primary")
+    labs.wait_for("exit status 0 with a primary", lambda: lab.hactl("status").returncode == 0)
     n1.power_off()
     run.note(type_what_status_says(lab, ["No primary", n1.ip, "does not answer", "switchover"]))
     second = lab.wait_primary()

@@ -223,7 +223,7 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
     """deploy/hawser status, logs, secrets, declare: what they say is so, and no task restarts."""
     old, new = stack.primary, other(stack, stack.primary)
     tasks = task_ids(stack)
-    told = stack.script("status").stdout
+    told = stack.script("status", check_status=False).stdout
     check(re.search(rf"{old.name} +\| +{old.ip} +\| Primary +\| running", told), told)
     check(told.count("| Replica | streaming |") == len(stack.members) - 1, told)
     for words, wanted in ((["logs"], " ev="), (["logs", "pgpool"], "pgpool: "),

@@ -144,6 +144,12 @@ scene_healthy(struct core *core, unsigned self)
     core->state_index = 42;
     core->raft.role = self == 1 ? RAFT_ROLE_LEADER : RAFT_ROLE_FOLLOWER;
     core->raft.is_ready = self == 1;
+    for (size_t i = 0; s->members[i].id != 0; i++) {
+        core->raft.servers[i].id = s->members[i].id;
+        core->raft.servers[i].is_voter = true;
+        SCENE_TEXT(core->raft.servers[i].address, s->members[i].address);
+        core->raft.n_servers++;
+    }
     core->raft.term = 7;
     core->raft.leader = s->members[1].id;
     core->durable.id = s->members[self].id;

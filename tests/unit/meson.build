@@ -54,6 +54,7 @@ unit_tests = {
   'recover': [core_dep],
   'pcp_wire': [pcp_wire_dep],
   'plan': [corelab_dep],
+  'readiness': [corelab_dep],
   'pg_control': [pg_dep],
   'pg_initdb_args': [pg_dep],
   'pg_owned': [pg_dep],

@@ -13,6 +13,7 @@ import run_tests  # noqa: E402
 NEXT = f"{harness.ROOT}/build-next"
 WRITERS = 2       # for each node; sessions cost a starved machine more than writes do
 WRITERS_S = 3600  # longer than any case
+NOT_READY = 5  # of hactl status, for a moment after each move
 STOP_S = 120  # stop_grace_period of deploy/stack.yml
 
 
@@ -109,7 +110,7 @@ def wait_level(lab, level):
 
 def hactl_does(lab, *words):
     done = lab.hactl(*words)
-    check(done.returncode == 0, f"hactl {' '.join(words)}: {done.stdout}{done.stderr}")
+    check(done.returncode in (0, NOT_READY), f"hactl {' '.join(words)}: {done.stdout}{done.stderr}")
     return done.stdout
 
 

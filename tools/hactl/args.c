@@ -108,7 +108,8 @@ args_help(FILE *to)
         (void)fprintf(to, "  %-18s %s\n", left, OPTIONS[i].help);
     }
     (void)fprintf(to,
-                  "\nExit status: 0 yes, 1 no, 2 wrong usage, 3 no agent answers, 4 refused.\n");
+                  "\nExit status: 0 yes, 1 no, 2 wrong usage, 3 no agent answers, 4 refused,\n"
+                  "5 (status) not ready for a failover.\n");
 }
 
 void

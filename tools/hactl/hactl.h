@@ -27,6 +27,7 @@ enum exit_status {
     EXIT_USAGE = 2,
     EXIT_UNREACHABLE = 3,
     EXIT_REFUSED = 4,
+    EXIT_NOT_READY = 5, /* there is a primary, and its loss would not end well */
 };
 
 enum color_choice { COLOR_AUTO = 0, COLOR_ALWAYS, COLOR_NEVER };

@@ -156,9 +156,29 @@ print_head(const struct context *c, const struct advice *advice)
                   c->has_color ? "\x1b[0m" : "");
 }
 
+/* Next to that: what if the primary died now? An agent of an earlier version does not say. */
+static enum exit_status
+judge_readiness(const struct context *c, const json_t *best)
+{
+    const json_t *readiness = json_object_get(best, "readiness");
+    const bool is_bad = json_is_false(json_object_get(readiness, "is_ready"));
+    const bool is_colored = is_bad && c->has_color;
+
+    if (!c->options.is_json) {
+        (void)fprintf(
+            c->out,
+            "%s%s for a failover: %s%s\n",
+            is_colored ? "\x1b[33;1m" : "",
+            is_bad ? "NOT READY" : "Ready",
+            is_bad || picture_bool(readiness, "is_ready") ? picture_word(readiness, "text") : "?",
+            is_colored ? "\x1b[0m" : "");
+    }
+    return is_bad ? EXIT_NOT_READY : EXIT_YES;
+}
+
 /* Asks, and shows the cluster one way or another; EXIT_NO while it has no primary. */
 static enum exit_status
-show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to))
+show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to), bool has_verdict)
 {
     enum exit_status status = EXIT_UNREACHABLE;
     struct answers answers;
@@ -168,7 +188,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to))
     if (best != NULL) {
         const bool is_lost = advise(&answers, best, &advice);
 
-        status = is_lost ? EXIT_NO : EXIT_YES;
+        status = is_lost ? EXIT_NO : has_verdict ? judge_readiness(c, best) : EXIT_YES;
         if (is_lost && c->options.is_json) {
             print_advised(c, best, &advice);
         } else if (c->options.is_json) {
@@ -220,14 +240,14 @@ verb_status(struct context *c)
     void (*const render)(const json_t *, FILE *) =
         c->has_color ? render_colored_status : render_plain_status;
     const int64_t begun = client_now_ms();
-    enum exit_status status = show_cluster(c, render);
+    enum exit_status status = show_cluster(c, render, true);
 
     while (c->options.is_watching &&
            (c->options.timeout_ms == 0 || client_now_ms() - begun < c->options.timeout_ms)) {
         (void)fflush(c->out);
         client_sleep_ms(WATCH_MS);
         (void)fputs(c->has_color ? "\x1b[H\x1b[2J" : "\n", c->out);
-        status = show_cluster(c, render);
+        status = show_cluster(c, render, true);
     }
     return status;
 }
@@ -253,7 +273,7 @@ verb_members(struct context *c)
 enum exit_status
 verb_topology(struct context *c)
 {
-    return show_cluster(c, render_topology);
+    return show_cluster(c, render_topology, false);
 }
 
 /* Of the histories, the one that goes on longest. */

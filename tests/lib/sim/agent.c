@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/readiness.h"
 #include "base/level.h"
 #include "store/durable.h"
 #include "tests/lib/sim/sim.h"
@@ -207,7 +208,11 @@ agent_give(struct sim_node *n, struct event *event)
     event->wall_ms = (uint64_t)(sim->now / SIM_MS) + 1000;
     decide_step(&n->core, event, &sim->effects);
     ENSURE(mono_before(event->now, core_wakeup_at(&n->core)), "what is due was done");
-    sim->n_steps++;
+    if (++sim->n_steps % READINESS_EVERY == 0) { /* anybody may ask for it, in any state */
+        struct readiness r;
+
+        core_readiness(&n->core, &r);
+    }
     for (uint32_t i = 0; i < sim->effects.n; i++) {
         run_effect(n, &sim->effects.at[i]);
     }
