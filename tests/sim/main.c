@@ -206,11 +206,12 @@ run_many(const struct options *o, struct result *r)
         n_failed += r->is_broken;
         if (r->is_broken) {
             printf("seed %" PRIu64 ": %s\n    sim --seed %" PRIu64 " --faults-ms %" PRId64
-                   " --trace\n",
+                   " --trace%s\n",
                    seed,
                    r->broken,
                    seed,
-                   o->faults_ms);
+                   o->faults_ms,
+                   o->is_mixed ? " --mixed" : "");
             (void)fflush(stdout);
         }
         if (o->stop_after != 0 && n_failed >= o->stop_after) {

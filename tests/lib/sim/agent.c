@@ -395,7 +395,10 @@ agent_die(struct sim_node *n, bool with_power)
         (void)rc; /* nobody hears of it */
     }
     n->is_on = false;
-    n->promised_until = sim_true_at(n, n->core.promise.until.ms);
+    /* A pause that stops the clock sets it back by its whole length when it begins. */
+    const int64_t set_back_ms = n->core.now.ms - sim_local_ms(n);
+    n->promised_until =
+        sim_true_at(n, n->core.promise.until.ms - (set_back_ms > 0 ? set_back_ms : 0));
     n->is_wanted = n->is_wanted && !sim->is_staged;
     network_raft_end(n, with_power);
     n->is_ending = false;
