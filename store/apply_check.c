@@ -87,7 +87,7 @@ check_member_is_untouched(const struct member *a, uint32_t type, const struct me
         return;
     }
     ENSURE(b->joined == a->joined && b->kind == a->kind && strcmp(a->address, b->address) == 0,
-           "INV-6: who has another address, kind or beginning has another id");
+           "INV-6: a member that has another address, kind or beginning has another id");
     ENSURE(a->nonce == 0 || b->nonce == a->nonce, "a member that lost its disk is another member");
     ENSURE((type & BIT(COMMAND_DECLARE)) != 0 || b->declared == a->declared,
            "only a member itself says what it declared last");
@@ -159,10 +159,10 @@ check_recovered(const struct state *a, const struct command *c, const struct sta
 
     ENSURE(b->era > a->era, "a force begins an era");
     ENSURE(state_count_members(b) == 1 && b->settled_generation == b->members_generation,
-           "who is forced goes on alone");
+           "a member that is forced goes on alone");
     ENSURE(b->reign == a->reign + (is_kept ? 0 : RECOVER_REIGN_GAP) && (is_kept || b->is_vacant),
            "INV-2: reigns that others may have begun are skipped");
-    ENSURE(b->sync_count == 0, "who has which writes is what the operator says");
+    ENSURE(b->sync_count == 0, "after a force the record of synchronous standbys is empty");
 }
 
 static void
@@ -176,7 +176,7 @@ check_effect(const struct state *a, const struct command *c, const struct state 
         break;
     case COMMAND_REGISTER:
         ENSURE(state_member_at(b, c->member_register.address)->nonce != 0,
-               "who registered can be told from its double");
+               "a member that registered can be told from its double");
         break;
     case COMMAND_DECLARE:
         ENSURE(c->declare.declarer[0] != 0 ||

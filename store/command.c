@@ -122,6 +122,14 @@ put_vacate(struct codec_writer *w, const struct command *c)
 }
 
 static void
+put_declare(struct codec_writer *w, const struct command *c)
+{
+    codec_put_text(w, c->declare.declarer);
+    declaration_put(w, &c->declare.declaration);
+    codec_put_bool(w, c->declare.is_anew);
+}
+
+static void
 put_body(struct codec_writer *w, const struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -133,9 +141,7 @@ put_body(struct codec_writer *w, const struct command *c)
         put_register(w, c);
         break;
     case COMMAND_DECLARE:
-        codec_put_text(w, c->declare.declarer);
-        declaration_put(w, &c->declare.declaration);
-        codec_put_bool(w, c->declare.is_anew);
+        put_declare(w, c);
         break;
     case COMMAND_MEMBER_ADD:
     case COMMAND_MEMBER_REMOVE:
@@ -245,6 +251,14 @@ get_vacate(struct codec_reader *r, struct command *c)
 }
 
 static void
+get_declare(struct codec_reader *r, struct command *c)
+{
+    codec_get_text(r, c->declare.declarer, sizeof c->declare.declarer);
+    declaration_get(r, &c->declare.declaration);
+    c->declare.is_anew = codec_get_bool(r);
+}
+
+static void
 get_body(struct codec_reader *r, struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -256,9 +270,7 @@ get_body(struct codec_reader *r, struct command *c)
         get_register(r, c);
         break;
     case COMMAND_DECLARE:
-        codec_get_text(r, c->declare.declarer, sizeof c->declare.declarer);
-        declaration_get(r, &c->declare.declaration);
-        c->declare.is_anew = codec_get_bool(r);
+        get_declare(r, c);
         break;
     case COMMAND_MEMBER_ADD:
     case COMMAND_MEMBER_REMOVE:

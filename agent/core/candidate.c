@@ -132,6 +132,25 @@ candidate_has_more(const struct pg_facts *a, const struct pg_facts *b)
     return a->timeline != b->timeline ? a->timeline > b->timeline : a->lsn > b->lsn;
 }
 
+uint64_t
+candidate_lag_beyond_max(const struct core *core,
+                         const struct candidate *best,
+                         const struct candidate *old)
+{
+    const uint64_t max_lag = core->state.declaration.max_lag;
+    /* In a state that only its later version knows it may have run: what it had counts. */
+    const bool was_up = old != NULL && old->status != NULL &&
+                        (old->status->pg.run == PG_RUN_UP || old->status->pg.run == PG_RUN_UNKNOWN);
+    const uint64_t lag = was_up && old->status->pg.lsn > best->status->pg.lsn
+                             ? old->status->pg.lsn - best->status->pg.lsn
+                             : 0;
+
+    if (max_lag != 0 && lag > max_lag && old->status->pg.timeline == best->status->pg.timeline) {
+        return lag;
+    }
+    return 0;
+}
+
 /* True when `a` goes before `b`. Each line decides only when the lines above tie. */
 static bool
 goes_before(const struct core *core, const struct candidate *a, const struct candidate *b)
@@ -174,7 +193,7 @@ best_of(const struct core *core, const struct candidate *list, size_t n, bool is
             best = &list[i];
         }
     }
-    ENSURE(best == NULL || best->is_fresh, "who does not answer is not chosen");
+    ENSURE(best == NULL || best->is_fresh, "a member that does not answer is not chosen");
     return best;
 }
 

@@ -11,7 +11,7 @@ check_lease(const struct core *core)
     ENSURE(lease->deadline.ms == 0 || core->durable_saved.opened_reign == lease->reign,
            "INV-4: opened is on disk before a lease counts");
     ENSURE(!core_has_lease(core) || core->state.holder == core->durable.id,
-           "INV-2: who has a lease is the holder");
+           "INV-2: a member that has a lease is the holder");
     ENSURE(!core_has_lease(core) || core->vacate.reign != core->state.reign,
            "INV-5: a reign that is given back is not leased");
 }
@@ -31,7 +31,7 @@ check_promise(const struct core *core)
     ENSURE(p->released_at.ms == 0 || mono_reached(core->now, p->until),
            "INV-5: a promise that was released is over");
     ENSURE(!p->is_waiting || core->durable.promised_reign >= p->waiting.reign,
-           "INV-4: who waits for the disk is in the record that is written");
+           "INV-4: a request that waits for the disk is in the record that is written");
 }
 
 /* Who this member is changes only where it begins again. */
@@ -47,9 +47,10 @@ check_identity(const struct core *core)
            "a directory has one nonce until it begins again");
     ENSURE(now->cluster_id == saved->cluster_id || saved->cluster_id == 0,
            "a directory belongs to one cluster");
-    ENSURE(!core->is_forgetting || !core_is_holder(core), "who begins again holds nothing");
+    ENSURE(!core->is_forgetting || !core_is_holder(core),
+           "a member that begins again holds nothing");
     ENSURE(!core->is_forgetting || now->cluster_id != 0,
-           "who begins again founds no second cluster");
+           "a member that begins again founds no second cluster");
     ENSURE((now->promised_reign == 0) == (now->promised_ms == 0),
            "INV-1: a start waits for what was promised, and only then");
 }
@@ -67,10 +68,10 @@ check_durable(const struct core *core)
     ENSURE(now->frozen_epoch >= saved->frozen_epoch, "INV-9: a frozen epoch is never taken back");
     ENSURE(now->boots == saved->boots && core->seq >> 32 == now->boots,
            "INV-1: no number of a question comes back after a restart");
-    ENSURE(now->id != 0 || !core_is_holder(core), "who has no id holds nothing");
+    ENSURE(now->id != 0 || !core_is_holder(core), "a member that has no id holds nothing");
     ENSURE(now->is_recovering || (!now->is_failover && now->n_dead == 0),
            "an operator's force ends with all that was named");
-    ENSURE(!core->is_forgetting || now->id == 0, "who begins again has no id");
+    ENSURE(!core->is_forgetting || now->id == 0, "a member that begins again has no id");
 }
 
 static void
@@ -115,10 +116,11 @@ check_machines(const struct core *core)
            "a restart was asked for");
     ENSURE(core_is_stopping(core) || core->stop.vacated == 0,
            "only a stop gives a reign back on the way out");
-    ENSURE(core->proposer.token == 0 || core->proposer.is_busy, "who waits for a proposal has one");
+    ENSURE(core->proposer.token == 0 || core->proposer.is_busy,
+           "an operator who waits for a proposal has one");
     ENSURE(!core->is_raft_alone || core->is_raft_started, "Raft that is alone runs");
     ENSURE(core->recover.token == 0 || core->durable.is_recovering,
-           "who waits for a force has one under way");
+           "an operator who waits for a force has one under way");
     ENSURE(core->governor.freeze_reign <= core->state.reign &&
                core->standby.frozen_reign <= core->state.reign,
            "INV-3: no standby freezes for a reign that has not begun");
@@ -134,7 +136,7 @@ check_waits(const struct core *core)
     ENSURE(core->proposer.token == 0 || !core->proposer.request.is_set,
            "operators' requests are proposed one after the other");
     ENSURE(core->survey.token == 0 || core->survey.machine.state == SURVEY_ASKED,
-           "who waits for a survey has one under way");
+           "an operator who waits for a survey has one under way");
     ENSURE(!core->rebuild.is_wished || core->rebuild.machine.state == REBUILD_DUE,
            "a rebuild that an operator asked for is due");
     ENSURE(g->fetch_member == 0 || g->freeze_reign != 0,
@@ -180,10 +182,10 @@ check_message(const struct core *core, const struct message *m)
     } else if (m->type == MESSAGE_RELEASE) {
         ENSURE(m->release.reign <= saved->released_reign,
                "INV-4: a release is on disk before it leaves");
-        ENSURE(!core_has_lease(core), "S1: who gives its lease back has none");
+        ENSURE(!core_has_lease(core), "S1: a member that gives its lease back has none");
     } else if (m->type == MESSAGE_STATUS) {
         ENSURE(m->status.frozen_epoch == saved->frozen_epoch,
-               "INV-4: that a standby let go is on disk before it is said");
+               "INV-4: a freeze is on disk before it is reported");
         ENSURE(m->status.lapsed_reign == 0 || core->promise.reign != core->state.reign ||
                    core->promise.holder != core->state.holder ||
                    mono_reached(core->now, core->promise.until),
@@ -239,7 +241,7 @@ check_leader(const struct core *core, const struct effect *e)
         ENSURE(e->raft_server.id != core->durable.id, "a leader of Raft does not remove itself");
     } else if (e->type == EFFECT_RAFT_TRANSFER) {
         ENSURE(core->raft.is_ready && e->raft_server.id != core->durable.id,
-               "who leads Raft gives that to another member");
+               "a member that leads Raft gives that to another member");
     } else if (e->type == EFFECT_GATEWAY) {
         ENSURE(core->raft.is_ready || e->gateway.n_ops == 0,
                "gateways hear of the primary from one member");

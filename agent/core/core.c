@@ -121,7 +121,7 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
         effect_log(fx,
                    LOG_LEVEL_INFO,
                    0,
-                   "vacant",
+                   "primary_stopped",
                    "reign %llu is vacant; its last record: %X/%X",
                    (unsigned long long)state->reign,
                    (unsigned)(state->final_lsn >> 32),
@@ -362,6 +362,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
     core->now = event->now;
     core->wall_ms = event->wall_ms;
     take_event(core, event, fx);
+    /* The order matters: docs/architecture.md, "One step". */
     rules_health(core, fx);
     rules_fence(core, fx);
     rules_ending(core, fx);

@@ -13,7 +13,7 @@ void
 durable_found(struct core *core, const struct durable *founded)
 {
     REQUIRE(core->durable.id == 0 && core->durable.cluster_id == 0,
-            "who belongs to a cluster, or did, founds none");
+            "a member that belongs to a cluster, or did, founds none");
     REQUIRE(founded->promised_reign == core->durable.promised_reign &&
                 founded->released_reign == core->durable.released_reign,
             "INV-1: what a member promised does not end with a founding");
@@ -23,7 +23,8 @@ durable_found(struct core *core, const struct durable *founded)
 void
 durable_join(struct core *core, const struct probe_answer *answer)
 {
-    REQUIRE(core->durable.id == 0 && !core->is_forgetting, "who has an id takes no other");
+    REQUIRE(core->durable.id == 0 && !core->is_forgetting,
+            "a member that has an id takes no other");
     core->durable.id = answer->your_id;
     core->durable.joined = answer->members_generation;
     core->durable.era = answer->era;
@@ -51,7 +52,8 @@ durable_forget(struct core *core)
 {
     struct durable *d = &core->durable;
 
-    REQUIRE(d->cluster_id != 0, "who forgets its id knows its cluster, and founds no other");
+    REQUIRE(d->cluster_id != 0,
+            "a member that forgets its id knows its cluster, and founds no other");
     d->nonce = d->nonce == core->config.random ? ~core->config.random : core->config.random;
     d->id = 0;
     d->joined = 0;

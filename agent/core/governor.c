@@ -77,6 +77,8 @@ appoint_first(struct core *core, struct effect_list *fx, const struct candidate 
     const struct candidate *d = candidate_declared(core, list, n);
     const struct candidate *missed = missed_holder(core, list, n);
 
+    REQUIRE(core->state.reign == 0 || core->state.sysid == 0,
+            "INV-7: an empty member is appointed only where the cluster has no data");
     if (missed != NULL && (d == NULL || !d->is_fresh || d->status->pg.data == PG_DATA_EMPTY)) {
         governor_explain(core,
                          fx,
@@ -217,6 +219,8 @@ choose_declared(struct core *core,
                 const struct candidate *best,
                 const struct candidate *d)
 {
+    REQUIRE(core->state.sync_count == 0,
+            "INV-9: a declaration decides alone where commits waited for nobody");
     if (d == NULL || d->unfit != NULL) {
         governor_explain(core,
                          fx,
@@ -245,15 +249,11 @@ choose_best(struct core *core,
     const bool is_wanted = core->state.generation > core->governor.freeze_generation &&
                            core->state.generation != core->state.acted_generation &&
                            strcmp(to->member->address, core->state.declaration.primary) == 0;
-    const uint64_t max_lag = is_wanted ? 0 : core->state.declaration.max_lag;
-    /* In a state that only its later version knows it may have run: what it had counts. */
-    const bool was_up = old != NULL && old->status != NULL &&
-                        (old->status->pg.run == PG_RUN_UP || old->status->pg.run == PG_RUN_UNKNOWN);
-    const uint64_t lag = was_up && old->status->pg.lsn > best->status->pg.lsn
-                             ? old->status->pg.lsn - best->status->pg.lsn
-                             : 0;
+    const uint64_t lag = is_wanted ? 0 : candidate_lag_beyond_max(core, best, old);
 
-    if (max_lag != 0 && lag > max_lag && old->status->pg.timeline == best->status->pg.timeline) {
+    REQUIRE(core->state.sync_count == 0,
+            "INV-9: the most WAL decides alone where commits waited for nobody");
+    if (lag != 0) {
         governor_explain(
             core, fx, RULE_LAGS_TOO_MUCH, best->member->address, (unsigned long long)lag);
         return;
@@ -275,6 +275,8 @@ choose_synchronous(struct core *core,
     const struct candidate *to = is_auto ? choice(core, list, n) : d;
     const struct candidate *most;
 
+    REQUIRE(core->governor.freeze_reign == core->state.reign,
+            "INV-9: the standbys are asked to freeze before one is chosen");
     if (!governor_is_sure(core, fx, list, n, &most)) {
         return;
     }
@@ -310,6 +312,8 @@ governor_fail_over(struct core *core, struct effect_list *fx)
     const struct candidate *to = candidate_find(list, n, s->handover);
     const struct candidate *best;
 
+    REQUIRE(s->reign != 0 && !s->is_paused,
+            "a failover ends a reign of a cluster that is not paused");
     if (proven != NULL) {
         appoint(
             core, fx, proven, s->handover != 0 ? "handover" : "planned shutdown of the primary");

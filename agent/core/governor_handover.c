@@ -144,6 +144,7 @@ governor_keep_or_hand_over(struct core *core,
     const struct candidate *holder = candidate_find(list, n, s->holder);
     const struct candidate *to = d;
 
+    REQUIRE(s->reign != 0 && !s->is_vacant, "only a reign that is held is handed over");
     if (d == NULL || holder == NULL) {
         governor_explain(core, fx, RULE_NOT_A_MEMBER);
         return;

@@ -7,6 +7,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_found.h"
+#include "base/require.h"
 #include "store/sync.h"
 
 #define PROBE_FRESH_MS 1000
@@ -33,6 +34,8 @@ let_in(struct core *core, struct effect_list *fx, const struct peer_view *p)
     struct command c = {.type = COMMAND_REGISTER};
     uint64_t founder;
 
+    REQUIRE(found_has_answered(core, p),
+            "an agent is admitted after it has answered at its address");
     if (m == NULL || m->nonce == p->probe.nonce || p->probe.level_highest < core->state.level) {
         return; /* it finds out itself that it is too old (RULE_TOO_OLD) */
     }
@@ -242,6 +245,7 @@ follow_declaration(struct core *core, struct effect_list *fx)
     const bool is_full = state_count_members(s) == HA_MEMBERS_MAX; /* then one must go first */
     struct command c = {.type = COMMAND_MEMBER_ADD};
 
+    REQUIRE(s->settled_generation == s->members_generation, "INV-6: members change one at a time");
     c.members.generation = s->members_generation;
     for (size_t i = 0; i < s->declaration.n_members && !is_full; i++) {
         if (state_member_at(s, s->declaration.members[i].address) == NULL &&
@@ -334,8 +338,9 @@ follow_members(struct core *core, struct effect_list *fx)
 void
 governor_members(struct core *core, struct effect_list *fx)
 {
-    struct state *s = &core->state;
+    const struct state *s = &core->state;
 
+    REQUIRE(core->raft.is_ready, "INV-8: members are changed by a leader that has the whole log");
     for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
         if (asks(core, &core->peers[i]) && is_there(core, &core->peers[i])) {
             let_in(core, fx, &core->peers[i]);

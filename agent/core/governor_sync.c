@@ -8,6 +8,7 @@
 
 #include "agent/core/candidate.h"
 #include "agent/core/effects.h"
+#include "base/require.h"
 #include "store/sync.h"
 
 /* Where commits were synchronous its disk must say so too: after a restart it could otherwise take
@@ -80,6 +81,7 @@ governor_is_sure(struct core *core,
     bool is_owner_heard = false;
     uint64_t heard = 0;
 
+    REQUIRE(s->sync_count != 0, "INV-9: an asynchronous record proves nothing");
     *most = NULL;
     for (size_t i = 0; i < n; i++) {
         const struct candidate *c = &list[i];

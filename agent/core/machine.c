@@ -52,7 +52,8 @@ machine_expire(const struct machine_table *table,
         machine->n_late = n_late;
     }
     if (row->rule != 0 && n_late == 1) {
-        effect_log(fx, rule_level(row->rule), row->rule, "waits", "%s", rule_text(row->rule));
+        effect_log(
+            fx, rule_level(row->rule), row->rule, "deadline_passed", "%s", rule_text(row->rule));
     }
     return true;
 }

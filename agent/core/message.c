@@ -268,6 +268,25 @@ agent_message_encode(const struct message *m, void *out, size_t size)
     return w.failed ? 0 : w.len;
 }
 
+static void
+get_probe_answer(struct codec_reader *r, struct probe_answer *a)
+{
+    a->asked = codec_get_u64(r);
+    a->cluster_id = codec_get_u64(r);
+    a->nonce = codec_get_u64(r);
+    a->digest = codec_get_u64(r);
+    a->is_empty = codec_get_bool(r);
+    a->is_bootstrapped = codec_get_bool(r);
+    a->founded = codec_get_u64(r);
+    a->era = codec_get_u64(r);
+    a->members_generation = codec_get_u64(r);
+    a->your_id = codec_get_u64(r);
+    a->your_nonce = codec_get_u64(r);
+    a->is_server = codec_get_bool(r);
+    get_words(r, a->version, sizeof a->version);
+    a->level = codec_get_u8(r);
+}
+
 int
 agent_message_decode(struct message *m, uint8_t type, const void *bytes, size_t len)
 {
@@ -289,20 +308,7 @@ agent_message_decode(struct message *m, uint8_t type, const void *bytes, size_t 
         m->probe.level_highest = codec_get_u8(&r);
         break;
     case MESSAGE_PROBE_ANSWER:
-        m->probe_answer.asked = codec_get_u64(&r);
-        m->probe_answer.cluster_id = codec_get_u64(&r);
-        m->probe_answer.nonce = codec_get_u64(&r);
-        m->probe_answer.digest = codec_get_u64(&r);
-        m->probe_answer.is_empty = codec_get_bool(&r);
-        m->probe_answer.is_bootstrapped = codec_get_bool(&r);
-        m->probe_answer.founded = codec_get_u64(&r);
-        m->probe_answer.era = codec_get_u64(&r);
-        m->probe_answer.members_generation = codec_get_u64(&r);
-        m->probe_answer.your_id = codec_get_u64(&r);
-        m->probe_answer.your_nonce = codec_get_u64(&r);
-        m->probe_answer.is_server = codec_get_bool(&r);
-        get_words(&r, m->probe_answer.version, sizeof m->probe_answer.version);
-        m->probe_answer.level = codec_get_u8(&r);
+        get_probe_answer(&r, &m->probe_answer);
         break;
     case MESSAGE_LEASE_REQUEST:
         m->lease_request.reign = codec_get_u64(&r);

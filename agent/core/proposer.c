@@ -184,6 +184,8 @@ proposer_command(const struct event *event, struct command *out)
         out->level_wish =
             event->request.type == REQUEST_LEVEL_HOLD ? LEVEL_WISH_HELD : LEVEL_WISH_NOW;
     } else {
+        REQUIRE(event->request.type == REQUEST_PAUSE || event->request.type == REQUEST_RESUME,
+                "each request for the log has its command");
         out->type = event->request.type == REQUEST_PAUSE ? COMMAND_PAUSE : COMMAND_RESUME;
     }
 }

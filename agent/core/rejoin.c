@@ -4,6 +4,7 @@
  * record, so data are either a prefix of the cluster's history or they are not.
  */
 #include "agent/core/rejoin.h"
+#include "base/require.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -65,6 +66,9 @@ judge_older(const struct state *s, const struct pg_facts *pg, bool was_primary, 
 {
     const struct reign_row *next = next_reign(s, pg->control_timeline);
 
+    REQUIRE(rejoin_is_of_ledger(s, pg->control_timeline, pg->lineage),
+            "INV-10: the fork of a timeline is known only if that one is on record");
+    REQUIRE(pg->sysid == s->sysid, "INV-7: timelines are compared within one system");
     if (next == NULL) {
         *why = "its timeline is older than the recorded history";
         return REJOIN_CLONE;
@@ -148,4 +152,17 @@ rejoin_has_diverged(const struct state *s, const struct pg_facts *pg)
     }
     next = next_reign(s, pg->timeline);
     return next != NULL && pg->lsn > next->fork_lsn;
+}
+
+uint8_t
+rejoin_rung_next(const struct core *core)
+{
+    const struct member *m = core_self(core);
+    /* A history that an operator cut off may bear the numbers of the one that went on: pg_rewind
+     * would take it for a prefix. */
+    const bool is_hopeless = core->config.is_rewind_off || core->rebuild.is_rewind_over ||
+                             core->durable.must_copy ||
+                             (m != NULL && m->rebuild_rung == REBUILD_COPY);
+
+    return is_hopeless ? REBUILD_COPY : REBUILD_REWIND;
 }

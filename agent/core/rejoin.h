@@ -22,6 +22,9 @@ enum rejoin_verdict rejoin_judge(const struct state *state,
                                  const char *self,
                                  const char **why);
 
+/* REBUILD_REWIND, for it moves less; REBUILD_COPY where that has failed or is not possible. */
+uint8_t rejoin_rung_next(const struct core *core);
+
 /* True when that timeline is one that a reign of this cluster began, at the same places. */
 bool rejoin_is_of_ledger(const struct state *state, uint32_t timeline, uint64_t lineage);
 

@@ -42,6 +42,7 @@ rules_fence(struct core *core, struct effect_list *fx)
                        core_is_holder(core)
                            ? "the lease ran out"
                            : "running as a primary without being the current holder");
-        ENSURE(core->server.is_killing, "S1: who could acknowledge without a lease is killed");
+        ENSURE(core->server.is_killing,
+               "S1: a member that could acknowledge without a lease is killed");
     }
 }

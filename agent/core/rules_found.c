@@ -129,7 +129,7 @@ join_if_registered(struct core *core, struct effect_list *fx)
             (core->durable.cluster_id == 0 || core->durable.cluster_id == p->answer.cluster_id) &&
             p->answer.era >= core->durable.era && p->answer.your_nonce == core->durable.nonce) {
             durable_join(core, &p->answer);
-            effect_log_rule(fx, "join", RULE_JOINING, p->address);
+            effect_log_rule(fx, "cluster_join", RULE_JOINING, p->address);
             return true;
         }
     }
@@ -247,7 +247,7 @@ found_start_raft(struct core *core, struct effect_list *fx)
     const bool is_forced = core->durable.is_recovering && core->state.era != core->durable.era;
 
     REQUIRE(core->durable.id != 0 && core->durable_saved.id == core->durable.id,
-            "INV-4: who votes has its id on disk");
+            "INV-4: a member that votes has its id on disk");
     REQUIRE(core->durable_saved.era == core->durable.era,
             "INV-4: an era is on disk before Raft speaks of it");
     core->is_raft_started = true;

@@ -118,6 +118,7 @@ begin(struct core *core, struct effect_list *fx)
 void
 handover_follow_log(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(core->handover.machine.state == HANDOVER_NONE, "one switchover at a time");
     if (core->state.handover == 0) {
         core->handover.off = 0;
     } else if (!handover_is_asked(core)) {

@@ -17,6 +17,7 @@
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
 #include "agent/core/successor.h"
+#include "agent/core/sync_wish.h"
 #include "base/require.h"
 
 #define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
@@ -107,6 +108,9 @@ promote(struct core *core, struct effect_list *fx)
     const bool is_first = s->opened_reign == 0;
     const uint32_t newest = is_first ? core->pg.timeline : s->timeline;
 
+    REQUIRE(core->state.sync_count == 0 || sync_is_applied(core),
+            "INV-9: the rule of commits is in force before the promotion");
+    REQUIRE(!core->pg.is_held, "a promotion would end a server whose settings are too low");
     REQUIRE(core_has_lease(core), "S1: a standby is promoted under a lease");
     REQUIRE(!s->is_opened, "INV-10: an opened reign has its timeline");
     core_explain(core, fx, RULE_PROMOTING);
@@ -189,6 +193,7 @@ holder_stopped(struct core *core, struct effect_list *fx)
 {
     const bool is_replaceable = may_fail_over(core);
 
+    REQUIRE(core->server.op == PG_OP_NONE, "stopped data are judged while nothing changes them");
     switch (is_half_promoted(core) ? PG_DATA_STANDBY : (enum pg_data)core->pg.data) {
     case PG_DATA_EMPTY:
         if (core->state.sysid == 0) {
@@ -321,6 +326,8 @@ serve(struct core *core, struct effect_list *fx)
 {
     const struct state *s = &core->state;
 
+    REQUIRE(core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery,
+            "only a primary that is up is reported as one");
     server_serves(core);
     if (s->is_opened && core->pg.timeline != 0 &&
         (core->pg.timeline != s->timeline || core->pg.lineage != s->lineage)) {
@@ -354,6 +361,7 @@ serve(struct core *core, struct effect_list *fx)
 void
 holder_step(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(core_is_holder(core), "S1: only the holder acts by the holder's rules");
     if (core->handover.machine.state != HANDOVER_NONE) {
         handover_step(core, fx);
         return;

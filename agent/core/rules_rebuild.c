@@ -29,6 +29,7 @@
 #define SOURCE_MS                                                                                  \
     5000 /* after a start: for the first status of a member that HA_CLONE_FROM names */
 
+/* All six moves happen: an operator may ask at any time, and a stream may come back at any time. */
 #define ANY (MACHINE_BIT(REBUILD_IDLE) | MACHINE_BIT(REBUILD_CUT_OFF) | MACHINE_BIT(REBUILD_DUE))
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
@@ -200,26 +201,13 @@ rebuild_on_surveyed(struct core *core, struct effect_list *fx, uint64_t token, c
     }
 }
 
-/* pg_rewind is tried first, for it moves less. A copy follows where that failed or is not possible.
- * */
-uint8_t
-rebuild_rung_next(const struct core *core)
-{
-    const struct member *m = core_self(core);
-    /* A history that an operator cut off may bear the numbers of the one that went on: pg_rewind
-     * would take it for a prefix. */
-    const bool is_hopeless = core->config.is_rewind_off || core->rebuild.is_rewind_over ||
-                             core->durable.must_copy ||
-                             (m != NULL && m->rebuild_rung == REBUILD_COPY);
-
-    return is_hopeless ? REBUILD_COPY : REBUILD_REWIND;
-}
-
 /* Before data are replaced the log says whose, and under which reign (INV-7). A majority of the
  * copies is left alone meanwhile. */
 bool
 rebuild_ask(struct core *core, struct effect_list *fx, uint8_t rung, const char *why)
 {
+    REQUIRE(rung == REBUILD_REWIND || rung == REBUILD_COPY,
+            "data are replaced by pg_rewind or by a base backup");
     if (is_on_record(core, rung)) {
         return true;
     }
@@ -389,6 +377,8 @@ rebuild_step(
 {
     const bool is_empty = core->pg.data == PG_DATA_EMPTY; /* there is nothing to lose */
 
+    REQUIRE(!core_is_holder(core) && core->pg.run == PG_RUN_STOPPED,
+            "INV-7: a rebuild is for the stopped data of a standby");
     if (primary == NULL || !rebuild_sees_primary(core)) {
         core_explain(core, fx, RULE_NO_SOURCE, "a primary", why);
     } else if (rung == REBUILD_COPY && waits_for_source(core, primary)) {

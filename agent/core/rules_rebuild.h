@@ -24,9 +24,6 @@ bool rebuild_is_due(const struct core *core);
 /* A person wants this standby's data replaced by a copy: refused with a reason, or due from now. */
 void rebuild_on_request(struct core *core, struct effect_list *fx, uint64_t token);
 
-/* How diverged data are replaced next: enum rebuild_rung. */
-uint8_t rebuild_rung_next(const struct core *core);
-
 /* True when the log says that this member's data may be replaced in this way; else it is asked. */
 bool rebuild_ask(struct core *core, struct effect_list *fx, uint8_t rung, const char *why);
 

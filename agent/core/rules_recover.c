@@ -22,9 +22,7 @@
 #define SILENT_MS 5000 /* who spoke since then is not dead; nor was it listened to for less */
 #define ERA_SHIFT 48
 
-#define ANY                                                                                        \
-    (MACHINE_BIT(RECOVER_NONE) | MACHINE_BIT(RECOVER_DISK) | MACHINE_BIT(RECOVER_RAFT) |           \
-     MACHINE_BIT(RECOVER_LOG))
+#define ONWARD (MACHINE_BIT(RECOVER_RAFT) | MACHINE_BIT(RECOVER_LOG) | MACHINE_BIT(RECOVER_NONE))
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
@@ -32,10 +30,10 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
  * goes on with it. */
 /* clang-format off */
 static const struct machine_row ROWS[] = {
-    [RECOVER_NONE] = MACHINE_RESTS("none", ANY),
-    [RECOVER_DISK] = MACHINE_RETRIES(RECOVER_DISK, "disk", ANY, WAITS_FOR_DISK, 5000, RULE_STATE_DISK_FAILS),
-    [RECOVER_RAFT] = MACHINE_RETRIES(RECOVER_RAFT, "raft", ANY, WAITS_FOR_RAFT, 10000, RULE_RECOVERY_HANGS),
-    [RECOVER_LOG] = MACHINE_WAITS("log", ANY, WAITS_FOR_RAFT, 10000, RECOVER_RAFT),
+    [RECOVER_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RECOVER_DISK) | ONWARD),
+    [RECOVER_DISK] = MACHINE_RETRIES(RECOVER_DISK, "disk", ONWARD, WAITS_FOR_DISK, 5000, RULE_STATE_DISK_FAILS),
+    [RECOVER_RAFT] = MACHINE_RETRIES(RECOVER_RAFT, "raft", ONWARD, WAITS_FOR_RAFT, 10000, RULE_RECOVERY_HANGS),
+    [RECOVER_LOG] = MACHINE_WAITS("log", ONWARD, WAITS_FOR_RAFT, 10000, RECOVER_RAFT),
 };
 /* clang-format on */
 
@@ -201,6 +199,7 @@ propose(struct core *core, struct effect_list *fx)
 static void
 start_raft(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(core->durable.is_recovering, "INV-8: Raft starts alone only by an operator's force");
     proposer_forget(core);
     found_start_raft(core, fx);
     move(core, fx, RECOVER_RAFT);
@@ -246,5 +245,5 @@ recover_outlived(struct core *core, struct effect_list *fx, const char *by)
     finish(core, fx, HA_EREFUSED, "another member was forced before");
     removed_forget(core);
     durable_set_must_copy(core, true);
-    ENSURE(!core_is_holder(core), "S1: who was left out has no lease from this step on");
+    ENSURE(!core_is_holder(core), "S1: a member that was left out has no lease from this step on");
 }

@@ -15,6 +15,7 @@
 #include "agent/core/durable.h"
 #include "agent/core/effects.h"
 #include "agent/core/rules_found.h"
+#include "base/require.h"
 
 #define OUT_OF_TOUCH_MS 2000
 #define ASK_EVERY_MS 1000
@@ -45,6 +46,8 @@ says_removed(const struct core *core, const struct peer_view *p)
 void
 removed_forget(struct core *core)
 {
+    REQUIRE(core->durable.id != 0,
+            "an id is forgotten once: a second time could bring the old nonce back");
     core->is_forgetting = true;
     durable_forget(core);
 }

@@ -10,6 +10,7 @@
 #include "agent/core/machine.h"
 #include "agent/core/server.h"
 #include "base/err.h"
+#include "base/require.h"
 
 #define OVER MACHINE_BIT(RESTART_NONE)
 
@@ -118,6 +119,7 @@ restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bo
     if (is_reload) {
         core->restart.reload_token = token;
         (void)effect_pg(core, fx, PG_OP_RELOAD, NULL);
+        ENSURE(core->server.op == PG_OP_RELOAD, "an operator waits for a reload that has begun");
         return;
     }
     core->restart.token = token;
@@ -128,6 +130,7 @@ restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bo
     move(core, fx, RESTART_CHECKPOINT);
     core_explain(core, fx, RULE_RESTART_CHECKPOINT);
     (void)effect_pg(core, fx, PG_OP_CHECKPOINT, NULL);
+    ENSURE(core->server.op == PG_OP_CHECKPOINT, "a restart waits for a checkpoint that has begun");
 }
 
 void

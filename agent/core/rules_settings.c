@@ -11,6 +11,7 @@
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/server.h"
 #include "agent/core/sync_wish.h"
+#include "base/require.h"
 
 #define WORD_MS 300     /* by then every standby that waits as well has said so */
 #define RELOAD_MS 10000 /* one that takes effect needs a restartpoint at most */
@@ -81,6 +82,7 @@ waits_for_reload_in_vain(struct core *core)
 bool
 settings_holder_step(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(core->pg.is_in_recovery, "no primary is restarted for a setting unasked");
     if (!core->pg.is_held && !waits_for_reload_in_vain(core)) {
         return false;
     }

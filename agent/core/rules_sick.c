@@ -13,6 +13,7 @@
 #include "agent/core/health.h"
 #include "agent/core/server.h"
 #include "agent/core/successor.h"
+#include "base/require.h"
 
 static bool
 is_sick(uint8_t verdict)
@@ -75,6 +76,7 @@ sick_holder_step(struct core *core, struct effect_list *fx)
     const char *stays = reason_to_stay(core);
     char why[HA_WHY_MAX];
 
+    REQUIRE(core_is_holder(core), "only the holder steps down for an illness");
     core->sick.is_leaving = false;
     if (!is_sick(core->sick.verdict)) {
         return false;

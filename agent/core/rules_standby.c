@@ -16,6 +16,7 @@
 #include "agent/core/rules_survey.h"
 #include "agent/core/rules_sync.h"
 #include "agent/core/server.h"
+#include "base/require.h"
 
 #define DIVERGED "it has WAL that is not in the cluster's history"
 #define MISSING_MS 3000 /* the primary said that the WAL is gone, and that has not changed */
@@ -71,7 +72,7 @@ standby_stopped(struct core *core, struct effect_list *fx)
         (void)effect_pg(core, fx, PG_OP_START_STANDBY, from == NULL ? "" : from);
         break;
     case REJOIN_REWIND:
-        rebuild_step(core, fx, rebuild_rung_next(core), from, why);
+        rebuild_step(core, fx, rejoin_rung_next(core), from, why);
         break;
     case REJOIN_CLONE:
         rebuild_step(core, fx, REBUILD_COPY, from, why);
@@ -118,6 +119,8 @@ freeze(struct core *core, struct effect_list *fx, const struct status *d)
 {
     const struct member *source = state_member(&core->state, d->fetch_from);
 
+    REQUIRE(core->pg.run == PG_RUN_UP && core->pg.is_in_recovery,
+            "INV-9: an election hears the position of a standby that runs");
     if (d->fetch_member == core->durable.id && source != NULL && core->pg.lsn < d->fetch_lsn) {
         core->standby.frozen_reign = 0;
         core_explain(core, fx, RULE_FETCHING_WAL, source->address);
@@ -158,6 +161,8 @@ note_unstreamed(struct core *core, struct effect_list *fx)
     const bool wants_wal =
         core->pg.replay == PG_REPLAY_RUNS && core->pg.replay_lsn == core->standby.replay_lsn;
 
+    REQUIRE(!rejoin_has_diverged(&core->state, &core->pg),
+            "INV-10: only data of the cluster's history wait for a stream");
     core->standby.replay_lsn = core->pg.replay_lsn;
     if (!core->pg.is_streaming) {
         core->standby.streamed_since = (struct mono){0};
@@ -260,6 +265,8 @@ must_stop(struct core *core, struct effect_list *fx)
     const bool has_diverged = rejoin_has_diverged(&core->state, &core->pg);
     const char *why = has_diverged ? DIVERGED : due_why(core);
 
+    REQUIRE(rebuild_sees_primary(core),
+            "INV-7: a standby stops for a rebuild while a primary serves");
     /* What is only remembered to be due is not, once it streams. */
     if (!has_diverged && ((core->rebuild.machine.state != REBUILD_DUE &&
                            (core->pg.is_streaming || !rebuild_is_due(core))) ||
@@ -272,7 +279,7 @@ must_stop(struct core *core, struct effect_list *fx)
     if (!core->durable.must_copy && !survey_allows(core, fx, upstream(core))) {
         return has_diverged && !survey_has_refused(core);
     }
-    if (rebuild_ask(core, fx, has_diverged ? rebuild_rung_next(core) : REBUILD_COPY, why)) {
+    if (rebuild_ask(core, fx, has_diverged ? rejoin_rung_next(core) : REBUILD_COPY, why)) {
         core_explain(core, fx, RULE_STOPS_FOR_REBUILD, why);
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     }
@@ -318,6 +325,7 @@ standby_up(struct core *core, struct effect_list *fx)
 void
 standby_step(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(!core_is_holder(core), "the holder follows nobody");
     if (core->pg.run == PG_RUN_STOPPED) {
         standby_stopped(core, fx);
     } else if (core->pg.run == PG_RUN_UP && core->pg.is_in_recovery) {

@@ -11,6 +11,7 @@
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
 #include "agent/core/successor.h"
+#include "base/require.h"
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
@@ -133,6 +134,8 @@ end_server(struct core *core, struct effect_list *fx)
 static void
 give_back(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(!is_server_there(core),
+            "INV-5: an agent that stops gives its reign back after its server");
     if (core_is_holder(core) && core->config.on_stop == ON_STOP_HANDOVER &&
         core->state.declaration.failover == FAILOVER_AUTO && !core->state.is_paused &&
         core->pg.is_shut_down && core->state.is_opened) {
@@ -152,6 +155,7 @@ await_successor(struct core *core, struct effect_list *fx)
 {
     const struct state *s = &core->state;
 
+    REQUIRE(core->stop.vacated != 0, "a successor is awaited for a reign that was given back");
     if (s->reign == core->stop.vacated && !s->is_vacant) {
         core_explain(core, fx, RULE_RELEASING);
         return;
@@ -171,6 +175,7 @@ await_successor(struct core *core, struct effect_list *fx)
 void
 stop_step(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(core_is_stopping(core), "an agent ends its server only when it was asked to stop");
     if (core->stop.machine.state <= STOP_HAND_OVER) {
         if (core->config.kind == MEMBER_DATABASE && hand_over_first(core, fx)) {
             return;

@@ -10,9 +10,10 @@
 #include "agent/core/effects.h"
 #include "agent/core/machine.h"
 
-#define ANY                                                                                        \
-    (MACHINE_BIT(SURVEY_NONE) | MACHINE_BIT(SURVEY_ASKED) | MACHINE_BIT(SURVEY_PASSED) |           \
-     MACHINE_BIT(SURVEY_REFUSED) | MACHINE_BIT(SURVEY_UNTOLD))
+#define ANSWERED                                                                                   \
+    (MACHINE_BIT(SURVEY_PASSED) | MACHINE_BIT(SURVEY_REFUSED) | MACHINE_BIT(SURVEY_UNTOLD))
+/* An operator may ask at any time, and an answer may come after its time was over. */
+#define ANY (MACHINE_BIT(SURVEY_NONE) | MACHINE_BIT(SURVEY_ASKED) | ANSWERED)
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
@@ -20,7 +21,7 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 /* clang-format off */
 static const struct machine_row ROWS[] = {
     [SURVEY_NONE] = MACHINE_RESTS("none", ANY),
-    [SURVEY_ASKED] = MACHINE_WAITS("asked", ANY, WAITS_FOR_OPERATION, 30000, SURVEY_UNTOLD),
+    [SURVEY_ASKED] = MACHINE_WAITS("asked", ANSWERED, WAITS_FOR_OPERATION, 30000, SURVEY_UNTOLD),
     [SURVEY_PASSED] = MACHINE_WAITS("passed", ANY, WAITS_FOR_EVENT, 60000, SURVEY_NONE),
     [SURVEY_REFUSED] = MACHINE_WAITS("refused", ANY, WAITS_FOR_EVENT, 5000, SURVEY_NONE),
     [SURVEY_UNTOLD] = MACHINE_WAITS("untold", ANY, WAITS_FOR_PEER, 1000, SURVEY_NONE),

@@ -151,6 +151,7 @@ keep_first(struct core *core, struct effect_list *fx)
 void
 sync_close(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(core->pg.run == PG_RUN_STOPPED, "clients are kept out from before a server starts");
     if (core->state.declaration.sync == SYNC_OFF && core->state.sync_count == 0) {
         return;
     }
@@ -296,6 +297,8 @@ sync_is_ready(struct core *core, struct effect_list *fx)
 static void
 shrink_record(struct core *core, struct effect_list *fx, const struct sync_rule *rule)
 {
+    REQUIRE(sync_is_applied(core),
+            "INV-9: the record shrinks when no process uses the rule before");
     if (is_on_record(core, rule)) {
         return;
     }
@@ -323,6 +326,7 @@ change_rule(struct core *core, struct effect_list *fx, const struct sync_rule *w
     struct sync_rule both = {.set = told.set | want->set, .n_strangers = told.n_strangers};
     struct sync_rule grown = {.set = both.set | sync_alive(s)};
 
+    REQUIRE(sync_is_applied(core), "INV-9: at most two rules are in use at a time");
     both.count = told.count < want->count ? told.count : want->count;
     grown.count = s->sync_count < want->count ? s->sync_count : want->count;
     if (s->sync_count != 0 && (grown.set != s->sync_set || grown.count != s->sync_count)) {

@@ -5,12 +5,15 @@
 
 #include "agent/core/effects.h"
 #include "base/err.h"
+#include "base/require.h"
 
 #define RETRY_MS 1000
 #define START_MS 60000 /* HA_START_TIMEOUT_MS, where it is not set */
 #define DOUBLINGS_MAX 6
 
-#define ANY ((MACHINE_BIT(SERVER_ENDING) << 1) - 1)
+#define ANY_OPERATION ((MACHINE_BIT(PG_OP_COUNT) - 1) & ~MACHINE_BIT(PG_OP_SURVEY))
+#define DONE MACHINE_BIT(PG_OP_NONE)
+#define GOES_ON(op) (DONE | MACHINE_BIT(op)) /* with each progress its time begins again */
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
@@ -18,25 +21,25 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
  * After one that was ended the next may take twice as long. */
 /* clang-format off */
 static const struct machine_row ROWS[] = {
-    [PG_OP_NONE] = MACHINE_RESTS("none", ANY),
+    [PG_OP_NONE] = MACHINE_RESTS("none", ANY_OPERATION),
     /* Init scripts may wait for something. */
-    [PG_OP_INITDB] = MACHINE_WAITS("initdb", ANY, WAITS_FOR_OPERATION, 3600000, SERVER_ENDING),
+    [PG_OP_INITDB] = MACHINE_WAITS("initdb", GOES_ON(PG_OP_INITDB), WAITS_FOR_OPERATION, 3600000, SERVER_ENDING),
     /* The source may need a while for its checkpoint, and this disk for the last bytes. */
-    [PG_OP_CLONE] = MACHINE_WAITS("clone", ANY, WAITS_FOR_OPERATION, 600000, SERVER_ENDING),
-    [PG_OP_START_PRIMARY] = MACHINE_WAITS("start as primary", ANY, WAITS_FOR_OPERATION, START_MS, SERVER_ENDING),
-    [PG_OP_START_STANDBY] = MACHINE_WAITS("start as standby", ANY, WAITS_FOR_OPERATION, START_MS, SERVER_ENDING),
-    [PG_OP_FOLLOW] = MACHINE_WAITS("follow", ANY, WAITS_FOR_OPERATION, 30000, SERVER_ENDING),
+    [PG_OP_CLONE] = MACHINE_WAITS("clone", GOES_ON(PG_OP_CLONE), WAITS_FOR_OPERATION, 600000, SERVER_ENDING),
+    [PG_OP_START_PRIMARY] = MACHINE_WAITS("start as primary", GOES_ON(PG_OP_START_PRIMARY), WAITS_FOR_OPERATION, START_MS, SERVER_ENDING),
+    [PG_OP_START_STANDBY] = MACHINE_WAITS("start as standby", GOES_ON(PG_OP_START_STANDBY), WAITS_FOR_OPERATION, START_MS, SERVER_ENDING),
+    [PG_OP_FOLLOW] = MACHINE_WAITS("follow", DONE, WAITS_FOR_OPERATION, 30000, SERVER_ENDING),
     /* Longer than PostgreSQL by default waits for readers whose snapshots are in its way. */
-    [PG_OP_PROMOTE] = MACHINE_WAITS("promote", ANY, WAITS_FOR_OPERATION, 40000, SERVER_ENDING),
+    [PG_OP_PROMOTE] = MACHINE_WAITS("promote", GOES_ON(PG_OP_PROMOTE), WAITS_FOR_OPERATION, 40000, SERVER_ENDING),
     /* agent/postgres gives these two up before; the server stays. */
-    [PG_OP_CHECKPOINT] = MACHINE_WAITS("checkpoint", ANY, WAITS_FOR_OPERATION, PG_CHECKPOINT_MS + 5000, PG_OP_NONE),
-    [PG_OP_RELOAD] = MACHINE_WAITS("reload", ANY, WAITS_FOR_OPERATION, 10000, PG_OP_NONE),
+    [PG_OP_CHECKPOINT] = MACHINE_WAITS("checkpoint", DONE | MACHINE_BIT(PG_OP_STOP_FAST), WAITS_FOR_OPERATION, PG_CHECKPOINT_MS + 5000, PG_OP_NONE),
+    [PG_OP_RELOAD] = MACHINE_WAITS("reload", DONE, WAITS_FOR_OPERATION, 10000, PG_OP_NONE),
     /* A checkpoint came before; who waits longer is served by recovery. */
-    [PG_OP_STOP_FAST] = MACHINE_WAITS("stop", ANY, WAITS_FOR_OPERATION, 20000, SERVER_ENDING),
-    [PG_OP_REWIND] = MACHINE_WAITS("rewind", ANY, WAITS_FOR_OPERATION, 600000, SERVER_ENDING),
+    [PG_OP_STOP_FAST] = MACHINE_WAITS("stop", DONE, WAITS_FOR_OPERATION, 20000, SERVER_ENDING),
+    [PG_OP_REWIND] = MACHINE_WAITS("rewind", GOES_ON(PG_OP_REWIND), WAITS_FOR_OPERATION, 600000, SERVER_ENDING),
     /* Beside any other: rules_survey.c. */
     [PG_OP_SURVEY] = MACHINE_RESTS("survey", MACHINE_BIT(PG_OP_SURVEY)),
-    [SERVER_ENDING] = MACHINE_RETRIES(SERVER_ENDING, "ending", ANY, WAITS_FOR_SERVER, 10000, RULE_KILL_HANGS),
+    [SERVER_ENDING] = MACHINE_RETRIES(SERVER_ENDING, "ending", DONE, WAITS_FOR_SERVER, 10000, RULE_KILL_HANGS),
 };
 /* clang-format on */
 
@@ -100,6 +103,11 @@ effect_pg(struct core *core, struct effect_list *fx, enum pg_op op, const char *
     if ((core->server.op != PG_OP_NONE && !is_overtaking) || core->server.is_killing) {
         return false;
     }
+    REQUIRE((op != PG_OP_START_PRIMARY && op != PG_OP_START_STANDBY) ||
+                core->pg.run == PG_RUN_STOPPED,
+            "one server at a time runs on the data");
+    REQUIRE((op != PG_OP_PROMOTE && op != PG_OP_FOLLOW) || core->pg.run == PG_RUN_UP,
+            "a standby takes orders when it is up");
     core->server.op = (uint8_t)op;
     core->server.op_at = core->now;
     core->server.progress = progress_of(core);
@@ -135,6 +143,7 @@ server_give_up(struct core *core, struct effect_list *fx)
 {
     const uint8_t op = core->server.op;
 
+    REQUIRE(op != PG_OP_NONE, "only an operation that is under way is given up");
     core->server.n_still++;
     if (op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY) {
         core->server.start_failures = START_FAILURES_MAX;
@@ -223,11 +232,13 @@ server_page_is_live(struct core *core)
 void
 server_serves(struct core *core)
 {
+    REQUIRE(core_has_lease(core), "S1: a server counts as serving under a lease");
     core->server.was_primary_up = true;
 }
 
 void
 server_stops_by_plan(struct core *core)
 {
+    REQUIRE(core->server.op == PG_OP_STOP_FAST, "only a clean stop is told from a crash");
     core->server.was_primary_up = false;
 }

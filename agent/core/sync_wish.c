@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/core/rules_sync.h"
+#include "base/require.h"
 #include "store/sync.h"
 
 #define AWAY_MS 3000               /* one that streams no more is waited for so long */
@@ -201,5 +202,6 @@ sync_first(const struct core *core)
     /* The wish would count on members of whom nothing is known; those on record do until it is
      * their turn. Not covered means that there are enough of them. */
     n_sure = ((alive & own) != 0) + sync_lost(s);
+    ENSURE(s->sync_count > n_sure, "INV-9: a record that covers no wish needs a standby");
     return (struct sync_rule){.set = alive & ~own, .count = s->sync_count - n_sure};
 }

@@ -55,7 +55,8 @@ struct core_config {
     uint64_t random;                 /* for the id of a cluster that this member founds; never 0 */
 };
 
-/* What was last heard of another member. */
+/* What was last heard of another member. Each message has one file that writes it down: a status
+ * core.c, a probe and its answer rules_found.c, who spoke from where rules_double.c. */
 struct peer_view {
     char address[HA_ADDRESS_MAX]; /* "" = free entry */
     bool is_heard;

@@ -102,5 +102,14 @@ def check_decisions(_documents):
             yield f"docs/architecture.md: does not name decisions/{name}"
 
 
+def check_order(_documents):
+    """architecture.md lists the rules of a step as decide_step() calls them."""
+    step = read("agent/core/core.c").partition("\ndecide_step(")[2].partition("\n}")[0]
+    called = re.findall(r"(\w+)\(core, fx\);", step)
+    listed = read("docs/architecture.md").partition("`decide_step`):\n\n")[2].partition("\n\n")[0]
+    if not called or listed.split() != called:
+        yield f"docs/architecture.md: the order of a step is {' '.join(called)}"
+
+
 CHECKS = {"greps": check_greps, "variables": check_variables, "arrows": check_arrows,
-          "decisions": check_decisions}
+          "decisions": check_decisions, "order": check_order}

@@ -5,7 +5,7 @@ import re
 from source import functions
 
 PAGE = "docs/invariants.md"
-ROW = re.compile(r"^\| ((?:INV-|S)\d+) \| ([^|]*) \|")
+ROW = re.compile(r"^- \*\*((?:INV-|S)\d+)\*\* is asserted in (.*?)Watched by", re.M | re.S)
 PLACE = re.compile(r"`([\w/]+\.c)` \(((?:`\w+`(?:, )?)+)\)")
 
 
@@ -21,12 +21,13 @@ def asserts(tree, path, function, name):
 def rule_invariants(tree):
     if not tree.has(PAGE):
         return
-    for number, line in enumerate(tree.lines(PAGE), 1):
-        row = ROW.match(line)
-        if not row:
-            continue
+    text = tree.text(PAGE)
+    if not ROW.search(text):
+        yield PAGE, 1, "it names no invariant"
+    for row in ROW.finditer(text):
+        number = text.count("\n", 0, row.start()) + 1
         name, places = row.groups()
-        found = PLACE.findall(places)
+        found = PLACE.findall(" ".join(places.split()))
         if not found:
             yield PAGE, number, f"{name}: no function is named that asserts it"
         for path, names in found:

@@ -62,7 +62,6 @@ SLEEPS = ["sleep", "usleep", "nanosleep", "clock_nanosleep"]
 EXCEPTIONS = {
     ("arrows", "agent/net/api.h"): "renders the core's picture, and reads nothing else of it",
     ("arrows", "agent/net/api_status.c"): "the same, by the core's own questions",
-    ("width", "docs/invariants.md"): "its table is being rewritten",
     ("sleep", "store/lock.c"): "waits for a lock before there is a loop",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "raft/io_load.c"): "libraft's raft_io.load has seven",

@@ -247,18 +247,9 @@ add_row(char text[TEXT_MAX], const struct machine_table *t, uint8_t s)
     }
 }
 
-/* Where most states lead anywhere a drawing shows nothing. */
 static void
 draw(char text[TEXT_MAX], const struct machine_table *t)
 {
-    unsigned n_anywhere = 0;
-
-    for (uint8_t s = 0; s < t->n; s++) {
-        n_anywhere += leads_anywhere(t, s);
-    }
-    if (2 * n_anywhere > t->n) {
-        return;
-    }
     add(text, "\n```mermaid\nstateDiagram-v2\n");
     for (uint8_t s = 0; s < t->n; s++) {
         add(text, "    s%u: %s\n", s, t->rows[s].name);

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "agent/core/machines.h"
+#include "agent/core/rejoin.h"
 #include "agent/core/rules_postgres.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/rules_standby.h"
@@ -301,9 +302,9 @@ static void
 a_history_that_was_cut_off_is_copied_not_rewound(void **unused)
 {
     (void)unused;
-    assert_int_equal(rebuild_rung_next(&core), REBUILD_REWIND);
+    assert_int_equal(rejoin_rung_next(&core), REBUILD_REWIND);
     core.durable.must_copy = true; /* an operator went on without it */
-    assert_int_equal(rebuild_rung_next(&core), REBUILD_COPY);
+    assert_int_equal(rejoin_rung_next(&core), REBUILD_COPY);
 }
 
 static void
