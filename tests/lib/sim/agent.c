@@ -9,6 +9,8 @@
 #include "store/durable.h"
 #include "tests/lib/sim/sim.h"
 
+#define READINESS_EVERY 251 /* steps */
+
 void
 agent_push(struct sim_node *n, uint8_t kind, int64_t after, int rc)
 {
