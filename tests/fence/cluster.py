@@ -117,7 +117,7 @@ class Old:
         self.pids = [self.server, *tree]
         self.backends = [p for p in tree if "hawser_ledger" in title(p) or
                          title(p).startswith("postgres: postgres postgres")]
-        self.worker = [p for p in tree if title(p).startswith("postgres: ha_fence")]
+        self.worker = [p for p in tree if title(p).split() == ["postgres:", "ha_fence"]]
         self.guardian = [p for p in agents_tree(node) if "haguard" in title(p).split(" ")[0]]
         self.stopped = []
         self.freezer = None
