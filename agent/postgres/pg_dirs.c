@@ -99,3 +99,19 @@ pg_dirs_prepare(struct postgres *pg, struct err *err)
     }
     return rc;
 }
+
+void
+pg_dirs_close_data(struct postgres *pg)
+{
+    const mode_t too_much = S_IWGRP | S_IRWXO;
+    struct stat st;
+
+    if (stat(pg->config.pgdata, &st) == 0 && (st.st_mode & too_much) != 0 &&
+        chmod(pg->config.pgdata, st.st_mode & S_IRWXU) == 0) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "path_permissions",
+               "%s was open to other users: closed",
+               pg->config.pgdata);
+    }
+}

@@ -39,7 +39,9 @@ def foreign_file_then_copy(case):
 def standby_deleted(case):
     """rm -rf PGDATA/* below a running standby."""
     n = case.standbys[0]
+    server = n.postmaster()
     n.exec("sh", "-c", f"rm -rf {n.pgdata}/*")
+    labs.wait_for("its server to be ended", lambda: not server.alive(), 20)
     yield
 
 
@@ -109,12 +111,17 @@ def owner_changed(case):
     yield
 
 
-def sockets_swept(case):
+def sockets_swept(case, nodes=None):
     """A cleaner of temporary files removes PostgreSQL's sockets and shared memory."""
-    for n in case.lab.nodes:
-        n.exec("sh", "-c", "find /run /tmp /dev/shm -name '.s.PGSQL*' -delete; rm -f /dev/shm/*")
-    labs.let_pass(8)
+    for n in nodes or [case.primary]:
+        n.exec("sh", "-c", "find /run /dev/shm -name '.s.PGSQL*' -delete; rm -f /dev/shm/*")
+    labs.wait_for("another primary", lambda: case.latest() is not case.primary, 30)
     yield
+
+
+def sockets_swept_everywhere(case):
+    """The same on all nodes."""
+    yield from sockets_swept(case, case.lab.nodes)
 
 
 def run_directory_full(case):
@@ -174,14 +181,15 @@ def read_only_settings(case):
 
 
 row(foreign_file_then_copy, 0, full=True)
-row(standby_deleted, 2, defect="a standby without its data directory goes on confirming commits")
+row(standby_deleted, 2)
 row(old_wal_deleted, 0, full=True)
 row(signal_files_left, 6, full=True)
 row(lock_file_left, 6, full=True)
 row(crash_dump_left, 2, full=True)
 row(rights_opened, 4, full=True)
 row(owner_changed, 2, full=True)
-row(sockets_swept, 0, full=True)
+row(sockets_swept, 4, full=True)
+row(sockets_swept_everywhere, 4, defect="all are reported sick, and nobody restarts them")
 row(run_directory_full, 2, full=True)
 row(data_moved, 4, full=True)
 row(wal_moved, 4, full=True)

@@ -2,7 +2,8 @@
 
     1. The cluster takes writes within the case's bound: without a person, or (command=True) because
        the test types exactly the command that the first line of `hactl status` says.
-    2. The primary's power goes, whatever the event has left behind: another node takes over.
+    2. `hactl status` says that it is ready for a failover, or (not_ready=TEXT) why it is not. The
+       primary's power goes, whatever the event has left behind: another node takes over.
     3. Everything streams again, and no write is missing that was acknowledged while the guarantee
        (HA_SYNC=on) held.
 
@@ -23,6 +24,7 @@ database to themselves (`app`), which no event touches.
 import os
 import re
 import shutil
+import time
 
 import clusters
 from clusters import labs
@@ -31,6 +33,7 @@ from harness import check, check_soon, only_full, scenario
 PAUSE_MS = 1500  # a bound of 0 s: so long may one client wait for an answer on a busy machine
 TAKEOVER_MS = 8000  # the lease of 2 s, the choice and a promotion
 TAKEOVER_MAX_MS = 60_000  # a machine as slow as that shows nothing
+READY_S = 0.3
 SETTINGS = {"HA_SYNC": "on", "HA_SICK_MS": "5000",
             "POSTGRESQL_CONF": "max_connections=40|max_prepared_transactions=5|archive_mode=on|"
                                "archive_command=true",
@@ -171,25 +174,30 @@ def type_command(case):
     case.run.note(f"typed {said[-1]}")
 
 
-def is_held(lab):
-    """True when the primary's agent says that no acknowledged write can be lost."""
-    return clusters.sync_of(lab).get("commits") == "held"
+def wait_ready(case):
+    """The verdict is of a moment, and an event may take a moment to show: it must last."""
+    def lasts():
+        done = case.lab.hactl("status")
+        said.append(done.stdout)
+        if done.returncode != 0 or "nothing lost" not in done.stdout:
+            since.clear()
+            return False
+        since.append(time.monotonic())
+        return since[-1] - since[0] >= READY_S
+    said, since = [], []
+    labs.wait_for("the cluster to be ready for a failover", lasts, 40, every=0.1,
+                  saw=lambda: said[-1])
 
 
-def wait_held(lab, seconds=60):
-    labs.wait_for("the guarantee to hold", lambda: is_held(lab), seconds,
-                  saw=lambda: f"{clusters.sync_of(lab)} {lab.hactl('status').stdout}")
-
-
-def wait_whole(case, seconds=120):
-    """The primary sees all others stream, and the guarantee holds."""
+def wait_whole(case, seconds=60):
+    """The primary sees all others stream, and a failover would lose nothing."""
     def streaming():
         return case.latest().sql(
             "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND "
             "application_name ~ '^hawser_[0-9_]+$'", check=False)
     labs.wait_for("all others to stream", lambda: streaming() == str(len(case.lab.nodes) - 1),
                   seconds, every=0.1, saw=lambda: case.lab.hactl("status").stdout)
-    wait_held(case.lab)
+    wait_ready(case)
 
 
 def lose_primary(case):
@@ -211,7 +219,7 @@ def start_all(lab):
             n.start()
 
 
-def play(run, event, within_s, command, by_hand, takeover_ms, **cluster):
+def play(run, event, within_s, command, by_hand, not_ready, **cluster):
     lab = run.cluster(failover=cluster.pop("failover", "auto"), **cluster)
     case = Case(run, lab)
     wait_whole(case)
@@ -224,7 +232,10 @@ def play(run, event, within_s, command, by_hand, takeover_ms, **cluster):
         done = labs.boottime_ns()
         case.writers.wait_acks(done, seconds=within_s + 30)
         start_all(lab)
-        wait_held(lab)
+        if not_ready:
+            case.says(f"^NOT READY.*{not_ready}")
+        else:
+            wait_ready(case)
         outage = labs.outage_ms(case.writers.acks(), case.at)
         took = lose_primary(case)
         start_all(lab)
@@ -242,13 +253,13 @@ def play(run, event, within_s, command, by_hand, takeover_ms, **cluster):
              f"failure, and all stream {back:.0f} s later; {len(acks)} acknowledged, 0 lost")
     bound = 1000 * within_s + PAUSE_MS
     check_soon(outage, bound, "the event: writes stood still; it", 2 * bound + PAUSE_MS)
-    check_soon(took, takeover_ms, "the next primary", TAKEOVER_MAX_MS)
+    check_soon(took, TAKEOVER_MS, "the next primary", TAKEOVER_MAX_MS)
 
 
 # ---- the table ----
 
 def row(event, within_s, command=False, by_hand=False, full=False, defect="",
-        takeover_ms=TAKEOVER_MS, **cluster):
+        not_ready="", **cluster):
     """A case: the event, and the seconds within which writes are taken again. `command`: a person
     types what the status says. `by_hand`: a server waits until an operator has tidied up. `full`:
     for --full, or by its name; so is one that fails for a known `defect` of the product, until that
@@ -256,7 +267,7 @@ def row(event, within_s, command=False, by_hand=False, full=False, defect="",
     def play_it(run):
         if defect:
             run.note(f"known defect: {defect}")
-        play(run, event, within_s, command, by_hand, takeover_ms, **cluster)
+        play(run, event, within_s, command, by_hand or not_ready, not_ready, **cluster)
     play_it.__name__ = event.__name__
     play_it.__doc__ = event.__doc__
     play_it.__module__ = event.__module__

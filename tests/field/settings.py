@@ -80,8 +80,11 @@ def unknown_library(case):
 def huge_pages_demanded(case):
     """huge_pages=on where the machine has none, and a restart."""
     set_and_restart(case, "huge_pages = on", "shared_buffers = '64MB'")
+    case.says("set aside: huge_pages\n", 30)
+    frame.check(case.ask(case.primary, "SHOW shared_buffers") == "64MB", "a good value was lost")
+    case.reset("huge_pages", "shared_buffers")
+    case.says("Drift: none")
     yield
-    forget(case, "huge_pages")
 
 
 def rules_file_away(case):
@@ -103,8 +106,9 @@ def another_port(case):
 def encryption_without_certificate(case):
     """ssl=on with no certificate, and a restart."""
     set_and_restart(case, "ssl = on", "ssl_cert_file = '/nowhere.crt'")
+    case.says("set aside: ssl\n", 30)
     yield
-    forget(case, "ssl")
+    case.reset("ssl", "ssl_cert_file")
 
 
 def typing_error_in_the_file(case):

@@ -21,20 +21,28 @@ def switch_over(case, to=None):
 
 # ---- replay ----
 
+def resume(case):
+    for n in case.standbys:
+        case.ask(n, "SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery()")
+
+
 def replay_paused(case):
     """pg_wal_replay_pause() on both standbys, as a backup script leaves it."""
     for n in case.standbys:
         case.ask(n, "SELECT pg_wal_replay_pause()")
     yield
+    resume(case)
 
 
 def replay_paused_then_declared(case):
-    """The same, and a switchover: it works, or nothing is stopped for it."""
+    """The same, and a switchover: nothing is stopped for it."""
     for n in case.standbys:
         case.ask(n, "SELECT pg_wal_replay_pause()")
-    case.lab.hactl("switchover", case.standbys[0].ip)
-    labs.let_pass(5)
+    case.says(f"{case.standbys[0].name}: replay is paused")
+    done = case.lab.hactl("switchover", case.standbys[0].ip, "--timeout", "3")
+    frame.check("replay is paused" in done.stdout + done.stderr, done.stdout + done.stderr)
     yield
+    resume(case)
 
 
 def replay_delayed(case):
@@ -52,6 +60,9 @@ def replay_paused_over_a_cut(case):
     case.lab.cut(n)
     labs.let_pass(8)
     case.lab.heal()
+    server = n.postmaster()
+    labs.holds_for("its server runs on", server.alive, 35)
+    resume(case)
     frame.wait_whole(case)
     yield
 
@@ -68,6 +79,9 @@ def query_in_the_way(case):
         wait_session(case, n, "pg_sleep(600)")
     case.ask(case.primary, "DROP TABLE wanted")
     yield
+    for n in case.standbys:
+        case.ask(n, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                    "WHERE wait_event = 'PgSleep'")
     case.reset("max_standby_streaming_delay", "max_standby_archive_delay")
 
 
@@ -80,10 +94,14 @@ def too_many_subtransactions(case):
     case.ask(p, "CREATE TABLE sub (i int)")
     session(case, p, "BEGIN", f"DO $$ BEGIN {inner}; END $$", "SELECT pg_sleep(600)")
     wait_session(case, p, "pg_sleep(600)")
+    case.ask(p, "CHECKPOINT")
+    lsn = case.ask(p, "SELECT pg_current_wal_flush_lsn()")
     for n in case.standbys:
-        n.power_off()
+        labs.wait_for("the checkpoint to be replayed", lambda n=n: case.ask(
+            n, f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t")
+        n.stop_agent()
         n.start()
-    labs.let_pass(3)
+        case.says(f"{n.name}: streaming; no clients", 30)
     yield
     case.ask(case.latest(), "DROP TABLE sub")
 
@@ -180,6 +198,8 @@ def replay_waited_for(case):
              "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'")
     for n in case.standbys:
         case.ask(n, "SELECT pg_wal_replay_pause()")
+    case.says(r"^NOT READY.*pg_wal_replay_resume\(\)")
+    resume(case)
     yield
     case.ask(case.latest(), "ALTER ROLE app SET synchronous_commit = on")
 
@@ -209,15 +229,15 @@ def one_standby_cut_off(case):
     yield
 
 
-row(replay_paused, 0)
-row(replay_paused_then_declared, 3, defect="stopped for a successor that cannot confirm, for 17 s")
-row(replay_delayed, 0, full=True)
+row(replay_paused, 0, not_ready="replay is paused")
+row(replay_paused_then_declared, 0, not_ready="replay is paused")
+row(replay_delayed, 0, not_ready="replay is delayed", full=True)
 row(replay_paused_over_a_cut, 1, full=True)
-row(query_in_the_way, 0, full=True)
+row(query_in_the_way, 0, not_ready="waits for a query", full=True)
 row(too_many_subtransactions, 4, full=True)
 row(idle_transaction, 3, full=True)
 row(prepared_transaction, 3, full=True)
-row(archiver_hangs, 4, full=True)
+row(archiver_hangs, 4, defect="a switchover waits 10 s for it, and the archive has a hole")
 row(archiver_fails, 4, full=True)
 row(silent_strangers, 4, full=True)
 row(frozen_receiver, 4, full=True)

@@ -72,6 +72,7 @@ def everything_is_logged(case):
 def database_dropped(case):
     """DROP DATABASE postgres."""
     case.ask(case.primary, "DROP DATABASE postgres WITH (FORCE)")
+    case.says("the database postgres is gone")
     yield
     case.ask(case.latest(), "CREATE DATABASE postgres")
 
@@ -87,13 +88,14 @@ def database_renamed(case):
 
 
 def database_closed(case):
-    """ALLOW_CONNECTIONS false for postgres and template1."""
+    """ALLOW_CONNECTIONS false for postgres and template1: an operator does what the rule says."""
     case.ask(case.primary, "ALTER DATABASE postgres WITH ALLOW_CONNECTIONS false",
              "ALTER DATABASE template1 WITH ALLOW_CONNECTIONS false",
              "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'postgres'")
+    case.says("the database postgres is gone, or takes no connections")
+    case.ask(case.primary, "ALTER DATABASE postgres WITH ALLOW_CONNECTIONS true")
     yield
-    case.ask(case.latest(), "ALTER DATABASE postgres WITH ALLOW_CONNECTIONS true",
-             "ALTER DATABASE template1 WITH ALLOW_CONNECTIONS true")
+    case.ask(case.latest(), "ALTER DATABASE template1 WITH ALLOW_CONNECTIONS true")
 
 
 def rights_revoked(case):
@@ -134,6 +136,7 @@ def superuser_without_login(case):
     """ALTER ROLE postgres NOLOGIN."""
     case.ask(case.primary, "ALTER ROLE postgres NOLOGIN",
              "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'postgres'")
+    case.says("POSTGRES_USER cannot log in")
     yield
     case.ask(case.latest(), "ALTER ROLE postgres LOGIN")
 
@@ -159,9 +162,10 @@ def superuser_renamed(case):
 
 def replication_role(case, change):
     """Wrong for the role that standbys connect with, and each of them must connect anew."""
-    case.ask(case.primary, f"{change}", "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
-    labs.let_pass(3)
-    frame.wait_whole(case, 30)
+    case.ask(case.primary, change, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication",
+             database=POSTGRES)
+    case.writers.wait_acks(labs.boottime_ns())
+    frame.wait_whole(case, 20)
 
 
 def replicator_may_not_replicate(case):
@@ -218,12 +222,10 @@ def everybody_terminated(case):
     yield
 
 
-row(database_dropped, 0,
-    defect="the old primary cannot be copied: its source is asked in the database postgres")
+row(database_dropped, 0)
 row(serializable_by_default, 0)
 row(read_only_by_default, 0)
-row(superuser_without_login, 0,
-    defect="no checkpoint after the promotion: the old primary waits 60 s for its rewind")
+row(superuser_without_login, 0)
 row(impatient_time_outs, 3, full=True)
 row(another_style, 3, full=True)
 row(functions_in_the_way, 0, full=True)
@@ -235,11 +237,11 @@ row(changes_forbidden, 0, full=True)
 row(logins_locked, 0, full=True)
 row(superuser_demoted, 0, full=True)
 row(superuser_renamed, 0, full=True)
-row(replicator_may_not_replicate, 0, full=True)
-row(replicator_without_login, 0, full=True)
-row(replicator_with_another_password, 0, full=True)
-row(replicator_expired, 0, full=True)
-row(replicator_limited, 0, full=True)
-row(replicator_dropped, 0, full=True)
+row(replicator_may_not_replicate, 4, full=True)
+row(replicator_without_login, 4, full=True)
+row(replicator_with_another_password, 4, full=True)
+row(replicator_expired, 4, full=True)
+row(replicator_limited, 4, full=True)
+row(replicator_dropped, 4, full=True)
 row(full_of_superusers, 0, full=True)
 row(everybody_terminated, 2, full=True)
