@@ -252,14 +252,15 @@ static inline void
 n3_is_declared_and_lags(struct core *core)
 {
     declare(core, N3);
-    status_of(core, N3)->pg.lsn = status_of(core, N1)->pg.lsn - core->state.declaration.max_lag - 1;
+    status_of(core, N3)->pg.replay_lsn =
+        status_of(core, N1)->pg.lsn - core->state.declaration.max_lag - 1;
 }
 
 static inline void
 n3_is_declared_and_lags_just_enough(struct core *core)
 {
     n3_is_declared_and_lags(core);
-    status_of(core, N3)->pg.lsn++;
+    status_of(core, N3)->pg.replay_lsn++;
 }
 
 static inline void

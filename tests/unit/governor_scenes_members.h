@@ -86,10 +86,6 @@ n4_is_declared_and_asks(struct core *core)
     struct declaration *d = &core->state.declaration;
     struct peer_view *p = core_peer_at(core, "10.0.0.4");
 
-    for (core->raft.n_servers = 0; core->raft.n_servers < 4; core->raft.n_servers++) {
-        core->raft.servers[core->raft.n_servers].id = core->state.members[core->raft.n_servers].id;
-        core->raft.servers[core->raft.n_servers].is_voter = true;
-    }
     SCENE_TEXT(d->members[d->n_members++].address, "10.0.0.4");
     p->has_probed = true;
     p->probe.level_highest = LEVEL_HIGHEST;

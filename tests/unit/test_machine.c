@@ -102,6 +102,7 @@ every_state_ends_when_its_time_is_over(void **unused)
             const int64_t most = t->rows[s].at_most_ms;
 
             scene_healthy(&core, 0);
+            core.durable.is_recovering = m == &core.recover.machine;
             *m = (struct machine){.state = s, .since = core.now};
             core.now = mono_add(core.now, most == 0 ? 1000000000 : most - 1);
             fx.n = 0;

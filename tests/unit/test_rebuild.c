@@ -220,7 +220,7 @@ step_up(void)
     core.pg.timeline = 2;
     core.pg.lineage = 72;
     (void)snprintf(core.pg.upstream, sizeof core.pg.upstream, "%s", ip_of(HOLDER));
-    core.server.op = PG_OP_NONE;
+    core.server.op = core.server.machine.state = PG_OP_NONE;
     speak(HOLDER);
     fx.n = 0;
     rules_machines(&core, &fx);
@@ -257,7 +257,7 @@ step_stopped(void)
     core.pg = (struct pg_facts){.run = PG_RUN_STOPPED, .data = PG_DATA_STANDBY, .sysid = 7};
     core.pg.control_timeline = 2;
     core.pg.lineage = 72;
-    core.server.op = PG_OP_NONE;
+    core.server.op = core.server.machine.state = PG_OP_NONE;
     fx.n = 0;
     rules_machines(&core, &fx);
     standby_step(&core, &fx);

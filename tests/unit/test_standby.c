@@ -190,7 +190,7 @@ what_has_diverged_streams_from_nobody(void **unused)
     core.pg.lineage = 99;
     holder_serves(false); /* opened a moment ago, and not seen yet */
     assert_string_equal(follows(), "nobody");
-    core.server.op = PG_OP_NONE;
+    core.server.op = core.server.machine.state = PG_OP_NONE;
     core.pg.upstream[0] = 0;
     assert_string_equal(follows(), "");
     assert_int_equal(core.rule, 370);
@@ -204,7 +204,7 @@ who_streams_lets_go_of_a_holder_whose_new_reign_is_not_open(void **unused)
     core.state.is_opened = false;
     holder_serves(false);
     assert_string_equal(follows(), "nobody");
-    core.server.op = PG_OP_NONE;
+    core.server.op = core.server.machine.state = PG_OP_NONE;
     core.pg.upstream[0] = 0;
     assert_string_equal(follows(), "");
     core.state.opened_reign = 4;
