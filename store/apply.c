@@ -68,7 +68,7 @@ apply_found(struct state *s, const struct command *c)
     }
     state_init(s);
     s->cluster_id = c->found.cluster_id;
-    s->level = LEVEL_LOWEST;
+    s->level = c->level != 0 ? c->level : LEVEL_LOWEST; /* the founder's, whoever applies it */
     s->declaration = *d;
     s->generation = 1;
     s->members_generation = 1;

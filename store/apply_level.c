@@ -2,6 +2,21 @@
 
 #include "base/err.h"
 
+/* "At once" is said of the update that is under way. Without one, also after its rollback, it would
+ * close the way back from the next. */
+static void
+end_needless_haste(struct state *s)
+{
+    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+        if (s->members[i].id != 0 && s->members[i].level > s->level) {
+            return;
+        }
+    }
+    if (s->level_wish == LEVEL_WISH_NOW) {
+        s->level_wish = LEVEL_WISH_AUTO;
+    }
+}
+
 bool
 apply_register_level(struct state *s, struct member *m, uint8_t level)
 {
@@ -10,6 +25,7 @@ apply_register_level(struct state *s, struct member *m, uint8_t level)
     }
     if (level != 0) {
         m->level = level;
+        end_needless_haste(s);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     s->next_count += s->level >= 2;
@@ -48,6 +64,7 @@ apply_level_wish(struct state *s, const struct command *c)
         return HA_EREFUSED;
     }
     s->level_wish = c->level_wish;
+    end_needless_haste(s);
     return HA_OK;
 }
 

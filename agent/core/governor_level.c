@@ -64,7 +64,8 @@ governor_level(struct core *core, struct effect_list *fx)
         core->level_since = (struct mono){0};
         return;
     }
-    if (core->level_since.ms == 0) {
+    /* While another member led, this one did not look. */
+    if (core->level_since.ms == 0 || mono_before(core->level_since, core->leader_since)) {
         core->level_since = core->now;
     }
     if ((is_now || mono_sub(core->now, core->level_since) >= core->config.level_pause_ms) &&

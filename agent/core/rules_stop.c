@@ -11,6 +11,7 @@
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
 #include "agent/core/successor.h"
+#include "base/level.h"
 #include "base/require.h"
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
@@ -170,6 +171,37 @@ await_successor(struct core *core, struct effect_list *fx)
     }
 }
 
+/* A command of the log does not say who wrote it; the members say what they run. */
+static const char *
+newer_version(const struct core *core)
+{
+    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        if (core->peers[i].is_heard && core->peers[i].status.level_highest > level_highest()) {
+            return core->peers[i].status.version;
+        }
+    }
+    return "that of the other members";
+}
+
+static void
+leave(struct core *core, struct effect_list *fx)
+{
+    const bool runs = core->config.kind == MEMBER_DATABASE && core->pg.run != PG_RUN_STOPPED;
+    const char *left = runs ? "; PostgreSQL was killed but does not exit" : "";
+
+    if (core->stop.status == 0) {
+        effect_exit(core, fx, runs ? 1 : 0, "shutdown requested%s", left);
+    } else {
+        effect_exit(core,
+                    fx,
+                    core->stop.status,
+                    "another version of Hawser must be started here: %s, not %s%s",
+                    newer_version(core),
+                    HAWSER_VERSION,
+                    left);
+    }
+}
+
 /* A holder that is stopped hands over first, also with HA_FAILOVER=declared: nothing is lost by it.
  * */
 void
@@ -192,14 +224,6 @@ stop_step(struct core *core, struct effect_list *fx)
         await_successor(core, fx);
     }
     if (core->stop.machine.state == STOP_END) {
-        const bool runs = core->config.kind == MEMBER_DATABASE && core->pg.run != PG_RUN_STOPPED;
-
-        effect_exit(core,
-                    fx,
-                    core->stop.status != 0 ? core->stop.status : (runs ? 1 : 0),
-                    "%s%s",
-                    core->stop.status != 0 ? "another version of Hawser must be started here"
-                                           : "shutdown requested",
-                    runs ? "; PostgreSQL was killed but does not exit" : "");
+        leave(core, fx);
     }
 }

@@ -59,6 +59,7 @@ members_of_two_versions_are_told(void **state)
     }
     print_level(page, false, text, sizeof text);
     assert_string_equal(text,
+                        "Versions: n1 (0.2.0), n2 (0.1.0), n3 (0.2.0), w (0.2.0)\n"
                         "Level: 1; the version before can still be started. Level 2 waits for n2 "
                         "(0.1.0)\n");
     (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(2));

@@ -99,6 +99,36 @@ an_operator_keeps_the_way_back_open(void **unused)
     assert_int_equal(core.state.level_wish, LEVEL_WISH_AUTO);
 }
 
+static void
+a_release_does_not_outlast_its_update(void **unused)
+{
+    (void)unused;
+    scene_healthy(&core, N2);
+    assert_int_equal(apply(COMMAND_LEVEL_WISH, LEVEL_WISH_NOW), HA_OK);
+    assert_int_equal(core.state.level_wish, LEVEL_WISH_AUTO);
+    assert_int_equal(register_with(N3, NEXT), HA_OK);
+    assert_int_equal(apply(COMMAND_LEVEL_WISH, LEVEL_WISH_NOW), HA_OK);
+    assert_int_equal(core.state.level_wish, LEVEL_WISH_NOW);
+    assert_int_equal(register_with(N3, LEVEL_LOWEST), HA_OK);
+    assert_int_equal(core.state.level_wish, LEVEL_WISH_AUTO);
+}
+
+/* Both are in the replicated state: a version that computes others has a different one. */
+static void
+digests_and_ids_are_those_of_level_1(void **unused)
+{
+    char text[64];
+
+    (void)unused;
+    scene_healthy(&core, N2);
+    (void)snprintf(text,
+                   sizeof text,
+                   "%016llx %016llx",
+                   (unsigned long long)declaration_digest(&core.state.declaration),
+                   (unsigned long long)member_id("10.0.0.1", 1));
+    assert_string_equal(text, "c31f73d94c587724 0459e52f2fbd59a8");
+}
+
 /* What this program does not speak says so: HA_EVERSION, and the level. */
 static void
 what_is_above_this_program_is_named(void **unused)
@@ -197,6 +227,17 @@ the_leader_raises_after_a_pause(void **unused)
 }
 
 static void
+the_pause_begins_again_with_each_leadership(void **unused)
+{
+    (void)unused;
+    begin_updated();
+    assert_int_equal(raised_after(0), 0);
+    core.leader_since = mono_add(core.now, PAUSE_MS);
+    assert_int_equal(raised_after(PAUSE_MS), 0);
+    assert_int_equal(raised_after(PAUSE_MS), NEXT);
+}
+
+static void
 an_absent_or_older_member_holds_it_back(void **unused)
 {
     (void)unused;
@@ -257,10 +298,13 @@ main(void)
         cmocka_unit_test(a_level_waits_for_the_last_member),
         cmocka_unit_test(a_member_may_go_back_until_then),
         cmocka_unit_test(an_operator_keeps_the_way_back_open),
+        cmocka_unit_test(a_release_does_not_outlast_its_update),
+        cmocka_unit_test(digests_and_ids_are_those_of_level_1),
         cmocka_unit_test(what_is_above_this_program_is_named),
         cmocka_unit_test(a_program_that_is_too_old_does_not_join),
 #ifdef HA_TEST_NEXT_LEVEL
         cmocka_unit_test(the_leader_raises_after_a_pause),
+        cmocka_unit_test(the_pause_begins_again_with_each_leadership),
         cmocka_unit_test(an_absent_or_older_member_holds_it_back),
         cmocka_unit_test(a_person_decides_when),
         cmocka_unit_test(a_snapshot_has_the_form_of_the_level_in_force),

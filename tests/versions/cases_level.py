@@ -2,6 +2,7 @@
 import os
 import re
 
+import mixed
 from clusters import labs, no_two_primaries_and_none_lost
 from harness import check, scenario
 from mixed import (cluster, fail_over, hactl_does, level_is, start, switch_over, update, wait_level,
@@ -97,5 +98,14 @@ def each_hactl_understands_agents_of_both_versions(run):
         for verb, word in ASKS.items():
             shown = hactl_does(lab, verb)
             check(word in shown, f"hactl {verb} does not say {word!r}: {shown}")
+        check("Versions: n1 (" in hactl_does(lab, "status"), "the status names no versions")
         switch_over(lab, to)
     no_two_primaries_and_none_lost(w, lab)
+
+
+@scenario
+def the_next_version_reads_all_of_this_level(_run):
+    """Its own unit tests: it reads the golden files, and raises the level as it should."""
+    for test in mixed.UNIT_TESTS:
+        done = labs.run(f"{mixed.NEXT}/{test}", check=False)
+        check(done.returncode == 0, f"{test}: {done.stdout[-1500:]}{done.stderr[-1500:]}")

@@ -11,6 +11,10 @@ sys.path.insert(0, f"{harness.ROOT}/tools/dev")
 import run_tests  # noqa: E402
 
 NEXT = f"{harness.ROOT}/build-next"
+PROGRAMS = ["agent/shell/haagent", "tools/hactl/hactl", "fence/haguard",
+            f"fence/ha_fence/ha_fence_{os.path.basename(os.path.dirname(labs.BIN))}.so"]
+UNIT_TESTS = [f"tests/unit/test_{name}" for name in
+              ("level", "form", "message", "command", "raft_versions")]
 WRITERS = 2       # for each node; sessions cost a starved machine more than writes do
 WRITERS_S = 3600  # longer than any case
 NOT_READY = 5  # of hactl status, for a moment after each move
@@ -20,8 +24,8 @@ STOP_S = 120  # stop_grace_period of deploy/stack.yml
 def build_next():
     """The tree once more, as the version after this one."""
     os.chdir(harness.ROOT)
-    fault = run_tests.compile_in("build-next", {"test_next_level": "true", "tests": "false",
-                                                "werror": "true"})
+    fault = run_tests.compile_in("build-next", {"test_next_level": "true", "tests": "true",
+                                                "werror": "true"}, targets=PROGRAMS + UNIT_TESTS)
     if fault is not None:
         raise labs.LabError(f"the next version does not compile: {fault[-3000:]}")
 

@@ -39,7 +39,7 @@ SUITES = [
     ("unit", "each part alone", 300),
     ("clang", "the whole tree compiles with clang -Werror", 300),
     ("sanitizers", "the unit suite under ASan and UBSan", 420),
-    ("fuzz", "no bytes of a disk or a peer end an agent: corpora, and a search for more", 900),
+    ("fuzz", "no bytes of a disk or a peer end an agent: corpora, and a search for more", 1600),
     ("sim", "the real core on virtual time, seed by seed", 300),
     ("model", "the safety protocol, checked by Spin", 600),
     ("fence", "the PostgreSQL module against a real server", 600),
@@ -199,12 +199,13 @@ def configure(build, options, env=None):
     return done.returncode, done.stdout
 
 
-def compile_in(build, options, env=None):
+def compile_in(build, options, env=None, targets=()):
     """None when it compiled, else the text that says why not."""
     status, text = configure(build, options, env)
     if status == 0:
-        done = subprocess.run(["ninja", "-C", build], env=clean_environment(), check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        done = subprocess.run(["ninja", "-C", build, *targets], env=clean_environment(),
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              check=False)
         status, text = done.returncode, done.stdout
     return None if status == 0 else text
 

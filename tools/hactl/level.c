@@ -90,6 +90,11 @@ render_level(const json_t *picture, bool is_whole, FILE *to)
     if (!is_whole && is_one_version(members) && highest <= in_force && !is_held) {
         return;
     }
+    if (!is_whole && !is_one_version(members)) {
+        (void)fputs("Versions: ", to);
+        print_missing(members, highest + 1, to); /* which is all of them */
+        (void)fputc('\n', to);
+    }
     (void)fprintf(to, "Level: %lld", in_force);
     if (highest <= in_force) {
         (void)fprintf(
