@@ -52,7 +52,8 @@ struct lease_layout {
     uint64_t valid_until_raw_ns;  /* CLOCK_MONOTONIC_RAW */
     uint64_t sent_at_ns;          /* CLOCK_BOOTTIME of the request that earned it; to look at */
     uint64_t renewals;            /* counts up with every deadline that was set; to look at */
-    uint8_t unused_hot[32];
+    uint64_t is_synchronous; /* 1: no commit is acknowledged that standbys have not confirmed */
+    uint8_t unused_hot[24];
 };
 
 _Static_assert(sizeof(struct lease_layout) == LEASE_PAGE_SIZE, "size of the lease page");

@@ -127,6 +127,13 @@ lease_page_set(struct lease_page *page, struct mono deadline, struct mono sent_a
 }
 
 void
+lease_page_set_synchronous(struct lease_page *page, bool is_synchronous)
+{
+    REQUIRE(page->at != NULL, "the page was created");
+    word_store(&page->at->is_synchronous, is_synchronous);
+}
+
+void
 lease_page_revoke(struct lease_page *page)
 {
     REQUIRE(page->at != NULL, "the page was created");

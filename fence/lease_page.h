@@ -18,6 +18,7 @@
 #ifndef HA_FENCE_LEASE_PAGE_H
 #define HA_FENCE_LEASE_PAGE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -44,6 +45,10 @@ int lease_page_create(struct lease_page *page, const char *path, uint64_t reign,
  * `sent_at` is t_s, for people only. A deadline that has passed revokes.
  */
 void lease_page_set(struct lease_page *page, struct mono deadline, struct mono sent_at);
+
+/* While it is set, the fence acknowledges no commit that asks for standbys and that none has
+ * confirmed, whatever synchronous_standby_names says. A new page has it unset. */
+void lease_page_set_synchronous(struct lease_page *page, bool is_synchronous);
 
 /* No lease from now on, until the next lease_page_set(). */
 void lease_page_revoke(struct lease_page *page);

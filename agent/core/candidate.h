@@ -40,7 +40,8 @@ candidate_best(const struct core *core, const struct candidate *list, size_t n);
 const struct candidate *
 candidate_best_listed(const struct core *core, const struct candidate *list, size_t n);
 
-/* The bytes that `best` lacks of what the old primary (or NULL) last reported, if they are more than HA_MAX_LAG; else 0. */
+/* The bytes that `best` lacks of what the old primary (or NULL) last reported, if they are more
+ * than HA_MAX_LAG; else 0. */
 uint64_t candidate_lag_beyond_max(const struct core *core,
                                   const struct candidate *best,
                                   const struct candidate *old);

@@ -44,8 +44,8 @@ why_not_close(const struct candidate *c)
     return why != NULL ? why : c->status->health > HEALTH_WELL ? "it is sick" : "it lags";
 }
 
-/* Each one that is called off may have stopped the primary, so the pause doubles. A new declaration,
- * and a holder that has to leave, wait for the first pause only. */
+/* Each one that is called off may have stopped the primary, so the pause doubles. A new
+ * declaration, and a holder that has to leave, wait for the first pause only. */
 static bool
 is_too_soon(const struct core *core, bool is_urgent)
 {

@@ -158,6 +158,7 @@ struct holder {
 struct standby {
     struct mono streamed_since; /* 0 = it does not */
     uint64_t replay_lsn;        /* as it was seen last */
+    struct mono had_wal_at;     /* when it last had WAL left to replay */
     uint64_t frozen_reign;
 };
 
@@ -205,9 +206,10 @@ struct sync_part {
     uint64_t closed_lsn;  /* up to here; 0 = not known yet */
     uint8_t phase;        /* enum sync_phase */
     uint8_t n_streaming;
-    uint8_t override;  /* enum sync_override, until standbys have what it let through */
-    uint8_t n_own;     /* looks at a server that goes by the own rule again */
-    uint64_t owed_lsn; /* what they must have; 0 = not known yet */
+    bool is_guaranteed; /* as the fence knows it */
+    uint8_t override;   /* enum sync_override, until standbys have what it let through */
+    uint8_t n_own;      /* looks at a server that goes by the own rule again */
+    uint64_t owed_lsn;  /* what they must have; 0 = not known yet */
 };
 
 /* What the log refused, until something else of that kind is said. */

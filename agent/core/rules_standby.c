@@ -21,6 +21,7 @@
 #define DIVERGED "it has WAL that is not in the cluster's history"
 #define MISSING_MS 3000 /* the primary said that the WAL is gone, and that has not changed */
 #define STEADY_MS 2000
+#define REPLAYED_MS 500 /* some looks without a new position */
 
 /* The address to follow: of a holder whose reign is open. NULL while there is none. */
 static const char *
@@ -158,12 +159,14 @@ streams_steadily(const struct core *core)
 static void
 note_unstreamed(struct core *core, struct effect_list *fx)
 {
-    const bool wants_wal =
-        core->pg.replay == PG_REPLAY_RUNS && core->pg.replay_lsn == core->standby.replay_lsn;
-
     REQUIRE(!rejoin_has_diverged(&core->state, &core->pg),
             "INV-10: only data of the cluster's history wait for a stream");
-    core->standby.replay_lsn = core->pg.replay_lsn;
+    if (core->pg.replay != PG_REPLAY_RUNS || core->pg.replay_lsn != core->standby.replay_lsn) {
+        core->standby.replay_lsn = core->pg.replay_lsn;
+        core->standby.had_wal_at = core->now;
+    }
+    const bool wants_wal = mono_sub(core->now, core->standby.had_wal_at) >= REPLAYED_MS;
+
     if (!core->pg.is_streaming) {
         core->standby.streamed_since = (struct mono){0};
     } else if (core->standby.streamed_since.ms == 0) {

@@ -98,6 +98,19 @@ is_same(const struct sync_rule *a, const struct sync_rule *b)
     return a->set == b->set && a->count == b->count && a->n_strangers == b->n_strangers;
 }
 
+/* The fence keeps the record true by itself while every rule in use waits for a standby. */
+static void
+tell_fence(struct core *core, struct effect_list *fx)
+{
+    const bool is_on = core->state.sync_count != 0 && core->sync.told.count != 0 &&
+                       (sync_is_applied(core) || core->sync.before.count != 0);
+
+    if (is_on != core->sync.is_guaranteed) {
+        core->sync.is_guaranteed = is_on;
+        effect_push(fx, EFFECT_GUARANTEE)->guarantee.is_on = is_on;
+    }
+}
+
 static void
 tell(struct core *core, struct effect_list *fx, const struct sync_rule *rule)
 {
@@ -115,6 +128,7 @@ tell(struct core *core, struct effect_list *fx, const struct sync_rule *rule)
             memcpy(told->address[told->n++], core->state.members[i].address, HA_ADDRESS_MAX);
         }
     }
+    tell_fence(core, fx); /* first: else it would cut the commits that the new rule lets pass */
     effect_push(fx, EFFECT_PG_SYNC)->pg_sync = *told;
     effect_log(fx,
                LOG_LEVEL_INFO,
@@ -440,6 +454,7 @@ rules_sync(struct core *core, struct effect_list *fx)
     if (core->config.kind != MEMBER_DATABASE || core_self(core) == NULL) {
         return;
     }
+    tell_fence(core, fx);
     if (!is_serving) {
         core->sync.since = core->now;
         core->sync.phase = SYNC_PHASE_NONE;

@@ -299,6 +299,7 @@ is_amiss(uint16_t rule)
                                      RULE_LOG_TAKES_NOTHING,
                                      RULE_RECOVERY_HANGS,
                                      RULE_REBUILD_OVERDUE,
+                                     RULE_STANDBY_DATA_UNREADABLE,
                                      RULE_SETTING_REFUSED,
                                      RULE_SUPERUSER_LOCKED_OUT,
                                      RULE_DATABASE_CLOSED,

@@ -18,7 +18,8 @@ int pg_dirs_prepare(struct postgres *pg, struct err *err) HA_MUST_CHECK;
  * bits. */
 bool pg_dirs_may_access(const struct postgres *pg, const char *path, int mode);
 
-/* PostgreSQL refuses a PGDATA that others may use: it is closed to them, as the official image does. */
+/* PostgreSQL refuses a PGDATA that others may use: it is closed to them, as the official image
+ * does. */
 void pg_dirs_close_data(struct postgres *pg);
 
 #endif

@@ -193,7 +193,8 @@ report(struct postgres *pg)
     char *text = file_read(pg, AUTO_CONF);
     char names[PG_PENDING_MAX] = "";
 
-    for (const char *at = text; at != NULL && (at = strstr(at, MARK)) != NULL;) {
+    for (const char *at = strstr(text == NULL ? "" : text, MARK); at != NULL;
+         at = strstr(at, MARK)) {
         const size_t len = strlen(names);
 
         at += strlen(MARK);

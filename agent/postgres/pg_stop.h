@@ -11,7 +11,8 @@ struct postgres;
 /* Begins PG_OP_STOP_FAST; the end of the server's last process finishes it. */
 int pg_stop_begin(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
-/* Ends the processes of a server that lingers (pg_facts.lingers_lsn). The stop stays a clean one. */
+/* Ends the processes of a server that lingers (pg_facts.lingers_lsn). The stop stays a clean
+ * one. */
 void pg_stop_cut(struct postgres *pg);
 
 #endif

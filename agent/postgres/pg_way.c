@@ -12,7 +12,8 @@ static const struct {
     {":  55000: ", PG_DETOUR_DATABASE}, /* ALLOW_CONNECTIONS false */
     {":  28000: ", PG_DETOUR_ROLE},     /* it does not exist, or NOLOGIN */
     {":  42501: ", PG_DETOUR_ROLE},     /* NOSUPERUSER: it may not set what pg_pins.c sets */
-    /* The role's CONNECTION LIMIT has the state of a full server; who reports it tells them apart. */
+    /* The role's CONNECTION LIMIT has the state of a full server; who reports it tells them
+     * apart. */
     {"InitializeSessionUserId", PG_DETOUR_ROLE},
 };
 

@@ -74,8 +74,17 @@ run_lease(struct agent *agent, const struct effect *e)
             return;
         }
         agent->page_reign = e->lease.reign;
+        lease_page_set_synchronous(&agent->page, agent->core.sync.is_guaranteed);
     }
     lease_page_set(&agent->page, e->lease.deadline, e->lease.sent_at);
+}
+
+static void
+run_guarantee(struct agent *agent, const struct effect *e)
+{
+    if (agent->page.at != NULL) {
+        lease_page_set_synchronous(&agent->page, e->guarantee.is_on);
+    }
 }
 
 /*
@@ -330,6 +339,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PERSIST] = run_persist,
     [EFFECT_PROPOSE] = run_propose,
     [EFFECT_LEASE] = run_lease,
+    [EFFECT_GUARANTEE] = run_guarantee,
     [EFFECT_PG] = run_pg,
     [EFFECT_PG_KILL] = run_pg_kill,
     [EFFECT_PG_WATCH] = run_pg_watch,

@@ -36,6 +36,16 @@ standbys_are_defined(void)
 #endif
 }
 
+/* The log says that standbys have every commit. A superuser who empties the setting lets all that
+ * wait go on, and the next ones not wait, until the agent has put it back. */
+static bool
+standbys_are_promised(void)
+{
+    const struct lease_layout *page = fence_page();
+
+    return page != NULL && __atomic_load_n(&page->is_synchronous, __ATOMIC_SEQ_CST) != 0;
+}
+
 /*
  * True when this commit should have waited for the standbys and they have not confirmed it:
  * the wait was cancelled. PostgreSQL would acknowledge such a commit with a warning. `is_commit`
@@ -47,7 +57,7 @@ sync_wait_was_cancelled(XLogRecPtr end, bool is_commit)
     int mode = SYNC_REP_WAIT_FLUSH;
     XLogRecPtr confirmed;
 
-    if (!SyncRepRequested() || !standbys_are_defined()) {
+    if (!SyncRepRequested() || !(standbys_are_defined() || standbys_are_promised())) {
         return false;
     }
     if (synchronous_commit == SYNCHRONOUS_COMMIT_REMOTE_WRITE) {

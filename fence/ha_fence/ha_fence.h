@@ -79,7 +79,8 @@ void fence_process_wait(long ms, int wake_fd); /* wakes it when it is readable; 
 void fence_process_reload(void);
 uint64_t fence_now_ns(void); /* CLOCK_MONOTONIC */
 
-/* replay.c: what replay waits for. While a promotion waits for queries, their sessions are ended. */
+/* replay.c: what replay waits for. While a promotion waits for queries, their sessions are
+ * ended. */
 enum pulse_replay fence_replay_look(void);
 void fence_replay_clear_way(void);
 

@@ -42,6 +42,11 @@ def standby_deleted(case):
     server = n.postmaster()
     n.exec("sh", "-c", f"rm -rf {n.pgdata}/*")
     labs.wait_for("its server to be ended", lambda: not server.alive(), 20)
+    if os.listdir(n.pgdata) == ["base"]:  # replay has made it again
+        case.says(f"Drift: {n.name}: nothing was changed")
+    n.stop_agent()
+    n.exec("sh", "-c", f"rm -rf {n.pgdata}/*")
+    n.start()
     yield
 
 

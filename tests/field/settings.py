@@ -83,7 +83,7 @@ def huge_pages_demanded(case):
     case.says("set aside: huge_pages\n", 30)
     frame.check(case.ask(case.primary, "SHOW shared_buffers") == "64MB", "a good value was lost")
     case.reset("huge_pages", "shared_buffers")
-    case.says("Drift: none")
+    labs.wait_for("its line to go", lambda: "set aside" not in case.lab.hactl("status").stdout)
     yield
 
 
@@ -135,10 +135,17 @@ def library_missing_for_sessions(case):
 # ---- what the agent owns ----
 
 def standby_names_emptied(case):
-    """synchronous_standby_names is emptied, and at once the primary is alone and writes on."""
-    case.alter("synchronous_standby_names = ''", nodes=[case.primary])
-    case.lab.cut(case.primary)
+    """synchronous_standby_names is emptied on a primary that is alone and whose agent is slow."""
+    p = case.primary
+    p.kill_agent(labs.signal.SIGSTOP)
+    case.lab.cut(p)
+    with open(f"{p.pgdata}/postgresql.auto.conf", "a", encoding="utf-8") as f:
+        f.write("synchronous_standby_names = ''\n")
+    server = p.postmaster(check=False)  # on a slow machine the lease is over by now
+    if server:
+        server.kill(labs.signal.SIGHUP)
     labs.wait_for("another primary", lambda: case.latest() is not case.primary, 30)
+    p.kill_agent(labs.signal.SIGCONT)
     case.lab.heal()
     yield
 

@@ -1,4 +1,9 @@
 """What holds up a standby, a stop or a promotion: replay, queries, archives, backups, strangers."""
+import os
+import re
+import subprocess
+import tempfile
+
 import frame
 from frame import DBA, labs, row
 
@@ -147,10 +152,10 @@ def archiver_fails(case):
 
 
 def silent_strangers(case):
-    """100 connections that never say what they want; a switchover."""
+    """300 connections that never say what they want; a switchover."""
     crowd = case.lab.client_popen(
         "python3", "-c", "import socket, time\n"
-        f"s = [socket.create_connection(('{case.primary.ip}', 5432)) for _ in range(100)]\n"
+        f"s = [socket.create_connection(('{case.primary.ip}', 5432)) for _ in range(300)]\n"
         "time.sleep(600)")
     labs.let_pass(1)
     try:
@@ -160,13 +165,24 @@ def silent_strangers(case):
         crowd.kill()
 
 
+def replication_client(case, program, *words):
+    """On a standby's machine, as the replication role: pg_hba.conf lets nobody else replicate."""
+    n = case.standbys[1]
+    passfile = re.search(r"passfile='?([^' ]+)", case.ask(n, "SHOW primary_conninfo"))[1]
+    password = re.sub(r"\\(.)", r"\1", n.exec("cat", passfile).stdout.strip().split(":", 4)[4])
+    place = tempfile.mkdtemp(dir=case.lab.dir)
+    return subprocess.Popen(
+        ["ip", "netns", "exec", n.ns, f"{labs.BIN}/{program}", "-h", case.primary.ip,
+         "-U", "replicator", "-D", place, *words], env={**os.environ, "PGPASSWORD": password},
+        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+
 def frozen_receiver(case):
     """A pg_receivewal of somebody else stands still; a switchover."""
-    p = case.lab.client_popen(f"{labs.BIN}/pg_receivewal", "-h", case.primary.ip, "-U", DBA, "-D",
-                              case.lab.dir)
-    wait_walsender(case, "pg_receivewal")
-    p.send_signal(labs.signal.SIGSTOP)
+    p = replication_client(case, "pg_receivewal")
     try:
+        wait_walsender(case, "pg_receivewal")
+        p.send_signal(labs.signal.SIGSTOP)
         switch_over(case)
         yield
     finally:
@@ -175,18 +191,19 @@ def frozen_receiver(case):
 
 def wait_walsender(case, name):
     labs.wait_for(f"{name} to be served", lambda: case.ask(
-        case.primary, f"SELECT 1 FROM pg_stat_replication WHERE application_name = '{name}'"), 15)
+        case.primary, f"SELECT 1 FROM pg_stat_replication WHERE application_name = '{name}'"
+                      " AND state <> 'startup'"), 15)
 
 
 def backup_under_way(case):
     """Somebody's pg_basebackup is half done; a switchover."""
-    p = case.lab.client_popen(f"{labs.BIN}/pg_basebackup", "-h", case.primary.ip, "-U", DBA, "-D",
-                              f"{case.lab.dir}/backup", "-r", "32k")
-    wait_walsender(case, "pg_basebackup")
-    switch_over(case)
-    yield
-    p.kill()
-    labs.shutil.rmtree(f"{case.lab.dir}/backup", ignore_errors=True)
+    p = replication_client(case, "pg_basebackup", "-r", "32k", "-X", "none")
+    try:
+        wait_walsender(case, "pg_basebackup")
+        switch_over(case)
+        yield
+    finally:
+        p.kill()
 
 
 # ---- what a commit waits for ----

@@ -196,7 +196,9 @@ def a_changed_rule_of_commits_is_put_back_and_the_guarantee_withdrawn(run):
         labs.wait_for("the agent's word about it", lambda: said in n1.log_text(), 30, every=0.02)
         labs.wait_for("the agent's own rule", lambda: n1.sql(show) == rule, 30, every=0.02)
         run.note(f"'{value}' was put back after {(labs.boottime_ns() - at) / 1e6:.0f} ms")
-        n1.sql("INSERT INTO t VALUES (1)")  # with 'nosuch' it would wait for ever
+        # With 'nosuch' it would wait for ever; the fence cuts one that did not wait.
+        labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (1) RETURNING i",
+                                                 check=False))
         wait_commits(lab, "held")
     check("the guarantee does not hold" in n1.log_text(), "its withdrawal is not in the log")
     check("no acknowledged write is lost" in lab.hactl("guarantee").stdout, "hactl guarantee")

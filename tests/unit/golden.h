@@ -86,7 +86,8 @@ golden_read_level_1(const char *name, void *out, size_t size)
 }
 
 /* What the first program of level 1 wrote of a message: tests/golden/levels/1/NAME.bin. `bytes` are
- * this program's, and must be the same. --rewrite writes a file that is not there yet, and changes none: a longer form gets a name of its own. */
+ * this program's, and must be the same. --rewrite writes a file that is not there yet, and changes
+ * none: a longer form gets a name of its own. */
 static inline void
 golden_check_level_1(const char *name, const void *bytes, size_t len)
 {

@@ -216,20 +216,20 @@ static void __attribute__((format(printf, 2, 3))) add(char text[TEXT_MAX], const
 }
 
 static bool
-leads_anywhere(const struct machine_table *t, uint8_t s)
+has_many_moves(const struct machine_table *t, uint8_t s)
 {
-    return (t->rows[s].next | MACHINE_BIT(s)) == MACHINE_BIT(t->n) - 1;
+    return __builtin_popcount(t->rows[s].next & ~MACHINE_BIT(s)) > 4; /* for one line */
 }
 
 static void
 add_row(char text[TEXT_MAX], const struct machine_table *t, uint8_t s)
 {
     const struct machine_row *row = &t->rows[s];
-    const bool is_any = leads_anywhere(t, s);
+    const bool is_many = has_many_moves(t, s);
     const char *comma = "";
 
-    add(text, "| %s | %s", row->name, is_any ? "any other" : "");
-    for (uint8_t to = 0; to < t->n && !is_any; to++) {
+    add(text, "| %s | %s", row->name, is_many ? "see the drawing" : "");
+    for (uint8_t to = 0; to < t->n && !is_many; to++) {
         if (to != s && (row->next & MACHINE_BIT(to)) != 0) {
             add(text, "%s%s", comma, t->rows[to].name);
             comma = ", ";

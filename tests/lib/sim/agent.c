@@ -152,6 +152,7 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_PG_DISCARD:
         postgres_discard(n);
         break;
+    case EFFECT_GUARANTEE:
     case EFFECT_PG_BALLAST:
     case EFFECT_PG_CUT_STOP:
     case EFFECT_PG_ROLES:
