@@ -44,6 +44,36 @@ why_not_close(const struct candidate *c)
     return why != NULL ? why : c->status->health > HEALTH_WELL ? "it is sick" : "it lags";
 }
 
+/* In a rolling update the others were started a moment ago. The successor would have no lease until
+ * their quiet time is over, so the primary serves on until then. */
+static bool
+is_too_quiet(const struct core *core, const struct candidate *list, size_t n)
+{
+    unsigned n_here = 0;
+    unsigned n_quiet = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        n_here += list[i].is_fresh;
+        n_quiet += list[i].is_fresh && list[i].status->is_quiet;
+    }
+    return n_quiet != 0 && n_here - n_quiet < core_majority(core);
+}
+
+static void
+begin(struct core *core,
+      struct effect_list *fx,
+      const struct candidate *list,
+      size_t n,
+      const struct candidate *to)
+{
+    if (is_too_quiet(core, list, n)) {
+        governor_explain(
+            core, fx, RULE_SWITCHOVER_WAITS, to->member->address, "members have just restarted");
+    } else {
+        hand_over(core, fx, to->member->id, to->member->address);
+    }
+}
+
 /* Each one that is called off may have stopped the primary, so the pause doubles. A new
  * declaration, and a holder that has to leave, wait for the first pause only. */
 static bool
@@ -118,7 +148,7 @@ relieve(struct core *core,
                                                : "no standby is fit and close");
         return;
     }
-    hand_over(core, fx, to->member->id, to->member->address);
+    begin(core, fx, list, n, to);
 }
 
 /* The holder is to be removed, and gives way to any member that stays: but for the declared primary
@@ -185,5 +215,5 @@ governor_keep_or_hand_over(struct core *core,
                                          : why_not_close(to));
         return;
     }
-    hand_over(core, fx, to->member->id, to->member->address);
+    begin(core, fx, list, n, to);
 }

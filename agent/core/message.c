@@ -151,6 +151,7 @@ put_status(struct codec_writer *w, const struct status *s)
     codec_put_u8(w, s->level_lowest);
     codec_put_u8(w, s->level_highest);
     codec_put_u8(w, s->level);
+    codec_put_bool(w, s->is_quiet);
 }
 
 static void
@@ -198,6 +199,7 @@ get_status(struct codec_reader *r, struct status *s)
     s->level_lowest = codec_get_u8(r);
     s->level_highest = codec_get_u8(r);
     s->level = codec_get_u8(r);
+    s->is_quiet = codec_has_more(r) && codec_get_bool(r);
 }
 
 size_t

@@ -106,6 +106,7 @@ struct status {
     uint8_t level_lowest; /* that its program speaks, */
     uint8_t level_highest;
     uint8_t level; /* and that of the cluster as it applied it; 0 = in no cluster yet */
+    bool is_quiet; /* it was started a moment ago, and grants no new reign yet; not said: false */
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */

@@ -96,6 +96,7 @@ fill(const struct core *core, struct status *st)
     st->level_lowest = LEVEL_LOWEST;
     st->level_highest = level_highest();
     st->level = s->level;
+    st->is_quiet = mono_before(core->now, core->promise.quiet_until);
 }
 
 /* True when somebody may be waiting for the difference. */

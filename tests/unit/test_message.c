@@ -35,7 +35,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_with_replay",
+    [MESSAGE_STATUS] = "message_status_with_quiet",
 };
 
 /* As the program before the made-up level, in a build that has it. */
@@ -87,7 +87,8 @@ a_status(void)
                        .version = "0.1.0",
                        .level_lowest = 1,
                        .level_highest = 1,
-                       .level = 1};
+                       .level = 1,
+                       .is_quiet = true};
 
     s.pg = (struct pg_facts){.run = PG_RUN_STARTING,
                              .data = PG_DATA_STANDBY,
@@ -191,6 +192,7 @@ what_the_first_version_wrote_is_read(void **state)
         if (type == MESSAGE_STATUS) {
             m.status.pg.replay = PG_REPLAY_RUNS;
             m.status.pg.lacks_snapshot = false;
+            m.status.is_quiet = false;
         }
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);

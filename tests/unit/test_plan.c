@@ -38,6 +38,12 @@ n3_does_not_replay(struct core *core)
     status_of(core, N3)->pg.replay = PG_REPLAY_PAUSED;
 }
 
+static void
+two_have_just_restarted(struct core *core)
+{
+    status_of(core, N2)->is_quiet = status_of(core, N3)->is_quiet = true;
+}
+
 struct row {
     const char *name;
     void (*set)(struct core *core);
@@ -55,6 +61,7 @@ static const struct row ROWS[] = {
     {"paused", n3_is_declared_and_paused, N3, PLAN_WAITS, 220, "the cluster is paused"},
     {"too far behind", n3_is_declared_and_lags, N3, PLAN_WAITS, 220, "lags"},
     {"replay paused", n3_does_not_replay, N3, PLAN_WAITS, 220, "its replay is paused"},
+    {"no majority could grant", two_have_just_restarted, N3, PLAN_WAITS, 220, "just restarted"},
     {"away", n3_is_declared_and_away, N3, PLAN_WAITS, 220, "it does not answer"},
     {"called off", n3_is_declared_after_one_called_off, N3, PLAN_WAITS, 0, "a moment ago"},
     {"lost, auto", lost, N2, PLAN_FAILOVER, 250, "what only 10.0.0.1 has"},
