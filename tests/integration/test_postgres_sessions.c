@@ -178,7 +178,13 @@ commits_wait_for_nobody(struct node *node)
 static bool
 own_settings_are_last(struct node *node)
 {
-    return node_log_has(node, "postgresql.conf: moved the agent's settings to the end again");
+    char out[8];
+
+    node_sql(node,
+             "SELECT pg_catalog.pg_read_file('postgresql.conf') LIKE E'%written by the agent\\n'",
+             out,
+             sizeof out);
+    return out[0] == 't';
 }
 
 static bool
