@@ -201,6 +201,8 @@ fetches(struct core *core,
         const struct candidate *to,
         const struct candidate *most)
 {
+    REQUIRE(core->governor.freeze_reign == core->state.reign,
+            "WAL is fetched from a standby that was asked to freeze");
     if (to == most || !candidate_has_more(&most->status->pg, &to->status->pg)) {
         return false;
     }

@@ -3,6 +3,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/proposer.h"
 #include "base/level.h"
+#include "base/require.h"
 
 uint8_t
 core_common_level(const struct core *core)
@@ -56,6 +57,8 @@ governor_level(struct core *core, struct effect_list *fx)
     const bool is_now = core->state.level_wish == LEVEL_WISH_NOW;
     struct command c = {.type = COMMAND_LEVEL, .to_level = common};
 
+    REQUIRE(core->raft.is_ready,
+            "INV-11: a level is raised by a leader that knows every registration");
 #ifdef HA_TEST_NEXT_LEVEL
     speak_next_level(core, fx);
 #endif

@@ -478,6 +478,8 @@ rebuild_yield(struct core *core, struct effect_list *fx)
 void
 rebuild_expire(struct core *core, struct effect_list *fx)
 {
+    REQUIRE(core->raft.is_ready,
+            "INV-7: only the leader takes the rebuild of another member off the record");
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         const struct member *m = &core->state.members[i];
         const struct peer_view *p = core_peer(core, m->id);

@@ -188,6 +188,8 @@ guard_gate(struct core *core, struct effect_list *fx)
 {
     const uint32_t count = core->sync.told.count;
 
+    REQUIRE(core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery,
+            "clients are let in by what a running primary shows");
     if (!core->sync.is_closed || !sync_is_applied(core)) {
         return;
     }
