@@ -110,13 +110,42 @@ pg_file_write(const struct postgres *pg, const char *path, struct pg_text *text,
     return write_file(pg, path, text, true, err);
 }
 
+static bool
+is_roots_alone(const struct stat *st)
+{
+    return st->st_uid == 0 && (st->st_mode & S_IROTH) == 0 &&
+           (st->st_gid == 0 || (st->st_mode & S_IRGRP) == 0);
+}
+
+/* SQL can put anything in the place of a file. What is read here may be written back for
+ * PostgreSQL's user, so a link must not lead to a secret of root; and a pipe would stop the loop. */
+static int
+open_to_read(const char *path)
+{
+    const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
+    int fd = open(path, flags | O_NOFOLLOW);
+    const bool is_link = fd < 0 && errno == ELOOP;
+    struct stat st;
+
+    if (is_link) {
+        fd = open(path, flags);
+    }
+    if (fd >= 0 &&
+        (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || (is_link && is_roots_alone(&st)))) {
+        (void)close(fd);
+        errno = EACCES;
+        return -1;
+    }
+    return fd;
+}
+
 int
 pg_file_read(const char *path, char **out, struct err *err)
 {
     char *data = malloc(READ_MAX + 1);
     size_t len = 0;
     ssize_t n = 1;
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const int fd = open_to_read(path);
 
     if (fd < 0 || data == NULL) {
         const int rc = fd < 0 && errno == ENOENT ? HA_ENOTFOUND : HA_EIO;

@@ -29,7 +29,8 @@ int pg_file_write(const struct postgres *pg,
 /* What failed at that path, with errno. Returns its code. */
 int pg_file_fail(struct err *err, const char *path);
 
-/* Reads a small text file (up to 1 MiB), malloc'ed. HA_ENOTFOUND when there is none. */
+/* Reads a small text file (up to 1 MiB), malloc'ed. HA_ENOTFOUND when there is none; HA_EIO also
+ * for what is no plain file, and for a link to one that only root may read. */
 int pg_file_read(const char *path, char **out, struct err *err) HA_MUST_CHECK;
 
 int pg_file_write_standby_signal(struct postgres *pg,

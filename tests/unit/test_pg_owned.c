@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -92,12 +93,39 @@ what_leaves_no_place_for_standbys_goes(void **state)
     becomes(enough, enough, "");
 }
 
+/* COPY ... TO PROGRAM can make both. The agent would write the secret back for the server. */
+static void
+a_pipe_and_a_link_to_a_secret_are_not_read(void **state)
+{
+    char conf[64];
+    char secret[64];
+    struct pg_text text = {0};
+    struct err err = {0};
+
+    (void)state;
+    (void)snprintf(conf, sizeof conf, "%s/postgresql.conf", pgdata);
+    (void)snprintf(secret, sizeof secret, "%s/secret", pgdata);
+    assert_int_equal(mkfifo(conf, 0600), 0);
+    assert_int_equal(pg_owned_adapt(&pg, pgdata, &err), HA_EIO);
+    assert_int_equal(unlink(conf), 0);
+    if (geteuid() != 0) {
+        skip();
+    }
+    pg_text_add(&text, "hush\n");
+    assert_int_equal(pg_file_put(&pg, secret, &text, &err), HA_OK);
+    assert_int_equal(symlink(secret, conf), 0);
+    assert_int_equal(pg_owned_adapt(&pg, pgdata, &err), HA_EIO);
+    assert_int_equal(chmod(secret, 0444), 0); /* as a Docker config is */
+    assert_int_equal(pg_owned_adapt(&pg, pgdata, &err), HA_OK);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_the_agents_goes),
         cmocka_unit_test(what_leaves_no_place_for_standbys_goes),
+        cmocka_unit_test(a_pipe_and_a_link_to_a_secret_are_not_read),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
