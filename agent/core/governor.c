@@ -206,6 +206,11 @@ fetches(struct core *core,
     if (to == most || !candidate_has_more(&most->status->pg, &to->status->pg)) {
         return false;
     }
+    if (most->status->pg.lacks_snapshot) { /* it refuses WAL senders, too */
+        core->governor.fetch_member = 0;
+        governor_explain(core, fx, RULE_SOURCE_CLOSED, most->member->address);
+        return true;
+    }
     core->governor.fetch_member = to->member->id;
     core->governor.fetch_from = most->member->id;
     core->governor.fetch_lsn = most->status->pg.lsn;

@@ -61,6 +61,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_NO_STANDBY_FIT,
         RULE_COMMITS_UNACCOUNTED,
         RULE_LAGS_TOO_MUCH,
+        RULE_SOURCE_CLOSED,
         RULE_PRIMARY_DATA_UNREADABLE,
         RULE_PRIMARY_DOES_NOT_START,
         RULE_SYNC_COMMIT_OFF,

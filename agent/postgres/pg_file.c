@@ -118,7 +118,7 @@ is_roots_alone(const struct stat *st)
 }
 
 /* SQL can put anything in the place of a file. What is read here may be written back for
- * PostgreSQL's user, so a link must not lead to a secret of root; and a pipe would stop the loop. */
+ * PostgreSQL's user, so a link must not lead to a secret of root; a pipe would stop the loop. */
 static int
 open_to_read(const char *path)
 {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_log.h"
@@ -12,6 +13,7 @@
 
 #define AUTO_CONF "postgresql.auto.conf"
 #define WORKED "postgresql.auto.conf.worked"
+#define UNTRIED "postgresql.auto.conf.untried" /* the file as it was, during a search */
 #define MARK "# PostgreSQL did not start with: "
 #define ALONE_MAX 32 /* so many lines are taken back one by one */
 #define ALL_LINES SIZE_MAX
@@ -110,6 +112,15 @@ take_back(const char *suspect, const char *worked, size_t which, struct pg_text 
 
 /* --- the search --- */
 
+static void
+end_search(struct postgres *pg)
+{
+    char path[PG_PATH_MAX + 48];
+
+    (void)snprintf(path, sizeof path, "%s/" UNTRIED, pg->config.pgdata);
+    (void)unlink(path);
+}
+
 static bool
 write_next(struct postgres *pg, const char *worked)
 {
@@ -125,7 +136,7 @@ write_next(struct postgres *pg, const char *worked)
     if (r->n_tries < n_alone + (n_new > 1) && !next->has_failed && next->data != NULL) {
         r->n_tries++;
         r->is_changed = true;
-        is_written = file_write(pg, AUTO_CONF, next->data);
+        is_written = file_write(pg, UNTRIED, r->suspect) && file_write(pg, AUTO_CONF, next->data);
     }
     pg_text_free(&all);
     pg_text_free(&one);
@@ -159,12 +170,23 @@ pg_refused_try_next(struct postgres *pg)
 }
 
 void
+pg_refused_put_back(struct postgres *pg)
+{
+    char *untried = file_read(pg, UNTRIED);
+
+    if (untried != NULL && file_write(pg, AUTO_CONF, untried)) {
+        end_search(pg);
+    }
+    free(untried);
+}
+
+void
 pg_refused_end(struct postgres *pg)
 {
     struct pg_refused *r = pg->refused;
 
     if (r->is_changed && pg->look.n == 0) {
-        (void)file_write(pg, AUTO_CONF, r->suspect);
+        pg_refused_put_back(pg);
         r->n_tries -= pg->op.is_canceled; /* that try has shown nothing */
     }
     r->is_changed = false;
@@ -182,6 +204,7 @@ keep_what_worked(struct postgres *pg)
         (void)file_write(pg, WORKED, r->started);
     }
     free(worked);
+    end_search(pg);
     free(r->suspect);
     r->suspect = NULL;
     r->is_changed = false;

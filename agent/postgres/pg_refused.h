@@ -18,6 +18,9 @@
 
 struct postgres;
 
+/* Before a start: undoes a search in the middle of which an agent has died. */
+void pg_refused_put_back(struct postgres *pg);
+
 /* After a start that failed. True: the file is another one now, and worth a start. */
 bool pg_refused_try_next(struct postgres *pg);
 

@@ -232,6 +232,7 @@ pg_server_start(struct postgres *pg, struct err *err)
             err, HA_EREFUSED, "standby.signal is there: only a promotion makes a primary");
     }
     pg_dirs_close_data(pg);
+    pg_refused_put_back(pg);
     rc = pg_dirs_prepare(pg, err);
     if (rc == HA_OK && is_standby) {
         rc = pg_file_write_standby_signal(pg, pg->config.pgdata, err);

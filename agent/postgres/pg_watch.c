@@ -96,13 +96,17 @@ timeline_of_wal(const struct postgres *pg, const struct pg_facts *f, uint64_t se
     return timeline;
 }
 
-/* Between two of its waits for the same record a look may find replay busy. */
+/* Between two of its waits a look may find replay busy. A delay lets the position move on, and
+ * never to the end. */
 static uint8_t
 replay_of(struct postgres *pg, const struct pulse *p)
 {
     const uint64_t now = uv_now(pg->config.loop);
+    const bool is_delayed =
+        p->replay == PULSE_REPLAY_DELAYED || pg->facts.replay == PG_REPLAY_DELAYED;
 
-    if (p->replayed_lsn != pg->facts.replay_lsn || p->replay == PULSE_REPLAY_AT_END) {
+    if ((p->replayed_lsn != pg->facts.replay_lsn && !is_delayed) ||
+        p->replay == PULSE_REPLAY_AT_END) {
         pg->watch->replayed_ms = now;
     }
     if (p->replay == PULSE_REPLAY_PAUSED) {

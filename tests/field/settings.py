@@ -116,12 +116,15 @@ def typing_error_in_the_file(case):
     path = f"{case.primary.pgdata}/postgresql.conf"
     with open(path, encoding="utf-8") as f:
         before = f.read()
+    case.alter("temp_buffers = '9MB'", nodes=[case.primary])
     with open(path, "a", encoding="utf-8") as f:
         f.write("\nwork_mem == 5 potatoes\n")
     restart(case)
     yield
     with open(path, "w", encoding="utf-8") as f:
         f.write(before)
+    frame.check(case.ask(case.primary, "SHOW temp_buffers") == "9MB", "a good value was blamed")
+    case.reset("temp_buffers")
 
 
 def library_missing_for_sessions(case):

@@ -58,6 +58,14 @@ def replay_delayed(case):
     case.reset("recovery_min_apply_delay")
 
 
+def replay_delayed_a_little(case):
+    """A delay of two seconds: replay moves all the time, and is always behind."""
+    case.alter("recovery_min_apply_delay = '2s'", nodes=case.standbys)
+    labs.let_pass(4)
+    yield
+    case.reset("recovery_min_apply_delay")
+
+
 def replay_paused_over_a_cut(case):
     """Replay is paused on a standby, and its network is away for a moment: its data are whole."""
     n = case.standbys[0]
@@ -249,6 +257,7 @@ def one_standby_cut_off(case):
 row(replay_paused, 0, not_ready="replay is paused")
 row(replay_paused_then_declared, 0, not_ready="replay is paused")
 row(replay_delayed, 0, not_ready="replay is delayed", full=True)
+row(replay_delayed_a_little, 0, not_ready="replay is delayed", full=True)
 row(replay_paused_over_a_cut, 1, full=True)
 row(query_in_the_way, 0, not_ready="waits for a query")
 row(too_many_subtransactions, 4)

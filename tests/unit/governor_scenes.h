@@ -413,6 +413,13 @@ lost_and_n3_is_declared(struct core *core)
 }
 
 static inline void
+lost_and_the_source_lets_nobody_in(struct core *core)
+{
+    lost_and_n3_is_declared(core);
+    status_of(core, N2)->pg.lacks_snapshot = true;
+}
+
+static inline void
 lost_and_n3_is_declared_and_away(struct core *core)
 {
     lost_and_n3_is_declared(core);

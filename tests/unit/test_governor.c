@@ -92,6 +92,7 @@ static const struct row ROWS[] = {
     {"out of sight is not lost", out_of_sight, 200, 0, 0, ""},
     {"lost, paused", lost_and_paused, 210, 0, 0, "paused"},
     {"lost under declared: writes wait", lost_under_declared, 230, 0, 0, "writes wait for 10.0.0.1"},
+    {"lost, the source lets nobody in", lost_and_the_source_lets_nobody_in, 236, 0, 0, "10.0.0.2 has the newest WAL"},
     {"lost, the declared is away", lost_and_n3_is_declared_and_away, 231, 0, 0, "10.0.0.3: it does not answer"},
     {"lost, the declared is no member", lost_and_nobody_is_a_member_by_that_name, 231, 0, 0, "it is not a member"},
     {"lost, the declared has less", lost_and_n3_is_declared, 232, 0, 0, "10.0.0.3 fetches the newest WAL from 10.0.0.2"},

@@ -262,6 +262,7 @@ advise(const struct view *v, struct advice *out)
     case RULE_DECLARED_UNFIT:
     case RULE_NO_STANDBY_FIT:
     case RULE_LAGS_TOO_MUCH:
+    case RULE_SOURCE_CLOSED:
         advise_move(v, out);
         return;
     default:

@@ -164,14 +164,15 @@ judge_readiness(const struct context *c, const json_t *best)
     const bool is_bad = json_is_false(json_object_get(readiness, "is_ready"));
     const bool is_colored = is_bad && c->has_color;
 
-    if (!c->options.is_json) {
-        (void)fprintf(
-            c->out,
-            "%s%s for a failover: %s%s\n",
-            is_colored ? "\x1b[33;1m" : "",
-            is_bad ? "NOT READY" : "Ready",
-            is_bad || picture_bool(readiness, "is_ready") ? picture_word(readiness, "text") : "?",
-            is_colored ? "\x1b[0m" : "");
+    if (!c->options.is_json && !is_bad && !picture_bool(readiness, "is_ready")) {
+        (void)fputs("Whether a failover would work: ?\n", c->out);
+    } else if (!c->options.is_json) {
+        (void)fprintf(c->out,
+                      "%s%s for a failover: %s%s\n",
+                      is_colored ? "\x1b[33;1m" : "",
+                      is_bad ? "NOT READY" : "Ready",
+                      picture_word(readiness, "text"),
+                      is_colored ? "\x1b[0m" : "");
     }
     return is_bad ? EXIT_NOT_READY : EXIT_YES;
 }
