@@ -105,6 +105,9 @@ struct pulse {
     char sender_host[PULSE_HOST_MAX]; /* from whom it streams */
     char sync_names[PULSE_NAMES_MAX]; /* synchronous_standby_names; cut where longer */
     char lease_file[PULSE_PATH_MAX];  /* that the fence looks at */
+
+    uint32_t n_member_slots;        /* the agent's, that still hold their WAL */
+    uint32_t has_only_member_slots; /* it has no other ones, but temporary ones */
 };
 
 struct pulse_layout {

@@ -61,6 +61,7 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     codec_put_u64(w, f->clone_rate);
     codec_put_u8(w, f->replay);
     codec_put_bool(w, f->lacks_snapshot);
+    codec_put_bool(w, f->has_only_member_slots);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -101,6 +102,7 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
     if (codec_has_more(r)) {
         f->replay = codec_get_enum(r, PG_REPLAY_UNCLEAR, PG_REPLAY_UNCLEAR);
         f->lacks_snapshot = codec_get_bool(r);
+        f->has_only_member_slots = codec_get_bool(r);
     }
     next_level_get(r);
     outer->failed = outer->failed || r->failed;

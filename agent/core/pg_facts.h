@@ -71,6 +71,7 @@ struct pg_facts {
     /* A standby that follows and can be promoted, but lets no client in: it does not know yet which
      * transactions run on the primary. Not said: false. */
     bool lacks_snapshot;
+    bool has_only_member_slots; /* no user has made one; not said: false, and standbys ask */
 
     /* While stopped, from the control file: */
     bool is_shut_down;         /* "shut down" or "shut down in recovery" */

@@ -9,11 +9,13 @@
 #ifndef HA_CORE_PG_SLOTS_H
 #define HA_CORE_PG_SLOTS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/state.h"
 
 struct pg_slots {
+    bool is_nothing_to_copy; /* the primary says that no user has a slot there */
     uint32_t n;
     struct {
         char address[HA_ADDRESS_MAX];

@@ -59,9 +59,12 @@ slots_step(struct core *core, struct effect_list *fx)
         }
         (void)snprintf(wish.at[wish.n].address, sizeof wish.at[wish.n].address, "%s", m->address);
         wish.at[wish.n].lsn = p == NULL ? 0 : position(core, m, p);
+        wish.is_nothing_to_copy |= m->id == core->state.holder && wish.at[wish.n].lsn != 0 &&
+                                   p != NULL && p->status.pg.has_only_member_slots;
         wish.n++;
     }
-    is_same = core->slots.is_said && wish.n == core->slots.sent.n;
+    is_same = core->slots.is_said && wish.n == core->slots.sent.n &&
+              wish.is_nothing_to_copy == core->slots.sent.is_nothing_to_copy;
     for (uint32_t i = 0; is_same && i < wish.n; i++) {
         is_same = strcmp(wish.at[i].address, core->slots.sent.at[i].address) == 0;
     }

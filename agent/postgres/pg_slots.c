@@ -25,6 +25,8 @@
 #include "base/lsn.h"
 
 #define CARE_MS 5000
+#define REST_MS 60000          /* while the pulse page shows nothing to do */
+#define REST_BYTES (16U << 20) /* of WAL, that a standby's slots may hold back meanwhile */
 #define RETRY_MS 1000
 #define TIMEOUT_MS 5000
 #define USERS_MS 2000
@@ -48,6 +50,8 @@ struct pg_slots_control {
     struct pg_session *upstream;
     char upstream_of[HA_ADDRESS_MAX];
     uint64_t care_at_ms;
+    uint64_t rests_until_ms;  /* the members' slots were as wished, */
+    uint64_t rests_until_lsn; /* and need not be moved before this is replayed */
     uint64_t users_at_ms;
     bool was_in_recovery;
     bool is_lost_due; /* promoted: the logical slots that are not here are to be named */
@@ -164,6 +168,7 @@ on_care(void *data, const struct pg_answer *answer)
     }
     if (answer->rc != HA_OK) {
         pg->slots->care_at_ms = uv_now(pg->config.loop) + RETRY_MS;
+        pg->slots->rests_until_ms = 0;
     }
     for (int i = 0; answer->rc == HA_OK && i < answer->n_rows; i++) {
         pg_log(pg,
@@ -190,6 +195,16 @@ add_wish(const struct pg_slots *wish, struct pg_text *values)
     pg_text_add(values, ") v(n, l)");
 }
 
+/* A session costs an idle server more than all else that it does. */
+static bool
+may_rest(const struct postgres *pg, uint64_t now)
+{
+    const struct pg_slots_control *s = pg->slots;
+
+    return pg->facts.has_only_member_slots && pg->look.n_member_slots == s->wish.n &&
+           now < s->rests_until_ms && pg->facts.replay_lsn < s->rests_until_lsn;
+}
+
 /* What fell out of max_slot_wal_keep_size is of no use and is made anew. The last question is the
  * one whose rows are the answer. */
 static void
@@ -200,10 +215,12 @@ members_care(struct postgres *pg)
     struct pg_text values = {0};
     struct pg_text sql = {0};
 
-    if (!s->is_told || now < s->care_at_ms || pg_session_is_busy(s->own)) {
+    if (!s->is_told || now < s->care_at_ms || pg_session_is_busy(s->own) || may_rest(pg, now)) {
         return;
     }
     s->care_at_ms = now + CARE_MS;
+    s->rests_until_ms = now + REST_MS;
+    s->rests_until_lsn = pg->facts.replay_lsn + REST_BYTES;
     add_wish(&s->wish, &values);
     pg_text_add(&sql,
                 "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots, %s"
@@ -451,6 +468,10 @@ users_care(struct postgres *pg)
     if (now < s->users_at_ms || pg_session_is_busy(s->users) || pg->look.is_refused) {
         return;
     }
+    if (s->n_known == 0 && !s->is_lost_due && pg->facts.has_only_member_slots &&
+        (!pg->facts.is_in_recovery || s->wish.is_nothing_to_copy)) {
+        return;
+    }
     s->users_at_ms = now + USERS_MS;
     if (!pg->facts.is_in_recovery) {
         (void)pg_session_ask(s->users, USERS_SQL, TIMEOUT_MS, on_own_users, pg);
@@ -474,7 +495,7 @@ pg_slots_stop(struct postgres *pg)
 {
     struct pg_slots_control *s = pg->slots;
 
-    s->care_at_ms = s->users_at_ms = 0;
+    s->care_at_ms = s->rests_until_ms = s->users_at_ms = 0;
     s->was_in_recovery = s->is_lost_due = false;
     pg_session_close(s->upstream);
     s->upstream = NULL;
@@ -492,7 +513,7 @@ pg_slots_set(struct postgres *pg, const struct pg_slots *wish)
     s->wish = *wish;
     s->is_told = true;
     if (!is_same) {
-        s->care_at_ms = 0;
+        s->care_at_ms = s->rests_until_ms = 0;
     }
 }
 

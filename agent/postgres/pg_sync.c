@@ -32,6 +32,7 @@
 
 #define LOOK_MS 50
 #define FAILED_MS_MAX 2000 /* each session that is refused is a line in the server's log */
+#define LOOK_ALONE_MS 1000
 #define TIMEOUT_MS 5000
 #define PUT_BACK_MS 1000
 #define CHECKPOINT_MS (3600 * 1000)
@@ -374,6 +375,16 @@ rests_as_standby(struct postgres *pg)
     return true;
 }
 
+/* While commits wait for nobody, only a standby that comes is to be noticed. */
+static uint64_t
+look_ms(const struct pg_sync_control *s)
+{
+    return s->wanted.count == 0 && s->seen.version == s->wanted.version && s->seen.lsn != 0 &&
+                   !s->is_foreign
+               ? LOOK_ALONE_MS
+               : LOOK_MS;
+}
+
 /* One step at a time, each over the same session. */
 static void
 next_step(struct postgres *pg)
@@ -383,7 +394,7 @@ next_step(struct postgres *pg)
     const bool is_in = !pg_session_was_refused(s->session);
 
     if (s->wanted.version == 0 || pg->facts.run != PG_RUN_UP || pg_session_is_busy(s->session) ||
-        rests_as_standby(pg) || now - s->asked_ms < (is_in ? LOOK_MS : s->pause_ms)) {
+        rests_as_standby(pg) || now - s->asked_ms < (is_in ? look_ms(s) : s->pause_ms)) {
         return;
     }
     s->asked_ms = now;

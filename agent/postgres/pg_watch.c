@@ -191,6 +191,8 @@ look_take(struct postgres *pg, const struct pulse *p)
     f.is_in_recovery = p->is_in_recovery != 0;
     f.data = f.is_in_recovery ? PG_DATA_STANDBY : PG_DATA_PRIMARY;
     f.sysid = p->sysid;
+    f.has_only_member_slots = p->has_only_member_slots != 0;
+    last->n_member_slots = p->n_member_slots;
     f.lacks_snapshot = p->is_open == 0;
     if (f.is_in_recovery) {
         facts_of_standby(pg, p, &f);

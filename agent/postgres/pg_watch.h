@@ -27,6 +27,7 @@ struct pg_look {
     bool has_left_recovery;     /* since the look before */
     char lease_file[PG_PATH_MAX];
     uint32_t checkpoint_timeline;
+    uint32_t n_member_slots;
     /* Of the newest beat, answered or not: */
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;

@@ -19,6 +19,7 @@
 #include "access/xlogrecovery.h"
 #endif
 #include "miscadmin.h"
+#include "replication/slot.h"
 #include "replication/syncrep.h"
 #include "replication/walreceiver.h"
 #include "replication/walsender.h"
@@ -39,6 +40,7 @@
 static const char mark[] __attribute__((used)) =
     PULSE_WRITER_MARK TEXT_OF(PULSE_PAGE_VERSION) " (" HAWSER_VERSION ")";
 
+#define MEMBER_SLOT_PREFIX "hawser_"
 #define OPENS_WITHIN_NS 20000000
 
 char *fence_pulse_file = NULL;
@@ -138,6 +140,27 @@ look_at_settings(struct pulse *p)
     snprintf(p->lease_file, PULSE_PATH_MAX, "%s", fence_lease_file);
 }
 
+/* Without their lock: a slot that is being made may be miscounted in one beat. */
+static void
+look_at_slots(struct pulse *p)
+{
+    p->has_only_member_slots = 1;
+    for (int i = 0; i < max_replication_slots; i++) {
+        const ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
+
+        if (!slot->in_use || slot->data.persistency == RS_TEMPORARY) {
+            continue;
+        }
+        if (strncmp(NameStr(slot->data.name), MEMBER_SLOT_PREFIX, strlen(MEMBER_SLOT_PREFIX)) ==
+                0 &&
+            slot->data.restart_lsn != InvalidXLogRecPtr) {
+            p->n_member_slots++;
+        } else {
+            p->has_only_member_slots = 0;
+        }
+    }
+}
+
 /* The postmaster opens right after the end of recovery, or when a standby has become consistent:
  * it is told by a signal. */
 static bool
@@ -182,6 +205,7 @@ fence_pulse_beat(void)
     }
     look_at_fence(p);
     look_at_settings(p);
+    look_at_slots(p);
     page.sum = pulse_sum(&page, sizeof page);
     /* In memory, and in one piece: a reader that comes in between finds a wrong sum. */
     (void)!pwrite(page_fd, &page, sizeof page, 0);

@@ -35,7 +35,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_with_quiet",
+    [MESSAGE_STATUS] = "message_status_2",
 };
 
 /* As the program before the made-up level, in a build that has it. */
@@ -113,7 +113,8 @@ a_status(void)
                              .clone_total_bytes = 40,
                              .clone_rate = 41,
                              .replay = PG_REPLAY_DELAYED,
-                             .lacks_snapshot = true};
+                             .lacks_snapshot = true,
+                             .has_only_member_slots = true};
     return s;
 }
 
@@ -192,6 +193,7 @@ what_the_first_version_wrote_is_read(void **state)
         if (type == MESSAGE_STATUS) {
             m.status.pg.replay = PG_REPLAY_RUNS;
             m.status.pg.lacks_snapshot = false;
+            m.status.pg.has_only_member_slots = false;
             m.status.is_quiet = false;
         }
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
