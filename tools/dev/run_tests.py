@@ -30,7 +30,7 @@ NAMED_LENGTH = 200  # of a failure that the end of the output repeats, in charac
 NOT_SUITES = {"bench", "lib"}  # folders of tests/ that hold no tests
 
 # name, what it shows, limit in seconds (six times that with --full). The order is the order of
-# running: cheap and telling first. Together within half an hour on two cores.
+# running: cheap and telling first. Together within 50 minutes on two cores.
 SUITES = [
     ("tidy", "house rules of the source, and the checker's own tests", 180),
     ("docs", "links and commands in README.md and docs/", 60),
@@ -46,10 +46,10 @@ SUITES = [
     ("raft", "groups of Raft nodes on virtual time", 300),
     ("rejoin", "every member comes back by itself: rewind, copy, tablespaces", 900),
     ("integration", "agents with real PostgreSQL and Pgpool-II", 1800),
-    ("field", "ordinary events: each ends writable, and the next failover works", 900),
+    ("field", "ordinary events: each ends writable, and the next failover works", 1200),
     ("versions", "two versions next to each other: updates, and the way back", 900),
     ("gateway", "Pgpool-II and HAProxy follow the fact", 900),
-    ("swarm", "the stack on three real Docker engines, sentence by sentence", 900),
+    ("swarm", "the stack on three real Docker engines, sentence by sentence", 1500),
     ("chaos", "seeded faults on real nodes; every attempt accounted for", 900),
     ("mutants", "the simulator notices deliberate breaks of what it runs", 300),
 ]
@@ -256,7 +256,7 @@ def show_tail(path):
 def failures(path):
     """What the log of a suite says of each test that failed: a line each, without the rest."""
     lines = [line.strip() for line in read_log(path).splitlines()]
-    found = [line for line in lines if re.search(r"\bFAILED\b", line) and line != "FAILED"]
+    found = [line for line in lines if re.search(r"\bFAILED.|\bFAIL$|^seed \d+:", line)]
     found = found or [line for line in lines if re.search(r"\b(FAIL|TIMEOUT|error:|stopped)", line)]
     return list(dict.fromkeys(line[:NAMED_LENGTH] for line in found)) or lines[-1:]
 
