@@ -154,7 +154,7 @@ void
 handover_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
 {
     if (core->handover.machine.state == HANDOVER_CHECKPOINT && op == PG_OP_CHECKPOINT) {
-        if (rc != HA_OK) {
+        if (!server_may_stop_after(core, rc)) {
             call_off(core, fx, "the checkpoint failed");
         } else {
             stop_serving(core, fx);

@@ -140,7 +140,7 @@ restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
         answer(core, fx, core->restart.reload_token, rc, err_code_text(rc));
         core->restart.reload_token = 0;
     } else if (op == PG_OP_CHECKPOINT && core->restart.machine.state == RESTART_CHECKPOINT) {
-        if (rc == HA_OK) {
+        if (server_may_stop_after(core, rc)) {
             stop(core, fx);
         } else {
             finish(core, fx, rc, "the checkpoint failed; nothing was stopped");

@@ -242,3 +242,10 @@ server_stops_by_plan(struct core *core)
     REQUIRE(core->server.op == PG_OP_STOP_FAST, "only a clean stop is told from a crash");
     core->server.was_primary_up = false;
 }
+
+bool
+server_may_stop_after(const struct core *core, int checkpoint_rc)
+{
+    return checkpoint_rc == HA_OK || (checkpoint_rc == HA_EUNREACHABLE &&
+                                      core->pg.run == PG_RUN_UP && !core->server.is_killing);
+}

@@ -44,4 +44,8 @@ void server_page_is_live(struct core *core);
 void server_serves(struct core *core);
 void server_stops_by_plan(struct core *core);
 
+/* The checkpoint before a planned stop only shortens it. A server that gives the agent no session,
+ * as a full one does, is stopped without; one whose checkpoint fails is not. */
+bool server_may_stop_after(const struct core *core, int checkpoint_rc);
+
 #endif

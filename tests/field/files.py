@@ -116,17 +116,22 @@ def owner_changed(case):
     yield
 
 
-def sockets_swept(case, nodes=None):
+def sweep(node):
+    node.exec("sh", "-c", "find /run /dev/shm -name '.s.PGSQL*' -delete; rm -f /dev/shm/*")
+
+
+def sockets_swept(case):
     """A cleaner of temporary files removes PostgreSQL's sockets and shared memory."""
-    for n in nodes or [case.primary]:
-        n.exec("sh", "-c", "find /run /dev/shm -name '.s.PGSQL*' -delete; rm -f /dev/shm/*")
+    sweep(case.primary)
     labs.wait_for("another primary", lambda: case.latest() is not case.primary, 30)
     yield
 
 
 def sockets_swept_everywhere(case):
     """The same on all nodes."""
-    yield from sockets_swept(case, case.lab.nodes)
+    for n in case.standbys:
+        sweep(n)
+    yield from sockets_swept(case)
 
 
 def run_directory_full(case):
