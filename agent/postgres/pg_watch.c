@@ -32,6 +32,7 @@
 #define CONNECT_RETRY_MS 20
 #define SILENT_MS 2000 /* without a beat: then it is asked */
 #define KNOCK_MS 1000  /* between two questions to a server that should beat */
+#define FOLLOWS_MS 1500
 #define STEADY_MS 2000
 #define STILL_MS 1000    /* replay waits for less than this all the time */
 #define SNAPSHOT_MS 2000 /* a standby that has replayed all WAL usually opens at once */
@@ -235,7 +236,14 @@ look_pause(const struct postgres *pg)
     if (pg->op.is_hurried) {
         return LOOK_OPERATION_MS;
     }
-    return w->is_fast ? LOOK_HURRIED_MS : LOOK_MS;
+    if (w->is_fast) {
+        return LOOK_HURRIED_MS;
+    }
+    /* A standby that was just started or told to follow is a successor only once it is seen to. */
+    return w->page.fd >= 0 && pg->facts.is_in_recovery &&
+                   uv_now(pg->config.loop) - pg->op.began_ms < FOLLOWS_MS
+               ? CONNECT_RETRY_MS
+               : LOOK_MS;
 }
 
 static void

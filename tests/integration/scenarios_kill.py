@@ -34,8 +34,8 @@ def a_stopped_server_without_its_guardian(run):
     took = []
     for deed in (stop_postmaster, stop_one_process):
         old = lab.wait_primary()
-        labs.wait_for("a standby", lambda old=old: [n for n in lab.nodes if n is not old
-                                                    and n.is_streaming()])
+        labs.wait_for("its agent to know of a successor",
+                      lambda old=old: old.status()["readiness"]["is_ready"])
         of_it = [labs.Process(p) for p in labs.descendants(old.agent.pid)]
         at = labs.boottime_ns()
         deed(old)
