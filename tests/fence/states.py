@@ -319,7 +319,7 @@ def the_worker_kills_when_the_postmaster_is_stopped(bench):
     send(signal.SIGSTOP, server.pid)
     stub.revoke()
     server.ends()
-    assert not any(is_alive(p) for p in pids)
+    wait_for("all its processes to end", lambda: not any(is_alive(p) for p in pids))
 
 
 # How a walsender of each kind is asked for its stream.

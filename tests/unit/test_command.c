@@ -118,18 +118,18 @@ every_command_survives_its_bytes_and_fits(void **unused)
         struct command back;
         uint8_t bytes[COMMAND_BYTES_MAX];
         uint8_t again[COMMAND_BYTES_MAX];
-        const size_t len = command_encode(&c, LEVEL_LOWEST, bytes, sizeof bytes);
+        const size_t len = command_encode(&c, LEVEL_HIGHEST, bytes, sizeof bytes);
 
         assert_true(len > 0);
         assert_int_equal(len % 8, 0);
         memset(&back, 0xa5, sizeof back);
         assert_int_equal(command_decode(&back, bytes, len), HA_OK);
-        c.level = LEVEL_LOWEST;
+        c.level = LEVEL_HIGHEST;
         assert_memory_equal(&back, &c, sizeof c);
-        assert_int_equal(command_encode(&back, LEVEL_LOWEST, again, sizeof again), len);
+        assert_int_equal(command_encode(&back, LEVEL_HIGHEST, again, sizeof again), len);
         assert_memory_equal(again, bytes, len);
         for (size_t size = 0; size < len; size++) {
-            assert_int_equal(command_encode(&c, LEVEL_LOWEST, again, size), 0);
+            assert_int_equal(command_encode(&c, LEVEL_HIGHEST, again, size), 0);
         }
         assert_string_not_equal(command_type_text(c.type), "unknown");
     }
@@ -142,16 +142,16 @@ what_has_no_type_or_too_many_members_has_no_bytes(void **unused)
     struct command c = command_of(COMMAND_TYPE_COUNT);
 
     (void)unused;
-    assert_int_equal(command_encode(&c, LEVEL_LOWEST, bytes, sizeof bytes), 0);
+    assert_int_equal(command_encode(&c, LEVEL_HIGHEST, bytes, sizeof bytes), 0);
     c.type = 0;
-    assert_int_equal(command_encode(&c, LEVEL_LOWEST, bytes, sizeof bytes), 0);
+    assert_int_equal(command_encode(&c, LEVEL_HIGHEST, bytes, sizeof bytes), 0);
     assert_string_equal(command_type_text(0), "unknown");
     assert_string_equal(command_type_text(COMMAND_TYPE_COUNT), "unknown");
     assert_string_equal(command_type_text(255), "unknown");
     assert_string_equal(command_type_text(COMMAND_APPOINT), "appoint");
     c = sample(COMMAND_FOUND);
     c.found.declaration.n_members = HA_MEMBERS_MAX + 1;
-    assert_int_equal(command_encode(&c, LEVEL_LOWEST, bytes, sizeof bytes), 0);
+    assert_int_equal(command_encode(&c, LEVEL_HIGHEST, bytes, sizeof bytes), 0);
 }
 
 static void
@@ -161,7 +161,7 @@ every_truncation_and_every_excess_is_corrupt(void **unused)
     for (int type = 1; type < COMMAND_TYPE_COUNT; type++) {
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX + 64] = {0};
-        const size_t len = command_encode(&c, LEVEL_LOWEST, bytes, COMMAND_BYTES_MAX);
+        const size_t len = command_encode(&c, LEVEL_HIGHEST, bytes, COMMAND_BYTES_MAX);
         struct command back;
 
         for (size_t n = 0; n < len; n++) {
@@ -193,9 +193,10 @@ another_format_is_told_apart_from_damage(void **unused)
     (void)unused;
     for (int format = 0; format < 256; format++) {
         bytes[0] = (uint8_t)format;
-        assert_int_equal(command_decode(&back, bytes, len), format == 1 ? HA_OK : HA_EVERSION);
+        assert_int_equal(command_decode(&back, bytes, len),
+                         format >= LEVEL_LOWEST && format <= LEVEL_HIGHEST ? HA_OK : HA_EVERSION);
     }
-    bytes[0] = 2;
+    bytes[0] = LEVEL_HIGHEST + 1;
     cluster_reigned(&s);
     memcpy(&before, &s, sizeof s);
     assert_int_equal(apply_bytes(&s, bytes, len), HA_EVERSION);
