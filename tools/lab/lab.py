@@ -489,6 +489,12 @@ class Lab:
                     if n.init and n is not p and not n.is_streaming()]
             if rest:
                 raise NoAnswer(f"{p.name} is the primary, and {rest} do not stream")
+            # A fault that comes next is answered by what the agent knows, a moment later than SQL.
+            on = [n.ip for n in self.databases if n.init and n is not p]
+            unseen = [m["name"] for m in (p.status(check=False) or {}).get("members", [])
+                      if m["address"] in on and m["is_fresh"] and m.get("is_streaming") is False]
+            if unseen:
+                raise NoAnswer(f"the agent of {p.name} has not heard yet that {unseen} stream")
             return p
         return wait_for("one primary and all others streaming", condition, seconds, every=0.2)
 
