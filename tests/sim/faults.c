@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/core/rules.h"
 #include "base/level.h"
 
 static const char *const TEXTS[FAULT_KIND_COUNT] = {
@@ -560,6 +561,10 @@ faults_operator(struct sim *sim)
         struct sim_node *n = &sim->nodes[i];
 
         if (!n->is_on || !sim->is_member[i]) {
+            continue;
+        }
+        if (n->core.rule == RULE_TOO_OLD && versions_refuse(n)) { /* as that rule says */
+            stop_softly(n);
             continue;
         }
         if (n->core.raft.leader != 0 && core_self(&n->core) != NULL) {

@@ -125,6 +125,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         run_persist(n, e);
         break;
     case EFFECT_PROPOSE:
+        versions_on_proposal(n->sim, &e->propose);
         run_propose(n, e);
         break;
     case EFFECT_LEASE:

@@ -269,6 +269,7 @@ struct sim {
     uint64_t entry_at[SIM_INDEX_MAX];
     uint64_t state_at[SIM_INDEX_MAX]; /* behind that entry */
     uint8_t level;                    /* in force, as far as anybody has applied */
+    uint8_t level_proposed;           /* an old program may be the first to meet that command */
     uint64_t leader_of[SIM_TERMS_MAX];
     uint64_t holder_of[SIM_REIGNS_MAX];
     bool has_served[SIM_REIGNS_MAX];
@@ -341,6 +342,7 @@ void versions_enter(const struct sim_node *n);
 void versions_on_boot(struct sim_node *n);
 /* True when its program is older than the level in force, so that it may refuse to run. */
 bool versions_refuse(struct sim_node *n);
+void versions_on_proposal(struct sim *sim, const struct command *command);
 void versions_on_state(struct sim_node *n, const struct state *state);
 /* True when the last level is in force everywhere; `why` says what is missing. */
 bool versions_are_updated(const struct sim *sim, char why[160]);

@@ -42,12 +42,20 @@ versions_on_boot(struct sim_node *n)
 bool
 versions_refuse(struct sim_node *n)
 {
-    if (n->level >= n->sim->level && !n->is_outdated) {
+    if (n->level >= n->sim->level && n->level >= n->sim->level_proposed && !n->is_outdated) {
         return false;
     }
     n->is_refused = true;
     sim_trace(n->sim, n, "its program is too old: the next start is with the later one");
     return true;
+}
+
+void
+versions_on_proposal(struct sim *sim, const struct command *command)
+{
+    if (command->type == COMMAND_LEVEL) {
+        sim->level_proposed = command->to_level;
+    }
 }
 
 void
