@@ -6,6 +6,12 @@ from clusters import labs, no_two_primaries_and_none_lost, sync_of, wait_commits
 from harness import check, only_full, scenario
 
 
+def wait_said(lab, verb, text):
+    """hactl may show what another agent knows, which hears of it with the next status message."""
+    labs.wait_for(f"hactl {verb} to say: {text}", lambda: text in lab.hactl(verb).stdout, 5,
+                  saw=lambda: lab.hactl(verb).stdout)
+
+
 def local_sql(node, text):
     """On the agent's own socket, where no gate is."""
     done = node.exec("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "psql",
@@ -86,7 +92,7 @@ def sync_on_falls_back_says_so_and_comes_back(run):
     n2.start()
     lab.wait_healthy()
     wait_commits(lab, "held")
-    check("no acknowledged write is lost" in lab.hactl("guarantee").stdout, "hactl guarantee")
+    wait_said(lab, "guarantee", "no acknowledged write is lost")
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab)
 
@@ -201,13 +207,12 @@ def a_changed_rule_of_commits_is_put_back_and_the_guarantee_withdrawn(run):
                                                  check=False))
         wait_commits(lab, "held")
     check("the guarantee does not hold" in n1.log_text(), "its withdrawal is not in the log")
-    check("no acknowledged write is lost" in lab.hactl("guarantee").stdout, "hactl guarantee")
+    wait_said(lab, "guarantee", "no acknowledged write is lost")
 
     alter_system(lab, n1, "SET synchronous_commit = 'local'")  # anybody's choice: left, but said
     wait_commits(lab, "overridden")
-    said = lab.hactl("guarantee").stdout
-    check("NOT GUARANTEED" in said and "synchronous_commit" in said, f"hactl guarantee: {said}")
-    check("NOT GUARANTEED" in lab.hactl("status").stdout, "hactl status does not say so")
+    wait_said(lab, "guarantee", "NOT GUARANTEED: synchronous_commit")
+    wait_said(lab, "status", "NOT GUARANTEED")
     check("hawser_sync_overridden" in n1.http("/metrics")[1], "nor do the metrics")
     alter_system(lab, n1, "RESET synchronous_commit")
     wait_commits(lab, "held")
