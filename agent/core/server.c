@@ -239,7 +239,7 @@ server_serves(struct core *core)
 void
 server_stops_by_plan(struct core *core)
 {
-    REQUIRE(core->server.op == PG_OP_STOP_FAST, "only a clean stop is told from a crash");
+    REQUIRE(core->server.op == PG_OP_STOP_FAST, "a planned stop is a fast shutdown");
     core->server.was_primary_up = false;
 }
 
