@@ -163,20 +163,16 @@ on_status(struct core *core,
           const struct event *event,
           const struct status *status)
 {
-    struct peer_view *p = core_peer_at(core, event->message.from);
-
     if (status->cluster_id != 0 && status->cluster_id == core->durable.cluster_id &&
         status->era != core->durable.era) {
         era_on_status(core, fx, event, status);
         return;
     }
-    if (p == NULL || (status->cluster_id != 0 && core->durable.cluster_id != 0 &&
-                      status->cluster_id != core->durable.cluster_id)) {
+    if (status->cluster_id != 0 && core->durable.cluster_id != 0 &&
+        status->cluster_id != core->durable.cluster_id) {
         return;
     }
-    p->is_heard = true;
-    p->heard_at = core->now;
-    p->status = *status;
+    peer_note_status(core, event->message.from, status);
     if (status->id == core->state.holder && status->reign == core->state.reign &&
         status->lease_left_ms > 0) {
         core->was_holder_live = true;
@@ -191,16 +187,10 @@ on_answer(struct core *core,
           const char *from,
           const struct probe_answer *answer)
 {
-    struct peer_view *p = core_peer_at(core, from);
-
     if (answer->asked != core->durable.nonce) {
         return;
     }
-    if (p != NULL) {
-        p->has_answered = true;
-        p->answered_at = core->now;
-        p->answer = *answer;
-    }
+    peer_note_answer(core, from, answer);
     era_on_answer(core, fx, from, answer);
 }
 
@@ -208,9 +198,10 @@ on_answer(struct core *core,
 static void
 on_unknown(struct core *core, struct effect_list *fx, const char *from)
 {
-    struct peer_view *p = core_peer_at(core, from);
+    const struct peer_view *p = core_peer_at(core, from);
 
-    if (p != NULL && p->n_unknown++ == 0) {
+    peer_note_unknown(core, from);
+    if (p != NULL && p->n_unknown == 1) {
         effect_log(fx,
                    LOG_LEVEL_INFO,
                    0,

@@ -84,10 +84,10 @@ is_there(const struct core *core, const struct peer_view *p)
 }
 
 static void
-ask_who_is_there(struct core *core, struct effect_list *fx, struct peer_view *p)
+ask_who_is_there(struct core *core, struct effect_list *fx, const struct peer_view *p)
 {
     if (p->asked_at.ms == 0 || mono_sub(core->now, p->asked_at) >= ASK_EVERY_MS) {
-        p->asked_at = core->now;
+        peer_note_asked(core, p->address);
         found_ask(core, fx, p->address);
     }
 }

@@ -63,7 +63,8 @@ struct machine_table {
 /* Does not compile when `value` is 0. */
 #define MACHINE_GIVEN(value) ((value) + 0 * sizeof(char[(value) > 0 ? 1 : -1]))
 
-/* The three kinds of rows. */
+/* The three kinds of rows. WAITS_FOR_OPERATOR has no state that would follow by itself: it is tried
+ * again every so many ms, and its rule says what to do. */
 #define MACHINE_RESTS(name_, next_)                                                                \
     {                                                                                              \
         .name = (name_), .next = (next_), .waits = WAITS_FOR_NOTHING                               \
@@ -73,7 +74,7 @@ struct machine_table {
         .name = (name_), .next = (next_) | MACHINE_BIT(then_), .waits = (waits_), .then = (then_), \
         .at_most_ms = MACHINE_GIVEN(at_most_ms_)                                                   \
     }
-#define MACHINE_RETRIES(state_, name_, next_, waits_, every_ms_, rule_)                            \
+#define WAITS_FOR_OPERATOR(state_, name_, next_, waits_, every_ms_, rule_)                         \
     {                                                                                              \
         .name = (name_), .next = (next_) | MACHINE_BIT(state_), .waits = (waits_),                 \
         .then = (state_), .at_most_ms = MACHINE_GIVEN(every_ms_), .rule = MACHINE_GIVEN(rule_)     \

@@ -12,14 +12,12 @@
  */
 #include "agent/core/rules_double.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/effects.h"
 #include "agent/core/rules_found.h"
 
 #define HERE_MS 1000 /* a member says something each 100 ms */
-#define TOLD_MS 60000
 
 /* 0 = any. */
 static uint64_t
@@ -73,31 +71,18 @@ is_other(const struct core *core, const struct peer_view *p, uint64_t nonce, con
 }
 
 static void
-note_member(struct core *core, struct effect_list *fx, struct peer_view *p, uint64_t nonce)
+report_double(struct core *core, struct effect_list *fx, const struct peer_view *p)
 {
-    p->nonce = nonce;
-    p->spoke_at = core->now;
     if (p->other.is_sure || !is_recent(core, p->other.heard_at, HERE_MS)) {
         return;
     }
-    p->other.is_sure = true;
+    peer_note_double(core, p->address);
     effect_log_rule(fx,
                     "double",
                     RULE_ADDRESS_USED_TWICE,
                     p->address,
                     p->source[0] != 0 ? p->source : "?",
                     p->other.source[0] != 0 ? p->other.source : "?");
-}
-
-static void
-note_other(struct core *core, struct peer_view *p, uint64_t nonce, const char *source)
-{
-    if ((nonce != 0 && p->other.nonce != nonce) || !is_recent(core, p->other.heard_at, TOLD_MS)) {
-        p->other.is_sure = false;
-        p->other.nonce = nonce;
-    }
-    p->other.heard_at = core->now;
-    (void)snprintf(p->other.source, sizeof p->other.source, "%s", source);
 }
 
 bool
@@ -128,18 +113,18 @@ double_speaks(struct core *core, struct effect_list *fx, const struct event *eve
     const struct message *m = event->message.message;
     const uint64_t nonce = nonce_of(m);
     const char *source = event->message.source != NULL ? event->message.source : "";
-    struct peer_view *p = core_peer_at(core, event->message.from);
+    const struct peer_view *p = core_peer_at(core, event->message.from);
 
     if (p == NULL || is_of_newer_era(core, m, event)) {
         return false; /* rules_era.c */
     }
     if (is_here(core, p) && is_other(core, p, nonce, source)) {
-        note_other(core, p, nonce, source);
+        peer_note_other(core, p->address, nonce, source);
         return true;
     }
     if (nonce != 0 && (nonce_at(core, p) == 0 || nonce == nonce_at(core, p))) {
-        (void)snprintf(p->source, sizeof p->source, "%s", source);
-        note_member(core, fx, p, nonce);
+        peer_note_member(core, p->address, nonce, source);
+        report_double(core, fx, p);
     }
     return false;
 }

@@ -53,13 +53,8 @@ found_on_probe(struct core *core,
 {
     struct message m = {.type = MESSAGE_PROBE_ANSWER};
     const struct member *known = known_at(&core->state, from);
-    struct peer_view *p = core_peer_at(core, from);
 
-    if (p != NULL) {
-        p->has_probed = true;
-        p->probed_at = core->now;
-        p->probe = *probe;
-    }
+    peer_note_probe(core, from, probe);
     m.probe_answer.asked = probe->nonce;
     m.probe_answer.cluster_id = core->state.cluster_id;
     m.probe_answer.nonce = core->durable.nonce;

@@ -33,8 +33,8 @@ static const struct machine_row ROWS[] = {
     [HANDOVER_STOP] = MACHINE_WAITS("stop", MACHINE_BIT(HANDOVER_CONFIRM) | OVER,
                                     WAITS_FOR_OPERATION, 10000, HANDOVER_KILL),
     /* rules_ending.c lets the lease run out meanwhile: another member takes over. */
-    [HANDOVER_KILL] = MACHINE_RETRIES(HANDOVER_KILL, "kill", MACHINE_BIT(HANDOVER_CONFIRM) | OVER,
-                                      WAITS_FOR_SERVER, 10000, RULE_KILL_HANGS),
+    [HANDOVER_KILL] = WAITS_FOR_OPERATOR(HANDOVER_KILL, "kill", MACHINE_BIT(HANDOVER_CONFIRM) | OVER,
+                                         WAITS_FOR_SERVER, 10000, RULE_KILL_HANGS),
     [HANDOVER_CONFIRM] = MACHINE_WAITS("confirm", OVER, WAITS_FOR_PEER, 10000, HANDOVER_NONE),
 };
 /* clang-format on */

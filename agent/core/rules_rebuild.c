@@ -39,7 +39,7 @@ static const struct machine_row ROWS[] = {
     [REBUILD_IDLE] = MACHINE_RESTS("idle", ANY),
     [REBUILD_CUT_OFF] = MACHINE_WAITS("cut off", ANY, WAITS_FOR_SERVER, CUT_OFF_MS, REBUILD_DUE),
     /* The time of a copy does not count: it has an end of its own. */
-    [REBUILD_DUE] = MACHINE_RETRIES(REBUILD_DUE, "due", ANY, WAITS_FOR_PEER, 60000, RULE_REBUILD_OVERDUE),
+    [REBUILD_DUE] = WAITS_FOR_OPERATOR(REBUILD_DUE, "due", ANY, WAITS_FOR_PEER, 60000, RULE_REBUILD_OVERDUE),
 };
 /* clang-format on */
 

@@ -21,10 +21,10 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 /* clang-format off */
 static const struct machine_row ROWS[] = {
     [VACATE_NONE] = MACHINE_RESTS("none", MACHINE_BIT(VACATE_DISK)),
-    [VACATE_DISK] = MACHINE_RETRIES(VACATE_DISK, "disk", MACHINE_BIT(VACATE_LOG) | MACHINE_BIT(VACATE_NONE),
-                                    WAITS_FOR_DISK, 5000, RULE_STATE_DISK_FAILS),
-    [VACATE_LOG] = MACHINE_RETRIES(VACATE_LOG, "log", MACHINE_BIT(VACATE_DISK) | MACHINE_BIT(VACATE_NONE),
-                                   WAITS_FOR_RAFT, 5000, RULE_LOG_TAKES_NOTHING),
+    [VACATE_DISK] = WAITS_FOR_OPERATOR(VACATE_DISK, "disk", MACHINE_BIT(VACATE_LOG) | MACHINE_BIT(VACATE_NONE),
+                                       WAITS_FOR_DISK, 5000, RULE_STATE_DISK_FAILS),
+    [VACATE_LOG] = WAITS_FOR_OPERATOR(VACATE_LOG, "log", MACHINE_BIT(VACATE_DISK) | MACHINE_BIT(VACATE_NONE),
+                                      WAITS_FOR_RAFT, 5000, RULE_LOG_TAKES_NOTHING),
 };
 /* clang-format on */
 

@@ -39,7 +39,7 @@ static const struct machine_row ROWS[] = {
     [PG_OP_REWIND] = MACHINE_WAITS("rewind", GOES_ON(PG_OP_REWIND), WAITS_FOR_OPERATION, 600000, SERVER_ENDING),
     /* Beside any other: rules_survey.c. */
     [PG_OP_SURVEY] = MACHINE_RESTS("survey", MACHINE_BIT(PG_OP_SURVEY)),
-    [SERVER_ENDING] = MACHINE_RETRIES(SERVER_ENDING, "ending", DONE, WAITS_FOR_SERVER, 10000, RULE_KILL_HANGS),
+    [SERVER_ENDING] = WAITS_FOR_OPERATOR(SERVER_ENDING, "ending", DONE, WAITS_FOR_SERVER, 10000, RULE_KILL_HANGS),
 };
 /* clang-format on */
 

@@ -1,6 +1,5 @@
 #include "agent/core/view.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/require.h"
@@ -9,27 +8,6 @@ const struct member *
 core_self(const struct core *core)
 {
     return state_member(&core->state, core->durable.id);
-}
-
-struct peer_view *
-core_peer_at(struct core *core, const char *address)
-{
-    struct peer_view *spare = NULL;
-
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
-        struct peer_view *p = &core->peers[i];
-
-        if (strcmp(p->address, address) == 0) {
-            return p;
-        }
-        if (spare == NULL && p->address[0] == 0) {
-            spare = p;
-        }
-    }
-    if (spare != NULL) {
-        (void)snprintf(spare->address, sizeof spare->address, "%s", address);
-    }
-    return spare;
 }
 
 const struct peer_view *

@@ -13,6 +13,7 @@
 #include "agent/core/health.h"
 #include "agent/core/lease.h"
 #include "agent/core/parts.h"
+#include "agent/core/peer_view.h"
 #include "agent/core/promise.h"
 
 /* What was heard of a member is news for so long. */
@@ -55,35 +56,6 @@ struct core_config {
     uint64_t random;                 /* for the id of a cluster that this member founds; never 0 */
 };
 
-/* What was last heard of another member. Each message has one file that writes it down: a status
- * core.c, a probe and its answer rules_found.c, who spoke from where rules_double.c. */
-struct peer_view {
-    char address[HA_ADDRESS_MAX]; /* "" = free entry */
-    bool is_heard;
-    struct mono heard_at;
-    struct status status;
-    bool has_answered; /* a probe */
-    struct mono answered_at;
-    struct probe_answer answer;
-    bool has_probed; /* it has an empty state directory and asks */
-    struct mono probed_at;
-    struct probe probe;
-    struct mono asked_at; /* by the governor: who is there? */
-    uint64_t n_unknown;   /* messages of a kind that only its later version knows */
-    uint64_t nonce;       /* of the member itself, as it spoke last, and from where */
-    struct mono spoke_at;
-    char source[HA_ADDRESS_MAX];
-    /* Another agent that calls itself by this address: rules_double.c. */
-    struct {
-        bool is_sure; /* the member spoke again after it */
-        uint64_t nonce;
-        struct mono heard_at;
-        char source[HA_ADDRESS_MAX];
-    } other;
-};
-
-#define CORE_PEERS_MAX (2 * HA_MEMBERS_MAX)
-
 /* What is no part of its own is changed in core.c, but for what says another file. */
 struct core {
     struct core_config config;
@@ -97,7 +69,7 @@ struct core {
     bool was_holder_live;       /* under this reign, since the start: seen with a lease */
     struct mono vacant_seen_at; /* when it was first seen here that the newest reign is vacant */
     struct mono reign_seen_at;  /* when the newest reign was first seen here */
-    struct peer_view peers[CORE_PEERS_MAX];
+    struct peer_view peers[CORE_PEERS_MAX]; /* peer_view.c */
 
     struct raft_facts raft;   /* proposer.c */
     struct mono leader_since; /* this member has led Raft since then: proposer.c */
@@ -162,10 +134,8 @@ struct core {
 /* The own entry among the members, or NULL while this member belongs to no cluster. */
 const struct member *core_self(const struct core *core);
 
-/* The peer with that member id / address, or NULL. */
+/* The peer with that member id, or NULL. */
 const struct peer_view *core_peer(const struct core *core, uint64_t id);
-
-struct peer_view *core_peer_at(struct core *core, const char *address);
 
 /* The directory that stood behind that address when this member founded; 0 = none was seen. */
 uint64_t core_founder_nonce(const struct core *core, const char *address);

@@ -118,6 +118,9 @@ pg_op_check_canceled(struct postgres *pg)
 void
 pg_op_cancel(struct postgres *pg)
 {
+    if (pg->op.kinds[pg->op.type].cancel != NULL) {
+        pg->op.kinds[pg->op.type].cancel(pg);
+    }
     if (pg->op.type != PG_OP_NONE && !pg->op.is_finished) {
         pg->op.is_canceled = true;
         pg_op_use_session(pg, NULL);

@@ -25,6 +25,9 @@ struct pg_op_kind {
     int (*begin)(struct postgres *pg, struct err *err);
     /* After each answered look that was asked since it began; may be NULL. */
     void (*on_look)(struct postgres *pg);
+    /* Ends the processes that work for it, other than the server. NULL: it has only a session or a
+     * timer, which end with every operation. */
+    void (*cancel)(struct postgres *pg);
     /* Frees what it made; may be NULL, and may be called again. */
     void (*end)(struct postgres *pg);
     /* Runs beside any other operation instead, with a callback of its own. */

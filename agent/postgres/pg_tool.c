@@ -184,3 +184,11 @@ pg_tool_listen(struct postgres *pg, void (*on_line)(struct postgres *pg, const c
 {
     pg->tool.on_line = on_line;
 }
+
+void
+pg_tool_cancel(struct postgres *pg)
+{
+    if (pg->tool.child != NULL && !pg->data.is_running) {
+        pg_child_kill(pg->tool.child);
+    }
+}

@@ -59,5 +59,7 @@ int pg_tool_script(struct postgres *pg,
 
 /* Takes the lines of the one that was just started, instead of the log. */
 void pg_tool_listen(struct postgres *pg, void (*on_line)(struct postgres *pg, const char *line));
+/* Kills the tool that runs, unless it only reads the control file. Its callback still comes. */
+void pg_tool_cancel(struct postgres *pg);
 
 #endif

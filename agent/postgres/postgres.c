@@ -31,6 +31,7 @@
 #include "agent/postgres/pg_swap.h"
 #include "agent/postgres/pg_swap_old.h"
 #include "agent/postgres/pg_sync.h"
+#include "agent/postgres/pg_tool.h"
 #include "agent/postgres/pg_upkeep.h"
 #include "agent/postgres/pg_watch.h"
 #include "agent/postgres/pg_work.h"
@@ -39,11 +40,12 @@
 
 /* What happens in each operation. Adding one is a line here, and its number in agent/core/pg_op.h. */
 static const struct pg_op_kind OPERATIONS[PG_OP_COUNT] = {
-    [PG_OP_INITDB]        = {.text = "initdb", .begin = pg_initdb_begin, .end = pg_initdb_end},
-    [PG_OP_CLONE]         = {.text = "clone", .begin = pg_clone_begin, .end = pg_clone_end},
-    [PG_OP_REWIND]        = {.text = "rewind", .begin = pg_rewind_begin, .end = pg_rewind_end},
-    [PG_OP_START_PRIMARY] = {.text = "start_primary", .begin = pg_server_start, .on_look = pg_server_started_primary, .end = pg_refused_end},
-    [PG_OP_START_STANDBY] = {.text = "start_standby", .begin = pg_server_start, .on_look = pg_server_started_standby, .end = pg_refused_end},
+    [PG_OP_NONE]          = {.cancel = pg_tool_cancel}, /* what one that failed has left */
+    [PG_OP_INITDB]        = {.text = "initdb", .begin = pg_initdb_begin, .cancel = pg_tool_cancel, .end = pg_initdb_end},
+    [PG_OP_CLONE]         = {.text = "clone", .begin = pg_clone_begin, .cancel = pg_tool_cancel, .end = pg_clone_end},
+    [PG_OP_REWIND]        = {.text = "rewind", .begin = pg_rewind_begin, .cancel = pg_tool_cancel, .end = pg_rewind_end},
+    [PG_OP_START_PRIMARY] = {.text = "start_primary", .begin = pg_server_start, .cancel = pg_tool_cancel, .on_look = pg_server_started_primary, .end = pg_refused_end},
+    [PG_OP_START_STANDBY] = {.text = "start_standby", .begin = pg_server_start, .cancel = pg_tool_cancel, .on_look = pg_server_started_standby, .end = pg_refused_end},
     [PG_OP_FOLLOW]        = {.text = "follow", .begin = pg_server_follow, .on_look = pg_server_followed},
     [PG_OP_PROMOTE]       = {.text = "promote", .begin = pg_server_promote, .on_look = pg_server_promoted},
     [PG_OP_CHECKPOINT]    = {.text = "checkpoint", .begin = pg_server_checkpoint, .deadline_ms = PG_CHECKPOINT_MS, .gives_way_to = PG_OP_STOP_FAST},
@@ -256,9 +258,6 @@ postgres_kill(struct postgres *pg, const char *why)
             pg_report_run(pg, PG_RUN_STOPPING);
         }
         pg_child_kill(pg->postmaster.child);
-    }
-    if (pg->tool.child != NULL && !pg->data.is_running) {
-        pg_child_kill(pg->tool.child);
     }
     pg_op_cancel(pg);
 }

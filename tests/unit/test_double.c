@@ -290,6 +290,24 @@ nobody_speaks_for_a_member_that_is_here(void **state)
     assert_true(core_hears(&core, SCENE_IPS[N1], ELSEWHERE)); /* it may have moved */
 }
 
+static void
+machines_that_are_long_gone_leave_room_for_new_ones(void **state)
+{
+    char address[HA_ADDRESS_MAX];
+    const struct probe probe = {.nonce = NONCE_OTHER};
+
+    (void)state;
+    begin();
+    for (unsigned i = 0; i < CORE_PEERS_MAX; i++) {
+        (void)snprintf(address, sizeof address, "10.0.1.%u", i);
+        peer_note_probe(&core, address, &probe);
+    }
+    assert_null(core_peer_at(&core, ELSEWHERE));
+    core.now = mono_add(core.now, 61000);
+    assert_false(core_peer_at(&core, ELSEWHERE)->has_probed);
+    assert_int_equal(core_peer_at(&core, SCENE_IPS[N1])->status.nonce, 100 + N1);
+}
+
 int
 main(void)
 {
@@ -300,6 +318,7 @@ main(void)
         cmocka_unit_test(a_copied_machine_is_not_heard),
         cmocka_unit_test(a_copy_releases_no_promise),
         cmocka_unit_test(nobody_speaks_for_a_member_that_is_here),
+        cmocka_unit_test(machines_that_are_long_gone_leave_room_for_new_ones),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
