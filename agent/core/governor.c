@@ -451,6 +451,9 @@ governor_step(struct core *core, struct effect_list *fx)
         appoint_first(core, fx, list, n);
         return;
     }
+    if (governor_take_vacancy(core, fx, list, n)) {
+        return;
+    }
     if (core->state.reign != 0 && !core->state.is_vacant && !candidates_say_lapsed(core, list, n)) {
         thaw(core);
         governor_keep_or_hand_over(core, fx, list, n);

@@ -217,3 +217,40 @@ governor_keep_or_hand_over(struct core *core,
     }
     begin(core, fx, list, n, to);
 }
+
+/* A release is final, so the holder's last status counts however old it is. */
+bool
+governor_take_vacancy(struct core *core,
+                      struct effect_list *fx,
+                      const struct candidate *list,
+                      size_t n)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *holder = core_peer(core, s->holder);
+    const struct candidate *to = NULL;
+    struct command c = {.type = COMMAND_VACATE, .vacate.why = "the primary needs a newer version"};
+
+    if (s->is_vacant || s->is_paused || !s->is_opened || holder == NULL ||
+        holder->status.id != s->holder || holder->status.reign != s->reign ||
+        holder->status.vacated_lsn == 0) {
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (list[i].unfit == NULL && list[i].status->pg.replay_lsn > holder->status.vacated_lsn &&
+            (to == NULL || goes_first(&list[i], to))) {
+            to = &list[i];
+        }
+    }
+    if (to == NULL) {
+        return false;
+    }
+    if (s->handover == 0) {
+        hand_over(core, fx, to->member->id, to->member->address);
+        return true;
+    }
+    c.vacate.reign = s->reign;
+    c.vacate.holder = s->holder;
+    c.vacate.final_lsn = holder->status.vacated_lsn;
+    (void)effect_propose(core, fx, &c);
+    return true;
+}

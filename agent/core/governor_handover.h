@@ -15,4 +15,11 @@ void governor_keep_or_hand_over(struct core *core,
                                 const struct candidate *list,
                                 size_t n);
 
+/* Records the switchover and the vacancy for a holder that has stopped and cannot use the log. True
+ * while it does so: nothing else is decided then. */
+bool governor_take_vacancy(struct core *core,
+                           struct effect_list *fx,
+                           const struct candidate *list,
+                           size_t n);
+
 #endif

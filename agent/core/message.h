@@ -107,6 +107,9 @@ struct status {
     uint8_t level_highest;
     uint8_t level; /* and that of the cluster as it applied it; 0 = in no cluster yet */
     bool is_quiet; /* it was started a moment ago, and grants no new reign yet; not said: false */
+    /* It has released `reign` for good after a clean stop at this record, and cannot use the log
+     * to say so (docs/versions.md); not said: 0 = it has not. */
+    uint64_t vacated_lsn;
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */

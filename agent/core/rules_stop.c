@@ -130,6 +130,15 @@ end_server(struct core *core, struct effect_list *fx)
     return true;
 }
 
+/* Under `declared` only a switchover moves the reign. A holder that cannot read the log does not
+ * learn of one: it stops first, and the leader completes it (governor_take_vacancy()). */
+static bool
+may_another_take_over(const struct core *core)
+{
+    return core->state.declaration.failover == FAILOVER_AUTO ||
+           (core->stop.status != 0 && core->server.was_primary_up && core_has_successor(core));
+}
+
 /* While the cluster is paused nobody would be appointed, and this member never again. Of an
  * unopened reign the timeline is on no record: only it can go on with it. */
 static void
@@ -138,8 +147,8 @@ give_back(struct core *core, struct effect_list *fx)
     REQUIRE(!is_server_there(core),
             "INV-5: an agent that stops gives its reign back after its server");
     if (core_is_holder(core) && core->config.on_stop == ON_STOP_HANDOVER &&
-        core->state.declaration.failover == FAILOVER_AUTO && !core->state.is_paused &&
-        core->pg.is_shut_down && core->state.is_opened) {
+        may_another_take_over(core) && !core->state.is_paused && core->pg.is_shut_down &&
+        core->state.is_opened) {
         vacate_begin(core, fx, core->pg.checkpoint_lsn, "the agent is stopping");
     }
     if (core->vacate.reign != 0 && core->vacate.reign == core->state.reign) {

@@ -10,6 +10,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/promise.h"
 #include "base/next_level.h"
+#include "base/require.h"
 
 static int32_t
 lease_left_ms(const struct core *core)
@@ -46,6 +47,20 @@ is_leaving(const struct core *core)
     }
     return core_is_stopping(core) &&
            (!core_is_holder(core) || core->config.on_stop == ON_STOP_HANDOVER);
+}
+
+/* Only the last record of a server that this agent saw serving counts: data that it found stopped
+ * may be an old copy, like the program. */
+static uint64_t
+vacated_lsn(const struct core *core)
+{
+    if (core->stop.status == 0 || core->vacate.machine.state != VACATE_LOG ||
+        !core->server.was_primary_up) {
+        return 0;
+    }
+    ENSURE(core->durable_saved.released_reign >= core->state.reign,
+           "INV-5: a release is on disk before others hear of it");
+    return core->vacate.final_lsn;
 }
 
 static void
@@ -97,6 +112,7 @@ fill(const struct core *core, struct status *st)
     st->level_highest = level_highest();
     st->level = s->level;
     st->is_quiet = mono_before(core->now, core->promise.quiet_until);
+    st->vacated_lsn = vacated_lsn(core);
 }
 
 /* True when somebody may be waiting for the difference. */
@@ -108,7 +124,7 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->frozen_reign != st->frozen_reign || old->frozen_epoch != st->frozen_epoch ||
            old->raft_role != st->raft_role || old->freeze_reign != st->freeze_reign ||
            old->fetch_member != st->fetch_member || old->fetch_from != st->fetch_from ||
-           old->fetch_lsn != st->fetch_lsn ||
+           old->fetch_lsn != st->fetch_lsn || old->vacated_lsn != st->vacated_lsn ||
            (old->lease_left_ms == 0) != (st->lease_left_ms == 0) || old->pg.run != st->pg.run ||
            old->pg.data != st->pg.data || old->pg.is_in_recovery != st->pg.is_in_recovery ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||

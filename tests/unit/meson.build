@@ -49,6 +49,7 @@ unit_tests = {
   'governor': [core_dep],
   'governor_members': [core_dep],
   'handover': [core_dep],
+  'history': [store_dep, golden_dep, declare_dependency(sources: '../fuzz/story.c')],
   'holder': [core_dep],
   'standby': [core_dep],
   'recover': [core_dep],

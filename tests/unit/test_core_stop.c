@@ -63,22 +63,25 @@ stop_and_measure(unsigned i, int64_t limit_ms)
 
 /* The log says what its program cannot read: nobody can name its successor to it. */
 static void
-a_holder_that_cannot_read_the_log_gives_its_reign_up(void **state)
+a_holder_that_cannot_read_the_log_hands_over(void **state)
 {
-    const int64_t limit_ms = 10000;
-    int64_t begun;
-
     (void)state;
-    begin(FAILOVER_AUTO);
-    begun = lab.now_ms;
-    lab_outdate(&lab, 0);
-    while (lab.nodes[0].is_on || lab_primary(&lab) <= 0) {
-        lab_run(&lab, 10);
-        assert_true(lab.now_ms - begun < limit_ms);
+    for (unsigned is_auto = 0; is_auto < 2; is_auto++) {
+        int64_t begun;
+
+        begin(is_auto ? FAILOVER_AUTO : FAILOVER_DECLARED);
+        begun = lab.now_ms;
+        lab_outdate(&lab, 0);
+        while (lab_primary(&lab) <= 0) {
+            lab_run(&lab, 10);
+            assert_true(lab.now_ms - begun < OUTAGE_MS);
+        }
+        print_message("another primary after %d ms\n", (int)(lab.now_ms - begun));
+        lab_run(&lab, 10000);
+        assert_false(lab.nodes[0].is_on);
+        assert_int_equal(lab.nodes[0].exit_status, SIM_EXIT_LEVEL);
+        end();
     }
-    assert_int_equal(lab.nodes[0].exit_status, SIM_EXIT_LEVEL);
-    print_message("another primary after %d ms\n", (int)(lab.now_ms - begun));
-    end();
 }
 
 static void
@@ -274,7 +277,7 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_holder_that_cannot_read_the_log_gives_its_reign_up),
+        cmocka_unit_test(a_holder_that_cannot_read_the_log_hands_over),
         cmocka_unit_test(a_rolling_restart_costs_less_than_a_second_each),
         cmocka_unit_test(every_record_is_handed_over),
         cmocka_unit_test(on_stop_stop_keeps_the_reign),

@@ -35,7 +35,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_2",
+    [MESSAGE_STATUS] = "message_status_3",
 };
 
 /* As the program before the made-up level, in a build that has it. */
@@ -88,7 +88,8 @@ a_status(void)
                        .level_lowest = 1,
                        .level_highest = 1,
                        .level = 1,
-                       .is_quiet = true};
+                       .is_quiet = true,
+                       .vacated_lsn = 27};
 
     s.pg = (struct pg_facts){.run = PG_RUN_STARTING,
                              .data = PG_DATA_STANDBY,
@@ -195,6 +196,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.lacks_snapshot = false;
             m.status.pg.has_only_member_slots = false;
             m.status.is_quiet = false;
+            m.status.vacated_lsn = 0;
         }
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);

@@ -14,7 +14,7 @@ NEXT = f"{harness.ROOT}/build-next"
 PROGRAMS = ["agent/shell/haagent", "tools/hactl/hactl", "fence/haguard",
             f"fence/ha_fence/ha_fence_{os.path.basename(os.path.dirname(labs.BIN))}.so"]
 UNIT_TESTS = [f"tests/unit/test_{name}" for name in
-              ("level", "form", "message", "command", "raft_versions")]
+              ("level", "form", "message", "command", "history", "raft_versions")]
 WRITERS = 2       # for each node; sessions cost a starved machine more than writes do
 WRITERS_S = 3600  # longer than any case
 NOT_READY = 5  # of hactl status, for a moment after each move
@@ -38,14 +38,14 @@ class Programs:
         self.new, self.new_hactl = f"{NEXT}/agent/shell/haagent", f"{NEXT}/tools/hactl/hactl"
 
 
-def cluster(run, is_new=False, nodes=3, **more):
+def cluster(run, is_new=False, nodes=3, program=None, **more):
     """Nodes of this version, or of the next, and writers. Commits wait for a standby, so that no
     failover may lose any; and a server that a busy machine makes slow stays the primary."""
     env = {"HA_SYNC": "on", "HA_SICK_MS": "0", **more.pop("env", {})}
     lab = run.cluster(nodes=nodes, failover="auto", env=env, start=False, **more)
     lab.programs = Programs(lab)
     for n in lab.nodes:
-        n.haagent = lab.programs.new if is_new else lab.programs.old
+        n.haagent = program or (lab.programs.new if is_new else lab.programs.old)
     lab.start()
     wait_whole(lab)
     return lab, run.writers(lab, threads=WRITERS, seconds=WRITERS_S)

@@ -1,0 +1,118 @@
+/*
+ * Goal:   a command of level 1 means the same to every later program: the same answer, and the same
+ *         state. Else two versions that apply one log would differ without knowing it.
+ * Method: tests/golden/levels/1/history.bin has commands, accepted and refused ones, each with its
+ *         answer and the checksum of the snapshot after it. --rewrite makes it if it is missing.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/codec.h"
+#include "store/apply.h"
+#include "store/snapshot.h"
+#include "tests/fuzz/story.h"
+#include "tests/unit/golden.h"
+
+#define CRC_BYTES 4
+
+static uint8_t history[256 * 1024];
+
+static uint32_t
+checksum_of(const struct state *s)
+{
+    static uint8_t bytes[SNAPSHOT_BYTES_MAX];
+    const size_t len = snapshot_encode(s, bytes, sizeof bytes);
+    struct codec_reader r;
+
+    codec_reader_init(&r, bytes + len - CRC_BYTES, CRC_BYTES);
+    return codec_get_u32(&r);
+}
+
+/* One that is not `is_kept` is applied to a copy of the state. */
+static void
+put_step(struct codec_writer *w, struct state *s, const struct command *c, bool is_kept)
+{
+    uint8_t bytes[COMMAND_BYTES_MAX];
+    const size_t len = command_encode(c, 1, bytes, sizeof bytes);
+    struct state after = *s;
+
+    codec_put_u16(w, (uint16_t)len);
+    codec_put_bytes(w, bytes, len);
+    codec_put_bool(w, apply_bytes(&after, bytes, len) == HA_OK);
+    codec_put_u32(w, checksum_of(&after));
+    codec_put_bool(w, is_kept);
+    *s = is_kept ? after : *s;
+}
+
+/* In each state of the story, every command of it is tried. */
+static void
+write_history(FILE *file)
+{
+    struct codec_writer w;
+    struct command c;
+    struct state s;
+    unsigned pick;
+
+    codec_writer_init(&w, history, sizeof history);
+    state_init(&s);
+    for (unsigned n = 0; story_command(n, &c, &pick); n++) {
+        struct command other;
+        unsigned other_pick;
+
+        for (unsigned k = 0; story_command(k, &other, &other_pick); k++) {
+            story_fit(&other, &s, k == n ? STORY_MEMBER : STORY_ALL, other_pick);
+            put_step(&w, &s, &other, false);
+        }
+        story_fit(&c, &s, STORY_ALL, pick);
+        put_step(&w, &s, &c, true);
+    }
+    assert_int_equal(fwrite(history, 1, w.len, file), w.len);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void
+the_commands_of_level_1_keep_their_meaning(void **unused)
+{
+    FILE *file = golden_is_rewriting ? fopen(GOLDEN_DIR "/levels/1/history.bin", "wxe") : NULL;
+    unsigned n_by_answer[2] = {0};
+    struct codec_reader r;
+    struct state s;
+
+    (void)unused;
+    if (file != NULL) {
+        write_history(file);
+    }
+    codec_reader_init(&r, history, golden_read_level_1("history", history, sizeof history));
+    state_init(&s);
+    while (codec_has_more(&r)) {
+        uint8_t bytes[COMMAND_BYTES_MAX];
+        const size_t len = codec_get_u16(&r);
+        struct state after = s;
+        bool is_accepted;
+
+        assert_in_range(len, 1, sizeof bytes);
+        codec_get_bytes(&r, bytes, len);
+        is_accepted = codec_get_bool(&r);
+        assert_int_equal(apply_bytes(&after, bytes, len), is_accepted ? HA_OK : HA_EREFUSED);
+        assert_int_equal(checksum_of(&after), codec_get_u32(&r));
+        s = codec_get_bool(&r) ? after : s;
+        n_by_answer[is_accepted]++;
+    }
+    print_message("%u accepted, %u refused\n", n_by_answer[true], n_by_answer[false]);
+    assert_true(n_by_answer[true] > 100 && n_by_answer[false] > 100);
+}
+
+int
+main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_commands_of_level_1_keep_their_meaning),
+    };
+
+    golden_init(argc, argv);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
