@@ -431,6 +431,8 @@ apply_one(struct state *s, const struct command *c)
         return apply_pause(s, c);
     case COMMAND_RECOVER:
         return apply_recover(s, c);
+    case COMMAND_ACCEPT:
+        return apply_accept(s, c);
     case COMMAND_REBUILD:
         return apply_rebuild(s, c);
     case COMMAND_LEVEL:

@@ -9,6 +9,7 @@
 #define BIT(type) (1U << (type))
 #define OF_MEMBERS                                                                                 \
     (BIT(COMMAND_MEMBER_ADD) | BIT(COMMAND_MEMBER_REMOVE) | BIT(COMMAND_MEMBER_REPLACE))
+#define OF_FORCE (BIT(COMMAND_RECOVER) | BIT(COMMAND_ACCEPT))
 
 /* ---- what only some commands change ---- */
 
@@ -23,7 +24,7 @@ is_same_wish(const struct declaration *a, const struct declaration *b)
 static void
 check_wish_is_untouched(const struct state *a, uint32_t type, const struct state *b)
 {
-    const uint32_t of_wish = BIT(COMMAND_DECLARE) | BIT(COMMAND_SETTINGS) | BIT(COMMAND_RECOVER);
+    const uint32_t of_wish = BIT(COMMAND_DECLARE) | BIT(COMMAND_SETTINGS) | OF_FORCE;
 
     ENSURE((type & of_wish) != 0 || b->generation == a->generation,
            "only a declaration, a setting or a force counts as a declaration");
@@ -42,7 +43,7 @@ check_wish_is_untouched(const struct state *a, uint32_t type, const struct state
 static void
 check_reign_is_untouched(const struct state *a, uint32_t type, const struct state *b)
 {
-    const uint32_t of_reign = BIT(COMMAND_APPOINT) | BIT(COMMAND_RECOVER);
+    const uint32_t of_reign = BIT(COMMAND_APPOINT) | OF_FORCE;
 
     ENSURE((type & of_reign) != 0 || (b->reign == a->reign && b->holder == a->holder),
            "INV-2: only an appointment or a force changes the holder");
@@ -54,7 +55,7 @@ check_reign_is_untouched(const struct state *a, uint32_t type, const struct stat
     ENSURE((type & (of_reign | OF_MEMBERS | BIT(COMMAND_HANDOVER))) != 0 ||
                b->handover == a->handover,
            "nothing else begins or ends a switchover");
-    ENSURE((type & BIT(COMMAND_OPENED)) != 0 ||
+    ENSURE((type & (BIT(COMMAND_OPENED) | BIT(COMMAND_ACCEPT))) != 0 ||
                (b->opened_reign == a->opened_reign && b->sysid == a->sysid &&
                 b->fork_lsn == a->fork_lsn),
            "INV-10: only an opened reign records a timeline");
@@ -65,7 +66,7 @@ check_reign_is_untouched(const struct state *a, uint32_t type, const struct stat
 static void
 check_sync_is_untouched(const struct state *a, uint32_t type, const struct state *b)
 {
-    const uint32_t of_sync = BIT(COMMAND_SYNC) | BIT(COMMAND_RECOVER);
+    const uint32_t of_sync = BIT(COMMAND_SYNC) | OF_FORCE;
 
     ENSURE((type & of_sync) != 0 || b->sync_count == a->sync_count,
            "INV-9: only the holder says how many have each write");
@@ -163,6 +164,22 @@ check_recovered(const struct state *a, const struct command *c, const struct sta
     ENSURE(b->reign == a->reign + (is_kept ? 0 : RECOVER_REIGN_GAP) && (is_kept || b->is_vacant),
            "INV-2: reigns that others may have begun are skipped");
     ENSURE(b->sync_count == 0, "after a force the record of synchronous standbys is empty");
+}
+
+static void
+check_accepted(const struct state *a, const struct command *c, const struct state *b)
+{
+    ENSURE(b->reign > a->reign && b->is_vacant,
+           "INV-3: no holder goes on with a timeline that was given up");
+    ENSURE(!b->is_opened, "INV-6: accepting data does not prove that nobody has a lease");
+    ENSURE(b->timeline == c->accept.timeline && b->lineage == c->accept.lineage &&
+               b->sysid == a->sysid,
+           "INV-10: the accepted timeline is the newest");
+    ENSURE(state_next_timeline(b) > state_next_timeline(a),
+           "INV-10: no timeline number is used again");
+    ENSURE(c->accept.is_forced || (b->sync_count == a->sync_count && b->sync_set == a->sync_set),
+           "INV-9: only an operator gives up synchronous commits");
+    ENSURE(c->accept.is_forced || b->generation == a->generation, "the governor declares nothing");
 }
 
 static void
@@ -312,7 +329,11 @@ check_applied(const struct state *before,
         check_member_is_untouched(&before->members[i], BIT(command->type), &after->members[i]);
     }
     check_effect(before, command, after);
-    check_reign(before, after);
-    check_ledger(before, after);
+    if (command->type == COMMAND_ACCEPT) {
+        check_accepted(before, command, after);
+    } else {
+        check_reign(before, after);
+        check_ledger(before, after);
+    }
     check_generations(before, BIT(command->type), after);
 }

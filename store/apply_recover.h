@@ -13,4 +13,8 @@
 
 int apply_recover(struct state *state, const struct command *command);
 
+/* Ends the reign, and makes a member's timeline the newest recorded one. It appoints nobody and
+ * frees no promise: the next reign is chosen and opened like any other. */
+int apply_accept(struct state *state, const struct command *command);
+
 #endif

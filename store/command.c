@@ -130,6 +130,27 @@ put_declare(struct codec_writer *w, const struct command *c)
 }
 
 static void
+put_accept(struct codec_writer *w, const struct command *c)
+{
+    codec_put_u64(w, c->accept.reign);
+    codec_put_u64(w, c->accept.epoch);
+    codec_put_u64(w, c->accept.member);
+    codec_put_u64(w, c->accept.wall_ms);
+    codec_put_u64(w, c->accept.lineage);
+    codec_put_u64(w, c->accept.fork_lsn);
+    codec_put_u32(w, c->accept.timeline);
+    codec_put_bool(w, c->accept.is_forced);
+}
+
+static void
+put_settings(struct codec_writer *w, const struct command *c)
+{
+    codec_put_u32(w, c->settings.lease_ms);
+    codec_put_u64(w, c->settings.max_lag);
+    codec_put_u8(w, c->settings.failover);
+}
+
+static void
 put_body(struct codec_writer *w, const struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -172,9 +193,10 @@ put_body(struct codec_writer *w, const struct command *c)
         put_sync(w, c);
         break;
     case COMMAND_SETTINGS:
-        codec_put_u32(w, c->settings.lease_ms);
-        codec_put_u64(w, c->settings.max_lag);
-        codec_put_u8(w, c->settings.failover);
+        put_settings(w, c);
+        break;
+    case COMMAND_ACCEPT:
+        put_accept(w, c);
         break;
     case COMMAND_PAUSE:
     case COMMAND_RESUME:
@@ -259,6 +281,27 @@ get_declare(struct codec_reader *r, struct command *c)
 }
 
 static void
+get_accept(struct codec_reader *r, struct command *c)
+{
+    c->accept.reign = codec_get_u64(r);
+    c->accept.epoch = codec_get_u64(r);
+    c->accept.member = codec_get_u64(r);
+    c->accept.wall_ms = codec_get_u64(r);
+    c->accept.lineage = codec_get_u64(r);
+    c->accept.fork_lsn = codec_get_u64(r);
+    c->accept.timeline = codec_get_u32(r);
+    c->accept.is_forced = codec_get_bool(r);
+}
+
+static void
+get_settings(struct codec_reader *r, struct command *c)
+{
+    c->settings.lease_ms = codec_get_u32(r);
+    c->settings.max_lag = codec_get_u64(r);
+    c->settings.failover = codec_get_u8(r);
+}
+
+static void
 get_body(struct codec_reader *r, struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -301,9 +344,10 @@ get_body(struct codec_reader *r, struct command *c)
         get_sync(r, c);
         break;
     case COMMAND_SETTINGS:
-        c->settings.lease_ms = codec_get_u32(r);
-        c->settings.max_lag = codec_get_u64(r);
-        c->settings.failover = codec_get_u8(r);
+        get_settings(r, c);
+        break;
+    case COMMAND_ACCEPT:
+        get_accept(r, c);
         break;
     case COMMAND_PAUSE:
     case COMMAND_RESUME:
@@ -415,6 +459,7 @@ command_type_text(uint8_t type)
         [COMMAND_REBUILD] = "rebuild",
         [COMMAND_LEVEL] = "level",
         [COMMAND_LEVEL_WISH] = "level_wish",
+        [COMMAND_ACCEPT] = "accept",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

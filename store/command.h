@@ -37,6 +37,7 @@ enum command_type {
     COMMAND_REBUILD, /* a member's data are to be replaced, or are (rung = 0) */
     COMMAND_LEVEL,   /* all members speak a later level: it is in force from here on */
     COMMAND_LEVEL_WISH,
+    COMMAND_ACCEPT, /* the cluster continues from one member's timeline; later ones are given up */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -127,6 +128,16 @@ struct command {
             uint64_t max_lag;  /* 0 = as it is */
             uint8_t failover;  /* FAILOVER_POLICY_COUNT = as it is */
         } settings;
+        struct {
+            uint64_t reign; /* the newest */
+            uint64_t epoch; /* = sync_epoch */
+            uint64_t member;
+            uint64_t wall_ms;
+            uint64_t lineage;  /* of that member's timeline, */
+            uint64_t fork_lsn; /* and where it branched off */
+            uint32_t timeline;
+            bool is_forced; /* by an operator, who also gives up synchronous commits */
+        } accept;
         uint8_t to_level;
         uint8_t level_wish; /* enum level_wish */
         uint64_t next_reign;

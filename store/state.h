@@ -24,6 +24,8 @@
 #define HA_LEASE_MS_MAX 60000
 #define HA_LEASE_MS_DEFAULT 2000
 
+#define HA_DECLARED_BY_ACCEPT "hactl accept" /* in state.declared_by */
+
 enum member_kind {
     MEMBER_DATABASE = 0, /* an agent with a PostgreSQL */
     MEMBER_WITNESS = 1,  /* an agent that only votes */

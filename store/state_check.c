@@ -5,7 +5,7 @@
 #include "base/require.h"
 #include "store/sync.h"
 
-/* apply.c counts up by RECOVER_REIGN_GAP at most: no life of a cluster comes near. */
+/* apply.c counts up by less than 2^32 at a time: no life of a cluster comes near. */
 #define COUNTER_MAX (UINT64_MAX / 4)
 
 /* ---- members ---- */

@@ -11,6 +11,8 @@
 
 #define LONG_MS 60000 /* a machine that is started again is back by then */
 
+static const char OTHER_TIMELINE[] = "it has not reached the newest timeline";
+
 /* Fit is a database member that answered lately, whose PostgreSQL is up and in recovery, on the
  * newest recorded timeline of this cluster. Anything else could lose writes, or could not be
  * promoted. */
@@ -45,7 +47,7 @@ unfit(const struct core *core, const struct candidate *c)
         return "its data belong to another cluster";
     }
     if (c->status->pg.timeline != s->timeline) {
-        return "it has not reached the newest timeline";
+        return OTHER_TIMELINE;
     }
     if (s->opened_reign != 0 &&
         !rejoin_is_of_ledger(s, c->status->pg.timeline, c->status->pg.lineage)) {
@@ -78,6 +80,9 @@ candidates_list(const struct core *core, struct candidate out[HA_MEMBER_SLOTS])
             c->is_fresh = peer_is_fresh(core, p) && p->status.id == m->id;
         }
         c->unfit = unfit(core, c);
+        c->is_behind =
+            c->unfit == OTHER_TIMELINE &&
+            rejoin_is_of_ledger(&core->state, c->status->pg.timeline, c->status->pg.lineage);
         n++;
     }
     return n;

@@ -12,6 +12,7 @@ struct candidate {
     const struct status *status; /* its newest, also of this member itself */
     bool is_fresh;
     bool is_listed;    /* the declaration names it as a member: it is not on its way out */
+    bool is_behind;    /* it would be fit, but is on a recorded timeline before the newest */
     const char *unfit; /* why it cannot be appointed, or NULL */
 };
 

@@ -12,6 +12,7 @@
 #include "agent/core/machines.h"
 #include "agent/core/promise.h"
 #include "agent/core/proposer.h"
+#include "agent/core/rules_accept.h"
 #include "agent/core/rules_declare.h"
 #include "agent/core/rules_double.h"
 #include "agent/core/rules_ending.h"
@@ -77,6 +78,18 @@ core_init(struct core *core,
 
 /* ---- events ---- */
 
+/* It was appointed, or its data were accepted since it has been this member. */
+static bool
+has_the_clusters_data(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return s->holder != 0
+               ? s->holder == core->durable.id
+               : core_self(core) != NULL &&
+                     strcmp(s->history[s->n_history - 1].holder_address, core->config.address) == 0;
+}
+
 /* What was known of the last reign's holder says nothing of this one's. */
 static void
 on_reign(struct core *core, struct effect_list *fx)
@@ -89,7 +102,7 @@ on_reign(struct core *core, struct effect_list *fx)
     handover_end(core, fx);
     vacate_end(core, fx);
     ENSURE(!core_has_lease(core), "S1: no lease of one reign counts for the next");
-    if (core->state.holder == core->durable.id) { /* its data are the cluster's from now on */
+    if (has_the_clusters_data(core)) {
         rebuild_is_needless(core, fx);
     }
 }
@@ -135,8 +148,9 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
                    LOG_LEVEL_INFO,
                    0,
                    "reign",
-                   "reign %llu is held by %s: %s",
+                   "reign %llu %s %s: %s",
                    (unsigned long long)state->reign,
+                   state->holder != 0 ? "is held by" : "has no holder; the data are those of",
                    state->history[state->n_history - 1].holder_address,
                    state->history[state->n_history - 1].why);
     }
@@ -261,6 +275,10 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
     }
     if (event->request.type == REQUEST_RECOVER) {
         recover_on_request(core, fx, event);
+        return;
+    }
+    if (event->request.type == REQUEST_ACCEPT) {
+        accept_on_request(core, fx, event);
         return;
     }
     proposer_on_request(core, fx, event);

@@ -46,6 +46,7 @@ enum request_type {
     REQUEST_RECOVER, /* an operator's force */
     REQUEST_LEVEL_HOLD,
     REQUEST_LEVEL_RELEASE,
+    REQUEST_ACCEPT, /* this member's data are to be the cluster's */
     REQUEST_TYPE_COUNT,
 };
 
@@ -86,6 +87,7 @@ struct event {
             uint64_t number;
             bool is_anew; /* REQUEST_DECLARE: by a person, who means it though it was said before */
             char primary[HA_ADDRESS_MAX];
+            bool is_forced;   /* ACCEPT: do it; else only say what would be lost */
             bool is_failover; /* RECOVER: the one that is asked shall be the primary */
             uint32_t n_dead;  /* RECOVER: whom the operator names */
             char dead[HA_MEMBERS_MAX][HA_ADDRESS_MAX];

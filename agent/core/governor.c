@@ -16,6 +16,7 @@
 #include "agent/core/governor_level.h"
 #include "agent/core/governor_members.h"
 #include "agent/core/governor_sync.h"
+#include "agent/core/governor_timeline.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_rebuild.h"
 #include "base/require.h"
@@ -306,6 +307,14 @@ choose_synchronous(struct core *core,
     appoint(core, fx, to, "the primary is gone; this one has every acknowledged write");
 }
 
+/* An operator accepted this member's data: under either policy it gets the time to start. */
+static bool
+is_accepted(const struct state *s, const struct candidate *d)
+{
+    return d != NULL && d->is_fresh && s->generation != s->acted_generation &&
+           strcmp(s->declared_by, HA_DECLARED_BY_ACCEPT) == 0;
+}
+
 /* Before one is chosen the standbys disconnect from the old primary: what they have does not change
  * any more then, and that primary can finish no synchronous commit behind the choice. */
 void
@@ -353,7 +362,7 @@ governor_fail_over(struct core *core, struct effect_list *fx)
     }
     best = candidate_best(core, list, n);
     if (best == NULL) {
-        governor_explain(core, fx, RULE_NO_STANDBY_FIT);
+        governor_go_back(core, fx, list, n);
         return;
     }
     if (!is_frozen(core, list, n) &&
@@ -364,7 +373,7 @@ governor_fail_over(struct core *core, struct effect_list *fx)
     }
     if (s->sync_count != 0) {
         choose_synchronous(core, fx, list, n, d);
-    } else if (s->declaration.failover == FAILOVER_DECLARED) {
+    } else if (s->declaration.failover == FAILOVER_DECLARED || is_accepted(s, d)) {
         choose_declared(core, fx, best, d);
     } else {
         choose_best(core, fx, list, n, best);

@@ -331,7 +331,7 @@ core_plan_loss(const struct core *core, uint8_t failover, struct plan *out)
     do {
         d = decide(&copy, &fx, governor_fail_over);
     } while (d.proposal == NULL && let_standbys_act(&copy) && ++round < ROUNDS_MAX);
-    if (d.proposal == NULL) {
+    if (d.proposal == NULL || d.proposal->type != COMMAND_APPOINT) {
         note_wait(&copy, &d, false, out);
     } else {
         note_failover(&copy, d.proposal, out);

@@ -47,6 +47,8 @@ digest(const struct core *core, const struct command *command)
         c.appoint.wall_ms = 0;
     } else if (c.type == COMMAND_RECOVER) {
         c.recover.wall_ms = 0;
+    } else if (c.type == COMMAND_ACCEPT) {
+        c.accept.wall_ms = 0;
     }
     crc = crc32c(0, bytes, command_encode(&c, state_level(&core->state), bytes, sizeof bytes));
     return crc == 0 ? 1 : crc;
@@ -157,7 +159,9 @@ proposer_on_done(struct core *core, struct effect_list *fx, uint64_t counter, in
     if (core->proposer.token != 0) {
         struct effect *e;
 
-        if (rc == HA_EUNKNOWN || rc == HA_ENOTLEADER) {
+        /* By a later try of an accept, the primary may be back. */
+        if ((rc == HA_EUNKNOWN || rc == HA_ENOTLEADER) &&
+            core->proposer.command.type != COMMAND_ACCEPT) {
             ask_again(core);
             return;
         }
@@ -223,5 +227,18 @@ proposer_send_request(struct core *core, struct effect_list *fx)
     }
     core->proposer.request.is_set = false;
     core->proposer.token = core->proposer.request.token;
+    return true;
+}
+
+bool
+proposer_send_now(struct core *core,
+                  struct effect_list *fx,
+                  struct command *command,
+                  uint64_t token)
+{
+    if (core->proposer.request.is_set || !effect_propose(core, fx, command)) {
+        return false;
+    }
+    core->proposer.token = token;
     return true;
 }

@@ -22,6 +22,12 @@ void proposer_on_request(struct core *core, struct effect_list *fx, const struct
 /* Proposes what an operator asked for; false when there is nothing, or it has to wait. */
 bool proposer_send_request(struct core *core, struct effect_list *fx);
 
+/* Proposes it for the operator with that token, now or (false) not at all. */
+bool proposer_send_now(struct core *core,
+                       struct effect_list *fx,
+                       struct command *command,
+                       uint64_t token);
+
 /* The fate of the proposal with that counter. */
 void proposer_on_done(struct core *core, struct effect_list *fx, uint64_t counter, int rc);
 

@@ -166,3 +166,22 @@ rejoin_rung_next(const struct core *core)
 
     return is_hopeless ? REBUILD_COPY : REBUILD_REWIND;
 }
+
+uint32_t
+rejoin_timeline(const struct state *s, const struct pg_facts *pg)
+{
+    if ((pg->data != PG_DATA_PRIMARY && pg->data != PG_DATA_STANDBY) || pg->sysid != s->sysid ||
+        pg->lineage == 0) {
+        return 0;
+    }
+    return pg->run == PG_RUN_STOPPED ? pg->control_timeline : pg->timeline;
+}
+
+uint64_t
+rejoin_lsn(const struct pg_facts *pg)
+{
+    if (pg->run == PG_RUN_UP) {
+        return pg->lsn;
+    }
+    return pg->min_recovery_lsn > pg->checkpoint_lsn ? pg->min_recovery_lsn : pg->checkpoint_lsn;
+}

@@ -31,4 +31,11 @@ bool rejoin_is_of_ledger(const struct state *state, uint32_t timeline, uint64_t 
 /* True when a running standby has WAL that the cluster's timelines do not have. */
 bool rejoin_has_diverged(const struct state *state, const struct pg_facts *pg);
 
+/* The timeline of data that could be started, whether they run or not; 0 where there are none, or
+ * they are another cluster's. */
+uint32_t rejoin_timeline(const struct state *state, const struct pg_facts *pg);
+
+/* How far their WAL reaches at least. */
+uint64_t rejoin_lsn(const struct pg_facts *pg);
+
 #endif

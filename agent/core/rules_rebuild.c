@@ -103,6 +103,7 @@ void
 rebuild_is_needless(struct core *core, struct effect_list *fx)
 {
     core->rebuild.is_wished = false;
+    durable_set_must_copy(core, false);
     if (is_due_here(core)) {
         is_over(core, fx);
     }

@@ -18,6 +18,7 @@ static const struct {
     {"/hawser/reload", REQUEST_RELOAD},
     {"/hawser/reinit", REQUEST_REINIT},
     {"/hawser/recover", REQUEST_RECOVER},
+    {"/hawser/accept", REQUEST_ACCEPT},
     {"/hawser/level/hold", REQUEST_LEVEL_HOLD},
     {"/hawser/level/release", REQUEST_LEVEL_RELEASE},
 };
@@ -106,6 +107,19 @@ parse_recover(const json_t *body, struct event *out, struct api_answer *refusal)
     return true;
 }
 
+static bool
+parse_accept(const json_t *body, struct event *out, struct api_answer *refusal)
+{
+    const json_t *force = json_object_get(body, "force");
+
+    if (json_object_size(body) != 1 || !json_is_boolean(force)) {
+        api_answer_error(refusal, 400, "wanted: {\"force\": true or false}");
+        return false;
+    }
+    out->request.is_forced = json_is_true(force);
+    return true;
+}
+
 /* An empty body is an empty object. */
 static json_t *
 parse_body(const struct http_request *request)
@@ -142,8 +156,8 @@ api_parse_request(const struct api_view *view,
                          out->request.type == 0 ? 404 : 405,
                          "no such request; there are POST /hawser/declare, /hawser/pause, "
                          "/hawser/resume, /hawser/restart, /hawser/reload, /hawser/reinit, "
-                         "/hawser/recover, /hawser/level/hold, /hawser/level/release and "
-                         "/hawser/plan");
+                         "/hawser/recover, /hawser/accept, /hawser/level/hold, "
+                         "/hawser/level/release and /hawser/plan");
         return false;
     }
     body = parse_body(request);
@@ -155,6 +169,8 @@ api_parse_request(const struct api_view *view,
         is_good = parse_declare(view, body, out, refusal);
     } else if (out->request.type == REQUEST_RECOVER) {
         is_good = parse_recover(body, out, refusal);
+    } else if (out->request.type == REQUEST_ACCEPT) {
+        is_good = parse_accept(body, out, refusal);
     } else {
         is_good = json_object_size(body) == 0;
         if (!is_good) {

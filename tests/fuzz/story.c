@@ -37,6 +37,10 @@ fit_counters(struct command *c, const struct state *s)
         c->sync.generation = s->members_generation;
         c->sync.epoch = s->sync_epoch;
         break;
+    case COMMAND_ACCEPT:
+        c->accept.reign = s->reign;
+        c->accept.epoch = s->sync_epoch;
+        break;
     case COMMAND_RECOVER:
         c->recover.era = s->era + 1;
         break;
@@ -77,6 +81,9 @@ fit_member(struct command *c, const struct state *s, const struct member *m)
     case COMMAND_OPENED:
         c->opened.holder = s->holder;
         break;
+    case COMMAND_ACCEPT:
+        c->accept.member = m->id;
+        break;
     case COMMAND_RECOVER:
         c->recover.survivor = m->id;
         break;
@@ -93,6 +100,12 @@ fit_ledger(struct command *c, const struct state *s)
 {
     if (c->type == COMMAND_REBUILD) {
         c->rebuild.sysid = s->sysid;
+    } else if (c->type == COMMAND_ACCEPT) {
+        const struct reign_row *row = state_timeline(s, c->accept.timeline);
+
+        c->accept.lineage = row != NULL
+                                ? row->lineage
+                                : lineage_extend(s->lineage, s->timeline, c->accept.fork_lsn);
     } else if (c->type == COMMAND_OPENED && s->sysid != 0) {
         c->opened.sysid = s->sysid;
         c->opened.timeline = state_next_timeline(s);
@@ -156,6 +169,10 @@ static const struct {
     {COMMAND_RECOVER, 3, 0},
     {COMMAND_APPOINT, 3, 0},
     {COMMAND_OPENED, 3, 3},
+    {COMMAND_ACCEPT, 3, 2},
+    {COMMAND_ACCEPT, 3, 9},
+    {COMMAND_APPOINT, 3, 0},
+    {COMMAND_OPENED, 3, 3},
 };
 
 static struct declaration
@@ -193,6 +210,10 @@ fill(struct command *c, uint8_t more)
         c->opened.timeline = more;
         c->opened.lineage = LINEAGE_FIRST;
         c->opened.fork_lsn = 100;
+    } else if (c->type == COMMAND_ACCEPT) {
+        c->accept.timeline = more;
+        c->accept.fork_lsn = 5000;
+        c->accept.is_forced = more % 2 != 0;
     } else if (c->type == COMMAND_SYNC) {
         c->sync.set = more;
         c->sync.count = 1;

@@ -383,7 +383,7 @@ static void
 the_commands_of_level_1_are_read_for_ever(void **unused)
 {
     (void)unused;
-    for (int type = 1; type <= COMMAND_LEVEL_WISH; type++) {
+    for (int type = 1; type <= COMMAND_ACCEPT; type++) {
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX];
         const size_t len = command_encode(&c, 1, bytes, sizeof bytes);

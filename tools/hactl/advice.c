@@ -18,6 +18,7 @@ struct view {
     const json_t *to;     /* who can take over, or NULL */
     const struct advice_words *words;
     int64_t rule; /* of the governor; 0 = none is heard */
+    const char *governor_why;
     size_t n_here;
     size_t n_away;
     char away[LIST_MAX]; /* addresses, with commas between */
@@ -144,6 +145,23 @@ advise_move(const struct view *v, struct advice *out)
     }
 }
 
+/* Where no standby is fit, the governor names the member with the best data. */
+static void
+advise_accept(const struct view *v, struct advice *out)
+{
+    const char *named = strrchr(v->governor_why, ' ');
+    const json_t *to = v->rule == RULE_ONLY_OTHER_TIMELINE && named != NULL
+                           ? picture_member(v->picture, named + 1)
+                           : v->to;
+
+    add_start(v, out);
+    add(out,
+        "%s: %s accept %s",
+        out->act[0] == 0 ? "Type" : "; only if that is impossible, type",
+        v->words->hactl,
+        to == NULL ? "NODE" : picture_text(to, "address"));
+}
+
 /* Who could make the cluster's first data instead of the holder: they need none. */
 static const json_t *
 find_other_founder(const struct view *v)
@@ -244,7 +262,8 @@ advise(const struct view *v, struct advice *out)
     }
     switch (v->rule) {
     case RULE_COMMITS_UNACCOUNTED: /* a declaration cannot make up for a commit that is missing */
-        add_start(v, out);
+    case RULE_ONLY_OTHER_TIMELINE:
+        advise_accept(v, out);
         return;
     case RULE_NONE:
         if (!is_founded) {
@@ -291,6 +310,7 @@ advice_make(const struct answers *answers,
     v.holder = picture_member(best, picture_text(best, "reign.holder"));
     v.to = picture_successor(best);
     v.rule = picture_int(picture_governor(answers), "governor.rule");
+    v.governor_why = picture_text(picture_governor(answers), "governor.why");
     look(&v);
     explain(&v, answers, out);
     advise(&v, out);

@@ -161,3 +161,29 @@ verb_recover(struct context *c)
     return c->options.dead == NULL ? usage(c, "recover: --dead NODE[,NODE] is missing")
                                    : force(c, false);
 }
+
+/* The member's own agent knows its data best, and says what would be lost. */
+enum exit_status
+verb_accept(struct context *c)
+{
+    struct change ch;
+    char to[64];
+    char done[160];
+    json_t *body;
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    if (!change_speak_to(&ch, c->options.words[0], to)) {
+        return change_report(&ch, EXIT_REFUSED, "");
+    }
+    body = json_pack("{s:b}", "force", c->options.is_forced);
+    status = change_post(&ch, "/hawser/accept", body);
+    json_decref(body);
+    if (status == EXIT_YES) {
+        status = change_wait_open(&ch, to, true);
+    }
+    (void)snprintf(done, sizeof done, "writes continue on the data of %s", to);
+    return change_report(&ch, status, done);
+}

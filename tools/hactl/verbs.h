@@ -26,6 +26,7 @@ enum exit_status verb_reinit(struct context *context);
 enum exit_status verb_reload(struct context *context);
 enum exit_status verb_failover(struct context *context); /* force.c */
 enum exit_status verb_recover(struct context *context);
+enum exit_status verb_accept(struct context *context);
 enum exit_status verb_gateway(struct context *context); /* gateway.c */
 enum exit_status verb_plan(struct context *context);    /* plan.c */
 
