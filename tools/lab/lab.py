@@ -28,6 +28,7 @@ PSQL = next(iter(sorted(glob.glob("/usr/lib/postgresql/*/bin/psql"), reverse=Tru
 PSQL_NO_SESSION = 2  # its exit status when there was no session, or it broke
 BIN = os.path.dirname(PSQL)
 PG_MAJOR = int(BIN.split("/")[-2]) if BIN else 0  # what an agent finds here, too
+PF_EXITING = 4  # among the flags of /proc/PID/stat
 
 
 def run(*args, check=True, timeout=None, **more):
@@ -61,11 +62,13 @@ def start_time(pid):
 
 
 def children(pid):
-    try:
-        with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as f:
-            return [int(x) for x in f.read().split()]
-    except OSError:
-        return []
+    """Those of all its threads: a thread that ends leaves its children to the next. They are read
+    twice, because the kernel may skip a child when the one before it ends meanwhile."""
+    found = []
+    for path in 2 * glob.glob(f"/proc/{pid}/task/*/children"):
+        with contextlib.suppress(OSError), open(path, encoding="ascii") as f:
+            found += map(int, f.read().split())
+    return list(dict.fromkeys(found))
 
 
 def descendants(pid):
@@ -85,13 +88,24 @@ class Process:
         self.pid = pid
         self.started = started or start_time(pid)
 
-    def alive(self):
+    def stat(self):
+        """The fields of /proc/PID/stat from the third on, or None when it is gone."""
         try:
             with open(f"/proc/{self.pid}/stat", encoding="ascii") as f:
                 words = f.read().rsplit(")", 1)[1].split()
         except OSError:
-            return False
-        return words[19] == self.started and words[0] != "Z"
+            return None
+        return words if words[19] == self.started else None
+
+    def alive(self):
+        """Until its last thread has ended: so long it has its locks, ports and children."""
+        words = self.stat()
+        return bool(words) and (words[0] not in "ZX" or int(words[17]) > 1)
+
+    def can_act(self):
+        """False as soon as the kernel takes it apart, which is before its files are closed."""
+        words = self.stat()
+        return bool(words) and not int(words[6]) & PF_EXITING
 
     def kill(self, sig=signal.SIGKILL):
         if self.alive():
@@ -151,9 +165,11 @@ class Node:
     def power_off(self):
         """Everything on the node dies at once, as with a pulled plug."""
         if self.init:
-            self.kill_agent(signal.SIGCONT)
-            self.init.kill()
-            wait_for(f"{self.name} to be off", lambda: not self.init.alive())
+            def is_off():
+                self.kill_agent(signal.SIGCONT)  # nsenter may stop itself late
+                self.init.kill()
+                return not self.init.alive()
+            wait_for(f"{self.name} to be off", is_off)
         self.init = None
         self.agent = None
         self.lab.save()
@@ -227,8 +243,13 @@ class Node:
         return env
 
     def kill_agent(self, sig=signal.SIGKILL):
-        if self.agent:
-            self.agent.kill(sig)
+        """After SIGKILL the agent is gone, unless a disk that hangs keeps it."""
+        agent = self.agent
+        if agent:
+            agent.kill(sig)
+        if agent and sig == signal.SIGKILL:
+            with contextlib.suppress(LabError):
+                wait_for("its end", lambda: not agent.alive(), 2, every=0.002)
         if sig == signal.SIGCONT and getattr(self, "agent_popen", None):
             # nsenter stopped itself with its child, and would never reap it
             if self.agent_popen.poll() is None:
@@ -328,6 +349,11 @@ class Node:
                 return f.read()
         except OSError:
             return ""
+
+    def wait_logged(self, *texts, seconds=15):
+        """Until one of the texts is in the log, which a thread writes after the deed."""
+        wait_for(f"{self.name} to log {' or '.join(map(repr, texts))}",
+                 lambda: any(text in self.log_text() for text in texts), seconds)
 
 
 class Lab:
@@ -499,8 +525,9 @@ class Lab:
         return wait_for("one primary and all others streaming", condition, seconds, every=0.2)
 
     def create_ledger(self):
-        self.wait_primary().sql("CREATE TABLE IF NOT EXISTS hawser_ledger "
-                                "(writer int, seq bigint, PRIMARY KEY (writer, seq))")
+        text = ("CREATE TABLE IF NOT EXISTS hawser_ledger "
+                "(writer int, seq bigint, PRIMARY KEY (writer, seq))")
+        wait_for("a primary to make the ledger", lambda: self.primary().sql(text) is not None, 90)
 
     def write(self, seconds=600, threads=8, name="acks", pause_us=2000):
         """Starts writers; see Writers."""
