@@ -25,6 +25,8 @@ def log_times(node, pattern):
 
 def let_go_before(reign, lab, candidates):
     """Every candidate's last word before the appointment was that its receiver is gone."""
+    for n in candidates:
+        n.wait_logged(f"reign {reign} is held by")
     begun = min(log_times(n, rf"reign {reign} is held by")[0] for n in lab.nodes
                 if log_times(n, rf"reign {reign} is held by"))
     for n in candidates:
@@ -54,6 +56,9 @@ def the_most_advanced_standby_wins(run):
     cut_wal(n1, n2)
     labs.wait_for("n2 to fall behind", lambda: wal_is_behind(lab, n2, n3), 60)
     w.wait_acks(labs.boottime_ns())
+    known = labs.boottime_ns()  # what was acknowledged until now, n3 gets
+    until = n1.sql("SELECT pg_current_wal_flush_lsn()")
+    labs.wait_for("n3 to have it", lambda: has_received(lab, n3, until))
     at = labs.boottime_ns()
     lab.cut(n1)
     lab.wait_primary(n3)
@@ -63,8 +68,9 @@ def the_most_advanced_standby_wins(run):
     lab.heal()
     lab.wait_healthy()
     acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
-    old = [a for a in acks if f"{a.writer} {a.seq}" in set(gone) and a.received < at - 200_000_000]
-    check(not old, f"{len(old)} writes of long before the cut are lost")
+    missing = set(gone)
+    old = [a for a in acks if f"{a.writer} {a.seq}" in missing and a.received < known]
+    check(not old, f"{len(old)} writes that n3 had are lost")
     run.note(f"outage {labs.outage_ms(acks, at):.0f} ms, {len(acks)} acknowledged, {len(gone)} "
              "lost (asynchronous)")
 

@@ -3,7 +3,7 @@ import os
 import shutil
 import signal
 
-from clusters import labs, no_two_primaries_and_none_lost
+from clusters import labs, no_two_primaries_and_none_lost, wait_commits
 from harness import check, scenario
 
 
@@ -25,6 +25,7 @@ def copiers(node):
 def a_copy_being_made_confirms_nothing(run):
     """A commit that waits for a member is not acknowledged by that member's half-made copy."""
     lab = run.cluster(failover="auto", env={"HA_SYNC": "strict", "HA_SYNC_COUNT": "2"})
+    wait_commits(lab, "held")
     w = run.writers(lab)
     primary = lab.wait_primary()
     primary.sql("CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 100000)",
@@ -32,8 +33,8 @@ def a_copy_being_made_confirms_nothing(run):
     n3 = next(n for n in lab.nodes if n is not primary)
     n3.power_off()
     shutil.rmtree(f"{n3.dir}/data")
-    n3.start()
-    main, _ = labs.wait_for("the copy to be made", lambda: copiers(n3), every=0.005)
+    n3.start(HA_CLONE_RATE="32MB")  # it lasts for seconds, however fast the disk is
+    main, _ = labs.wait_for("the copy to be made", lambda: copiers(n3))
     stopped = labs.Process(main)
     stopped.kill(signal.SIGSTOP)  # the files stand still, their WAL goes on
     try:

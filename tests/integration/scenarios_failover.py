@@ -2,7 +2,7 @@
 import os
 import signal
 
-from clusters import labs, no_two_primaries_and_none_lost
+from clusters import labs, no_two_primaries_and_none_lost, raft_leader, wait_settled
 from harness import check, check_soon, only_full, scenario
 
 
@@ -97,7 +97,10 @@ def postmaster_killed_under_declared_restarts_in_place(run):
     lab = run.cluster()
     w = run.writers(lab)
     n1 = lab.wait_primary()
-    n1.kill_postmaster()
+    server = n1.postmaster()
+    of_it = [server, *map(labs.Process, labs.descendants(server.pid))]
+    server.kill()
+    labs.wait_for("its sessions to end", lambda: not any(p.alive() for p in of_it))
     w.wait_acks(labs.boottime_ns())
     check(lab.wait_primary() is n1, "the role moved without a declaration")
     lab.wait_healthy()
@@ -226,12 +229,13 @@ def the_status_says_how_to_have_a_primary_again(run):
     second = lab.wait_primary()
     w.wait_acks(labs.boottime_ns())
     n1.start()
-    lab.wait_healthy()
+    wait_settled(lab)
     labs.wait_for("a primary that a person moved to be no drift",
                   lambda: "Drift: none" in lab.hactl("status").stdout, 30)
     control = f"{second.pgdata}/global/pg_control"
+    server = second.postmaster()  # a checkpoint without that file ends it, too
     os.rename(control, f"{control}.away")
-    second.kill_postmaster()
+    server.kill()
     run.note(type_what_status_says(lab, ["No primary", second.ip, "cannot be read", ". Type: "]))
     third = lab.wait_primary()
     check(third is not second, "the role did not move")
@@ -250,6 +254,7 @@ def the_declared_successor_fetches_what_it_lacks(run):
     w.wait_acks(labs.boottime_ns())
     n1.power_off()
     lab.heal()
+    labs.wait_for("Raft to have a leader", lambda: raft_leader(lab))  # the cut may have moved it
     declare(lab, n2)
     lab.wait_primary(n2)
     n1.start()

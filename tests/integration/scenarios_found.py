@@ -3,7 +3,7 @@ import itertools
 import os
 import shutil
 
-from clusters import labs, no_two_primaries_and_none_lost
+from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, only_full, scenario
 
 
@@ -114,7 +114,7 @@ def a_lost_state_directory_is_replaced(run):
     n2.stop_agent()
     shutil.rmtree(f"{n2.dir}/data/state")
     n2.start()
-    lab.wait_healthy()
+    wait_settled(lab)  # n2 streams before it votes, and n3 alone would be no majority
     n1.stop_agent()
     shutil.rmtree(f"{n1.dir}/data/state")
     n1.start()

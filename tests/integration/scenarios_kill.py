@@ -1,7 +1,7 @@
 """Servers that are hard to end, by agents that may do what the shipped container lets them."""
 import signal
 
-from clusters import labs, no_two_primaries_and_none_lost
+from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, scenario
 from scenarios_refuse import refuses
 from scenarios_sick import took_over
@@ -9,7 +9,7 @@ from scenarios_sick import took_over
 
 def guardian(node):
     """The process between the agent and the postmaster."""
-    return labs.Process(labs.children(node.agent.pid)[0])
+    return labs.Process(int(node.postmaster().stat()[1]))
 
 
 def stop_postmaster(node):
@@ -33,14 +33,12 @@ def a_stopped_server_without_its_guardian(run):
     w = run.writers(lab)
     took = []
     for deed in (stop_postmaster, stop_one_process):
-        old = lab.wait_primary()
-        labs.wait_for("its agent to know of a successor",
-                      lambda old=old: old.status()["readiness"]["is_ready"])
+        old = wait_settled(lab)
         of_it = [labs.Process(p) for p in labs.descendants(old.agent.pid)]
         at = labs.boottime_ns()
         deed(old)
         took.append(f"{deed.__name__} {took_over(w, at, old):.0f}")
-        check(not [p.pid for p in of_it if p.alive()], f"{deed.__name__}: the old server lives")
+        check(not [p.pid for p in of_it if p.can_act()], f"{deed.__name__}: the old server lives")
         check("rule=346" not in old.log_text(), f"{deed.__name__}: no kill helped")
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
     run.note(f"from the fault to the first write of another, ms: {', '.join(took)}; the lease: "
@@ -53,9 +51,10 @@ def what_a_dead_agent_left_locks_no_volume(run):
     lab = run.cluster(nodes=1)
     n1 = lab.nodes[0]
     left = [labs.Process(p) for p in labs.descendants(n1.agent.pid)]
+    server = n1.postmaster()
     guardian(n1).kill(signal.SIGSTOP)
-    n1.agent.kill()
-    check(n1.postmaster().alive(), "the server ended by itself")
+    n1.kill_agent()
+    check(server.alive(), "the server ended by itself")
     n1.start()
     labs.wait_for("the next agent to end what was left", lambda: "ev=orphans" in n1.log_text())
     labs.wait_for("the old server to be gone", lambda: not [p for p in left if p.alive()])

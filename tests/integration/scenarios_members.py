@@ -2,7 +2,7 @@
 import json
 
 from members import redeploy, wait_members, without
-from clusters import labs, no_two_primaries_and_none_lost, raft_leader
+from clusters import labs, no_two_primaries_and_none_lost, raft_leader, wait_settled
 from harness import check, check_soon, only_full, scenario
 
 
@@ -35,10 +35,11 @@ def two_members_become_three(run):
     lab = run.cluster(nodes=3, failover="auto", start=False)
     redeploy(lab, lab.nodes[:2])
     wait_members(lab, lab.nodes[:2])
+    wait_settled(lab)
     w = run.writers(lab)
     redeploy(lab, lab.nodes)
     wait_members(lab, lab.nodes)
-    old = lab.wait_primary()  # under `auto` the one that was ready when the other restarted
+    old = wait_settled(lab)  # under `auto` the one that was ready when the other restarted
     old.power_off()
     p = lab.wait_primary()
     w.wait_acks(labs.boottime_ns(), host=p.ip)
@@ -100,6 +101,7 @@ def a_copied_node_ip_changes_nothing(run):
     three = without(lab, n4)
     redeploy(lab, three)
     wait_members(lab, three)
+    wait_settled(lab)
     w = run.writers(lab)
     before = n1.status()
     begun = labs.boottime_ns()

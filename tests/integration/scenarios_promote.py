@@ -1,7 +1,7 @@
 """What stands in the way of a promotion: a server that dies in it, settings that are too low."""
 import signal
 
-from clusters import labs
+from clusters import labs, wait_settled
 from harness import check, scenario
 
 
@@ -28,15 +28,14 @@ def max_connections_goes_down_and_up(run):
         lab.wait_healthy()
     labs.wait_for("the status to tell what runs and what is configured",
                   lambda: status_says(lab, "runs max_connections 120, configured 60"))
-    old = lab.wait_primary()
+    old = wait_settled(lab)
     others = [n for n in lab.nodes if n is not old]
     old.sql("ALTER SYSTEM SET max_connections = 200")
     done = lab.hactl("restart", old.ip)
     check(done.returncode == 0, f"hactl restart: {done.stdout}{done.stderr}")
     labs.wait_for("both standbys to run with what the primary has",
                   lambda: all(runs_with(n, 200) for n in others))
-    lab.wait_healthy()
-    check(lab.wait_primary() is old, "the primary changed")
+    check(wait_settled(lab) is old, "the primary changed")
     old.power_off()
     new = lab.wait_primary()
     check(new is not old and runs_with(new, 200), "it lowered the setting while it runs")
@@ -51,15 +50,16 @@ def a_server_that_dies_in_its_promotion(run):
     """kill -9 of the postmaster while it is promoted: the next candidate takes over in seconds."""
     lab = run.cluster(failover="auto")
     n1, *others = lab.nodes
+    startup = {n: n.process("startup") for n in others}
     for n in others:  # a promotion ends with the replay: it lasts for as long as that stands still
-        n.process("startup").kill(signal.SIGSTOP)
+        startup[n].kill(signal.SIGSTOP)
     n1.power_off()
     dead = labs.wait_for("one to be promoted", lambda: promoting(others))[0]
+    for n in others:  # first: the next choice is made at once
+        if n is not dead:
+            startup[n].kill(signal.SIGCONT)
     at = labs.boottime_ns()
     dead.kill_postmaster()
-    for n in others:
-        if n is not dead:
-            n.process("startup").kill(signal.SIGCONT)
     new = lab.wait_primary()
     run.note(f"a primary {(labs.boottime_ns() - at) / 1e9:.1f} s after the promotion died")
     check(new is not dead, "the one whose promotion died was chosen again")

@@ -2,7 +2,7 @@
 import itertools
 import os
 
-from clusters import labs, no_two_primaries_and_none_lost
+from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, only_full, scenario
 
 
@@ -70,7 +70,7 @@ def a_node_that_was_away_changes_nothing(run):
     check(done.returncode == 0, f"hactl declare --wait: {done.stderr}")
     lab.wait_primary(n2)
     n3.start()
-    lab.wait_healthy()
+    wait_settled(lab)
     check(lab.wait_primary() is n2, "the returning node moved the primary")
     again = lab.hactl("declare", n2.ip)
     check(again.returncode == 0, "the same words again are an error")
@@ -112,7 +112,7 @@ def a_new_secret_is_a_new_password(run):
     write("replication_pass", "str\u00e9am 1")
     lab.env["REPLICATION_PASSWORD_FILE"] = f"{secrets}/replication_pass"
     lab.start()
-    primary = lab.wait_healthy()
+    primary = wait_settled(lab)
     old = f"{secrets}/pgpass"
     os.rename(old, f"{secrets}/pgpass.old")
     write("superadmin_pass", "n\u00e9w 'super' \"pass\"")
@@ -122,13 +122,13 @@ def a_new_secret_is_a_new_password(run):
     for node in [n for n in lab.nodes if n is not primary] + [primary]:
         node.stop_agent()
         node.start()
-    primary = lab.wait_healthy()
+    primary = wait_settled(lab)  # it may have handed over, and gets its reign back
     stored = primary.sql("SELECT count(*) FROM pg_authid WHERE rolpassword LIKE 'SCRAM-SHA-256$%'")
     check(stored == "2", f"{stored} verifiers")
     refused = lab.client("psql", "-X", "-h", primary.ip, "-U", "postgres", "-d", "postgres", "-c",
                          "SELECT 1", check=False,
                          env={**os.environ, "PGPASSFILE": f"{secrets}/pgpass.old"})
     check(refused.returncode != 0 and "password" in refused.stderr, refused.stderr)
-    check(any("set the password that the environment has" in n.log_text() for n in lab.nodes),
-          "the agent says that it changed them")
+    labs.wait_for("an agent to say that it changed them", lambda: any(
+        "set the password that the environment has" in n.log_text() for n in lab.nodes), 15)
     check(not any("super' " in n.log_text() for n in lab.nodes), "a password is in a log")

@@ -3,7 +3,7 @@ import os
 import signal
 import subprocess
 
-from clusters import labs, no_two_primaries_and_none_lost
+from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import Skip, alone, check, check_soon, scenario
 
 SICK_MS = 3000
@@ -26,6 +26,11 @@ def small_disk(node, megabytes):
 def free_mb(node):
     out = node.exec("df", "-B1", "--output=avail", f"{node.dir}/data").stdout
     return int(out.split()[1]) // MB
+
+
+def wait_ballast(node):
+    labs.wait_for(f"the ballast of {node.name}", lambda: node.exec(
+        "test", "-f", f"{node.pgdata}.ballast", check=False).returncode == 0)
 
 
 def fill(node, leave_mb):
@@ -54,7 +59,7 @@ def hangs(run, deed, what):
     deed(old)
     took = took_over(w, at, old)
     check(not p.alive(), "the reign moved while the old postmaster lived")
-    check("sick" in old.log_text(), "nothing was said")
+    old.wait_logged("sick")
     check_soon(took, BOUND_MS, "the next primary")
     lab.wait_healthy()
     acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
@@ -141,7 +146,7 @@ def hung_under_declared_is_an_alarm(run):
     told = (labs.boottime_ns() - at) / 1e6
     text = explain(lab, n1)
     check("SICK" in text and "declared" in text, f"hactl explain does not tell: {text}")
-    check("sick" in n1.log_text(), "the log does not tell")
+    n1.wait_logged("sick")
     labs.let_pass(2 * SICK_MS / 1000)
     check("reign=2" not in n1.log_text(), "something moved")
     n1.postmaster().kill(signal.SIGCONT)
@@ -156,10 +161,8 @@ def disk_fills(run, leave_mb):
     n1 = lab.nodes[0]
     small_disk(n1, 900)
     lab.start()
-    lab.wait_healthy()
-    check(lab.wait_primary() is n1, "n1 is not the primary")
-    labs.wait_for("the ballast", lambda: n1.exec("test", "-f", f"{n1.pgdata}.ballast",
-                                                 check=False).returncode == 0)
+    check(wait_settled(lab) is n1, "n1 is not the primary")
+    wait_ballast(n1)
     w = run.writers(lab)
     at = labs.boottime_ns()
     fill(n1, leave_mb)
@@ -167,14 +170,13 @@ def disk_fills(run, leave_mb):
     gap = labs.outage_ms(w.acks(), at, within_s=took / 1000 + 1)
     check("PANIC" not in n1.log_text(), "PostgreSQL came to its PANIC")
     check("handover" in lab.hactl("history").stdout, "no handover in the history")
-    check("removing the ballast file" in n1.log_text(), "the ballast was kept")
+    n1.wait_logged("removing the ballast file")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")  # a standby, too, needs room
     lab.wait_healthy()
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     run.note(f"{leave_mb} MB left: another one serves after {took:.0f} ms, writes stood still for "
              f"{gap:.0f} ms; {len(acks)} acknowledged, 0 lost")
-    labs.wait_for("the ballast to be made anew", lambda: n1.exec(
-        "test", "-f", f"{n1.pgdata}.ballast", check=False).returncode == 0)
+    wait_ballast(n1)  # it is made anew
 
 
 @scenario
@@ -196,7 +198,8 @@ def disk_low_under_declared_is_an_alarm(run):
     n1 = lab.nodes[0]
     small_disk(n1, 900)
     lab.start()
-    lab.wait_healthy()
+    wait_settled(lab)
+    wait_ballast(n1)  # or it takes the room that was measured as free
     fill(n1, 40)
     labs.wait_for("the alarm", lambda: "Sick: n1: disk low" in lab.hactl("status").stdout, 15)
     check("SICK" in explain(lab, n1), "hactl explain does not tell")
@@ -215,8 +218,7 @@ def data_directory_vanishes(run):
     os.rename(n1.pgdata, f"{n1.dir}/data/moved")
     took = took_over(w, at, n1)
     check_soon(took, BOUND_MS, "the next primary")
-    check("data directory is gone" in n1.log_text() or "PostgreSQL ended" in n1.log_text(),
-          "nothing was said")
+    n1.wait_logged("data directory is gone", "PostgreSQL ended")
     lab.wait_healthy()
     _, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
     run.note(f"another one serves after {took:.0f} ms; {len(gone)} lost (asynchronous)")
@@ -236,7 +238,7 @@ def disk_turns_read_only(run):
     if mounted.returncode != 0:
         raise Skip(f"no loop device: {mounted.stderr.strip()}")
     lab.start()
-    lab.wait_healthy()
+    wait_settled(lab)
     w = run.writers(lab)
     at = labs.boottime_ns()
     n1.exec("mount", "-o", "remount,abort", f"{n1.dir}/data", check=False)

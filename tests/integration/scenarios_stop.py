@@ -1,7 +1,7 @@
 """Agents that are told to end: a rolling update costs next to nothing, and loses nothing."""
 import signal
 
-from clusters import labs, no_two_primaries_and_none_lost
+from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import alone, check, check_soon, scenario
 
 OUTAGE_MS = 2000
@@ -69,7 +69,7 @@ def restart_and_reload_in_place(run):
         done = lab.hactl("restart", n.name)
         check(done.returncode == 0, f"hactl restart: {done.stdout}{done.stderr}")
         check(n.sql("SELECT pg_postmaster_start_time()") != before, f"{n.name} was not restarted")
-        lab.wait_healthy()
+        wait_settled(lab)
         w.wait_acks(labs.boottime_ns())
         gaps.append(labs.outage_ms(w.acks(), at, within_s=(labs.boottime_ns() - at) / 1e9))
     before = n1.sql("SELECT pg_conf_load_time()")

@@ -23,13 +23,18 @@ def local_sql(node, text):
 def freeze_server(node, sig):
     """All processes of its PostgreSQL, and not its agent."""
     p = node.postmaster()
-    for q in [labs.Process(d) for d in labs.descendants(p.pid)] + [p]:
-        q.kill(sig)
+    p.kill(sig)  # first, so that it forks no more
+    for pid in labs.descendants(p.pid):
+        labs.Process(pid).kill(sig)
 
 
 def cluster(run, mode, **more):
     env = {"HA_SYNC": mode, **more.pop("env", {})}
     lab = run.cluster(failover="auto", env=env, **more)
+    # Commits are held as soon as enough standbys stream; the rule changes with each further one.
+    labs.wait_for("every standby to be on record",
+                  lambda: len(sync_of(lab).get("set", [])) == len(lab.databases) - 1,
+                  saw=lambda: sync_of(lab))
     sync = wait_commits(lab, "held")
     check(sync["count"] == sync["wanted"], f"on record: {sync}")
     return lab
@@ -152,7 +157,8 @@ def a_commit_that_waited_is_not_shown_before_a_standby_has_it(run):
                                "INSERT INTO seen VALUES (1)")
     labs.wait_for("the commit to wait",
                   lambda: local_sql(n1, "SELECT count(*) FROM pg_stat_activity"
-                                        " WHERE wait_event = 'SyncRep'") == "1", 30)
+                                        " WHERE wait_event = 'SyncRep'"
+                                        " AND query LIKE 'INSERT INTO seen%'") == "1", 30)
     end = local_sql(n1, "SELECT pg_current_wal_flush_lsn()")
     old = n1.postmaster()
     n1.kill_postmaster()
@@ -206,7 +212,7 @@ def a_changed_rule_of_commits_is_put_back_and_the_guarantee_withdrawn(run):
         labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (1) RETURNING i",
                                                  check=False))
         wait_commits(lab, "held")
-    check("the guarantee does not hold" in n1.log_text(), "its withdrawal is not in the log")
+    n1.wait_logged("the guarantee does not hold")
     wait_said(lab, "guarantee", "no acknowledged write is lost")
 
     alter_system(lab, n1, "SET synchronous_commit = 'local'")  # anybody's choice: left, but said

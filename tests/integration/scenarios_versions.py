@@ -3,7 +3,7 @@ import os
 import shutil
 import signal
 
-from clusters import check, labs, no_two_primaries_and_none_lost
+from clusters import check, labs, no_two_primaries_and_none_lost, wait_settled
 from harness import ROOT, scenario
 from scenarios_refuse import refuses
 
@@ -80,7 +80,7 @@ def a_fence_that_is_replaced_below_a_running_agent(run):
     n1.env["HA_LIB_DIR"] = place
     lab.start()
     lab.wait_primary(n1)
-    lab.wait_healthy()
+    wait_settled(lab)
     writers = run.writers(lab)
     replace(f"{place}/{MODULE}", next_module(run))
     at = labs.boottime_ns()
@@ -109,7 +109,7 @@ def a_fence_that_hides_its_version_refuses_by_itself(run):
     n1.start(HA_LIB_DIR=place)
     labs.wait_for("the refusal to be told", lambda: "unsupported version" in n1.log_text(), 60)
     for word in BOTH:
-        check(word in n1.log_text(), f"the agent's log lacks '{word}'")
+        n1.wait_logged(word)
     check(lab.hactl("leader").returncode == 1, "a server that takes no write is the leader")
     check("rule=331" not in n1.log_text(), "a server that takes no write was the primary")
     replace(f"{place}/{MODULE}", own)
@@ -132,7 +132,7 @@ def an_updated_agent_ends_the_server_of_the_one_before(run):
     check(server.alive(), "the frozen server is gone: nothing was tested")
     n1.start()
     labs.wait_for("the new agent to end the old server", lambda: not any(p.alive() for p in old))
-    check("ev=orphans" in n1.log_text(), "another than the new agent ended the old server")
+    n1.wait_logged("ev=orphans")  # and not another than the new agent
     writers.wait_acks(at)
     lab.wait_healthy()
     no_two_primaries_and_none_lost(writers, lab, may_lose=True)

@@ -13,6 +13,10 @@ import lab as labs
 
 WRITER_PAUSE_US = 10_000  # hundreds of writes a second show a gap as well as thousands do
 LOG_LINES = 25
+# Why a cluster is not ready for a failover by its size, however long one waits.
+NEVER_READY = ("a failover needs three members", "the successor's commits would wait")
+LACKS_LEDGER = ("SELECT to_regclass('hawser_ledger') IS NULL FROM pg_stat_wal_receiver"
+                " WHERE status = 'streaming'")
 
 
 class Run(harness.Place):
@@ -30,11 +34,14 @@ class Run(harness.Place):
         lab.up()
         if start:
             lab.start()
-            lab.wait_healthy()
+            wait_settled(lab)
         return lab
 
     def writers(self, lab, threads=8, seconds=600):
         lab.create_ledger()
+        # A successor without the table would acknowledge nothing.
+        labs.wait_for("the standbys to have the ledger", lambda: not any(
+            n.init and n.sql(LACKS_LEDGER, check=False) == "t" for n in lab.databases))
         w = lab.write(threads=threads, pause_us=WRITER_PAUSE_US, seconds=seconds)
         w.wait_acks(labs.boottime_ns())
         return w
@@ -52,6 +59,44 @@ class Run(harness.Place):
             shutil.rmtree(self.dir, ignore_errors=True)
 
 
+def unsettled(status, primary):
+    """What is still under way, as far as one agent knows."""
+    declared, members, readiness = status["declaration"], status["members"], status["readiness"]
+    if status["leader"] != primary.ip or not status["reign"]["is_opened"]:
+        yield f"the reign of {primary.name} is not open"
+    stays = declared["primary"] == primary.ip or (
+        declared["failover"] == "auto" and declared["generation"] == declared["acted_generation"])
+    if status["reign"]["handover"] or not stays:
+        yield "a switchover is due"
+    if len(members) > 1 and status["raft"]["leader"] in (None, primary.ip):
+        yield "Raft has no leader beside the primary"
+    if status["members_generation"] != status["settled_generation"]:
+        yield "the members are changing"
+    for m in members:
+        if not m["is_fresh"] or m.get("health") == "unknown":
+            yield f"the health of {m['address']} is not known"
+        elif m["kind"] == "database" and m["address"] != primary.ip and (
+                m.get("unfit") or not m["is_streaming"]):
+            yield f"{m['address']}: {m.get('unfit') or 'it does not stream'}"
+    if not readiness["is_ready"] and not readiness["text"].startswith(NEVER_READY):
+        yield readiness["text"]
+
+
+def wait_settled(lab, seconds=120):
+    """The primary of a whole cluster in which nothing moves by itself any more, and every agent
+    knows it. SQL shows a healthy cluster earlier: before a new member votes, before a server's
+    health is watched, before the reign or Raft's leadership has gone where it belongs."""
+    def condition():
+        primary = lab.primary()
+        left = [f"{n.name}: {what}" for n in lab.nodes if n.init
+                for what in unsettled(n.status(), primary)]
+        if left:
+            raise labs.NoAnswer("; ".join(left))
+        return primary
+    lab.wait_healthy(seconds)
+    return labs.wait_for("the cluster to settle", condition, seconds, every=0.1)
+
+
 def sync_of(lab):
     """What the primary's agent says of its commits."""
     for n in lab.databases:
@@ -62,9 +107,10 @@ def sync_of(lab):
 
 
 def wait_commits(lab, word, seconds=60):
-    return labs.wait_for(f"commits to be: {word}",
-                         lambda: sync_of(lab) if sync_of(lab).get("commits") == word else None,
-                         seconds)
+    def condition():
+        sync = sync_of(lab)
+        return sync if sync.get("commits") == word else None
+    return labs.wait_for(f"commits to be: {word}", condition, seconds, saw=lambda: sync_of(lab))
 
 
 def raft_leader(lab):
