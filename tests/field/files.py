@@ -17,6 +17,13 @@ def leave(node, name, text="", owner="root", mode=0o600):
     return path
 
 
+def beside_server(node, *words):
+    """A command that walks directories in which a running server makes and removes files."""
+    said = node.exec("env", "LC_ALL=C", *words, check=False).stderr
+    check(all(line.endswith(("No such file or directory", "Directory not empty"))
+              for line in said.splitlines()), said)
+
+
 def copy_anew(case, node=None):
     """`hactl reinit` of a standby. -> what it says when it refuses, else None"""
     done = case.lab.hactl("reinit", (node or case.standbys[0]).name)
@@ -39,9 +46,8 @@ def foreign_file_then_copy(case):
 def standby_deleted(case):
     """rm -rf PGDATA/* below a running standby."""
     n = case.standbys[0]
-    server = n.postmaster()
-    n.exec("sh", "-c", f"rm -rf {n.pgdata}/*")
-    labs.wait_for("its server to be ended", lambda: not server.alive(), 20)
+    with frame.ending(n):
+        beside_server(n, "sh", "-c", f"rm -rf {n.pgdata}/*")
     if os.listdir(n.pgdata) == ["base"]:  # replay has made it again
         case.says(f"Drift: {n.name}: nothing was changed")
     n.stop_agent()
@@ -99,7 +105,7 @@ def crash_dump_left(case):
 def rights_opened(case):
     """chmod -R 777 on the primary's PGDATA, and its container is restarted."""
     n = case.primary
-    n.exec("chmod", "-R", "777", n.pgdata)
+    beside_server(n, "chmod", "-R", "777", n.pgdata)
     n.stop_agent()
     n.start()
     yield
@@ -108,11 +114,11 @@ def rights_opened(case):
 def owner_changed(case):
     """chown -R root on a standby's PGDATA, and its container is restarted."""
     n = case.standbys[0]
-    n.exec("chown", "-R", "root:root", n.pgdata)
+    beside_server(n, "chown", "-R", "root:root", n.pgdata)
     n.stop_agent()
     n.start()
     labs.let_pass(3)
-    n.exec("chown", "-R", "postgres:postgres", n.pgdata)
+    beside_server(n, "chown", "-R", "postgres:postgres", n.pgdata)
     yield
 
 

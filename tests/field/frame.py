@@ -21,6 +21,8 @@ an operator tidies up afterwards behind it.
 Cases share a running cluster, and one that fails takes it along. The clients have a role and a
 database to themselves (`app`), which no event touches.
 """
+import contextlib
+import json
 import os
 import re
 import shutil
@@ -114,7 +116,7 @@ class Case:
         self.lab = lab
         self.primary = lab.wait_primary()
         self.standbys = [n for n in lab.nodes if n is not self.primary]
-        lab.primary().sql("DROP TABLE IF EXISTS hawser_ledger")
+        self.primary.sql("DROP TABLE IF EXISTS hawser_ledger")
         self.writers = run.writers(lab, threads=2)
         self.at = labs.boottime_ns()
 
@@ -154,6 +156,17 @@ class Case:
                       saw=lambda: self.lab.hactl("status").stdout)
 
 
+@contextlib.contextmanager
+def ending(node):
+    """Around what ends a node's server, and until it has: for a moment after a signal its sessions
+    still acknowledge writes and the status is as before, which would be taken for the recovery."""
+    server = node.postmaster()
+    ended = [server, *map(labs.Process, labs.descendants(server.pid))]
+    yield
+    labs.wait_for(f"the server of {node.name} to end",
+                  lambda: not any(p.alive() for p in ended), 20)
+
+
 # ---- what must follow ----
 
 def type_command(case):
@@ -174,12 +187,22 @@ def type_command(case):
     case.run.note(f"typed {said[-1]}")
 
 
+def doubts(case):
+    """hactl shows the view of one agent, and each of the others knows its own server sooner."""
+    views = {n.name: n.status(check=False) for n in case.lab.nodes}
+    primary = case.latest().ip
+    return [f"{name}: {v and (v['leader'], v['readiness']['text'])}" for name, v in views.items()
+            if not (v and v["leader"] == primary and v["readiness"].get("is_lossless"))]
+
+
 def wait_ready(case):
     """The verdict is of a moment, and an event may take a moment to show: it must last."""
     def lasts():
         done = case.lab.hactl("status")
-        said.append(done.stdout)
-        if done.returncode != 0 or "nothing lost" not in done.stdout:
+        is_ready = done.returncode == 0 and "nothing lost" in done.stdout
+        against = doubts(case) if is_ready else []
+        said.append(done.stdout + "\n".join(against))
+        if against or not is_ready:
             since.clear()
             return False
         since.append(time.monotonic())
@@ -198,6 +221,25 @@ def wait_whole(case, seconds=60):
     labs.wait_for("all others to stream", lambda: streaming() == str(len(case.lab.nodes) - 1),
                   seconds, every=0.1, saw=lambda: case.lab.hactl("status").stdout)
     wait_ready(case)
+
+
+def wait_at_rest(case):
+    """Nothing of the case before is still under way: it would count against this one's bound, or
+    have a command refused."""
+    def rests(node):
+        code, body = node.http("/hawser/explain")
+        own = json.loads(body) if code == 200 else None
+        if not (own and own["operation"] == "none" and own["promise"]["quiet_ms"] == 0
+                and own["raft"]["leader"] not in (None, case.primary.ip)):
+            raise labs.NoAnswer(body)
+        return True
+    lsn = case.ask(case.primary, "SELECT pg_current_wal_flush_lsn()")
+    for n in case.standbys:
+        labs.wait_for(f"{n.name} to replay {lsn}",
+                      lambda n=n: n.sql(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t")
+        labs.wait_for(f"commits to count on {n.name}",
+                      lambda n=n: n.ip in case.primary.status()["sync"]["set"])
+    labs.wait_for("all agents to be at rest", lambda: all(map(rests, case.lab.nodes)), every=0.1)
 
 
 def lose_primary(case):
@@ -222,6 +264,7 @@ def start_all(lab):
 def play(run, event, within_s, command, by_hand, not_ready, **cluster):
     lab = run.cluster(failover=cluster.pop("failover", "auto"), **cluster)
     case = Case(run, lab)
+    wait_at_rest(case)
     wait_whole(case)
     case.at = labs.boottime_ns()
     tidy = event(case)

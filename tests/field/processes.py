@@ -25,21 +25,24 @@ def everything_of(node):
 
 def postmaster_killed(case):
     """kill -9 of the primary's postmaster."""
-    case.primary.kill_postmaster()
+    with frame.ending(case.primary):
+        case.primary.kill_postmaster()
     yield
 
 
 def agent_killed(case):
     """kill -9 of the primary's agent; Docker starts the container again."""
-    case.primary.kill_agent()
-    labs.let_pass(2)
+    with frame.ending(case.primary):
+        case.primary.kill_agent()
+        labs.let_pass(2)
     frame.start_all(case.lab)
     yield
 
 
 def guardian_killed(case):
     """kill -9 of haguard, between agent and postmaster."""
-    labs.Process(labs.children(case.primary.agent.pid)[0]).kill()
+    with frame.ending(case.primary):
+        labs.Process(labs.children(case.primary.agent.pid)[0]).kill()
     yield
 
 
@@ -47,7 +50,9 @@ def backend_killed(case):
     """The kernel kills one session's process: PostgreSQL ends all sessions and recovers."""
     pid = next(p for p in labs.descendants(case.primary.postmaster().pid)
                if " app app " in title(p))
+    checkpointer = case.primary.process("checkpointer")
     labs.Process(pid).kill()
+    labs.wait_for("PostgreSQL to end its other processes", lambda: not checkpointer.alive(), 30)
     yield
 
 
@@ -105,7 +110,8 @@ def restarted_by_hand_then_declared(case):
 
 def stopped_by_hand(case):
     """pg_ctl stop -m fast on the primary."""
-    pg_ctl(case.primary, "stop", "-m", "fast", "-W")
+    with frame.ending(case.primary):
+        pg_ctl(case.primary, "stop", "-m", "fast", "-W")
     yield
 
 
@@ -125,8 +131,8 @@ def standbys_stopped_by_hand(case):
 
 def promoted_by_hand(case):
     """pg_ctl promote on a standby."""
-    pg_ctl(case.standbys[0], "promote", "-W")
-    labs.let_pass(2)
+    with frame.ending(case.standbys[0]):
+        pg_ctl(case.standbys[0], "promote", "-W")
     yield
 
 
@@ -165,8 +171,9 @@ def postmaster_stopped(case):
 
 def stopped_and_unguarded(case):
     """The postmaster is stopped, then its guardian killed: nobody but the agent can end it."""
-    case.primary.postmaster().kill(signal.SIGSTOP)
-    labs.Process(labs.children(case.primary.agent.pid)[0]).kill()
+    with frame.ending(case.primary):
+        case.primary.postmaster().kill(signal.SIGSTOP)
+        labs.Process(labs.children(case.primary.agent.pid)[0]).kill()
     yield
 
 
@@ -213,7 +220,8 @@ def majority_lost(case):
 
 def crashed_under_declared(case):
     """HA_FAILOVER=declared, and the postmaster is killed: restarted in place."""
-    case.primary.kill_postmaster()
+    with frame.ending(case.primary):
+        case.primary.kill_postmaster()
     yield
 
 

@@ -34,6 +34,8 @@ def forget(case, name):
 def connections_raised(case):
     """max_connections is raised on the primary, which is restarted; the standbys follow."""
     set_and_restart(case, "max_connections = 60")
+    for n in case.standbys:  # each looks ready until its replay comes to the new value
+        labs.wait_for(f"{n.name} to follow", lambda n=n: n.sql("SHOW max_connections") == "60")
     yield
     case.reset("max_connections")
 
@@ -156,6 +158,9 @@ def standby_names_emptied(case):
 def standby_names_of_nobody(case):
     """synchronous_standby_names names a server that there is not."""
     case.alter("synchronous_standby_names = 'nosuch'", nodes=[case.primary])
+    labs.wait_for("the agent to take it back", lambda: "nosuch" not in case.ask(
+        case.primary, "SELECT setting FROM pg_file_settings WHERE name ~ 'standby_names'",
+        "SHOW synchronous_standby_names"), 30)
     yield
 
 
