@@ -3,8 +3,8 @@ import glob
 import os
 import shutil
 
-from rejoinlab import (Since, by_hand, check_same, fail_over, process, stall_after, unstall,
-                       wait_back, write_by_hand)
+from rejoinlab import (Since, by_hand, check_same, cluster, fail_over, process, stall_after,
+                       unstall, wait_back, wait_ready, wait_replayed, write_by_hand)
 from clusters import labs, no_two_primaries_and_none_lost
 from harness import check, scenario
 
@@ -15,9 +15,10 @@ BIG = ("CREATE TABLE big AS SELECT i, repeat(md5(i::text), 30) AS t"
 @scenario
 def each_rung_of_the_ladder(run):
     """Rewound; without the rights for it, and without the WAL for it, copied; never writable."""
-    lab = run.cluster(failover="auto")
+    lab = cluster(run, failover="auto")
     old = lab.wait_primary()
     w = run.writers(lab)
+    wait_replayed(lab)
     new = fail_over(lab, old)
     write_by_hand(old)
     log = Since(old)
@@ -40,7 +41,9 @@ def each_rung_of_the_ladder(run):
     log.check_copied(r"rewind: .*permission denied")
     lab.wait_healthy()
 
+    logs = {n: Since(n) for n in lab.databases}
     old, new = new, fail_over(lab, new)
+    logs[new].wait(r"ev=rewind_source pg_rewind can")  # the right that was revoked is back
     write_by_hand(old, more=["CHECKPOINT", "SELECT pg_switch_wal()", "CREATE TABLE x (i int)",
                              "CHECKPOINT", "SELECT pg_switch_wal()"])
     segments = sorted(glob.glob(f"{old.pgdata}/pg_wal/0000*[0-9A-F]"))
@@ -57,7 +60,7 @@ def each_rung_of_the_ladder(run):
 @scenario
 def a_rewind_that_is_killed_in_the_middle(run):
     """Half-rewound data are never started: a copy takes their place, and they are kept aside."""
-    lab = run.cluster(failover="auto", env={"HA_KEEP_OLD": "1"})
+    lab = cluster(run, failover="auto", env={"HA_KEEP_OLD": "1"})
     old = lab.wait_primary()
     new = fail_over(lab, old)
     write_by_hand(old)
@@ -66,10 +69,11 @@ def a_rewind_that_is_killed_in_the_middle(run):
     log = Since(old)
     old.start()
     log.wait(r"moving what is in .* to .*\.old/data", 120)
+    rewind = labs.wait_for("pg_rewind to start", lambda: process(old, "pg_rewind", ".old/data"))
     labs.wait_for("pg_rewind to stand in the middle", lambda: new.sql(
-        "SELECT count(*) FROM pg_stat_activity WHERE usename = 'replicator'"
-        " AND wait_event = 'ClientWrite'", check=False) == "1", 60, every=0.1)
-    check(process(old, "pg_rewind", "--progress"), "pg_rewind has ended")
+        "SELECT wait_event FROM pg_stat_activity WHERE application_name = 'hawser_copy'"
+        " ORDER BY backend_start DESC LIMIT 1", check=False) == "ClientWrite", 60, every=0.1)
+    check(rewind.alive(), "pg_rewind has ended")
     old.power_off()
     check(not os.path.exists(f"{old.pgdata}/PG_VERSION"), "a half-rewound PGDATA could be started")
     with open(f"{old.pgdata}.old/hawser-side-directory", encoding="ascii") as f:
@@ -99,10 +103,10 @@ def wait_half_copied(node):
 @scenario
 def a_half_copied_standby_is_not_elected_though_it_is_alone(run):
     """The primary dies while its only standby is copied from it: nobody reigns until it is back."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="auto")
+    lab = cluster(run, nodes=2, witnesses=1, failover="auto")
     old, half = lab.databases
     old.sql(BIG, seconds=60)
-    lab.wait_healthy()
+    wait_replayed(lab)
     half.power_off()
     shutil.rmtree(half.pgdata)
     half.start(HA_CLONE_RATE="4MB")
@@ -125,10 +129,10 @@ def a_half_copied_standby_is_not_elected_though_it_is_alone(run):
 @scenario
 def a_source_that_dies_in_the_middle_of_a_copy(run):
     """The half-copied member is nobody's candidate; it copies from the next primary."""
-    lab = run.cluster(failover="auto")
+    lab = cluster(run, failover="auto")
     old = lab.wait_primary()
     old.sql(BIG, seconds=60)
-    lab.wait_healthy()
+    wait_replayed(lab)
     half = lab.nodes[2]
     half.power_off()
     shutil.rmtree(half.pgdata)
@@ -167,6 +171,8 @@ def tablespaces_are_copied_and_rewound(run):
     old = lab.wait_primary()
     old.sql(f"CREATE TABLESPACE far LOCATION '{space}'")
     old.sql("CREATE TABLE spaced (i int) TABLESPACE far; INSERT INTO spaced VALUES (1), (2)")
+    wait_replayed(lab)
+    wait_ready(lab)
     third = lab.nodes[2]
     for _ in range(2):  # the second time the first copy's directory is in the way
         third.stop_agent()
@@ -176,8 +182,11 @@ def tablespaces_are_copied_and_rewound(run):
         wait_back(lab, third)
         log.check_copied(rf"copying from {lab.nodes[1].ip}")
         check(third.sql("SELECT sum(i) FROM spaced") == "3", "the tablespace did not come along")
+    wait_ready(lab)
+    server = [labs.Process(pid) for pid in labs.descendants(old.agent.pid)]
     old.kill_agent()
     new = lab.wait_successor(old)
+    labs.wait_for("the old server to end", lambda: not any(p.alive() for p in server))
     with by_hand(old) as sql:
         sql("INSERT INTO spaced VALUES (1000)")
     new.sql("INSERT INTO spaced VALUES (10)")

@@ -2,7 +2,8 @@
 import os
 import shutil
 
-from rejoinlab import Since, as_postgres, check_same, fail_over, wait_back, write_by_hand
+from rejoinlab import (Since, as_postgres, check_same, cluster, fail_over, wait_back,
+                       wait_replayed, write_by_hand)
 from clusters import labs
 from harness import check, only_full, scenario
 
@@ -23,10 +24,10 @@ def copies(text):
 @scenario
 def a_fork_on_the_same_timeline_and_two_rebuilds_at_once(run):
     """Two standbys ran as primaries by hand on timeline 1: both are copied anew, one by one."""
-    lab = run.cluster(env={"HA_CLONE_RATE": "8MB", "HA_KEEP_OLD": "1"})
+    lab = cluster(run, env={"HA_CLONE_RATE": "8MB", "HA_KEEP_OLD": "1"})
     n1, n2, n3 = lab.nodes
     n1.sql("CREATE TABLE before AS SELECT generate_series(1, 50000) AS i")
-    lab.wait_healthy()
+    wait_replayed(lab)
     for n in (n2, n3):
         n.stop_agent()
     for n in (n2, n3):
@@ -59,7 +60,7 @@ def a_fork_on_the_same_timeline_and_two_rebuilds_at_once(run):
 @scenario
 def promoted_by_hand(run):
     """pg_ctl promote on a standby: it acknowledges nothing, is not followed, and comes back."""
-    lab = run.cluster()
+    lab = cluster(run)
     n1, n2, _ = lab.nodes
     w = run.writers(lab)
     log = Since(n2)
@@ -78,7 +79,7 @@ def promoted_by_hand(run):
 @only_full
 def old_volumes_are_restored(run):
     """A standby's and a primary's data of long ago come back: they join, or are replaced."""
-    lab = run.cluster(failover="auto")
+    lab = cluster(run, failover="auto")
     n1, n2, n3 = lab.nodes
     n1.power_off()  # as a snapshot of a running primary is
     shutil.copytree(n1.pgdata, f"{n1.dir}/snapshot", symlinks=True)

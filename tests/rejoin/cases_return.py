@@ -1,7 +1,7 @@
 """Members that were away: who may be elected, who comes back, in every order."""
 import itertools
 
-from rejoinlab import Since, check_same, fail_over, wait_back
+from rejoinlab import Since, check_same, cluster, fail_over, wait_back, wait_idle, wait_replayed
 from clusters import labs, no_two_primaries_and_none_lost
 from harness import check, scenario
 
@@ -9,7 +9,7 @@ from harness import check, scenario
 @scenario
 def a_stale_standby_is_not_elected_after_a_rolling_outage(run):
     """It missed a switchover; when it alone is left, nobody reigns until who has more is back."""
-    lab = run.cluster(failover="auto", witnesses=2, env={"HA_BOOT_GRACE_MS": "1000"})
+    lab = cluster(run, failover="auto", witnesses=2, env={"HA_BOOT_GRACE_MS": "1000"})
     n1, n2, stale = lab.databases
     stale.power_off()
     done = lab.hactl("declare", n2.ip)
@@ -41,13 +41,14 @@ def a_stale_standby_is_not_elected_after_a_rolling_outage(run):
 @scenario
 def a_copy_that_a_person_asks_for(run):
     """hactl reinit of a standby: copied, streaming; of the primary: refused, nothing happens."""
-    lab = run.cluster()
+    lab = cluster(run)
     n1, _, n3 = lab.nodes
     n1.sql("CREATE TABLE kept AS SELECT generate_series(1, 100) AS i")
     done = lab.hactl("reinit", n1.name)
     check(done.returncode == 4 and "it is the primary" in done.stdout + done.stderr,
           f"reinit of the primary: {done.returncode}: {done.stdout}{done.stderr}")
     log = Since(n3)
+    wait_idle(n3)
     done = lab.hactl("reinit", n3.name)
     check(done.returncode == 0, f"hactl reinit: {done.stdout}{done.stderr}")
     log.wait(r"clone: ok", 120)
@@ -61,8 +62,8 @@ def a_copy_that_a_person_asks_for(run):
 @scenario
 def away_for_longer_than_the_wal(run):
     """The primary has removed the WAL that it needs: it says so, and is copied anew."""
-    lab = run.cluster(env={"POSTGRESQL_CONF": "wal_keep_size=0|max_slot_wal_keep_size=16MB|"
-                                              "max_wal_size=48MB|min_wal_size=32MB"})
+    lab = cluster(run, env={"POSTGRESQL_CONF": "wal_keep_size=0|max_slot_wal_keep_size=16MB|"
+                                               "max_wal_size=48MB|min_wal_size=32MB"})
     n1, _, n3 = lab.nodes
     n3.stop_agent()
     n1.sql("CREATE TABLE filler AS SELECT repeat('x', 1000) AS t FROM generate_series(1, 60000)",
@@ -87,8 +88,9 @@ def wait_follows(node, primary):
 @scenario
 def three_failovers_in_a_row(run):
     """Three primaries die one after the other, come back in each order; all stream in the end."""
-    lab = run.cluster(nodes=4, witnesses=3, failover="auto")
+    lab = cluster(run, nodes=4, witnesses=3, failover="auto")
     w = run.writers(lab, threads=2)
+    wait_replayed(lab)
     orders = list(itertools.permutations(range(3)))
     if not run.is_full:
         orders = [(2, 0, 1)]

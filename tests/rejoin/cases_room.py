@@ -2,7 +2,7 @@
 import os
 import shutil
 
-from rejoinlab import Since, check_same, wait_back
+from rejoinlab import Since, check_same, wait_back, wait_idle, wait_ready
 from clusters import labs
 from harness import check, scenario
 
@@ -36,6 +36,8 @@ def a_tablespace_inside_the_data_is_not_destroyed(run):
     n1.sql(f"CREATE TABLESPACE inner_space LOCATION '{pgdata}/inner'")
     n1.sql("CREATE TABLE spaced (i int) TABLESPACE inner_space; INSERT INTO spaced VALUES (1), (2)")
     labs.wait_for("n2 to have it", lambda: n2.sql("SELECT sum(i) FROM spaced", check=False) == "3")
+    wait_ready(lab)
+    wait_idle(n2)
     postmaster = n2.postmaster().pid
     done = lab.hactl("reinit", n2.name)
     said = done.stdout + done.stderr

@@ -3,7 +3,7 @@ import os
 import signal
 import time
 
-from rejoinlab import Since
+from rejoinlab import Since, cluster, wait_ready
 from clusters import labs
 from harness import Skip, check, scenario
 
@@ -20,13 +20,13 @@ def slots(node):
 def slots_outlive_a_switchover(run):
     """People's physical slots are on every member; lost logical ones are named; who is away for
     longer than HA_SLOT_TTL has none."""
-    lab = run.cluster(env={"HA_SLOT_TTL": "20", "POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, env={"HA_SLOT_TTL": "20", "POSTGRESQL_CONF": "wal_level=logical"})
     n1, n2, n3 = lab.nodes
     of = {n: "hawser_" + n.ip.replace(".", "_") for n in lab.nodes}
     n1.sql("SELECT pg_create_physical_replication_slot('archive', true)")
     n1.sql("SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
     n1.sql("CREATE TABLE filler AS SELECT repeat('x', 1000) AS t FROM generate_series(1, 5000)")
-    at = n1.sql("SELECT pg_current_wal_lsn()")
+    at = n1.sql("SELECT pg_current_wal_flush_lsn()")  # no slot is advanced beyond that
     n1.sql(f"SELECT pg_replication_slot_advance('archive', '{at}')")
     for n in (n2, n3):
         labs.wait_for(f"{n.name} to have the slot where it is",
@@ -109,10 +109,12 @@ def waited_for(node):
 
 def check_fed(lab, feed, seconds=60):
     """All that the primary has arrives, and nothing else ever did."""
-    want = set(lab.wait_primary().sql("SELECT writer || ' ' || seq FROM hawser_ledger",
-                                      seconds=60).split("\n"))
+    def rows():
+        return set(lab.wait_primary().sql("SELECT writer || ' ' || seq FROM hawser_ledger",
+                                          seconds=60).split("\n"))
+    want = rows()
     labs.wait_for("the subscriber to have all rows", lambda: want <= feed.rows(), seconds)
-    extra = feed.rows() - want
+    extra = feed.rows() - rows()  # a write may be committed after its client has gone
     check(not extra, f"the subscriber has {len(extra)} rows that the primary has not: "
           f"{sorted(extra)[:3]}")
     return len(want)
@@ -125,7 +127,7 @@ def a_subscriber_goes_on_after_switchover_and_failover(run):
     seconds only."""
     if labs.PG_MAJOR < 17:
         raise Skip("PostgreSQL copies logical slots to standbys from 17 on")
-    lab = run.cluster(failover="auto", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, failover="auto", env={"POSTGRESQL_CONF": "wal_level=logical"})
     n1, n2, n3 = lab.nodes
     of = {n: "hawser_" + n.ip.replace(".", "_") for n in lab.nodes}
     writers = run.writers(lab, threads=4)
@@ -150,6 +152,7 @@ def a_subscriber_goes_on_after_switchover_and_failover(run):
                       lambda: waited_for(n2) == {of[n1], of[n3]}, 60)
 
         # Failover: the power of the primary is cut while rows flow.
+        wait_ready(lab)
         n2.power_off()
         new = lab.wait_primary()
         check(new is not n2, "the dead one is the primary")
@@ -183,6 +186,7 @@ def a_subscriber_goes_on_after_switchover_and_failover(run):
         labs.wait_for("both to be waited for again", lambda: len(waited_for(new)) == 2, 60)
 
         # A planned move right after a standby died: the server's end waits for nobody.
+        wait_ready(lab)
         third.power_off()
         began = time.monotonic()
         done = lab.hactl("switchover", n2.ip)

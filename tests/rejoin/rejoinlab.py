@@ -1,6 +1,7 @@
 """What the cases of rejoin share: servers run by hand, stalled links, the log since a moment."""
 import contextlib
 import glob
+import json
 import os
 import re
 
@@ -9,6 +10,43 @@ from harness import check
 
 BIN = sorted(glob.glob("/usr/lib/postgresql/*/bin"))[-1]
 HAND_PORT = "5499"
+
+
+def wait_ready(lab):
+    """Every agent says that a failover would work. SQL shows a stream before all members vote, and
+    before the agents know of it."""
+    def condition():
+        for n in lab.nodes:
+            said = n.status()["readiness"] if n.agent else None
+            if said and not said["is_ready"]:
+                raise labs.NoAnswer(f"{n.name}: {said['text']}")
+        return True
+    labs.wait_for("the cluster to be ready for a failover", condition, 120, every=0.1)
+
+
+def wait_idle(node):
+    """Its agent has no operation under way, for which it would refuse a command."""
+    def condition():
+        code, body = node.http("/hawser/explain")
+        return code == 200 and json.loads(body)["operation"] == "none"
+    labs.wait_for(f"the agent of {node.name} to be idle", condition)
+
+
+def cluster(run, **more):
+    """A new cluster that can bear a fault."""
+    lab = run.cluster(**more)
+    wait_ready(lab)
+    return lab
+
+
+def wait_replayed(lab):
+    """The standbys have what was committed until now: commits do not wait for them."""
+    primary = lab.wait_primary()
+    lsn = primary.sql("SELECT pg_current_wal_flush_lsn()")
+    for n in lab.databases:
+        if n is not primary:
+            labs.wait_for(f"{n.name} to replay {lsn}",
+                          lambda n=n: n.sql(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t")
 
 
 def as_postgres(node, *args, **more):
@@ -72,12 +110,12 @@ class Since:
         labs.wait_for(f"{self.node.name} to say {pattern!r}", lambda: self.said(pattern), seconds)
 
     def check_rewound(self):
-        check(self.said(r"rewind: ok"), f"{self.node.name} was not rewound")
+        self.wait(r"rewind: ok", 10)
         check(not self.said(r"clone: ok"), f"{self.node.name} was copied, not rewound")
 
     def check_copied(self, why):
-        check(self.said(why), f"{self.node.name} does not say {why!r}")
-        check(self.said(r"clone: ok"), f"{self.node.name} was not copied")
+        self.wait(why, 10)
+        self.wait(r"clone: ok", 10)
 
 
 def wait_back(lab, node, seconds=300):
@@ -97,12 +135,15 @@ def wait_back(lab, node, seconds=300):
 
 
 def stall_after(node, source, megabytes):
-    """What the node gets from the source's PostgreSQL ends after so much."""
+    """What the node gets from the source's PostgreSQL ends after so much. Each connection counts
+    for itself: the trial run of pg_rewind fetches files until the agent gets to end it."""
     node.exec("nft", "-f", "-", input=f"""
         table inet stall {{
+            set ports {{ type inet_service; flags dynamic; size 65535; }}
             chain input {{
                 type filter hook input priority 0;
-                ip saddr {source.ip} tcp sport 5432 quota over {megabytes} mbytes drop
+                ip saddr {source.ip} tcp sport 5432 \
+                    add @ports {{ tcp dport quota over {megabytes} mbytes }} drop
             }}
         }}""")
 
@@ -127,6 +168,7 @@ def process(node, *words):
 
 def fail_over(lab, node):
     """The primary's power is cut; returns the next one."""
+    wait_ready(lab)
     node.power_off()
     new = lab.wait_primary()
     check(new is not node, "the dead one is the primary")
