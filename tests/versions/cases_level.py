@@ -83,6 +83,12 @@ ASKS = {"status": "Level 2 waits for", "version": "-next", "level": "-next", "me
         "topology": "", "history": "", "explain": "", "guarantee": "", "leader": "", "uri": ""}
 
 
+def wait_says(lab, verb, word):
+    """hactl leaves out an agent that answers 300 ms later than the others."""
+    labs.wait_for(f"hactl {verb} to say {word!r}", lambda: word in hactl_does(lab, verb), 10,
+                  saw=lambda: hactl_does(lab, verb))
+
+
 @scenario
 def each_hactl_understands_agents_of_both_versions(run):
     """Of this version and of the next: it gets an answer to each question, moves the primary, and
@@ -96,9 +102,8 @@ def each_hactl_understands_agents_of_both_versions(run):
     for path, to in ((lab.programs.old_hactl, other), (lab.programs.new_hactl, primary)):
         lab.hactl_path = path
         for verb, word in ASKS.items():
-            shown = hactl_does(lab, verb)
-            check(word in shown, f"hactl {verb} does not say {word!r}: {shown}")
-        check("Versions: n1 (" in hactl_does(lab, "status"), "the status names no versions")
+            wait_says(lab, verb, word)
+        wait_says(lab, "status", "Versions: n1 (")
         switch_over(lab, to)
     no_two_primaries_and_none_lost(w, lab)
 

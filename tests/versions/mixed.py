@@ -51,24 +51,24 @@ def cluster(run, is_new=False, nodes=3, program=None, **more):
     return lab, run.writers(lab, threads=WRITERS, seconds=WRITERS_S)
 
 
-def picture(lab):
-    """What the primary's agent says, of itself and of all. One question or two, as a starved
-    machine takes long for each."""
-    first = next(n for n in lab.nodes if n.init).status()
-    if not first["leader"]:
-        raise labs.NoAnswer("there is no primary")
-    return lab.node(first["leader"]).status()
+def whole_under(node):
+    """The primary's address, if the cluster is whole as that node's agent sees it."""
+    seen = node.status()
+    missing = [m["name"] for m in seen["members"] if m["address"] != seen["leader"]
+               and not (m["is_fresh"] and m.get("is_streaming"))]
+    commits = seen["sync"].get("commits")  # said only while there is a primary
+    if missing or commits != "held" or not seen["readiness"]["is_ready"]:
+        raise labs.NoAnswer(f"{node.name}: {missing} do not stream; commits: {commits}; "
+                            f"{seen['readiness']['text']}")
+    return seen["leader"]
 
 
 def wait_whole(lab):
-    """All stream, and commits are held: the next fault may come. -> the primary"""
+    """All stream and vote, commits are held, and every agent knows it: the next fault may come.
+    -> the primary"""
     def condition():
-        seen = picture(lab)
-        missing = [m["name"] for m in seen["members"] if m["address"] != seen["leader"]
-                   and not (m["is_fresh"] and m.get("is_streaming"))]
-        if missing or seen["sync"]["commits"] != "held":
-            raise labs.NoAnswer(f"{missing} do not stream; commits: {seen['sync']['commits']}")
-        return lab.node(seen["leader"])
+        primaries = {whole_under(n) for n in lab.nodes}
+        return len(primaries) == 1 and lab.node(primaries.pop())
     return labs.wait_for("one primary, all others streaming, and held commits", condition, 120)
 
 
@@ -160,6 +160,7 @@ def take_places(lab, primary, leader, third):
 def fail_over(lab, writers):
     """The primary's node loses its power, and comes back. -> ms without an acknowledgement"""
     old = wait_whole(lab)
+    writers.wait_acks(labs.boottime_ns(), old.ip)  # the clients may not have found it yet
     at = labs.boottime_ns()
     old.power_off()
     first = min(labs.wait_for("another node to acknowledge writes", lambda: [
@@ -176,4 +177,4 @@ def lose_disk(lab, node):
     node.power_off()
     labs.shutil.rmtree(f"{node.dir}/data")
     start(node)
-    check("clone: ok" in node.log_text()[said:], f"{node.name} was not copied")
+    labs.wait_for(f"{node.name} to log its copy", lambda: "clone: ok" in node.log_text()[said:], 10)
