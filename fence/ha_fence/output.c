@@ -134,6 +134,9 @@ fence_flush(void)
         }
         await_client();
     }
+    /* As pqcomm.c's flush leaves it. A notification is sent from within the read of an idle
+     * session, which would fail with EAGAIN when it goes on. */
+    MyProcPort->noblock = false;
     is_flushing = false;
     return rc;
 }
