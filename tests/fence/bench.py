@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 # pylint: disable=wrong-import-position,unused-import
 import harness  # noqa: E402
 from harness import Skip  # noqa: E402,F401
-from lab import boottime_ns as boot_ns, descendants  # noqa: E402,F401
+from lab import boottime_ns as boot_ns, children, descendants  # noqa: E402,F401
 import wire  # noqa: E402
 
 IS_ROOT = os.geteuid() == 0
@@ -65,6 +65,20 @@ def send(signum, *pids):
             os.kill(pid, signum)
 
 
+def halt(pid):
+    """SIGSTOP, and until it stands still or is gone."""
+    def stands():
+        send(signal.SIGSTOP, pid)
+        return (stat_fields(pid) or "X")[0] in "TtZX"
+    wait_for("the stop", stands)
+
+
+def halt_idle(pid):
+    """Stops a backend that has done its work: it holds no lock, and no answer that is checked."""
+    wait_for("it to be idle", lambda: stat_fields(pid)[0] == "S")
+    halt(pid)
+
+
 class Stub:
     """The agent's stub: keeps the lease page, and is the parent of a guardian if asked."""
 
@@ -109,6 +123,11 @@ class Stub:
     def deadline_ns(self):
         with open(self.path, "rb") as file:
             return struct.unpack("Q", file.read()[128:136])[0]
+
+    def raw_deadline_ns(self):
+        """The same on CLOCK_MONOTONIC_RAW. The clocks drift, and the earlier deadline counts."""
+        with open(self.path, "rb") as file:
+            return struct.unpack("Q", file.read()[136:144])[0]
 
     def signal(self, signum):
         self.process.send_signal(signum)
@@ -175,8 +194,7 @@ class Server:
     def adopt(self, guardian):
         """The postmaster was started by a guardian."""
         def find():
-            return [pid for pid in descendants(guardian) if stat_fields(pid)[1] == guardian
-                    and "bin/postgres" in title(pid)]
+            return [pid for pid in children(guardian) if "bin/postgres" in title(pid)]
         self.pid = wait_for("a postmaster", find)[0]
         self.wait_ready()
 
@@ -235,6 +253,7 @@ class Server:
     def stop(self):
         if not self.pid:
             return
+        halt(self.pid)  # a child that the list misses would keep the shared memory in use
         pids = self.all_pids()
         send(signal.SIGKILL, self.pid, *pids)
         send(signal.SIGCONT, self.pid, *pids)

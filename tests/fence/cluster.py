@@ -29,6 +29,7 @@ from bench import IS_ROOT, Skip, boot_ns, descendants, is_alive, send, title, wa
 from freeze import LATE_MS
 from harness import MACHINE, check_soon
 import lab as labs
+import rest
 
 LEASE_MS = 2000
 SUCCESSION_MS = 2000  # what a failover may cost beyond the lease, on a machine that is not busy
@@ -208,8 +209,10 @@ class Cluster:
         lab = self.lab
         label = label_of(fault, with_layers)
         self.wait_held()
-        node = lab.wait_primary()
-        self.writers.wait_acks(boot_ns(), host=node.ip)
+        node = rest.wait(lab)
+        since = boot_ns()
+        labs.wait_for(f"{label}: all writers", lambda: len(
+            {a.writer for a in self.writers.wait_acks(since, host=node.ip)}) >= 8)
         old = Old(self, node)
         assert len(old.backends) >= 8, f"{label}: {len(old.backends)} writers"
         old.prepare(fault)
@@ -228,7 +231,8 @@ class Cluster:
                 self.refuses(node, label)  # where the agent woke, too, it is no primary any more
         finally:
             old.give_layers_back()
-        wait_for(f"{label}: the old server to go", lambda: not any(is_alive(p) for p in old.pids))
+        wait_for(f"{label}: the old server to go",
+                 lambda: not any(is_alive(p) for p in old.pids + old.guardian))
         old.wakes_the_agent()
         lab.wait_healthy()
         self.check(fault, with_layers, old, (at, struck, deadline, first))

@@ -114,11 +114,9 @@ def one_fault(bench, name, fault, guardian):
     worker = [p for p in stopped if title(p).startswith("postgres: ha_fence")]
     stub.signal(signal.SIGKILL if fault == "agent_killed" else signal.SIGSTOP)
     send(signal.SIGSTOP, *stopped)
+    # The last write of the stub may be on its way into the page.
+    wait_for("the stub to stop", lambda: stub.process.poll() is not None or not stub.is_running())
     deadline = stub.deadline_ns()
-    if fault != "agent_killed":
-        # The last write of the stub may be on its way into the page.
-        wait_for("the stub to stop", lambda: not stub.is_running())
-        deadline = stub.deadline_ns()
     while boot_ns() < deadline + 400_000_000:
         time.sleep(0.02)
     if guardian == "none":

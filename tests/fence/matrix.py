@@ -11,7 +11,8 @@ import signal
 import subprocess
 import time
 
-from bench import PG_BIN, as_postgres, descendants, is_alive, send, title, wait_for
+from bench import (PG_BIN, as_postgres, boot_ns, descendants, halt_idle, is_alive, send, title,
+                   wait_for)
 from waiting import stretch
 
 CHECK_T = "SELECT count(*) FROM t"
@@ -112,6 +113,7 @@ def the_refusal_names_reign_and_deadline(bench):
     with server.session() as session:
         stub.hold(100)
         wait_for("the expiry", lambda: session.query("SELECT 1").kind() != "ok")
+    wait_for("the deadline on the clock of the message", lambda: boot_ns() > stub.deadline_ns())
     with server.session() as session:
         answer = session.query("INSERT INTO t VALUES (1)")
     assert answer.error == "25006", answer.kind()
@@ -193,6 +195,7 @@ def between_record_and_acknowledgement(bench, release, only=None):
             release(server, stub, session)
             answer = session.collect()
         assert answer.kind() == "lost" and not answer.tags, f"{name}: {answer.kind()} {answer.tags}"
+        wait_for("the backend's end", lambda: not is_alive(session.pid))  # the cut comes first
         stub.hold()
         if "shutdown request" in server.read_log():
             server.ends()
@@ -270,10 +273,10 @@ def a_statement_timeout_in_the_wait_is_no_acknowledgement(bench):
                "'BEGIN INSERT INTO t VALUES (1); COMMIT; END'")
     want_a_standby(server)
     with server.session() as session:
-        session.query("SET statement_timeout = '1s'")
-        session.start("CALL p()")
-        wait_for("the commit to wait", lambda: in_sync_wait(server, session.pid))
-        answer = session.collect()
+        session.query(f"SET statement_timeout = {int(1000 * stretch())}")
+        answer = session.query("CALL p()")
+    wait_for("the backend's end", lambda: not is_alive(session.pid))
+    assert "canceling wait for synchronous replication" in server.read_log(), server.tail()
     assert answer.kind() == "lost" and not answer.tags, f"{answer.kind()} {answer.tags}"
     assert server.sql(CHECK_T) == "1"
 
@@ -406,12 +409,15 @@ def what_has_no_client_writes_nothing_either(bench):
     server, stub = bench.fenced(autovacuum="on", autovacuum_naptime="1s",
                                 autovacuum_analyze_threshold="1", log_autovacuum_min_duration="0")
     server.sql("CREATE TABLE av (i int)")
-    # Nothing is worth its while before this; the statistics arrive a moment after the commit.
-    server.sql("INSERT INTO av SELECT generate_series(1, 1000)")
-    stub.revoke()
+    with server.session() as owner:  # keeps autovacuum away for as long as the lease is live
+        owner.value("BEGIN; LOCK av IN SHARE UPDATE EXCLUSIVE MODE")
+        server.sql("INSERT INTO av SELECT generate_series(1, 1000)")
+        stub.revoke()
     refusal = r"may not acknowledge.*\n.*HINT.*\n.*analyze of table .postgres.public.av"
     wait_for("autovacuum to be refused", lambda: re.search(refusal, server.read_log()))
+    server.stop()
     stub.hold()
+    server.start()  # without autovacuum, which may write again now
     assert server.sql("SELECT count(*) FROM pg_statistic WHERE starelid = 'av'::regclass") == "0"
     assert "PANIC" not in server.read_log()
 
@@ -420,9 +426,10 @@ def a_notification_is_not_told_after_expiry(bench):
     server, stub = bench.fenced()
     with server.session() as listener, server.session() as sender:
         listener.query("LISTEN n")
-        assert sender.query("NOTIFY n").kind() == "ok"
-        assert wait_for("a notification", lambda: listener.message()[0] == b"A")
-        send(signal.SIGSTOP, listener.pid)
+        for _ in range(3):  # under a lease it stays, and hears each
+            assert sender.query("NOTIFY n").kind() == "ok"
+            assert wait_for("a notification", lambda: listener.message()[0] == b"A")
+        halt_idle(listener.pid)
         assert sender.query("NOTIFY n").kind() == "ok"
         stub.revoke()
         send(signal.SIGCONT, listener.pid)

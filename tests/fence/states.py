@@ -8,9 +8,10 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 
-from bench import (IS_ROOT, PG_BIN, Skip, as_postgres, boot_ns, is_alive, send,
-                   stat_fields, title, wait_for)
+from bench import (IS_ROOT, PG_BIN, Skip, as_postgres, boot_ns, halt_idle, is_alive, send,
+                   title, wait_for)
 from waiting import stretch
 
 
@@ -184,13 +185,13 @@ def a_page_of_another_time_namespace_is_refused(bench):
 
 def an_unlinked_page_serves_until_its_deadline_then_a_new_one(bench):
     server, stub = bench.fenced()
-    stub.hold(4000)
-    until = stub.deadline_ns()
+    stub.hold(int(4000 * stretch()))
+    until, raw_until = stub.deadline_ns(), stub.raw_deadline_ns()
     os.unlink(server.lease)
     assert refusal(server) == ""
     with server.session() as session:
         wait_for("the expiry", lambda: session.query("INSERT INTO t VALUES (1)").kind() != "ok")
-    assert boot_ns() >= until
+    assert boot_ns() >= until or time.clock_gettime_ns(time.CLOCK_MONOTONIC_RAW) >= raw_until
     again = bench.stub(server)
     again.hold()
     wait_for("the new page", lambda: refusal(server) == "")
@@ -353,8 +354,7 @@ def is_shipped(body):
 
 def stop_sending(receiver):
     """The walsender stops, and what had left it is read."""
-    send(signal.SIGSTOP, receiver.pid)
-    wait_for("the stop", lambda: stat_fields(receiver.pid)[0] == "T")
+    halt_idle(receiver.pid)
     while receiver.received() or receiver.buffer:
         receiver.message()
 
@@ -391,7 +391,7 @@ def no_walsender_ships_anything_without_a_lease(bench):
 def a_walsender_that_has_nothing_to_send_is_cut_as_well(bench):
     """With its next keepalive: a standby must not take the silence of a stale primary for peace."""
     for kind in SENDERS:
-        server, stub = bench.fenced(kind, wal_sender_timeout="4s")
+        server, stub = bench.fenced(kind, wal_sender_timeout=int(4000 * stretch()))
         with streaming(server, kind) as receiver:
             stub.revoke()
             assert receiver.collect().is_lost, kind
