@@ -82,6 +82,21 @@ class Gateway(labs.Node):
     def is_attached(self, node):
         return self.nodes().get(node.ip, ("?",))[0] in ("up", "waiting")
 
+    def wait_detached(self, node, seconds=30):
+        """Until it says so. After each change Pgpool restarts its PCP process, and says nothing."""
+        labs.wait_for(f"{self.name} to let go of {node.name}",
+                      lambda: self.nodes().get(node.ip, ("?",))[0] == "down", seconds, every=0.1,
+                      saw=self.nodes)
+
+    def wait_well(self, text="alive"):
+        """Until its health check, which asks by PCP too, passes with these words."""
+        def is_well():
+            done = self.hapool("--health")
+            if done.returncode != 0 or text not in done.stdout:
+                raise labs.NoAnswer(done.stdout + done.stderr)
+            return True
+        labs.wait_for(f"the health check of {self.name}", is_well, 10, every=0.2)
+
     def is_right(self):
         """It takes the primary as such, and exactly the streaming standbys are attached."""
         primary = self.lab.primary()
@@ -303,6 +318,12 @@ class Traffic:
         what = "a write" if kind == "W" else "a read"
         return labs.wait_for(f"{what} through {self.where}, on {host or 'any server'}", found,
                              seconds, saw=self.latest)[0]
+
+    def wait_opened(self, node, after):
+        """When the prober saw that server out of recovery."""
+        seen = labs.wait_for("the promotion to be seen",
+                             lambda: [w for w in self.lines("O", after) if w[2] == node.ip], 10)
+        return int(seen[0][1])
 
     def latest(self):
         """The last line of each kind and its age: what a failure needs to be understood."""
