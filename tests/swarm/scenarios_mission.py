@@ -18,10 +18,11 @@ def a_stack_forms_and_writes_go_through_the_gateway(stack, note, _is_full):
     stack.deploy(wait=False)
 
     def first_write():
-        return stack.sql(stack.primary.ip, "CREATE TABLE first (a int)", port=GATEWAY_PORT)
+        return stack.sql(stack.primary.ip, "CREATE TABLE IF NOT EXISTS first (a int)",
+                         port=GATEWAY_PORT)
     labs.wait_for("the first write through Pgpool", lambda: first_write() is not None, 240, 0.2)
     note(f"docker stack deploy to the first write through Pgpool: {time.monotonic() - begun:.1f} s")
-    stack.wait_healthy(stack.primary)
+    stack.wait_ready(stack.primary)
     check(set(stack.tasks("database")) == {n.name for n in stack.members},
           f"one task a node: {stack.tasks('database')}")
     check(stack.service("database", "{{.Spec.Mode.Global}}") not in ("", "<nil>"), "it is global")
@@ -82,8 +83,10 @@ def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_ful
     ids = {ip: i for i, ip in enumerate(sorted(n.ip for n in stack.members))}
     standby = other(stack, stack.primary)
     for verb in ("pcp_detach_node", "pcp_attach_node"):
-        stack.in_container(node, verb, "-h", "localhost", "-U", USER, "-w", str(ids[standby.ip]),
-                           service="pgpool")
+        # Pgpool restarts its PCP process a moment after each change, which ends the sessions there.
+        labs.wait_for(verb, lambda verb=verb: stack.in_container(
+            node, verb, "-h", "localhost", "-U", USER, "-w", str(ids[standby.ip]),
+            service="pgpool", check_status=False).returncode == 0, 20, 0.3)
     stack.wait_gateway(node, stack.primary)
     modes = stack.in_container(node, "find", "/run/hapool", "-type", "f", "-name", "*pass*",
                                "-printf", "%m ", service="pgpool").stdout.split()
@@ -111,11 +114,11 @@ def a_role_of_an_application_logs_in_through_the_gateway(stack, _note, _is_full)
 @scenario
 def a_deploy_after_a_service_update_restarts_no_task(stack, _note, is_full):
     """Not even the job runs again; and who could log in still can."""
-    stack.wait_healthy()
+    stack.wait_ready()
     if is_full:
         update(stack, "--force")
         wait_update(stack, "completed")
-        stack.wait_healthy()
+        stack.wait_ready()
     before = runs(stack)
     check_deploy_after_service_update(stack, ("database", "pgpool"), "--wait")
     check(runs(stack) == before, f"tasks were {before}, and are {runs(stack)}")
@@ -130,6 +133,15 @@ def comm(pid):
         return ""
 
 
+def status_of(pid):
+    """Field -> its words, of /proc/PID/status; nothing of a process that has ended."""
+    try:
+        with open(f"/proc/{pid}/status", encoding="ascii") as f:
+            return {name: text.split() for name, _, text in (x.partition(":") for x in f)}
+    except OSError:
+        return {}
+
+
 def agent_rights(status):
     return [x for x in status.splitlines() if x.startswith(("CapPrm", "CapEff", "CapBnd"))]
 
@@ -137,9 +149,11 @@ def agent_rights(status):
 @scenario
 def an_agent_may_do_what_the_tests_let_it(stack, note, _is_full):
     """The container has the lab's capabilities; they do to end a server without its guardian."""
-    node = stack.wait_healthy()
-    pids = {comm(pid): pid for pid in labs.descendants(node.init.pid)}
-    with open(f"/proc/{pids['haagent']}/status", encoding="ascii") as f:
+    node = stack.wait_ready()
+    guardian = labs.wait_for("the guardian", lambda: [
+        pid for pid in labs.descendants(node.init.pid) if comm(pid) == "haguard"])[0]
+    agent = status_of(guardian)["PPid"][0]  # the health check is named haagent, too
+    with open(f"/proc/{agent}/status", encoding="ascii") as f:
         has = agent_rights(f.read())
     lab = agent_rights(labs.run(f"{stacks.ROOT}/tools/lab/as-shipped", "database", "cat",
                                 "/proc/self/status").stdout)
@@ -147,12 +161,12 @@ def an_agent_may_do_what_the_tests_let_it(stack, note, _is_full):
     kind = stack.in_container(node, "stat", "-f", "-c", "%T", "/run/hawser").stdout.strip()
     check(kind == "tmpfs", f"/run/hawser is {kind}")
     at = labs.boottime_ns()
-    labs.Process(labs.children(pids["haguard"])[0]).kill(signal.SIGSTOP)
-    labs.Process(pids["haguard"]).kill()
+    labs.Process(labs.children(guardian)[0]).kill(signal.SIGSTOP)
+    labs.Process(guardian).kill()
     labs.wait_for("a write after it", lambda: stack.sql(
         node.ip, "INSERT INTO first VALUES (2) RETURNING a", seconds=3), 60, 0.1)
     note(f"from the fault to a write of the same server: {(labs.boottime_ns() - at) / 1e9:.1f} s")
-    stack.wait_healthy()
+    stack.wait_ready()
 
 
 @scenario
@@ -183,8 +197,8 @@ def secrets_are_mounted_and_nowhere_else(stack, _note, _is_full):
     check(not found, f"a secret is shown in {found}")
     inside = stack.in_container(node, "cat", "/run/secrets/superadmin_pass").stdout
     check(stacks.leaks(inside), "the secret is mounted")
-    owners = {os.stat(f"/proc/{pid}").st_uid for pid in labs.descendants(node.init.pid)
-              if comm(pid) == "postgres"}
+    owners = {int(uid) for status in map(status_of, labs.descendants(node.init.pid))
+              if status.get("Name") == ["postgres"] for uid in status["Uid"]}
     check(owners and 0 not in owners, f"PostgreSQL runs as {owners}")
 
 
@@ -208,12 +222,12 @@ def a_redeploy_with_another_primary_moves_it_and_restarts_no_database(stack, not
     gateway.wait_write(time.monotonic())
     note(f"write outage of the redeploy: {labs.outage_ms(writers.acks(), at):.0f} ms at the "
          f"server, {gateway.longest_gap(at_wall) * 1000:.0f} ms through Pgpool")
-    stack.wait_healthy(new)
+    stack.wait_ready(new)
     wait_gateways(stack, new)
     gateway.stop()
     writers.finish()
     check(task_ids(stack) == tasks, "tasks of the database were restarted")
-    check(int(timeline(stack, new)) > int(line), "it was a real promotion: the timeline is new")
+    check(timeline(stack, new) > line, "it was a real promotion: the timeline is new")
     again = stack.script("deploy", "--wait", "--env-py", path, PRIMARY_IP=old.ip)
     check(stack.wait_primary() is new, f"a deploy that says the same moves nobody: {again.stdout}")
 
@@ -247,9 +261,9 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
     check(f"declared {new.ip}; write it into hawser.env too" in done, done)
     check(stack.writable() == [new], "it says so before the primary is open")
     note(f"hawser declare: {time.monotonic() - at:.1f} s until it says so")
-    stack.wait_healthy(new)
+    stack.wait_ready(new)
     stack.deploy()  # the file says the old one still
-    stack.wait_healthy(old)
+    stack.wait_ready(old)
     wait_gateways(stack, old)
     check(task_ids(stack) == tasks, "tasks of the database were restarted")
 
@@ -276,7 +290,7 @@ def a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica(stack, no
     note(f"redeploy to the first write of the new primary: {(first.received - begun) / 1e9:.1f} s")
     stack.wait_gateway(third, new)
     old.power_on()
-    stack.wait_healthy(new)
+    stack.wait_ready(new)
     wait_gateways(stack, new)
     writers.finish(may_lose=True)  # asynchronous: what no standby had is lost, and S1 holds
     check(stack.sql(old.ip, "SELECT pg_is_in_recovery()") == "t", "the old one is a replica")
@@ -296,7 +310,7 @@ def an_environment_that_changes_restarts_each_task_and_ends_the_same(stack, note
     tasks = task_ids(stack)
     update(stack, "--env-add", f"PRIMARY_IP={new.ip}", "--env-add", f"REPLICAS_IP={others}")
     wait_update(stack, "completed")
-    stack.wait_healthy(new)
+    stack.wait_ready(new)
     stack.primary = new
     wait_gateways(stack, new)
     acks = writers.finish()
@@ -308,14 +322,14 @@ def an_environment_that_changes_restarts_each_task_and_ends_the_same(stack, note
         # --env-add stirs the order of the variables, and Docker takes that for a change.
         done = stack.deploy()
         wait_update(stack, "completed")
-        check(stack.wait_healthy(new) is new, done.stdout)
+        check(stack.wait_ready(new) is new, done.stdout)
         wait_gateways(stack, new)
 
 
 @scenario
 def an_image_is_rolled_out_with_hand_over(stack, note, _is_full):
     """A rolling image update, and HA_FAILOVER=auto with it: writes stop for a moment only."""
-    old = stack.wait_healthy()
+    old = stack.wait_ready()
     for node in stack.members:
         node.docker("tag", stacks.IMAGES[0], NEXT)
     writers = stack.write()
@@ -323,7 +337,7 @@ def an_image_is_rolled_out_with_hand_over(stack, note, _is_full):
     writers.wait_acks(at, old.ip)
     update(stack, "--image", NEXT, "--env-add", "HA_FAILOVER=auto")
     wait_update(stack, "completed")
-    stack.wait_healthy()
+    stack.wait_ready()
     stack.failover = "auto"
     acks = writers.finish()
     note(f"longest write outage of a rolling image update: "
@@ -335,7 +349,7 @@ def an_image_is_rolled_out_with_hand_over(stack, note, _is_full):
 def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full):
     """auto: the best standby takes over by itself, and the gateway follows."""
     check(stack.failover == "auto", "the scenario before left the cluster under auto")
-    old = stack.wait_healthy()
+    old = stack.wait_ready()
     third = other(stack, old)
     gateway = GatewayWriter(stack, third)
     writers = stack.write()
@@ -349,7 +363,7 @@ def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full
     note(f"power-off to the first write (auto): {(first.received - at) / 1e9:.1f} s at the server, "
          f"{through - at_wall:.1f} s at most through Pgpool")
     old.power_on()
-    stack.wait_healthy()
+    stack.wait_ready()
     # The declared primary has the right to come back under auto, once it streams.
     gateway.stop()
     writers.finish(may_lose=True)
@@ -359,7 +373,7 @@ def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full
 @scenario
 def a_node_that_is_cut_off_is_no_second_primary_and_finds_back(stack, note, _is_full):
     """The primary's node is cut off: it stops within its lease; Swarm restarts a healthy task."""
-    old = stack.wait_healthy()
+    old = stack.wait_ready()
     writers = stack.write()
     writers.wait_acks(labs.boottime_ns(), old.ip)
     for peer in [n for n in stack.members if n is not old]:
@@ -371,7 +385,7 @@ def a_node_that_is_cut_off_is_no_second_primary_and_finds_back(stack, note, _is_
     note(f"the last acknowledgement of the isolated primary came "
          f"{(max([a.received for a in late] or [at]) - at) / 1e6:.0f} ms after the cut")
     stack.lab.heal()
-    stack.wait_healthy()
+    stack.wait_ready()
     writers.finish(may_lose=True)
     wait_gateways(stack, stack.wait_primary())
 
@@ -379,7 +393,7 @@ def a_node_that_is_cut_off_is_no_second_primary_and_finds_back(stack, note, _is_
 @scenario
 def an_engine_that_is_restarted_hands_over_first(stack, note, _is_full):
     """The engine of the primary's node ends and starts again: nothing is lost, all stream."""
-    old = stack.wait_healthy()
+    old = stack.wait_ready()
     writers = stack.write()
     at = labs.boottime_ns()
     writers.wait_acks(at, old.ip)
@@ -389,7 +403,7 @@ def an_engine_that_is_restarted_hands_over_first(stack, note, _is_full):
         a for a in writers.acks() if a.sent > at and a.host != old.ip], 60)[0]
     check(elsewhere.received < down, "it ended before it had handed over")
     old.power_on()
-    stack.wait_healthy()
+    stack.wait_ready()
     acks = writers.finish()
     note(f"write outage of a restart of the engine: {labs.outage_ms(acks, at):.0f} ms")
     wait_gateways(stack, stack.wait_primary())
@@ -398,10 +412,14 @@ def an_engine_that_is_restarted_hands_over_first(stack, note, _is_full):
 @scenario
 def all_engines_lose_their_power_at_once_and_the_cluster_comes_back(stack, note, _is_full):
     """A power cut of the site: all boot in any order; one primary again, and nothing lost."""
-    stack.wait_healthy()
+    old = stack.wait_ready()
     writers = stack.write()
     writers.wait_acks(labs.boottime_ns())
     acks = writers.stop()
+    # Commits wait for no standby, and the one that comes back as the primary may be a standby now.
+    lsn = stack.sql(old.ip, "SELECT pg_current_wal_flush_lsn()", check_status=True)
+    labs.wait_for("the standbys to have it all", lambda: stack.sql(
+        old.ip, f"SELECT bool_and(flush_lsn >= '{lsn}') FROM pg_stat_replication") == "t")
     for node in stack.members:
         node.power_off()
     begun = time.monotonic()
@@ -409,7 +427,7 @@ def all_engines_lose_their_power_at_once_and_the_cluster_comes_back(stack, note,
         node.boot()
     for node in stack.members:
         node.power_on()
-    stack.wait_healthy(seconds=300)
+    stack.wait_ready(seconds=300)
     note(f"power to all streaming again: {time.monotonic() - begun:.0f} s")
     check(not labs.two_primaries(acks), "two primaries")
     gone = stack.lost(acks)

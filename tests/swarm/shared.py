@@ -28,8 +28,9 @@ def load_images(stack, node):
 
 
 def timeline(stack, node):
-    return stack.sql(node.ip, "SELECT timeline_id FROM pg_control_checkpoint()",
-                     check_status=True)
+    """What a primary writes on; its control file follows only with the next checkpoint."""
+    return int(stack.sql(node.ip, "SELECT left(pg_walfile_name(pg_current_wal_insert_lsn()), 8)",
+                         check_status=True), 16)
 
 
 def app_logs_in(stack):

@@ -1,4 +1,5 @@
 """The stack of deploy/ on real engines, and what a client, an operator and Docker see of it."""
+import contextlib
 import json
 import os
 import re
@@ -11,6 +12,7 @@ from harness import ROOT, check
 import engines
 import lab as labs
 from lab import run
+import rest
 
 NAME = "ha"
 USER = "migasfree"
@@ -207,12 +209,18 @@ class Stack:
             return found[0] if streams == str(len(self.on()) - 1) else None
         return labs.wait_for("one primary and all others streaming", condition, seconds, every=0.3)
 
+    def wait_ready(self, node=None, seconds=240):
+        """Healthy with all members on; the agents know it, and no switchover is still to come."""
+        return labs.wait_for("the agents to be ready for a failover", lambda: rest.is_ready(
+            self.wait_healthy(node, seconds), [self.status(n) for n in self.members]), seconds, 0.3)
+
     def pool_nodes(self, node):
         """Address -> (status, role) as the gateway on that node has it; none without it."""
-        if self.container(node, "pgpool") is None:
+        container = self.container(node, "pgpool")
+        if container is None:
             return {}
-        text = self.in_container(node, "pcp_node_info", "-h", "localhost", "-U", USER, "-w",
-                                 service="pgpool", check_status=False).stdout
+        text = node.docker("exec", container, "pcp_node_info", "-h", "localhost", "-U", USER, "-w",
+                           check=False, seconds=90).stdout
         return {w[0]: (w[4], w[6]) for w in (x.split() for x in text.splitlines()) if len(w) > 7}
 
     def wait_gateway(self, node, primary, up=None, seconds=90):
@@ -313,10 +321,11 @@ class GatewayWriter:
         seq = 0
         while not self.is_over:
             seq += 1
-            if self.ask(f"INSERT INTO through VALUES ({seq})") is not None:
-                self.acks.append(time.monotonic())
-            else:
-                time.sleep(0.05)
+            with contextlib.suppress(labs.NoAnswer):  # a session may hang on a node that is off
+                if self.ask(f"INSERT INTO through VALUES ({seq})") is not None:
+                    self.acks.append(time.monotonic())
+                else:
+                    time.sleep(0.05)
 
     def wait_write(self, after, seconds=120):
         return labs.wait_for("a write through the gateway",
