@@ -307,7 +307,7 @@ class Faults:
 
     def disk_full(self, _fault, node):
         path = f"{node.dir}/data/foreign"
-        with open(path, "ab") as f:
+        with open(path, "ab", buffering=0) as f:  # closing would fail on what a buffer still holds
             free = os.statvfs(path)
             size = f.tell() + free.f_bavail * free.f_frsize
             with contextlib.suppress(OSError):
@@ -316,12 +316,9 @@ class Faults:
                 f.seek(0, os.SEEK_END)
                 while True:
                     f.write(b"\0" * 65536)
-                    f.flush()
             except OSError as e:
                 if e.errno != errno.ENOSPC:
                     raise
-            with contextlib.suppress(OSError):
-                f.flush()
 
         def undo():
             with contextlib.suppress(FileNotFoundError):

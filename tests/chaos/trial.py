@@ -18,6 +18,7 @@ import faults
 import schedule
 import story
 import lab as labs
+import rest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DISK_MB = 700
@@ -155,6 +156,7 @@ class Trial:
         self.tail = Tail(self.attempts)
         now = labs.boottime_ns()
         labs.wait_for("the first write", lambda: self.tail.acknowledged_since(now))
+        rest.wait(self.lab)
         self.watcher = Watcher(self.lab, f"{self.folder}/status.jsonl")
         self.watcher.start()
 
@@ -207,7 +209,9 @@ class Trial:
         for x in self.lab.nodes:
             if x is not primary and not x.is_streaming():
                 return self.not_yet(f"{x.name} does not stream")
-        return primary
+        if any(p.poll() is None for p in self.faults.talks):
+            return self.not_yet("hactl is still declaring")
+        return rest.stays(primary, [x.status() for x in self.lab.nodes])
 
     def not_yet(self, why):
         if not self.said[-1][1].endswith(why):
@@ -269,6 +273,10 @@ class Trial:
     def judge(self, primary):
         primaries = [n.name for n in self.lab.nodes if n.is_writable()]
         self.stop_client()
+        # What the client asked for last may commit after its end.
+        labs.wait_for("the client's sessions to end", lambda: primary.sql(
+            "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity "
+            "WHERE client_addr = inet_client_addr() AND pid <> pg_backend_pid()") == "0")
         self.collect(primary)
         bad = check_folder(self.folder, quiet=True)
         if primaries != [primary.name]:
