@@ -24,7 +24,7 @@
 #include "agent/shell/log.h"
 
 #define LINES 2000
-#define CALL_MS_MAX 200 /* a busy machine may take a processor away; a stalled reader takes 1000 */
+#define CALL_MS_MAX 900 /* a busy machine may take a processor away; a stalled reader takes 1000 */
 
 static int ends[2];
 

@@ -112,6 +112,10 @@ is_alive_all_the_time(const char *host, uint16_t port, unsigned times)
 {
     struct err err = {0};
 
+    /* The parent opens the port after the fork. */
+    for (unsigned i = 0; i < 2000 && self_health(host, port, &err) != HA_OK; i++) {
+        (void)poll(NULL, 0, 10);
+    }
     for (unsigned i = 0; i < times; i++) {
         struct pollfd nothing = {.fd = -1};
 
