@@ -5,7 +5,8 @@
  *           -- /path/to/postgres args...
  *
  * Starts the postmaster as its child and lives as long as any process of it. Ends it
- *   - when a lease that it has once seen live is live no more,
+ *   - when a lease that it has once seen live is live no more (during a lapse, which
+ *     the lease page limits, it only cuts the clients),
  *   - when the process N (the agent, its parent) dies,
  *   - when it gets SIGQUIT;
  * by SIGQUIT to the postmaster, and --quit-ms (100) later by SIGKILL to all of it. When
@@ -46,6 +47,7 @@
 #include "fence/proc_tree.h"
 
 #define LOOK_EVERY_MS 100
+#define LAPSE_LOOK_MS 10 /* a lease that is renewed late may be short */
 #define KILL_EVERY_MS 10
 #define STRAYS_MS 500 /* after a clean end: the log collector and the like end by themselves */
 #define QUIT_MS 100
@@ -71,6 +73,7 @@ struct guard {
     int status;
     bool is_over; /* the postmaster was reaped */
     bool is_orphan;
+    bool has_cut;   /* the clients, since the lease was last seen live */
     uint64_t reign; /* seen live; 0 = none yet */
     struct lease_view view;
     sigset_t old_mask;
@@ -161,6 +164,19 @@ guard_end(struct guard *g, const char *why)
     say("ends the server: %s (reign %llu)", why, (unsigned long long)g->reign);
 }
 
+/* The postmaster gets the signal too, and survives it only if it has ha_fence. */
+static void
+guard_cut(struct guard *g)
+{
+    if (!g->has_cut) {
+        g->has_cut = true;
+        (void)kill(g->postmaster, LEASE_CUT_SIGNAL);
+        proc_tree_signal_children(g->postmaster, LEASE_CUT_SIGNAL);
+        say("the lease expired (reign %llu): clients are cut", (unsigned long long)g->reign);
+    }
+    guard_wake_in(g, LAPSE_LOOK_MS);
+}
+
 static void
 guard_look_at_lease(struct guard *g)
 {
@@ -182,7 +198,10 @@ guard_look_at_lease(struct guard *g)
             say("guards the server under reign %llu", (unsigned long long)g->view.at->reign);
         }
         g->reign = g->view.at->reign;
+        g->has_cut = false;
         guard_wake_in(g, rest < LOOK_EVERY_MS ? rest : LOOK_EVERY_MS);
+    } else if (g->reign != 0 && lease_view_is_lapse(&g->view, fault)) {
+        guard_cut(g);
     } else if (g->reign != 0) {
         guard_end(g, lease_fault_text(fault));
     } else {

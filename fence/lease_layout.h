@@ -27,9 +27,9 @@
 
 #define LEASE_PAGE_MAGIC UINT64_C(0x4541534c52535748) /* "HWSRLSAE" */
 #ifdef HA_TEST_NEXT_LEVEL
-#define LEASE_PAGE_VERSION 2
+#define LEASE_PAGE_VERSION 3
 #else
-#define LEASE_PAGE_VERSION 1
+#define LEASE_PAGE_VERSION 2
 #endif
 #define LEASE_PAGE_SIZE 192      /* that this program writes */
 #define LEASE_PAGE_SIZE_MIN 192  /* that any program wrote */
@@ -53,7 +53,8 @@ struct lease_layout {
     uint64_t sent_at_ns;          /* CLOCK_BOOTTIME of the request that earned it; to look at */
     uint64_t renewals;            /* counts up with every deadline that was set; to look at */
     uint64_t is_synchronous; /* 1: no commit is acknowledged that standbys have not confirmed */
-    uint8_t unused_hot[24];
+    uint64_t lapse_ms;       /* a server is not ended for so long after its lease expired */
+    uint8_t unused_hot[16];
 };
 
 _Static_assert(sizeof(struct lease_layout) == LEASE_PAGE_SIZE, "size of the lease page");
@@ -62,6 +63,10 @@ _Static_assert(LEASE_PAGE_SIZE >= LEASE_PAGE_SIZE_MIN && LEASE_PAGE_SIZE <= LEAS
 _Static_assert(offsetof(struct lease_layout, reign) == 64, "place of the reign");
 _Static_assert(offsetof(struct lease_layout, valid_until_boot_ns) == 128,
                "place of the hot fields");
+
+/* Makes a process of a server with ha_fence close its client's connection before it executes
+ * anything else. It kills a process without the module. */
+#define LEASE_CUT_SIGNAL (SIGRTMIN + 1)
 
 /* Each program that reads the page has this text in its file, then "VERSION (HAWSER_VERSION)". */
 #define LEASE_READER_MARK "Hawser reads lease pages of version "

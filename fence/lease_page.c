@@ -134,6 +134,13 @@ lease_page_set_synchronous(struct lease_page *page, bool is_synchronous)
 }
 
 void
+lease_page_set_lapse(struct lease_page *page, uint32_t ms)
+{
+    REQUIRE(page->at != NULL, "the page was created");
+    word_store(&page->at->lapse_ms, ms);
+}
+
+void
 lease_page_revoke(struct lease_page *page)
 {
     REQUIRE(page->at != NULL, "the page was created");

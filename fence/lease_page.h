@@ -50,6 +50,10 @@ void lease_page_set(struct lease_page *page, struct mono deadline, struct mono s
  * confirmed, whatever synchronous_standby_names says. A new page has it unset. */
 void lease_page_set_synchronous(struct lease_page *page, bool is_synchronous);
 
+/* For so long after the lease has expired, the guardian and ha_fence only cut the server's clients
+ * and do not end it. A revoked lease ends it at once. A new page has 0. */
+void lease_page_set_lapse(struct lease_page *page, uint32_t ms);
+
 /* No lease from now on, until the next lease_page_set(). */
 void lease_page_revoke(struct lease_page *page);
 

@@ -198,6 +198,20 @@ lease_view_rest_ms(const struct lease_view *view)
 }
 
 bool
+lease_view_is_lapse(const struct lease_view *view, enum lease_fault fault)
+{
+    uint64_t boot;
+    uint64_t ms;
+
+    if (fault != LEASE_EXPIRED) {
+        return false;
+    }
+    boot = __atomic_load_n(&view->at->valid_until_boot_ns, __ATOMIC_SEQ_CST);
+    ms = __atomic_load_n(&view->at->lapse_ms, __ATOMIC_SEQ_CST);
+    return boot != 0 && ms != 0 && clock_is_before(CLOCK_BOOTTIME, boot + ms * NS_PER_MS);
+}
+
+bool
 lease_view_is_stale(const struct lease_view *view, const char *path)
 {
     struct stat st;

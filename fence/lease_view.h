@@ -70,6 +70,10 @@ LEASE_HOT enum lease_fault lease_view_check(const struct lease_view *view, uint6
 /* The earlier of "BOOTTIME deadline" and now, in ms until then; 0 when there is no live lease. */
 int64_t lease_view_rest_ms(const struct lease_view *view);
 
+/* `fault` is what lease_view_check() has just said. True if the lease has only expired, and so
+ * recently that the server may stay. It acknowledges nothing all the same. */
+bool lease_view_is_lapse(const struct lease_view *view, enum lease_fault fault);
+
 /* True when PATH no longer names the mapped file, or nothing is mapped. */
 bool lease_view_is_stale(const struct lease_view *view, const char *path);
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 struct proc {
     pid_t pid;
@@ -136,4 +137,18 @@ proc_tree_kill(pid_t root, pid_t spare)
     }
     free(list.at);
     return killed;
+}
+
+void
+proc_tree_signal_children(pid_t parent, int signum)
+{
+    struct proc_list list = {0};
+
+    list_read(&list);
+    for (size_t i = 0; i < list.n; i++) {
+        if (list.at[i].parent == parent && list.at[i].pid != getpid()) {
+            (void)kill(list.at[i].pid, signum);
+        }
+    }
+    free(list.at);
 }

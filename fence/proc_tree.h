@@ -16,4 +16,7 @@
  */
 size_t proc_tree_kill(pid_t root, pid_t spare);
 
+/* Sends the signal to each child of `parent` but the caller; not to their children. */
+void proc_tree_signal_children(pid_t parent, int signum);
+
 #endif

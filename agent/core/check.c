@@ -89,8 +89,8 @@ static void
 check_postgres(const struct core *core)
 {
     ENSURE(core->pg.run != PG_RUN_UP || core->pg.is_in_recovery || core_has_lease(core) ||
-               core->server.is_killing,
-           "S1: a primary runs under a lease, or is being killed");
+               core->server.is_killing || core_is_in_lapse(core),
+           "S1: a primary runs under a lease, or is fenced in a lapse, or is being killed");
     ENSURE(core->server.op != PG_OP_PROMOTE || core_has_lease(core) || core->server.is_killing,
            "S1: a promotion goes on under a lease, or is ended");
     ENSURE(core->server.op < PG_OP_COUNT && core->server.op != PG_OP_SURVEY,

@@ -20,11 +20,32 @@ durable_found(struct core *core, const struct durable *founded)
     core->durable = *founded;
 }
 
+/* The history that was cut off may have counted further than the one that goes on: with its numbers
+ * this member would refuse the primary every lease. It is a new member, as after a lost disk. */
+static void
+forget_era(struct core *core)
+{
+    struct durable *both[] = {&core->durable, &core->durable_saved};
+
+    REQUIRE(core->promise.reign == 0 && mono_reached(core->now, core->promise.quiet_until),
+            "INV-1: only promises that have run out are forgotten");
+    for (size_t i = 0; i < HA_COUNT_OF(both); i++) {
+        both[i]->promised_reign = both[i]->promised_holder = 0;
+        both[i]->promised_ms = 0;
+        both[i]->opened_reign = both[i]->opened_generation = 0;
+        both[i]->released_reign = 0;
+        both[i]->frozen_epoch = 0;
+    }
+}
+
 void
 durable_join(struct core *core, const struct probe_answer *answer)
 {
     REQUIRE(core->durable.id == 0 && !core->is_forgetting,
             "a member that has an id takes no other");
+    if (answer->era != core->durable.era) {
+        forget_era(core);
+    }
     core->durable.id = answer->your_id;
     core->durable.joined = answer->members_generation;
     core->durable.era = answer->era;

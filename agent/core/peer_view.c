@@ -128,6 +128,9 @@ peer_note_other(struct core *core, const char *address, uint64_t nonce, const ch
     struct peer_view *p = core_peer_at(core, address);
 
     REQUIRE(p->spoke_at.ms != 0, "a second agent is noted only where the member has spoken");
+    if (p->other.nonce == 0) {
+        p->other.nonce = nonce;
+    }
     if ((nonce != 0 && p->other.nonce != nonce) || is_long_ago(core, p->other.heard_at)) {
         p->other.is_sure = false;
         p->other.nonce = nonce;

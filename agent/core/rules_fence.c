@@ -1,6 +1,9 @@
 /*
  * The rule above all rules (INV-1): a PostgreSQL that could acknowledge a write
  * runs only under a lease in hand. It runs first and last in every step.
+ *
+ * A fenced server acknowledges nothing without a lease, so it may outlive a short lapse: crash
+ * recovery would only bring the next one (docs/decisions/0014-a-lapse-is-not-a-death.md).
  */
 #include "agent/core/rules_fence.h"
 
@@ -33,7 +36,7 @@ rules_fence(struct core *core, struct effect_list *fx)
 {
     const bool is_promoting = core->server.op == PG_OP_PROMOTE;
 
-    if (core->server.is_killing || core_has_lease(core)) {
+    if (core->server.is_killing || core_has_lease(core) || core_is_in_lapse(core)) {
         return;
     }
     if (may_take_writes(core) || is_promoting) {

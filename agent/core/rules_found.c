@@ -123,8 +123,12 @@ join_if_registered(struct core *core, struct effect_list *fx)
         if (found_has_answered(core, p) && p->answer.cluster_id != 0 &&
             (core->durable.cluster_id == 0 || core->durable.cluster_id == p->answer.cluster_id) &&
             p->answer.era >= core->durable.era && p->answer.your_nonce == core->durable.nonce) {
-            durable_join(core, &p->answer);
-            effect_log_rule(fx, "cluster_join", RULE_JOINING, p->address);
+            /* It forgets the promises of another era, so they must have run out. */
+            if (p->answer.era == core->durable.era ||
+                (mono_reached(core->now, core->promise.quiet_until) && !core->is_persisting)) {
+                durable_join(core, &p->answer);
+                effect_log_rule(fx, "cluster_join", RULE_JOINING, p->address);
+            }
             return true;
         }
     }

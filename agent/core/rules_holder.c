@@ -375,6 +375,10 @@ holder_step(struct core *core, struct effect_list *fx)
             return;
         }
     }
+    if (core_is_in_lapse(core) && core->pg.run == PG_RUN_UP) {
+        core_explain(core, fx, RULE_LEASE_LAPSED);
+        return;
+    }
     if (!core_has_lease(core)) {
         core_explain(core, fx, RULE_NO_LEASE);
         return;

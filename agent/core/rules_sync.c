@@ -483,6 +483,9 @@ rules_sync(struct core *core, struct effect_list *fx)
         effect_pg_kill(core, fx, "another program recorded that more members have its writes");
         return;
     }
+    if (!core_has_lease(core)) { /* the fence has cut the standbys: they are not away */
+        core->sync.since = core->now;
+    }
     guard_gate(core, fx);
     say_phase(core, fx);
     if (!core_has_lease(core) || core->server.is_killing || !sync_is_applied(core) ||

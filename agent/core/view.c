@@ -57,6 +57,20 @@ core_has_lease(const struct core *core)
            mono_before(core->now, core->lease.deadline);
 }
 
+bool
+core_is_in_lapse(const struct core *core)
+{
+    const bool is_left_alone =
+        (core->server.op == PG_OP_NONE || core->server.op == PG_OP_START_PRIMARY) &&
+        core->handover.machine.state == HANDOVER_NONE && !core_is_stopping(core);
+
+    return core_is_holder(core) && core->state.is_opened &&
+           core->lease.reign == core->state.reign && core->lease.deadline.ms != 0 &&
+           mono_reached(core->now, core->lease.deadline) &&
+           mono_sub(core->now, core->lease.deadline) < core->config.lapse_ms && is_left_alone &&
+           !core->server.is_page_revoked;
+}
+
 unsigned
 core_majority(const struct core *core)
 {

@@ -45,6 +45,7 @@ struct core_config {
     uint32_t sick_ms;               /* HA_SICK_MS: a silence this long is an illness; 0 = none is */
     uint32_t
         start_ms; /* HA_START_TIMEOUT_MS: a start without progress for so long is ended; 0 = 60 s */
+    uint32_t lapse_ms; /* HA_LAPSE_MS: a fenced primary outlives its lease so long; 0 = no fence */
     uint64_t disk_reserve; /* HA_DISK_RESERVE: bytes; 0 = not watched */
     bool is_nofailover;
     bool is_nosync;        /* HA_NOSYNC: no commit waits for this member */
@@ -148,6 +149,10 @@ bool core_is_holder(const struct core *core);
 
 /* This member may let its PostgreSQL acknowledge writes at core->now. */
 bool core_has_lease(const struct core *core);
+
+/* The lease of its open reign ran out less than HA_LAPSE_MS ago, and nothing was being done to its
+ * server but a start: the server stays, fenced, and may be leased again. */
+bool core_is_in_lapse(const struct core *core);
 
 /* How many of the members of now are a majority of them. */
 unsigned core_majority(const struct core *core);

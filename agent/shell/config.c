@@ -12,6 +12,7 @@
 #define LEVEL_PAUSE_MS_MAX 86400000 /* for longer there is `hactl level hold` */
 #define MAX_LAG (16ULL << 20)
 #define PRIORITY 100
+#define LAPSE_MS 20000
 #define SICK_MS 10000
 #define START_MS 60000
 #define SICK_MS_LEAST 2000
@@ -144,11 +145,14 @@ read_health(struct core_config *core, struct err *err)
     const char *reserve = config_env("HA_DISK_RESERVE");
     uint64_t sick;
     uint64_t start;
+    uint64_t lapse;
 
     if (read_number("HA_SICK_MS", SICK_MS, 0, 600000, &sick, err) != HA_OK ||
+        read_number("HA_LAPSE_MS", LAPSE_MS, 0, 600000, &lapse, err) != HA_OK ||
         read_number("HA_START_TIMEOUT_MS", START_MS, 5000, 86400000, &start, err) != HA_OK) {
         return HA_EINVAL;
     }
+    core->lapse_ms = (uint32_t)lapse;
     core->start_ms = (uint32_t)start;
     if (sick != 0 && sick < SICK_MS_LEAST) {
         return err_set(

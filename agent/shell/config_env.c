@@ -43,6 +43,7 @@ static const struct config_variable VARIABLES[] = {
     {"HA_PRIORITY", "100", "of standbys with the same WAL, the highest priority takes over, 0 to 1000", false},
     {"HA_NOSYNC", "off", "`on`: no commit ever waits for this node", false},
     {"HA_NOLOADBALANCE", "off", "`on`: this node gets no read queries while it is a standby", false},
+    {"HA_LAPSE_MS", "20000", "a primary whose lease ran out stays up so long, refusing clients, 0 to 600000", false},
     {"HA_SICK_MS", "10000", "PostgreSQL is sick if no commit or new session succeeds for so long, 2000 to 600000; 0 = off", false},
     {"HA_START_TIMEOUT_MS", "60000", "end a start of PostgreSQL that makes no progress for so long, 5000 to 86400000", false},
     {"HA_DISK_RESERVE", "64MB", "a primary with less free space is sick; size of the ballast file; 0 = off", false},

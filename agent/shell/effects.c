@@ -74,6 +74,7 @@ run_lease(struct agent *agent, const struct effect *e)
             return;
         }
         agent->page_reign = e->lease.reign;
+        lease_page_set_lapse(&agent->page, agent->core.config.lapse_ms);
         lease_page_set_synchronous(&agent->page, agent->core.sync.is_guaranteed);
     }
     lease_page_set(&agent->page, e->lease.deadline, e->lease.sent_at);

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include <signal.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -11,6 +12,7 @@
 #include "libpq/libpq-be.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
+#include "storage/latch.h"
 
 #include "fence/ha_fence/ha_fence.h"
 
@@ -21,7 +23,7 @@ bool fence_is_leaving = false;
 
 static struct lease_view view;
 static enum lease_fault open_fault = LEASE_NO_FILE;
-static bool is_cut = false;
+static volatile sig_atomic_t is_cut = false;
 static uint64_t known_reign = 0; /* fence_shared's, which is set once */
 
 /* The last look that found the lease live: the tick of the coarse clock, and the words. */
@@ -148,6 +150,12 @@ fence_look(void)
     return view.at != NULL ? check_reign() : open_fault;
 }
 
+bool
+fence_is_lapse(enum lease_fault fault)
+{
+    return lease_view_is_lapse(&view, fault);
+}
+
 const char *
 fence_describe(void)
 {
@@ -228,11 +236,12 @@ fence_require_early(void)
     }
 }
 
-void
-fence_cut(const char *why)
+/* Safe in a signal handler. False where there is nothing to cut. */
+static bool
+cut_client(void)
 {
     if (is_cut || MyProcPort == NULL) {
-        return;
+        return false;
     }
     is_cut = true;
     __atomic_add_fetch(&fence_shared->cut, 1, __ATOMIC_RELAXED);
@@ -243,13 +252,36 @@ fence_cut(const char *why)
     (void)shutdown(MyProcPort->sock, SHUT_RDWR);
     ClientConnectionLost = 1;
     InterruptPending = 1;
-    ereport(LOG_SERVER_ONLY,
-            (errmsg("ha_fence: connection cut without an acknowledgement: %s", why)));
+    return true;
+}
+
+void
+fence_cut(const char *why)
+{
+    if (cut_client()) {
+        ereport(LOG_SERVER_ONLY,
+                (errmsg("ha_fence: connection cut without an acknowledgement: %s", why)));
+    }
+}
+
+/* An answer that has passed its last check and is not sent yet stays unsent, as after a kill. A
+ * commit that waits for standbys goes on waiting, so that nobody sees it before they have it. */
+static void
+on_cut_signal(int signum)
+{
+    const int saved = errno;
+
+    (void)signum;
+    if (cut_client() && MyLatch != NULL) {
+        SetLatch(MyLatch);
+    }
+    errno = saved;
 }
 
 void
 fence_init_gate(void)
 {
+    const struct sigaction cut = {.sa_handler = on_cut_signal, .sa_flags = SA_RESTART};
     void *at = mmap(NULL,
                     sizeof(struct fence_shared),
                     PROT_READ | PROT_WRITE,
@@ -261,6 +293,7 @@ fence_init_gate(void)
         ereport(FATAL, (errmsg("ha_fence: cannot map shared memory: %m")));
     }
     fence_shared = at;
+    (void)sigaction(LEASE_CUT_SIGNAL, &cut, NULL); /* every process of the server inherits it */
     /* Mapped once here, the page is inherited by every backend. It may come later, too. */
     open_fault = lease_view_open(&view, fence_lease_file);
     if (IsPostmasterEnvironment) {

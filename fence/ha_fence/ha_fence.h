@@ -53,6 +53,8 @@ void fence_require(void);
  * paused machine goes on, that clock may stand for a moment while the others have leapt.
  */
 LEASE_HOT void fence_require_early(void);
+/* `fault` is what fence_look() has just said: see lease_view_is_lapse(). */
+bool fence_is_lapse(enum lease_fault fault);
 /* The client hears nothing more; the backend leaves at its next chance. Never raises an error. */
 void fence_cut(const char *why);
 LEASE_HOT bool fence_is_cut(void);

@@ -219,6 +219,14 @@ fence_authentication(Port *port, int status)
     if (status != STATUS_OK || core != NULL || !IsUnderPostmaster || IsBinaryUpgrade) {
         return;
     }
+    /* With this code a client that knows several hosts tries the next one. */
+    if (port->raddr.addr.ss_family != AF_UNIX && fence_is_active() &&
+        fence_is_lapse(fence_look())) {
+        ereport(
+            FATAL,
+            (errcode(ERRCODE_CANNOT_CONNECT_NOW),
+             errmsg("this server accepts no connections: its lease as the primary has expired")));
+    }
     core = PqCommMethods;
     ours = *core; /* 13 has two members more */
     ours.comm_reset = fence_comm_reset;

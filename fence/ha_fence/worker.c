@@ -53,27 +53,33 @@ is_child_of(const char *pid, pid_t parent)
     return ppid == (int)parent;
 }
 
-/* SIGQUIT stays pending on a postmaster that is stopped: kill its children, then itself. */
 static void
-kill_all(void)
+signal_others(int signum)
 {
     struct dirent *entry;
     DIR *dir;
 
-    (void)kill(PostmasterPid, SIGSTOP); /* it must not fork meanwhile */
     dir = opendir("/proc");
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         if (isdigit((unsigned char)entry->d_name[0]) && is_child_of(entry->d_name, PostmasterPid)) {
             const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
 
             if (pid != MyProcPid) {
-                (void)kill(pid, SIGKILL);
+                (void)kill(pid, signum);
             }
         }
     }
     if (dir != NULL) {
         closedir(dir);
     }
+}
+
+/* SIGQUIT stays pending on a postmaster that is stopped: kill its children, then itself. */
+static void
+kill_all(void)
+{
+    (void)kill(PostmasterPid, SIGSTOP); /* it must not fork meanwhile */
+    signal_others(SIGKILL);
     (void)kill(PostmasterPid, SIGKILL);
     _exit(2);
 }
@@ -102,6 +108,8 @@ end_server(enum lease_fault fault)
 void
 ha_fence_worker(Datum arg)
 {
+    bool has_cut = false;
+
     (void)arg;
     fence_process_begin();
     fence_pulse_open();
@@ -115,6 +123,12 @@ ha_fence_worker(Datum arg)
                 const struct lease_view view = {.at = fence_page()};
 
                 wait_ms = Min(wait_ms, (long)lease_view_rest_ms(&view));
+                has_cut = false;
+            } else if (fence_is_lapse(fault)) {
+                if (!has_cut) {
+                    signal_others(LEASE_CUT_SIGNAL);
+                }
+                has_cut = true;
             } else if (__atomic_load_n(&fence_shared->reign, __ATOMIC_SEQ_CST) != 0) {
                 end_server(fault);
             }

@@ -8,7 +8,7 @@ from harness import ROOT, scenario
 from scenarios_refuse import refuses
 
 MODULE = f"ha_fence_{labs.PG_MAJOR}.so"
-BOTH = ["version 1 (", "version 2 (", "from one release"]
+BOTH = ["version 2 (", "version 3 (", "from one release"]
 
 
 def installed(run, lab):
@@ -60,10 +60,10 @@ def a_fence_of_another_version_is_refused_at_the_start(run):
     replace(f"{place}/{MODULE}", next_module(run))
     refuses(lab, n1, [MODULE, *BOTH], HA_LIB_DIR=place)
     replace(f"{place}/{MODULE}", own)
-    rename_version(f"{place}/haguard", b"1", b"2")
+    rename_version(f"{place}/haguard", b"2", b"3")
     refuses(lab, n1, ["haguard", *BOTH], HA_LIB_DIR=place)
     check(not os.path.exists(n1.pgdata), "data were made beside a fence of another version")
-    rename_version(f"{place}/haguard", b"2", b"1")
+    rename_version(f"{place}/haguard", b"3", b"2")
     n1.start(HA_LIB_DIR=place)
     lab.wait_healthy()
 
@@ -105,7 +105,7 @@ def a_fence_that_hides_its_version_refuses_by_itself(run):
     own = f"{run.dir}/own.so"
     shutil.copy(f"{place}/{MODULE}", own)
     replace(f"{place}/{MODULE}", next_module(run))
-    rename_version(f"{place}/{MODULE}", b"2", b"1")
+    rename_version(f"{place}/{MODULE}", b"3", b"2")
     n1.start(HA_LIB_DIR=place)
     labs.wait_for("the refusal to be told", lambda: "unsupported version" in n1.log_text(), 60)
     for word in BOTH:

@@ -101,6 +101,8 @@ sample(enum command_type type)
         c.rebuild.reign = 30;
         c.rebuild.sysid = 31;
         c.rebuild.rung = 32;
+    } else if (type == COMMAND_ACCEPT) {
+        c.accept = (__typeof__(c.accept)){33, 34, 35, 36, 37, 38, 39, true};
     } else if (type == COMMAND_SETTINGS) {
         c.settings.lease_ms = 25;
         c.settings.max_lag = 26;

@@ -137,6 +137,17 @@ change_look(struct change *ch, struct answers *answers, bool is_patient)
     return NULL;
 }
 
+/* A failover that was decided at the same moment counted as the answer to the declaration. */
+static bool
+is_overtaken(const json_t *picture, const char *primary)
+{
+    return picture_leader(picture)[0] != 0 &&
+           strcmp(picture_text(picture, "declaration.primary"), primary) == 0 &&
+           strcmp(picture_text(picture, "declaration.failover"), "auto") == 0 &&
+           picture_int(picture, "declaration.acted_generation") ==
+               picture_int(picture, "declaration.generation");
+}
+
 /*
  * Waits until `primary` holds a live lease and is open; with `or_any`, until anybody does: words
  * that were no news do not undo a failover that came after they were first said.
@@ -154,6 +165,12 @@ change_wait_open(struct change *ch, const char *primary, bool or_any)
         is_open = best != NULL && picture_leader(best)[0] != 0 &&
                   (or_any || strcmp(picture_leader(best), primary) == 0);
         if (!is_open && best != NULL) {
+            const int64_t reign = picture_int(best, "reign.reign");
+
+            if (ch->insists_after != 0 && reign > ch->insists_after &&
+                is_overtaken(best, primary) && post_declaration(ch, primary, true) == EXIT_YES) {
+                ch->insists_after = 0;
+            }
             picture_reason(&answers, best, ch->text, sizeof ch->text);
         }
         answers_free(&answers);
@@ -330,6 +347,7 @@ verb_switchover(struct context *c)
         answers_free(&answers);
         return change_report(&ch, EXIT_REFUSED, "");
     }
+    ch.insists_after = picture_int(best, "reign.reign");
     is_there = strcmp(picture_text(best, "leader"), to) == 0 && strcmp(declared, to) == 0;
     answers_free(&answers);
     if (is_there) {

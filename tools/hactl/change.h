@@ -12,7 +12,9 @@ struct change {
     struct http_auth auth;
     int64_t begun_ms;
     int64_t until_ms;
-    char text[384]; /* what the last agent said */
+    int64_t
+        insists_after; /* a failover after this reign makes it declare once more; 0 = none does */
+    char text[384];    /* what the last agent said */
 };
 
 /* EXIT_USAGE where there is no secret to sign with. */
