@@ -38,6 +38,44 @@ make_declaration(struct sim *sim, unsigned n_witnesses)
     REQUIRE(declaration_fault(d) == NULL, "the declaration is without fault");
 }
 
+/* Settings that most clusters leave alone, and clocks that are as far apart as they may be. */
+static void
+draw_options(struct sim *sim)
+{
+    const uint8_t on_crash = (uint8_t)sim_below(sim, ON_CRASH_COUNT);
+    const uint8_t on_stop = sim_below(sim, 4) == 0 ? ON_STOP_STOP : ON_STOP_HANDOVER;
+
+    sim->declaration.max_lag = sim_below(sim, 4) == 0 ? 8192 : 0;
+    for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
+        n->ppm = n->ppm < 0 ? -4950 : 4950;
+        n->has_canary = true;
+        n->config.sick_ms = 4000;
+        n->config.disk_reserve = 1U << 20;
+        n->config.on_crash = on_crash;
+        n->config.on_stop = on_stop;
+        n->config.priority = (uint16_t)sim_below(sim, 3);
+        n->config.is_rewind_off = sim_below(sim, 8) == 0;
+        n->config.is_nofailover = n->self >= 3 && sim_below(sim, 3) == 0;
+        n->config.is_nosync = n->self == 6;
+    }
+}
+
+/* After the plan of the other faults, which so stays the same for a seed. */
+static void
+draw_rest(struct sim *sim, int64_t from)
+{
+    static const uint32_t LAPSES[] = {0, 3000, 20000};
+    const uint32_t lapse_ms = LAPSES[sim_below(sim, HA_COUNT_OF(LAPSES))];
+
+    for (unsigned i = 0; i < sim->n; i++) {
+        sim->nodes[i].config.lapse_ms = lapse_ms;
+    }
+    if (sim_below(sim, 2) == 0) {
+        draw_options(sim);
+        lasting_plan(sim, from, sim->faults_end);
+    }
+}
+
 struct sim *
 sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed)
 {
@@ -62,7 +100,8 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed)
 
     sim->on_fault = faults_on_event;
     shape = sim_below(sim, HA_COUNT_OF(SHAPES));
-    sim->n = SHAPES[shape].n;
+    /* Large ones cost as much as ten others. */
+    sim->n = seed % 101 == 7 || seed % 101 == 9 ? (uint8_t)(seed % 101) : SHAPES[shape].n;
     sim->delay_max = sim_between(sim, 400, 4 * SIM_MS);
     sim->has_guardian = sim_below(sim, 3) != 0;
     for (unsigned i = 0; i < sim->n; i++) {
@@ -89,5 +128,6 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed)
         sim->nodes[i].config.level_pause_ms = (uint32_t)(seed % 8) * 500;
     }
     faults_plan(sim, from, from + faults_ms * SIM_MS);
+    draw_rest(sim, from);
     return sim;
 }

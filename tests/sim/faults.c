@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "agent/core/rules.h"
 #include "base/level.h"
 
 static const char *const TEXTS[FAULT_KIND_COUNT] = {
@@ -32,6 +31,14 @@ static const char *const TEXTS[FAULT_KIND_COUNT] = {
     [FAULT_PG_RESTART] = "a person restarts its PostgreSQL, or has it copied anew",
     [FAULT_MEMBERS] = "the stack is deployed anew with one member more, or fewer",
     [FAULT_PG_HANG] = "an operation on its PostgreSQL hangs for ever",
+    [FAULT_START_BROKEN] = "its PostgreSQL does not start",
+    [FAULT_PG_SICK] = "its PostgreSQL answers no canary",
+    [FAULT_PG_DISK_LOW] = "the disk of its PostgreSQL is nearly full",
+    [FAULT_REPLAY_STOPS] = "its replay is paused",
+    [FAULT_KILL_STUCK] = "its PostgreSQL cannot be killed",
+    [FAULT_STREAM_CUT] = "its PostgreSQL reaches no other",
+    [FAULT_GONE] = "is lost, perhaps with others",
+    [FAULT_SUCCESSOR_GONE] = "the next primary is lost before anybody follows it",
 };
 
 const char *
@@ -140,9 +147,8 @@ disk(struct sim *sim, const struct sim_fault *f, bool is_on)
     }
 }
 
-/* One primary that all follow, and no change of members under way: one may go and not come back. */
-static bool
-is_whole(struct sim *sim)
+bool
+faults_is_whole(struct sim *sim)
 {
     char why[160];
 
@@ -167,7 +173,7 @@ lose_disk(struct sim *sim, const struct sim_fault *f)
     struct sim_node *n = &sim->nodes[f->node];
 
     if (sim->declaration.n_members < 3 || !sim->is_member[f->node] || sim->is_redeploying ||
-        !is_whole(sim)) {
+        !faults_is_whole(sim)) {
         return;
     }
     agent_die(n, true);
@@ -185,7 +191,7 @@ lose_disk(struct sim *sim, const struct sim_fault *f)
 }
 
 static void
-request(struct sim_node *n, uint8_t type, const char *primary, bool is_anew)
+request(struct sim_node *n, uint8_t type, const char *primary)
 {
     struct event e = {.type = EVENT_REQUEST};
 
@@ -193,10 +199,7 @@ request(struct sim_node *n, uint8_t type, const char *primary, bool is_anew)
     e.request.type = type;
     if (primary != NULL) {
         memcpy(e.request.primary, primary, HA_ADDRESS_MAX);
-        e.request.is_anew = is_anew;
     }
-    /* Who looks after it means it, also when the words are those of the last time. */
-    e.request.number = n->sim->is_calm ? n->core.state.declaration.number + 1 : 0;
     if (n->agent_frozen_until <= n->sim->now && n->node_frozen_until <= n->sim->now) {
         agent_give(n, &e);
     }
@@ -209,7 +212,7 @@ static void
 remove_member(struct sim *sim, struct sim_node *n, bool is_taken_away)
 {
     struct declaration *d = &sim->declaration;
-    const bool may_go = is_taken_away && d->n_members > 2 && is_whole(sim);
+    const bool may_go = is_taken_away && d->n_members > 2 && faults_is_whole(sim);
     uint8_t left = 0;
 
     for (uint8_t i = 0; i < d->n_members; i++) {
@@ -342,8 +345,8 @@ redeploy(struct sim *sim, const struct sim_fault *f)
     }
 }
 
-static void
-stop_softly(struct sim_node *n)
+void
+faults_stop_softly(struct sim_node *n)
 {
     if (n->is_on && !n->is_restarting) {
         n->is_restarting = true;
@@ -400,7 +403,7 @@ begin(struct sim *sim, const struct sim_fault *f)
 {
     struct sim_node *n = &sim->nodes[f->node];
 
-    switch ((enum sim_fault_kind)f->kind) {
+    switch (f->kind) {
     case FAULT_ISOLATE:
     case FAULT_ONE_WAY_OUT:
     case FAULT_ONE_WAY_IN:
@@ -439,32 +442,31 @@ begin(struct sim *sim, const struct sim_fault *f)
         break;
     case FAULT_DECLARE:
         if (n->config.kind == MEMBER_DATABASE) {
-            request(&sim->nodes[f->other], REQUEST_DECLARE, n->address, false);
+            request(&sim->nodes[f->other], REQUEST_DECLARE, n->address);
         }
         break;
     case FAULT_PAUSE:
-        request(n, REQUEST_PAUSE, NULL, false);
+        request(n, REQUEST_PAUSE, NULL);
         break;
     case FAULT_REDEPLOY:
     case FAULT_MEMBERS:
         redeploy(sim, f);
         break;
     case FAULT_RESTART:
-        stop_softly(n);
+        faults_stop_softly(n);
         break;
     case FAULT_PG_RESTART:
         request(n,
                 f->number % 4 == 0   ? REQUEST_RELOAD
                 : f->number % 4 == 1 ? REQUEST_REINIT
                                      : REQUEST_RESTART,
-                NULL,
-                false);
+                NULL);
         break;
     case FAULT_PG_HANG:
         postgres_hang(n);
         break;
-    case FAULT_KIND_COUNT:
     default:
+        lasting_begin(sim, f);
         break;
     }
 }
@@ -480,7 +482,9 @@ end(struct sim *sim, const struct sim_fault *f)
                f->kind == FAULT_DISK_ERROR) {
         disk(sim, f, false);
     } else if (f->kind == FAULT_PAUSE) {
-        request(&sim->nodes[f->node], REQUEST_RESUME, NULL, false);
+        request(&sim->nodes[f->node], REQUEST_RESUME, NULL);
+    } else {
+        lasting_end(sim, f);
     }
 }
 
@@ -492,7 +496,7 @@ faults_on_event(struct sim *sim, const struct sim_event *e)
 
     if (e->kind == SIM_REDEPLOY) {
         if (sim->is_member[e->node]) { /* the others keep the environment that they had */
-            stop_softly(&sim->nodes[e->node]);
+            faults_stop_softly(&sim->nodes[e->node]);
         }
         if (e->type != 0) {
             sim->is_redeploying = false;
@@ -500,6 +504,10 @@ faults_on_event(struct sim *sim, const struct sim_event *e)
         return;
     }
     if (f->is_left_out) {
+        return;
+    }
+    if (e->kind == SIM_FAULT_END && e->rc != 0) {
+        lasting_watch(sim, e);
         return;
     }
     if (e->kind == SIM_FAULT_END) {
@@ -535,57 +543,8 @@ faults_update(struct sim *sim)
         struct sim_node *n = &sim->nodes[i];
 
         if (n->is_on && core_self(&n->core) != NULL && n->level != LEVEL_HIGHEST) {
-            stop_softly(n);
+            faults_stop_softly(n);
             return;
         }
-    }
-}
-
-/* On the cluster's own timeline, or the only data of a cluster that has none on record yet. */
-static bool
-has_good_data(const struct sim_node *n)
-{
-    return n->config.kind == MEMBER_DATABASE && n->pg.data != PG_DATA_EMPTY &&
-           (n->core.state.sysid == 0 ||
-            n->sim->branches[n->pg.branch].timeline == n->core.state.timeline);
-}
-
-/* Looks for the best data when the declared primary has none, and takes a pause back. */
-void
-faults_operator(struct sim *sim)
-{
-    const struct sim_node *best = NULL;
-    struct sim_node *speaker = NULL;
-
-    for (unsigned i = 0; i < sim->n; i++) {
-        struct sim_node *n = &sim->nodes[i];
-
-        if (!n->is_on || !sim->is_member[i]) {
-            continue;
-        }
-        if (n->core.rule == RULE_TOO_OLD && versions_refuse(n)) { /* as that rule says */
-            stop_softly(n);
-            continue;
-        }
-        if (n->core.raft.leader != 0 && core_self(&n->core) != NULL) {
-            speaker = n;
-        }
-        if (has_good_data(n) && (best == NULL || n->pg.lsn > best->pg.lsn ||
-                                 (n->pg.lsn == best->pg.lsn && n->pg.run > best->pg.run))) {
-            best = n;
-        }
-    }
-    if (speaker == NULL) {
-        return;
-    }
-    if (speaker->core.state.is_paused) {
-        sim_trace(sim, speaker, "the operator lets the cluster go on");
-        request(speaker, REQUEST_RESUME, NULL, false);
-    } else if (best != NULL && sim->live_node < 0 &&
-               (speaker->core.state.declaration.failover == FAILOVER_DECLARED ||
-                speaker->core.state.sysid == 0) &&
-               strcmp(speaker->core.state.declaration.primary, best->address) != 0) {
-        sim_trace(sim, speaker, "the operator declares %s", best->address);
-        request(speaker, REQUEST_DECLARE, best->address, true);
     }
 }

@@ -17,10 +17,38 @@ struct sim *sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed);
 void faults_plan(struct sim *sim, int64_t from, int64_t to);
 void faults_on_event(struct sim *sim, const struct sim_event *e);
 void faults_end(struct sim *sim);
-/* The person who looks after the cluster when the faults are over. */
-void faults_operator(struct sim *sim);
+/* SIGTERM; the agent is started again. */
+void faults_stop_softly(struct sim_node *n);
+/* One primary that all follow, and no change of members under way: one may go and not come back. */
+bool faults_is_whole(struct sim *sim);
 /* Starts one member again that has the earlier program, with the later one. */
 void faults_update(struct sim *sim);
 const char *faults_text(uint8_t kind);
+
+/* ---- lasting.c: faults of PostgreSQL and of whole machines, some of which stay ---- */
+
+void lasting_plan(struct sim *sim, int64_t from, int64_t to);
+void lasting_begin(struct sim *sim, const struct sim_fault *f);
+/* A fault waits for its moment: a SIM_FAULT_END whose `rc` is not 0. */
+void lasting_watch(struct sim *sim, const struct sim_event *e);
+void lasting_end(struct sim *sim, const struct sim_fault *f);
+/* The machines that are gone come back, with their old disks. False if there are none. */
+bool lasting_bring_back(struct sim *sim);
+
+/* ---- operator.c ---- */
+
+struct standing {
+    uint16_t rule;
+    int64_t since;
+};
+
+struct person {
+    struct standing of_cluster;
+    struct standing of_node[SIM_NODES_MAX];
+};
+
+/* Reads the status. Returns a rule that has asked for a person for 30 s, or 0; with `may_act` it has
+ * done what that rule says. */
+uint16_t operator_look(struct sim *sim, struct person *person, bool may_act);
 
 #endif

@@ -4,7 +4,6 @@
  *   sim --seed N [--trace] [--without 3,5]    one history; --trace tells it
  *   sim --seed N --minimise                   leaves out every fault that it does not need
  *   sim --seeds A..B [--faults-ms MS]         many, each in a process of its own
- *   sim --soak SECONDS                        new ones until that much real time has passed
  *   sim --mixed ...                           of two versions side by side (-Dtest_next_level=true)
  */
 #include <errno.h>
@@ -18,16 +17,17 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/core/rules.h"
 #include "base/level.h"
 #include "tests/sim/faults.h"
 
 #define FAULTS_MS 30000
-#define SETTLE_US (60000LL * SIM_MS)
+#define SETTLE_US (62000LL * SIM_MS)
+#define HELPS_MAX 6
 
 struct options {
     uint64_t from;
     uint64_t to;
-    int64_t soak_s;
     int64_t faults_ms;
     bool is_one;
     bool is_trace;
@@ -42,6 +42,9 @@ struct options {
 struct result {
     bool is_done;
     bool is_broken;
+    bool is_helped;  /* by an operator */
+    bool is_waiting; /* for one, who never comes */
+    bool has_fired[SIM_RULES_MAX];
     char broken[400];
     int64_t virtual_us;
     int64_t healed_us;
@@ -65,21 +68,39 @@ is_whole(struct sim *sim, char why[160])
     return true;
 }
 
+/* Where nobody helps, a history may end at a rule that asks for a person, if there is a reason. */
+static bool
+may_need_person(const struct sim *sim, uint16_t rule)
+{
+    return sim->has_lasting_fault || rule == RULE_PAUSED || rule == RULE_LAGS_TOO_MUCH ||
+           rule == RULE_DATA_ELSEWHERE || rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
+}
+
 /* Calm for one second is what counts: a moment of health may be chance. */
 static void
 settle(struct sim *sim, struct result *r)
 {
+    const bool is_helped = sim->seed % 2 != 0 || sim->is_mixed;
     const int64_t begin = sim->now;
+    struct person person = {0};
+    int64_t helped_at = begin;
     int64_t since = 0;
+    unsigned n_helps = 0;
     char why[160] = "";
 
     /* What hangs twice has twice the time. */
-    while (sim->now < begin + SETTLE_US + 3 * sim->hangs_us + 2000 * SIM_MS) {
-        if (!sim_run(sim, sim->now + 100 * SIM_MS)) {
+    while (sim->now < helped_at + SETTLE_US + 3 * sim->hangs_us &&
+           sim_run(sim, sim->now + 100 * SIM_MS)) {
+        const uint16_t rule = operator_look(sim, &person, is_helped);
+
+        if (rule != 0 && !is_helped && may_need_person(sim, rule)) {
+            r->is_waiting = true;
             return;
         }
-        if ((sim->now - begin) / SIM_MS % 5000 < 100) {
-            faults_operator(sim);
+        if ((rule != 0 && is_helped && ++n_helps <= HELPS_MAX) ||
+            (sim->live_node >= 0 && lasting_bring_back(sim))) {
+            helped_at = sim->now;
+            r->is_helped = n_helps != 0;
         }
         if (!is_whole(sim, why)) {
             since = 0;
@@ -92,9 +113,10 @@ settle(struct sim *sim, struct result *r)
     }
     sim_violation(sim,
                   NULL,
-                  "%lld s after the %s the cluster is not whole: %s",
-                  (long long)((SETTLE_US + 3 * sim->hangs_us) / SIM_MS / 1000),
-                  sim->is_updated ? "end of the update" : "last fault",
+                  "not whole after the %s and %u commands of an operator; rule %u: %s",
+                  sim->is_updated ? "update" : "last fault",
+                  n_helps,
+                  person.of_cluster.rule,
                   why);
 }
 
@@ -130,6 +152,7 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
     }
     r->is_broken = sim->is_broken;
     memcpy(r->broken, sim->broken, sizeof r->broken);
+    memcpy(r->has_fired, sim->has_fired, sizeof r->has_fired);
     r->virtual_us = sim->now;
     r->n_acks = sim->n_acks;
     r->n_steps = sim->n_steps;
@@ -181,10 +204,42 @@ seconds(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
+/* What the histories of a run have reached. */
+struct reach {
+    unsigned n_helped;
+    unsigned n_waiting;
+    bool has_fired[SIM_RULES_MAX];
+};
+
+static void
+reach_add(struct reach *reach, const struct result *r)
+{
+    reach->n_helped += r->is_helped;
+    reach->n_waiting += r->is_waiting;
+    for (size_t i = 0; i < SIM_RULES_MAX; i++) {
+        reach->has_fired[i] |= r->has_fired[i];
+    }
+}
+
+static void
+reach_print(const struct reach *reach)
+{
+    printf("%u needed an operator, %u wait for one\nrules that never fired:",
+           reach->n_helped,
+           reach->n_waiting);
+    for (int i = 1; i < SIM_RULES_MAX; i++) {
+        if (rule_is_known(i) && !reach->has_fired[i]) {
+            printf(" %d", i);
+        }
+    }
+    puts("");
+}
+
 static int
 run_many(const struct options *o, struct result *r)
 {
     const double begin = seconds();
+    struct reach reach = {0};
     double virtual_s = 0;
     double healed_s = 0;
     double slowest_s = 0;
@@ -193,13 +248,12 @@ run_many(const struct options *o, struct result *r)
     unsigned n_passed = 0;
     unsigned n_failed = 0;
 
-    for (uint64_t seed = o->from;
-         o->soak_s != 0 ? seconds() - begin < (double)o->soak_s : seed <= o->to;
-         seed++) {
+    for (uint64_t seed = o->from; seed <= o->to; seed++) {
         run_apart(o, seed, r);
         virtual_s += (double)r->virtual_us / 1e6;
         healed_s += (double)r->healed_us / 1e6;
         slowest_s = (double)r->healed_us / 1e6 > slowest_s ? (double)r->healed_us / 1e6 : slowest_s;
+        reach_add(&reach, r);
         n_acks += r->n_acks;
         n_reigns += r->n_reigns;
         n_passed += !r->is_broken;
@@ -229,6 +283,7 @@ run_many(const struct options *o, struct result *r)
            n_reigns,
            healed_s / (n_passed + n_failed),
            slowest_s);
+    reach_print(&reach);
     printf("%u passed, %u failed, 0 skipped\n", n_passed, n_failed);
     return n_failed == 0 ? 0 : 1;
 }
@@ -301,9 +356,6 @@ parse(struct options *o, int argc, char **argv)
         } else if (strcmp(argv[i], "--seeds") == 0 && has_value) {
             o->from = strtoull(argv[++i], &end, 10);
             o->to = strncmp(end, "..", 2) == 0 ? strtoull(end + 2, NULL, 10) : o->from;
-        } else if (strcmp(argv[i], "--soak") == 0 && has_value) {
-            o->soak_s = (int64_t)strtoll(argv[++i], NULL, 10);
-            o->from = (uint64_t)time(NULL) * 1000;
         } else if (strcmp(argv[i], "--faults-ms") == 0 && has_value) {
             o->faults_ms = (int64_t)strtoll(argv[++i], NULL, 10);
         } else if (strcmp(argv[i], "--stop-after") == 0 && has_value) {
@@ -314,7 +366,7 @@ parse(struct options *o, int argc, char **argv)
             return false;
         }
     }
-    return o->is_one || o->to >= o->from || o->soak_s != 0;
+    return o->is_one || o->to >= o->from;
 }
 
 int
@@ -327,7 +379,7 @@ main(int argc, char **argv)
     REQUIRE(r != MAP_FAILED, "there is memory for a test");
     if (!parse(&o, argc, argv)) {
         (void)fputs("usage: sim --seed N [--trace] [--minimise] [--without I,J]\n"
-                    "       sim --seeds A..B | --soak SECONDS [--faults-ms MS] [--stop-after N]\n",
+                    "       sim --seeds A..B [--faults-ms MS] [--stop-after N]\n",
                     stderr);
         return 2;
     }

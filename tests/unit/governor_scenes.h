@@ -465,6 +465,33 @@ lost_and_no_standby_is_fit(struct core *core)
 }
 
 static inline void
+lost_and_all_are_a_timeline_behind(struct core *core)
+{
+    lost(core);
+    core->governor.freeze_reign = core->state.reign;
+    core->governor.freeze_at = mono_ms(SCENE_NOW_MS - 11000);
+    core->state.fork_lsn = status_of(core, N2)->pg.lsn;
+    for (unsigned i = N2; i <= N3; i++) {
+        status_of(core, i)->pg.timeline = 1;
+        status_of(core, i)->pg.lineage = core->state.history[0].lineage;
+    }
+}
+
+static inline void
+lost_with_much_on_its_timeline(struct core *core)
+{
+    lost_and_all_are_a_timeline_behind(core);
+    status_of(core, N1)->pg.lsn += 1U << 30;
+}
+
+static inline void
+lost_and_one_may_still_reach_its_timeline(struct core *core)
+{
+    lost_and_all_are_a_timeline_behind(core);
+    status_of(core, N3)->frozen_reign = 0;
+}
+
+static inline void
 lost_and_one_holds_on(struct core *core)
 {
     lost(core);

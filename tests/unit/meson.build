@@ -14,6 +14,8 @@ unit_tests = {
   'apply': [store_dep],
   'codec': [base_dep],
   'command': [store_dep, golden_dep],
+  'core_accept': [corelab_dep],
+  'core_lapse': [corelab_dep],
   'core_cluster': [corelab_dep],
   'core_promote': [corelab_dep],
   'core_stop': [corelab_dep],

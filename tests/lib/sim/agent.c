@@ -176,6 +176,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         end_soon(n, e->exit.status);
         break;
     case EFFECT_REPLY:
+        sim_trace(n->sim, n, "answers: %s", e->reply.text);
         n->n_replies++;
         n->last_reply_rc = e->reply.rc;
         break;
@@ -278,6 +279,21 @@ on_timer(struct sim_node *n, const struct sim_event *e)
     }
 }
 
+static void
+give_probes(struct sim_node *n)
+{
+    struct event e = {.type = EVENT_PG_PROBE};
+
+    n->probed_at = n->sim->now;
+    e.pg_probe = (struct pg_probe){
+        .kind = PG_PROBE_SERVER, .is_answered = !n->pg.is_hung, .is_done = !n->pg.is_hung};
+    agent_give(n, &e);
+    e.pg_probe = (struct pg_probe){.kind = PG_PROBE_HOST,
+                                   .total_bytes = UINT32_MAX,
+                                   .free_bytes = n->is_disk_low ? 0 : UINT32_MAX};
+    agent_give(n, &e);
+}
+
 /* The look that comes by itself; facts that changed come at once besides. */
 static void
 on_look(struct sim_node *n)
@@ -288,6 +304,9 @@ on_look(struct sim_node *n)
     if (n->pg.run == PG_RUN_UP) {
         sync_facts(n, &e.pg_sync);
         agent_give(n, &e);
+    }
+    if (n->has_canary && n->pg.run == PG_RUN_UP && n->sim->now - n->probed_at >= 1000 * SIM_MS) {
+        give_probes(n);
     }
     agent_push(n, SIM_LOOK, (n->is_watched ? 5 : 100) * SIM_MS, 0);
 }
@@ -486,7 +505,7 @@ agent_boot(struct sim_node *n)
     if (n->sim->is_member[n->self]) { /* the others keep the environment that they had */
         n->config.declaration = n->sim->declaration;
     }
-    if (n->is_on || !n->is_wanted || n->config.declaration.n_members == 0) {
+    if (n->is_on || n->is_gone || !n->is_wanted || n->config.declaration.n_members == 0) {
         free(remembered);
         return;
     }

@@ -277,6 +277,13 @@ open_and_start(struct sim_node *n, const struct effect *e, struct err *err)
         servers[i].is_voter = true;
         memcpy(servers[i].address, e->raft_start.servers[i].address, HA_ADDRESS_MAX);
     }
+    if (e->raft_start.is_recovery) {
+        servers[0].id = e->raft_start.id;
+        memcpy(servers[0].address, n->address, HA_ADDRESS_MAX);
+        oracle_on_force(n);
+        rc = raft_node_recover(n->raft, servers, 1, err);
+        return rc == HA_OK ? raft_node_start(n->raft, err) : rc;
+    }
     if (e->raft_start.is_bootstrap) {
         rc = raft_node_bootstrap(n->raft, servers, e->raft_start.n_servers, err);
         if (rc != HA_OK && rc != HA_EEXIST) {
@@ -291,6 +298,12 @@ network_raft_start(struct sim_node *n, const struct effect *e)
 {
     struct err err = {0};
 
+    if (n->raft != NULL) { /* by force; its timer runs on */
+        const bool is_ticking = n->is_ticking;
+
+        network_raft_end(n, false);
+        n->is_ticking = is_ticking;
+    }
     if (open_and_start(n, e, &err) == HA_OK) {
         return true;
     }

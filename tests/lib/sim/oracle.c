@@ -7,6 +7,32 @@
 
 #include "tests/lib/sim/sim.h"
 
+/* ---- eras ---- */
+
+/* Until it meets the survivor of a force, nothing is guaranteed of it (docs/protocol.md, 7). */
+static bool
+is_left_out(const struct sim_node *n)
+{
+    return n->core.durable.era != n->sim->era;
+}
+
+void
+oracle_on_force(struct sim_node *n)
+{
+    struct sim *sim = n->sim;
+
+    sim->era = n->core.durable.era;
+    memset(sim->entry_at, 0, sizeof sim->entry_at);
+    memset(sim->state_at, 0, sizeof sim->state_at);
+    memset(sim->leader_of, 0, sizeof sim->leader_of);
+    memset(sim->holder_of, 0, sizeof sim->holder_of);
+    memset(sim->last_ack, 0, sizeof sim->last_ack);
+    memset(&sim->record, 0, sizeof sim->record);
+    sim->sync_ack.lsn = 0;
+    sim->acked_reign = 0;
+    n->max_reign = 0;
+}
+
 /* ---- Raft ---- */
 
 static uint64_t
@@ -15,8 +41,12 @@ hash(const void *bytes, size_t len)
     const uint8_t *at = bytes;
     uint64_t h = 0xcbf29ce484222325u;
 
-    for (size_t i = 0; i < len; i++) {
-        h = (h ^ at[i]) * 0x100000001b3u;
+    for (size_t i = 0; i < len; i += sizeof h) {
+        uint64_t word = 0;
+
+        memcpy(&word, at + i, len - i < sizeof word ? len - i : sizeof word);
+        h = (h ^ word) * 0x100000001b3u;
+        h ^= h >> 32;
     }
     return h | 1;
 }
@@ -27,6 +57,9 @@ oracle_on_apply(struct sim_node *n, uint64_t index, const void *bytes, size_t le
     struct sim *sim = n->sim;
     const uint64_t h = hash(bytes, len);
 
+    if (is_left_out(n)) {
+        return;
+    }
     REQUIRE(index < SIM_INDEX_MAX, "the table of entries is large enough");
     if (sim->entry_at[index] != 0 && sim->entry_at[index] != h) {
         sim_violation(sim,
@@ -43,7 +76,7 @@ oracle_on_view(struct sim_node *n, const struct raft_view *view)
     struct sim *sim = n->sim;
     const uint64_t id = n->core.durable.id;
 
-    if (view->role != RAFT_ROLE_LEADER) {
+    if (view->role != RAFT_ROLE_LEADER || is_left_out(n)) {
         return;
     }
     REQUIRE(view->term < SIM_TERMS_MAX, "the table of terms is large enough");
@@ -75,8 +108,11 @@ oracle_on_state(struct sim_node *n, const struct state *state, uint64_t index)
 {
     struct sim *sim = n->sim;
 
-    check_equal(n, state, index);
     versions_on_state(n, state);
+    if (is_left_out(n) || state->era != sim->era) {
+        return;
+    }
+    check_equal(n, state, index);
     REQUIRE(state->reign < SIM_REIGNS_MAX, "the table of reigns is large enough");
     if (state->reign < n->max_reign) {
         sim_violation(sim,
@@ -107,7 +143,7 @@ oracle_on_load(struct sim_node *n, const struct durable *d)
     const struct durable *s = &n->saved;
     const bool has_forgotten = d->id == 0 && d->cluster_id != 0; /* it was removed */
 
-    if (n->has_saved &&
+    if (n->has_saved && d->era == s->era &&
         (d->promised_reign < s->promised_reign || d->opened_reign < s->opened_reign ||
          (d->nonce != s->nonce && !has_forgotten) || d->released_reign < s->released_reign ||
          d->boots < s->boots)) {
@@ -181,6 +217,28 @@ check_pg(struct sim_node *n, const struct effect *e)
     }
 }
 
+/* W, in true time: each promise that a lease rests on outlasts it by the time of a kill. A promotion
+ * would hide an overlap of some hundred ms. */
+static void
+check_promises(struct sim_node *n, const struct effect *e)
+{
+    struct sim *sim = n->sim;
+    const struct lease_question *q = lease_answered(&n->core.lease, &n->core.state, false);
+    const int64_t end = sim_true_at(n, e->lease.deadline.ms) + LEASE_KILL_MS * SIM_MS;
+
+    for (uint32_t k = 0; q != NULL && !sim->has_hidden_pauses && k < q->n_granted; k++) {
+        for (const struct sim_node *g = sim->nodes; g < sim->nodes + sim->n; g++) {
+            const struct promise *p = &g->core.promise;
+
+            if (g->is_on && g->core.durable.id == q->granted[k] &&
+                q->sent_at.ms == e->lease.sent_at.ms && sim_true_at(g, p->until.ms) < end &&
+                sim_true_at(g, p->quiet_until.ms) < end) {
+                sim_violation(sim, n, "S1: its lease outlasts the promise of node%u", g->self + 1U);
+            }
+        }
+    }
+}
+
 void
 oracle_on_effect(struct sim_node *n, const struct effect *e)
 {
@@ -190,6 +248,9 @@ oracle_on_effect(struct sim_node *n, const struct effect *e)
         if (n->saved.opened_reign != e->lease.reign) {
             sim_violation(n->sim, n, "a lease counts before its opening is on disk");
         }
+        check_promises(n, e);
+    } else if (e->type == EFFECT_LOG) {
+        n->sim->has_fired[e->log.rule] = true;
     } else if (e->type == EFFECT_PG) {
         check_pg(n, e);
     } else if (e->type == EFFECT_EXIT && e->exit.status != 0 && !n->is_disk_hurt &&
@@ -218,6 +279,9 @@ oracle_on_ack(struct sim_node *n, uint64_t lsn)
     struct sim *sim = n->sim;
     const uint64_t reign = n->pg.page_reign;
 
+    if (is_left_out(n)) {
+        return;
+    }
     sim->n_acks++;
     if (is_ack_out_of_turn(sim, n, reign)) {
         sim_violation(sim,
@@ -265,7 +329,8 @@ oracle_on_promoted(struct sim_node *n)
     const struct reign_row *row = state_reign(s, s->reign);
     const uint64_t before = s->reign - 1;
 
-    if (!n->is_on || row == NULL || s->reign == 0 || s->holder != n->core.durable.id) {
+    if (!n->is_on || is_left_out(n) || row == NULL || s->reign == 0 ||
+        s->holder != n->core.durable.id) {
         return;
     }
     sim_trace(sim, n, "is promoted to timeline %u", sim->branches[n->pg.branch].timeline);
@@ -282,13 +347,16 @@ oracle_on_promoted(struct sim_node *n)
     }
 }
 
-/* INV-1: an agent that runs ends a primary whose lease ran out. */
+/* INV-1: an agent that runs ends a primary whose lease ran out; at once, unless it may still get
+ * another one. */
 static void
 check_bare(struct sim *sim, struct sim_node *n)
 {
     const bool is_bare = n->pg.run == PG_RUN_UP && !n->pg.is_in_recovery && n->is_on &&
                          n->agent_frozen_until <= sim->now && n->node_frozen_until <= sim->now &&
-                         !postgres_is_live(n) && !n->is_kill_stuck;
+                         !n->is_kill_stuck && !postgres_is_live(n) &&
+                         (sim_local_ms(n) >= n->pg.page_deadline_ms + n->config.lapse_ms ||
+                          n->pg.page_reign != n->core.state.reign);
 
     if (!is_bare) {
         n->bare_since = 0;
@@ -306,7 +374,7 @@ oracle_after_event(struct sim *sim)
 
     for (unsigned i = 0; i < sim->n; i++) {
         check_bare(sim, &sim->nodes[i]);
-        if (!postgres_is_live(&sim->nodes[i])) {
+        if (!postgres_is_live(&sim->nodes[i]) || is_left_out(&sim->nodes[i])) {
             continue;
         }
         if (live >= 0 && !sim->has_hidden_pauses) {

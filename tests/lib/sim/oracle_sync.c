@@ -103,7 +103,7 @@ oracle_on_record(struct sim_node *n, const struct state *s)
         return;
     }
     if (s->sync_epoch == sim->record.sync_epoch + 1 && s->reign == sim->record.reign + 1 &&
-        sim->record.sync_count != 0 && row != NULL) {
+        sim->record.sync_count != 0 && s->sync_count != 0 && row != NULL) {
         check_choice(n, &sim->record, row);
     }
     if (s->reign > sim->record.reign && s->sync_count == 0) {

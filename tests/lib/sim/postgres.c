@@ -130,6 +130,19 @@ lineage_of(const struct sim *sim, int b)
                : lineage_extend(parent, sim->branches[x->parent].timeline, x->fork);
 }
 
+static void
+note_fork(const struct sim *sim, int b, struct pg_facts *f)
+{
+    for (const struct sim_branch *x = &sim->branches[b]; x->parent >= 0;
+         x = &sim->branches[x->parent]) {
+        if (sim->branches[x->parent].timeline != x->timeline) {
+            f->timeline_before = sim->branches[x->parent].timeline;
+            f->fork_lsn = x->fork;
+            return;
+        }
+    }
+}
+
 void
 postgres_facts(const struct sim_node *n, struct pg_facts *f)
 {
@@ -153,8 +166,8 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->lsn = pg->lsn;
     f->replay_lsn = pg->is_in_recovery ? pg->lsn - pg->unreplayed : 0;
     f->is_held = pg->is_held;
-    f->timeline_before = pg->timeline_before;
-    f->fork_lsn = pg->fork_lsn;
+    f->replay = pg->is_paused ? PG_REPLAY_PAUSED : PG_REPLAY_RUNS;
+    note_fork(n->sim, pg->branch, f);
     f->lineage = lineage_of(n->sim, pg->branch);
     f->was_primary = pg->data == PG_DATA_PRIMARY && !pg->is_in_recovery;
     f->is_fresh_copy = pg->is_fresh_copy;
@@ -179,7 +192,8 @@ postgres_set_page(struct sim_node *n, int64_t deadline_ms, uint64_t reign)
     n->pg.page_deadline_ms = deadline_ms;
     n->pg.page_reign = reign;
     if (deadline_ms != 0 && n->sim->has_guardian) {
-        push_of_node(n, SIM_PG_GUARD, sim_true_at(n, deadline_ms) - n->sim->now, 0);
+        push_of_node(
+            n, SIM_PG_GUARD, sim_true_at(n, deadline_ms + n->config.lapse_ms) - n->sim->now, 0);
     }
 }
 
@@ -417,8 +431,7 @@ end_promote(struct sim_node *n)
     const uint32_t timeline = branch_of(n)->timeline;
     const uint32_t number = pg->promote_to > timeline ? pg->promote_to : timeline + 1;
 
-    pg->timeline_before = timeline;
-    pg->fork_lsn = pg->lsn;
+    pg->is_paused = false;
     pg->branch = branch_make(n->sim, number, pg->branch, pg->lsn);
     pg->is_in_recovery = false;
     pg->is_streaming = false;
@@ -505,8 +518,6 @@ end_op(struct sim_node *n)
         pg->checkpoint_lsn = FIRST_LSN;
         pg->is_shut_down = true;
         pg->is_in_recovery = false;
-        pg->fork_lsn = 0;
-        pg->timeline_before = 0;
         break;
     case PG_OP_CLONE:
         return end_clone(n);
@@ -523,7 +534,7 @@ end_op(struct sim_node *n)
         pg->is_in_recovery = pg->op == PG_OP_START_STANDBY;
         pg->is_fresh_copy = false;
         pg->is_shut_down = false;
-        pg->is_held = false;
+        pg->is_held = pg->is_paused = pg->is_hung = false;
         memcpy(pg->upstream, pg->op_from, sizeof pg->upstream);
         start_wheels(n);
         sync_on_start(n);
@@ -582,6 +593,14 @@ write_once(struct sim_node *n)
     }
 }
 
+/* Its fence cuts WAL senders. */
+static bool
+is_in_lapse(const struct sim_node *n)
+{
+    return n->config.lapse_ms != 0 && n->pg.run == PG_RUN_UP && !n->pg.is_in_recovery &&
+           !postgres_is_live(n);
+}
+
 static void
 pull_once(struct sim_node *n)
 {
@@ -595,9 +614,9 @@ pull_once(struct sim_node *n)
         return;
     }
     pg->is_streaming =
-        up != NULL && up != n && sim_is_linked(sim, n->self, up->self) &&
-        sim_is_linked(sim, up->self, n->self) && up->pg.sysid == sysid &&
-        up->node_frozen_until <= sim->now &&
+        up != NULL && up != n && !n->is_stream_cut && !is_in_lapse(up) &&
+        sim_is_linked(sim, n->self, up->self) && sim_is_linked(sim, up->self, n->self) &&
+        up->pg.sysid == sysid && up->node_frozen_until <= sim->now &&
         (up->pg.run == PG_RUN_UP || up->pg.run == PG_RUN_STOPPING) &&
         looks_like_prefix(sim, up->pg.branch, up->pg.lsn, branch_of(n)->timeline, pg->lsn);
     if (pg->is_streaming) {
@@ -640,7 +659,7 @@ postgres_on_event(struct sim_node *n, const struct sim_event *e)
         }
     } else if (e->kind == SIM_PG_GUARD) {
         if (pg->run != PG_RUN_STOPPED && pg->data == PG_DATA_PRIMARY && pg->page_deadline_ms != 0 &&
-            sim_local_ms(n) >= pg->page_deadline_ms) {
+            sim_local_ms(n) >= pg->page_deadline_ms + n->config.lapse_ms) {
             sim_trace(n->sim, n, "the guardian ends PostgreSQL");
             postgres_stop_dirty(n, 0, true);
         }

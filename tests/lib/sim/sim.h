@@ -21,13 +21,14 @@
 #include "tests/lib/fs_mem.h"
 #include "tests/lib/sim_events.h"
 
-#define SIM_NODES_MAX 5
+#define SIM_NODES_MAX 9
 #define SIM_DIR "/state"
 #define SIM_BRANCHES_MAX 4096
-#define SIM_REIGNS_MAX 4096
+#define SIM_REIGNS_MAX 8192
 #define SIM_TERMS_MAX 65536
 #define SIM_INDEX_MAX 65536
 #define SIM_PLAN_MAX 48
+#define SIM_RULES_MAX 1000
 #define SIM_MS 1000 /* virtual time is in microseconds */
 
 enum sim_event_kind {
@@ -103,8 +104,6 @@ struct sim_pg {
     bool is_in_recovery;
     bool is_streaming;
     char upstream[HA_ADDRESS_MAX];
-    uint32_t timeline_before;
-    uint64_t fork_lsn;
     bool is_fresh_copy;
     bool has_old;
     int32_t exit_status;
@@ -122,6 +121,8 @@ struct sim_pg {
     bool is_pulling; /* the two wheels turn */
     bool is_writing;
     bool is_held;        /* replay has paused: a setting is lower than the primary's was */
+    bool is_paused;      /* by a user */
+    bool is_hung;        /* it answers no canary, until it is started again */
     uint64_t unreplayed; /* of the WAL that a standby has */
 };
 
@@ -180,7 +181,12 @@ struct sim_node {
     bool is_kill_stuck;   /* its PostgreSQL does not die, as in a wait for a dead disk */
     bool is_op_hanging;   /* the operation that its PostgreSQL runs, or the next, never ends */
     bool is_start_broken; /* its PostgreSQL does not start, nor initdb end well */
-    int64_t bare_since;   /* its primary runs without a lease, and the agent could end it; 0 = no */
+    bool is_stream_cut;   /* its PostgreSQL reaches no other; its agent does */
+    bool is_disk_low;     /* of its PostgreSQL */
+    bool has_canary;      /* else a test says what is observed of its server */
+    bool is_gone;         /* off until the cluster has a primary without it */
+    int64_t probed_at;
+    int64_t bare_since; /* its primary runs without a lease, and the agent could end it; 0 = no */
     int64_t link_at[SIM_NODES_MAX]; /* when the newest ordered message to each arrives */
 };
 
@@ -210,6 +216,15 @@ enum sim_fault_kind {
     FAULT_PG_RESTART,
     FAULT_MEMBERS,
     FAULT_PG_HANG,
+    /* tests/sim/lasting.c */
+    FAULT_START_BROKEN,
+    FAULT_PG_SICK,
+    FAULT_PG_DISK_LOW,
+    FAULT_REPLAY_STOPS,
+    FAULT_KILL_STUCK,
+    FAULT_STREAM_CUT,
+    FAULT_GONE,
+    FAULT_SUCCESSOR_GONE,
     FAULT_KIND_COUNT,
 };
 
@@ -256,6 +271,7 @@ struct sim {
     unsigned n_disks_lost;
     int64_t hangs_us; /* the longest time that an operation which hung is waited for */
     bool is_redeploying;
+    bool has_lasting_fault; /* one that may need an operator under any policy */
 
     int n_branches;
     struct sim_branch branches[SIM_BRANCHES_MAX];
@@ -266,6 +282,8 @@ struct sim {
     /* What the oracle knows. */
     bool is_broken;
     char broken[400];
+    bool has_fired[SIM_RULES_MAX];
+    uint64_t era; /* all below is of this one */
     uint64_t entry_at[SIM_INDEX_MAX];
     uint64_t state_at[SIM_INDEX_MAX]; /* behind that entry */
     uint8_t level;                    /* in force, as far as anybody has applied */
@@ -378,6 +396,8 @@ void sync_facts(struct sim_node *n, struct pg_sync *out);
 
 /* ---- oracle.c ---- */
 
+/* That member goes on alone: what the others have of the era before does not count any more. */
+void oracle_on_force(struct sim_node *n);
 void oracle_on_apply(struct sim_node *n, uint64_t index, const void *bytes, size_t len);
 void oracle_on_view(struct sim_node *n, const struct raft_view *view);
 void oracle_on_state(struct sim_node *n, const struct state *state, uint64_t index);

@@ -1,0 +1,170 @@
+/* A person who knows only what the status shows, and does what a rule says once it has stood for
+ * 30 s. Machines that are gone are brought back only where the rules name nothing else. */
+#include <string.h>
+
+#include "agent/core/candidate.h"
+#include "agent/core/rejoin.h"
+#include "agent/core/rules.h"
+#include "tests/sim/faults.h"
+
+#define PATIENCE_US (30000LL * SIM_MS)
+
+static bool
+is_due(const struct sim *sim, struct standing *s, uint16_t rule)
+{
+    const bool has_stood = s->rule == rule && sim->now - s->since >= PATIENCE_US;
+
+    if (s->rule != rule || has_stood) {
+        *s = (struct standing){.rule = rule, .since = sim->now};
+    }
+    return has_stood && rule_waits_for_operator(rule);
+}
+
+static void
+type(struct sim_node *at, const char *verb, struct event *e, uint8_t request)
+{
+    sim_trace(at->sim, at, "THE OPERATOR TYPES hactl %s %s", verb, e->request.primary);
+    e->type = EVENT_REQUEST;
+    e->request.token = 1;
+    e->request.type = request;
+    agent_give(at, e);
+}
+
+static struct sim_node *
+find_governor(struct sim *sim)
+{
+    for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
+        if (n->is_on && n->core.raft.is_ready) {
+            return n;
+        }
+    }
+    return NULL;
+}
+
+/* A fit standby before any other, then the newest data. NULL where nobody has any. */
+static struct sim_node *
+find_best(struct sim_node *asked)
+{
+    const struct state *s = &asked->core.state;
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(&asked->core, list);
+    struct sim_node *best = NULL;
+    uint64_t most = 0;
+
+    for (const struct candidate *c = list; c < list + n; c++) {
+        const struct pg_facts *pg =
+            c->is_fresh && !c->status->is_nofailover ? &c->status->pg : NULL;
+        uint64_t rank;
+
+        if (pg == NULL || c->member->kind != MEMBER_DATABASE ||
+            (s->sysid != 0 && rejoin_timeline(s, pg) == 0)) {
+            continue;
+        }
+        rank = (uint64_t)(c->unfit == NULL) << 63 | (uint64_t)c->is_listed << 62 |
+               (uint64_t)rejoin_timeline(s, pg) << 40 | (rejoin_lsn(pg) + 1);
+        if (rank > most) {
+            most = rank;
+            best = sim_node_at(asked->sim, c->member->address);
+        }
+    }
+    return best;
+}
+
+/* The member with the newest log goes on without those that do not answer. */
+static void
+force(struct sim *sim)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    struct sim_node *at = NULL;
+    struct event e = {0};
+    size_t n;
+
+    for (struct sim_node *m = sim->nodes; m < sim->nodes + sim->n; m++) {
+        if (m->is_on && core_self(&m->core) != NULL &&
+            (at == NULL || m->core.state_index > at->core.state_index)) {
+            at = m;
+        }
+    }
+    if (at == NULL || !sim->is_member[at->self] || at->core.state.sysid == 0 ||
+        find_best(at) == NULL) {
+        (void)lasting_bring_back(sim);
+        return;
+    }
+    n = candidates_list(&at->core, list);
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (!c->is_fresh) {
+            memcpy(e.request.dead[e.request.n_dead++], c->member->address, HA_ADDRESS_MAX);
+        }
+    }
+    e.request.is_failover =
+        find_best(at) == at && declaration_may_lead(&at->core.state.declaration, at->address);
+    type(at, e.request.is_failover ? "failover --force" : "recover", &e, REQUEST_RECOVER);
+}
+
+static void
+help_cluster(struct sim_node *governor, uint16_t rule)
+{
+    struct sim_node *best = find_best(governor);
+    struct event e = {.request.is_anew = true, .request.is_forced = true};
+
+    if (rule == RULE_PAUSED) {
+        type(governor, "resume", &e, REQUEST_RESUME);
+    } else if (best == NULL ||
+               !declaration_may_lead(&governor->core.state.declaration, best->address)) {
+        (void)lasting_bring_back(governor->sim);
+    } else if (rule == RULE_NO_STANDBY_FIT || rule == RULE_COMMITS_UNACCOUNTED ||
+               rule == RULE_ONLY_OTHER_TIMELINE) {
+        type(best, "accept --force", &e, REQUEST_ACCEPT);
+    } else {
+        memcpy(e.request.primary, best->address, HA_ADDRESS_MAX);
+        type(governor, "switchover", &e, REQUEST_DECLARE);
+    }
+}
+
+/* False for a rule that waits for something else than this member. */
+static bool
+help_member(struct sim_node *n, bool may_act)
+{
+    const uint16_t rule = n->core.rule;
+
+    if (rule == RULE_TOO_OLD) {
+        if (may_act && versions_refuse(n)) {
+            faults_stop_softly(n);
+        }
+        return true;
+    }
+    if (rule == RULE_PRIMARY_DOES_NOT_START || rule == RULE_STANDBY_DOES_NOT_START ||
+        rule == RULE_INITDB_FAILS) {
+        const bool was_broken = n->is_start_broken;
+
+        n->is_start_broken = was_broken && !may_act;
+        return was_broken;
+    }
+    return false;
+}
+
+uint16_t
+operator_look(struct sim *sim, struct person *person, bool may_act)
+{
+    struct sim_node *governor = find_governor(sim);
+    const uint16_t rule = governor == NULL                 ? RULE_LOG_TAKES_NOTHING
+                          : governor->core.state.is_paused ? RULE_PAUSED
+                                                           : governor->core.governor_rule;
+
+    for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
+        if (is_due(sim, &person->of_node[n->self], n->is_on ? n->core.rule : 0) &&
+            help_member(n, may_act)) {
+            person->of_cluster.since = sim->now;
+            return n->core.rule;
+        }
+    }
+    if (!is_due(sim, &person->of_cluster, rule)) {
+        return 0;
+    }
+    if (may_act && governor == NULL) {
+        force(sim);
+    } else if (may_act) {
+        help_cluster(governor, rule);
+    }
+    return rule;
+}
