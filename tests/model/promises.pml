@@ -11,7 +11,7 @@
  * `run` knows the configurations, and the variants that must fail.
  *
  * Configuration (all have defaults):
- *   N, A, R          members; grants that open a reign; grants that renew
+ *   N, A, R          members (2 to 4); grants that open a reign; grants that renew
  *   REIGNS           how many reigns the log may appoint
  *   L, W             lease and promise, in ticks
  *   SHORT            a second lease length: settings change while the cluster runs
@@ -30,10 +30,10 @@
 #define N 3
 #endif
 #ifndef A
-#define A 2
+#define A (N / 2 + 1) /* lease_open_quorum() */
 #endif
 #ifndef R
-#define R 2
+#define R (N <= 2 -> 1 : N / 2 + 1) /* lease_renew_quorum() */
 #endif
 #ifndef REIGNS
 #define REIGNS 2
@@ -66,7 +66,7 @@
 /* ------------------------------------------------------------ members and quorums */
 
 #define ALL ((1 << N) - 1)
-#define COUNT(set) (((set) & 1) + (((set) >> 1) & 1) + (((set) >> 2) & 1))
+#define COUNT(set) (((set) & 1) + (((set) >> 1) & 1) + (((set) >> 2) & 1) + ((set) >> 3))
 
 #if CHANGES == 0
 #define SET(g) ALL
@@ -113,7 +113,7 @@ typedef member {
     unsigned lease : 3;          /* ticks */
 
     /* The network, as far as it concerns this member's messages. */
-    unsigned grants : 3;         /* who granted the request under way */
+    unsigned grants : N;         /* who granted the request under way */
     unsigned has_repeats : 1;    /* SEQ_REPEATS: these grants are for an earlier boot's seq */
     unsigned sent : 9;           /* EXACT: every {reign, generation} that was ever requested */
     unsigned sent_late : 9;      /* of these, the ones with a seq beyond that of the release */
@@ -160,8 +160,10 @@ byte steady; /* ticks for which all clocks must run true: rates differ by a boun
 /* Options are written once per member, and per reign and generation that a message can name. */
 #if N == 2
 #define PER_MEMBER(option) option(0) option(1)
-#else
+#elif N == 3
 #define PER_MEMBER(option) option(0) option(1) option(2)
+#else
+#define PER_MEMBER(option) option(0) option(1) option(2) option(3)
 #endif
 #if REIGNS == 1
 #define PER_REIGN(option, h) option(h, 1)
@@ -189,16 +191,19 @@ bit S1 = 1;         /* no two members may acknowledge at the same time */
 bit ONE_HOLDER = 1; /* a reign is leased by one member only */
 bit NO_RETURN = 1;  /* after a reign was opened, no older reign is leased again */
 
-#define SERVES(i) (m[i].lease > 0)
 #if N == 2
-#define SERVERS (SERVES(0) + SERVES(1))
-#define IS_NEWEST(r) (m[0].opened <= (r) && m[1].opened <= (r))
-#define OPENERS(r) ((m[0].opened == (r)) + (m[1].opened == (r)))
+#define SUM(term, r) (term(0, r) + term(1, r))
+#elif N == 3
+#define SUM(term, r) (term(0, r) + term(1, r) + term(2, r))
 #else
-#define SERVERS (SERVES(0) + SERVES(1) + SERVES(2))
-#define IS_NEWEST(r) (m[0].opened <= (r) && m[1].opened <= (r) && m[2].opened <= (r))
-#define OPENERS(r) ((m[0].opened == (r)) + (m[1].opened == (r)) + (m[2].opened == (r)))
+#define SUM(term, r) (term(0, r) + term(1, r) + term(2, r) + term(3, r))
 #endif
+#define SERVES(i, r) (m[i].lease > 0)
+#define HAS_OPENED(i, r) (m[i].opened == (r))
+#define HAS_OPENED_NEWER(i, r) (m[i].opened > (r))
+#define SERVERS SUM(SERVES, 0)
+#define IS_NEWEST(r) (SUM(HAS_OPENED_NEWER, r) == 0)
+#define OPENERS(r) SUM(HAS_OPENED, r)
 
 #ifdef REACH
 bit NOT_REACHED = 1;   /* not a claim: shows that the last reign can be leased at all */
@@ -562,8 +567,12 @@ inline clock_run(i, by)
 
 #if N == 2
 #define CLOCKS_RUN(a, b, c) clock_run(0, a); clock_run(1, b)
-#else
+#elif N == 3
 #define CLOCKS_RUN(a, b, c) clock_run(0, a); clock_run(1, b); clock_run(2, c)
+#elif SKEW || CHANGES || defined(TWO_LOGS)
+#error "four members have true clocks, one log and no change of members"
+#else
+#define CLOCKS_RUN(a, b, c) clock_run(0, a); clock_run(1, b); clock_run(2, c); clock_run(3, 1)
 #endif
 
 /* A slow clock matters to a lease, a fast one to a promise; the other way round it only waits. */
