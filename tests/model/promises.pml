@@ -17,6 +17,7 @@
  *   SHORT            a second lease length: settings change while the cluster runs
  *   RESTARTS         how many restarts a run may have; unbounded by default
  *   SKEW             1: in any W ticks one clock may stand still or jump by one tick
+ *   LAPSE            a server outlives its lease, fenced, and may be leased again
  *   TWO_LOGS         two logs name two holders of one reign
  *   CHANGES          how many changes of members the log may hold (sets: see SET)
  *
@@ -111,6 +112,7 @@ typedef member {
 
     /* PostgreSQL: may acknowledge while this is not 0. The guardian keeps it over a restart. */
     unsigned lease : 3;          /* ticks */
+    unsigned server : 2;         /* LAPSE: the reign that it was started under, 0 = none runs */
 
     /* The network, as far as it concerns this member's messages. */
     unsigned grants : N;         /* who granted the request under way */
@@ -190,6 +192,7 @@ byte steady; /* ticks for which all clocks must run true: rates differ by a boun
 bit S1 = 1;         /* no two members may acknowledge at the same time */
 bit ONE_HOLDER = 1; /* a reign is leased by one member only */
 bit NO_RETURN = 1;  /* after a reign was opened, no older reign is leased again */
+bit NOT_STALE = 1;  /* no server acknowledges if another member opened a reign since its start */
 
 #if N == 2
 #define SUM(term, r) (term(0, r) + term(1, r))
@@ -201,11 +204,12 @@ bit NO_RETURN = 1;  /* after a reign was opened, no older reign is leased again 
 #define SERVES(i, r) (m[i].lease > 0)
 #define HAS_OPENED(i, r) (m[i].opened == (r))
 #define HAS_OPENED_NEWER(i, r) (m[i].opened > (r))
+#define HAS_SUCCEEDED(i, h) (i != h && m[i].opened > m[h].server)
 #define SERVERS SUM(SERVES, 0)
 #define IS_NEWEST(r) (SUM(HAS_OPENED_NEWER, r) == 0)
 #define OPENERS(r) SUM(HAS_OPENED, r)
 
-#ifdef REACH
+#if defined(REACH) || defined(REACH_AGAIN)
 bit NOT_REACHED = 1;   /* not a claim: shows that the last reign can be leased at all */
 #endif
 
@@ -229,6 +233,9 @@ inline check_claims(r)
 #define NEWEST(i, h, r) \
     (APPLIED_REIGN(i) == (r) && HOLDER(i, r) == (h) && (r) >= m[i].highest)
 #define IS_HIGHEST(i, h, r) (m[i].highest == (r))
+#elif defined(GRANTS_OLD_REIGN)
+#define NEWEST(i, h, r) (APPLIED_REIGN(i) >= (r) && HOLDER(i, r) == (h))
+#define IS_HIGHEST(i, h, r) (m[i].highest == (r) && m[i].highest_holder == (h))
 #else
 #define NEWEST(i, h, r) \
     ((APPLIED_REIGN(i) == (r) && HOLDER(i, r) == (h) && (r) > m[i].highest) || \
@@ -411,8 +418,45 @@ inline ask_forget(i)
 #endif
 }
 
+/* The server runs, and its fence refuses every write. */
+#define IS_LAPSED(i) (m[i].server > 0 && m[i].lease == 0)
+
+/* A lease starts a server, or lets the one that runs acknowledge again with the data it has. */
+inline server_lease(i)
+{
+#ifdef REACH_AGAIN
+    NOT_REACHED = !(IS_LAPSED(i) && m[i].server < LOG_REIGN(log_length));
+    assert(NOT_REACHED);
+#endif
+    m[i].server = (m[i].server > 0 -> m[i].server : m[i].ask);
+#ifndef ONLY_S1
+    NOT_STALE = (SUM(HAS_SUCCEEDED, i) == 0);
+    assert(NOT_STALE);
+#endif
+}
+
+/* Any other reign ends the server, also one of the same holder. At worst its lease runs on. */
+#ifdef OUTLIVES_ITS_REIGN
+#define MUST_END(i) (!HOLDS(i))
+#else
+#define MUST_END(i) (KNOWN(i) != m[i].server)
+#endif
+
+/* A snapshot skips entries: the member does not see the reigns between. */
+#define LEARNS(i, k) \
+    :: d_step { \
+        m[i].applied < k && k <= log_length -> \
+        m[i].applied = k; \
+        m[i].server = (MUST_END(i) -> 0 : m[i].server); \
+        ask_forget(i); \
+        printf("member %d applies the log up to entry %d\n", i, k) \
+    }
+
 inline lease_begin(i)
 {
+#ifdef LAPSE
+    server_lease(i);
+#endif
     m[i].opened = m[i].ask; /* both on disk before the lease counts */
     m[i].opened_set = LARGER(m[i].opened_set, m[i].ask_set);
 #ifdef DEADLINE_FROM_RECEIPT
@@ -440,6 +484,7 @@ inline release_send(i)
 {
 #ifndef RELEASE_WHILE_ALIVE
     m[i].lease = 0;
+    m[i].server = 0;
 #endif
     m[i].released = KNOWN(i);
     m[i].gave_back = m[i].gave_back | (1 << m[i].released);
@@ -512,17 +557,33 @@ inline restart(i)
 active [N] proctype agent()
 {
     do
+#ifdef LAPSE
+#if CHANGES > 0
+#error "LAPSE takes every entry for an appointment"
+#endif
+    PER_REIGN(LEARNS, _pid)
+    /* The bound may be of any length: nothing forces this step. */
+    :: d_step {
+        IS_LAPSED(_pid) ->
+        m[_pid].server = 0;
+        printf("member %d kills its fenced server\n", _pid)
+    }
+#else
     :: d_step {
         m[_pid].applied < log_length ->
         m[_pid].applied++;
         printf("member %d applies entry %d of the log\n", _pid, m[_pid].applied)
     }
+#endif
     :: d_step { CAN_ASK(_pid) -> ask_send(_pid, L) }
 #ifdef SHORT
     :: d_step { CAN_ASK(_pid) -> ask_send(_pid, SHORT) }
 #endif
     PER_MEMBER(REQUESTS_ARRIVE)
     :: d_step { m[_pid].ask > 0 && ENOUGH(_pid) -> lease_begin(_pid) }
+#ifdef AGAIN_WITHOUT_QUORUM
+    :: d_step { IS_LAPSED(_pid) && m[_pid].grants != 0 -> lease_begin(_pid) }
+#endif
 #ifndef NO_RELEASES
     :: d_step { CAN_RELEASE(_pid) -> release_send(_pid) }
 #endif
