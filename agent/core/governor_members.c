@@ -333,6 +333,18 @@ follow_members(struct core *core, struct effect_list *fx)
     }
 }
 
+/* After a force, new members could open a reign without the survivor's grant while the old holder
+ * still has a lease that rests on it (tests/model: force-outvoted). */
+static bool
+is_bound_by_old_era(const struct core *core)
+{
+    const struct promise *p = &core->promise;
+
+    return core->state.era != 0 && state_count_members(&core->state) == 1 &&
+           (mono_before(core->now, p->quiet_until) ||
+            (p->holder != core->durable.id && mono_before(core->now, p->until)));
+}
+
 /* Members change one at a time, and the next change waits until Raft has taken in the last one: a
  * member that cannot grant yet is missing in every quorum. */
 void
@@ -357,7 +369,7 @@ governor_members(struct core *core, struct effect_list *fx)
         }
         /* Else the holder settles it, when it has leased under the new members; a reign that was
          * given back unopened must be followed by one that opens. */
-    } else if (!s->is_paused && follow_declaration(core, fx)) {
+    } else if (!s->is_paused && !is_bound_by_old_era(core) && follow_declaration(core, fx)) {
         return;
     }
     /* Raft must not wait for the settling where a disk was lost: if it was the holder's, only its

@@ -89,17 +89,18 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
         (void)snprintf(
             amount, sizeof amount, "at least %llu bytes", (unsigned long long)(seen - from));
     }
-    (void)snprintf(text,
-                   LOSS_TEXT_MAX,
-                   "it continues from timeline %u at %X/%X; lost is what it lacks of timeline %u, "
-                   "written by %s: %s of WAL%s",
-                   timeline,
-                   (unsigned)(own >> 32),
-                   (unsigned)own,
-                   s->timeline,
-                   last == NULL ? "the last primary" : last->holder_address,
-                   amount,
-                   s->sync_count != 0 ? ", also synchronous commits" : "");
+    (void)snprintf(
+        text,
+        LOSS_TEXT_MAX,
+        "it continues from timeline %u, at least at %X/%X; lost is what it lacks of timeline %u, "
+        "written by %s: %s of WAL%s",
+        timeline,
+        (unsigned)(own >> 32),
+        (unsigned)own,
+        s->timeline,
+        last == NULL ? "the last primary" : last->holder_address,
+        amount,
+        s->sync_count != 0 ? ", also synchronous commits" : "");
 }
 
 static bool

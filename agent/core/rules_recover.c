@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/candidate.h"
 #include "agent/core/durable.h"
 #include "agent/core/effects.h"
 #include "agent/core/machine.h"
@@ -54,6 +55,29 @@ move(struct core *core, struct effect_list *fx, enum recover_state to)
     }
 }
 
+/* A lease that rests on a dead member's grant must have run out (tests/model: force-too-soon). */
+static int64_t
+silent_ms(const struct core *core)
+{
+    const int64_t promise = promise_length_ms(core->state.declaration.lease_ms);
+
+    return promise > SILENT_MS ? promise : SILENT_MS;
+}
+
+/* They could renew the old holder's lease without this member (tests/model: force-quorum-lives). */
+static bool
+do_enough_others_live(const struct core *core)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+    unsigned n_living = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        n_living += list[i].is_fresh && list[i].member->id != core->durable.id;
+    }
+    return n_living >= lease_renew_quorum((unsigned)n);
+}
+
 static bool
 is_named(const struct event *event, const char *address)
 {
@@ -76,8 +100,9 @@ why_member_hinders(const struct core *core, const struct event *event, const str
                                            : NULL;
     }
     if (is_named(event, m->address)) {
-        return is_it && mono_sub(core->now, p->heard_at) < SILENT_MS ? "is named dead, but is alive"
-                                                                     : NULL;
+        return is_it && mono_sub(core->now, p->heard_at) < silent_ms(core)
+                   ? "is named dead, but is alive"
+                   : NULL;
     }
     if (!is_it || !peer_is_fresh(core, p)) {
         return "does not answer and is not named dead";
@@ -101,7 +126,7 @@ is_refused(const struct core *core, const struct event *event, char text[160])
         why = "it is being forced or stopped already";
     } else if (core->raft.leader != 0) {
         why = "a majority is here: use a declaration instead";
-    } else if (mono_sub(core->now, core->started_at) < SILENT_MS) {
+    } else if (mono_sub(core->now, core->started_at) < silent_ms(core)) {
         why = "this agent started a moment ago: try again in a few seconds";
     } else if (is_failover && core->config.kind != MEMBER_DATABASE) {
         why = "a witness cannot be the primary";
@@ -124,6 +149,10 @@ is_refused(const struct core *core, const struct event *event, char text[160])
         if (state_member_at(s, event->request.dead[i]) == NULL) {
             (void)snprintf(text, 160, "%s is not a member", event->request.dead[i]);
         }
+    }
+    if (text[0] == 0 && do_enough_others_live(core)) {
+        (void)snprintf(
+            text, 160, "a majority answers: wait for its election, then use a declaration");
     }
     return text[0] != 0;
 }

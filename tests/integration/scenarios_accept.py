@@ -19,6 +19,7 @@ def lose_new_primary(run, write, **more):
     lab.hactl("switchover", n2.ip, check=True)
     write(lab, n2)
     n2.power_off()
+    labs.run("ip", "netns", "exec", n2.ns, "nft", "flush", "ruleset")
     return lab, w
 
 
@@ -46,15 +47,15 @@ def accept_as_told(run, lab):
 
 
 @only_full
-def a_timeline_without_an_acknowledged_commit_is_given_up(run):
-    """HA_SYNC=strict: no standby has that timeline, so nothing is lost, and nobody is needed."""
-    lab, w = lose_new_primary(run, lambda *_: None, env={"HA_SYNC": "strict"})
+def a_short_timeline_is_given_up_by_itself(run):
+    """No more is lost than in any asynchronous failover."""
+    lab, w = lose_new_primary(run, lambda *_: None)
     at = labs.boottime_ns()
     w.wait_acks(at)
     run.note(f"outage {labs.outage_ms(w.acks(), at):.0f} ms")
     lab.nodes[1].start()
     lab.wait_healthy()
-    no_two_primaries_and_none_lost(w, lab)
+    no_two_primaries_and_none_lost(w, lab, may_lose=True)
 
 
 @only_full

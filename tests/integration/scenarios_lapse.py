@@ -7,7 +7,7 @@ from harness import check, only_full, scenario
 from scenarios_kill import guardian
 from scenarios_sync import freeze_server
 
-PATIENT = {"HA_LAPSE_MS": "600000", "HA_SICK_MS": "0"}  # however slow this machine is
+PATIENT = {"HA_LAPSE_MS": "600000"}  # however slow this machine is
 SLEEP = "SELECT pg_sleep(3600)"
 
 

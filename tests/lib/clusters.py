@@ -59,7 +59,7 @@ class Run(harness.Place):
             shutil.rmtree(self.dir, ignore_errors=True)
 
 
-def unsettled(status, primary):
+def unsettled(status, primary, has_canary):
     """What is still under way, as far as one agent knows."""
     declared, members, readiness = status["declaration"], status["members"], status["readiness"]
     if status["leader"] != primary.ip or not status["reign"]["is_opened"]:
@@ -73,7 +73,7 @@ def unsettled(status, primary):
     if status["members_generation"] != status["settled_generation"]:
         yield "the members are changing"
     for m in members:
-        if not m["is_fresh"] or m.get("health") == "unknown":
+        if not m["is_fresh"] or (has_canary and m.get("health") == "unknown"):
             yield f"the health of {m['address']} is not known"
         elif m["kind"] == "database" and m["address"] != primary.ip and (
                 m.get("unfit") or not m["is_streaming"]):
@@ -89,7 +89,7 @@ def wait_settled(lab, seconds=120):
     def condition():
         primary = lab.primary()
         left = [f"{n.name}: {what}" for n in lab.nodes if n.init
-                for what in unsettled(n.status(), primary)]
+                for what in unsettled(n.status(), primary, lab.env.get("HA_SICK_MS") != "0")]
         if left:
             raise labs.NoAnswer("; ".join(left))
         return primary

@@ -3,8 +3,8 @@
  *
  * Each era has a log. A force begins one with the survivor as its only member; the others live on
  * in the old era until a status of the new one reaches them, forget their id, and are admitted
- * again. As in the program, requests and grants carry no era, and a member that forgets its id
- * keeps what it promised and opened. Clock rates, releases and old requests are in promises.pml.
+ * again. As in the program, requests and grants carry no era, and a member that returns forgets
+ * what it promised and opened. Clock rates, releases and old requests are in promises.pml.
  *
  * Configuration (all have defaults):
  *   N                machines, 2 to 5; member 0 holds reign 1
@@ -287,7 +287,7 @@ inline recover()
 #define IS_NEWER(e) (e > m[me].era)
 #endif
 
-/* recover_outlived() and durable_forget() */
+/* recover_outlived(), durable_forget() and forget_era() */
 inline outlived()
 {
 #ifndef OUTLIVED_KEEPS_LEASE
@@ -296,11 +296,11 @@ inline outlived()
     restart();
     m[me].id = 0;
     m[me].at = 0;
-#ifdef FORGETS_HIGHEST
+#ifndef KEEPS_HIGHEST
     m[me].highest = 0;
     m[me].highest_holder = 0;
 #endif
-#ifdef FORGETS_OPENED
+#ifndef KEEPS_OPENED
     m[me].opened = 0;
     m[me].opened_set = 0;
 #endif
@@ -342,11 +342,20 @@ inline log_add(e)
         printf("entry of era %d: member %d is appointed to reign %d\n", e, me, LAST(e).reign) \
     }
 
+/* is_bound_by_old_era() */
+#ifdef ADMITS_AT_ONCE
+#define IS_BOUND(j, e) 0
+#else
+#define IS_BOUND(j, e) \
+    (LAST(e).set == 2 && eras[e].joined[j] > 0 && m[j].promise > 0 && m[j].highest_holder != ID(j))
+#endif
+
 /* member_add and join_if_registered(). A forced era begins with generation 2. */
 #define ADMIT(e) \
     :: d_step { \
         m[me].id == 0 && e >= m[me].era && eras[e].length > 0 && eras[e].joined[me] == 0 && \
-            LAST(e).settled == LAST(e).set && LAST(e).set < 2 + ADMITS -> \
+            LAST(e).settled == LAST(e).set && LAST(e).set < 2 + ADMITS && \
+            SUM(IS_BOUND, e) == 0 -> \
         log_add(e); \
         LAST(e).set++; \
         eras[e].joined[me] = LAST(e).set; \

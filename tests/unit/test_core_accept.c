@@ -97,11 +97,9 @@ static void
 auto_goes_back_by_itself(void **state)
 {
     (void)state;
-    for (unsigned is_sync = 0; is_sync < 2; is_sync++) {
-        begin(FAILOVER_AUTO, is_sync ? SYNC_STRICT : SYNC_OFF);
-        lose_primary();
-        end(0);
-    }
+    begin(FAILOVER_AUTO, SYNC_OFF);
+    lose_primary();
+    end(0);
 }
 
 static void

@@ -126,6 +126,14 @@ it_is_refused_while_anything_says_that_it_is_wrong(void **state)
     core.started_at = mono_ms(core.now.ms - 4999);
     assert_refused("started a moment ago");
     begin();
+    core.state.declaration.lease_ms = 10000; /* a grant of the dead may still count */
+    assert_refused("is named dead, but is alive");
+    begin();
+    force.request.n_dead = 0;
+    scene_peer(&core, N1)->heard_at = scene_peer(&core, N2)->heard_at =
+        scene_peer(&core, W)->heard_at = core.now;
+    assert_refused("a majority answers");
+    begin();
     core.config.kind = MEMBER_WITNESS;
     assert_refused("a witness");
     begin();
