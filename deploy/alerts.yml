@@ -64,6 +64,13 @@ groups:
           summary: "commits of {{ $labels.instance }} wait for standbys that do not stream"
           description: "HA_SYNC wants them. Start the standbys that are away: hactl status."
 
+      - alert: HawserLeaseLapsed
+        expr: hawser_rule == 318
+        labels: {severity: warning}
+        annotations:
+          summary: "the lease of {{ $labels.instance }} ran out: it refuses clients"
+          description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
+
       - alert: HawserNotSynchronous
         expr: hawser_rule == 333
         for: 1m

@@ -62,6 +62,12 @@ the answer with the newest reign: an agent that is isolated knows an older one.
 	seconds. If such a member is alive but isolated, it may acknowledge writes until
 	it reaches the others; those writes are lost.
 
+*accept* _NODE_ [*--force*]
+	When the primary is lost, and with it WAL that no other member has: show what is
+	lost by continuing from the data of _NODE_, and exit with 4. With *--force*, declare
+	_NODE_ and wait until writes continue. Newer data that return are rewound. It needs a
+	majority, and is refused while the primary serves.
+
 *plan* _PRIMARY_
 	Show what a switchover to _PRIMARY_ would do, step by step, how long writes would
 	be interrupted and what is at risk. With _pause_ or _resume_ instead,

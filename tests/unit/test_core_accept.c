@@ -140,6 +140,7 @@ only_an_operator_gives_up_synchronous_commits(void **state)
     assert_int_equal(accept_at(2, true), HA_EREFUSED); /* it has no data */
     assert_int_equal(accept_at(0, false), HA_EREFUSED);
     assert_int_equal(governor_rule(), RULE_COMMITS_UNACCOUNTED);
+    assert_int_equal(lab.nodes[0].core.state.timeline, 2);
     assert_int_equal(accept_at(0, true), HA_OK);
     end(0);
 }
