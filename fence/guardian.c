@@ -73,8 +73,8 @@ struct guard {
     int status;
     bool is_over; /* the postmaster was reaped */
     bool is_orphan;
-    bool has_cut;   /* the clients, since the lease was last seen live */
-    uint64_t reign; /* seen live; 0 = none yet */
+    uint64_t cut_for; /* the deadline after which the clients were cut last */
+    uint64_t reign;   /* seen live; 0 = none yet */
     struct lease_view view;
     sigset_t old_mask;
     int signal_fd, timer_fd, parent_fd;
@@ -168,8 +168,7 @@ guard_end(struct guard *g, const char *why)
 static void
 guard_cut(struct guard *g)
 {
-    if (!g->has_cut) {
-        g->has_cut = true;
+    if (lease_view_has_expired_again(&g->view, &g->cut_for)) {
         (void)kill(g->postmaster, LEASE_CUT_SIGNAL);
         proc_tree_signal_children(g->postmaster, LEASE_CUT_SIGNAL);
         say("the lease expired (reign %llu): clients are cut", (unsigned long long)g->reign);
@@ -198,7 +197,6 @@ guard_look_at_lease(struct guard *g)
             say("guards the server under reign %llu", (unsigned long long)g->view.at->reign);
         }
         g->reign = g->view.at->reign;
-        g->has_cut = false;
         guard_wake_in(g, rest < LOOK_EVERY_MS ? rest : LOOK_EVERY_MS);
     } else if (g->reign != 0 && lease_view_is_lapse(&g->view, fault)) {
         guard_cut(g);

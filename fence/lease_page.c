@@ -114,7 +114,7 @@ lease_page_set(struct lease_page *page, struct mono deadline, struct mono sent_a
     const int64_t rest = boot - boot_now;
 
     REQUIRE(page->at != NULL, "the page was created");
-    if (rest <= 0) {
+    if (boot <= 0 || raw_now + rest <= 0) {
         lease_page_revoke(page);
         return;
     }

@@ -42,7 +42,7 @@ int lease_page_create(struct lease_page *page, const char *path, uint64_t reign,
 
 /*
  * The lease is live until `deadline` (t_s + L - m, never measured from the receipt of a grant).
- * `sent_at` is t_s, for people only. A deadline that has passed revokes.
+ * `sent_at` is t_s, for people only. A deadline that has passed is a lease that has expired.
  */
 void lease_page_set(struct lease_page *page, struct mono deadline, struct mono sent_at);
 

@@ -212,6 +212,18 @@ lease_view_is_lapse(const struct lease_view *view, enum lease_fault fault)
 }
 
 bool
+lease_view_has_expired_again(const struct lease_view *view, uint64_t *last)
+{
+    const uint64_t boot = __atomic_load_n(&view->at->valid_until_boot_ns, __ATOMIC_SEQ_CST);
+
+    if (boot == *last || lease_view_check(view, 0) == LEASE_LIVE) {
+        return false;
+    }
+    *last = boot;
+    return true;
+}
+
+bool
 lease_view_is_stale(const struct lease_view *view, const char *path)
 {
     struct stat st;

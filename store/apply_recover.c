@@ -205,7 +205,7 @@ apply_accept(struct state *s, const struct command *c)
         forget_sync(s);
     }
     if (c->accept.is_forced && declaration_may_lead(&s->declaration, m->address)) {
-        declare_survivor(s, m, HA_DECLARED_BY_ACCEPT);
+        declare_survivor(s, m, "hactl accept");
     }
     return HA_OK;
 }

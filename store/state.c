@@ -310,3 +310,9 @@ declaration_fault(const struct declaration *d)
     }
     return "the primary is not one of the members";
 }
+
+bool
+state_is_accepting(const struct state *state)
+{
+    return state->holder == 0 && state->opened_reign != 0 && !state->is_opened;
+}

@@ -24,8 +24,6 @@
 #define HA_LEASE_MS_MAX 60000
 #define HA_LEASE_MS_DEFAULT 2000
 
-#define HA_DECLARED_BY_ACCEPT "hactl accept" /* in state.declared_by */
-
 enum member_kind {
     MEMBER_DATABASE = 0, /* an agent with a PostgreSQL */
     MEMBER_WITNESS = 1,  /* an agent that only votes */
@@ -206,6 +204,9 @@ uint32_t state_next_timeline(const struct state *state);
 
 /* The row of the reign that began that timeline, or NULL. */
 const struct reign_row *state_timeline(const struct state *state, uint32_t timeline);
+
+/* The newest reign is that of an `accept`: nobody was appointed since. */
+bool state_is_accepting(const struct state *state);
 
 /* The history row of a reign, or NULL when it is no longer remembered. */
 const struct reign_row *state_reign(const struct state *state, uint64_t reign);

@@ -9,6 +9,7 @@
 #include "agent/core/rejoin.h"
 #include "base/require.h"
 
+#define SILENT_MS 10000
 #define LONG_MS 60000 /* a machine that is started again is back by then */
 
 static const char OTHER_TIMELINE[] = "it has not reached the newest timeline";
@@ -137,25 +138,6 @@ candidate_has_more(const struct pg_facts *a, const struct pg_facts *b)
     return a->timeline != b->timeline ? a->timeline > b->timeline : a->lsn > b->lsn;
 }
 
-uint64_t
-candidate_lag_beyond_max(const struct core *core,
-                         const struct candidate *best,
-                         const struct candidate *old)
-{
-    const uint64_t max_lag = core->state.declaration.max_lag;
-    /* In a state that only its later version knows it may have run: what it had counts. */
-    const bool was_up = old != NULL && old->status != NULL &&
-                        (old->status->pg.run == PG_RUN_UP || old->status->pg.run == PG_RUN_UNKNOWN);
-    const uint64_t lag = was_up && old->status->pg.lsn > best->status->pg.lsn
-                             ? old->status->pg.lsn - best->status->pg.lsn
-                             : 0;
-
-    if (max_lag != 0 && lag > max_lag && old->status->pg.timeline == best->status->pg.timeline) {
-        return lag;
-    }
-    return 0;
-}
-
 /* True when `a` goes before `b`. Each line decides only when the lines above tie. */
 static bool
 goes_before(const struct core *core, const struct candidate *a, const struct candidate *b)
@@ -242,4 +224,35 @@ candidates_say_lapsed(const struct core *core, const struct candidate *list, siz
         n_lapsed += list[i].is_fresh && list[i].status->lapsed_reign == core->state.reign;
     }
     return n_lapsed >= core_majority(core);
+}
+
+static bool
+is_silent(const struct core *core, const struct member *m)
+{
+    const struct peer_view *p = core_peer(core, m->id);
+
+    return m->id != core->durable.id &&
+           (p == NULL || p->status.id != m->id || mono_sub(core->now, p->heard_at) >= SILENT_MS);
+}
+
+bool
+core_lacks_grants(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *holder = core_peer(core, s->holder);
+    int current = 0; /* those that answer, less those that do not */
+    int settled = 0;
+
+    if (s->reign == 0 || core_has_lease(core) ||
+        (peer_is_fresh(core, holder) && holder->status.lease_left_ms > 0) ||
+        mono_sub(core->now, core->started_at) < SILENT_MS) {
+        return false;
+    }
+    for (const struct member *m = s->members; m < s->members + HA_MEMBER_SLOTS; m++) {
+        const int vote = is_silent(core, m) ? -1 : 1;
+
+        current += member_is_current(m) ? vote : 0;
+        settled += member_was_settled(s, m) ? vote : 0;
+    }
+    return current <= 0 || settled <= 0;
 }

@@ -26,6 +26,10 @@ const struct candidate *candidate_find(const struct candidate *list, size_t n, u
 const struct candidate *
 candidate_declared(const struct core *core, const struct candidate *list, size_t n);
 
+/* The holder has no lease, and so many members have been silent for 10 s that nobody can get one.
+ * While members change, that can be so although Raft has a leader. */
+bool core_lacks_grants(const struct core *core);
+
 /* A majority says that its promise to the holder has run out: then it holds no lease. */
 bool candidates_say_lapsed(const struct core *core, const struct candidate *list, size_t n);
 
@@ -40,12 +44,6 @@ candidate_best(const struct core *core, const struct candidate *list, size_t n);
 /* The same among those that the declaration lists; NULL when none of them is fit. */
 const struct candidate *
 candidate_best_listed(const struct core *core, const struct candidate *list, size_t n);
-
-/* The bytes that `best` lacks of what the old primary (or NULL) last reported, if they are more
- * than HA_MAX_LAG; else 0. */
-uint64_t candidate_lag_beyond_max(const struct core *core,
-                                  const struct candidate *best,
-                                  const struct candidate *old);
 
 /* True when `a` has more WAL than `b`: timeline first, then LSN. */
 bool candidate_has_more(const struct pg_facts *a, const struct pg_facts *b);

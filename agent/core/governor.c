@@ -17,6 +17,7 @@
 #include "agent/core/governor_members.h"
 #include "agent/core/governor_sync.h"
 #include "agent/core/governor_timeline.h"
+#include "agent/core/max_lag.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_rebuild.h"
 #include "base/require.h"
@@ -257,7 +258,7 @@ choose_best(struct core *core,
     const bool is_wanted = core->state.generation > core->governor.freeze_generation &&
                            core->state.generation != core->state.acted_generation &&
                            strcmp(to->member->address, core->state.declaration.primary) == 0;
-    const uint64_t lag = is_wanted ? 0 : candidate_lag_beyond_max(core, best, old);
+    const uint64_t lag = is_wanted ? 0 : max_lag_exceeded_by(core, best, old);
 
     REQUIRE(core->state.sync_count == 0,
             "INV-9: the most WAL decides alone where commits waited for nobody");
@@ -307,12 +308,49 @@ choose_synchronous(struct core *core,
     appoint(core, fx, to, "the primary is gone; this one has every acknowledged write");
 }
 
-/* An operator accepted this member's data: under either policy it gets the time to start. */
+/* The standbys restart after an accept. The member whose data were accepted is waited for. */
 static bool
-is_accepted(const struct state *s, const struct candidate *d)
+awaits_accepted(const struct core *core, const struct candidate *list, size_t n)
 {
-    return d != NULL && d->is_fresh && s->generation != s->acted_generation &&
-           strcmp(s->declared_by, HA_DECLARED_BY_ACCEPT) == 0;
+    const struct state *s = &core->state;
+    const struct member *m = state_member_at(s, s->history[s->n_history - 1].holder_address);
+    const struct candidate *c = m == NULL ? NULL : candidate_find(list, n, m->id);
+
+    return state_is_accepting(s) && c != NULL && c->is_fresh && !candidate_is_frozen(core, c) &&
+           !c->status->is_leaving && !rule_waits_for_operator(c->status->rule) &&
+           (c->status->pg.run != PG_RUN_STOPPED || c->status->rule != RULE_NO_SOURCE ||
+            c->status->reign != s->reign);
+}
+
+static void
+choose(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
+{
+    const struct state *s = &core->state;
+    const struct candidate *d = candidate_declared(core, list, n);
+    const struct candidate *best = candidate_best(core, list, n);
+
+    REQUIRE(core->governor.freeze_reign == s->reign, "the standbys freeze before one is chosen");
+    if (awaits_accepted(core, list, n)) {
+        governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+        return;
+    }
+    if (best == NULL) {
+        governor_go_back(core, fx, list, n);
+        return;
+    }
+    if (!is_frozen(core, list, n) &&
+        mono_sub(core->now, core->governor.freeze_at) < FREEZE_PATIENCE_MS &&
+        core->governor.fetch_member == 0) {
+        governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+        return;
+    }
+    if (s->sync_count != 0) {
+        choose_synchronous(core, fx, list, n, d);
+    } else if (s->declaration.failover == FAILOVER_DECLARED) {
+        choose_declared(core, fx, best, d);
+    } else {
+        choose_best(core, fx, list, n, best);
+    }
 }
 
 /* Before one is chosen the standbys disconnect from the old primary: what they have does not change
@@ -326,7 +364,6 @@ governor_fail_over(struct core *core, struct effect_list *fx)
     const struct candidate *d = candidate_declared(core, list, n);
     const struct candidate *proven = proven_successor(core, list, n);
     const struct candidate *to = candidate_find(list, n, s->handover);
-    const struct candidate *best;
 
     REQUIRE(s->reign != 0 && !s->is_paused,
             "a failover ends a reign of a cluster that is not paused");
@@ -360,24 +397,7 @@ governor_fail_over(struct core *core, struct effect_list *fx)
         core->governor.freeze_at = core->now;
         core->governor.freeze_generation = s->generation;
     }
-    best = candidate_best(core, list, n);
-    if (best == NULL) {
-        governor_go_back(core, fx, list, n);
-        return;
-    }
-    if (!is_frozen(core, list, n) &&
-        mono_sub(core->now, core->governor.freeze_at) < FREEZE_PATIENCE_MS &&
-        core->governor.fetch_member == 0) {
-        governor_explain(core, fx, RULE_FREEZING_STANDBYS);
-        return;
-    }
-    if (s->sync_count != 0) {
-        choose_synchronous(core, fx, list, n, d);
-    } else if (s->declaration.failover == FAILOVER_DECLARED || is_accepted(s, d)) {
-        choose_declared(core, fx, best, d);
-    } else {
-        choose_best(core, fx, list, n, best);
-    }
+    choose(core, fx, list, n);
 }
 
 /* ---- Raft's own leader ---- */
@@ -458,6 +478,11 @@ governor_step(struct core *core, struct effect_list *fx)
     n = candidates_list(core, list);
     if (!core->state.is_paused && is_first_due(core, list, n)) {
         appoint_first(core, fx, list, n);
+        return;
+    }
+    if (core_lacks_grants(core)) {
+        thaw(core);
+        governor_explain(core, fx, RULE_GRANTS_MISSING);
         return;
     }
     if (governor_take_vacancy(core, fx, list, n)) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/effects.h"
+#include "agent/core/max_lag.h"
 #include "agent/core/proposer.h"
 #include "base/require.h"
 
@@ -29,8 +30,7 @@ hand_over(struct core *core, struct effect_list *fx, uint64_t to, const char *ad
 static bool
 is_close(const struct core *core, const struct candidate *holder, const struct candidate *c)
 {
-    const uint64_t max_lag =
-        core->state.declaration.max_lag != 0 ? core->state.declaration.max_lag : 16U << 20;
+    const uint64_t max_lag = max_lag_or_default(core);
 
     return candidate_why_held_up(&c->status->pg) == NULL && c->status->health <= HEALTH_WELL &&
            holder->is_fresh && holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag;

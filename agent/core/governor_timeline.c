@@ -1,13 +1,15 @@
 #include "agent/core/governor_timeline.h"
 
+#include <string.h>
+
 #include "agent/core/effects.h"
 #include "agent/core/governor_sync.h"
+#include "agent/core/max_lag.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rejoin.h"
 #include "base/require.h"
 
-#define PATIENCE_MS 10000    /* a task that is only restarted is back by then */
-#define LOSS_MAX (16U << 20) /* bytes, where HA_MAX_LAG sets no limit */
+#define PATIENCE_MS 10000 /* a task that is only restarted is back by then */
 
 /* The member that answers and has the newest data, running or not, recorded or not. */
 static const struct candidate *
@@ -71,12 +73,17 @@ is_newest_gone(const struct core *core,
                const struct candidate *to)
 {
     const struct state *s = &core->state;
-    const uint64_t most = s->declaration.max_lag != 0 ? s->declaration.max_lag : LOSS_MAX;
-    const uint64_t shared = to->status->pg.lsn < s->fork_lsn ? to->status->pg.lsn : s->fork_lsn;
+    const uint64_t most = max_lag_or_default(core);
+    const uint64_t shared = rejoin_shared_lsn(s, &to->status->pg);
+    const struct reign_row *newest = state_timeline(s, s->timeline);
 
     for (size_t i = 0; i < n; i++) {
         const struct candidate *c = &list[i];
 
+        if (c->is_fresh && newest != NULL &&
+            strcmp(c->member->address, newest->holder_address) == 0) {
+            return false; /* it is back without its data: perhaps its volume is only not mounted */
+        }
         if (c->is_fresh || c->member->kind != MEMBER_DATABASE) {
             continue;
         }

@@ -160,6 +160,7 @@ struct standby {
     uint64_t replay_lsn;        /* as it was seen last */
     struct mono had_wal_at;     /* when it last had WAL left to replay */
     uint64_t frozen_reign;
+    uint64_t started_reign; /* the newest when its server was started */
 };
 
 struct settings {

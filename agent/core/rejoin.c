@@ -185,3 +185,14 @@ rejoin_lsn(const struct pg_facts *pg)
     }
     return pg->min_recovery_lsn > pg->checkpoint_lsn ? pg->min_recovery_lsn : pg->checkpoint_lsn;
 }
+
+uint64_t
+rejoin_shared_lsn(const struct state *s, const struct pg_facts *pg)
+{
+    const uint32_t timeline = rejoin_timeline(s, pg);
+    const bool is_recorded = rejoin_is_of_ledger(s, timeline, pg->lineage);
+    const struct reign_row *next = next_reign(s, is_recorded ? timeline : pg->timeline_before);
+    const uint64_t own = is_recorded ? rejoin_lsn(pg) : pg->fork_lsn;
+
+    return next != NULL && next->fork_lsn < own ? next->fork_lsn : own;
+}

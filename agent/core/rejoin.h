@@ -38,4 +38,7 @@ uint32_t rejoin_timeline(const struct state *state, const struct pg_facts *pg);
 /* How far their WAL reaches at least. */
 uint64_t rejoin_lsn(const struct pg_facts *pg);
 
+/* Up to where their WAL is that of the newest recorded timeline, at most. */
+uint64_t rejoin_shared_lsn(const struct state *state, const struct pg_facts *pg);
+
 #endif

@@ -37,6 +37,15 @@ wrote_on_anothers_timeline(const struct core *core, uint32_t timeline)
            strcmp(row->holder_address, core->config.address) != 0;
 }
 
+static bool
+is_better_one_here(const struct core *core, uint32_t timeline)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+
+    return timeline < core->state.timeline && candidate_best(core, list, n) != NULL;
+}
+
 static const char *
 refusal(const struct core *core, uint32_t timeline)
 {
@@ -61,6 +70,9 @@ refusal(const struct core *core, uint32_t timeline)
     if (core->server.op != PG_OP_NONE || core_is_stopping(core)) {
         return "an operation on its PostgreSQL is under way: try again in a moment";
     }
+    if (is_better_one_here(core, timeline)) {
+        return "a standby on the newest timeline is here and would be rewound: accept that one";
+    }
     if (wrote_on_anothers_timeline(core, timeline)) {
         return "it was started as a primary by hand, without a promotion: save its data with "
                "pg_dump";
@@ -78,11 +90,7 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
                               ? rejoin_lsn(&p->status.pg)
                               : 0;
     const uint64_t own = rejoin_lsn(&core->pg);
-    const bool is_newest = timeline == s->timeline && core->pg.lineage == s->lineage;
-    const uint64_t from = is_newest                ? own
-                          : timeline > s->timeline ? core->pg.fork_lsn
-                          : own < s->fork_lsn      ? own
-                                                   : s->fork_lsn;
+    const uint64_t from = rejoin_shared_lsn(s, &core->pg);
     char amount[48] = "an unknown amount";
 
     if (seen > from) {

@@ -124,7 +124,7 @@ is_refused(const struct core *core, const struct event *event, char text[160])
         why = "this agent belongs to no cluster";
     } else if (core->durable.is_recovering || core_is_stopping(core)) {
         why = "it is being forced or stopped already";
-    } else if (core->raft.leader != 0) {
+    } else if (core->raft.leader != 0 && !core_lacks_grants(core)) {
         why = "a majority is here: use a declaration instead";
     } else if (mono_sub(core->now, core->started_at) < silent_ms(core)) {
         why = "this agent started a moment ago: try again in a few seconds";
@@ -252,7 +252,8 @@ rules_recover(struct core *core, struct effect_list *fx)
         finish(core, fx, HA_OK, "done");
         return;
     }
-    if (core->is_raft_started && !core->is_raft_alone) {
+    if (core->is_raft_started &&
+        (!core->is_raft_alone || core->recover.machine.state == RECOVER_DISK)) {
         start_raft(core, fx);
     } else if (core->raft.is_ready) {
         propose(core, fx);

@@ -44,6 +44,18 @@ due_why(const struct core *core)
                                                       : "its rebuild began earlier";
 }
 
+/* After an accept, the history files of timelines that were given up are removed first. */
+static void
+start(struct core *core, struct effect_list *fx, const char *from)
+{
+    REQUIRE(core->pg.control_timeline <= core->state.timeline,
+            "INV-10: only data of a recorded timeline are started");
+    core->standby.started_reign = core->state.reign;
+    if (effect_pg(core, fx, PG_OP_START_STANDBY, from) && state_is_accepting(&core->state)) {
+        fx->at[fx->n - 1].pg.timeline = core->state.timeline;
+    }
+}
+
 /* Data that are a prefix of the cluster's history stream on. Data that went beyond are rewound or
  * copied. Those of another cluster, and unreadable ones, are left to an operator. */
 static void
@@ -70,7 +82,7 @@ standby_stopped(struct core *core, struct effect_list *fx)
         } else {
             core_explain(core, fx, RULE_STARTING_STANDBY, why);
         }
-        (void)effect_pg(core, fx, PG_OP_START_STANDBY, from == NULL ? "" : from);
+        start(core, fx, from == NULL ? "" : from);
         break;
     case REJOIN_REWIND:
         rebuild_step(core, fx, rejoin_rung_next(core), from, why);
@@ -313,6 +325,14 @@ standby_up(struct core *core, struct effect_list *fx)
         return;
     }
     if (upstream(core) != NULL && rebuild_sees_primary(core) && must_stop(core, fx)) {
+        return;
+    }
+    /* A server that has read the history file of a timeline that was given up would name it as the
+     * parent of its own, and follow no other. */
+    if (state_is_accepting(&core->state) && core->standby.started_reign != core->state.reign &&
+        core->pg.timeline <= core->state.timeline) {
+        core_explain(core, fx, RULE_RESTART_TO_PROMOTE, "later timelines were given up");
+        (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
         return;
     }
     if (d != NULL) {

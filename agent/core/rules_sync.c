@@ -19,6 +19,7 @@
 #include "base/require.h"
 #include "store/sync.h"
 
+#define LOOK_MAX_MS 1000
 #define LOOKS_APPLIED 2 /* the second look began when the rule was in force everywhere */
 
 /* Standbys among those that are waited for that have everything up to there. */
@@ -444,6 +445,19 @@ say_phase(struct core *core, struct effect_list *fx)
     }
 }
 
+/* Those that streamed when the last lease was asked for, or one look before. */
+static void
+excuse_standbys(struct core *core)
+{
+    const int64_t before_ms = (int64_t)core->state.declaration.lease_ms + LOOK_MAX_MS;
+
+    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+        if (mono_sub(core->lease.deadline, core->sync.streamed_at[i]) <= before_ms) {
+            core->sync.streamed_at[i] = core->now;
+        }
+    }
+}
+
 /* The record in the log always covers what PostgreSQL waits for (INV-9): it grows before the server
  * counts on a standby, and shrinks after. */
 void
@@ -484,7 +498,7 @@ rules_sync(struct core *core, struct effect_list *fx)
         return;
     }
     if (!core_has_lease(core)) { /* the fence has cut the standbys: they are not away */
-        core->sync.since = core->now;
+        excuse_standbys(core);
     }
     guard_gate(core, fx);
     say_phase(core, fx);

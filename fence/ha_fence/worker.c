@@ -108,7 +108,7 @@ end_server(enum lease_fault fault)
 void
 ha_fence_worker(Datum arg)
 {
-    bool has_cut = false;
+    uint64_t cut_for = 0;
 
     (void)arg;
     fence_process_begin();
@@ -118,17 +118,14 @@ ha_fence_worker(Datum arg)
 
         if (fence_is_active()) {
             const enum lease_fault fault = fence_look();
+            const struct lease_view view = {.at = fence_page()};
 
             if (fault == LEASE_LIVE) {
-                const struct lease_view view = {.at = fence_page()};
-
                 wait_ms = Min(wait_ms, (long)lease_view_rest_ms(&view));
-                has_cut = false;
             } else if (fence_is_lapse(fault)) {
-                if (!has_cut) {
+                if (lease_view_has_expired_again(&view, &cut_for)) {
                     signal_others(LEASE_CUT_SIGNAL);
                 }
-                has_cut = true;
             } else if (__atomic_load_n(&fence_shared->reign, __ATOMIC_SEQ_CST) != 0) {
                 end_server(fault);
             }

@@ -185,3 +185,15 @@ tests:
             exp_annotations:
               summary: "a waits for an operator"
               description: "hactl explain says what to do."
+
+  - interval: 10s
+    input_series:
+      - {series: 'hawser_rule{scope="s",instance="a"}', values: '331 318+0x10'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserLeaseLapsed
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "the lease of a ran out: it refuses clients"
+              description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."

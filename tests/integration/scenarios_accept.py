@@ -23,6 +23,13 @@ def lose_new_primary(run, write, **more):
     return lab, w
 
 
+def pass_history_on(lab, primary):
+    """As when they had connected, and not received its WAL yet."""
+    for n in lab.nodes:
+        if n is not primary:
+            labs.run("cp", "-a", f"{primary.pgdata}/pg_wal/00000002.history", f"{n.pgdata}/pg_wal")
+
+
 def write_much(lab, primary):
     """More than HA_MAX_LAG, and the other agents know it."""
     primary.sql("CREATE TABLE much AS SELECT generate_series(1, 100000)")
@@ -49,12 +56,13 @@ def accept_as_told(run, lab):
 @only_full
 def a_short_timeline_is_given_up_by_itself(run):
     """No more is lost than in any asynchronous failover."""
-    lab, w = lose_new_primary(run, lambda *_: None)
+    lab, w = lose_new_primary(run, pass_history_on)
     at = labs.boottime_ns()
     w.wait_acks(at)
     run.note(f"outage {labs.outage_ms(w.acks(), at):.0f} ms")
     lab.nodes[1].start()
     lab.wait_healthy()
+    check(not any("did not branch off" in n.log_text() for n in lab.nodes), "a promotion failed")
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
 
 

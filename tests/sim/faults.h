@@ -47,8 +47,8 @@ struct person {
     struct standing of_node[SIM_NODES_MAX];
 };
 
-/* Reads the status. Returns a rule that has asked for a person for 30 s, or 0; with `may_act` it has
- * done what that rule says. */
+/* Reads the status. Returns a rule that has asked for a person for 30 s, or 0; with `may_act` it
+ * has done what that rule says. */
 uint16_t operator_look(struct sim *sim, struct person *person, bool may_act);
 
 #endif

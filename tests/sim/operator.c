@@ -161,7 +161,7 @@ operator_look(struct sim *sim, struct person *person, bool may_act)
     if (!is_due(sim, &person->of_cluster, rule)) {
         return 0;
     }
-    if (may_act && governor == NULL) {
+    if (may_act && (governor == NULL || rule == RULE_GRANTS_MISSING)) {
         force(sim);
     } else if (may_act) {
         help_cluster(governor, rule);

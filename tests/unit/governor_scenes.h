@@ -492,6 +492,13 @@ lost_and_one_may_still_reach_its_timeline(struct core *core)
 }
 
 static inline void
+lost_with_another_and_raft_goes_on(struct core *core)
+{
+    lost(core);
+    scene_peer(core, N1)->heard_at = scene_peer(core, N3)->heard_at = mono_ms(SCENE_NOW_MS - 10000);
+}
+
+static inline void
 lost_and_one_holds_on(struct core *core)
 {
     lost(core);

@@ -102,6 +102,7 @@ static const struct row ROWS[] = {
     {"lost with its timeline", lost_and_all_are_a_timeline_behind, 237, COMMAND_ACCEPT, N2, "back to 1"},
     {"lost with much on its timeline", lost_with_much_on_its_timeline, 238, 0, 0, "10.0.0.2"},
     {"lost, one still replays", lost_and_one_may_still_reach_its_timeline, 238, 0, 0, "10.0.0.2"},
+    {"lost, too few could grant", lost_with_another_and_raft_goes_on, 239, 0, 0, "too few"},
     {"lost, one has not let go", lost_and_one_holds_on, 234, 0, 0, "to disconnect from the old primary"},
     {"lost, one cannot let go", lost_and_one_held_on_too_long, 250, COMMAND_APPOINT, N2, ""},
     {"lost at the start of all", lost_at_the_start_of_all, 240, 0, 0, "for the last primary"},

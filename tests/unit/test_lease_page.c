@@ -105,14 +105,14 @@ a_new_page_is_revoked_and_a_set_one_lives_to_its_deadline(void **state)
 }
 
 static void
-a_deadline_that_has_passed_revokes(void **state)
+a_deadline_that_has_passed_is_an_expired_lease(void **state)
 {
     struct lease_page page = page_new(7);
 
     (void)state;
     lease_page_set(&page, mono_ms(9000), mono_ms(4990));
     lease_page_set(&page, mono_ms(5000), mono_ms(4990));
-    assert_int_equal(look(0), LEASE_REVOKED);
+    assert_int_equal(look(0), LEASE_EXPIRED);
     lease_page_close(&page);
 }
 
@@ -333,7 +333,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_page_is_revoked_and_a_set_one_lives_to_its_deadline),
-        cmocka_unit_test(a_deadline_that_has_passed_revokes),
+        cmocka_unit_test(a_deadline_that_has_passed_is_an_expired_lease),
         cmocka_unit_test(each_of_the_two_deadlines_is_enough_to_end_it),
         cmocka_unit_test(time_that_passes_while_the_deadline_is_set_shortens_the_lease),
         cmocka_unit_test(a_renewal_between_word_and_clock_does_not_revive_this_check),

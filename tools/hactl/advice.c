@@ -241,7 +241,7 @@ advise(const struct view *v, struct advice *out)
     const char *hactl = v->words->hactl;
     const bool is_founded = picture_text(v->picture, "cluster_id")[0] != 0;
 
-    if (is_founded && v->n_here <= v->n_away) {
+    if (is_founded && (v->n_here <= v->n_away || v->rule == RULE_GRANTS_MISSING)) {
         advise_majority(v, out);
         return;
     }

@@ -217,8 +217,8 @@ check_pg(struct sim_node *n, const struct effect *e)
     }
 }
 
-/* W, in true time: each promise that a lease rests on outlasts it by the time of a kill. A promotion
- * would hide an overlap of some hundred ms. */
+/* W, in true time: each promise that a lease rests on outlasts it by the time of a kill.
+ * A promotion would hide an overlap of some hundred ms. */
 static void
 check_promises(struct sim_node *n, const struct effect *e)
 {
