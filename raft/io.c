@@ -6,23 +6,8 @@
 #include <string.h>
 
 #include "raft/compat.h"
+#include "raft/io_disk.h"
 #include "raft/node_internal.h"
-
-/*
- * A write that failed is not reported: libraft's way back from a failed candidacy frees what it
- * must not. The node has stopped instead: from here on nothing is sent, written or told to anybody,
- * so what libraft goes on to do with the term in its memory stays there.
- */
-static int
-write_vote(struct raft_node *node, uint64_t term, uint64_t voted_for, const char *what)
-{
-    struct err err = {0};
-
-    if (!node->is_failed && log_vote_set(node->log, term, voted_for, &err) != HA_OK) {
-        node_fail(node, what, &err);
-    }
-    return 0;
-}
 
 static int
 io_set_term(struct raft_io *io, raft_term term)
@@ -36,7 +21,8 @@ io_set_term(struct raft_io *io, raft_term term)
     }
     guard_set_term(&node->guard, term);
     node->vote = 0;
-    return write_vote(node, term, 0, "write the term");
+    io_disk_vote(node);
+    return 0;
 }
 
 static int
@@ -48,7 +34,8 @@ io_set_vote(struct raft_io *io, raft_id server_id)
         return 0;
     }
     node->vote = server_id;
-    return write_vote(node, node->guard.term, server_id, "write the vote");
+    io_disk_vote(node);
+    return 0;
 }
 
 void
@@ -62,7 +49,7 @@ io_begin_own_term(struct raft_node *node)
     }
     guard_set_term(&node->guard, r->current_term + 1);
     node->vote = r->id;
-    (void)write_vote(node, r->current_term + 1, r->id, "write the term");
+    io_disk_vote(node);
     r->current_term++;
     r->voted_for = r->id;
 }

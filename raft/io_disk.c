@@ -5,7 +5,12 @@
  * on appends, truncations and snapshots reaching the disk in that order, and on
  * an append's callback meaning "synced". A failure is never reported to it as a
  * result: the node stops, and the next start finds what the disk really holds.
+ *
+ * It takes term and vote for synced when it has asked. They are queued like the rest, and
+ * docs/invariants.md, INV-8, says why nobody can tell the difference.
  */
+#include "raft/io_disk.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +26,9 @@ disk_run(struct raft_disk_job *job)
     struct disk_op *op = (struct disk_op *)job;
 
     switch (op->kind) {
+    case DISK_VOTE:
+        op->rc = log_vote_set(op->log, op->term, op->vote, &op->err);
+        break;
     case DISK_APPEND:
         op->rc = log_append(op->log, op->index, op->entries, op->n, &op->err);
         break;
@@ -43,6 +51,8 @@ static const char *
 disk_what(enum disk_kind kind)
 {
     switch (kind) {
+    case DISK_VOTE:
+        return "write term and vote";
     case DISK_APPEND:
         return "append to the log";
     case DISK_TRUNCATE:
@@ -129,11 +139,27 @@ answer_get(struct raft_node *node, struct disk_op *op, int status)
     op->cb.get(op->req, snapshot, snapshot != NULL ? 0 : status);
 }
 
+/* An election's time runs from when its messages leave: a disk that is slower than the time-out
+ * would otherwise end each one before anybody was asked. */
+static void
+answer_vote(struct raft_node *node, int status)
+{
+    ENSURE(node->n_votes_queued > 0, "it was counted when it was queued");
+    node->n_votes_queued--;
+    if (node->n_votes_queued == 0) {
+        node->raft.election_timer_start = (raft_time)node->env->now_ms(node->env);
+        io_finish_waiting(node, status != 0);
+    }
+}
+
 /* Tells libraft; status is 0, or RAFT_CANCELED while closing. */
 static void
 disk_answer(struct raft_node *node, struct disk_op *op, int status)
 {
     switch (op->kind) {
+    case DISK_VOTE:
+        answer_vote(node, status);
+        break;
     case DISK_APPEND:
         /* G2: what an older term's leader asked for does not answer the present one. */
         node->is_mute = op->term != node->guard.term;
@@ -159,8 +185,8 @@ disk_answer(struct raft_node *node, struct disk_op *op, int status)
     }
 }
 
-static void
-disk_next(struct raft_node *node)
+void
+io_disk_next(struct raft_node *node)
 {
     if (node->disk_head != NULL && !node->is_disk_busy && !node->is_failed && !node->is_closing) {
         node->is_disk_busy = true;
@@ -202,7 +228,7 @@ disk_done(struct raft_disk_job *job)
     (void)disk_pop(node);
     disk_answer(node, op, 0);
     disk_free(op);
-    disk_next(node);
+    io_disk_next(node);
     node_poll(node);
 }
 
@@ -236,7 +262,7 @@ disk_new(struct raft_node *node, enum disk_kind kind)
 }
 
 static void
-disk_push(struct raft_node *node, struct disk_op *op)
+disk_queue(struct raft_node *node, struct disk_op *op)
 {
     if (node->disk_tail != NULL) {
         node->disk_tail->next = op;
@@ -244,7 +270,39 @@ disk_push(struct raft_node *node, struct disk_op *op)
         node->disk_head = op;
     }
     node->disk_tail = op;
-    disk_next(node);
+}
+
+static void
+disk_push(struct raft_node *node, struct disk_op *op)
+{
+    disk_queue(node, op);
+    io_disk_next(node);
+}
+
+/*
+ * The write begins with the next turn, so that a term and the vote in it take one sync. No failure
+ * is reported: libraft's way back from a failed candidacy frees what it must not. The node stops
+ * instead, and what libraft goes on to do with the term in its memory stays there.
+ */
+void
+io_disk_vote(struct raft_node *node)
+{
+    struct disk_op *op = node->disk_tail;
+    const bool is_with_worker = node->is_disk_busy && op == node->disk_head;
+
+    /* A vote is never replaced in the queue: the log sees each, and refuses a second one. */
+    if (op == NULL || op->kind != DISK_VOTE || op->vote != 0 || is_with_worker) {
+        op = disk_new(node, DISK_VOTE);
+        if (op == NULL) {
+            node_fail(node, "no memory to write term and vote", NULL);
+            return;
+        }
+        disk_queue(node, op);
+        node->n_votes_queued++;
+    }
+    op->term = node->guard.term;
+    op->vote = node->vote;
+    node->env->wake(node->env);
 }
 
 static int

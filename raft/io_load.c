@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/require.h"
+#include "raft/io_disk.h"
 #include "raft/node_internal.h"
 
 /* The entries in libraft's shape: one block of data, named as the batch of each. */

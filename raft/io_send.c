@@ -4,6 +4,7 @@
  * libraft calls send() in the middle of its work and uses its request afterwards, so a request is
  * completed from node_poll(), never inside.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/peer.h"
@@ -43,6 +44,39 @@ io_finish_sends(struct raft_node *node, bool is_canceled)
         sent->cb(sent->req, is_canceled ? RAFT_CANCELED : sent->status);
         raft_free(sent);
     }
+}
+
+/* The way out for all of Raft's messages: node->out leaves now, or when the disk has the term and
+ * the vote that it may speak of. False: it is lost. */
+static bool
+send_out(struct raft_node *node, const char *to, size_t len)
+{
+    if (node->n_votes_queued == 0) {
+        return node->env->send(node->env, to, (uint8_t)PEER_RAFT, node->out, len);
+    }
+    struct waiting *w = node->n_waiting < WAITING_MAX ? calloc(1, sizeof *w + len) : NULL;
+    if (w == NULL) {
+        return false;
+    }
+    (void)strncpy(w->to, to, sizeof w->to - 1);
+    w->len = len;
+    memcpy(w->bytes, node->out, len);
+    node->waiting[node->n_waiting++] = w;
+    return true;
+}
+
+void
+io_finish_waiting(struct raft_node *node, bool is_canceled)
+{
+    for (uint32_t i = 0; i < node->n_waiting; i++) {
+        struct waiting *w = node->waiting[i];
+
+        if (!is_canceled) {
+            (void)node->env->send(node->env, w->to, (uint8_t)PEER_RAFT, w->bytes, w->len);
+        }
+        free(w);
+    }
+    node->n_waiting = 0;
 }
 
 /* The entry of a server in the marks, or a free one; a stranger's place when all are taken. */
@@ -107,7 +141,7 @@ io_send_commit(struct raft_node *node)
         m.append_entries.leader_commit = r->commit_index;
         const size_t len =
             message_encode(&m, r->id, server->id ^ node->era, node->out, MESSAGE_BYTES_MAX, &n);
-        if (node->env->send(node->env, server->address, (uint8_t)PEER_RAFT, node->out, len)) {
+        if (send_out(node, server->address, len)) {
             mark->told = r->commit_index;
         }
     }
@@ -178,7 +212,7 @@ io_send(struct raft_io *io,
         const size_t len = message_encode(
             &m, node->raft.id, m.server_id ^ node->era, node->out, MESSAGE_BYTES_MAX, &n);
         ENSURE(len > 0, "every message of libraft fits");
-        is_sent = node->env->send(node->env, m.server_address, (uint8_t)PEER_RAFT, node->out, len);
+        is_sent = send_out(node, m.server_address, len);
     }
     if (is_sent && m.type == RAFT_IO_APPEND_ENTRIES) {
         mark_sent(node, m.server_id, &m.append_entries, n);

@@ -11,6 +11,7 @@
 
 #include "agent/net/peer.h"
 #include "base/require.h"
+#include "raft/io_disk.h"
 #include "raft/node_internal.h"
 
 static void
@@ -191,6 +192,9 @@ raft_node_tick(struct raft_node *node)
     }
     if (!node->is_installing) {
         io_begin_own_term(node);
+    }
+    /* Until the term is on disk no election begins, and a single voter does not lead in it. */
+    if (!node->is_installing && node->n_votes_queued == 0) {
         node->tick_cb(&node->io);
     }
     node_poll(node);
@@ -292,6 +296,7 @@ raft_node_turn(struct raft_node *node)
         (void)close_step(node);
         return;
     }
+    io_disk_next(node);
     propose_step(node);
     change_step(node);
     tell(node);

@@ -38,8 +38,10 @@
 #define CATCH_UP_ROUNDS 100
 #define CATCH_UP_ROUND_MS 10000
 #define PROPOSALS_MAX RAFT_SERVERS_MAX
+#define WAITING_MAX 64 /* messages that wait for term and vote; more are lost, as on any network */
 
 enum disk_kind {
+    DISK_VOTE,
     DISK_APPEND,
     DISK_TRUNCATE,
     DISK_SNAPSHOT_PUT,
@@ -52,6 +54,8 @@ struct disk_op {
     struct raft_disk_job job;
     enum disk_kind kind;
     struct log *log;
+    uint64_t term;             /* of the node when libraft asked */
+    uint64_t vote;             /* VOTE */
     uint64_t index;            /* APPEND: of the first entry; TRUNCATE: of the first that goes */
     struct log_entry *entries; /* APPEND; the data belong to libraft until its callback */
     size_t n;
@@ -65,7 +69,6 @@ struct disk_op {
 
     struct raft_node *node;
     struct disk_op *next;
-    uint64_t term;   /* of the node when libraft asked */
     bool is_install; /* PUT: of a leader's snapshot */
     void *req;       /* libraft's request, by kind */
     union {
@@ -82,6 +85,13 @@ struct sent {
     struct raft_io_send *req;
     raft_io_send_cb cb;
     int status;
+};
+
+/* A message that leaves when term and vote are on disk. */
+struct waiting {
+    char to[HA_ADDRESS_MAX];
+    size_t len;
+    uint8_t bytes[];
 };
 
 /* A server as the leader knows it: a notice of a commit goes out behind what was sent last. */
@@ -185,8 +195,9 @@ struct raft_node {
 
     /* Disk. */
     struct log *log;
-    uint64_t vote;       /* on record, in the guard's term; 0 = nobody */
-    uint64_t last_index; /* of the log once all queued work is done */
+    uint64_t vote;           /* given in the guard's term; 0 = nobody */
+    uint32_t n_votes_queued; /* 0 = the disk has that term and that vote */
+    uint64_t last_index;     /* of the log once all queued work is done */
     struct disk_op *disk_head;
     struct disk_op *disk_tail;
     bool is_disk_busy;    /* disk_head is with the env */
@@ -199,6 +210,8 @@ struct raft_node {
     raft_io_recv_cb recv_cb;
     struct sent *sent_head;
     struct sent *sent_tail;
+    struct waiting *waiting[WAITING_MAX];
+    uint32_t n_waiting;
     struct sent_mark marks[RAFT_SERVERS_MAX];
     struct held_result held[RAFT_SERVERS_MAX];
     uint32_t n_held;
@@ -255,6 +268,8 @@ void io_begin_own_term(struct raft_node *node);
 void io_send_init(struct raft_node *node);
 /* Tells libraft of its finished sends. */
 void io_finish_sends(struct raft_node *node, bool is_canceled);
+/* Term and vote are on disk, or never will be: what waited for them is sent, or dropped. */
+void io_finish_waiting(struct raft_node *node, bool is_canceled);
 /* The commit index to all followers that have the entry, without waiting for a heartbeat. */
 void io_send_commit(struct raft_node *node);
 /* A follower has stored the log up to there. */
@@ -271,14 +286,6 @@ void io_release_held(struct raft_node *node);
 bool sender_is_plausible(struct raft_node *node, struct raft_message *m, const char *from);
 /* "FROM sent WHY", once a minute at most, with the count of all that were refused. */
 void sender_complain(struct raft_node *node, const char *event, const char *from, const char *why);
-
-/* io_disk.c */
-void io_disk_init(struct raft_node *node);
-/* Closing: everything that waits is canceled. Nothing is with the env any more. */
-void io_disk_cancel(struct raft_node *node);
-/* In libraft's shape and memory. NULL: damaged, or out of memory. */
-struct raft_snapshot *io_snapshot_to_raft(const struct log_snapshot *from);
-void io_snapshot_free(struct raft_snapshot *snapshot);
 
 /* io_load.c */
 void io_load_init(struct raft_node *node);

@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "base/require.h"
 #include "raft/message.h"
+#include "raft/node_internal.h"
 
 #define ELECTION_MS 300
 #define HEARTBEAT_MS 50
@@ -214,10 +215,10 @@ alone_on(struct fs_mem *disk, struct err *err)
 }
 
 static void
-start_again(struct alone *a, enum beginning beginning)
+start_again(struct alone *a, enum beginning beginning, enum fs_mem_loss loss)
 {
     stop(a);
-    fs_mem_restart(a->disk, FS_MEM_LOSE_ALL);
+    fs_mem_restart(a->disk, loss);
     a->applied = 0;
     a->n_applied = 0;
     a->has_failed = false;
@@ -227,19 +228,31 @@ start_again(struct alone *a, enum beginning beginning)
 void
 alone_restart(struct alone *a)
 {
-    start_again(a, AGAIN);
+    start_again(a, AGAIN, FS_MEM_LOSE_ALL);
+}
+
+void
+alone_restart_with(struct alone *a, enum fs_mem_loss loss)
+{
+    start_again(a, AGAIN, loss);
 }
 
 void
 alone_recover(struct alone *a)
 {
-    start_again(a, RECOVERED);
+    start_again(a, RECOVERED, FS_MEM_LOSE_ALL);
+}
+
+static bool
+is_job_slow(const struct alone *a)
+{
+    return a->node->disk_head->kind == DISK_VOTE ? a->is_vote_slow : a->is_disk_slow;
 }
 
 void
 alone_settle(struct alone *a)
 {
-    while (a->is_turn_due || (a->job != NULL && !a->is_disk_slow)) {
+    while (a->is_turn_due || (a->job != NULL && !is_job_slow(a))) {
         if (a->is_turn_due) {
             a->is_turn_due = false;
             raft_node_turn(a->node);

@@ -27,7 +27,8 @@ struct alone {
     struct fs_mem *disk;
     struct raft_node *node;
     struct raft_disk_job *job;
-    bool is_disk_slow; /* jobs wait for alone_disk() */
+    bool is_disk_slow; /* jobs on entries and snapshots wait for alone_disk() */
+    bool is_vote_slow; /* those on term and vote do */
     bool is_turn_due;
     int64_t now;
     unsigned tick_ms;
@@ -55,6 +56,7 @@ void alone_disk(struct alone *a);
 void alone_wait(struct alone *a, int64_t ms);
 /* Power off, disk as it was synced, and up again. */
 void alone_restart(struct alone *a);
+void alone_restart_with(struct alone *a, enum fs_mem_loss loss);
 
 /* The same, with a forced configuration of this member alone before it is up. */
 void alone_recover(struct alone *a);

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/net/peer.h"
 #include "raft/node_internal.h"
+#include "store/log_internal.h"
 #include "tests/lib/chance.h"
 
 #define ELECTION_MS 300
@@ -118,7 +120,13 @@ env_send(struct raft_env *env, const char *to, uint8_t type, const void *body, s
     struct sim_node *from = env->impl;
     struct sim *sim = from->sim;
     struct sim_node *peer = node_at(sim, to);
+    const struct raft *r = &from->node->raft;
+    const struct log *log = from->node->log;
 
+    if (type == PEER_RAFT &&
+        (log->vote_term != r->current_term || log->voted_for != r->voted_for)) {
+        sim_die(sim, "%s sends before its term and its vote are on disk", from->address);
+    }
     if (peer == NULL || peer->node == NULL || sim->is_cut[from->self][peer->self]) {
         /* A cut is noticed now and then. */
         return peer != NULL && sim_below(sim, 2) == 0;

@@ -6,7 +6,7 @@
  * overtaken; links are cut; power goes in the middle of a disk operation. One seed, one run.
  *
  * Checked at every step, by abort() with the seed in the text: all nodes apply the same command at
- * the same index; a term has one leader.
+ * the same index; a term has one leader; who sends has its term and its vote on disk.
  */
 #ifndef HA_TESTS_LIB_RAFT_SIM_H
 #define HA_TESTS_LIB_RAFT_SIM_H

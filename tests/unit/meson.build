@@ -83,6 +83,7 @@ unit_tests = {
   'raft_level': [raft_alone_dep],
   'raft_sender': [raft_alone_dep],
   'raft_versions': [raft_alone_dep],
+  'raft_vote': [raft_alone_dep],
   'self': [shell_dep],
   'snapshot': [store_dep],
   'state_check': [store_dep],

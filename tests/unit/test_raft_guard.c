@@ -167,8 +167,10 @@ late_append_does_not_answer_the_next_leader(void **unused)
                        NULL);
     alone_forget_sent(a);
     alone_disk(a);
-    assert_false(alone_last_sent(a, 3, RAFT_IO_APPEND_ENTRIES_RESULT, &m));
-    assert_false(alone_last_sent(a, 2, RAFT_IO_APPEND_ENTRIES_RESULT, &m));
+    /* The only answer is that to the heartbeat, which has waited for its term. */
+    assert_int_equal(a->n_sent, 1);
+    assert_true(alone_last_sent(a, 3, RAFT_IO_APPEND_ENTRIES_RESULT, &m));
+    assert_int_equal(m.append_entries_result.last_log_index, 1);
     alone_free(a);
 }
 
