@@ -90,6 +90,14 @@ groups:
           summary: "the server of {{ $labels.instance }} needs an operator: rule {{ $value }}"
           description: "Data, disk, start or copy: hactl explain says which, docs/rules.md what to do."
 
+      - alert: HawserStateDiskLow
+        expr: hawser_state_disk_low == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "the disk of HA_STATE_DIR of {{ $labels.instance }} is nearly full"
+          description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
+
       - alert: HawserNotReady
         expr: max by (scope) (hawser_ready) == 0 and max by (scope) (hawser_members) > 2
         for: 2m

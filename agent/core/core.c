@@ -30,6 +30,7 @@
 #include "agent/core/rules_restart.h"
 #include "agent/core/rules_restored.h"
 #include "agent/core/rules_sick.h"
+#include "agent/core/rules_state_disk.h"
 #include "agent/core/rules_stop.h"
 #include "agent/core/rules_sync.h"
 #include "agent/core/rules_vacate.h"
@@ -332,6 +333,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         if (core->pg.run == PG_RUN_UP) {
             health_note(&core->health, &event->pg_probe, core->config.disk_reserve, core->now);
         }
+        break;
+    case EVENT_STATE_DISK:
+        state_disk_on_space(core, fx, event);
         break;
     case EVENT_TICK:
     case EVENT_TYPE_COUNT:

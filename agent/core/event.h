@@ -33,6 +33,8 @@ enum event_type {
     EVENT_GATEWAY,   /* a session with one ended */
     EVENT_PG_SYNC,   /* whom PostgreSQL waits for, and who streams from it */
     EVENT_PG_PROBE,  /* the canary has an outcome, or the server's host was looked at */
+    /* The free space of the state directory was measured. */
+    EVENT_STATE_DISK,
     EVENT_TYPE_COUNT,
 };
 
@@ -96,6 +98,10 @@ struct event {
         struct gateway_facts gateway;
         struct pg_probe pg_probe;
         struct pg_sync pg_sync;
+        struct {
+            uint64_t free_bytes;
+            uint64_t total_bytes;
+        } state_disk;
     };
 };
 

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #define LOOKS_IN_A_ROW 2 /* a single look may meet a moment between two states */
-#define FORECAST_S 3     /* so soon full at the present pace is low */
 
 void
 health_reset(struct health *h)
@@ -26,32 +25,10 @@ note_server(struct health *h, const struct pg_probe *p, struct mono now)
     }
 }
 
-static uint64_t
-fill_per_s(const struct health *h, const struct pg_probe *p, struct mono now)
-{
-    const int64_t for_ms = mono_sub(now, h->host_at);
-
-    if (h->host_at.ms == 0 || for_ms <= 0 || p->free_bytes >= h->host.free_bytes) {
-        return 0;
-    }
-    return (h->host.free_bytes - p->free_bytes) * 1000 / (uint64_t)for_ms;
-}
-
-/* Low until thrice the room is there again: a border is crossed once, and the ballast's room that
- * was given back is no recovery. */
-static bool
-is_low(const struct health *h, const struct pg_probe *p, uint64_t reserve)
-{
-    const uint64_t wanted = (h->is_low ? 3 * reserve : reserve) + FORECAST_S * h->fill_per_s;
-
-    return reserve != 0 && p->total_bytes != 0 && p->free_bytes < wanted;
-}
-
 static void
 note_host(struct health *h, const struct pg_probe *p, uint64_t reserve, struct mono now)
 {
-    h->fill_per_s = fill_per_s(h, p, now);
-    h->is_low = is_low(h, p, reserve);
+    space_note(&h->space, p->free_bytes, p->total_bytes != 0 ? reserve : 0, now);
     h->host = *p;
     h->host_at = now;
     h->n_gone = p->is_data_gone ? h->n_gone + 1 : 0;
@@ -118,7 +95,7 @@ health_judge(const struct health *h, int64_t limit_ms, struct mono now)
         (h->host.is_postmaster_stopped && is_silent(h->running_at, limit_ms, now))) {
         return HEALTH_HUNG;
     }
-    if (h->is_low) {
+    if (h->space.is_low) {
         return HEALTH_DISK_LOW;
     }
     if (is_silent(h->host_at, limit_ms, now)) {
@@ -183,7 +160,7 @@ health_why(const struct health *h, uint8_t verdict, struct mono now, char *out, 
                        size,
                        "its disk has %llu MB left and fills by %llu MB/s",
                        (unsigned long long)(h->host.free_bytes >> 20),
-                       (unsigned long long)(h->fill_per_s >> 20));
+                       (unsigned long long)(h->space.fill_per_s >> 20));
         break;
     case HEALTH_DISK_SILENT:
         (void)snprintf(out, size, "its file system does not answer");

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "agent/core/pg_probe.h"
+#include "agent/core/space.h"
 #include "base/mono.h"
 
 enum health_verdict {
@@ -40,8 +41,7 @@ struct health {
     struct mono tried_new_at; /* a new session was tried and not answered, first after session_at */
     unsigned n_gone;          /* looks in a row */
     unsigned n_read_only;
-    bool is_low;
-    uint64_t fill_per_s; /* bytes, between the last two looks */
+    struct space space;
     struct pg_probe server;
     struct pg_probe host;
 };

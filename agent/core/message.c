@@ -155,6 +155,7 @@ put_status(struct codec_writer *w, const struct status *s)
     codec_put_u8(w, s->level);
     codec_put_bool(w, s->is_quiet);
     codec_put_u64(w, s->vacated_lsn);
+    codec_put_bool(w, s->is_state_disk_low);
 }
 
 static void
@@ -204,6 +205,7 @@ get_status(struct codec_reader *r, struct status *s)
     s->level = codec_get_u8(r);
     s->is_quiet = codec_has_more(r) && codec_get_bool(r);
     s->vacated_lsn = codec_has_more(r) ? codec_get_u64(r) : 0;
+    s->is_state_disk_low = codec_has_more(r) && codec_get_bool(r);
 }
 
 size_t

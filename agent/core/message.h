@@ -110,6 +110,7 @@ struct status {
     /* It has released `reign` for good after a clean stop at this record, and cannot use the log
      * to say so (docs/versions.md); not said: 0 = it has not. */
     uint64_t vacated_lsn;
+    bool is_state_disk_low; /* rule 152; not said: false */
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */

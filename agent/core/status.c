@@ -104,6 +104,7 @@ fill(const struct core *core, struct status *st)
     st->n_stuck = core->health.host.n_stuck;
     st->commit_us = core->health.server.took_us;
     st->disk_free = core->health.host.free_bytes;
+    st->is_state_disk_low = core->state_disk.is_low;
     st->rule = core->rule;
     (void)snprintf(st->why, sizeof st->why, "%s", core->why);
     st->pg = core->pg;

@@ -122,6 +122,9 @@ struct core {
     struct sync_part sync;
     struct stop stop;
     struct restored restored;
+
+    struct space state_disk; /* space.c */
+
     bool is_exiting; /* effects.c */
 
     struct status status;  /* the own one, as last sent: status.c */

@@ -180,6 +180,16 @@ put_hawser(struct page *page, const struct picture *p)
           "hawser_sync_overridden",
           "1 if this primary's commits do not wait as HA_SYNC says: somebody changed its settings.",
           core->sync.phase == SYNC_PHASE_FOREIGN || core->sync.phase == SYNC_PHASE_UNASKED);
+    gauge(page,
+          "hawser_state_disk_low",
+          "1 if the disk of HA_STATE_DIR is nearly full.",
+          core->state_disk.is_low);
+    if (core->state_disk.at.ms != 0) {
+        gauge(page,
+              "hawser_state_disk_free_bytes",
+              "Free space on the disk of HA_STATE_DIR.",
+              core->state_disk.free_bytes);
+    }
     for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
         n_unknown += core->peers[i].n_unknown;
     }

@@ -220,6 +220,9 @@ member_json(const struct picture *p, const struct picture_member *m)
         put_postgres(o, m);
         put_health(o, st);
     }
+    if (st->is_state_disk_low) {
+        put_bool(o, "is_state_disk_low", true);
+    }
     put_int(o, "lease_left_ms", st->lease_left_ms);
     put_bool(o, "is_closed", st->is_closed || st->pg.lacks_snapshot);
     put_text(o, "raft_role", raft_role_text(st->raft_role));

@@ -76,8 +76,11 @@ struct agent {
     uint64_t cache_index;
     struct state persist_cache; /* the copy that the pool works on */
     uint64_t persist_cache_index;
-    bool is_cache_busy;
+    bool is_cache_busy; /* cache_work writes the state, or measures the space */
     bool is_cache_due;
+    uv_timer_t space_timer;
+    uint64_t space_free_bytes;  /* the pool's result */
+    uint64_t space_total_bytes; /* 0 = not known */
 
     bool is_stepping; /* an event that comes meanwhile is queued */
     struct queued_event *first;
@@ -121,6 +124,9 @@ void agent_follow_members(struct agent *agent);
 
 void agent_persist(struct agent *agent, const struct durable *record);
 void agent_remember_state(struct agent *agent, const struct state *state, uint64_t index);
+
+/* EVENT_STATE_DISK once a second from now on. */
+void agent_watch_space(struct agent *agent);
 
 /* ---- web.c ---- */
 

@@ -254,6 +254,7 @@ open_world(struct agent *agent, struct err *err)
     }
     if (rc == HA_OK) {
         agent_follow_members(agent);
+        agent_watch_space(agent);
     }
     return rc;
 }

@@ -1,11 +1,16 @@
 /*
  * What the disk keeps for the core: the durable record (synced, the core waits
  * for it) and the last applied state (a memory). Both are written in the thread
- * pool, for a slow disk must not cost the primary its lease.
+ * pool, for a slow disk must not cost the primary its lease. Its free space is
+ * measured there, too.
  */
+#include <sys/statvfs.h>
+
 #include "agent/shell/agent.h"
 #include "agent/shell/log.h"
 #include "store/durable.h"
+
+#define SPACE_EVERY_MS 1000
 
 static void
 persist_in_pool(uv_work_t *work)
@@ -79,4 +84,55 @@ agent_remember_state(struct agent *agent, const struct state *state, uint64_t in
     if (!agent->is_cache_busy) {
         cache_start(agent);
     }
+}
+
+static void
+measure_in_pool(uv_work_t *work)
+{
+    struct agent *agent = work->data;
+    struct statvfs fs;
+
+    agent->space_total_bytes = 0;
+    if (statvfs(agent->config.state_dir, &fs) == 0) {
+        agent->space_free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+        agent->space_total_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
+    }
+}
+
+static void
+measured(uv_work_t *work, int status)
+{
+    struct agent *agent = work->data;
+    struct event e = {.type = EVENT_STATE_DISK};
+
+    e.state_disk.free_bytes = agent->space_free_bytes;
+    e.state_disk.total_bytes = agent->space_total_bytes;
+    cached(work, status);
+    if (status == 0 && e.state_disk.total_bytes != 0 && !agent->is_ending) {
+        agent_event(agent, &e);
+    }
+}
+
+/* It takes turns with the writing of the state: a disk that hangs gets no further thread of the
+ * pool, which has four. */
+static void
+on_space_timer(uv_timer_t *timer)
+{
+    struct agent *agent = timer->data;
+
+    if (agent->is_cache_busy || agent->is_ending) {
+        return;
+    }
+    agent->is_cache_busy = true;
+    agent->cache_work.data = agent;
+    REQUIRE(uv_queue_work(&agent->loop, &agent->cache_work, measure_in_pool, measured) == 0,
+            "the pool takes work");
+}
+
+void
+agent_watch_space(struct agent *agent)
+{
+    REQUIRE(uv_timer_init(&agent->loop, &agent->space_timer) == 0, "a timer can be made");
+    agent->space_timer.data = agent;
+    (void)uv_timer_start(&agent->space_timer, on_space_timer, SPACE_EVERY_MS, SPACE_EVERY_MS);
 }

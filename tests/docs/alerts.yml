@@ -31,6 +31,20 @@ tests:
       - {eval_time: 70m, alertname: HawserLogLost}
       - {eval_time: 70m, alertname: HawserNothingGuaranteed}
 
+  - name: the state disk of one member fills
+    interval: 15s
+    input_series:
+      - {series: 'hawser_state_disk_low{scope="s",instance="a"}', values: '0 1+0x10'}
+      - {series: 'hawser_state_disk_low{scope="s",instance="b"}', values: '0+0x11'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserStateDiskLow
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "the disk of HA_STATE_DIR of a is nearly full"
+              description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
+
   - name: nobody takes writes, an agent is silent, the others miss it
     interval: 15s
     input_series:

@@ -155,6 +155,39 @@ without_a_healthy_standby_it_is_an_alarm_and_nothing_more(void **state)
     end();
 }
 
+/* What another member hears of the primary's state disk when that has been so for a while. */
+static bool
+is_state_disk_low(uint64_t free_mb, uint64_t total_mb)
+{
+    for (int i = 0; i < 5; i++) {
+        struct event e = {.type = EVENT_STATE_DISK, .state_disk = {free_mb << 20, total_mb << 20}};
+
+        agent_give(&lab.nodes[0], &e);
+        run(1000);
+    }
+    const struct peer_view *peer = core_peer(&lab.nodes[1].core, lab.nodes[0].core.durable.id);
+    return peer != NULL && peer->status.is_state_disk_low;
+}
+
+static void
+a_low_state_disk_is_a_warning_and_nothing_more(void **state)
+{
+    (void)state;
+    begin(FAILOVER_AUTO);
+    const struct status before = lab.nodes[0].core.status;
+    assert_false(is_state_disk_low(64, 4096));
+    assert_true(is_state_disk_low(63, 4096));
+    assert_true(is_state_disk_low(191, 4096));
+    assert_int_equal(lab.nodes[0].core.status.rule, before.rule);
+    assert_int_equal(lab.nodes[0].core.status.reign, before.reign);
+    assert_int_equal(lab.nodes[0].core.status.health, HEALTH_WELL);
+    assert_false(is_state_disk_low(192, 4096));
+    /* A disk that is smaller than the reserve. */
+    assert_true(is_state_disk_low(7, 32));
+    assert_false(is_state_disk_low(30, 32));
+    end();
+}
+
 static void
 a_low_disk_hands_over_cleanly(void **state)
 {
@@ -270,6 +303,7 @@ main(void)
         cmocka_unit_test(what_was_planned_does_not_hide_a_hung_server),
         cmocka_unit_test(an_agent_with_a_hung_server_can_be_stopped),
         cmocka_unit_test(a_low_disk_hands_over_cleanly),
+        cmocka_unit_test(a_low_state_disk_is_a_warning_and_nothing_more),
         cmocka_unit_test(the_reign_does_not_come_back_to_a_sick_member),
         cmocka_unit_test(a_server_that_cannot_be_killed_lets_the_lease_run_out),
     };

@@ -89,7 +89,8 @@ a_status(void)
                        .level_highest = 1,
                        .level = 1,
                        .is_quiet = true,
-                       .vacated_lsn = 27};
+                       .vacated_lsn = 27,
+                       .is_state_disk_low = true};
 
     s.pg = (struct pg_facts){.run = PG_RUN_STARTING,
                              .data = PG_DATA_STANDBY,
@@ -197,6 +198,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.has_only_member_slots = false;
             m.status.is_quiet = false;
             m.status.vacated_lsn = 0;
+            m.status.is_state_disk_low = false;
         }
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);

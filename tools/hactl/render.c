@@ -216,6 +216,13 @@ print_sick(const json_t *members, FILE *to)
         if (health[0] != 0 && strcmp(health, "well") != 0 && strcmp(health, "unknown") != 0) {
             (void)fprintf(to, "Sick: %s: %s\n", picture_word(m, "name"), health);
         }
+        if (picture_bool(m, "is_state_disk_low")) {
+            (void)fprintf(to,
+                          "State disk low: %s: its agent ends when the disk of HA_STATE_DIR is "
+                          "full; free space there (rule %d)\n",
+                          picture_word(m, "name"),
+                          RULE_STATE_DISK_LOW);
+        }
         if (picture_int(m, "rule") == RULE_CANNOT_COPY) {
             (void)fprintf(to,
                           "Cannot be rebuilt: %s: %s (its log says how to fix it)\n",

@@ -1,0 +1,26 @@
+/*
+ * space.h - is a disk about to be full? One judgement for PGDATA and for the state directory.
+ *
+ * Clock:  passed in.
+ * Memory: plain data.
+ * Errors: none; every input is a valid input.
+ */
+#ifndef HA_CORE_SPACE_H
+#define HA_CORE_SPACE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/mono.h"
+
+struct space {
+    struct mono at; /* of the newest observation; {0} = none yet */
+    uint64_t free_bytes;
+    uint64_t fill_per_s; /* bytes, between the last two observations */
+    bool is_low;
+};
+
+/* Takes an observation. `reserve` = bytes that should stay free, 0 = not watched. */
+void space_note(struct space *space, uint64_t free_bytes, uint64_t reserve, struct mono now);
+
+#endif
