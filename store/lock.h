@@ -17,7 +17,7 @@
  * Opens (creates) PATH and takes the lock, trying for at most wait_ms (it blocks; call it before
  * the event loop runs). *fd stays open without O_CLOEXEC being set: who spawns decides. HA_EBUSY
  * when somebody else holds it to the end; the text names the path and, as far as known, the
- * holder's process id.
+ * holder's process id. PATH may be a directory.
  */
 int lock_take(const char *path, int64_t wait_ms, int *fd, struct err *err) HA_MUST_CHECK;
 

@@ -26,6 +26,10 @@ postgres_on_facts(struct core *core, struct effect_list *fx, const struct pg_fac
 {
     const uint8_t run = core->pg.run;
 
+    if (core->server.op == PG_OP_CLONE && facts->data == PG_DATA_EMPTY &&
+        core->pg.data != PG_DATA_EMPTY) {
+        core_explain(core, fx, RULE_NO_ROOM_FOR_BOTH);
+    }
     core->pg = *facts;
     if (facts->run == PG_RUN_STOPPED) {
         server_on_stopped(core);

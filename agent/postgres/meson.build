@@ -1,4 +1,5 @@
 pg_lib = static_library('pg',
+  'pg_adopt.c',
   'pg_ask.c',
   'pg_canary.c',
   'pg_child.c',

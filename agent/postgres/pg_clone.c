@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_control.h"
 #include "agent/postgres/pg_data.h"
 #include "agent/postgres/pg_file.h"
@@ -43,6 +44,8 @@ struct pg_clone {
     struct pg_survey *survey;
     char data[PG_PATH_MAX];
     char slot[PG_SLOT_NAME_MAX];
+    char wal[PG_PATH_MAX]; /* --waldir; "" = pg_wal is no link here */
+    struct err obstacle;   /* what pg_basebackup has met, that a person must change */
     uint64_t source_sysid;
     bool has_slot;
     size_t n_maps;
@@ -109,6 +112,10 @@ on_copied(struct postgres *pg, int status)
     char tail[PG_TEXT_MAX - 128];
     struct err err = {0};
 
+    if (pg->clone->obstacle.code != HA_OK) {
+        pg_op_finish_err(pg, &pg->clone->obstacle);
+        return;
+    }
     if (status != 0) {
         pg_log_tail(pg, tail, sizeof tail);
         pg_op_finish(pg, HA_EFAILED, "pg_basebackup ended with %d: %s", status, tail);
@@ -120,6 +127,41 @@ on_copied(struct postgres *pg, int status)
 }
 
 /* --- pg_basebackup --- */
+
+/* A base backup skips a link with a warning, and ends well: the copy would stream, and lack those
+ * tables. The source may speak any language, so any warning about such a path counts. */
+static void
+on_line(struct postgres *pg, const char *line)
+{
+    static const char *const NEEDED[] = {
+        "base", "global", "pg_commit_ts", "pg_logical", "pg_multixact", "pg_twophase", "pg_xact"};
+    const char *path = strstr(line, "./");
+    const char *name = path == NULL ? "" : path + 2;
+    const int len = (int)strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEF0123456789_-./");
+    const bool is_error = strncmp(line, "pg_basebackup:", strlen("pg_basebackup:")) == 0;
+
+    pg_source_progress(pg, line);
+    if (pg->clone == NULL || path == NULL) {
+        return;
+    }
+    if (is_error && strstr(line, "Permission denied") != NULL) {
+        pg_survey_name_unreadable(pg->op.from, line, &pg->clone->obstacle);
+    }
+    for (size_t i = 0; !is_error && i < HA_COUNT_OF(NEEDED); i++) {
+        const size_t n = strlen(NEEDED[i]);
+
+        if (strncmp(name, NEEDED[i], n) == 0 && (name[n] == '/' || (int)n == len)) {
+            (void)err_set(&pg->clone->obstacle,
+                          HA_EREFUSED,
+                          "%s cannot send %.*s; if it is a link, put its target in its place: %s",
+                          pg->op.from,
+                          len,
+                          name,
+                          line);
+            pg_child_kill(pg->tool.child);
+        }
+    }
+}
 
 static int
 copy_begin(struct postgres *pg, struct err *err)
@@ -147,6 +189,10 @@ copy_begin(struct postgres *pg, struct err *err)
     }
     argv[n++] = "-d";
     argv[n++] = info.data;
+    if (clone->wal[0] != '\0') {
+        argv[n++] = "--waldir";
+        argv[n++] = clone->wal;
+    }
     if (clone->has_slot) {
         argv[n++] = "-S";
         argv[n++] = clone->slot;
@@ -174,7 +220,7 @@ copy_begin(struct postgres *pg, struct err *err)
            clone->has_slot ? "its slot for this member keeps the WAL" : "no slot used");
     rc = pg_tool_run(pg, argv, NULL, on_copied, err);
     if (rc == HA_OK) {
-        pg_tool_listen(pg, pg_source_progress);
+        pg_tool_listen(pg, on_line);
     }
     pg_text_free(&info);
     return rc;
@@ -225,6 +271,20 @@ map_add(struct postgres *pg, const char *location, uint32_t tag, struct err *err
     return rc;
 }
 
+/* WAL that has a disk of its own stays there. */
+static int
+place_wal(struct postgres *pg, uint32_t tag, struct err *err)
+{
+    char data[PG_PATH_MAX];
+    char link[PG_PATH_MAX];
+
+    pg_side_effective(pg, data);
+    if (!pg_tblspc_wal_link(data, link) || link[0] != '/') {
+        return HA_OK;
+    }
+    return pg_tblspc_side(pg, link, tag, pg->clone->wal, err);
+}
+
 /* One row for each tablespace, and a first one for the slot. */
 static int
 take_catalog(struct postgres *pg, const struct pg_answer *answer, struct err *err)
@@ -249,7 +309,7 @@ take_catalog(struct postgres *pg, const struct pg_answer *answer, struct err *er
             return err->code;
         }
     }
-    return HA_OK;
+    return place_wal(pg, tag + 1, err);
 }
 
 /* What each disk must have free. False when the source does not tell all of it: nothing is removed
@@ -275,8 +335,14 @@ take_sizes(const struct postgres *pg, const struct pg_answer *answer, struct pg_
         pg_room_add(need, path, bytes + bytes / 16); /* it may grow meanwhile */
         all += bytes;
     }
-    pg_side_dir(pg, path);
-    pg_room_add(need, path, all / 10 + WAL_SPARE); /* what is written while all of it is copied */
+    /* What is written meanwhile. A disk for WAL alone need not have a tenth of the data's size. */
+    if (pg->clone->wal[0] != '\0') {
+        pg_tblspc_base(pg->clone->wal, path);
+        pg_room_add(need, path, WAL_SPARE);
+    } else {
+        pg_side_dir(pg, path);
+        pg_room_add(need, path, all / 10 + WAL_SPARE);
+    }
     return answer->rc == HA_OK && answer->n_rows > 0;
 }
 

@@ -1,9 +1,12 @@
 #include "agent/postgres/pg_dirs.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <grp.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agent/postgres/pg_file.h"
@@ -113,5 +116,65 @@ pg_dirs_close_data(struct postgres *pg)
                "path_permissions",
                "%s was open to other users: closed",
                pg->config.pgdata);
+    }
+}
+
+int
+pg_dirs_check_above(const struct postgres *pg, struct err *err)
+{
+    char path[PG_PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s", pg->config.pgdata);
+    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        /* An access list may allow what the mode does not; an agent that is not root has passed. */
+        if (geteuid() == 0 && access(path, F_OK) == 0 && !pg_dirs_may_access(pg, path, X_OK) &&
+            getxattr(path, "system.posix_acl_access", NULL, 0) <= 0) {
+            return err_set(err, HA_EREFUSED, "no way to PGDATA: chmod a+x %s", path);
+        }
+        *slash = '/';
+    }
+    return HA_OK;
+}
+
+int
+pg_dirs_check_leftovers(struct postgres *pg, bool is_standby, struct err *err)
+{
+    char path[PG_PATH_MAX + 32];
+
+    /* Each start writes it anew, and fails if it belongs to another user. */
+    (void)snprintf(path, sizeof path, "%s/postmaster.opts", pg->config.pgdata);
+    (void)unlink(path);
+    /* A standby ignores it, and a promotion leaves it there. A primary would recover from the
+     * archive to a timeline that is on no record; but whoever put it there may have meant that. */
+    (void)snprintf(path, sizeof path, "%s/recovery.signal", pg->config.pgdata);
+    if (is_standby && unlink(path) == 0) {
+        pg_log(pg, LOG_LEVEL_INFO, "leftover", "%s removed", path);
+    } else if (!is_standby && access(path, F_OK) == 0) {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "if it is left over: rm $PGDATA/recovery.signal; "
+                       "else finish that recovery without the agent first");
+    }
+    return HA_OK;
+}
+
+void
+pg_dirs_remove_unwritable(const struct postgres *pg, const char *data)
+{
+    char path[PG_PATH_MAX + 300];
+    const struct dirent *entry;
+    struct stat st;
+    DIR *dir = opendir(data);
+
+    while (dir != NULL && (entry = readdir(dir)) != NULL) {
+        (void)snprintf(path, sizeof path, "%s/%s", data, entry->d_name);
+        if (lstat(path, &st) == 0 && S_ISREG(st.st_mode) && !pg_dirs_may_access(pg, path, W_OK) &&
+            strcmp(entry->d_name, "PG_VERSION") != 0) {
+            (void)unlink(path);
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
     }
 }

@@ -22,4 +22,14 @@ bool pg_dirs_may_access(const struct postgres *pg, const char *path, int mode);
  * does. */
 void pg_dirs_close_data(struct postgres *pg);
 
+/* HA_EREFUSED: PostgreSQL's user cannot pass a directory above PGDATA. */
+int pg_dirs_check_above(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/* Before a start: files in PGDATA that would hinder it are removed, or refused by their name. */
+int pg_dirs_check_leftovers(struct postgres *pg, bool is_standby, struct err *err) HA_MUST_CHECK;
+
+/* pg_rewind overwrites or removes the files at the top of a data directory, and gives up halfway at
+ * one that it may not write. Those go beforehand. */
+void pg_dirs_remove_unwritable(const struct postgres *pg, const char *data);
+
 #endif

@@ -212,7 +212,8 @@ remove_entry(const char *path, const struct stat *st, int type, struct FTW *ftw)
     (void)st;
     (void)type;
     (void)ftw;
-    return remove(path) == 0 || errno == ENOENT ? 0 : -1;
+    (void)remove(path);
+    return 0;
 }
 
 void

@@ -130,6 +130,8 @@ ask_next(struct postgres *pg, struct err *err)
     const char *const argv[] = {program,
                                 "-D",
                                 pg->config.pgdata,
+                                pg->owned.config_option,
+                                pg->owned.data_option,
                                 "-C",
                                 at < PG_LEAST_COUNT ? SETTINGS[at].name : "wal_level",
                                 NULL};

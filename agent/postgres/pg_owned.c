@@ -12,10 +12,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_adopt.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_parts.h"
+#include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_state.h"
@@ -206,9 +208,38 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
 int
 pg_owned_adapt(struct postgres *pg, const char *pgdata, struct err *err)
 {
-    const int rc = put_include(pg, pgdata, err);
+    const bool is_left = pg->owned.is_wrapped && strcmp(pgdata, pg->config.pgdata) == 0;
+    const int rc = is_left ? HA_OK : put_include(pg, pgdata, err);
 
     return rc == HA_OK ? pg_owned_scrub(pg, pgdata, err) : rc;
+}
+
+int
+pg_owned_prepare(struct postgres *pg, struct err *err)
+{
+    struct pg_owned *o = &pg->owned;
+    char conf[PG_PATH_MAX + 32];
+    char wrapper[PG_PATH_MAX + 32];
+    struct pg_text text = {0};
+
+    pg_adopt_read(pg);
+    (void)snprintf(conf, sizeof conf, "%s/postgresql.conf", pg->config.pgdata);
+    (void)snprintf(wrapper, sizeof wrapper, "%s/postgresql.both.conf", pg->config.state_dir);
+    o->is_wrapped = pg_place_is_mounted_file(pg->config.pgdata, "postgresql.conf");
+    (void)snprintf(o->config_option,
+                   sizeof o->config_option,
+                   "--config_file=%s",
+                   o->is_wrapped ? wrapper : conf);
+    (void)snprintf(o->data_option, sizeof o->data_option, "--data_directory=%s", pg->config.pgdata);
+    if (!o->is_wrapped) {
+        return HA_OK;
+    }
+    pg_text_add(&text, "include ");
+    pg_text_add_conf(&text, conf);
+    pg_text_add(&text, "\ninclude ");
+    pg_text_add_conf(&text, pg->paths.settings);
+    pg_text_add(&text, "\n");
+    return pg_file_put(pg, wrapper, &text, err);
 }
 
 void

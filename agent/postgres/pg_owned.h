@@ -2,13 +2,16 @@
  * pg_owned.h - has the agent's settings count, whatever else is written in a data directory.
  *
  * postgresql.conf ends with a line that includes the agent's file, and settings that the agent owns
- * are taken out of postgresql.auto.conf, which would win over it.
+ * are taken out of postgresql.auto.conf, which would win over it. A postgresql.conf that is mounted
+ * cannot be changed: then the server starts with a file that includes first it, then the agent's.
  */
 #ifndef HA_POSTGRES_PG_OWNED_H
 #define HA_POSTGRES_PG_OWNED_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/postgres/pg_limits.h"
 #include "base/err.h"
 
 struct postgres;
@@ -23,7 +26,14 @@ struct pg_file_mark {
 
 struct pg_owned {
     struct pg_file_mark judged[2]; /* postgresql.conf, postgresql.auto.conf: as looked at last */
+    bool is_wrapped;               /* postgresql.conf is mounted */
+    /* For the command line of `postgres`: a file from elsewhere may name another data directory. */
+    char config_option[PG_PATH_MAX + 64];
+    char data_option[PG_PATH_MAX + 64];
 };
+
+/* First of all before `postgres` runs on PGDATA: looks at its configuration files. */
+int pg_owned_prepare(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /* Include line and auto.conf of a data directory. */
 int pg_owned_adapt(struct postgres *pg, const char *pgdata, struct err *err) HA_MUST_CHECK;

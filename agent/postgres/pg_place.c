@@ -118,7 +118,42 @@ pg_place_next_mount(FILE *mountinfo, char out[PATH_MAX])
 }
 
 bool
-pg_place_has_mount(const struct postgres *pg, char *out, size_t size)
+pg_place_is_mount(const char *path)
+{
+    char mount[PATH_MAX];
+    char real[PATH_MAX];
+    bool is_found = false;
+    FILE *f = realpath(path, real) == NULL ? NULL : fopen("/proc/self/mountinfo", "re");
+
+    while (f != NULL && !is_found && pg_place_next_mount(f, mount)) {
+        is_found = strcmp(mount, real) == 0;
+    }
+    if (f != NULL) {
+        (void)fclose(f);
+    }
+    return is_found;
+}
+
+static bool
+is_file(const char *path)
+{
+    struct stat st;
+
+    return lstat(path, &st) == 0 && S_ISREG(st.st_mode);
+}
+
+bool
+pg_place_is_mounted_file(const char *dir, const char *name)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    return is_file(path) && pg_place_is_mount(path);
+}
+
+/* Below PGDATA: a file at its top, or anything else. */
+static bool
+find_mount(const struct postgres *pg, bool is_top_file, char *out, size_t size)
 {
     char mount[PATH_MAX];
     char real[PATH_MAX];
@@ -127,7 +162,8 @@ pg_place_has_mount(const struct postgres *pg, char *out, size_t size)
         realpath(pg->config.pgdata, real) == NULL ? NULL : fopen("/proc/self/mountinfo", "re");
 
     while (f != NULL && !is_found && pg_place_next_mount(f, mount)) {
-        is_found = strcmp(mount, real) != 0 && pg_place_is_in(mount, real);
+        is_found = strcmp(mount, real) != 0 && pg_place_is_in(mount, real) &&
+                   is_top_file == (strrchr(mount, '/') == mount + strlen(real) && is_file(mount));
     }
     if (f != NULL) {
         (void)fclose(f);
@@ -136,4 +172,18 @@ pg_place_has_mount(const struct postgres *pg, char *out, size_t size)
         (void)snprintf(out, size, "%s", mount);
     }
     return is_found;
+}
+
+bool
+pg_place_has_mount(const struct postgres *pg, char *out, size_t size)
+{
+    return find_mount(pg, false, out, size);
+}
+
+bool
+pg_place_has_mounted_file(const struct postgres *pg)
+{
+    char mount[PATH_MAX];
+
+    return find_mount(pg, true, mount, sizeof mount);
 }

@@ -37,7 +37,14 @@ const char *pg_place_conflict(const struct postgres *pg, const char *location);
 /* The next mount point that /proc/self/mountinfo names; false at its end. */
 bool pg_place_next_mount(FILE *mountinfo, char out[PATH_MAX]);
 
-/* The first mount point below PGDATA, which no rename takes along; false when there is none. */
+bool pg_place_is_mount(const char *path);
+
+/* A file that is mounted at the top of PGDATA, as a Docker config is, stays where it is when the
+ * data around it are replaced. */
+bool pg_place_is_mounted_file(const char *dir, const char *name);
+bool pg_place_has_mounted_file(const struct postgres *pg);
+
+/* The first other mount point below PGDATA; false when there is none. */
 bool pg_place_has_mount(const struct postgres *pg, char *out, size_t size);
 
 #endif

@@ -78,15 +78,24 @@ pg_postmaster_on_gone(struct postgres *pg, void (*gone)(struct postgres *pg, int
 
 /* --- its start --- */
 
+/* The WAL receiver ends with it. A client's text comes with another severity, in quotes, or in a
+ * further line behind a tab. In another language it takes the long way: 30 s unstreamed. */
+static bool
+says_wal_is_gone(const char *line)
+{
+    const char *fatal = strstr(line, "FATAL:  ");
+
+    return line[0] != '\t' && fatal != NULL && strstr(line, ":  ") == fatal + strlen("FATAL") &&
+           strchr(fatal, '"') == NULL && strstr(fatal, "requested WAL segment") != NULL &&
+           strstr(fatal, "has already been removed") != NULL;
+}
+
 static void
 on_line(void *data, const char *line)
 {
     struct postgres *pg = data;
 
-    /* Said by the WAL receiver. In another language it takes the long way: 30 s unstreamed. */
-    if (!pg->facts.misses_wal && pg->facts.is_in_recovery &&
-        strstr(line, "requested WAL segment") != NULL &&
-        strstr(line, "has already been removed") != NULL) {
+    if (!pg->facts.misses_wal && pg->facts.is_in_recovery && says_wal_is_gone(line)) {
         pg_report_misses_wal(pg);
     }
     pg_log_forward(pg, line);

@@ -16,6 +16,7 @@
 
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_data.h"
+#include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
@@ -189,6 +190,7 @@ on_tried(struct postgres *pg, int status)
     pg_side_old_data(pg, data);
     if (rc == HA_OK) {
         pg_report_data(pg, PG_DATA_TORN);
+        pg_dirs_remove_unwritable(pg, data);
         rc = rewind_run(pg, data, false, on_rewound, &err);
     }
     if (rc != HA_OK) {
@@ -224,9 +226,19 @@ static int
 recover(struct postgres *pg, struct err *err)
 {
     char program[PG_PATH_MAX + 32];
-    const char *const argv[] = {program, "--single", "-D", pg->config.pgdata, "template1", NULL};
-    int rc = pg_settings_write(pg, err);
+    const char *const argv[] = {program,
+                                "--single",
+                                "-D",
+                                pg->config.pgdata,
+                                pg->owned.config_option,
+                                pg->owned.data_option,
+                                "template1",
+                                NULL};
+    int rc = pg_owned_prepare(pg, err);
 
+    if (rc == HA_OK) {
+        rc = pg_settings_write(pg, err);
+    }
     if (rc == HA_OK) {
         rc = pg_owned_adapt(pg, pg->config.pgdata, err);
     }

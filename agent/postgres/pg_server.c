@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_adopt.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_control.h"
 #include "agent/postgres/pg_data.h"
@@ -130,33 +131,18 @@ may_use_common_socket(struct postgres *pg)
     return pid <= 0 || (kill((pid_t)pid, 0) != 0 && errno == ESRCH);
 }
 
-/* The library that refuses without a lease, and the ones that the user wants. */
-static void
-libraries(const struct postgres *pg, char *out, size_t size)
-{
-    const char *user = pg_user_conf_get(&pg->user_conf, "shared_preload_libraries");
-    const bool is_fenced = pg->config.fence_library[0] != '\0';
-
-    out[0] = '\0';
-    if (is_fenced || user != NULL) {
-        (void)snprintf(out,
-                       size,
-                       "shared_preload_libraries=%s%s%s",
-                       pg->config.fence_library,
-                       is_fenced && user != NULL && user[0] != '\0' ? "," : "",
-                       user == NULL ? "" : user);
-    }
-}
-
 static int
 spawn(struct postgres *pg, struct err *err)
 {
     const struct postgres_config *c = &pg->config;
     char program[PG_PATH_MAX + 16];
     char set[10 + PG_LEAST_COUNT + 1][PG_PATH_MAX + 64];
-    const char *argv[ARGS_MAX] = {program, "-D", c->pgdata};
-    size_t n = 3;
+    const char *argv[ARGS_MAX] = {
+        program, "-D", c->pgdata, pg->owned.config_option, pg->owned.data_option};
+    struct pg_text libraries = {0};
+    size_t n = 5;
     size_t n_set = 0;
+    int rc;
 
     (void)snprintf(program, sizeof program, "%s/postgres", pg->paths.bin_dir);
     (void)snprintf(set[n_set++], sizeof set[0], "hba_file=%s", pg->paths.hba);
@@ -169,8 +155,6 @@ spawn(struct postgres *pg, struct err *err)
                    c->run_dir,
                    may_use_common_socket(pg) ? "," COMMON_SOCKET_DIR : "");
     (void)snprintf(set[n_set++], sizeof set[0], "restart_after_crash=off");
-    libraries(pg, set[n_set], sizeof set[0]);
-    n_set += set[n_set][0] != '\0' ? 1 : 0;
     if (c->fence_library[0] != '\0') {
         const char *reads = pg_user_conf_get(&pg->user_conf, "ha_fence.reads");
 
@@ -185,7 +169,14 @@ spawn(struct postgres *pg, struct err *err)
         argv[n++] = "-c";
         argv[n++] = set[i];
     }
-    return pg_postmaster_start(pg, argv, false, on_gone, err);
+    pg_text_add(&libraries, "shared_preload_libraries=");
+    pg_adopt_add_libraries(pg, &libraries);
+    argv[n++] = "-c";
+    argv[n] = libraries.data;
+    rc = libraries.has_failed ? err_set(err, HA_ENOMEM, "start: %s", err_code_text(HA_ENOMEM))
+                              : pg_postmaster_start(pg, argv, false, on_gone, err);
+    pg_text_free(&libraries);
+    return rc;
 }
 
 /* Writes the settings with pg->op.from as the upstream. */
@@ -234,6 +225,15 @@ pg_server_start(struct postgres *pg, struct err *err)
     pg_dirs_close_data(pg);
     pg_refused_put_back(pg);
     rc = pg_dirs_prepare(pg, err);
+    if (rc == HA_OK) {
+        rc = pg_dirs_check_above(pg, err);
+    }
+    if (rc == HA_OK) {
+        rc = pg_dirs_check_leftovers(pg, is_standby, err);
+    }
+    if (rc == HA_OK) {
+        rc = pg_owned_prepare(pg, err);
+    }
     if (rc == HA_OK && is_standby) {
         rc = pg_file_write_standby_signal(pg, pg->config.pgdata, err);
     }

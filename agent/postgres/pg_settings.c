@@ -16,6 +16,7 @@
 
 #define SLOT_KEEP_MB_MAX (16U * 1024)
 #define SLOT_KEEP_MB_MIN 128U
+#define SENDERS_MIN 16UL        /* and as many slots */
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
 
 bool
@@ -78,6 +79,12 @@ slot_keep_mb(struct postgres *pg)
     return pg->settings.slot_keep_mb == 0 ? SLOT_KEEP_MB_MAX : pg->settings.slot_keep_mb;
 }
 
+static unsigned long
+enough(unsigned long n)
+{
+    return n > SENDERS_MIN ? n : SENDERS_MIN;
+}
+
 /* Defaults of ours that POSTGRESQL_CONF may override, then its settings, then what we own. */
 int
 pg_settings_write(struct postgres *pg, struct err *err)
@@ -87,12 +94,15 @@ pg_settings_write(struct postgres *pg, struct err *err)
 
     pg_text_add(&text,
                 "# Written by the agent; changes are lost. Use POSTGRESQL_CONF.\n"
-                "wal_level = replica\n"
-                "max_wal_senders = 16\n"
-                "max_replication_slots = 16\n"
+                "wal_level = %s\n"
+                "max_wal_senders = %lu\n"
+                "max_replication_slots = %lu\n"
                 "wal_keep_size = 512MB\n"
                 "max_slot_wal_keep_size = %uMB\n"
                 "wal_sender_timeout = 10s\n",
+                pg->adopted.is_logical ? "logical" : "replica",
+                enough(pg->adopted.max_wal_senders),
+                enough(pg->adopted.max_replication_slots),
                 slot_keep_mb(pg));
     pg_parts_add_defaults(pg, &text);
     for (size_t i = 0; i < pg->user_conf.n; i++) {

@@ -18,6 +18,7 @@
 #include "agent/postgres/pg_text.h"
 
 #define INSIDE_PREFIX ".hawser."
+#define HIDDEN "pgsql_tmp.data" /* base backups and pg_rewind skip what begins with pgsql_tmp */
 #define MARKER "hawser-side-directory"
 
 int
@@ -25,23 +26,6 @@ pg_side_fail(struct err *err, const char *what, const char *path)
 {
     return err_set(
         err, errno == ENOSPC ? HA_ENOSPC : HA_EIO, "%s %s: %s", what, path, strerror(errno));
-}
-
-static bool
-is_mount_point(const char *path)
-{
-    char mount[PATH_MAX];
-    char real[PATH_MAX];
-    bool is_found = false;
-    FILE *f = realpath(path, real) == NULL ? NULL : fopen("/proc/self/mountinfo", "re");
-
-    while (f != NULL && !is_found && pg_place_next_mount(f, mount)) {
-        is_found = strcmp(mount, real) == 0;
-    }
-    if (f != NULL) {
-        (void)fclose(f);
-    }
-    return is_found;
 }
 
 void
@@ -55,6 +39,15 @@ pg_side_parent(const char *path, char out[PG_PATH_MAX])
 }
 
 void
+pg_side_data_in(const char *side, char out[PG_PATH_MAX + 32])
+{
+    (void)snprintf(out, PG_PATH_MAX + 32, "%.1024s/" HIDDEN, side);
+    if (access(out, F_OK) != 0) {
+        (void)snprintf(out, PG_PATH_MAX + 32, "%.1024s/data", side);
+    }
+}
+
+void
 pg_side_paths(const struct postgres *pg, struct pg_side_paths *p)
 {
     const char *const pgdata = pg->config.pgdata;
@@ -64,13 +57,14 @@ pg_side_paths(const struct postgres *pg, struct pg_side_paths *p)
     (void)snprintf(p->fresh, sizeof p->fresh, "%s/" INSIDE_PREFIX "new", pgdata);
     (void)snprintf(p->old, sizeof p->old, "%s/" INSIDE_PREFIX "old", pgdata);
     p->is_inside = access(p->fresh, F_OK) == 0 || access(p->old, F_OK) == 0 ||
-                   is_mount_point(pgdata) || access(parent, W_OK) != 0;
+                   pg_place_is_mount(pgdata) || pg_place_has_mounted_file(pg) ||
+                   access(parent, W_OK) != 0;
     if (!p->is_inside) {
         (void)snprintf(p->fresh, sizeof p->fresh, "%s.new", pgdata);
         (void)snprintf(p->old, sizeof p->old, "%s.old", pgdata);
     }
     (void)snprintf(p->fresh_data, sizeof p->fresh_data, "%s/data", p->fresh);
-    (void)snprintf(p->old_data, sizeof p->old_data, "%s/data", p->old);
+    pg_side_data_in(p->old, p->old_data);
 }
 
 /* Entries that belong to the volume or to us, not to a data directory. */
@@ -93,7 +87,8 @@ has_nothing_but(const char *path, const char *but)
         return errno == ENOENT;
     }
     for (errno = 0; is_empty && (entry = readdir(dir)) != NULL; errno = 0) {
-        is_empty = is_aside(entry->d_name) || strcmp(entry->d_name, but) == 0;
+        is_empty = is_aside(entry->d_name) || strcmp(entry->d_name, but) == 0 ||
+                   pg_place_is_mounted_file(path, entry->d_name);
     }
     is_empty = is_empty && errno == 0; /* what cannot be read is not known to be empty */
     (void)closedir(dir);
@@ -188,7 +183,8 @@ pg_side_move_entries(const char *from, const char *to, struct err *err)
         return errno == ENOENT ? HA_OK : pg_side_fail(err, "opendir", from);
     }
     for (errno = 0; rc == HA_OK && (entry = readdir(dir)) != NULL; errno = 0) {
-        if (is_aside(entry->d_name)) {
+        if (is_aside(entry->d_name) || pg_place_is_mounted_file(from, entry->d_name) ||
+            pg_place_is_mounted_file(to, entry->d_name)) {
             continue;
         }
         (void)snprintf(source, sizeof source, "%s/%s", from, entry->d_name);
@@ -234,10 +230,8 @@ pg_side_move_out(struct postgres *pg,
     char parent[PG_PATH_MAX];
     int rc;
 
-    if (pg_side_is_empty(pgdata)) {
-        return p->is_inside || rmdir(pgdata) == 0 || errno == ENOENT
-                   ? HA_OK
-                   : pg_side_fail(err, "rmdir", pgdata);
+    if (pg_side_is_empty(pgdata) && (p->is_inside || rmdir(pgdata) == 0 || errno == ENOENT)) {
+        return HA_OK;
     }
     rc = pg_side_check_old(p, err);
     if (rc == HA_OK) {
@@ -262,6 +256,68 @@ pg_side_move_out(struct postgres *pg,
         return pg_side_fail(err, "rename", pgdata);
     }
     return pg_side_sync(parent, err);
+}
+
+int
+pg_side_keep(struct postgres *pg, const struct pg_side_paths *p, struct err *err)
+{
+    char hidden[PG_PATH_MAX + 32];
+    const int rc = pg_side_mark_write(pg, p->old, "kept", err);
+
+    (void)snprintf(hidden, sizeof hidden, "%s/" HIDDEN, p->old);
+    if (rc == HA_OK && p->is_inside && rename(p->old_data, hidden) != 0 && errno != ENOENT) {
+        return pg_side_fail(err, "rename", p->old_data);
+    }
+    return rc;
+}
+
+int
+pg_side_take_out_sources(const char *data, struct err *err)
+{
+    char above[sizeof "../" + NAME_MAX];
+    const struct dirent *entry;
+    int rc = HA_OK;
+    DIR *dir = opendir(data);
+
+    if (dir == NULL) {
+        return pg_side_fail(err, "opendir", data);
+    }
+    while (rc == HA_OK && (entry = readdir(dir)) != NULL) {
+        (void)snprintf(above, sizeof above, "../%s", entry->d_name);
+        if (strncmp(entry->d_name, INSIDE_PREFIX, strlen(INSIDE_PREFIX)) == 0 &&
+            renameat(dirfd(dir), entry->d_name, dirfd(dir), above) != 0) {
+            rc = pg_side_fail(err, "move", entry->d_name);
+        }
+    }
+    (void)closedir(dir);
+    return rc;
+}
+
+bool
+pg_side_remove(const char *side)
+{
+    char path[PG_PATH_MAX + 512];
+    const struct dirent *entry;
+    bool is_clear = true;
+    struct stat st;
+    DIR *dir = lstat(side, &st) == 0 && S_ISDIR(st.st_mode) ? opendir(side) : NULL;
+
+    while (dir != NULL && (entry = readdir(dir)) != NULL) {
+        const char *name = entry->d_name;
+
+        if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, MARKER) != 0) {
+            (void)snprintf(path, sizeof path, "%s/%s", side, name);
+            pg_file_remove_tree(path);
+            is_clear = is_clear && lstat(path, &st) != 0;
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    if (is_clear) {
+        pg_file_remove_tree(side);
+    }
+    return is_clear;
 }
 
 /* --- what is where --- */

@@ -3,10 +3,10 @@
  *
  * A side directory holds a marker file ("this is ours", and how far we are) and
  * `data`. It lies beside PGDATA (PGDATA.new, PGDATA.old) or, when PGDATA is a mount
- * point, which cannot be renamed, in it (.hawser.new, .hawser.old); the contents
+ * point or holds a mounted file, in it (.hawser.new, .hawser.old); the contents
  * are then moved entry by entry. What the markers mean stands in pg_swap.h.
  *
- * Blocks: renames only.
+ * Blocks: renames only, except for pg_side_remove().
  */
 #ifndef HA_POSTGRES_PG_SIDE_H
 #define HA_POSTGRES_PG_SIDE_H
@@ -45,13 +45,15 @@ int pg_side_mark_write(struct postgres *pg, const char *side, const char *word, 
 
 /* --- what is where --- */
 
-/* True when there is no directory, or nothing but side directories and lost+found in it. */
+/* True when there is no directory, or only side directories, mounted files and lost+found. */
 bool pg_side_is_empty(const char *pgdata);
 /* The directory that has PGDATA's PG_VERSION, also in the middle of a swap. */
 void pg_side_effective(const struct postgres *pg, char path[PG_PATH_MAX]);
 /* The side directory of new data (sockets and password file of initdb), and the data in it. */
 void pg_side_dir(const struct postgres *pg, char path[PG_PATH_MAX]);
 void pg_side_data(const struct postgres *pg, char path[PG_PATH_MAX]);
+/* The data in any side directory. */
+void pg_side_data_in(const char *side, char out[PG_PATH_MAX + 32]);
 /* Where PGDATA lies while it is rewound. */
 void pg_side_old_data(const struct postgres *pg, char path[PG_PATH_MAX]);
 /* There is no PGDATA, for a rewind of it was cut short. */
@@ -77,5 +79,14 @@ int pg_side_move_out(struct postgres *pg,
                      const struct pg_side_paths *paths,
                      const char *word,
                      struct err *err) HA_MUST_CHECK;
+
+/* Marks .old as kept. Inside PGDATA its data get a name that no copy of PGDATA takes along. */
+int
+pg_side_keep(struct postgres *pg, const struct pg_side_paths *paths, struct err *err) HA_MUST_CHECK;
+/* A copy brings the side directories in its source's PGDATA, which would pass for this member's.
+ * They move up into the copy's own side directory, and are removed with that. */
+int pg_side_take_out_sources(const char *data, struct err *err) HA_MUST_CHECK;
+/* The marker goes last, so what is left is still known as ours. False when something is left. */
+bool pg_side_remove(const char *side);
 
 #endif

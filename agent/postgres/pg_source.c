@@ -1,5 +1,6 @@
 #include "agent/postgres/pg_source.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,6 +78,7 @@ void
 pg_source_conninfo(const struct postgres *pg, const char *database, struct pg_text *info)
 {
     char pins[PG_PINS_MAX];
+    char options[PG_PINS_MAX + 32];
 
     pg_text_add(info, "host=");
     pg_text_add_conninfo(info, pg->op.from);
@@ -89,8 +91,10 @@ pg_source_conninfo(const struct postgres *pg, const char *database, struct pg_te
         pg_text_add_conninfo(info, database);
     }
     pg_pins_text(false, pg->facts.version, pins);
+    /* Only a warning tells what a base backup leaves out. */
+    (void)snprintf(options, sizeof options, "%s -c client_min_messages=warning", pins);
     pg_text_add(info, " options=");
-    pg_text_add_conninfo(info, pins);
+    pg_text_add_conninfo(info, options);
     /* Not the standby's own name: a copy that is being made confirms WAL, and would be counted
        as a synchronous standby, though nothing of it can be promoted. */
     pg_text_add(info,

@@ -7,6 +7,7 @@
 #ifndef HA_POSTGRES_PG_STATE_H
 #define HA_POSTGRES_PG_STATE_H
 
+#include "agent/postgres/pg_adopt.h"
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_data.h"
 #include "agent/postgres/pg_find.h"
@@ -45,6 +46,7 @@ struct postgres {
     struct pg_data_look data;        /* pg_data.c */
     struct pg_postmaster postmaster; /* pg_postmaster.c */
     struct pg_settings settings;     /* pg_settings.c */
+    struct pg_adopted adopted;       /* pg_adopt.c */
     struct pg_hba hba;               /* pg_hba.c */
     struct pg_owned owned;           /* pg_owned.c */
     struct pg_least least;           /* pg_least.c */

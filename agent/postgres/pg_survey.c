@@ -11,6 +11,8 @@
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_swap.h"
+#include "agent/postgres/pg_tblspc.h"
 
 /* All of it fits into the patience of a person's request. */
 #define CONNECT_MS 3000
@@ -35,17 +37,20 @@ static const char TABLESPACES[] =
     " FROM pg_tablespace WHERE spcname <> 'pg_global' ORDER BY spcname = 'pg_default' DESC";
 
 /*
- * The first byte of each file at the top of the data directory, and the names in each directory
- * there, but for those that a base backup leaves out. Below them lies PostgreSQL's own, which it
- * reads itself; a link may lead anywhere, and a base backup follows none. A pipe or a socket is
- * empty, and must not be opened.
+ * The first byte of each file at the top of the data directory and in the databases' directories,
+ * and the names in each directory there, but for those that a base backup leaves out. The files of
+ * tables are too many, and PostgreSQL reads them itself. Any other directory may be a link, which a
+ * base backup does not follow. A pipe or a socket is empty, and must not be opened.
  */
 static const char READABLE[] =
     "SELECT count(CASE WHEN s.isdir THEN (SELECT count(*) FROM pg_ls_dir(f.n, true, false))"
     "  ELSE length(pg_read_binary_file(f.n, 0, 1, true)) END)"
     " FROM (SELECT n FROM pg_ls_dir('.', true, false) AS n WHERE n !~"
     "  '^(pgsql_tmp|postmaster[.]|current_logfiles|backup_|tablespace_map|pg_wal$|pg_tblspc$"
-    "|pg_internal[.]init|postgresql[.]auto[.]conf[.]tmp)') AS f,"
+    "|pg_internal[.]init|postgresql[.]auto[.]conf[.]tmp)'"
+    "  UNION ALL SELECT d || '/' || n FROM (VALUES ('base'), ('global')"
+    "   UNION ALL SELECT 'base/' || oid FROM pg_database) AS v(d), pg_ls_dir(d, true, false) AS n"
+    "  WHERE n !~ '^(pgsql_tmp|pg_internal[.]init|t?[0-9_]+(fsm|vm|init)?[.0-9]*$)') AS f,"
     " LATERAL pg_stat_file(f.n, true) AS s WHERE s.isdir OR s.size > 0";
 
 void
@@ -60,22 +65,29 @@ pg_survey_free(struct pg_survey **survey)
 
 /* --- what the answers say --- */
 
+void
+pg_survey_name_unreadable(const char *from, const char *message, struct err *err)
+{
+    const char *name = strchr(message, '"');
+    const char *end = name == NULL ? NULL : strchr(name + 1, '"');
+
+    (void)err_set(err,
+                  HA_EREFUSED,
+                  "%s cannot read %.*s in PGDATA, so every base backup fails: chown it to "
+                  "PostgreSQL's user there, or remove it",
+                  from,
+                  end == NULL ? 6 : (int)(end - name) + 1,
+                  end == NULL ? "a file" : name);
+}
+
 static void
 on_readable(void *data, const struct pg_answer *answer)
 {
     struct pg_survey *s = data;
     struct err err = {0};
-    const char *name = strchr(answer->text, '"');
-    const char *end = name == NULL ? NULL : strchr(name + 1, '"');
 
     if (answer->rc == HA_EREFUSED && strcmp(answer->sqlstate, NO_RIGHT_STATE) == 0) {
-        (void)err_set(&err,
-                      HA_EREFUSED,
-                      "%s cannot read %.*s in PGDATA, so every base backup fails: chown it to "
-                      "PostgreSQL's user there, or remove it",
-                      s->from,
-                      end == NULL ? 6 : (int)(end - name) + 1,
-                      end == NULL ? "a file" : name);
+        pg_survey_name_unreadable(s->from, answer->text, &err);
     } else if (answer->rc != HA_OK) {
         pg_log(s->pg,
                LOG_LEVEL_INFO,
@@ -105,7 +117,19 @@ static int
 check_places(const struct pg_survey *s, const struct pg_answer *answer, struct err *err)
 {
     char mount[PG_PATH_MAX];
+    char wal[PG_PATH_MAX];
 
+    if (pg_dirs_check_above(s->pg, err) != HA_OK) {
+        return err->code;
+    }
+    /* PGDATA is moved, and the link must lead to the same place from there. */
+    if (pg_tblspc_wal_link(s->pg->config.pgdata, wal) &&
+        (wal[0] != '/' || pg_place_conflict(s->pg, wal) != NULL)) {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "pg_wal must link to an absolute path apart from PGDATA; it links to %s",
+                       wal);
+    }
     if (pg_place_has_mount(s->pg, mount, sizeof mount)) {
         return err_set(err,
                        HA_EREFUSED,
@@ -129,7 +153,7 @@ check_places(const struct pg_survey *s, const struct pg_answer *answer, struct e
                            name);
         }
     }
-    return HA_OK;
+    return pg_swap_check_sides(s->pg, err);
 }
 
 static void

@@ -33,4 +33,7 @@ void pg_survey_free(struct pg_survey **survey);
 /* PG_OP_SURVEY: beside whatever else goes on. HA_EBUSY while one is under way. */
 int pg_survey_request(struct postgres *pg, const char *from);
 
+/* The refusal for the file that a "Permission denied" of the source names. */
+void pg_survey_name_unreadable(const char *from, const char *message, struct err *err);
+
 #endif

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_side.h"
@@ -56,9 +57,35 @@ finish_pending(struct postgres *pg,
         rc = move_in(pg, p->is_inside, p->fresh_data, err);
     }
     if (rc == HA_OK && access(p->old, F_OK) == 0) {
-        rc = pg_side_mark_write(pg, p->old, "kept", err);
+        rc = pg_side_keep(pg, p, err);
     }
     return rc;
+}
+
+static int
+refuse_foreign(const char *side, struct err *err)
+{
+    return err_set(
+        err, HA_EREFUSED, "%s is in the way: move it away; the agent did not make it", side);
+}
+
+int
+pg_swap_check_sides(const struct postgres *pg, struct err *err)
+{
+    char older[PG_PATH_MAX + 32];
+    struct pg_side_paths p;
+
+    pg_side_paths(pg, &p);
+    if (pg_side_mark_read(p.fresh) == MARK_FOREIGN) {
+        return refuse_foreign(p.fresh, err);
+    }
+    for (unsigned i = 1; i == 1 || i <= pg->config.keep_old; i++) {
+        (void)snprintf(older, sizeof older, "%s.%u", p.old, i);
+        if (pg_side_mark_read(older) == MARK_FOREIGN) {
+            return refuse_foreign(older, err);
+        }
+    }
+    return pg_side_mark_read(p.old) == MARK_FOREIGN ? refuse_foreign(p.old, err) : HA_OK;
 }
 
 /* Goes on where a crash may have cut a swap or a rewind short. */
@@ -69,10 +96,7 @@ finish(struct postgres *pg, const struct pg_side_paths *p, struct err *err)
     const enum pg_side_mark old = pg_side_mark_read(p->old);
 
     if (fresh == MARK_FOREIGN || old == MARK_FOREIGN) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "%s is in the way and not made by the agent: move it away",
-                       fresh == MARK_FOREIGN ? p->fresh : p->old);
+        return refuse_foreign(fresh == MARK_FOREIGN ? p->fresh : p->old, err);
     }
     if (fresh == MARK_WHOLE || fresh == MARK_MOVING) {
         return finish_pending(pg, p, fresh, err);
@@ -109,6 +133,9 @@ pg_swap_aside(struct postgres *pg, struct err *err)
 
     pg_side_paths(pg, &p);
     rc = pg_side_move_out(pg, &p, "aside", err);
+    if (rc != HA_OK && pg_side_mark_read(p.old) == MARK_ASIDE) {
+        (void)move_in(pg, p.is_inside, p.old_data, NULL); /* else the next pg_swap_tidy() does */
+    }
     return rc == HA_OK ? pg_side_mark_write(pg, p.old, "rewinding", err) : rc;
 }
 
@@ -119,7 +146,10 @@ pg_swap_aside_done(struct postgres *pg, struct err *err)
     int rc;
 
     pg_side_paths(pg, &p);
-    rc = pg_side_sync(p.old_data, err);
+    rc = pg_side_take_out_sources(p.old_data, err);
+    if (rc == HA_OK) {
+        rc = pg_side_sync(p.old_data, err);
+    }
     return rc == HA_OK ? pg_side_mark_write(pg, p.old, "rewound", err) : rc;
 }
 
@@ -170,7 +200,7 @@ pg_swap_prepare(struct postgres *pg, struct err *err)
 {
     struct pg_side_paths p;
 
-    if (make_parents(pg, err) != HA_OK) {
+    if (pg_dirs_check_above(pg, err) != HA_OK || make_parents(pg, err) != HA_OK) {
         return err == NULL ? HA_EIO : err->code;
     }
     pg_side_paths(pg, &p);
@@ -195,7 +225,10 @@ pg_swap_mark_whole(struct postgres *pg, struct err *err)
     int rc;
 
     pg_side_paths(pg, &p);
-    rc = pg_side_sync(p.fresh_data, err);
+    rc = pg_side_take_out_sources(p.fresh_data, err);
+    if (rc == HA_OK) {
+        rc = pg_side_sync(p.fresh_data, err);
+    }
     if (rc == HA_OK) {
         rc = pg_side_sync(p.fresh, err);
     }

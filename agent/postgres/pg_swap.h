@@ -32,6 +32,9 @@ struct postgres;
 int
 pg_swap_tidy(struct postgres *pg, void (*done)(struct postgres *pg), struct err *err) HA_MUST_CHECK;
 
+/* HA_EREFUSED: somebody else's directory has a name that a swap may need. Changes nothing. */
+int pg_swap_check_sides(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
 /* Makes the side directory with its marker, after pg_swap_tidy(). */
 int pg_swap_prepare(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 

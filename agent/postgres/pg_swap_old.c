@@ -32,14 +32,25 @@ struct removal {
     int stuck; /* why a kept one could not be moved on, an errno; 0 = all were */
 };
 
-static void
-numbered(const struct removal *r, unsigned i, const char *behind, char out[PG_PATH_MAX + 64])
+/* False when the agent has no such side directory; a person's may have that name. */
+static bool
+numbered(const struct removal *r, unsigned i, char out[PG_PATH_MAX + 64])
 {
-    if (i == 0) {
-        (void)snprintf(out, PG_PATH_MAX + 64, "%s%s", r->paths.old, behind);
-    } else {
-        (void)snprintf(out, PG_PATH_MAX + 64, "%s.%u%s", r->paths.old, i, behind);
-    }
+    enum pg_side_mark mark;
+
+    (void)snprintf(out, PG_PATH_MAX + 64, i == 0 ? "%s" : "%s.%u", r->paths.old, i);
+    mark = pg_side_mark_read(out);
+    return mark != MARK_ABSENT && mark != MARK_FOREIGN;
+}
+
+static bool
+numbered_data(const struct removal *r, unsigned i, char out[PG_PATH_MAX + 64])
+{
+    char side[PG_PATH_MAX + 64];
+    const bool is_ours = numbered(r, i, side);
+
+    pg_side_data_in(side, out);
+    return is_ours && access(out, F_OK) == 0;
 }
 
 /* Its tablespaces too, but for those that another data directory here uses. */
@@ -52,24 +63,24 @@ release_tablespaces(const struct removal *r, const char *data)
 
     live[n++] = r->pgdata;
     for (unsigned i = 0; i <= OLDS_MAX; i++) {
-        numbered(r, i, "/data", olds[i]);
+        (void)numbered_data(r, i, olds[i]);
         live[n++] = olds[i];
     }
     pg_tblspc_release(r->pg, data, live, n);
 }
 
-/* The data first, the marker last: a crash in between leaves what is still known as ours. */
 static void
-remove_side(const struct removal *r, const char *side)
+remove_side(struct removal *r, const char *side)
 {
     char data[PG_PATH_MAX + 64];
 
-    (void)snprintf(data, sizeof data, "%.1040s/data", side);
+    pg_side_data_in(side, data);
     release_tablespaces(r, data);
     release_tablespaces(r, side); /* of a copy that was cut short: pg_tblspc_note() */
     pg_tblspc_forget(side);
-    pg_file_remove_tree(data);
-    pg_file_remove_tree(side);
+    if (!pg_side_remove(side)) {
+        r->stuck = ENOTEMPTY;
+    }
 }
 
 /* .old becomes .old.1, and so on; what has no place any more goes. */
@@ -80,15 +91,13 @@ rotate(struct removal *r, unsigned keep)
     char to[PG_PATH_MAX + 64];
 
     for (unsigned i = keep; i <= OLDS_MAX; i++) {
-        numbered(r, i, "", from);
-        if (access(from, F_OK) == 0) {
+        if (numbered(r, i, from)) {
             remove_side(r, from);
         }
     }
     for (unsigned i = keep; i-- > 0;) {
-        numbered(r, i, "", from);
-        numbered(r, i + 1, "", to);
-        if (rename(from, to) != 0 && errno != ENOENT) {
+        (void)numbered(r, i + 1, to);
+        if (numbered(r, i, from) && rename(from, to) != 0) {
             r->stuck = errno; /* it stays, and so does what would have taken its place */
         }
     }
@@ -106,7 +115,7 @@ on_done(uv_work_t *work, int status)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "swap",
-               "%s: an older copy could not be moved on: %s; it is tried again",
+               "%s: an older copy could not be moved or removed: %s; it is tried again",
                r->paths.old,
                strerror(r->stuck));
     }
@@ -163,7 +172,13 @@ rest_work(uv_work_t *work)
     const enum pg_side_mark old = pg_side_mark_read(r->paths.old);
 
     if (old == MARK_ASIDE || old == MARK_REWOUND) {
-        pg_file_remove_tree(r->paths.old); /* its data are back in their place */
+        char older[PG_PATH_MAX + 64];
+
+        /* Its data are back in their place; what made way for them still waits for its removal. */
+        if (pg_side_remove(r->paths.old) && r->keep == 0 && numbered(r, 1, older) &&
+            rename(older, r->paths.old) != 0) {
+            r->stuck = errno;
+        }
     } else if (old == MARK_KEPT && r->is_rebuild) {
         rotate(r, r->keep > 0 ? r->keep : 1);
     }
@@ -233,8 +248,10 @@ used_on(const struct removal *r, dev_t dev)
     uint64_t bytes = pg_tblspc_used(r->pg, r->pgdata, dev);
 
     for (unsigned i = 0; i <= OLDS_MAX; i++) {
-        numbered(r, i, "/data", path);
-        bytes += access(path, F_OK) == 0 ? pg_tblspc_used(r->pg, path, dev) : 0;
+        if (numbered_data(r, i, path)) {
+            bytes += pg_tblspc_used(r->pg, path, dev);
+            bytes -= r->paths.is_inside ? pg_room_of_tree(path, dev) : 0; /* counted with PGDATA */
+        }
     }
     return bytes;
 }
@@ -280,8 +297,7 @@ olds_work(uv_work_t *work)
 
     r->pg->removal.is_useless = !would_fit(r);
     for (unsigned i = OLDS_MAX + 1; i-- > 0 && !r->pg->removal.is_useless;) {
-        numbered(r, i, "/data", path);
-        if (access(path, F_OK) == 0 && makes_room(r, path)) {
+        if (numbered_data(r, i, path) && makes_room(r, path)) {
             release_tablespaces(r, path);
             pg_file_remove_tree(path);
         }

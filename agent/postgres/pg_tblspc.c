@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/postgres/pg_control.h"
+#include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_place.h"
@@ -19,6 +21,7 @@
 
 #define OWN_PREFIX "hawser."
 #define OWN_DIGITS 8
+#define SEGMENT_DIGITS 24
 #define VERSION_DIR_MAX 48
 
 /* Where tablespaces lie is said by a superuser of PostgreSQL, not of the host: this thread touches
@@ -89,6 +92,18 @@ pg_tblspc_base(const char *location, char out[PG_PATH_MAX])
     (void)snprintf(out, PG_PATH_MAX, "%.*s", (int)len, location);
 }
 
+/* The kernel knows access lists and read-only mounts, but not the user's other groups here. */
+static bool
+is_writable(const struct postgres *pg, const char *path)
+{
+    int rc;
+
+    rights_drop(pg);
+    rc = faccessat(AT_FDCWD, path, W_OK | X_OK, AT_EACCESS) == 0 ? 0 : errno;
+    rights_restore();
+    return rc == 0 || (rc == EACCES && pg_dirs_may_access(pg, path, W_OK | X_OK));
+}
+
 int
 pg_tblspc_side(const struct postgres *pg,
                const char *location,
@@ -107,13 +122,16 @@ pg_tblspc_side(const struct postgres *pg,
     rights_drop(pg);
     rc = make_path(path);
     rights_restore();
+    if (rc == 0 && !is_writable(pg, path)) {
+        rc = EACCES;
+    }
     if (rc != 0) {
-        return err_set(err,
-                       HA_EIO,
-                       "the tablespace's directory %.200s cannot be made: %s; make it, owned by "
-                       "PostgreSQL's user",
-                       path,
-                       strerror(rc));
+        return err_set(
+            err,
+            HA_EREFUSED,
+            "cannot write to %.200s: %s; make that directory, owned by PostgreSQL's user",
+            path,
+            strerror(rc));
     }
     (void)snprintf(out, PG_PATH_MAX, "%.900s/" OWN_PREFIX "%08x", path, (unsigned)tag);
     return HA_OK;
@@ -317,6 +335,75 @@ pg_tblspc_check_rewind(const struct postgres *pg, struct err *err)
     return rc;
 }
 
+/* --- pg_wal as a link --- */
+
+bool
+pg_tblspc_wal_link(const char *data, char out[PG_PATH_MAX])
+{
+    char path[PG_PATH_MAX + 64];
+    ssize_t len;
+
+    (void)snprintf(path, sizeof path, "%s/pg_wal", data);
+    len = readlink(path, out, PG_PATH_MAX - 1);
+    out[len > 0 ? len : 0] = '\0';
+    return len > 0;
+}
+
+static bool
+is_of_wal(const char *name)
+{
+    const size_t digits = strspn(name, "0123456789ABCDEF");
+
+    return digits == SEGMENT_DIGITS || (digits > 0 && strcmp(name + digits, ".history") == 0) ||
+           strcmp(name, "archive_status") == 0 || strcmp(name, "summaries") == 0 ||
+           strcmp(name, "hawser.ballast") == 0;
+}
+
+static bool
+is_wal_dir_of(const char *data, const struct stat *wal)
+{
+    char path[PG_PATH_MAX + 64];
+    struct stat st;
+
+    (void)snprintf(path, sizeof path, "%s/pg_wal", data);
+    return stat(path, &st) == 0 && st.st_dev == wal->st_dev && st.st_ino == wal->st_ino;
+}
+
+/* By PostgreSQL's names only: the WAL of newer copies lies below, and a person's files may. */
+static void
+release_wal(const struct postgres *pg, const char *data, const char *const live[], size_t n_live)
+{
+    char path[PG_PATH_MAX + 300];
+    char target[PG_PATH_MAX];
+    const struct dirent *entry;
+    struct stat wal;
+    DIR *dir;
+
+    if (!pg_tblspc_wal_link(data, target) || target[0] != '/' || stat(target, &wal) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < n_live; i++) {
+        if (strcmp(live[i], data) != 0 && is_wal_dir_of(live[i], &wal)) {
+            return;
+        }
+    }
+    rights_drop(pg);
+    dir = opendir(target);
+    while (dir != NULL && (entry = readdir(dir)) != NULL) {
+        if (is_of_wal(entry->d_name)) {
+            (void)snprintf(path, sizeof path, "%s/%s", target, entry->d_name);
+            pg_file_remove_tree(path);
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    if (is_own(target)) {
+        (void)rmdir(target);
+    }
+    rights_restore();
+}
+
 void
 pg_tblspc_release(const struct postgres *pg,
                   const char *data,
@@ -347,4 +434,5 @@ pg_tblspc_release(const struct postgres *pg,
     if (dir != NULL) {
         (void)closedir(dir);
     }
+    release_wal(pg, data, live, n_live);
 }

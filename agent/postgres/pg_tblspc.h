@@ -3,12 +3,14 @@
  *
  * A copy's tablespaces are made beside the ones that are there, each in a directory of its own
  * below the tablespace's ("hawser.XXXXXXXX"), so that the data that are replaced stay whole.
+ * Where pg_wal is a link, the directory that it leads to is treated in the same way.
  *
  * Blocks; fit for a thread of the pool: of `pg` it reads what never changes.
  */
 #ifndef HA_POSTGRES_PG_TBLSPC_H
 #define HA_POSTGRES_PG_TBLSPC_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -35,6 +37,9 @@ int pg_tblspc_side(const struct postgres *pg,
  */
 int pg_tblspc_note(const char *side, const char *target, struct err *err) HA_MUST_CHECK;
 void pg_tblspc_forget(const char *side);
+
+/* Where pg_wal of that data directory leads; false and "" when it is no link. */
+bool pg_tblspc_wal_link(const char *data, char out[PG_PATH_MAX]);
 
 /* What of that data directory, with its tablespaces, lies on a device: in bytes. */
 uint64_t pg_tblspc_used(const struct postgres *pg, const char *data, dev_t dev);

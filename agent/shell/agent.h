@@ -63,7 +63,7 @@ struct agent {
     uint64_t page_reign;
     char lease_path[CONFIG_PATH_MAX + 16];
     char pulse_path[CONFIG_PATH_MAX + 16];
-    int lock_fds[2];
+    int lock_fds[3];
     unsigned n_locks;
 
     uv_timer_t timer;

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_proc.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
@@ -90,6 +91,31 @@ take_lock(const struct agent *agent, const char *path, int *fd, struct err *err)
     return lock_take(path, LOCK_WAIT_MS, fd, err);
 }
 
+/* Where PGDATA is a mount point or a link, the file beside it is not on the volume, and another
+ * container has its own. No copy replaces a mount point, so that directory itself is the lock. */
+static int
+lock_real_volume(struct agent *agent, struct err *err)
+{
+    char real[PG_PATH_MAX];
+    char path[PG_PATH_MAX + 16];
+    int rc = pg_place_follow(agent->config.pgdata, real, err);
+
+    if (pg_place_is_mount(agent->config.pgdata)) {
+        (void)snprintf(path, sizeof path, "%s/.", agent->config.pgdata);
+    } else if (real[0] != '\0') {
+        /* Nor does a copy replace a directory beside which nothing can be made. */
+        (void)snprintf(path, sizeof path, "%s/..", real);
+        const char *behind = access(path, W_OK) == 0 ? ".lock" : "";
+
+        (void)snprintf(path, sizeof path, "%s%s", real, behind);
+    } else {
+        return rc;
+    }
+    rc = lock_take(path, LOCK_WAIT_MS, &agent->lock_fds[agent->n_locks], err);
+    agent->n_locks += rc == HA_OK;
+    return rc;
+}
+
 /* Nothing is touched before the locks are held: another container of this service may live. */
 static int
 lock_volumes(struct agent *agent, struct err *err)
@@ -107,6 +133,7 @@ lock_volumes(struct agent *agent, struct err *err)
         (void)snprintf(path, sizeof path, "%s.lock", agent->config.pgdata);
         rc = take_lock(agent, path, &agent->lock_fds[1], err);
         agent->n_locks = rc == HA_OK ? 2 : 1;
+        rc = rc == HA_OK ? lock_real_volume(agent, err) : rc;
     }
     return rc;
 }

@@ -2,6 +2,7 @@
 integration_tests = {
   'postgres': [pg_dep],
   'postgres_copy': [pg_dep],
+  'postgres_dirs': [pg_dep],
   'postgres_faults': [pg_dep, lease_dep],
   'postgres_pulse': [pg_dep, lease_dep],
   'postgres_rewind': [pg_dep],

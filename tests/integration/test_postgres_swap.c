@@ -275,7 +275,7 @@ crash_points(const char *fresh, const char *old, bool is_mount)
         assert_false(file_is_there(b.pgdata, "of-the-old") ||
                      file_is_there(b.pgdata, "of-the-old-2"));
         assert_true(access(fresh, F_OK) != 0 && b.facts.has_old);
-        shell_run("test -e %s/data/of-the-old", old);
+        shell_run("test -e %s/%s/of-the-old", old, is_mount ? "pgsql_tmp.data" : "data");
         discard_old();
         assert_true(access(old, F_OK) != 0);
     }

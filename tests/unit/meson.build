@@ -65,7 +65,7 @@ unit_tests = {
   'pg_place': [pg_dep],
   'pg_scram': [pg_dep],
   # With directories that cannot be read; 64 is its name where files may be large.
-  'pg_swap': [pg_dep, declare_dependency(link_args: '-Wl,--wrap=readdir64')],
+  'pg_swap': [pg_dep, declare_dependency(link_args: '-Wl,--wrap=readdir64,--wrap=remove,--wrap=rename')],
   'pg_user_conf': [pg_dep],
   'pg_wal': [pg_dep],
   'http': [base_dep, net_dep],

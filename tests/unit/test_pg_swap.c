@@ -44,6 +44,33 @@ __wrap_readdir64(DIR *dir)
     return __real_readdir64(dir);
 }
 
+/* A file of this name can be neither removed nor renamed. */
+static const char *stuck;
+
+int __real_remove(const char *path);
+int __wrap_remove(const char *path);
+int __real_rename(const char *from, const char *to);
+int __wrap_rename(const char *from, const char *to);
+
+static bool
+is_stuck(const char *path)
+{
+    errno = EBUSY;
+    return stuck != NULL && strstr(path, stuck) != NULL;
+}
+
+int
+__wrap_remove(const char *path)
+{
+    return is_stuck(path) ? -1 : __real_remove(path);
+}
+
+int
+__wrap_rename(const char *from, const char *to)
+{
+    return is_stuck(from) ? -1 : __real_rename(from, to);
+}
+
 /* A path below the test's directory; the last few stay valid. */
 static const char *
 at(const char *name)
@@ -92,6 +119,20 @@ on_log(void *data, int level, const char *event, const char *text)
 }
 
 static void
+on_facts(void *data, const struct pg_facts *facts)
+{
+    (void)data;
+    (void)facts;
+}
+
+static void
+close_handle(uv_handle_t *handle, void *data)
+{
+    (void)data;
+    uv_close(handle, NULL);
+}
+
+static void
 on_tidied(struct postgres *of)
 {
     (void)of;
@@ -113,6 +154,9 @@ set_up(void **state)
     pg.config.loop = &loop;
     pg.config.callbacks.on_log = on_log;
     pg.facts.version = 15;
+    pg.op.type = PG_OP_NONE;
+    pg.config.callbacks.on_facts = on_facts;
+    pg_report_open(&pg);
     make_dir("data");
     put("data/PG_VERSION", "15\n");
     return 0;
@@ -122,6 +166,9 @@ static int
 tear_down(void **state)
 {
     (void)state;
+    stuck = NULL;
+    uv_walk(&loop, close_handle, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
     pg_file_remove_tree(root);
     return uv_loop_close(&loop);
 }
@@ -229,6 +276,107 @@ a_side_directory_without_its_mark_yet_is_the_agents(void **state)
     assert_int_equal(pg_side_mark_read(at("data.new")), MARK_FOREIGN);
 }
 
+static void
+tidy(void)
+{
+    assert_int_equal(pg_swap_tidy(&pg, on_tidied, NULL), HA_OK);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+}
+
+static void
+discard(void)
+{
+    pg_swap_discard(&pg);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+}
+
+static void
+copy(void)
+{
+    pg.op.type = PG_OP_CLONE;
+    tidy();
+    assert_int_equal(pg_swap_prepare(&pg, NULL), HA_OK);
+    make_dir("data.new/data");
+    put("data.new/data/PG_VERSION", "copy\n");
+    assert_int_equal(pg_swap_mark_whole(&pg, NULL), HA_OK);
+    tidy();
+    holds("data/PG_VERSION", "copy\n");
+}
+
+static void
+old_data_outlive_a_copy_that_never_streamed(void **state)
+{
+    (void)state;
+    copy();
+    copy();
+    holds("data.old.1/data/PG_VERSION", "15\n");
+    discard();
+    assert_int_not_equal(access(at("data.old.1"), F_OK), 0);
+}
+
+static void
+a_rewind_does_not_hide_old_data_from_removal(void **state)
+{
+    (void)state;
+    copy();
+    pg.op.type = PG_OP_REWIND;
+    tidy();
+    assert_int_equal(pg_swap_aside(&pg, NULL), HA_OK);
+    assert_int_equal(pg_swap_aside_done(&pg, NULL), HA_OK);
+    tidy();
+    assert_true(pg_side_has_old(&pg));
+    discard();
+    assert_int_not_equal(access(at("data.old.1"), F_OK), 0);
+}
+
+static void
+a_persons_numbered_copy_is_not_removed(void **state)
+{
+    (void)state;
+    make_dir("data.old.2");
+    put("data.old.2/precious", "x");
+    copy();
+    discard();
+    holds("data.old.2/precious", "x");
+}
+
+static void
+the_marker_goes_last(void **state)
+{
+    (void)state;
+    put("data/busy", "x");
+    copy();
+    stuck = "/busy";
+    discard();
+    assert_true(pg_side_has_old(&pg));
+    assert_int_not_equal(access(at("data.old/data/PG_VERSION"), F_OK), 0);
+    stuck = NULL;
+    discard();
+    assert_int_not_equal(access(at("data.old"), F_OK), 0);
+}
+
+static void
+lost_and_found_alone_hinders_no_copy(void **state)
+{
+    (void)state;
+    assert_int_equal(unlink(at("data/PG_VERSION")), 0);
+    make_dir("data/lost+found");
+    copy();
+}
+
+static void
+a_move_that_fails_halfway_is_taken_back(void **state)
+{
+    (void)state;
+    make_dir("data/.hawser.new");
+    put("data/busy", "x");
+    put("data/last", "x");
+    stuck = "/busy";
+    assert_int_equal(pg_swap_aside(&pg, NULL), HA_EIO);
+    holds("data/PG_VERSION", "15\n");
+    holds("data/last", "x");
+}
+
 int
 main(void)
 {
@@ -242,6 +390,14 @@ main(void)
             the_tablespaces_of_a_copy_that_was_cut_short_are_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_side_directory_without_its_mark_yet_is_the_agents, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            old_data_outlive_a_copy_that_never_streamed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_rewind_does_not_hide_old_data_from_removal, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_persons_numbered_copy_is_not_removed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_marker_goes_last, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(lost_and_found_alone_hinders_no_copy, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_move_that_fails_halfway_is_taken_back, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

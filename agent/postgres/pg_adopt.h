@@ -1,0 +1,32 @@
+/*
+ * pg_adopt.h - what the configuration files of a data directory say of settings that the agent
+ * gives as well.
+ *
+ * The agent's file is included last, and its command line outranks all files. A database from
+ * before the agent may not work without its preloaded libraries, its wal_level or its slots, so
+ * these are only ever added to. The files are read here: `postgres -C` would cost each start one
+ * program for each setting, and would answer with the agent's own values.
+ *
+ * Blocks for files of some kilobytes. What cannot be read is skipped: PostgreSQL names it.
+ */
+#ifndef HA_POSTGRES_PG_ADOPT_H
+#define HA_POSTGRES_PG_ADOPT_H
+
+#include <stdbool.h>
+
+struct pg_text;
+struct postgres;
+
+struct pg_adopted {
+    bool is_logical; /* wal_level */
+    unsigned long max_wal_senders;
+    unsigned long max_replication_slots;
+};
+
+/* Before a start. Warns of settings that the agent's defaults replace. */
+void pg_adopt_read(struct postgres *pg);
+
+/* Adds the list for shared_preload_libraries: ha_fence, those of POSTGRESQL_CONF, of the files. */
+void pg_adopt_add_libraries(const struct postgres *pg, struct pg_text *out);
+
+#endif
