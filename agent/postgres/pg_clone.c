@@ -37,7 +37,8 @@
 #define TABLESPACES_MAX 32
 #define SIZES_MS 120000 /* it looks at each file */
 #define WAL_SPARE (64ULL << 20)
-#define RATE_MIN_KB 32 /* what pg_basebackup takes */
+#define BLACKHOLE_SINCE 15 /* major version */
+#define RATE_MIN_KB 32     /* what pg_basebackup takes */
 #define RATE_MAX_KB (1024 * 1024)
 
 struct pg_clone {
@@ -48,6 +49,7 @@ struct pg_clone {
     struct err obstacle;   /* what pg_basebackup has met, that a person must change */
     uint64_t source_sysid;
     bool has_slot;
+    bool is_tried; /* the source has read all its files once */
     size_t n_maps;
     char maps[TABLESPACES_MAX][2 * PG_PATH_MAX + 64]; /* pg_basebackup -T */
 };
@@ -163,6 +165,17 @@ on_line(struct postgres *pg, const char *line)
     }
 }
 
+/* NULL where there is no limit. */
+static const char *
+rate_option(const struct postgres *pg, char out[32])
+{
+    const uint64_t kb = pg->config.clone_rate / 1024;
+    const uint64_t taken = kb < RATE_MIN_KB ? RATE_MIN_KB : kb > RATE_MAX_KB ? RATE_MAX_KB : kb;
+
+    (void)snprintf(out, 32, "--max-rate=%llu", (unsigned long long)taken);
+    return pg->config.clone_rate > 0 ? out : NULL;
+}
+
 static int
 copy_begin(struct postgres *pg, struct err *err)
 {
@@ -201,17 +214,7 @@ copy_begin(struct postgres *pg, struct err *err)
         argv[n++] = "-T";
         argv[n++] = clone->maps[i];
     }
-    if (pg->config.clone_rate > 0) {
-        const uint64_t kb = pg->config.clone_rate / 1024;
-
-        (void)snprintf(rate,
-                       sizeof rate,
-                       "--max-rate=%llu",
-                       (unsigned long long)(kb < RATE_MIN_KB   ? RATE_MIN_KB
-                                            : kb > RATE_MAX_KB ? RATE_MAX_KB
-                                                               : kb));
-        argv[n++] = rate;
-    }
+    argv[n] = rate_option(pg, rate);
     pg_log(pg,
            LOG_LEVEL_INFO,
            "clone",
@@ -346,6 +349,65 @@ take_sizes(const struct postgres *pg, const struct pg_answer *answer, struct pg_
     return answer->rc == HA_OK && answer->n_rows > 0;
 }
 
+static const char SIZES[] =
+    "SELECT pg_tablespace_location(t.oid), CASE WHEN t.oid = d.dattablespace"
+    "  OR pg_has_role('pg_read_all_stats', 'USAGE') OR has_tablespace_privilege(t.oid, "
+    "'CREATE')"
+    "  THEN pg_tablespace_size(t.oid) END, t.spcname"
+    " FROM pg_tablespace t, pg_database d WHERE d.datname = current_database()";
+
+static void on_sizes(void *data, const struct pg_answer *answer);
+
+/* Only an obstacle counts: a trial has no slot, and may fail at its end for WAL that is gone. The
+ * next answer shows whether the source is still there. */
+static void
+on_tried(struct postgres *pg, int status)
+{
+    (void)status;
+    pg->clone->is_tried = true;
+    pg_source_progress_end(pg);
+    if (pg->clone->obstacle.code != HA_OK) {
+        pg_op_finish_err(pg, &pg->clone->obstacle);
+    } else if (pg_session_ask(pg->op.session, SIZES, SIZES_MS, on_sizes, pg) != HA_OK) {
+        pg_op_finish(pg, HA_EFAILED, "%s cannot be asked for its size", pg->op.from);
+    }
+}
+
+/* Before the only data here make room, the source reads all that it would send, and sends nothing.
+ * Without -X fetch it would wait for its archiver. */
+static void
+begin_trial(struct postgres *pg)
+{
+    char program[PG_PATH_MAX + 32];
+    char rate[32];
+    struct pg_text info = {0};
+    struct err err = {0};
+
+    (void)snprintf(program, sizeof program, "%s/pg_basebackup", pg->paths.bin_dir);
+    pg_source_conninfo(pg, NULL, &info);
+    const char *const argv[] = {program,
+                                "--target=blackhole",
+                                "-X",
+                                "fetch",
+                                "--checkpoint=fast",
+                                "--progress",
+                                "--no-password",
+                                "-d",
+                                info.data,
+                                rate_option(pg, rate),
+                                NULL};
+
+    pg_log(pg, LOG_LEVEL_INFO, "clone", "checking that %s can send all its files", pg->op.from);
+    if (info.has_failed) {
+        pg_op_finish(pg, HA_ENOMEM, "pg_basebackup: %s", err_code_text(HA_ENOMEM));
+    } else if (pg_tool_run(pg, argv, NULL, on_tried, &err) != HA_OK) {
+        pg_op_finish_err(pg, &err);
+    } else {
+        pg_tool_listen(pg, on_line);
+    }
+    pg_text_free(&info);
+}
+
 static void
 on_sizes(void *data, const struct pg_answer *answer)
 {
@@ -353,6 +415,7 @@ on_sizes(void *data, const struct pg_answer *answer)
     struct err err = {0};
     struct pg_room need = {0};
     const bool is_known = take_sizes(pg, answer, &need);
+    const bool wants_trial = !pg->clone->is_tried && pg->facts.version >= BLACKHOLE_SINCE;
 
     if (!is_known) {
         pg_log(pg,
@@ -366,7 +429,8 @@ on_sizes(void *data, const struct pg_answer *answer)
     pg_session_reset(pg->op.session);
     if (!is_known) {
         begin_copy(pg);
-    } else if (pg_swap_make_room(pg, &need, begin_copy, &err) != HA_OK) {
+    } else if (pg_swap_make_room(pg, &need, wants_trial ? begin_trial : NULL, begin_copy, &err) !=
+               HA_OK) {
         pg_op_finish_err(pg, &err);
     }
 }
@@ -374,12 +438,6 @@ on_sizes(void *data, const struct pg_answer *answer)
 static void
 on_catalog(void *data, const struct pg_answer *answer)
 {
-    static const char SIZES[] =
-        "SELECT pg_tablespace_location(t.oid), CASE WHEN t.oid = d.dattablespace"
-        "  OR pg_has_role('pg_read_all_stats', 'USAGE') OR has_tablespace_privilege(t.oid, "
-        "'CREATE')"
-        "  THEN pg_tablespace_size(t.oid) END, t.spcname"
-        " FROM pg_tablespace t, pg_database d WHERE d.datname = current_database()";
     struct postgres *pg = data;
     struct err err = {0};
     int rc = answer->rc;

@@ -325,6 +325,10 @@ on_olds_removed(struct postgres *pg)
                      disk->path);
         return;
     }
+    if (pg->removal.instead != NULL) {
+        pg->removal.instead(pg);
+        return;
+    }
     pg_log(pg, LOG_LEVEL_WARN, "no_room", "removing the data in %s", pg->config.pgdata);
     pg_side_paths(pg, &paths);
     r = removal_new(pg, pg->removal.done, &err);
@@ -341,6 +345,7 @@ on_olds_removed(struct postgres *pg)
 int
 pg_swap_make_room(struct postgres *pg,
                   const struct pg_room *need,
+                  void (*instead)(struct postgres *pg),
                   void (*done)(struct postgres *pg),
                   struct err *err)
 {
@@ -361,6 +366,7 @@ pg_swap_make_room(struct postgres *pg,
            (unsigned long long)(disk->bytes >> 20),
            disk->path);
     pg->removal.need = *need;
+    pg->removal.instead = instead;
     pg->removal.done = done;
     r = removal_new(pg, on_olds_removed, err);
     if (r == NULL) {

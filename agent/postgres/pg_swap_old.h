@@ -19,6 +19,7 @@ struct pg_removal {
     bool is_for_op; /* and the operation under way waits for it */
     /* pg_swap_make_room() */
     struct pg_room need;
+    void (*instead)(struct postgres *pg);
     void (*done)(struct postgres *pg);
     bool is_useless; /* said by the thread: there is too little even without the data */
 };
@@ -39,10 +40,11 @@ void pg_swap_discard(struct postgres *pg);
  * Where a copy finds no room beside what is there: removes what is kept aside, and if that is not
  * enough PGDATA too, each after a word in the log, and only what lies on a disk that lacks room.
  * Where all of that would not be enough nothing is removed, and the operation ends. `done` runs
- * later.
+ * later; or, unless it is NULL, `instead` runs where PGDATA would be removed.
  */
 int pg_swap_make_room(struct postgres *pg,
                       const struct pg_room *need,
+                      void (*instead)(struct postgres *pg),
                       void (*done)(struct postgres *pg),
                       struct err *err) HA_MUST_CHECK;
 

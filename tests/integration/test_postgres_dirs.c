@@ -147,6 +147,23 @@ unreadable_files_below_the_top_are_named(void **state)
 }
 
 static void
+no_data_make_room_for_a_copy_that_must_fail(void **state)
+{
+    (void)state;
+    if (b.facts.version < 15) {
+        skip();
+    }
+    in_volume(&b, "head -c 60M /dev/zero >data/more && mount -o remount,size=140m $PWD");
+    in_volume(&a, "mkdir -m 755 data/log && echo x >data/log/old.gz && chmod 600 data/log/old.gz");
+    is_refused(&b, PG_OP_CLONE, "log/old.gz");
+    in_volume(&a, "rm -r data/log && mv data/base/1 far && ln -s $PWD/far data/base/1");
+    is_refused(&b, PG_OP_CLONE, "base/1");
+    in_volume(&a, "rm data/base/1 && mv far data/base/1");
+    node_run_ok(&b, PG_OP_CLONE, A);
+    assert_true(node_log_has(&b, "removing the data in"));
+}
+
+static void
 what_the_source_keeps_aside_is_not_copied(void **state)
 {
     (void)state;
@@ -308,6 +325,7 @@ main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         CASE(a_copy_without_a_linked_database_replaces_nothing),
         CASE(unreadable_files_below_the_top_are_named),
+        CASE(no_data_make_room_for_a_copy_that_must_fail),
         CASE(what_the_source_keeps_aside_is_not_copied),
         CASE(a_tablespace_that_cannot_be_written_is_named),
         CASE(directories_in_the_way_are_named_beforehand),
