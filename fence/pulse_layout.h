@@ -108,6 +108,7 @@ struct pulse {
 
     uint32_t n_member_slots;        /* the agent's, that still hold their WAL */
     uint32_t has_only_member_slots; /* it has no other ones, but temporary ones */
+    uint32_t archives_as_primary;   /* archive_mode is `on`: neither `off` nor `always` */
 };
 
 struct pulse_layout {

@@ -62,6 +62,8 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     codec_put_u8(w, f->replay);
     codec_put_bool(w, f->lacks_snapshot);
     codec_put_bool(w, f->has_only_member_slots);
+    codec_put_u64(w, f->unarchived.lsn);
+    codec_put_u32(w, f->unarchived.timeline);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -103,6 +105,10 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
         f->replay = codec_get_enum(r, PG_REPLAY_UNCLEAR, PG_REPLAY_UNCLEAR);
         f->lacks_snapshot = codec_get_bool(r);
         f->has_only_member_slots = codec_get_bool(r);
+    }
+    if (codec_has_more(r)) {
+        f->unarchived.lsn = codec_get_u64(r);
+        f->unarchived.timeline = codec_get_u32(r);
     }
     next_level_get(r);
     outer->failed = outer->failed || r->failed;

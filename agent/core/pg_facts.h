@@ -48,6 +48,12 @@ enum pg_detour {
     PG_DETOUR_DATABASE = 2, /* the database `postgres` is gone or closed */
 };
 
+/* Where the files begin that a primary has not archived yet. */
+struct pg_unarchived {
+    uint64_t lsn;      /* of the first such segment; 0 = not said, or it has no archive */
+    uint32_t timeline; /* of the first such history file */
+};
+
 #define PG_PENDING_MAX 64
 
 struct pg_facts {
@@ -71,7 +77,8 @@ struct pg_facts {
     /* A standby that follows and can be promoted, but lets no client in: it does not know yet which
      * transactions run on the primary. Not said: false. */
     bool lacks_snapshot;
-    bool has_only_member_slots; /* no user has made one; not said: false, and standbys ask */
+    bool has_only_member_slots;      /* no user has made one; not said: false, and standbys ask */
+    struct pg_unarchived unarchived; /* primary; also once it has stopped */
 
     /* While stopped, from the control file: */
     bool is_shut_down;         /* "shut down" or "shut down in recovery" */

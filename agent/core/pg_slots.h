@@ -12,10 +12,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/core/pg_facts.h"
 #include "store/state.h"
 
 struct pg_slots {
-    bool is_nothing_to_copy; /* the primary says that no user has a slot there */
+    bool is_nothing_to_copy;         /* the primary says that no user has a slot there */
+    struct pg_unarchived unarchived; /* as the newest primary has said it: that WAL is kept too */
     uint32_t n;
     struct {
         char address[HA_ADDRESS_MAX];

@@ -61,9 +61,15 @@ slots_step(struct core *core, struct effect_list *fx)
         wish.at[wish.n].lsn = p == NULL ? 0 : position(core, m, p);
         wish.is_nothing_to_copy |= m->id == core->state.holder && wish.at[wish.n].lsn != 0 &&
                                    p != NULL && p->status.pg.has_only_member_slots;
+        if (p != NULL && p->status.pg.unarchived.lsn != 0 &&
+            p->status.pg.timeline == core->state.timeline) {
+            wish.unarchived = p->status.pg.unarchived;
+        }
         wish.n++;
     }
     is_same = core->slots.is_said && wish.n == core->slots.sent.n &&
+              wish.unarchived.lsn == core->slots.sent.unarchived.lsn &&
+              wish.unarchived.timeline == core->slots.sent.unarchived.timeline &&
               wish.is_nothing_to_copy == core->slots.sent.is_nothing_to_copy;
     for (uint32_t i = 0; is_same && i < wish.n; i++) {
         is_same = strcmp(wish.at[i].address, core->slots.sent.at[i].address) == 0;

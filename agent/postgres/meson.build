@@ -1,5 +1,7 @@
 pg_lib = static_library('pg',
   'pg_adopt.c',
+  'pg_archive.c',
+  'pg_archive_marks.c',
   'pg_ask.c',
   'pg_canary.c',
   'pg_child.c',

@@ -90,6 +90,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.is_fresh_copy = false;
     pg->facts.misses_wal = false;
     pg->facts.lingers_lsn = 0;
+    pg->facts.unarchived.lsn = 0;
     pg->facts.is_held = false;
     pg->facts.replay = PG_REPLAY_RUNS;
     pg->facts.lacks_snapshot = false;
@@ -165,6 +166,14 @@ void
 pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn)
 {
     pg->facts.lingers_lsn = shutdown_lsn;
+    pg_report_tell(pg);
+}
+
+void
+pg_report_unarchived(struct postgres *pg, const struct pg_unarchived *unarchived)
+{
+    pg->facts.unarchived.lsn = unarchived->lsn;
+    pg->facts.unarchived.timeline = unarchived->timeline;
     pg_report_tell(pg);
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/postgres/pg_adopt.h"
+#include "agent/postgres/pg_archive.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_control.h"
 #include "agent/postgres/pg_data.h"
@@ -393,6 +394,7 @@ pg_server_promote(struct postgres *pg, struct err *err)
         rc = pg_history_skip(pg, pg->op.newest, pg->op.next, err);
     }
     if (rc == HA_OK) {
+        pg_archive_inherit(pg);
         (void)snprintf(path, sizeof path, "%s/promote", pg->config.pgdata);
         rc = pg_file_put(pg, path, &empty, err);
     }

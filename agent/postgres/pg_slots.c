@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/postgres/pg_archive.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
@@ -180,16 +181,21 @@ on_care(void *data, const struct pg_answer *answer)
     pg_session_reset(pg->slots->own);
 }
 
+/* The slot for the primary also holds the WAL that it has not archived. */
 static void
-add_wish(const struct pg_slots *wish, struct pg_text *values)
+add_wish(const struct postgres *pg, struct pg_text *values)
 {
+    const struct pg_slots *wish = &pg->slots->wish;
+    const uint64_t kept = pg_archive_kept_lsn(pg);
     char name[PG_SLOT_NAME_MAX];
     char lsn[LSN_TEXT_MAX];
 
     pg_text_add(values, "(VALUES (NULL::name, NULL::pg_lsn)");
     for (uint32_t i = 0; i < wish->n; i++) {
+        const bool is_upstream = strcmp(wish->at[i].address, pg->settings.follow) == 0;
+
         pg_slot_name(wish->at[i].address, name);
-        lsn_format(wish->at[i].lsn, lsn);
+        lsn_format(is_upstream && kept < wish->at[i].lsn ? kept : wish->at[i].lsn, lsn);
         pg_text_add(values, ",('%s','%s')", name, lsn);
     }
     pg_text_add(values, ") v(n, l)");
@@ -221,7 +227,7 @@ members_care(struct postgres *pg)
     s->care_at_ms = now + CARE_MS;
     s->rests_until_ms = now + REST_MS;
     s->rests_until_lsn = pg->facts.replay_lsn + REST_BYTES;
-    add_wish(&s->wish, &values);
+    add_wish(pg, &values);
     pg_text_add(&sql,
                 "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots, %s"
                 " WHERE slot_name = n AND wal_status = 'lost' AND NOT active;"
@@ -512,6 +518,7 @@ pg_slots_set(struct postgres *pg, const struct pg_slots *wish)
     }
     s->wish = *wish;
     s->is_told = true;
+    pg_archive_hear(pg, &wish->unarchived);
     if (!is_same) {
         s->care_at_ms = s->rests_until_ms = 0;
     }

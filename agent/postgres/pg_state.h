@@ -59,6 +59,7 @@ struct postgres {
     /* Parts (pg_parts.h) and operations: each struct is known to its file alone. */
     struct pg_watch *watch;             /* pg_watch.c */
     struct pg_upkeep *upkeep;           /* pg_upkeep.c */
+    struct pg_archive *archive;         /* pg_archive.c */
     struct pg_canary *canary;           /* pg_canary.c */
     struct pg_work *work;               /* pg_work.c */
     struct pg_refused *refused;         /* pg_refused.c */

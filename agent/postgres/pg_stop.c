@@ -1,14 +1,12 @@
 /*
- * After its shutdown checkpoint a postmaster still waits for each WAL sender to be answered, and
- * for each stranger who connected and said nothing. The data need none of that, and nobody takes
- * writes meanwhile. This file notices it; the core knows whether the standbys have all WAL.
+ * After its shutdown checkpoint a postmaster still waits for its archiver, for each WAL sender to
+ * be answered, and for each stranger who connected and said nothing. The data need none of that
+ * (pg_archive.h), and nobody takes writes meanwhile. This file notices it; the core knows whether
+ * the standbys have all WAL.
  */
 #include "agent/postgres/pg_stop.h"
 
-#include <dirent.h>
 #include <signal.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_control.h"
@@ -21,35 +19,10 @@
 #define LOOK_MS 100
 #define LINGER_MS 1000 /* a receiver that is no member has this long for the last WAL */
 
-/* No other server would archive these segments, so the archiver keeps all the time of the stop. */
-static bool
-has_wal_to_archive(const struct postgres *pg)
-{
-    char path[PG_PATH_MAX + 32];
-    const struct dirent *entry;
-    bool is_found = false;
-    DIR *dir;
-
-    (void)snprintf(path, sizeof path, "%s/pg_wal/archive_status", pg->config.pgdata);
-    dir = opendir(path);
-    if (dir == NULL) {
-        return true;
-    }
-    while (!is_found && (entry = readdir(dir)) != NULL) {
-        is_found = strstr(entry->d_name, ".ready") != NULL;
-    }
-    (void)closedir(dir);
-    return is_found;
-}
-
 static void
 on_lingering(struct postgres *pg)
 {
-    if (has_wal_to_archive(pg)) {
-        pg_op_step_after(pg, LINGER_MS, on_lingering);
-    } else {
-        pg_report_lingers(pg, pg_control_read_shutdown(pg->config.pgdata));
-    }
+    pg_report_lingers(pg, pg_control_read_shutdown(pg->config.pgdata));
 }
 
 static void

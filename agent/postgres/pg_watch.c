@@ -194,6 +194,8 @@ look_take(struct postgres *pg, const struct pulse *p)
     f.sysid = p->sysid;
     f.has_only_member_slots = p->has_only_member_slots != 0;
     last->n_member_slots = p->n_member_slots;
+    last->segment_bytes = p->segment_bytes;
+    last->archives_as_primary = p->archives_as_primary != 0;
     f.lacks_snapshot = p->is_open == 0;
     if (f.is_in_recovery) {
         facts_of_standby(pg, p, &f);

@@ -28,6 +28,8 @@ struct pg_look {
     char lease_file[PG_PATH_MAX];
     uint32_t checkpoint_timeline;
     uint32_t n_member_slots;
+    uint32_t segment_bytes;
+    bool archives_as_primary;
     /* Of the newest beat, answered or not: */
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_archive.h"
 #include "agent/postgres/pg_canary.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_clone.h"
@@ -60,6 +61,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_work_open, .close = pg_work_close, .free = pg_work_free},
     {.open = pg_watch_open, .start = pg_watch_start, .stop = pg_watch_stop, .close = pg_watch_close, .free = pg_watch_free},
     {.open = pg_canary_open, .start = pg_canary_start, .stop = pg_canary_stop, .close = pg_canary_close, .free = pg_canary_free},
+    {.open = pg_archive_open, .on_look = pg_archive_on_look, .stop = pg_archive_stop, .close = pg_archive_close, .free = pg_archive_free},
     {.open = pg_slots_open, .on_look = pg_slots_on_look, .stop = pg_slots_stop, .close = pg_slots_close, .free = pg_slots_free},
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close, .free = pg_logical_free,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},

@@ -133,6 +133,7 @@ look_at_settings(struct pulse *p)
     p->least[3] = (uint32_t)max_prepared_xacts;
     p->least[4] = (uint32_t)max_locks_per_xact;
     p->segment_bytes = (uint32_t)wal_segment_size;
+    p->archives_as_primary = XLogArchiveMode == ARCHIVE_MODE_ON;
     snprintf(p->sync_names,
              PULSE_NAMES_MAX,
              "%s",

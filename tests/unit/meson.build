@@ -58,6 +58,7 @@ unit_tests = {
   'pcp_wire': [pcp_wire_dep],
   'plan': [corelab_dep],
   'readiness': [corelab_dep],
+  'pg_archive_marks': [pg_dep],
   'pg_control': [pg_dep],
   'pg_initdb_args': [pg_dep],
   'pg_owned': [pg_dep],

@@ -1,0 +1,40 @@
+/*
+ * pg_archive_marks.h - the files of pg_wal/archive_status: what the archive lacks, by name.
+ *
+ * PostgreSQL knows NAME.ready and NAME.done, and reads over the agent's two: NAME.refused stands
+ * back until the archive has taken another file, NAME.retried is being offered the second time.
+ *
+ * Threads: any; a job shares nothing. Blocks for some readings of the directory.
+ * Errors:  what cannot be renamed is tried by the next job.
+ */
+#ifndef HA_POSTGRES_PG_ARCHIVE_MARKS_H
+#define HA_POSTGRES_PG_ARCHIVE_MARKS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "agent/core/pg_facts.h"
+
+#define PG_ARCHIVE_NAME_MAX 48
+
+struct pg_archive_job {
+    const char *pgdata;
+    uint32_t segment_bytes;
+    uint32_t timeline;
+    uint64_t lsn;                      /* the server has WAL up to here */
+    struct pg_unarchived unarchived;   /* given to a standby, found on a primary */
+    char refused[PG_ARCHIVE_NAME_MAX]; /* given to a primary: its archiver fails at this one */
+
+    bool has_hole;      /* standby: the first segment that the archive lacks is not here */
+    bool has_inherited; /* primary: a file of an earlier timeline is .ready */
+    bool is_changed;    /* primary: the archiver has another file to begin with */
+    bool is_given_up;   /* primary: `refused` counts as archived now */
+};
+
+/* On a standby: .ready is what the archive lacks, .done what it has. */
+void pg_archive_marks_follow(struct pg_archive_job *job);
+
+/* On a primary: finds what the archive lacks, and deals with what it has refused. */
+void pg_archive_marks_lead(struct pg_archive_job *job);
+
+#endif
