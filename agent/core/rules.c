@@ -62,6 +62,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_COMMITS_UNACCOUNTED,
         RULE_LAGS_TOO_MUCH,
         RULE_SOURCE_CLOSED,
+        RULE_PRIMARY_SWEPT,
         RULE_GRANTS_MISSING,
         RULE_ONLY_OTHER_TIMELINE,
         RULE_PRIMARY_DATA_UNREADABLE,

@@ -78,6 +78,10 @@ sick_holder_step(struct core *core, struct effect_list *fx)
 
     REQUIRE(core_is_holder(core), "only the holder steps down for an illness");
     core->sick.is_leaving = false;
+    if (stays != NULL && core->pg.logins == PG_LOGINS_SWEPT) {
+        core_explain(core, fx, RULE_PRIMARY_SWEPT, core->config.address);
+        return true;
+    }
     if (!is_sick(core->sick.verdict)) {
         return false;
     }
@@ -94,6 +98,18 @@ sick_holder_step(struct core *core, struct effect_list *fx)
     core_explain(core, fx, RULE_SICK_KILLED, why);
     effect_pg_kill(core, fx, core->why);
     core->sick.is_killed = true;
+    return true;
+}
+
+bool
+sick_standby_step(struct core *core, struct effect_list *fx)
+{
+    REQUIRE(core->pg.is_in_recovery, "no primary is restarted unasked");
+    if (core->pg.logins != PG_LOGINS_SWEPT) {
+        return false;
+    }
+    core_explain(core, fx, RULE_SWEPT_RESTARTS);
+    (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     return true;
 }
 

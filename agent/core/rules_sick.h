@@ -11,6 +11,9 @@ void rules_health(struct core *core, struct effect_list *fx);
 /* True while the holder's PostgreSQL is sick: said, and acted upon where policy allows. */
 bool sick_holder_step(struct core *core, struct effect_list *fx);
 
+/* True when a standby is stopped, because a restart cures it and loses nothing. */
+bool sick_standby_step(struct core *core, struct effect_list *fx);
+
 /* Gives PostgreSQL the room that was kept, if its disk is low. */
 void sick_release_ballast(struct core *core, struct effect_list *fx);
 

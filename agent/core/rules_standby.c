@@ -13,6 +13,7 @@
 #include "agent/core/rules_holder.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/rules_settings.h"
+#include "agent/core/rules_sick.h"
 #include "agent/core/rules_survey.h"
 #include "agent/core/rules_sync.h"
 #include "agent/core/server.h"
@@ -339,7 +340,7 @@ standby_up(struct core *core, struct effect_list *fx)
         freeze(core, fx, d);
         return;
     }
-    if (settings_standby_step(core, fx)) {
+    if (sick_standby_step(core, fx) || settings_standby_step(core, fx)) {
         return;
     }
     follow(core, fx);

@@ -304,6 +304,7 @@ is_amiss(uint16_t rule)
                                      RULE_REBUILD_OVERDUE,
                                      RULE_STANDBY_DATA_UNREADABLE,
                                      RULE_SETTING_REFUSED,
+                                     RULE_PRIMARY_SWEPT,
                                      RULE_SUPERUSER_LOCKED_OUT,
                                      RULE_DATABASE_CLOSED,
                                      RULE_REPLAY_PAUSED,

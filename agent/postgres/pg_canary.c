@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_close.h"
@@ -27,6 +28,7 @@
 #define EVERY_MS 1000
 #define NO_LEASE_STATE "25006"
 #define NO_FILE_STATE "58P01"
+#define SHARED_MEMORY_NAME "/PostgreSQL."
 #define LEAST_TIMEOUT_MS 500
 
 static const char QUESTION[] = "BEGIN READ WRITE; SET LOCAL synchronous_commit = local;"
@@ -36,6 +38,7 @@ static const char QUESTION_STANDBY[] = "SELECT 1";
 
 struct pg_canary {
     struct pg_session *session;
+    char socket[PG_PATH_MAX];
     uv_timer_t timer;
     uv_work_t work;
     struct pg_probe_job job;
@@ -130,6 +133,20 @@ is_answered(const struct pg_answer *answer)
                                                strstr(answer->text, strerror(ENOENT)) != NULL));
 }
 
+static bool
+is_socket_gone(const struct pg_canary *c)
+{
+    return access(c->socket, F_OK) != 0 && errno == ENOENT;
+}
+
+/* Of all files that can be missing, a restart brings back only these. */
+static bool
+is_swept(const struct pg_canary *c, const struct pg_answer *answer)
+{
+    return !is_answered(answer) &&
+           (is_socket_gone(c) || strstr(answer->text, SHARED_MEMORY_NAME) != NULL);
+}
+
 static void
 on_answer(void *data, const struct pg_answer *answer)
 {
@@ -155,6 +172,7 @@ on_answer(void *data, const struct pg_answer *answer)
     if (answer->rc != HA_OK || c->is_knock) {
         pg_session_reset(c->session);
     }
+    pg_report_logins(pg, is_swept(c, answer) ? PG_LOGINS_SWEPT : PG_LOGINS_ANSWERED);
     if (c->is_new_session && probe.is_answered) {
         c->new_session_at_ms = uv_now(pg->config.loop);
         pg_report_detours(pg, answer->detours);
@@ -176,7 +194,7 @@ ask(struct postgres *pg)
         return;
     }
     c->is_knock = is_told;
-    if (uv_now(pg->config.loop) - c->new_session_at_ms >= timeout_ms(pg)) {
+    if (uv_now(pg->config.loop) - c->new_session_at_ms >= timeout_ms(pg) || is_socket_gone(c)) {
         pg_session_reset(c->session);
     } else if (c->is_knock) {
         return;
@@ -318,6 +336,8 @@ pg_canary_open(struct postgres *pg, struct err *err)
         free(c);
         return rc;
     }
+    (void)snprintf(
+        c->socket, sizeof c->socket, "%s/.s.PGSQL.%u", pg->config.run_dir, pg->config.port);
     (void)snprintf(c->job.pgdata, sizeof c->job.pgdata, "%s", pg->config.pgdata);
     (void)uv_timer_init(pg->config.loop, &c->timer);
     c->timer.data = pg;

@@ -90,6 +90,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.is_fresh_copy = false;
     pg->facts.misses_wal = false;
     pg->facts.lingers_lsn = 0;
+    pg->facts.logins = PG_LOGINS_ANSWERED;
     pg->facts.unarchived.lsn = 0;
     pg->facts.is_held = false;
     pg->facts.replay = PG_REPLAY_RUNS;
@@ -158,6 +159,15 @@ pg_report_detours(struct postgres *pg, uint8_t detours)
 {
     if (pg->facts.detours != detours) {
         pg->facts.detours = detours;
+        pg_report_tell(pg);
+    }
+}
+
+void
+pg_report_logins(struct postgres *pg, enum pg_logins logins)
+{
+    if (pg->facts.logins != logins) {
+        pg->facts.logins = (uint8_t)logins;
         pg_report_tell(pg);
     }
 }

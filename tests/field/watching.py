@@ -1,0 +1,15 @@
+"""What the agent sees of its server, and what it does not need a session for."""
+from files import sweep
+from frame import row
+
+
+def sockets_swept_declared(case):
+    """The primary's sockets and shared memory are removed, and nobody may take over."""
+    sweep(case.primary)
+    case.says("shared memory was removed: hactl restart", 40)
+    case.hactl("restart", case.primary.ip)
+    case.ask(case.primary, "SELECT 1")
+    yield
+
+
+row(sockets_swept_declared, 4, full=True, failover="declared")
