@@ -27,6 +27,7 @@
 #define PULSE_PAGE_VERSION 1
 #define PULSE_PAGE_SIZE_MAX 8192 /* that any program will write */
 #define PULSE_ASK_SUFFIX ".ask"  /* a pipe beside the page: a byte in it asks for a beat now */
+#define PULSE_ONLY "off"         /* as ha_fence.lease_file: the module fences nothing */
 #define PULSE_WRITER_MAX 24
 #define PULSE_PATH_MAX 1024
 #define PULSE_NAMES_MAX 1024

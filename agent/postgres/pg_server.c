@@ -160,7 +160,10 @@ spawn(struct postgres *pg, struct err *err)
         const char *reads = pg_user_conf_get(&pg->user_conf, "ha_fence.reads");
 
         /* On the command line, where no superuser of the database can change it. */
-        (void)snprintf(set[n_set++], sizeof set[0], "ha_fence.lease_file=%s", c->lease_path);
+        (void)snprintf(set[n_set++],
+                       sizeof set[0],
+                       "ha_fence.lease_file=%s",
+                       c->is_fence_off ? PULSE_ONLY : c->lease_path);
         (void)snprintf(set[n_set++], sizeof set[0], "ha_fence.pulse_file=%s", c->pulse_path);
         (void)snprintf(
             set[n_set++], sizeof set[0], "ha_fence.reads=%.8s", reads == NULL ? "off" : reads);
@@ -329,7 +332,8 @@ require_fence(const struct postgres *pg, struct err *err)
 {
     const struct postgres_config *c = &pg->config;
 
-    if (c->fence_library[0] == '\0' || strcmp(pg->look.lease_file, c->lease_path) == 0) {
+    if (c->fence_library[0] == '\0' || c->is_fence_off ||
+        strcmp(pg->look.lease_file, c->lease_path) == 0) {
         return HA_OK;
     }
     if (pg->look.lease_file[0] == '\0') {

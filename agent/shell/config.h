@@ -47,9 +47,10 @@ struct config {
     char replication_user[CONFIG_USER_MAX];
     struct secret_text superuser_password;
     struct secret_text replication_password;
-    char fence_library[CONFIG_PATH_MAX]; /* of ha_fence.so; "" = the fence is off */
-    char guardian[CONFIG_PATH_MAX];      /* of haguard; "" = none found */
-    uid_t uid;                           /* to run PostgreSQL as; never 0 for a database member */
+    char fence_library[CONFIG_PATH_MAX]; /* of ha_fence.so; "" = none found */
+    bool is_fence_off;
+    char guardian[CONFIG_PATH_MAX]; /* of haguard; "" = none found */
+    uid_t uid;                      /* to run PostgreSQL as; never 0 for a database member */
     gid_t gid;
     uint16_t port_database;
     uint64_t clone_rate; /* bytes a second; 0 = any */

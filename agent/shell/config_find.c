@@ -221,8 +221,8 @@ read_fence(struct config *out, struct err *err)
     }
     module_name(out, name, sizeof name);
     if (is_on == 0) {
-        out->fence_library[0] = 0;
         out->core.lapse_ms = 0; /* only its end stops a server that has no fence */
+        out->is_fence_off = true;
         config_warn(out,
                     "HA_FENCE=off: PostgreSQL does not check the lease itself; a frozen agent "
                     "can leave two writable primaries");

@@ -236,6 +236,7 @@ postgres_config_of(const struct config *c)
                                     .init_scripts = c->initdb_scripts,
                                     .client_networks = c->client_networks,
                                     .fence_library = c->fence_library,
+                                    .is_fence_off = c->is_fence_off,
                                     .lease_path = "",
                                     .pulse_path = "",
                                     .guardian = c->guardian,

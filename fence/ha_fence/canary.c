@@ -71,7 +71,7 @@ ha_fence_canary(Datum arg)
     fence_process_begin();
     for (;;) {
         if (!RecoveryInProgress()) {
-            if (fence_look() == LEASE_LIVE) {
+            if (fence_is_off || fence_look() == LEASE_LIVE) {
                 write_and_flush();
             }
 #if PG_VERSION_NUM >= 150000

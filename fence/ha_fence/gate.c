@@ -18,6 +18,7 @@
 
 char *fence_lease_file = NULL;
 bool fence_reads = false;
+bool fence_is_off = false;
 struct fence_shared *fence_shared = NULL;
 bool fence_is_leaving = false;
 
@@ -36,7 +37,7 @@ static struct {
 bool
 fence_is_active(void)
 {
-    return IsUnderPostmaster && !IsBinaryUpgrade && !RecoveryInProgress();
+    return IsUnderPostmaster && !IsBinaryUpgrade && !fence_is_off && !RecoveryInProgress();
 }
 
 bool
@@ -293,6 +294,11 @@ fence_init_gate(void)
         ereport(FATAL, (errmsg("ha_fence: cannot map shared memory: %m")));
     }
     fence_shared = at;
+    fence_is_off = strcmp(fence_lease_file, PULSE_ONLY) == 0;
+    if (fence_is_off) {
+        ereport(LOG, (errmsg("ha_fence: the fence is off: no lease is checked")));
+        return;
+    }
     (void)sigaction(LEASE_CUT_SIGNAL, &cut, NULL); /* every process of the server inherits it */
     /* Mapped once here, the page is inherited by every backend. It may come later, too. */
     open_fault = lease_view_open(&view, fence_lease_file);

@@ -118,7 +118,9 @@ _PG_init(void)
     }
     define_settings();
     fence_init_gate();
-    fence_init_commit();
-    fence_init_output();
+    if (!fence_is_off) {
+        fence_init_commit();
+        fence_init_output();
+    }
     fence_init_worker();
 }

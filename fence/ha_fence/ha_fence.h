@@ -33,6 +33,7 @@ struct fence_shared {
 
 extern char *fence_lease_file; /* both settings; ha_fence.c defines them for PostgreSQL */
 extern bool fence_reads;
+extern bool fence_is_off; /* the lease file is PULSE_ONLY */
 extern struct fence_shared *fence_shared;
 extern bool fence_is_leaving; /* the session got a refusal: it ends when the error has been sent */
 

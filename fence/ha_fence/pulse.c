@@ -52,7 +52,7 @@ static struct pulse_layout page;
 static void
 look_at_fence(struct pulse *p)
 {
-    const enum lease_fault fault = p->is_in_recovery ? LEASE_LIVE : fence_look();
+    const enum lease_fault fault = p->is_in_recovery || fence_is_off ? LEASE_LIVE : fence_look();
 
     p->fence = fault == LEASE_LIVE          ? PULSE_FENCE_OPEN
                : fault == LEASE_BAD_VERSION ? PULSE_FENCE_MISFIT

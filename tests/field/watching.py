@@ -1,6 +1,7 @@
 """What the agent sees of its server, and what it does not need a session for."""
 from files import sweep
 from frame import row
+from harness import check
 
 
 def sockets_swept_declared(case):
@@ -12,4 +13,12 @@ def sockets_swept_declared(case):
     yield
 
 
+def fence_off(case):
+    """HA_FENCE=off: the module is loaded for its pulse page, and fences nothing."""
+    said = case.ask(case.primary, "SHOW ha_fence.status")
+    check(said.startswith("not active"), said)
+    yield
+
+
 row(sockets_swept_declared, 4, full=True, failover="declared")
+row(fence_off, 0, full=True, env={"HA_FENCE": "off"})

@@ -81,6 +81,32 @@ a_server_that_lets_nobody_in_is_seen_all_the_same(void **state)
     node_wait(&a, node_is_stopped, "stopped");
 }
 
+static bool
+has_written_twice(struct node *node)
+{
+    (void)node;
+    return probes.done >= 2;
+}
+
+/* The lease is revoked, so the fence would refuse everything. */
+static void
+with_the_fence_off_it_is_seen_the_same_way(void **state)
+{
+    uint64_t lsn;
+
+    (void)state;
+    node_close(&a);
+    a.config.is_fence_off = true;
+    node_open(&a);
+    node_run_ok(&a, PG_OP_START_PRIMARY, NULL);
+    lsn = a.facts.lsn;
+    memset(&probes, 0, sizeof probes);
+    node_wait(&a, has_written_twice, "the canary");
+    assert_true(a.facts.lsn > lsn);
+    assert_true(a.facts.has_only_member_slots); /* only the page says so */
+    node_run_ok(&a, PG_OP_STOP_FAST, NULL);
+}
+
 static int
 setup(void **state)
 {
@@ -122,6 +148,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_server_that_lets_nobody_in_is_seen_all_the_same),
+        cmocka_unit_test(with_the_fence_off_it_is_seen_the_same_way),
     };
 
     fixture_isolate();

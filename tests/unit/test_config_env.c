@@ -525,10 +525,11 @@ the_fence_is_on_where_the_module_is_found(void **state)
     assert_int_equal(config.n_warnings, 0);
     assert_non_null(strstr(config.fence_library, "/ha_fence.so"));
     assert_int_equal(config.core.lapse_ms, 20000);
-    MUST_READ(GOOD, "HA_LIB_DIR=%D", "HA_FENCE=off", "HA_LAPSE_MS=5000");
+    assert_false(config.is_fence_off);
+    MUST_READ(GOOD, "HA_LIB_DIR=%D", "HA_PG_BIN=%D", "HA_FENCE=off");
+    assert_non_null(strstr(config.fence_library, "/ha_fence.so"));
+    assert_true(config.is_fence_off);
     assert_int_equal(config.core.lapse_ms, 0);
-    MUST_READ(GOOD, "HA_LIB_DIR=%D", "HA_FENCE=off");
-    assert_string_equal(config.fence_library, "");
 }
 
 /* ---- bad environments ---- */
