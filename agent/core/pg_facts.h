@@ -109,6 +109,9 @@ struct pg_facts {
     char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
 
+    /* While it starts: rate and rest of its replay, for people; "" = not known. Not sent. */
+    char recovery[PG_PENDING_MAX];
+
     /* While a copy is made, or data are rewound: */
     uint64_t clone_done_bytes;
     uint64_t clone_total_bytes;

@@ -147,6 +147,16 @@ watch(struct core *core, struct effect_list *fx)
     }
 }
 
+/* Why its earlier starts have failed matters more. */
+static void
+explain_recovery(struct core *core, struct effect_list *fx)
+{
+    if (core->pg.run == PG_RUN_STARTING && core->pg.recovery[0] != 0 && !core->server.is_killing &&
+        core->handover.machine.state == HANDOVER_NONE && !rule_waits_for_operator(core->rule)) {
+        core_explain(core, fx, RULE_REPLAYING_AT_START, core->pg.recovery);
+    }
+}
+
 void
 rules_postgres(struct core *core, struct effect_list *fx)
 {
@@ -181,6 +191,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
         }
         return;
     }
+    explain_recovery(core, fx);
     if (core_is_holder(core)) {
         holder_watch_operation(core, fx);
         if (serves_in_operation(core) && sick_holder_step(core, fx)) {

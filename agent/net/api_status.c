@@ -289,7 +289,7 @@ add_double(json_t *list, const struct core *core, const struct picture_member *m
     }
 }
 
-/* Its rule says that something does not end by itself: an operator has to know. */
+/* Its rule says that something lasts, or does not end by itself: an operator has to know. */
 static bool
 is_amiss(uint16_t rule)
 {
@@ -305,6 +305,7 @@ is_amiss(uint16_t rule)
                                      RULE_STANDBY_DATA_UNREADABLE,
                                      RULE_SETTING_REFUSED,
                                      RULE_PRIMARY_SWEPT,
+                                     RULE_REPLAYING_AT_START,
                                      RULE_SUPERUSER_LOCKED_OUT,
                                      RULE_DATABASE_CLOSED,
                                      RULE_REPLAY_PAUSED,

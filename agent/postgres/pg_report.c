@@ -90,6 +90,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.is_fresh_copy = false;
     pg->facts.misses_wal = false;
     pg->facts.lingers_lsn = 0;
+    pg->facts.recovery[0] = '\0';
     pg->facts.logins = PG_LOGINS_ANSWERED;
     pg->facts.unarchived.lsn = 0;
     pg->facts.is_held = false;
@@ -184,6 +185,13 @@ pg_report_unarchived(struct postgres *pg, const struct pg_unarchived *unarchived
 {
     pg->facts.unarchived.lsn = unarchived->lsn;
     pg->facts.unarchived.timeline = unarchived->timeline;
+    pg_report_tell(pg);
+}
+
+void
+pg_report_recovery(struct postgres *pg, const char recovery[PG_PENDING_MAX])
+{
+    memcpy(pg->facts.recovery, recovery, sizeof pg->facts.recovery);
     pg_report_tell(pg);
 }
 

@@ -62,6 +62,7 @@ struct postgres {
     struct pg_archive *archive;         /* pg_archive.c */
     struct pg_canary *canary;           /* pg_canary.c */
     struct pg_work *work;               /* pg_work.c */
+    struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */
     struct pg_roles *roles;             /* pg_roles.c */
     struct pg_slots_control *slots;     /* pg_slots.c */

@@ -372,6 +372,7 @@ look_at_page(struct postgres *pg)
     if (p.beats != pg->look.beats) {
         pg->look.beats = p.beats;
         pg->look.canary = p.canary;
+        pg->look.replayed = (struct pg_replayed){p.replayed_lsn, p.timeline, p.segment_bytes};
         w->heard_ns = uv_hrtime();
     }
     if (w->asked_ns != 0 && p.began_ns >= w->asked_ns) {

@@ -14,6 +14,13 @@
 
 struct postgres;
 
+/* Where recovery is. */
+struct pg_replayed {
+    uint64_t lsn; /* 0 = it has not begun, or is over */
+    uint32_t timeline;
+    uint32_t segment_bytes;
+};
+
 /* What an answered look brings beside the facts. */
 struct pg_look {
     uint64_t asked;    /* number of the newest look that was asked; counts on */
@@ -33,6 +40,7 @@ struct pg_look {
     /* Of the newest beat, answered or not: */
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;
+    struct pg_replayed replayed;
     /* As the server has them, valid while the parts are told of the look; the second only where it
      * holds for the whole server and waits for no standby's disk, else "". */
     const char *sync_names;

@@ -20,6 +20,7 @@
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_probe_host.h"
+#include "agent/postgres/pg_recovery.h"
 #include "agent/postgres/pg_refused.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_rewind.h"
@@ -61,6 +62,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_work_open, .close = pg_work_close, .free = pg_work_free},
     {.open = pg_watch_open, .start = pg_watch_start, .stop = pg_watch_stop, .close = pg_watch_close, .free = pg_watch_free},
     {.open = pg_canary_open, .start = pg_canary_start, .stop = pg_canary_stop, .close = pg_canary_close, .free = pg_canary_free},
+    {.open = pg_recovery_open, .start = pg_recovery_start, .close = pg_recovery_close, .free = pg_recovery_free},
     {.open = pg_archive_open, .on_look = pg_archive_on_look, .stop = pg_archive_stop, .close = pg_archive_close, .free = pg_archive_free},
     {.open = pg_slots_open, .on_look = pg_slots_on_look, .stop = pg_slots_stop, .close = pg_slots_close, .free = pg_slots_free},
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close, .free = pg_logical_free,
