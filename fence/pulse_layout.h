@@ -34,6 +34,8 @@
 #define PULSE_HOST_MAX 64
 #define PULSE_TEXT_MAX 192
 #define PULSE_LEAST_COUNT 5
+#define PULSE_SENDERS_MAX 16
+#define PULSE_SLOT_MAX 64
 
 /* State of the WAL receiver. */
 enum pulse_receiver {
@@ -77,6 +79,12 @@ struct pulse_canary {
     uint64_t took_ns;  /* that one */
 };
 
+/* A WAL sender that streams to a member. */
+struct pulse_sender {
+    char slot[PULSE_SLOT_MAX]; /* "" = none */
+    uint64_t flushed_lsn;      /* by that standby */
+};
+
 struct pulse {
     uint64_t beats;    /* counts up with every page that is written */
     uint64_t began_ns; /* all below was looked at after this moment */
@@ -110,6 +118,9 @@ struct pulse {
     uint32_t n_member_slots;        /* the agent's, that still hold their WAL */
     uint32_t has_only_member_slots; /* it has no other ones, but temporary ones */
     uint32_t archives_as_primary;   /* archive_mode is `on`: neither `off` nor `always` */
+    uint32_t n_locked_logins;       /* new sessions that wait for a lock on a shared catalog */
+    uint32_t tells_senders; /* all are in `senders`, as they were after flushed_lsn was read */
+    struct pulse_sender senders[PULSE_SENDERS_MAX];
 };
 
 struct pulse_layout {

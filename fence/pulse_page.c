@@ -59,6 +59,9 @@ end_texts(struct pulse *p)
     p->sender_host[sizeof p->sender_host - 1] = '\0';
     p->sync_names[sizeof p->sync_names - 1] = '\0';
     p->lease_file[sizeof p->lease_file - 1] = '\0';
+    for (size_t i = 0; i < PULSE_SENDERS_MAX; i++) {
+        p->senders[i].slot[PULSE_SLOT_MAX - 1] = '\0';
+    }
 }
 
 /* A page of a later program may be longer, and one of an earlier program shorter. */

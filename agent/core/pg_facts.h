@@ -52,6 +52,7 @@ enum pg_detour {
 enum pg_logins {
     PG_LOGINS_ANSWERED = 0, /* one does, or the reason is not known */
     PG_LOGINS_SWEPT,        /* its socket or its shared memory was removed */
+    PG_LOGINS_LOCKED,       /* they wait for a lock on a catalog */
 };
 
 /* Where the files begin that a primary has not archived yet. */
@@ -104,7 +105,7 @@ struct pg_facts {
     uint64_t work;        /* grows while the processes of an operation do something */
     bool is_held;         /* replay has paused: a setting is lower than the primary's was */
     uint8_t detours;      /* enum pg_detour, of the newest session that was tried */
-    uint8_t logins;       /* enum pg_logins, of the same */
+    uint8_t logins;       /* enum pg_logins */
     uint64_t lingers_lsn; /* its shutdown checkpoint, while it does not end after it; else 0 */
     char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */

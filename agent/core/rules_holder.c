@@ -285,6 +285,8 @@ explain_serving(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_PRIMARY_ASYNCHRONOUS);
     } else if (core->sync.phase == SYNC_PHASE_WAITING) {
         core_explain(core, fx, RULE_COMMITS_WAIT);
+    } else if (core->pg.logins == PG_LOGINS_LOCKED) {
+        core_explain(core, fx, RULE_LOGINS_LOCKED);
     } else if ((core->pg.detours & PG_DETOUR_ROLE) != 0) {
         core_explain(core, fx, RULE_SUPERUSER_LOCKED_OUT);
     } else if ((core->pg.detours & PG_DETOUR_DATABASE) != 0) {

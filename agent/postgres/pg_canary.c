@@ -3,10 +3,10 @@
  * it stands on fare? It observes; agent/core/health.c judges.
  *
  * The server writes the WAL by itself, once a second, and its pulse page tells of it
- * (docs/decisions/0011). A new session is tried again and again, and any answer is one: no role,
- * setting or limit can make a healthy server look sick. Where no page tells, each question commits
- * a logical message (docs/decisions/0006). Neither waits for standbys: those are no illness of this
- * server.
+ * (docs/decisions/0011). The agent knocks again and again, and rarely logs in. Any answer is one:
+ * no role, setting, limit or lock can make a healthy server look sick. Where no page tells, each
+ * question commits a logical message (docs/decisions/0006). Neither waits for standbys: those are
+ * no illness of this server.
  */
 #include "agent/postgres/pg_canary.h"
 
@@ -18,6 +18,7 @@
 
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_knock.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_probe_host.h"
@@ -30,6 +31,8 @@
 #define NO_FILE_STATE "58P01"
 #define SHARED_MEMORY_NAME "/PostgreSQL."
 #define LEAST_TIMEOUT_MS 500
+#define KNOCK_TURNS 2  /* of EVERY_MS: as long as a session may take to begin */
+#define LOCKED_TURNS 3 /* a shorter wait is not worth a word */
 
 static const char QUESTION[] = "BEGIN READ WRITE; SET LOCAL synchronous_commit = local;"
                                " SELECT CASE WHEN pg_is_in_recovery() THEN NULL"
@@ -45,14 +48,19 @@ struct pg_canary {
     bool is_running;
     bool is_job_running;
     bool is_closing;
+    bool is_swept;
     bool is_new_session; /* of the question under way */
     bool is_ill;         /* the last question failed, and the log has it */
-    bool is_knock;       /* only the new session counts of it */
+    bool is_login_only;  /* only the new session counts of it */
     uint64_t asked_ns;
     uint64_t beats;   /* that were told */
     uint64_t n_done;  /* of the server's own canary; told */
     uint64_t done_ms; /* when that was */
     uint64_t new_session_at_ms;
+    uint64_t login_at_ms;   /* until then a knock is enough */
+    struct pg_knock *knock; /* under way */
+    unsigned knock_turns;
+    unsigned locked_turns; /* in a row, in which logins waited for a lock */
     uint16_t n_stuck_told;
 };
 
@@ -133,6 +141,13 @@ is_answered(const struct pg_answer *answer)
                                                strstr(answer->text, strerror(ENOENT)) != NULL));
 }
 
+/* A lock is a user's doing, and sessions that have begun go on: a failover would end them. */
+static bool
+are_logins_locked(const struct postgres *pg)
+{
+    return pg->look.beats != 0 && pg->look.are_logins_locked;
+}
+
 static bool
 is_socket_gone(const struct pg_canary *c)
 {
@@ -148,6 +163,17 @@ is_swept(const struct pg_canary *c, const struct pg_answer *answer)
 }
 
 static void
+report_logins(struct postgres *pg)
+{
+    const struct pg_canary *c = pg->canary;
+
+    pg_report_logins(pg,
+                     c->is_swept                       ? PG_LOGINS_SWEPT
+                     : c->locked_turns >= LOCKED_TURNS ? PG_LOGINS_LOCKED
+                                                       : PG_LOGINS_ANSWERED);
+}
+
+static void
 on_answer(void *data, const struct pg_answer *answer)
 {
     struct postgres *pg = data;
@@ -157,27 +183,63 @@ on_answer(void *data, const struct pg_answer *answer)
     const struct pg_probe probe = {
         .kind = PG_PROBE_SERVER,
         .is_new_session = c->is_new_session,
-        .is_answered = is_answered(answer),
-        .is_done = !c->is_knock && (answer->rc == HA_OK || is_no_lease),
+        .is_answered = is_answered(answer) || (answer->rc == HA_ETIMEOUT &&
+                                               (c->locked_turns != 0 || are_logins_locked(pg))),
+        .is_done = !c->is_login_only && (answer->rc == HA_OK || is_no_lease),
         .took_us =
-            (uint32_t)((c->is_knock ? pg->look.canary.took_ns : uv_hrtime() - c->asked_ns) / 1000),
+            (uint32_t)((c->is_login_only ? pg->look.canary.took_ns : uv_hrtime() - c->asked_ns) /
+                       1000),
     };
 
     if (!c->is_running) {
         return;
     }
-    if (!c->is_knock) {
+    if (!c->is_login_only) {
         note_illness(pg, !probe.is_done, answer->text);
     }
-    if (answer->rc != HA_OK || c->is_knock) {
+    if (answer->rc != HA_OK || c->is_login_only) {
         pg_session_reset(c->session);
     }
-    pg_report_logins(pg, is_swept(c, answer) ? PG_LOGINS_SWEPT : PG_LOGINS_ANSWERED);
+    c->login_at_ms = is_answered(answer) && answer->detours == 0
+                         ? uv_now(pg->config.loop) + (uint64_t)pg->config.sick_ms * 5 / 4
+                         : 0;
+    c->is_swept = is_swept(c, answer);
+    report_logins(pg);
     if (c->is_new_session && probe.is_answered) {
         c->new_session_at_ms = uv_now(pg->config.loop);
         pg_report_detours(pg, answer->detours);
     }
     tell(pg, &probe);
+}
+
+static void
+on_knocked(void *data, bool has_answer)
+{
+    struct postgres *pg = data;
+    struct pg_canary *c = pg->canary;
+    const struct pg_probe probe = {.kind = PG_PROBE_SERVER,
+                                   .is_new_session = true,
+                                   .is_answered = has_answer,
+                                   .took_us = (uint32_t)(pg->look.canary.took_ns / 1000)};
+
+    pg_knock_end(&c->knock);
+    if (has_answer) {
+        c->new_session_at_ms = uv_now(pg->config.loop);
+    }
+    tell(pg, &probe);
+}
+
+/* False where it takes a session. Behind a lock each one would keep a place of max_connections. */
+static bool
+knock(struct postgres *pg)
+{
+    struct pg_canary *c = pg->canary;
+
+    if (uv_now(pg->config.loop) < c->login_at_ms || c->locked_turns != 0) {
+        c->knock = pg_knock_begin(pg->config.loop, c->socket, on_knocked, pg);
+        c->knock_turns = 0;
+    }
+    return c->knock != NULL;
 }
 
 static void
@@ -190,19 +252,27 @@ ask(struct postgres *pg)
         return;
     }
     is_told = tell_beat(pg);
-    if (pg_session_is_busy(c->session)) {
+    c->locked_turns = are_logins_locked(pg) ? c->locked_turns + 1 : 0;
+    report_logins(pg);
+    if (c->knock != NULL && ++c->knock_turns >= KNOCK_TURNS) {
+        on_knocked(pg, false);
+    }
+    if (!c->is_running || c->knock != NULL || pg_session_is_busy(c->session)) {
         return;
     }
-    c->is_knock = is_told;
+    c->is_login_only = is_told;
     if (uv_now(pg->config.loop) - c->new_session_at_ms >= timeout_ms(pg) || is_socket_gone(c)) {
         pg_session_reset(c->session);
-    } else if (c->is_knock) {
+    } else if (c->is_login_only) {
+        return;
+    }
+    if (is_told && knock(pg)) {
         return;
     }
     c->is_new_session = !pg_session_is_open(c->session);
     c->asked_ns = uv_hrtime();
     (void)pg_session_ask(c->session,
-                         pg->facts.is_in_recovery || c->is_knock ? QUESTION_STANDBY : QUESTION,
+                         pg->facts.is_in_recovery || c->is_login_only ? QUESTION_STANDBY : QUESTION,
                          timeout_ms(pg),
                          on_answer,
                          pg);
@@ -283,7 +353,9 @@ pg_canary_start(struct postgres *pg)
     c->is_running = true;
     c->is_ill = false;
     c->n_stuck_told = 0;
-    c->new_session_at_ms = 0;
+    c->new_session_at_ms = c->login_at_ms = 0;
+    c->locked_turns = 0;
+    c->is_swept = false;
     c->beats = c->n_done = 0;
     c->done_ms = uv_now(pg->config.loop);
     if (!c->is_job_running) {
@@ -298,6 +370,7 @@ void
 pg_canary_stop(struct postgres *pg)
 {
     pg->canary->is_running = false;
+    pg_knock_end(&pg->canary->knock);
     (void)uv_timer_stop(&pg->canary->timer);
 }
 
@@ -308,6 +381,7 @@ pg_canary_close(struct postgres *pg)
 
     pg_session_close(c->session);
     c->session = NULL;
+    pg_knock_end(&c->knock);
     c->is_closing = true;
     if (c->is_job_running) {
         pg_close_hold(pg); /* until the pool gives the job back */

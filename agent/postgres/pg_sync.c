@@ -72,6 +72,7 @@ struct pg_sync_control {
     uint64_t asked_ms;
     uint64_t pause_ms;   /* between two questions */
     uint64_t read_look;  /* looks after this one show the value that is read */
+    uint64_t told_look;  /* looks after this one are newer than all that the core was told */
     bool is_foreign;     /* somebody else's value was found, and ours is not in force again */
     uint64_t written_ms; /* the settings file, last */
     struct pg_sync seen; /* as told last */
@@ -200,19 +201,15 @@ is_in_force(const struct pg_sync_control *s, const struct pg_answer *answer)
 }
 
 static void
-add_standby(const struct postgres *pg, const struct pg_answer *answer, int row, struct pg_sync *out)
+add_standby(const struct postgres *pg, const char *name, uint64_t flush_lsn, struct pg_sync *out)
 {
     char slot[PG_SLOT_NAME_MAX];
 
-    if (strcmp(pg_answer_get(answer, row, COL_STATE), "streaming") != 0) {
-        return;
-    }
-    for (size_t i = 0; i < pg->hba.n_members && out->n < HA_MEMBERS_MAX; i++) {
+    for (size_t i = 0; name[0] != '\0' && i < pg->hba.n_members && out->n < HA_MEMBERS_MAX; i++) {
         pg_slot_name(pg->hba.members[i], slot);
-        if (strcmp(slot, pg_answer_get(answer, row, COL_NAME)) == 0) {
+        if (strcmp(slot, name) == 0) {
             memcpy(out->standbys[out->n].address, pg->hba.members[i], HA_ADDRESS_MAX);
-            (void)pg_lsn_parse(pg_answer_get(answer, row, COL_FLUSH),
-                               &out->standbys[out->n].flush_lsn);
+            out->standbys[out->n].flush_lsn = flush_lsn;
             out->n++;
             return;
         }
@@ -246,8 +243,14 @@ on_look(void *data, const struct pg_answer *answer)
     seen.version = s->applied;
     (void)pg_lsn_parse(pg_answer_get(answer, 0, COL_LSN), &seen.lsn);
     for (int i = 0; i < answer->n_rows; i++) {
-        add_standby(pg, answer, i, &seen);
+        uint64_t flush_lsn = 0;
+
+        (void)pg_lsn_parse(pg_answer_get(answer, i, COL_FLUSH), &flush_lsn);
+        if (strcmp(pg_answer_get(answer, i, COL_STATE), "streaming") == 0) {
+            add_standby(pg, pg_answer_get(answer, i, COL_NAME), flush_lsn, &seen);
+        }
     }
+    s->told_look = pg->look.asked;
     s->seen = seen;
     tell(pg);
 }
@@ -347,6 +350,7 @@ judge(struct postgres *pg, const char *names, const char *commit)
     if (s->seen.override == before) {
         return;
     }
+    s->told_look = pg->look.asked;
     if (s->seen.override == SYNC_OVERRIDE_COMMIT) {
         pg_log(pg,
                LOG_LEVEL_ERROR,
@@ -375,6 +379,39 @@ rests_as_standby(struct postgres *pg)
     return true;
 }
 
+/* A session is needed to bring a value into force. From then on the pulse page shows enough. */
+static bool
+rests_as_primary(const struct postgres *pg)
+{
+    const struct pg_sync_control *s = pg->sync;
+
+    return pg->look.senders != NULL && !pg->facts.is_in_recovery && !pg->look.is_refused &&
+           s->applied == s->wanted.version && s->is_read && !s->is_foreign;
+}
+
+/* INV-9: the position must be of after the moment at which the value was seen in force. */
+static void
+tell_page(struct postgres *pg)
+{
+    const uint64_t now = uv_now(pg->config.loop);
+    struct pg_sync_control *s = pg->sync;
+
+    if (s->wanted.version == 0 || pg->facts.run != PG_RUN_UP || !rests_as_primary(pg) ||
+        pg_session_is_busy(s->session) || pg->look.answered <= s->told_look ||
+        now - s->asked_ms < LOOK_MS) {
+        return;
+    }
+    pg_session_reset(s->session);
+    s->pause_ms = LOOK_MS;
+    s->asked_ms = now;
+    s->seen =
+        (struct pg_sync){.override = s->seen.override, .version = s->applied, .lsn = pg->facts.lsn};
+    for (size_t i = 0; i < PULSE_SENDERS_MAX; i++) {
+        add_standby(pg, pg->look.senders[i].slot, pg->look.senders[i].flushed_lsn, &s->seen);
+    }
+    tell(pg);
+}
+
 /* While commits wait for nobody, only a standby that comes is to be noticed. */
 static uint64_t
 look_ms(const struct pg_sync_control *s)
@@ -394,7 +431,8 @@ next_step(struct postgres *pg)
     const bool is_in = !pg_session_was_refused(s->session);
 
     if (s->wanted.version == 0 || pg->facts.run != PG_RUN_UP || pg_session_is_busy(s->session) ||
-        rests_as_standby(pg) || now - s->asked_ms < (is_in ? look_ms(s) : s->pause_ms)) {
+        rests_as_standby(pg) || rests_as_primary(pg) ||
+        now - s->asked_ms < (is_in ? look_ms(s) : s->pause_ms)) {
         return;
     }
     s->asked_ms = now;
@@ -423,6 +461,7 @@ pg_sync_on_look(struct postgres *pg)
     next_step(pg);
     if (!pg->look.is_refused) {
         judge(pg, pg->look.sync_names, pg->look.sync_commit);
+        tell_page(pg);
     }
 }
 

@@ -211,6 +211,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     }
     last->checkpoint_timeline = p->checkpoint_timeline;
     last->sync_names = p->sync_names;
+    last->senders = p->tells_senders != 0 ? p->senders : NULL;
     last->sync_commit = weak_commit(p->synchronous_commit);
     last->has_left_recovery = pg->facts.is_in_recovery && !f.is_in_recovery && last->n > 0;
     pg_report_take(pg, &f);
@@ -314,6 +315,7 @@ look_answered(struct postgres *pg, const struct pulse *p, bool is_refused, const
     pg_op_on_look(pg);
     pg_parts_on_look(pg);
     pg->look.sync_names = pg->look.misfit = "";
+    pg->look.senders = NULL;
 }
 
 static void
@@ -372,6 +374,7 @@ look_at_page(struct postgres *pg)
     if (p.beats != pg->look.beats) {
         pg->look.beats = p.beats;
         pg->look.canary = p.canary;
+        pg->look.are_logins_locked = p.n_locked_logins != 0;
         pg->look.replayed = (struct pg_replayed){p.replayed_lsn, p.timeline, p.segment_bytes};
         w->heard_ns = uv_hrtime();
     }

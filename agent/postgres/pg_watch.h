@@ -40,11 +40,13 @@ struct pg_look {
     /* Of the newest beat, answered or not: */
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;
+    bool are_logins_locked;
     struct pg_replayed replayed;
     /* As the server has them, valid while the parts are told of the look; the second only where it
      * holds for the whole server and waits for no standby's disk, else "". */
     const char *sync_names;
     const char *sync_commit;
+    const struct pulse_sender *senders; /* PULSE_SENDERS_MAX, valid so; NULL = no page tells */
     const char *misfit; /* what its ha_fence says of a lease page that it cannot read; valid so */
 };
 

@@ -23,6 +23,7 @@
 #include "replication/syncrep.h"
 #include "replication/walreceiver.h"
 #include "replication/walsender.h"
+#include "replication/walsender_private.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
 #include "storage/spin.h"
@@ -141,11 +142,50 @@ look_at_settings(struct pulse *p)
     snprintf(p->lease_file, PULSE_PATH_MAX, "%s", fence_lease_file);
 }
 
+/* Its place in `senders` is `at`. */
+static void
+look_at_sender(struct pulse *p, const ReplicationSlot *slot, uint32_t at)
+{
+    const pid_t pid = slot->active_pid;
+
+    if (at >= PULSE_SENDERS_MAX) {
+        p->tells_senders = 0;
+        return;
+    }
+    for (int i = 0; pid != 0 && i < max_wal_senders; i++) {
+        WalSnd *sender = &WalSndCtl->walsnds[i];
+
+        if (sender->pid != pid) {
+            continue;
+        }
+        SpinLockAcquire(&sender->mutex);
+        if (sender->pid == pid && sender->state == WALSNDSTATE_STREAMING) {
+            p->senders[at].flushed_lsn = sender->flush;
+            memcpy(p->senders[at].slot, NameStr(slot->data.name), PULSE_SLOT_MAX - 1);
+        }
+        SpinLockRelease(&sender->mutex);
+    }
+}
+
+/* Clients have the first places. One that has no database yet is logging in. */
+static void
+look_at_logins(struct pulse *p)
+{
+    for (int i = 0; i < MaxConnections; i++) {
+        const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+
+        if (proc->waitLock != NULL && proc->databaseId == InvalidOid) {
+            p->n_locked_logins++;
+        }
+    }
+}
+
 /* Without their lock: a slot that is being made may be miscounted in one beat. */
 static void
 look_at_slots(struct pulse *p)
 {
     p->has_only_member_slots = 1;
+    p->tells_senders = 1;
     for (int i = 0; i < max_replication_slots; i++) {
         const ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
 
@@ -155,7 +195,7 @@ look_at_slots(struct pulse *p)
         if (strncmp(NameStr(slot->data.name), MEMBER_SLOT_PREFIX, strlen(MEMBER_SLOT_PREFIX)) ==
                 0 &&
             slot->data.restart_lsn != InvalidXLogRecPtr) {
-            p->n_member_slots++;
+            look_at_sender(p, slot, p->n_member_slots++);
         } else {
             p->has_only_member_slots = 0;
         }
@@ -207,6 +247,7 @@ fence_pulse_beat(void)
     look_at_fence(p);
     look_at_settings(p);
     look_at_slots(p);
+    look_at_logins(p);
     page.sum = pulse_sum(&page, sizeof page);
     /* In memory, and in one piece: a reader that comes in between finds a wrong sum. */
     (void)!pwrite(page_fd, &page, sizeof page, 0);

@@ -1,7 +1,7 @@
 """What the agent sees of its server, and what it does not need a session for."""
 from clusters import labs
 from files import sweep
-from frame import row
+from frame import APP, DBA, row
 from harness import check
 
 
@@ -33,6 +33,29 @@ def long_recovery(case):
     yield
 
 
+def no_session_at_rest(case):
+    """Nothing happens: the agents leave their servers alone."""
+    for n in case.lab.nodes:
+        labs.wait_for(f"no session of an agent on {n.name}", lambda n=n: case.ask(
+            n, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'hawser'") == "0")
+    yield
+
+
+def roles_locked_for_long(case):
+    """pg_authid is locked for more than twice HA_SICK_MS: the primary stays, and says it."""
+    enough = f"{case.lab.dir}/enough"
+    p = case.lab.client_popen(
+        labs.PSQL, "-X", "-h", case.primary.ip, "-U", DBA, "-d", APP, "-c",
+        "LOCK pg_authid; COPY (SELECT WHERE false) TO PROGRAM "
+        f"'until test -f {enough}; do sleep 0.1; done'")
+    case.says("new sessions wait for a lock", 40)
+    labs.let_pass(10)
+    labs.run("touch", enough)
+    labs.ends(p, 30)
+    check(p.returncode == 0 and case.latest() is case.primary, "the lock has caused a failover")
+    yield
+
+
 def fence_off(case):
     """HA_FENCE=off: the module is loaded for its pulse page, and fences nothing."""
     said = case.ask(case.primary, "SHOW ha_fence.status")
@@ -41,5 +64,7 @@ def fence_off(case):
 
 
 row(long_recovery, 4, full=True)
+row(no_session_at_rest, 0, full=True)
+row(roles_locked_for_long, 0, full=True)
 row(sockets_swept_declared, 4, full=True, failover="declared")
 row(fence_off, 0, full=True, env={"HA_FENCE": "off"})
