@@ -18,6 +18,7 @@
 #define SLOT_KEEP_MB_MIN 128U
 #define SENDERS_MIN 16UL        /* and as many slots */
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
+#define OWNED_REFUSED_SINCE 17
 
 bool
 pg_settings_has_failover_slots(const struct postgres *pg)
@@ -85,6 +86,22 @@ enough(unsigned long n)
     return n > SENDERS_MIN ? n : SENDERS_MIN;
 }
 
+/* For these the module refuses ALTER SYSTEM. */
+static void
+add_owned_names(const struct postgres *pg, struct pg_text *text)
+{
+    const char *name;
+
+    if (pg->facts.version < OWNED_REFUSED_SINCE || pg->config.fence_library[0] == '\0') {
+        return;
+    }
+    pg_text_add(text, "ha_fence.owned = 'ha_fence.* recovery_target*");
+    for (size_t i = 0; (name = pg_user_conf_owned_at(i)) != NULL; i++) {
+        pg_text_add(text, " %s", name);
+    }
+    pg_text_add(text, "'\n");
+}
+
 /* Defaults of ours that POSTGRESQL_CONF may override, then its settings, then what we own. */
 int
 pg_settings_write(struct postgres *pg, struct err *err)
@@ -121,6 +138,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "wal_retrieve_retry_interval = 200ms\n"
                 "wal_receiver_timeout = 5s\n"
                 "wal_receiver_status_interval = 1s\n");
+    add_owned_names(pg, &text);
     pg_parts_add_settings(pg, &text);
     if (pg->settings.follow[0] == '\0') {
         /* A WAL receiver that starts after this with the old conninfo finds no password. */

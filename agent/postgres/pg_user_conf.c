@@ -63,6 +63,12 @@ pg_user_conf_is_owned(const char *name)
     return false;
 }
 
+const char *
+pg_user_conf_owned_at(size_t i)
+{
+    return i < HA_COUNT_OF(OWNED) ? OWNED[i] : NULL;
+}
+
 bool
 pg_user_conf_is_too_low(const char *name, const char *value)
 {

@@ -38,6 +38,8 @@ const char *pg_user_conf_get(const struct pg_user_conf *conf, const char *name);
 
 /* True for a setting that nobody but the agent may give (any case). */
 bool pg_user_conf_is_owned(const char *name);
+/* Those that are whole names, one by one; NULL after the last. */
+const char *pg_user_conf_owned_at(size_t i);
 
 /* True for a value with which no cluster works; it may begin with a quote, and be followed by
  * anything but a digit. */

@@ -116,6 +116,7 @@ _PG_init(void)
         /* By LOAD or CREATE FUNCTION: too late for anything but the error of the function. */
         return;
     }
+    fence_init_owned(); /* its setting, before the prefix is reserved */
     define_settings();
     fence_init_gate();
     if (!fence_is_off) {

@@ -72,6 +72,9 @@ void fence_init_output(void);
 /* commit.c: before and after the commit record; commands. */
 void fence_init_commit(void);
 
+/* owned.c: ALTER SYSTEM for what the agent manages. */
+void fence_init_owned(void);
+
 /* worker.c: the background workers. One ends a server without a lease, and tells the pulse. */
 void fence_init_worker(void);
 

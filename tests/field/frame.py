@@ -45,7 +45,8 @@ DBA = "dba"  # a second superuser, for events that take the first one away
 PINS = ("statement_timeout = 0", "lock_timeout = 0", "idle_session_timeout = 0",
         "idle_in_transaction_session_timeout = 0", "default_transaction_read_only = off",
         "default_transaction_isolation = 'read committed'", "search_path = public",
-        "synchronous_commit = on")
+        "synchronous_commit = on",
+        "ha_fence.owned = ''")  # ALTER SYSTEM gets through, as before PostgreSQL 17
 
 
 class Run(clusters.Run):

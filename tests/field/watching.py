@@ -56,6 +56,23 @@ def roles_locked_for_long(case):
     yield
 
 
+def owned_setting_refused(case):
+    """ALTER SYSTEM for a setting of the agent: an error from PostgreSQL 17 on."""
+    def is_refused(text):
+        try:
+            case.primary.sql(f"ALTER SYSTEM {text}", user="postgres")
+        except labs.LabError as e:
+            check("is managed by" in str(e), str(e))
+            return True
+        return False
+    refuses = int(case.ask(case.primary, "SHOW server_version_num")) >= 170000
+    for text in 'SET "Hot_Standby" = on', "SET recovery_target_timeline = latest":
+        check(is_refused(text) == refuses, text)
+    for text in "SET hot_standby_feedback = off", "RESET hot_standby", "RESET hot_standby_feedback":
+        check(not is_refused(text), text)
+    yield
+
+
 def fence_off(case):
     """HA_FENCE=off: the module is loaded for its pulse page, and fences nothing."""
     said = case.ask(case.primary, "SHOW ha_fence.status")
@@ -66,5 +83,6 @@ def fence_off(case):
 row(long_recovery, 4, full=True)
 row(no_session_at_rest, 0, full=True)
 row(roles_locked_for_long, 0, full=True)
+row(owned_setting_refused, 0, full=True)
 row(sockets_swept_declared, 4, full=True, failover="declared")
 row(fence_off, 0, full=True, env={"HA_FENCE": "off"})
