@@ -23,24 +23,35 @@ refuse_command(const struct raft_buffer *buf, struct err *err)
     }
 }
 
+/* libraft 0.22 frees a message twice if applying it fails, so it is not told. The node fails before
+ * anybody sees the state again, and makes no snapshot: the next start meets the same command. */
+static int
+leave_unread(struct fsm *fsm)
+{
+    fsm->n_unread++;
+    fsm->answer = HA_EUNKNOWN;
+    fsm->is_changed = false;
+    return 0;
+}
+
 static int
 fsm_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
 {
     struct fsm *fsm = raft->data;
 
+    *result = &fsm->answer;
     if (fsm->err.code != HA_OK) {
-        return RAFT_MALFORMED;
+        return leave_unread(fsm);
     }
     fsm->answer = apply_bytes(&fsm->state, buf->base, buf->len);
     if (fsm->answer == HA_ECORRUPT || fsm->answer == HA_EVERSION) {
         refuse_command(buf, &fsm->err);
-        return RAFT_MALFORMED;
+        return leave_unread(fsm);
     }
     fsm->is_changed = true;
     if (fsm->on_apply != NULL) {
         fsm->on_apply(fsm->data, buf->base, buf->len, fsm->answer);
     }
-    *result = &fsm->answer;
     return 0;
 }
 
@@ -51,7 +62,7 @@ fsm_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned *n_bufs
     struct raft_buffer *buf;
 
     if (fsm->err.code != HA_OK) {
-        return RAFT_MALFORMED;
+        return RAFT_BUSY; /* the one error after which libraft only does without the snapshot */
     }
     buf = raft_malloc(sizeof *buf);
     if (buf == NULL) {

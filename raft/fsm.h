@@ -19,9 +19,10 @@
 struct fsm {
     struct raft_fsm raft; /* what raft_init() gets */
     struct state state;
-    int answer;      /* of the last command; raft_apply's result points here */
-    bool is_changed; /* since the owner last cleared it */
-    struct err err;  /* a command or a snapshot could not be read */
+    int answer;        /* of the last command; raft_apply's result points here */
+    bool is_changed;   /* since the owner last cleared it */
+    struct err err;    /* a command or a snapshot could not be read */
+    uint64_t n_unread; /* commands from that one on, which libraft counts as applied */
     void *data;
     /* May be NULL. */
     void (*on_apply)(void *data, const void *bytes, size_t len, int rc);

@@ -100,8 +100,10 @@ poll_faults(struct raft_node *node)
     if (node->fsm.err.code != HA_OK) {
         char what[64];
 
-        (void)snprintf(
-            what, sizeof what, "behind entry %" PRIu64, (uint64_t)node->raft.last_applied);
+        (void)snprintf(what,
+                       sizeof what,
+                       "behind entry %" PRIu64,
+                       (uint64_t)node->raft.last_applied - node->fsm.n_unread);
         node_fail(node, what, &node->fsm.err);
     } else if (node->raft.state == RAFT_UNAVAILABLE) {
         node_fail(node, raft_errmsg(&node->raft), NULL);

@@ -208,7 +208,7 @@ apply_settle(struct state *s, const struct command *c)
         if (s->members[i].left != 0) {
             memset(&s->members[i], 0, sizeof s->members[i]);
             /* What it had is not on another because it is gone: it stays counted (INV-9). */
-            s->sync_lost += s->sync_set >> i & 1;
+            s->sync_lost = (uint8_t)(s->sync_lost + (s->sync_set >> i & 1));
             s->sync_set &= ~(1ULL << i);
         }
     }

@@ -470,7 +470,7 @@ lost_and_all_are_a_timeline_behind(struct core *core)
     lost(core);
     core->governor.freeze_reign = core->state.reign;
     core->governor.freeze_at = mono_ms(SCENE_NOW_MS - 11000);
-    core->state.fork_lsn = status_of(core, N2)->pg.lsn;
+    core->state.history[1].fork_lsn = status_of(core, N2)->pg.lsn;
     for (unsigned i = N2; i <= N3; i++) {
         status_of(core, i)->pg.timeline = 1;
         status_of(core, i)->pg.lineage = core->state.history[0].lineage;

@@ -35,7 +35,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_4",
+    [MESSAGE_STATUS] = "message_status_3",
 };
 
 /* As the program before the made-up level, in a build that has it. */
