@@ -100,7 +100,8 @@ job_done(uv_work_t *work, int status)
                LOG_LEVEL_WARN,
                "archive_refused",
                "the archive takes other files, but not %s: the previous primary has probably "
-               "stored it. It is not offered again; check that it is complete there",
+               "stored it. Compare it there with pg_wal/%s.refused, then remove that",
+               a->job.refused,
                a->job.refused);
     }
     if (a->job.is_changed) {

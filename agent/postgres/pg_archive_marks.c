@@ -182,7 +182,15 @@ static void
 take_refusal(DIR *dir, struct pg_archive_job *job)
 {
     const bool is_second = drop(dir, job->refused, "retried");
+    char file[MARK_MAX];
+    char kept[MARK_MAX];
 
+    /* What the archive has may be half a file. PostgreSQL leaves this name alone. */
+    if (is_second) {
+        (void)snprintf(file, sizeof file, "../%.47s", job->refused);
+        (void)snprintf(kept, sizeof kept, "../%.47s.refused", job->refused);
+        (void)!linkat(dirfd(dir), file, dirfd(dir), kept, 0);
+    }
     job->is_changed = move(dir, job->refused, "ready", is_second ? "done" : "refused");
     job->is_given_up = is_second && job->is_changed;
 }

@@ -25,6 +25,7 @@ enum column {
     COL_LEASE_FILE,
     COL_SENDER,
     COL_SEGMENT_BYTES,
+    COL_ARCHIVES,
     COL_SYNC_NAMES,
     COL_SYNC_COMMIT, /* that holds for all, when it asks for less than a standby's disk */
     COL_LEAST,       /* in the order of pg_control.h */
@@ -46,7 +47,7 @@ static const char QUESTION[] =
     " (SELECT max(wait_event) FROM pg_stat_activity WHERE backend_type = 'startup'),"
     " s.system_identifier, CASE WHEN current_setting('ha_fence.status', true) <> ''"
     "  THEN current_setting('ha_fence.lease_file', true) END, w.sender_host,"
-    " pg_size_bytes(current_setting('wal_segment_size')),"
+    " pg_size_bytes(current_setting('wal_segment_size')), current_setting('archive_mode') = 'on',"
     " current_setting('synchronous_standby_names'),"
     " CASE WHEN current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') OR EXISTS"
     "  (SELECT FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit=%'"
@@ -150,6 +151,7 @@ pg_ask_read(const struct pg_answer *answer, struct pulse *out)
         .sysid = get_number(answer, COL_SYSID, 10),
         .is_in_recovery = pg_answer_get(answer, 0, COL_IN_RECOVERY)[0] == 't',
         .segment_bytes = (uint32_t)get_number(answer, COL_SEGMENT_BYTES, 10),
+        .archives_as_primary = pg_answer_get(answer, 0, COL_ARCHIVES)[0] == 't',
         .flushed_lsn = get_lsn(answer, COL_FLUSHED),
         .replayed_lsn = get_lsn(answer, COL_REPLAYED),
         .received_lsn = get_lsn(answer, COL_RECEIVED),

@@ -49,7 +49,8 @@ struct pg_clone {
     struct err obstacle;   /* what pg_basebackup has met, that a person must change */
     uint64_t source_sysid;
     bool has_slot;
-    bool is_tried; /* the source has read all its files once */
+    bool lacks_only_wal; /* a trial has no slot, and may fail at its end for WAL that is gone */
+    bool is_tried;       /* the source has read all its files once */
     size_t n_maps;
     char maps[TABLESPACES_MAX][2 * PG_PATH_MAX + 64]; /* pg_basebackup -T */
 };
@@ -143,6 +144,9 @@ on_line(struct postgres *pg, const char *line)
     const bool is_error = strncmp(line, "pg_basebackup:", strlen("pg_basebackup:")) == 0;
 
     pg_source_progress(pg, line);
+    if (pg->clone != NULL && is_error && strstr(line, "has already been removed") != NULL) {
+        pg->clone->lacks_only_wal = true;
+    }
     if (pg->clone == NULL || path == NULL) {
         return;
     }
@@ -358,16 +362,16 @@ static const char SIZES[] =
 
 static void on_sizes(void *data, const struct pg_answer *answer);
 
-/* Only an obstacle counts: a trial has no slot, and may fail at its end for WAL that is gone. The
- * next answer shows whether the source is still there. */
 static void
 on_tried(struct postgres *pg, int status)
 {
-    (void)status;
     pg->clone->is_tried = true;
     pg_source_progress_end(pg);
     if (pg->clone->obstacle.code != HA_OK) {
         pg_op_finish_err(pg, &pg->clone->obstacle);
+    } else if (status != 0 && !pg->clone->lacks_only_wal) {
+        pg_op_finish(
+            pg, HA_EFAILED, "a trial base backup of %s failed; nothing was removed", pg->op.from);
     } else if (pg_session_ask(pg->op.session, SIZES, SIZES_MS, on_sizes, pg) != HA_OK) {
         pg_op_finish(pg, HA_EFAILED, "%s cannot be asked for its size", pg->op.from);
     }

@@ -21,7 +21,10 @@
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_tool.h"
+
+#define SENDERS_MIN 16UL /* and as many slots */
 
 #define LOOK_AGAIN_MS 5000
 
@@ -288,4 +291,19 @@ pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t running[PG_
         l->looked_ms = now;
         look_at_control(pg);
     }
+}
+
+static unsigned long
+enough(unsigned long n)
+{
+    return n > SENDERS_MIN ? n : SENDERS_MIN;
+}
+
+void
+pg_least_add_senders(const struct postgres *pg, struct pg_text *text)
+{
+    pg_text_add(text,
+                "max_wal_senders = %lu\nmax_replication_slots = %lu\n",
+                enough(pg->adopted.max_wal_senders),
+                enough(pg->adopted.max_replication_slots));
 }

@@ -13,6 +13,7 @@
 #include "base/err.h"
 
 struct pg_child;
+struct pg_text;
 struct postgres;
 
 /* The settings are known; is_vain: the server would get what the failed start had. */
@@ -46,5 +47,8 @@ size_t pg_least_args(const struct postgres *pg, char set[][PG_PATH_MAX + 64]);
 void pg_least_take_control(struct postgres *pg, const uint32_t control[PG_LEAST_COUNT]);
 /* A look at a standby: is its replay paused, and what are its five settings? */
 void pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t running[PG_LEAST_COUNT]);
+
+/* Adds max_wal_senders and max_replication_slots: as the data had them, or enough for a cluster. */
+void pg_least_add_senders(const struct postgres *pg, struct pg_text *text);
 
 #endif

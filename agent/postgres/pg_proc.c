@@ -155,3 +155,44 @@ pg_proc_kill_orphans(const char *lock, uid_t uid, gid_t gid)
     }
     return killed;
 }
+
+/* A process that has ended has no command line. */
+static bool
+still_runs(pid_t pid)
+{
+    char path[64];
+    FILE *file;
+    bool has_line;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
+    file = fopen(path, "re");
+    if (file == NULL) {
+        return false;
+    }
+    has_line = fgetc(file) != EOF;
+    (void)fclose(file);
+    return has_line;
+}
+
+bool
+pg_proc_hold(pid_t root, int depth) /* NOLINT(misc-no-recursion): `depth` times */
+{
+    char path[80];
+    bool is_running = false;
+    FILE *file;
+    int child;
+
+    if (depth == 0) {
+        (void)kill(root, SIGSTOP);
+    }
+    (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)root, (int)root);
+    file = fopen(path, "re");
+    if (file == NULL) {
+        return false;
+    }
+    while (fscanf(file, "%d", &child) == 1) { /* NOLINT(cert-err34-c): the kernel writes numbers */
+        is_running |= depth == 0 ? still_runs(child) : pg_proc_hold(child, depth - 1);
+    }
+    (void)fclose(file);
+    return is_running;
+}

@@ -9,6 +9,7 @@
 #ifndef HA_POSTGRES_PG_PROC_H
 #define HA_POSTGRES_PG_PROC_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -25,5 +26,9 @@ size_t pg_proc_kill_holders(ino_t pipe, pid_t spare, uid_t uid, gid_t gid);
  * never seen here. Blocks for some looks at /proc.
  */
 size_t pg_proc_kill_orphans(const char *lock, uid_t uid, gid_t gid);
+
+/* Stops the processes `depth` levels below `root` by SIGSTOP. True while a command that one of them
+ * has started still runs. */
+bool pg_proc_hold(pid_t root, int depth);
 
 #endif

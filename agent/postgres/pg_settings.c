@@ -6,17 +6,17 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_conninfo.h"
 #include "agent/postgres/pg_file.h"
+#include "agent/postgres/pg_least.h"
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_passfile.h"
-#include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_user_conf.h"
 
 #define SLOT_KEEP_MB_MAX (16U * 1024)
 #define SLOT_KEEP_MB_MIN 128U
-#define SENDERS_MIN 16UL        /* and as many slots */
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
 #define OWNED_REFUSED_SINCE 17
 
@@ -36,34 +36,6 @@ pg_settings_follow(struct postgres *pg, const char *upstream)
     (void)snprintf(pg->settings.follow, sizeof pg->settings.follow, "%s", upstream);
 }
 
-/* How to reach the upstream. No password in it: the passfile is named instead. */
-static void
-add_conninfo(const struct postgres *pg, struct pg_text *text)
-{
-    struct pg_text info = {0};
-    char name[PG_SLOT_NAME_MAX];
-
-    pg_slot_name(pg->config.self, name);
-    pg_text_add(&info, "host=");
-    pg_text_add_conninfo(&info, pg->settings.follow);
-    pg_text_add(&info, " port=%u user=", (unsigned)pg->config.port);
-    pg_text_add_conninfo(&info, pg->config.replication_user);
-    pg_text_add(&info, " passfile=");
-    pg_text_add_conninfo(&info, pg->paths.follow_passfile);
-    pg_text_add(&info,
-                " application_name=%s connect_timeout=3 keepalives=1 keepalives_idle=2"
-                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=5000"
-                " sslmode=prefer gssencmode=disable%s",
-                name,
-                /* For the worker that copies failover slots; the WAL receiver needs none. */
-                pg_settings_has_failover_slots(pg) ? " dbname=postgres" : "");
-    text->has_failed |= info.has_failed;
-    pg_text_add(text, "primary_conninfo = ");
-    pg_text_add_conf(text, info.data == NULL ? "" : info.data);
-    pg_text_add(text, "\nprimary_slot_name = '%s'\n", name);
-    pg_text_free(&info);
-}
-
 /* What an absent member may hold back: half of what is free when the agent starts. */
 static unsigned
 slot_keep_mb(struct postgres *pg)
@@ -78,12 +50,6 @@ slot_keep_mb(struct postgres *pg)
                                                               : (unsigned)half;
     }
     return pg->settings.slot_keep_mb == 0 ? SLOT_KEEP_MB_MAX : pg->settings.slot_keep_mb;
-}
-
-static unsigned long
-enough(unsigned long n)
-{
-    return n > SENDERS_MIN ? n : SENDERS_MIN;
 }
 
 /* For these the module refuses ALTER SYSTEM. */
@@ -112,15 +78,12 @@ pg_settings_write(struct postgres *pg, struct err *err)
     pg_text_add(&text,
                 "# Written by the agent; changes are lost. Use POSTGRESQL_CONF.\n"
                 "wal_level = %s\n"
-                "max_wal_senders = %lu\n"
-                "max_replication_slots = %lu\n"
                 "wal_keep_size = 512MB\n"
                 "max_slot_wal_keep_size = %uMB\n"
                 "wal_sender_timeout = 10s\n",
                 pg->adopted.is_logical ? "logical" : "replica",
-                enough(pg->adopted.max_wal_senders),
-                enough(pg->adopted.max_replication_slots),
                 slot_keep_mb(pg));
+    pg_least_add_senders(pg, &text);
     pg_parts_add_defaults(pg, &text);
     for (size_t i = 0; i < pg->user_conf.n; i++) {
         if (strcmp(pg->user_conf.settings[i].name, "shared_preload_libraries") != 0) {
@@ -150,7 +113,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
             pg_text_free(&text);
             return rc;
         }
-        add_conninfo(pg, &text);
+        pg_conninfo_add(pg, pg_settings_has_failover_slots(pg), &text);
     }
     return pg_file_put(pg, pg->paths.settings, &text, err);
 }

@@ -101,6 +101,18 @@ pg_side_is_empty(const char *pgdata)
     return has_nothing_but(pgdata, "");
 }
 
+/* The agent makes no links here, and as root it must follow none that PostgreSQL's user made. */
+static bool
+has_link(const char *side)
+{
+    char data[PG_PATH_MAX + 32];
+    struct stat st;
+
+    pg_side_data_in(side, data);
+    return (lstat(side, &st) == 0 && S_ISLNK(st.st_mode)) ||
+           (lstat(data, &st) == 0 && S_ISLNK(st.st_mode));
+}
+
 enum pg_side_mark
 pg_side_mark_read(const char *side)
 {
@@ -118,6 +130,9 @@ pg_side_mark_read(const char *side)
     enum pg_side_mark mark = MARK_FOREIGN;
     char *text;
 
+    if (has_link(side)) {
+        return MARK_FOREIGN;
+    }
     if (access(side, F_OK) != 0) {
         return MARK_ABSENT;
     }
@@ -149,10 +164,14 @@ pg_side_mark_write(struct postgres *pg, const char *side, const char *word, stru
 int
 pg_side_make(struct postgres *pg, const char *side, const char *word, struct err *err)
 {
+    if (has_link(side)) {
+        return err_set(
+            err, HA_EREFUSED, "%s is a symbolic link, or has one as its data: remove it", side);
+    }
     if (mkdir(side, 0700) != 0 && errno != EEXIST) {
         return pg_side_fail(err, "mkdir", side);
     }
-    if (geteuid() == 0 && chown(side, pg->config.uid, pg->config.gid) != 0) {
+    if (geteuid() == 0 && lchown(side, pg->config.uid, pg->config.gid) != 0) {
         return pg_side_fail(err, "chown", side);
     }
     return pg_side_mark_write(pg, side, word, err);
@@ -246,7 +265,7 @@ pg_side_move_out(struct postgres *pg,
             return pg_side_fail(err, "mkdir", p->old_data);
         }
         /* pg_rewind works in there as that user. */
-        if (geteuid() == 0 && chown(p->old_data, pg->config.uid, pg->config.gid) != 0) {
+        if (geteuid() == 0 && lchown(p->old_data, pg->config.uid, pg->config.gid) != 0) {
             return pg_side_fail(err, "chown", p->old_data);
         }
         return pg_side_move_entries(pgdata, p->old_data, err);

@@ -181,7 +181,7 @@ on_care(void *data, const struct pg_answer *answer)
     pg_session_reset(pg->slots->own);
 }
 
-/* The slot for the primary also holds the WAL that it has not archived. */
+/* The slots also hold the WAL that is not archived yet, whoever the primary is by then. */
 static void
 add_wish(const struct postgres *pg, struct pg_text *values)
 {
@@ -192,10 +192,8 @@ add_wish(const struct postgres *pg, struct pg_text *values)
 
     pg_text_add(values, "(VALUES (NULL::name, NULL::pg_lsn)");
     for (uint32_t i = 0; i < wish->n; i++) {
-        const bool is_upstream = strcmp(wish->at[i].address, pg->settings.follow) == 0;
-
         pg_slot_name(wish->at[i].address, name);
-        lsn_format(is_upstream && kept < wish->at[i].lsn ? kept : wish->at[i].lsn, lsn);
+        lsn_format(kept < wish->at[i].lsn ? kept : wish->at[i].lsn, lsn);
         pg_text_add(values, ",('%s','%s')", name, lsn);
     }
     pg_text_add(values, ") v(n, l)");

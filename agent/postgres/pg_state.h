@@ -42,6 +42,7 @@ struct postgres {
     struct pg_report report;         /* pg_report.c */
     struct pg_lines lines;           /* pg_log.c */
     struct pg_operation op;          /* pg_operation.c */
+    uint64_t stop_cut_ms;            /* when the rest of a clean stop was given up: pg_stop.c */
     struct pg_tool tool;             /* pg_tool.c */
     struct pg_data_look data;        /* pg_data.c */
     struct pg_postmaster postmaster; /* pg_postmaster.c */

@@ -13,9 +13,11 @@
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_operation.h"
 #include "agent/postgres/pg_parts.h"
+#include "agent/postgres/pg_proc.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
 
+#define COMMAND_MS 1500
 #define LOOK_MS 100
 #define LINGER_MS 1000 /* a receiver that is no member has this long for the last WAL */
 
@@ -50,6 +52,24 @@ pg_stop_begin(struct postgres *pg, struct err *err)
     return HA_OK;
 }
 
+/* An archive command that is killed may leave half a file. So the archiver begins no further one,
+ * and the one that runs gets a little time. */
+static void
+let_command_end(struct postgres *pg)
+{
+    const int depth = pg->config.guardian[0] != '\0' ? 2 : 1;
+
+    if (pg->postmaster.child == NULL) {
+        return;
+    }
+    if (pg->look.archives_as_primary && uv_now(pg->config.loop) - pg->stop_cut_ms < COMMAND_MS &&
+        pg_proc_hold(pg_child_pid(pg->postmaster.child), depth)) {
+        pg_op_step_after(pg, LOOK_MS, let_command_end);
+    } else {
+        pg_child_kill(pg->postmaster.child);
+    }
+}
+
 void
 pg_stop_cut(struct postgres *pg)
 {
@@ -59,6 +79,7 @@ pg_stop_cut(struct postgres *pg)
                "stop_cut",
                "the shutdown checkpoint is written: ending the processes that are left");
         pg_report_lingers(pg, 0);
-        pg_child_kill(pg->postmaster.child);
+        pg->stop_cut_ms = uv_now(pg->config.loop);
+        let_command_end(pg);
     }
 }

@@ -142,11 +142,13 @@ look_at_settings(struct pulse *p)
     snprintf(p->lease_file, PULSE_PATH_MAX, "%s", fence_lease_file);
 }
 
-/* Its place in `senders` is `at`. */
+/* Its place in `senders` is `at`. A base backup streams over its member's slot, too, and is no
+ * standby: it replays nothing. Where commits do not wait for a sender, the agent asks who it is. */
 static void
 look_at_sender(struct pulse *p, const ReplicationSlot *slot, uint32_t at)
 {
     const pid_t pid = slot->active_pid;
+    const bool has_names = SyncRepStandbyNames != NULL && SyncRepStandbyNames[0] != '\0';
 
     if (at >= PULSE_SENDERS_MAX) {
         p->tells_senders = 0;
@@ -159,7 +161,11 @@ look_at_sender(struct pulse *p, const ReplicationSlot *slot, uint32_t at)
             continue;
         }
         SpinLockAcquire(&sender->mutex);
-        if (sender->pid == pid && sender->state == WALSNDSTATE_STREAMING) {
+        if (sender->pid == pid && sender->state == WALSNDSTATE_STREAMING &&
+            sender->apply != InvalidXLogRecPtr) {
+            if (sender->sync_standby_priority == 0 && has_names) {
+                p->tells_senders = 0;
+            }
             p->senders[at].flushed_lsn = sender->flush;
             memcpy(p->senders[at].slot, NameStr(slot->data.name), PULSE_SLOT_MAX - 1);
         }

@@ -81,6 +81,22 @@ def archive_after_switchovers(case):
     case.reset("archive_command")
 
 
+def archive_is_slow(case):
+    """Each file takes most of a second, under its final name; a switchover in a backlog."""
+    archive = Archive(case)
+    file = f"{archive.dir}/%f"
+    archive.use(f"test ! -f {file} && touch {file} && sleep 0.7 && cp %p {file}", [case.primary])
+    for _ in range(15):
+        archive.close_segment()
+    switch_over(case, case.standbys[0])
+    archive.use(archive.command)
+    archive.check_whole()
+    halves = [n for n in archive.segments() if os.path.getsize(f"{archive.dir}/{n}") == 0]
+    check(not halves, f"half of {halves} is in the archive")
+    yield
+    case.reset("archive_command")
+
+
 def archive_after_power_failure(case):
     """The archiver stores a file and hangs; standbys keep no WAL unasked; then the power goes."""
     archive = Archive(case)
@@ -110,5 +126,6 @@ def archive_away_for_two_primaries(case):
 
 
 row(archive_after_switchovers, 4, full=True)
+row(archive_is_slow, 4, full=True)
 row(archive_after_power_failure, 0, full=True)
 row(archive_away_for_two_primaries, 4, full=True)

@@ -46,6 +46,8 @@ def a_copy_being_made_confirms_nothing(run):
         counted = primary.sql("SELECT string_agg(application_name, ', ') FROM pg_stat_replication"
                               f" WHERE client_addr = '{n3.ip}' AND sync_state <> 'async'")
         check(not counted, f"half a copy counts as the synchronous standby {counted}")
+        sync = primary.status()["sync"]
+        check(sync["commits"] != "held", f"the agent counts half a copy as a standby: {sync}")
         told = [a for a in w.acks() if a.sent > at]
         check(not told, f"{len(told)} writes were acknowledged on the word of half a copy")
     finally:

@@ -274,6 +274,11 @@ a_side_directory_without_its_mark_yet_is_the_agents(void **state)
     assert_int_equal(unlink(at("data.new/hawser-side-directory")), 0);
     put("data.new/a-persons-own", "x");
     assert_int_equal(pg_side_mark_read(at("data.new")), MARK_FOREIGN);
+    /* A mark does not make a planted link the agent's. */
+    put("data.new/hawser-side-directory", "making\n");
+    assert_int_equal(symlink(at("data"), at("data.new/data")), 0);
+    assert_int_equal(pg_side_mark_read(at("data.new")), MARK_FOREIGN);
+    assert_int_equal(pg_side_make(&pg, at("data.new"), "making", &err), HA_EREFUSED);
 }
 
 static void

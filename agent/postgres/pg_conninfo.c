@@ -1,0 +1,32 @@
+#include "agent/postgres/pg_conninfo.h"
+
+#include "agent/postgres/pg_slot_name.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_text.h"
+
+void
+pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_text *text)
+{
+    struct pg_text info = {0};
+    char name[PG_SLOT_NAME_MAX];
+
+    pg_slot_name(pg->config.self, name);
+    pg_text_add(&info, "host=");
+    pg_text_add_conninfo(&info, pg->settings.follow);
+    pg_text_add(&info, " port=%u user=", (unsigned)pg->config.port);
+    pg_text_add_conninfo(&info, pg->config.replication_user);
+    pg_text_add(&info, " passfile=");
+    pg_text_add_conninfo(&info, pg->paths.follow_passfile);
+    pg_text_add(&info,
+                " application_name=%s connect_timeout=3 keepalives=1 keepalives_idle=2"
+                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=5000"
+                " sslmode=prefer gssencmode=disable%s",
+                name,
+                /* For the worker that copies failover slots; the WAL receiver needs none. */
+                has_failover_slots ? " dbname=postgres" : "");
+    text->has_failed |= info.has_failed;
+    pg_text_add(text, "primary_conninfo = ");
+    pg_text_add_conf(text, info.data == NULL ? "" : info.data);
+    pg_text_add(text, "\nprimary_slot_name = '%s'\n", name);
+    pg_text_free(&info);
+}
