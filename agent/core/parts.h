@@ -160,7 +160,8 @@ struct standby {
     uint64_t replay_lsn;        /* as it was seen last */
     struct mono had_wal_at;     /* when it last had WAL left to replay */
     uint64_t frozen_reign;
-    uint64_t started_reign; /* the newest when its server was started */
+    uint64_t started_reign;            /* the newest when its server was started, */
+    char started_from[HA_ADDRESS_MAX]; /* and the member that it was to follow */
 };
 
 struct settings {

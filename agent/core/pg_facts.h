@@ -103,6 +103,7 @@ struct pg_facts {
 
     /* Of the own server only; the status message has no place for them: */
     uint64_t work;        /* grows while the processes of an operation do something */
+    bool waits_for_wal;   /* a standby that is starting has replayed all, and that is not enough */
     bool is_held;         /* replay has paused: a setting is lower than the primary's was */
     uint8_t detours;      /* enum pg_detour, of the newest session that was tried */
     uint8_t logins;       /* enum pg_logins */

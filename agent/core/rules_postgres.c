@@ -151,8 +151,9 @@ watch(struct core *core, struct effect_list *fx)
 static void
 explain_recovery(struct core *core, struct effect_list *fx)
 {
-    if (core->pg.run == PG_RUN_STARTING && core->pg.recovery[0] != 0 && !core->server.is_killing &&
-        core->handover.machine.state == HANDOVER_NONE && !rule_waits_for_operator(core->rule)) {
+    if (core->pg.run == PG_RUN_STARTING && core->pg.recovery[0] != 0 && !core->pg.waits_for_wal &&
+        !core->server.is_killing && core->handover.machine.state == HANDOVER_NONE &&
+        !rule_waits_for_operator(core->rule)) {
         core_explain(core, fx, RULE_REPLAYING_AT_START, core->pg.recovery);
     }
 }
@@ -203,6 +204,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
         return;
     }
     rebuild_yield(core, fx);
+    standby_watch_start(core, fx);
     if (!is_busy(core)) {
         standby_step(core, fx);
     }

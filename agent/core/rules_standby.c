@@ -52,6 +52,7 @@ start(struct core *core, struct effect_list *fx, const char *from)
     REQUIRE(core->pg.control_timeline <= core->state.timeline,
             "INV-10: only data of a recorded timeline are started");
     core->standby.started_reign = core->state.reign;
+    (void)snprintf(core->standby.started_from, HA_ADDRESS_MAX, "%s", from);
     if (effect_pg(core, fx, PG_OP_START_STANDBY, from) && state_is_accepting(&core->state)) {
         fx->at[fx->n - 1].pg.timeline = core->state.timeline;
     }
@@ -354,6 +355,26 @@ standby_step(struct core *core, struct effect_list *fx)
         standby_stopped(core, fx);
     } else if (core->pg.run == PG_RUN_UP && core->pg.is_in_recovery) {
         standby_up(core, fx);
+    }
+}
+
+/* Rewound data need WAL from the primary before they open. If that one was replaced meanwhile, they
+ * are judged again: the new primary may never have had that WAL. */
+void
+standby_watch_start(struct core *core, struct effect_list *fx)
+{
+    const char *from = upstream(core);
+
+    REQUIRE(!core_is_holder(core), "the holder's start is not ended for another primary");
+    if (core->pg.run != PG_RUN_STARTING || !core->pg.waits_for_wal) {
+        return;
+    }
+    if (core->server.start_failures < START_FAILURES_MAX) {
+        core_explain(
+            core, fx, RULE_STANDBY_WAITS, "PostgreSQL needs WAL from a primary before it opens");
+    }
+    if (from != NULL && strcmp(from, core->standby.started_from) != 0) {
+        effect_pg_kill(core, fx, "it waits for WAL, and another member is the primary now");
     }
 }
 

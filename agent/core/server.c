@@ -71,10 +71,13 @@ move(struct core *core, struct effect_list *fx, uint8_t to)
     }
 }
 
-/* Whatever grows while something is done. */
+/* Whatever grows while something is done. Asking for WAL again and again is not work. */
 static uint64_t
 progress_of(const struct core *core)
 {
+    if (core->pg.run == PG_RUN_STARTING && core->pg.waits_for_wal) {
+        return 0;
+    }
     return core->pg.replay_lsn + core->pg.clone_done_bytes + core->pg.work;
 }
 

@@ -11,6 +11,7 @@
 #include "agent/postgres/pg_state.h"
 
 #define EVERY_MS 1000
+#define WAITS_MIN 3 /* longer than a standby that lacks only a snapshot takes to count as up */
 #define LOG_EVERY 10
 #define PAGE_ADDRESS_AT 8 /* xlp_pageaddr, in every major version */
 #define MB (1024.0 * 1024.0)
@@ -22,6 +23,7 @@ struct pg_recovery {
     uint64_t first_lsn; /* that was seen of this start; 0 = none yet */
     uint64_t first_ms;
     unsigned n_told;
+    unsigned n_waits; /* looks that found it waiting for WAL at this position */
     /* Of the job: */
     struct pg_replayed at;
     uint64_t end_lsn;
@@ -104,6 +106,8 @@ on_timer(uv_timer_t *timer)
     if (r->is_job_running || pg->look.beats == 0 || pg->look.replayed.segment_bytes == 0) {
         return;
     }
+    r->n_waits = pg->look.replayed.lsn != r->at.lsn ? 0 : r->n_waits + pg->look.replayed.is_at_end;
+    pg_report_waits_for_wal(pg, r->n_waits >= WAITS_MIN);
     r->at = pg->look.replayed;
     if (r->first_lsn == 0) {
         r->first_lsn = r->at.lsn;
@@ -119,6 +123,7 @@ pg_recovery_start(struct postgres *pg)
 {
     pg->recovery->first_lsn = 0;
     pg->recovery->n_told = 0;
+    pg->recovery->n_waits = 0;
     (void)uv_timer_start(&pg->recovery->timer, on_timer, EVERY_MS, EVERY_MS);
 }
 

@@ -91,6 +91,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.misses_wal = false;
     pg->facts.lingers_lsn = 0;
     pg->facts.recovery[0] = '\0';
+    pg->facts.waits_for_wal = false;
     pg->facts.logins = PG_LOGINS_ANSWERED;
     pg->facts.unarchived.lsn = 0;
     pg->facts.is_held = false;
@@ -192,6 +193,13 @@ void
 pg_report_recovery(struct postgres *pg, const char recovery[PG_PENDING_MAX])
 {
     memcpy(pg->facts.recovery, recovery, sizeof pg->facts.recovery);
+    pg_report_tell(pg);
+}
+
+void
+pg_report_waits_for_wal(struct postgres *pg, bool waits)
+{
+    pg->facts.waits_for_wal = waits;
     pg_report_tell(pg);
 }
 

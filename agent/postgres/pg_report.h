@@ -47,6 +47,7 @@ void pg_report_work(struct postgres *pg, uint64_t work);
 void pg_report_misses_wal(struct postgres *pg);
 void pg_report_detours(struct postgres *pg, uint8_t detours);
 void pg_report_logins(struct postgres *pg, enum pg_logins logins);
+void pg_report_waits_for_wal(struct postgres *pg, bool waits);
 void pg_report_recovery(struct postgres *pg, const char recovery[PG_PENDING_MAX]);
 void pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn);
 void pg_report_unarchived(struct postgres *pg, const struct pg_unarchived *unarchived);

@@ -375,7 +375,8 @@ look_at_page(struct postgres *pg)
         pg->look.beats = p.beats;
         pg->look.canary = p.canary;
         pg->look.are_logins_locked = p.n_locked_logins != 0;
-        pg->look.replayed = (struct pg_replayed){p.replayed_lsn, p.timeline, p.segment_bytes};
+        pg->look.replayed = (struct pg_replayed){
+            p.replayed_lsn, p.timeline, p.segment_bytes, p.replay == PULSE_REPLAY_AT_END};
         w->heard_ns = uv_hrtime();
     }
     if (w->asked_ns != 0 && p.began_ns >= w->asked_ns) {

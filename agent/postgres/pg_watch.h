@@ -19,6 +19,7 @@ struct pg_replayed {
     uint64_t lsn; /* 0 = it has not begun, or is over */
     uint32_t timeline;
     uint32_t segment_bytes;
+    bool is_at_end; /* of the WAL that it has */
 };
 
 /* What an answered look brings beside the facts. */

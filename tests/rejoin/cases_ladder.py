@@ -6,7 +6,7 @@ import shutil
 from rejoinlab import (Since, by_hand, check_same, cluster, fail_over, process, stall_after,
                        unstall, wait_back, wait_ready, wait_replayed, write_by_hand)
 from clusters import labs, no_two_primaries_and_none_lost
-from harness import check, scenario
+from harness import check, only_full, scenario
 
 BIG = ("CREATE TABLE big AS SELECT i, repeat(md5(i::text), 30) AS t"
        " FROM generate_series(1, 60000) i")  # some 60 MB
@@ -198,3 +198,28 @@ def tablespaces_are_copied_and_rewound(run):
                   lambda: old.sql("SELECT sum(i) FROM spaced", check=False) == "13", 30)
     lab.wait_healthy()
     check_same(lab)
+
+
+@only_full
+def the_primary_dies_before_rewound_data_are_consistent(run):
+    """They wait for WAL that the dead one will never send, and get it from its successor."""
+    lab = cluster(run, failover="auto")
+    old = lab.wait_primary()
+    new = fail_over(lab, old)
+    write_by_hand(old)
+    new.sql(BIG, seconds=60)
+    stall_after(old, new, 8)
+    log = Since(old)
+    old.start()
+    rewind = labs.wait_for("pg_rewind to start", lambda: process(old, "pg_rewind", ".old/data"))
+    labs.wait_for("pg_rewind to have listed the files", lambda: new.sql(
+        "SELECT wait_event FROM pg_stat_activity WHERE application_name = 'hawser_copy'"
+        " ORDER BY backend_start DESC LIMIT 1") == "ClientWrite")
+    old.kill_agent(labs.signal.SIGSTOP)
+    new.sql(*["CREATE TABLE later (); DROP TABLE later", "SELECT pg_switch_wal()"] * 8)
+    unstall(old)
+    labs.wait_for("pg_rewind to end", lambda: not rewind.alive())
+    new.power_off()
+    old.kill_agent(labs.signal.SIGCONT)
+    log.wait(r"it waits for WAL, and another member is the primary now")
+    lab.wait_healthy()

@@ -286,6 +286,19 @@ a_declaration_ends_a_recovery_that_lasts(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
+static void
+a_standby_that_waits_for_wal_at_its_start_follows_the_next_primary(void **state)
+{
+    (void)state;
+    begin(FAILOVER_AUTO);
+    lab_crash_postgres(&lab, 2);
+    run_until_op(2, PG_OP_START_STANDBY);
+    lab_delay_op(&lab, 2, 3600000);
+    lab.nodes[2].pg.waits_for_wal = true;
+    lab_power_off(&lab, 0);
+    assert_true(lab_run_until_healthy(&lab, 1, 10000));
+}
+
 int
 main(void)
 {
@@ -302,6 +315,7 @@ main(void)
         cmocka_unit_test(a_primary_that_recovers_for_long_is_replaced),
         cmocka_unit_test(a_primary_that_recovers_alone_has_all_the_time_while_it_goes_on),
         cmocka_unit_test(a_declaration_ends_a_recovery_that_lasts),
+        cmocka_unit_test(a_standby_that_waits_for_wal_at_its_start_follows_the_next_primary),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
