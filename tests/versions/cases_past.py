@@ -38,10 +38,9 @@ def a_machine_that_is_put_back_to_before_its_update(run):
     w.wait_acks(labs.boottime_ns())
 
     n.haagent = lab.programs.new
-    p = n.start()
-    check(labs.ends(p, 60), "the agent goes on with an old state directory")
+    n.start()
+    labs.wait_for("it to join as a new member", lambda: "ev=cluster_join" in n.log_text()[said:])
     check("rule=143" in n.log_text()[said:], "it does not say that it was put back")
-    start(n)  # as Swarm does
     fail_over(lab, w)
     no_two_primaries_and_none_lost(w, lab)
 
