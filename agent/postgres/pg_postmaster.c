@@ -8,10 +8,12 @@
 
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_operation.h"
 #include "agent/postgres/pg_parts.h"
+#include "agent/postgres/pg_proc.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
@@ -145,15 +147,32 @@ pg_postmaster_start(struct postgres *pg,
 
 /*
  * The volume's lock is ours, so what a postmaster.pid says is history; but the process id in it
- * may be somebody else's by now, in a container even likely, and PostgreSQL would not start.
+ * may be somebody else's by now, in a container even likely, and PostgreSQL would not start. Only
+ * a server that was started by hand runs without the lock: it is ended, and the next try succeeds.
  */
 void
 pg_postmaster_remove_stale_pid_file(struct postgres *pg)
 {
     char path[PG_PATH_MAX + 32];
+    const struct postgres_config *c = &pg->config;
+    char *text = NULL;
+    pid_t pid = 0;
 
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", pg->config.pgdata);
-    if (pg->config.n_inherit_fds > 0 && unlink(path) == 0) {
+    if (c->n_inherit_fds == 0) {
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", c->pgdata);
+    if (pg_file_read(path, &text, NULL) == HA_OK) {
+        pid = (pid_t)strtol(text, NULL, 10);
+        free(text);
+    }
+    if (pg_proc_is_server(pid, c->pgdata, c->uid, c->gid)) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "started_by_hand",
+               "ending a server that this agent did not start: use hactl restart");
+        (void)kill(pid, SIGQUIT);
+    } else if (unlink(path) == 0) {
         pg_log(pg, LOG_LEVEL_INFO, "stale_pid_file", "%s removed", path);
     }
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define ORPHAN_LOOKS_MAX 100
@@ -154,6 +155,27 @@ pg_proc_kill_orphans(const char *lock, uid_t uid, gid_t gid)
         killed = n > killed ? n : killed;
     }
     return killed;
+}
+
+bool
+pg_proc_is_server(pid_t pid, const char *pgdata, uid_t uid, gid_t gid)
+{
+    char path[64];
+    char name[64];
+    struct stat data;
+    struct stat cwd;
+    long parent;
+    bool is_there;
+
+    if (pid <= 1 || !read_stat(pid, name, &parent) || strcmp(name, "postgres") != 0 ||
+        stat(pgdata, &data) != 0) {
+        return false;
+    }
+    (void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
+    look_as(uid, gid);
+    is_there = stat(path, &cwd) == 0 && cwd.st_dev == data.st_dev && cwd.st_ino == data.st_ino;
+    look_as(0, getegid());
+    return is_there;
 }
 
 /* A process that has ended has no command line. */

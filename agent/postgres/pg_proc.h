@@ -27,6 +27,9 @@ size_t pg_proc_kill_holders(ino_t pipe, pid_t spare, uid_t uid, gid_t gid);
  */
 size_t pg_proc_kill_orphans(const char *lock, uid_t uid, gid_t gid);
 
+/* True if that process is a PostgreSQL of that user which works in that data directory. */
+bool pg_proc_is_server(pid_t pid, const char *pgdata, uid_t uid, gid_t gid);
+
 /* Stops the processes `depth` levels below `root` by SIGSTOP. True while a command that one of them
  * has started still runs. */
 bool pg_proc_hold(pid_t root, int depth);

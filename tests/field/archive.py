@@ -19,7 +19,8 @@ class Archive:
         self.command = (f"test ! -f {self.dir}/%f && cp %p {self.dir}/.%f && "
                         f"mv {self.dir}/.%f {self.dir}/%f")
         self.use(self.command)
-        self.first = self.write_until(self.segments)[0]
+        self.write_until(self.segments)
+        self.first = self.close_segment()  # earlier ones may be left from another archive
 
     def use(self, command, nodes=None):
         self.case.alter(f"archive_command = '{command}'", nodes=nodes)

@@ -108,6 +108,17 @@ def restarted_by_hand_then_declared(case):
     yield
 
 
+def standby_restarted_by_hand(case):
+    """pg_ctl restart on a standby is faster than its agent."""
+    n = case.standbys[0]
+    n.kill_agent(signal.SIGSTOP)
+    pg_ctl(n, "restart", "-m", "fast", "-w", "-l", "/dev/null")
+    by_hand = n.postmaster()
+    n.kill_agent(signal.SIGCONT)
+    labs.wait_for("the agent to end it", lambda: not by_hand.alive(), 10, most=45)
+    yield
+
+
 def stopped_by_hand(case):
     """pg_ctl stop -m fast on the primary."""
     with frame.ending(case.primary):
@@ -234,6 +245,7 @@ row(checkpointer_killed, 4, full=True)
 row(startup_processes_killed, 4, full=True)
 row(both_standbys_killed, 4, full=True)
 row(restarted_by_hand, 4, full=True)
+row(standby_restarted_by_hand, 0, full=True)
 row(restarted_by_hand_then_declared, 8)
 row(stopped_by_hand, 4)
 row(stopped_by_hand_smartly, 8, full=True)
