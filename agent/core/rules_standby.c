@@ -20,6 +20,7 @@
 #include "base/require.h"
 
 #define DIVERGED "it has WAL that is not in the cluster's history"
+#define WAL_REMOVED "the primary has removed the WAL that it needs"
 #define MISSING_MS 3000 /* the primary said that the WAL is gone, and that has not changed */
 #define STEADY_MS 2000
 #define REPLAYED_MS 500 /* some looks without a new position */
@@ -192,7 +193,7 @@ note_unstreamed(struct core *core, struct effect_list *fx)
      * next. */
     if (core->rebuild.machine.state == REBUILD_CUT_OFF && core->pg.misses_wal &&
         !core->pg.is_streaming && mono_sub(core->now, core->rebuild.machine.since) > MISSING_MS) {
-        rebuild_make_due(core, fx, "the primary has removed the WAL that it needs");
+        rebuild_make_due(core, fx, WAL_REMOVED);
     }
 }
 
@@ -375,6 +376,9 @@ standby_watch_start(struct core *core, struct effect_list *fx)
     }
     if (from != NULL && strcmp(from, core->standby.started_from) != 0) {
         effect_pg_kill(core, fx, "it waits for WAL, and another member is the primary now");
+    } else if (core->pg.misses_wal && rebuild_sees_primary(core) && !rebuild_is_put_off(core)) {
+        rebuild_make_due(core, fx, WAL_REMOVED);
+        effect_pg_kill(core, fx, WAL_REMOVED);
     }
 }
 

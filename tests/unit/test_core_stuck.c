@@ -287,14 +287,29 @@ a_declaration_ends_a_recovery_that_lasts(void **state)
 }
 
 static void
-a_standby_that_waits_for_wal_at_its_start_follows_the_next_primary(void **state)
+start_waiting_for_wal(void)
 {
-    (void)state;
     begin(FAILOVER_AUTO);
     lab_crash_postgres(&lab, 2);
     run_until_op(2, PG_OP_START_STANDBY);
     lab_delay_op(&lab, 2, 3600000);
     lab.nodes[2].pg.waits_for_wal = true;
+}
+
+static void
+a_standby_whose_start_needs_wal_that_is_gone_is_copied(void **state)
+{
+    (void)state;
+    start_waiting_for_wal();
+    lab.nodes[2].pg.misses_wal = true;
+    run_until_op(2, PG_OP_CLONE);
+}
+
+static void
+a_standby_that_waits_for_wal_at_its_start_follows_the_next_primary(void **state)
+{
+    (void)state;
+    start_waiting_for_wal();
     lab_power_off(&lab, 0);
     assert_true(lab_run_until_healthy(&lab, 1, 10000));
 }
@@ -316,6 +331,7 @@ main(void)
         cmocka_unit_test(a_primary_that_recovers_alone_has_all_the_time_while_it_goes_on),
         cmocka_unit_test(a_declaration_ends_a_recovery_that_lasts),
         cmocka_unit_test(a_standby_that_waits_for_wal_at_its_start_follows_the_next_primary),
+        cmocka_unit_test(a_standby_whose_start_needs_wal_that_is_gone_is_copied),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

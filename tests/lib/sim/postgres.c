@@ -166,6 +166,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->lsn = pg->lsn;
     f->replay_lsn = pg->is_in_recovery ? pg->lsn - pg->unreplayed : 0;
     f->waits_for_wal = pg->waits_for_wal;
+    f->misses_wal = pg->misses_wal;
     f->is_held = pg->is_held;
     f->replay = pg->is_paused ? PG_REPLAY_PAUSED : PG_REPLAY_RUNS;
     note_fork(n->sim, pg->branch, f);

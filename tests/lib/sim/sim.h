@@ -122,6 +122,7 @@ struct sim_pg {
     bool is_writing;
     bool is_held;        /* replay has paused: a setting is lower than the primary's was */
     bool waits_for_wal;  /* a test says so of a start that hangs */
+    bool misses_wal;     /* and that its upstream has removed that WAL */
     bool is_paused;      /* by a user */
     bool is_hung;        /* it answers no canary, until it is started again */
     uint64_t unreplayed; /* of the WAL that a standby has */
