@@ -29,6 +29,13 @@ struct row {
 
 static const struct row ROWS[] = {
     {" n2 n3 w ", 230, 340, false, N1_IS_GONE, START_N1 ", or type: hactl switchover 10.0.0.2"},
+    {" n2 n3 w ",
+     239,
+     340,
+     false,
+     "its words (rule 239)",
+     START_N1
+     "; only if they are permanently lost, type: hactl failover 10.0.0.2 --force --dead 10.0.0.1"},
     {" n2 n3 w ", 230, 340, true, N1_IS_GONE, "Type: hactl resume && hactl switchover 10.0.0.2"},
     {" n2 n3 w ",
      235,

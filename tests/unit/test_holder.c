@@ -269,6 +269,20 @@ a_server_that_cannot_start_gives_way_to_the_declared_one(void **state)
     }
 }
 
+static void
+a_standby_of_another_history_is_not_promoted(void **state)
+{
+    (void)state;
+    begin();
+    core.state.is_opened = false;
+    core.pg.run = PG_RUN_UP;
+    core.pg.is_in_recovery = true;
+    core.pg.lineage++;
+    assert_false(starts());
+    assert_int_equal(core.rule, RULE_NOT_PROMOTED);
+    assert_true(core.server.is_killing);
+}
+
 int
 main(void)
 {
@@ -281,6 +295,7 @@ main(void)
         cmocka_unit_test(who_was_appointed_needs_no_copy_any_more),
         cmocka_unit_test(who_alone_has_all_commits_keeps_its_unopened_reign),
         cmocka_unit_test(a_server_that_cannot_start_gives_way_to_the_declared_one),
+        cmocka_unit_test(a_standby_of_another_history_is_not_promoted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
