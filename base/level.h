@@ -20,9 +20,11 @@
 #include <stdint.h>
 
 #define LEVEL_LOWEST 1 /* older files and messages are refused */
+#define LEVEL_VERIFIED 2 /* members have keys of their own, and their servers verified TLS */
+#define LEVEL_CURRENT 2 /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
-#define LEVEL_HIGHEST 2
+#define LEVEL_HIGHEST (LEVEL_CURRENT + 1)
 
 /* LEVEL_HIGHEST, or what level_pretend() said last. */
 uint8_t level_highest(void);
@@ -30,7 +32,7 @@ uint8_t level_highest(void);
 /* For programs of several versions in one process: which one it is that is called next. */
 void level_pretend(uint8_t highest);
 #else
-#define LEVEL_HIGHEST 1
+#define LEVEL_HIGHEST LEVEL_CURRENT
 
 static inline uint8_t
 level_highest(void)
@@ -38,6 +40,17 @@ level_highest(void)
     return LEVEL_HIGHEST;
 }
 #endif
+
+/* The level of a cluster that this program founds. */
+static inline uint8_t
+level_of_founding(void)
+{
+#ifdef HA_TEST_NEXT_LEVEL
+    return level_highest() < LEVEL_CURRENT ? level_highest() : LEVEL_CURRENT;
+#else
+    return LEVEL_CURRENT;
+#endif
+}
 
 /* True for a level that this program can read and write. */
 static inline bool

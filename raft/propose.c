@@ -110,7 +110,7 @@ raft_node_propose(struct raft_node *node,
         return HA_EFAILED;
     }
     local->len =
-        command_encode(command, state_level(&node->fsm.state), local->bytes, sizeof local->bytes);
+        command_encode(command, command_level(command, &node->fsm.state), local->bytes, sizeof local->bytes);
     if (local->len == 0) {
         return HA_EINVAL;
     }

@@ -486,7 +486,7 @@ apply_bytes(struct state *state, const void *bytes, size_t len)
     struct command command;
     const int rc = command_decode(&command, bytes, len);
 
-    if (rc == HA_OK && command.level > state_level(state)) {
+    if (rc == HA_OK && command.level > command_level(&command, state)) {
         return HA_EREFUSED; /* members that do not speak it may be among those who read this */
     }
     return rc == HA_OK ? apply_command(state, &command) : rc;

@@ -1,6 +1,7 @@
 #include "store/apply_level.h"
 
 #include "base/err.h"
+#include "base/level.h"
 
 /* "At once" is said of the update that is under way. Without one, also after its rollback, it would
  * close the way back from the next. */
@@ -28,7 +29,7 @@ apply_register_level(struct state *s, struct member *m, uint8_t level)
         end_needless_haste(s);
     }
 #ifdef HA_TEST_NEXT_LEVEL
-    s->next_count += s->level >= 2;
+    s->next_count += s->level > LEVEL_CURRENT;
 #endif
     return true;
 }
@@ -72,7 +73,7 @@ apply_level_wish(struct state *s, const struct command *c)
 int
 apply_next(struct state *s, const struct command *c)
 {
-    if (s->level < 2 || c->next_reign <= s->next_said || c->next_reign > s->reign) {
+    if (s->level <= LEVEL_CURRENT || c->next_reign <= s->next_said || c->next_reign > s->reign) {
         return HA_EREFUSED;
     }
     s->next_said = c->next_reign;

@@ -386,6 +386,12 @@ type_level(uint8_t type)
     return LEVEL_LOWEST;
 }
 
+uint8_t
+command_level(const struct command *command, const struct state *state)
+{
+    return command->type == COMMAND_FOUND && state->cluster_id == 0 ? level_of_founding() : state_level(state);
+}
+
 size_t
 command_encode(const struct command *command, uint8_t level, void *out, size_t size)
 {

@@ -144,8 +144,11 @@ struct command {
     };
 };
 
+/* The level in whose form it is proposed: the one in force, or the one that it founds with. */
+uint8_t command_level(const struct command *command, const struct state *state);
+
 /*
- * Bytes of a command in the form of `level`, which is in force (state_level()), or 0 when it does
+ * Bytes of a command in the form of `level`, see command_level(), or 0 when it does
  * not fit `size` or is of no type that this level has. A multiple of 8.
  */
 size_t command_encode(const struct command *command, uint8_t level, void *out, size_t size);

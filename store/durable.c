@@ -50,7 +50,7 @@ durable_encode(const struct durable *d, uint8_t *out, size_t size)
     }
     codec_put_u64(&w, d->boots);
 #ifdef HA_TEST_NEXT_LEVEL /* the made-up level has one field more */
-    if (d->level > 1) {
+    if (d->level > LEVEL_CURRENT) {
         codec_put_u64(&w, ~d->nonce);
     }
 #endif
@@ -100,7 +100,7 @@ durable_decode(struct durable *d, uint8_t level, const uint8_t *bytes, size_t le
     }
     d->boots = codec_get_u64(&r);
 #ifdef HA_TEST_NEXT_LEVEL
-    if (d->level > 1 && codec_get_u64(&r) != ~d->nonce) {
+    if (d->level > LEVEL_CURRENT && codec_get_u64(&r) != ~d->nonce) {
         return false;
     }
 #endif

@@ -6,6 +6,7 @@
 
 #include "base/codec.h"
 #include "base/crc32c.h"
+#include "base/level.h"
 #include "store/form.h"
 #include "store/log.h"
 
@@ -18,7 +19,7 @@ size_t
 log_file_header_bytes(uint8_t level)
 {
 #ifdef HA_TEST_NEXT_LEVEL /* a field more, before the 0 */
-    return FORM_BYTES + (level > 1 ? 32 : 24);
+    return FORM_BYTES + (level > LEVEL_CURRENT ? 32 : 24);
 #else
     (void)level;
     return FORM_BYTES + 24;
@@ -36,7 +37,7 @@ log_file_header_encode(const struct log_file_header *header, uint8_t *out)
     codec_put_u64(&w, header->first_index);
     codec_put_u64(&w, header->term_before);
 #ifdef HA_TEST_NEXT_LEVEL
-    if (header->level > 1) {
+    if (header->level > LEVEL_CURRENT) {
         codec_put_u64(&w, ~header->first_index);
     }
 #endif
@@ -61,7 +62,7 @@ file_header_decode(struct log_file_header *header, const uint8_t *bytes, size_t 
     header->first_index = codec_get_u64(&r);
     header->term_before = codec_get_u64(&r);
 #ifdef HA_TEST_NEXT_LEVEL
-    if (header->level > 1 && codec_get_u64(&r) != ~header->first_index) {
+    if (header->level > LEVEL_CURRENT && codec_get_u64(&r) != ~header->first_index) {
         return false;
     }
 #endif

@@ -147,7 +147,7 @@ static void
 put_later_levels(struct codec_writer *w, const struct state *s)
 {
 #ifdef HA_TEST_NEXT_LEVEL
-    if (s->level >= 2) {
+    if (s->level > LEVEL_CURRENT) {
         codec_put_u64(w, s->next_said);
         codec_put_u64(w, s->next_count);
     }
@@ -160,7 +160,7 @@ static void
 get_later_levels(struct codec_reader *r, struct state *s)
 {
 #ifdef HA_TEST_NEXT_LEVEL
-    if (s->level >= 2) {
+    if (s->level > LEVEL_CURRENT) {
         s->next_said = codec_get_u64(r);
         s->next_count = codec_get_u64(r);
     }

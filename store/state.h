@@ -162,7 +162,7 @@ struct state {
 
 #ifdef HA_TEST_NEXT_LEVEL
     uint64_t next_said;  /* the newest reign that a COMMAND_NEXT named */
-    uint64_t next_count; /* registrations since level 2: one command with another meaning */
+    uint64_t next_count; /* registrations at that level: one command with another meaning */
 #endif
 };
 

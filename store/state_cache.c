@@ -4,6 +4,7 @@
 
 #include "base/codec.h"
 #include "base/crc32c.h"
+#include "base/level.h"
 #include "store/durable.h"
 #include "store/form.h"
 #include "store/fs_replace.h"
@@ -22,7 +23,7 @@ cache_put_header(struct codec_writer *w, uint8_t level, uint64_t index)
 {
     codec_put_u64(w, index);
 #ifdef HA_TEST_NEXT_LEVEL /* the made-up level has one field more */
-    if (level > 1) {
+    if (level > LEVEL_CURRENT) {
         codec_put_u64(w, ~index);
     }
 #else
@@ -35,7 +36,7 @@ cache_get_header(struct codec_reader *r, uint8_t level, uint64_t *index)
 {
     *index = codec_get_u64(r);
 #ifdef HA_TEST_NEXT_LEVEL
-    if (level > 1 && codec_get_u64(r) != ~*index) {
+    if (level > LEVEL_CURRENT && codec_get_u64(r) != ~*index) {
         return false;
     }
 #else

@@ -44,7 +44,7 @@ speak_next_level(struct core *core, struct effect_list *fx)
 {
     struct command c = {.type = COMMAND_NEXT, .next_reign = core->state.reign};
 
-    if (core->state.level >= 2 && core->state.next_said < core->state.reign) {
+    if (core->state.level > LEVEL_CURRENT && core->state.next_said < core->state.reign) {
         (void)effect_propose(core, fx, &c);
     }
 }

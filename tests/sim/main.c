@@ -346,7 +346,7 @@ parse(struct options *o, int argc, char **argv)
             o->is_trace = true;
         } else if (strcmp(argv[i], "--minimise") == 0) {
             o->is_minimising = true;
-        } else if (strcmp(argv[i], "--mixed") == 0 && LEVEL_LOWEST != LEVEL_HIGHEST) {
+        } else if (strcmp(argv[i], "--mixed") == 0 && LEVEL_CURRENT != LEVEL_HIGHEST) {
             o->is_mixed = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {
             o->is_quiet = true;

@@ -81,8 +81,8 @@ scene_status(const struct core *core, unsigned i)
                         .uptime_ms = 500000,
                         .version = "0.1.0",
                         .level_lowest = LEVEL_LOWEST,
-                        .level_highest = LEVEL_LOWEST,
-                        .level = LEVEL_LOWEST,
+                        .level_highest = LEVEL_CURRENT,
+                        .level = LEVEL_CURRENT,
                         .generation = core->state.generation,
                         .members_generation = 1,
                         .reign = core->state.reign,
@@ -121,7 +121,7 @@ scene_healthy(struct core *core, unsigned self)
     core->started_at = mono_ms(SCENE_NOW_MS - 500000);
     core->wall_ms = SCENE_WALL_MS;
     s->cluster_id = 0xc1c1;
-    s->level = LEVEL_LOWEST;
+    s->level = LEVEL_CURRENT;
     s->sysid = SCENE_SYSID;
     s->declaration = core->config.declaration;
     s->generation = 3;
@@ -136,7 +136,7 @@ scene_healthy(struct core *core, unsigned self)
         SCENE_TEXT(m->name, SCENE_NAMES[i]);
         m->kind = i == 3 ? MEMBER_WITNESS : MEMBER_DATABASE;
         m->joined = 1;
-        m->level = LEVEL_LOWEST;
+        m->level = LEVEL_CURRENT;
         m->id = member_id(m->address, 1);
     }
     scene_reign(s, 1, 1, 1, "the first reign: the declared primary");

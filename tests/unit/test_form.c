@@ -317,20 +317,20 @@ a_file_from_before_there_were_levels_is_refused(void **unused)
 static void
 the_next_level_is_written_when_it_is_in_force(void **unused)
 {
-    struct fs_mem *const disk = member_disk(2);
+    struct fs_mem *const disk = member_disk(LEVEL_HIGHEST);
 
     (void)unused;
-    check_member(disk, 2);
-    level_pretend(1);
+    check_member(disk, LEVEL_HIGHEST);
+    level_pretend(LEVEL_CURRENT);
     for (size_t i = 0; i < N_FILES; i++) {
         struct err err = {0};
         size_t len = 0;
 
-        assert_int_equal(fs_mem_bytes(disk, path_of(FILES[i].name), &len)[FORM_KIND_BYTES], 2);
+        assert_int_equal(fs_mem_bytes(disk, path_of(FILES[i].name), &len)[FORM_KIND_BYTES], LEVEL_HIGHEST);
         assert_int_equal(read_file(disk, FILES[i].name, &err), HA_EVERSION);
-        assert_non_null(strstr(err.text, "is of level 2"));
+        assert_non_null(strstr(err.text, "is of level 3"));
     }
-    level_pretend(2);
+    level_pretend(LEVEL_HIGHEST);
     fs_mem_free(disk);
 }
 #endif

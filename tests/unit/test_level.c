@@ -20,7 +20,7 @@
 #include "store/snapshot.h"
 #include "tests/unit/governor_scenes.h"
 
-#define NEXT (LEVEL_LOWEST + 1)
+#define NEXT (LEVEL_CURRENT + 1)
 
 static struct core core;
 static struct effect_list fx;
@@ -66,8 +66,8 @@ a_level_waits_for_the_last_member(void **unused)
     assert_int_equal(apply(COMMAND_LEVEL, NEXT), HA_OK);
     assert_int_equal(core.state.level, NEXT);
     assert_int_equal(apply(COMMAND_LEVEL, NEXT), HA_EREFUSED);
-    assert_int_equal(apply(COMMAND_LEVEL, LEVEL_LOWEST), HA_EREFUSED);
-    assert_int_equal(register_with(N1, LEVEL_LOWEST), HA_EREFUSED); /* the way back is closed */
+    assert_int_equal(apply(COMMAND_LEVEL, LEVEL_CURRENT), HA_EREFUSED);
+    assert_int_equal(register_with(N1, LEVEL_CURRENT), HA_EREFUSED); /* the way back is closed */
     assert_int_equal(core.state.members[N1].level, NEXT);
 }
 
@@ -79,7 +79,7 @@ a_member_may_go_back_until_then(void **unused)
     for (unsigned i = N1; i <= W; i++) {
         assert_int_equal(register_with(i, NEXT), HA_OK);
     }
-    assert_int_equal(register_with(N3, LEVEL_LOWEST), HA_OK);
+    assert_int_equal(register_with(N3, LEVEL_CURRENT), HA_OK);
     assert_int_equal(apply(COMMAND_LEVEL, NEXT), HA_EREFUSED);
 }
 
@@ -109,7 +109,7 @@ a_release_does_not_outlast_its_update(void **unused)
     assert_int_equal(register_with(N3, NEXT), HA_OK);
     assert_int_equal(apply(COMMAND_LEVEL_WISH, LEVEL_WISH_NOW), HA_OK);
     assert_int_equal(core.state.level_wish, LEVEL_WISH_NOW);
-    assert_int_equal(register_with(N3, LEVEL_LOWEST), HA_OK);
+    assert_int_equal(register_with(N3, LEVEL_CURRENT), HA_OK);
     assert_int_equal(core.state.level_wish, LEVEL_WISH_AUTO);
 }
 
@@ -136,13 +136,13 @@ what_is_above_this_program_is_named(void **unused)
     static uint8_t bytes[SNAPSHOT_BYTES_MAX];
     struct command c = {.type = COMMAND_LEVEL, .to_level = LEVEL_HIGHEST + 1};
     struct command back;
-    size_t len = command_encode(&c, LEVEL_LOWEST, bytes, sizeof bytes);
+    size_t len = command_encode(&c, LEVEL_CURRENT, bytes, sizeof bytes);
 
     (void)unused;
     assert_int_equal(command_decode(&back, bytes, len), HA_EVERSION);
     assert_int_equal(back.level, LEVEL_HIGHEST + 1);
     c = (struct command){.type = COMMAND_PAUSE};
-    len = command_encode(&c, LEVEL_LOWEST, bytes, sizeof bytes);
+    len = command_encode(&c, LEVEL_CURRENT, bytes, sizeof bytes);
     assert_int_equal(command_decode(&back, bytes, len), HA_OK);
     bytes[0] = LEVEL_HIGHEST + 7;
     assert_int_equal(command_decode(&back, bytes, len), HA_EVERSION);
@@ -246,7 +246,7 @@ an_absent_or_older_member_holds_it_back(void **unused)
     scene_peer(&core, N3)->is_heard = false;
     assert_int_equal(raised_after(PAUSE_MS), 0);
     scene_peer(&core, N3)->is_heard = true;
-    scene_peer(&core, N3)->status.level_highest = LEVEL_LOWEST; /* it went back a moment ago */
+    scene_peer(&core, N3)->status.level_highest = LEVEL_CURRENT; /* it went back a moment ago */
     assert_int_equal(raised_after(PAUSE_MS), 0);
     scene_peer(&core, N3)->status.level_highest = NEXT;
     assert_int_equal(raised_after(0), 0); /* the pause begins anew */
@@ -277,7 +277,7 @@ a_snapshot_has_the_form_of_the_level_in_force(void **unused)
     (void)unused;
     begin_updated();
     len = snapshot_encode(&core.state, bytes, sizeof bytes);
-    level_pretend(LEVEL_LOWEST);
+    level_pretend(LEVEL_CURRENT);
     assert_int_equal(snapshot_decode(&back, bytes, len), HA_OK);
     level_pretend(NEXT);
     assert_int_equal(apply(COMMAND_LEVEL, NEXT), HA_OK);
@@ -285,7 +285,7 @@ a_snapshot_has_the_form_of_the_level_in_force(void **unused)
     len = snapshot_encode(&core.state, bytes, sizeof bytes);
     assert_int_equal(snapshot_decode(&back, bytes, len), HA_OK);
     assert_int_equal(back.next_said, 7);
-    level_pretend(LEVEL_LOWEST);
+    level_pretend(LEVEL_CURRENT);
     assert_int_equal(snapshot_decode(&back, bytes, len), HA_EVERSION);
     level_pretend(NEXT);
 }

@@ -369,7 +369,7 @@ two_versions_read_each_other(void **state)
 
         level_pretend(1);
         const size_t old_len = agent_message_encode(&m, old, sizeof old);
-        level_pretend(2);
+        level_pretend(LEVEL_HIGHEST);
         const size_t new_len = agent_message_encode(&m, new, sizeof new);
         assert_true(new_len >= old_len + 8);
         assert_int_equal(agent_message_decode(&got, type, old, old_len), HA_OK);
@@ -386,7 +386,7 @@ two_versions_read_each_other(void **state)
         }
         assert_same(&m, &got);
     }
-    level_pretend(2);
+    level_pretend(LEVEL_HIGHEST);
 }
 #endif
 

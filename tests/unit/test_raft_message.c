@@ -378,7 +378,7 @@ level_1_is_written_as_ever_and_may_grow(void **unused)
         assert_says(longer, len + 7, bytes, len);
 #ifdef HA_TEST_NEXT_LEVEL
         uint8_t *next;
-        level_pretend(2);
+        level_pretend(LEVEL_HIGHEST);
         const size_t next_len = make_bytes(type, &next);
         assert_int_equal(next_len, len + 8);
         assert_says(next, next_len, next, next_len);
@@ -390,7 +390,7 @@ level_1_is_written_as_ever_and_may_grow(void **unused)
         free(bytes);
     }
 #ifdef HA_TEST_NEXT_LEVEL
-    level_pretend(2);
+    level_pretend(LEVEL_HIGHEST);
 #endif
 }
 

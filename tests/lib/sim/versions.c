@@ -29,7 +29,7 @@ versions_on_boot(struct sim_node *n)
     struct sim *sim = n->sim;
 
     if (sim->is_mixed) {
-        n->level = LEVEL_LOWEST;
+        n->level = sim->seed % 2 == 0 ? LEVEL_CURRENT : LEVEL_LOWEST;
         if (sim->is_updated || n->is_refused || draw_is_later(sim)) {
             n->level = LEVEL_HIGHEST;
         }
@@ -55,6 +55,8 @@ versions_on_proposal(struct sim *sim, const struct command *command)
 {
     if (command->type == COMMAND_LEVEL) {
         sim->level_proposed = command->to_level;
+    } else if (command->type == COMMAND_FOUND && sim->level_proposed < level_of_founding()) {
+        sim->level_proposed = level_of_founding();
     }
 }
 
