@@ -6,6 +6,8 @@
 #include <openssl/params.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define INFO_MAX 256
 
@@ -50,6 +52,15 @@ key_derive(const uint8_t *secret,
     EVP_KDF_CTX_free(ctx);
     EVP_KDF_free(kdf);
     return rc;
+}
+
+void
+key_lock(void *data, size_t len)
+{
+    const size_t before = (uintptr_t)data % (size_t)sysconf(_SC_PAGESIZE);
+
+    (void)mlock(data, len);
+    (void)madvise((char *)data - before, before + len, MADV_DONTDUMP);
 }
 
 void

@@ -25,6 +25,10 @@ int key_derive(const uint8_t *secret,
                const char *context,
                uint8_t out[KEY_BYTES]) HA_MUST_CHECK;
 
+/* Keeps these pages out of core dumps, and out of swap as far as RLIMIT_MEMLOCK allows. For good:
+ * a page may hold more than one key. */
+void key_lock(void *data, size_t len);
+
 /* Overwrites in a way that the compiler may not leave out. */
 void key_wipe(void *data, size_t len);
 

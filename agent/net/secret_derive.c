@@ -1,26 +1,76 @@
 #include "agent/net/secret_derive.h"
 
-#define LABEL_CLUSTER "hawser cluster v1"
-#define LABEL_REPLICATION "hawser replication v1"
+#include <openssl/evp.h>
+#include <stdio.h>
 
-int
-secret_derive_cluster(const char *password, size_t password_len, uint8_t out[KEY_BYTES])
+#include "agent/net/key.h"
+
+#define SCRYPT_N 32768
+#define SCRYPT_R 8
+#define SCRYPT_P 1
+#define SCRYPT_MEMORY_MAX (64U << 20)
+
+/* Wipes the key. */
+static void
+put_hex(uint8_t key[KEY_BYTES], struct secret_text *out)
 {
-    return key_derive((const uint8_t *)password, password_len, LABEL_CLUSTER, "", out);
+    static const char digits[] = "0123456789abcdef";
+
+    out->len = 0;
+    for (size_t i = 0; i < KEY_BYTES; i++) {
+        out->bytes[out->len++] = digits[key[i] >> 4];
+        out->bytes[out->len++] = digits[key[i] & 15];
+    }
+    out->bytes[out->len] = 0;
+    key_wipe(key, KEY_BYTES);
 }
 
 int
-secret_derive_replication(const uint8_t *cluster, size_t cluster_len, char out[SECRET_TEXT_BYTES])
+secret_derive_cluster(const struct secret_text *password, struct secret_text *out)
 {
-    static const char digits[] = "0123456789abcdef";
+    /* Members that have not met yet share nothing else that could be a salt. */
+    static const unsigned char SALT[] = "hawser cluster v2";
     uint8_t key[KEY_BYTES];
-    const int rc = key_derive(cluster, cluster_len, LABEL_REPLICATION, "", key);
 
-    for (size_t i = 0; rc == HA_OK && i < KEY_BYTES; i++) {
-        out[2 * i] = digits[key[i] >> 4];
-        out[2 * i + 1] = digits[key[i] & 15];
+    if (EVP_PBE_scrypt(password->bytes,
+                       password->len,
+                       SALT,
+                       sizeof SALT - 1,
+                       SCRYPT_N,
+                       SCRYPT_R,
+                       SCRYPT_P,
+                       SCRYPT_MEMORY_MAX,
+                       key,
+                       sizeof key) != 1) {
+        return HA_EFAILED;
     }
-    out[rc == HA_OK ? SECRET_TEXT_BYTES - 1 : 0] = 0;
-    key_wipe(key, sizeof key);
+    put_hex(key, out);
+    return HA_OK;
+}
+
+int
+secret_derive_legacy(const struct secret_text *password, struct secret_text *out)
+{
+    out->len = KEY_BYTES;
+    out->bytes[KEY_BYTES] = 0;
+    return key_derive((const uint8_t *)password->bytes,
+                      password->len,
+                      "hawser cluster v1",
+                      "",
+                      (uint8_t *)out->bytes);
+}
+
+int
+secret_derive_purpose(const struct secret_text *cluster, const char *name, struct secret_text *out)
+{
+    char label[64];
+    uint8_t key[KEY_BYTES];
+    int rc;
+
+    (void)snprintf(label, sizeof label, "hawser %s v1", name);
+    rc = key_derive((const uint8_t *)cluster->bytes, cluster->len, label, "", key);
+    if (rc == HA_OK) {
+        put_hex(key, out);
+    }
     return rc;
 }

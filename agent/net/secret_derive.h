@@ -1,29 +1,25 @@
 /*
  * secret_derive.h - the secrets that follow from another one when nobody sets them.
  *
- * Agents and hactl share this file: who has the superuser's password, or the cluster
- * secret, comes to the same keys everywhere.
+ * Every member and tool must come to the same bytes, in every version: nothing here can change.
  *
  * Memory: the caller's; it wipes what it no longer needs with key_wipe().
  */
 #ifndef HA_NET_SECRET_DERIVE_H
 #define HA_NET_SECRET_DERIVE_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include "agent/net/secret_text.h"
 
-#include "agent/net/key.h"
+/* The cluster secret, out of the superuser's password. scrypt: 32 MB and a tenth of a second. */
+int secret_derive_cluster(const struct secret_text *password,
+                          struct secret_text *out) HA_MUST_CHECK;
 
-#define SECRET_TEXT_BYTES (2 * KEY_BYTES + 1)
+/* The same as programs of level 1 made it: not stretched, and bytes instead of text. */
+int secret_derive_legacy(const struct secret_text *password, struct secret_text *out) HA_MUST_CHECK;
 
-/* HA_CLUSTER_SECRET, out of the superuser's password. */
-int secret_derive_cluster(const char *password,
-                          size_t password_len,
-                          uint8_t out[KEY_BYTES]) HA_MUST_CHECK;
-
-/* REPLICATION_PASSWORD, out of the cluster secret: hexadecimal digits and a NUL. */
-int secret_derive_replication(const uint8_t *cluster,
-                              size_t cluster_len,
-                              char out[SECRET_TEXT_BYTES]) HA_MUST_CHECK;
+/* The secret for the purpose of that name, out of the cluster secret: 64 hexadecimal digits. */
+int secret_derive_purpose(const struct secret_text *cluster,
+                          const char *name,
+                          struct secret_text *out) HA_MUST_CHECK;
 
 #endif

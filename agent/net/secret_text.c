@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 /* Reads until the end or until `size` is full; the bytes, or -1 with errno. */
@@ -111,12 +110,4 @@ secret_text_read(
     }
     memcpy(out->bytes, value, out->len + 1);
     return check_text(name, NULL, out, err);
-}
-
-unsigned
-secret_text_exposed_mode(const char *path)
-{
-    struct stat st;
-
-    return stat(path, &st) == 0 && (st.st_mode & (S_IRGRP | S_IROTH)) != 0 ? st.st_mode & 0777 : 0;
 }

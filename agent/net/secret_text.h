@@ -31,7 +31,4 @@ int secret_text_read(const char *name,
                      struct secret_text *out,
                      struct err *err) HA_MUST_CHECK;
 
-/* The mode of a file that others than its owner can read; 0 when nobody else can. */
-unsigned secret_text_exposed_mode(const char *path);
-
 #endif

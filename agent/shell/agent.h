@@ -41,9 +41,20 @@ struct agent_reply {
     struct http_ticket ticket;
 };
 
+/* A reading of the secrets' files. While it is busy, its results belong to the thread pool. */
+struct agent_rotation {
+    uv_work_t work;
+    bool is_busy;
+    bool is_due; /* it was asked for again meanwhile */
+    struct secrets next;
+    unsigned changed;
+    struct err err;
+};
+
 struct agent {
     uv_loop_t loop;
     struct config config;
+    struct agent_rotation rotation;
     struct core core;
     struct effect_list effects;
     /* What carries them out: most of it ends as another event, so step.c must not know it. */
@@ -132,6 +143,11 @@ void agent_watch_space(struct agent *agent);
 
 int agent_web_open(struct agent *agent, struct err *err) HA_MUST_CHECK;
 void agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text);
+
+/* ---- rotation.c ---- */
+
+/* Reads the secrets' files again, and puts in force what has changed; or nothing, on a fault. */
+void agent_read_secrets(struct agent *agent);
 
 /* ---- signals.c ---- */
 

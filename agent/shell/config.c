@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/net/key.h"
 #include "agent/shell/config_internal.h"
 #include "store/sync.h"
 
@@ -376,8 +375,5 @@ config_http_from_env(char host[HA_ADDRESS_MAX], uint16_t *port, struct err *err)
 void
 config_wipe(struct config *config)
 {
-    key_wipe(&config->superuser_password, sizeof config->superuser_password);
-    key_wipe(&config->replication_password, sizeof config->replication_password);
-    key_wipe(&config->pcp_password, sizeof config->pcp_password);
-    key_wipe(&config->cluster_secret, sizeof config->cluster_secret);
+    secrets_wipe(&config->secrets);
 }

@@ -16,14 +16,14 @@
 #include <sys/types.h>
 
 #include "agent/core/core.h"
-#include "agent/net/secret_text.h"
+#include "agent/net/secrets.h"
 #include "base/err.h"
 
 #define CONFIG_PATH_MAX 256
 #define CONFIG_USER_MAX 64 /* PostgreSQL's limit of a name, with its NUL */
 #define CONFIG_TEXT_MAX 4096
 #define CONFIG_HOSTS_MAX 1024
-#define CONFIG_WARNINGS_MAX 8
+#define CONFIG_WARNINGS_MAX 24
 
 enum log_format {
     LOG_FORMAT_PLAIN = 0,
@@ -35,6 +35,9 @@ struct config {
     /* For core_init(). `random` is left 0: making it is the shell's work. */
     struct core_config core;
 
+    /* The only part that changes while the agent runs: rotation.c. */
+    struct secrets secrets;
+
     /* For postgres_open(); a witness has none of it. */
     char pg_bin[CONFIG_PATH_MAX]; /* "" = to be found */
     char pgdata[CONFIG_PATH_MAX];
@@ -45,8 +48,6 @@ struct config {
     char superuser[CONFIG_USER_MAX];
     char database[CONFIG_USER_MAX];
     char replication_user[CONFIG_USER_MAX];
-    struct secret_text superuser_password;
-    struct secret_text replication_password;
     char fence_library[CONFIG_PATH_MAX]; /* of ha_fence.so; "" = none found */
     bool is_fence_off;
     char guardian[CONFIG_PATH_MAX]; /* of haguard; "" = none found */
@@ -57,7 +58,6 @@ struct config {
     unsigned keep_old;   /* data directories that were replaced */
 
     /* For peer_open() and the HTTP API. */
-    struct secret_text cluster_secret;
     char listen[HA_ADDRESS_MAX];
     uint16_t port_peer;
     uint16_t port_http;
@@ -65,7 +65,6 @@ struct config {
     /* The gateways; hosts "" = none. */
     char gateway_hosts[CONFIG_HOSTS_MAX];
     char pcp_user[CONFIG_USER_MAX];
-    struct secret_text pcp_password;
     uint16_t port_pcp;
 
     char state_dir[CONFIG_PATH_MAX];
@@ -75,7 +74,7 @@ struct config {
 
     /* What is allowed, but should be said at each start. */
     unsigned n_warnings;
-    char warnings[CONFIG_WARNINGS_MAX][256];
+    char warnings[CONFIG_WARNINGS_MAX][HA_ERR_TEXT_MAX];
 };
 
 /* One variable, as --help and docs/configuration.md show it. */

@@ -30,7 +30,12 @@ static const struct config_variable VARIABLES[] = {
     {"POSTGRESQL_CONF", "none", "PostgreSQL settings: name=value|name=value", false},
     {"REPLICATION_USER", "replicator", "role that standbys use for replication", false},
     {"REPLICATION_PASSWORD", "derived from HA_CLUSTER_SECRET", "its password", true},
-    {"HA_CLUSTER_SECRET", "derived from POSTGRES_PASSWORD", "authenticates agents and hactl", true},
+    {"HA_CLUSTER_SECRET", "derived from POSTGRES_PASSWORD", "authenticates agents", true},
+    {"HA_OBSERVER_SECRET", "derived from HA_CLUSTER_SECRET", "for reading over HTTP", true},
+    {"HA_OPERATOR_SECRET", "derived from HA_CLUSTER_SECRET", "for changes over HTTP", true},
+    {"HA_BREAKGLASS_SECRET", "derived from HA_CLUSTER_SECRET", "for forced recovery", true},
+    {"HA_POOLER_SECRET", "derived from HA_CLUSTER_SECRET", "authenticates gateways", true},
+    {"HA_LEGACY_SECRETS", "off", "`use` or `accept` the secrets of a cluster of level 1, even if they are weak", false},
     {"HA_FAILOVER", "declared", "who may take over: `declared` = only the declared primary, `auto` = the best standby", false},
     {"HA_LEASE_MS", "2000", "length of the primary's lease in ms, 500 to 60000", false},
     {"HA_ON_CRASH", "default", "if the primary's PostgreSQL crashes: `failover`, `restart`, or `default` (by HA_FAILOVER)", false},
@@ -61,7 +66,7 @@ static const struct config_variable VARIABLES[] = {
     {"PGPOOL_HOSTS", "none", "names or addresses of the gateways, separated by commas or spaces", false},
     {"PGPOOL_PCP_PORT", "9898", "the gateways' PCP port", false},
     {"PCP_USER", "POSTGRES_USER", "user that the agent logs in as over PCP", false},
-    {"PCP_PASSWORD", "POSTGRES_PASSWORD", "that user's password", true},
+    {"PCP_PASSWORD", "derived from HA_CLUSTER_SECRET", "that user's password", true},
     {"HA_STATE_DIR", "/var/lib/hawser", "directory of the agent's durable state", false},
     {"HA_RUN_DIR", "/run/hawser", "directory of sockets and the lease page; should be a tmpfs", false},
     {"HA_LIB_DIR", "where they are installed", "directory of haguard and of ha_fence_15.so (of the server's major version)", false},
@@ -113,15 +118,10 @@ config_env(const char *name)
     return get(name);
 }
 
-const char *
-config_env_file(const char *name)
+int
+config_env_secrets(struct secrets *out, struct err *err)
 {
-    char file[NAME_WITH_FILE_MAX];
-    const struct config_variable *v = find_variable(name, strlen(name));
-
-    REQUIRE(v != NULL && v->is_secret, "only secrets are read from files");
-    (void)snprintf(file, sizeof file, "%s_FILE", name);
-    return get(file);
+    return secrets_read(out, SECRETS_ALL, getenv, err);
 }
 
 /* Overwrites the value in the process's environment and takes the variable out. */
@@ -201,7 +201,8 @@ config_env_check_names(struct config *config)
             is_known = strlen(FOREIGN[i]) == len && strncmp(*at, FOREIGN[i], len) == 0;
         }
         if (!is_known && len > 5 && strncmp(*at + len - 5, "_FILE", 5) == 0) {
-            const struct config_variable *v = find_variable(*at, len - 5);
+            const bool is_other = len > 11 && strncmp(*at + len - 11, "_OTHER", 6) == 0;
+            const struct config_variable *v = find_variable(*at, len - (is_other ? 11 : 5));
 
             is_known = v != NULL && v->is_secret;
         }

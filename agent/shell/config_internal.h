@@ -12,8 +12,8 @@
 /* The value of a variable, or NULL when it is not set or empty. REQUIREs that the table has it. */
 const char *config_env(const char *name);
 
-/* The same for NAME_FILE of a secret. */
-const char *config_env_file(const char *name);
+/* All secrets, given or derived. */
+int config_env_secrets(struct secrets *out, struct err *err) HA_MUST_CHECK;
 
 void config_warn(struct config *config, const char *fmt, ...) HA_PRINTF(2, 3);
 
@@ -42,7 +42,7 @@ int config_read_listen(struct config *out, struct err *err) HA_MUST_CHECK;
 /* config_rebuild.c: how data that must be replaced are. */
 int config_read_rebuild(struct config *out, struct err *err) HA_MUST_CHECK;
 
-/* config_secret.c: all three secrets; needs the member's kind. */
+/* config_secret.c: all secrets; needs the member's kind. */
 int config_read_secrets(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_find.c: programs, the fence, the user to run PostgreSQL as. */

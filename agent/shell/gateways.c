@@ -38,7 +38,7 @@ agent_gateways_open(struct agent *agent, struct err *err)
                                            .hosts = c->gateway_hosts,
                                            .pcp_port = c->port_pcp,
                                            .user = c->pcp_user,
-                                           .password = c->pcp_password.bytes,
+                                           .password = secrets_used(&c->secrets, SECRET_PCP)->bytes,
                                            .data = agent,
                                            .on_list = on_list,
                                            .on_facts = on_facts,

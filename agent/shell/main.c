@@ -202,13 +202,14 @@ static int
 open_link(struct agent *agent, struct err *err)
 {
     const struct config *c = &agent->config;
-    const struct peer_config config = {.loop = &agent->loop,
-                                       .self = c->core.address,
-                                       .listen_host = c->listen,
-                                       .port = c->port_peer,
-                                       .secret = (const uint8_t *)c->cluster_secret.bytes,
-                                       .secret_len = c->cluster_secret.len,
-                                       .callbacks = agent_peer_callbacks(agent)};
+    const struct peer_config config = {
+        .loop = &agent->loop,
+        .self = c->core.address,
+        .listen_host = c->listen,
+        .port = c->port_peer,
+        .secret = (const uint8_t *)secrets_used(&c->secrets, SECRET_CLUSTER)->bytes,
+        .secret_len = secrets_used(&c->secrets, SECRET_CLUSTER)->len,
+        .callbacks = agent_peer_callbacks(agent)};
 
     return peer_open(&config, &agent->link, err);
 }
@@ -217,33 +218,34 @@ open_link(struct agent *agent, struct err *err)
 static struct postgres_config
 postgres_config_of(const struct config *c)
 {
-    return (struct postgres_config){.bin_dir = c->pg_bin,
-                                    .pgdata = c->pgdata,
-                                    .run_dir = c->run_dir,
-                                    .state_dir = c->state_dir,
-                                    .self = c->core.address,
-                                    .listen = c->listen,
-                                    .port = c->port_database,
-                                    .uid = c->uid,
-                                    .gid = c->gid,
-                                    .superuser = c->superuser,
-                                    .superuser_password = c->superuser_password.bytes,
-                                    .database = c->database,
-                                    .replication_user = c->replication_user,
-                                    .replication_password = c->replication_password.bytes,
-                                    .initdb_args = c->initdb_args,
-                                    .extra_conf = c->extra_conf,
-                                    .init_scripts = c->initdb_scripts,
-                                    .client_networks = c->client_networks,
-                                    .fence_library = c->fence_library,
-                                    .is_fence_off = c->is_fence_off,
-                                    .lease_path = "",
-                                    .pulse_path = "",
-                                    .guardian = c->guardian,
-                                    .sick_ms = c->core.sick_ms,
-                                    .disk_reserve = c->core.disk_reserve,
-                                    .keep_old = c->keep_old,
-                                    .clone_rate = c->clone_rate};
+    return (struct postgres_config){
+        .bin_dir = c->pg_bin,
+        .pgdata = c->pgdata,
+        .run_dir = c->run_dir,
+        .state_dir = c->state_dir,
+        .self = c->core.address,
+        .listen = c->listen,
+        .port = c->port_database,
+        .uid = c->uid,
+        .gid = c->gid,
+        .superuser = c->superuser,
+        .superuser_password = secrets_used(&c->secrets, SECRET_SUPERUSER)->bytes,
+        .database = c->database,
+        .replication_user = c->replication_user,
+        .replication_password = secrets_used(&c->secrets, SECRET_REPLICATION)->bytes,
+        .initdb_args = c->initdb_args,
+        .extra_conf = c->extra_conf,
+        .init_scripts = c->initdb_scripts,
+        .client_networks = c->client_networks,
+        .fence_library = c->fence_library,
+        .is_fence_off = c->is_fence_off,
+        .lease_path = "",
+        .pulse_path = "",
+        .guardian = c->guardian,
+        .sick_ms = c->core.sick_ms,
+        .disk_reserve = c->core.disk_reserve,
+        .keep_old = c->keep_old,
+        .clone_rate = c->clone_rate};
 }
 
 static int
@@ -348,7 +350,6 @@ run(struct agent *agent)
         log_write(LOG_LEVEL_ERROR, "start_failed", "%s", err.text);
         return agent->exit_status != 0 ? agent->exit_status : 1;
     }
-    config_wipe(&agent->config);
     if (agent->postgres != NULL) {
         struct event e = {.type = EVENT_PG_FACTS};
 
@@ -552,6 +553,7 @@ main(int argc, char **argv)
         return 1;
     }
     status = run(&agent);
+    config_wipe(&agent.config);
     log_stop();
     if (agent.is_again) {
         for (unsigned i = 0; i < agent.n_locks; i++) {

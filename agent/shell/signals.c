@@ -72,6 +72,7 @@ on_signal(uv_signal_t *handle, int number)
         agent_event(agent, &stop);
         break;
     case MEANS_RELOAD:
+        agent_read_secrets(agent);
         reload(agent);
         break;
     case MEANS_STRAY:
@@ -94,8 +95,8 @@ agent_signal_reply(int rc, const char *text)
     if (rc == HA_OK) {
         log_write(LOG_LEVEL_INFO,
                   "reload",
-                  "SIGHUP: PostgreSQL reloads its settings; the agent reads its variables and "
-                  "secrets only at its start");
+                  "SIGHUP: PostgreSQL reloads its settings; the agent reads its variables "
+                  "only at its start");
     } else {
         log_write(LOG_LEVEL_WARN, "reload", "SIGHUP: nothing was reloaded: %s", text);
     }

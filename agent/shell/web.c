@@ -129,8 +129,8 @@ agent_web_open(struct agent *agent, struct err *err)
                                        .on_request = on_request,
                                        .on_log = on_log};
     const int rc = http_auth_init(&agent->auth,
-                                  (const uint8_t *)c->cluster_secret.bytes,
-                                  c->cluster_secret.len,
+                                  (const uint8_t *)secrets_used(&c->secrets, SECRET_CLUSTER)->bytes,
+                                  secrets_used(&c->secrets, SECRET_CLUSTER)->len,
                                   (int64_t)(clock_wall_ms() / 1000));
 
     if (rc != HA_OK) {

@@ -109,14 +109,14 @@ def a_new_secret_is_a_new_password(run):
         with open(f"{secrets}/{name}", "w", encoding="utf-8") as f:
             f.write(text + "\n")
 
-    write("replication_pass", "str\u00e9am 1")
+    write("replication_pass", "str\u00e9am no. 1")
     lab.env["REPLICATION_PASSWORD_FILE"] = f"{secrets}/replication_pass"
     lab.start()
     primary = wait_settled(lab)
     old = f"{secrets}/pgpass"
     os.rename(old, f"{secrets}/pgpass.old")
     write("superadmin_pass", "n\u00e9w 'super' \"pass\"")
-    write("replication_pass", "str\u00e9am 2")
+    write("replication_pass", "str\u00e9am no. 2")
     write("pgpass", "*:*:*:*:n\u00e9w 'super' \"pass\"")
     os.chmod(old, 0o600)
     for node in [n for n in lab.nodes if n is not primary] + [primary]:

@@ -466,7 +466,7 @@ def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, _is_full)
     check("\nservices:\n" in f"\n{done.stdout}" and "hawser: " not in done.stdout, done.stdout)
     check(done.stderr.splitlines()[-1].startswith("hawser: everything is valid"), done.stderr)
     # Ports of its own: those of the stack are taken on each node.
-    right = {"PRIMARY_IP": n1, "REPLICAS_IP": f"{n2},{n3}", "POSTGRES_PASSWORD": "x" * 12,
+    right = {"PRIMARY_IP": n1, "REPLICAS_IP": f"{n2},{n3}", "POSTGRES_PASSWORD": "kq7-Zm2x-w9",
              "PORT_DATABASE": "15432", "HA_PEER_PORT": "17420", "HA_HTTP_PORT": "18008"}
     both = ("18008", "17420")
     for name, env, published, wanted in (

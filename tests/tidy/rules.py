@@ -37,7 +37,7 @@ ARROWS = {
     "tools": ["base/", "tools/", "agent/core/gateway_plan.h", "agent/core/rules.h",
               "agent/pcp/pcp_facts.h",
               "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
-              "agent/net/secret_derive.h", "agent/net/secret_text.h"],
+              "agent/net/secrets.h"],
     "tests": ["base/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 

@@ -18,7 +18,8 @@
 
 #include "agent/net/http.h"
 #include "agent/net/http_auth.h"
-#include "agent/net/secret_derive.h"
+
+#define PLAYED_SECRET "7c1e95b04fd8a3629e0b5d17c4f8a26d"
 #include "tests/unit/golden.h"
 #include "tests/unit/http_anywhere.h"
 #include "tools/hactl/hactl.h"
@@ -179,12 +180,12 @@ serve(void *data)
 static int
 start(void **state)
 {
-    uint8_t key[KEY_BYTES];
-
     (void)state;
     (void)signal(SIGPIPE, SIG_IGN);
-    if (secret_derive_cluster("secret", 6, key) != HA_OK ||
-        http_auth_init(&auth, key, sizeof key, (int64_t)time(NULL) - 1) != HA_OK ||
+    if (http_auth_init(&auth,
+                       (const uint8_t *)PLAYED_SECRET,
+                       strlen(PLAYED_SECRET),
+                       (int64_t)time(NULL) - 1) != HA_OK ||
         uv_loop_init(&loop) != 0 || uv_async_init(&loop, &stop, on_stop) != 0) {
         return -1;
     }
@@ -291,7 +292,7 @@ played_environment(void)
         cmocka_set_message_output(CM_OUTPUT_TAP);
     }
     (void)clearenv();
-    (void)setenv("POSTGRES_PASSWORD", "secret", 1);
+    (void)setenv("HA_CLUSTER_SECRET", PLAYED_SECRET, 1);
 }
 
 #endif

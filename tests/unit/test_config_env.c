@@ -26,6 +26,8 @@
 
 #define VARIABLES_MAX 16
 #define SECRET "hunter2-do-not-tell"
+#define KEY "7c1e95b04fd8a3629e0b5d17c4f8a26d"
+#define PASSWORD "POSTGRES_PASSWORD=kq7-Zm2x-w9"
 #define THREE "PRIMARY_IP=10.0.0.1", "REPLICAS_IP=10.0.0.2,10.0.0.3"
 #define GOOD THREE, "NODE_IP=10.0.0.1", "POSTGRES_PASSWORD=" SECRET
 
@@ -195,7 +197,7 @@ the_least_environment_gives_the_documented_defaults(void **state)
     assert_string_equal(config.superuser, "postgres");
     assert_string_equal(config.database, "postgres");
     assert_string_equal(config.replication_user, "replicator");
-    assert_string_equal(config.superuser_password.bytes, SECRET);
+    assert_string_equal(secrets_used(&config.secrets, SECRET_SUPERUSER)->bytes, SECRET);
     assert_string_equal(config.pgdata, "/var/lib/postgresql/data");
     assert_string_equal(config.state_dir, "/var/lib/hawser");
     assert_string_equal(config.run_dir, "/run/hawser");
@@ -264,10 +266,8 @@ the_same_members_in_another_order_are_the_same_declaration(void **state)
     (void)state;
     MUST_READ(GOOD);
     const uint64_t digest = declaration_digest(&config.core.declaration);
-    MUST_READ("PRIMARY_IP=10.0.0.1",
-              "REPLICAS_IP= 10.0.0.3 , 10.0.0.2 ",
-              "NODE_IP=10.0.0.3",
-              "POSTGRES_PASSWORD=x");
+    MUST_READ(
+        "PRIMARY_IP=10.0.0.1", "REPLICAS_IP= 10.0.0.3 , 10.0.0.2 ", "NODE_IP=10.0.0.3", PASSWORD);
     assert_true(digest == declaration_digest(&config.core.declaration));
 }
 
@@ -280,13 +280,13 @@ the_own_address_is_the_one_listed_of_the_interfaces(void **state)
 
     (void)state;
     interfaces = one;
-    MUST_READ(THREE, "POSTGRES_PASSWORD=x");
+    MUST_READ(THREE, PASSWORD);
     assert_string_equal(config.core.address, "10.0.0.3");
     interfaces = two;
-    assert_int_equal(READ(THREE, "POSTGRES_PASSWORD=x"), HA_EINVAL);
+    assert_int_equal(READ(THREE, PASSWORD), HA_EINVAL);
     assert_non_null(strstr(err.text, "more than one"));
     interfaces = none;
-    assert_int_equal(READ(THREE, "POSTGRES_PASSWORD=x"), HA_EINVAL);
+    assert_int_equal(READ(THREE, PASSWORD), HA_EINVAL);
     assert_non_null(strstr(err.text, "none of this host's addresses (127.0.0.1 192.0.2.1)"));
     assert_non_null(strstr(err.text, "NODE_IP set to the one of 10.0.0.1 10.0.0.2 10.0.0.3"));
     interfaces = NULL;
@@ -310,7 +310,7 @@ static void
 who_has_no_listed_interface_asks_who_it_is(void **state)
 {
     static const char *const none[] = {"127.0.0.1", "172.18.0.3", NULL};
-    static const char *const words[] = {THREE, "POSTGRES_PASSWORD=x", "HA_HTTP_PORT=8009", NULL};
+    static const char *const words[] = {THREE, PASSWORD, "HA_HTTP_PORT=8009", NULL};
 
     (void)state;
     interfaces = none;
@@ -326,35 +326,33 @@ static void
 a_host_name_may_stand_for_the_primary(void **state)
 {
     (void)state;
-    MUST_READ("POSTGRES_PRIMARY_NODE=db2",
-              "REPLICAS_IP=10.0.0.1,10.0.0.2",
-              "NODE_IP=10.0.0.1",
-              "POSTGRES_PASSWORD=x");
+    MUST_READ(
+        "POSTGRES_PRIMARY_NODE=db2", "REPLICAS_IP=10.0.0.1,10.0.0.2", "NODE_IP=10.0.0.1", PASSWORD);
     assert_string_equal(config.core.declaration.primary, "10.0.0.2");
     /* The node itself needs no resolver. */
     MUST_READ("POSTGRES_PRIMARY_NODE=unresolvable",
               "MY_NODE_HOSTNAME=unresolvable",
               "REPLICAS_IP=10.0.0.1,10.0.0.2",
               "NODE_IP=10.0.0.1",
-              "POSTGRES_PASSWORD=x");
+              PASSWORD);
     assert_string_equal(config.core.declaration.primary, "10.0.0.1");
     assert_string_equal(config.core.name, "unresolvable");
     MUST_READ("POSTGRES_PRIMARY_NODE=db2",
               "PRIMARY_IP=10.0.0.2",
               "REPLICAS_IP=10.0.0.1",
               "NODE_IP=10.0.0.1",
-              "POSTGRES_PASSWORD=x");
+              PASSWORD);
 }
 
 static void
 the_agent_listens_on_its_own_address_only_when_it_is_local(void **state)
 {
     (void)state;
-    MUST_READ("PRIMARY_IP=127.0.0.1", "NODE_IP=127.0.0.1", "POSTGRES_PASSWORD=x");
+    MUST_READ("PRIMARY_IP=127.0.0.1", "NODE_IP=127.0.0.1", PASSWORD);
     assert_string_equal(config.listen, "127.0.0.1");
     MUST_READ(GOOD, "HA_LISTEN=127.0.0.5");
     assert_string_equal(config.listen, "127.0.0.5");
-    MUST_READ("PRIMARY_IP=2001:db8::1", "NODE_IP=2001:DB8:0::1", "POSTGRES_PASSWORD=x");
+    MUST_READ("PRIMARY_IP=2001:db8::1", "NODE_IP=2001:DB8:0::1", PASSWORD);
     assert_string_equal(config.core.address, "2001:db8::1");
     assert_string_equal(config.listen, "::");
 }
@@ -365,10 +363,10 @@ static void
 a_secret_file_loses_its_line_end_and_nothing_else(void **state)
 {
     (void)state;
-    write_file("pass", " a b\t\r\n", 7);
+    write_file("pass", " a b7Qz-\t\r\n", 11);
     MUST_READ(THREE, "NODE_IP=10.0.0.1", "POSTGRES_PASSWORD_FILE=%D/pass");
-    assert_string_equal(config.superuser_password.bytes, " a b\t");
-    assert_int_equal(config.superuser_password.len, 5);
+    assert_string_equal(secrets_used(&config.secrets, SECRET_SUPERUSER)->bytes, " a b7Qz-\t");
+    assert_int_equal(secrets_used(&config.secrets, SECRET_SUPERUSER)->len, 9);
 }
 
 /* As in the official image: a Docker secret may hold the user's name. */
@@ -395,19 +393,22 @@ derived_secrets_are_the_same_on_every_member_and_differ_from_their_source(void *
 
     (void)state;
     MUST_READ(GOOD);
-    memcpy(replication, config.replication_password.bytes, sizeof replication);
-    memcpy(cluster, config.cluster_secret.bytes, sizeof cluster);
-    assert_int_equal(config.cluster_secret.len, 32);
-    assert_int_equal(config.replication_password.len, 64);
+    memcpy(
+        replication, secrets_used(&config.secrets, SECRET_REPLICATION)->bytes, sizeof replication);
+    memcpy(cluster, secrets_used(&config.secrets, SECRET_CLUSTER)->bytes, sizeof cluster);
+    assert_int_equal(secrets_used(&config.secrets, SECRET_CLUSTER)->len, 64);
+    assert_int_equal(secrets_used(&config.secrets, SECRET_REPLICATION)->len, 64);
     MUST_READ(THREE, "NODE_IP=10.0.0.2", "POSTGRES_PASSWORD=" SECRET);
-    assert_string_equal(config.replication_password.bytes, replication);
-    assert_memory_equal(config.cluster_secret.bytes, cluster, sizeof cluster);
+    assert_string_equal(secrets_used(&config.secrets, SECRET_REPLICATION)->bytes, replication);
+    assert_memory_equal(
+        secrets_used(&config.secrets, SECRET_CLUSTER)->bytes, cluster, sizeof cluster);
     MUST_READ(THREE, "NODE_IP=10.0.0.2", "POSTGRES_PASSWORD=" SECRET "2");
-    assert_string_not_equal(config.replication_password.bytes, replication);
-    assert_memory_not_equal(config.cluster_secret.bytes, cluster, sizeof cluster);
-    MUST_READ(GOOD, "HA_CLUSTER_SECRET=one", "REPLICATION_PASSWORD=two");
-    assert_string_equal(config.cluster_secret.bytes, "one");
-    assert_string_equal(config.replication_password.bytes, "two");
+    assert_string_not_equal(secrets_used(&config.secrets, SECRET_REPLICATION)->bytes, replication);
+    assert_memory_not_equal(
+        secrets_used(&config.secrets, SECRET_CLUSTER)->bytes, cluster, sizeof cluster);
+    MUST_READ(GOOD, "HA_CLUSTER_SECRET=" KEY, "REPLICATION_PASSWORD=two-8Hq-x4");
+    assert_string_equal(secrets_used(&config.secrets, SECRET_CLUSTER)->bytes, KEY);
+    assert_string_equal(secrets_used(&config.secrets, SECRET_REPLICATION)->bytes, "two-8Hq-x4");
 }
 
 static void
@@ -416,7 +417,7 @@ no_child_inherits_a_secret(void **state)
     char *before;
 
     (void)state;
-    set_env((const char *const[]){GOOD, "HA_CLUSTER_SECRET=one", NULL});
+    set_env((const char *const[]){GOOD, "HA_CLUSTER_SECRET=" KEY, NULL});
     before = getenv("POSTGRES_PASSWORD");
     assert_non_null(before);
     assert_int_equal(config_from_env(&config, NULL, &err), HA_OK);
@@ -464,9 +465,9 @@ static void
 a_witness_needs_no_password_of_the_superuser(void **state)
 {
     (void)state;
-    MUST_READ(THREE, "WITNESS_IPS=10.0.0.9", "NODE_IP=10.0.0.9", "HA_CLUSTER_SECRET=one");
+    MUST_READ(THREE, "WITNESS_IPS=10.0.0.9", "NODE_IP=10.0.0.9", "HA_CLUSTER_SECRET=" KEY);
     assert_int_equal(config.core.kind, MEMBER_WITNESS);
-    assert_int_equal(config.superuser_password.len, 0);
+    assert_int_equal(secrets_used(&config.secrets, SECRET_SUPERUSER)->len, 0);
 }
 
 /* ---- warnings ---- */
@@ -495,13 +496,13 @@ a_secret_that_others_can_read_is_told(void **state)
     for (size_t i = 0; i < HA_COUNT_OF(names); i++) {
         (void)snprintf(variable, sizeof variable, "%s_FILE=%%D/open", names[i]);
         assert_int_equal(chmod(path, 0444), 0);
-        MUST_READ(THREE, "NODE_IP=10.0.0.1", i == 0 ? "TZ=x" : "POSTGRES_PASSWORD=x", variable);
+        MUST_READ(THREE, "NODE_IP=10.0.0.1", i == 0 ? "TZ=x" : PASSWORD, variable);
         assert_int_equal(config.n_warnings, 1);
         assert_non_null(strstr(config.warnings[0], names[i]));
         assert_non_null(strstr(config.warnings[0], "0444"));
         assert_null(strstr(config.warnings[0], SECRET));
         assert_int_equal(chmod(path, 0400), 0);
-        MUST_READ(THREE, "NODE_IP=10.0.0.1", i == 0 ? "TZ=x" : "POSTGRES_PASSWORD=x", variable);
+        MUST_READ(THREE, "NODE_IP=10.0.0.1", i == 0 ? "TZ=x" : PASSWORD, variable);
         assert_int_equal(config.n_warnings, 0);
     }
 }
@@ -539,7 +540,7 @@ static const struct {
     const char *text; /* in the error, at its start unless it begins with '*' */
 } BAD[] = {
     /* clang-format off */
-    {{"NODE_IP=10.0.0.1", "POSTGRES_PASSWORD=x"}, "PRIMARY_IP is not set; allowed:"},
+    {{"NODE_IP=10.0.0.1", PASSWORD}, "PRIMARY_IP is not set; allowed:"},
     {{GOOD, "PRIMARY_IP="}, "PRIMARY_IP is not set"},
     {{GOOD, "PRIMARY_IP=db1"}, "PRIMARY_IP=db1: not the IP address of a host; allowed:"},
     {{GOOD, "PRIMARY_IP=0.0.0.0"}, "PRIMARY_IP=0.0.0.0: not the IP address of a host"},

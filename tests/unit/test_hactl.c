@@ -214,14 +214,14 @@ refused_and_not_done_are_told_apart(void **state)
     agents[1].post_status = 503;
     ASK(&said, "resume");
     check_status(&said, EXIT_UNREACHABLE);
-    (void)setenv("POSTGRES_PASSWORD", "another", 1);
+    (void)setenv("HA_CLUSTER_SECRET", "another " PLAYED_SECRET, 1);
     ASK(&said, "resume");
     check_status(&said, EXIT_REFUSED);
-    (void)unsetenv("POSTGRES_PASSWORD");
+    (void)unsetenv("HA_CLUSTER_SECRET");
     ASK(&said, "resume");
     check_status(&said, EXIT_USAGE);
     assert_non_null(strstr(said.err, "HA_CLUSTER_SECRET_FILE"));
-    (void)setenv("POSTGRES_PASSWORD", "secret", 1);
+    (void)setenv("HA_CLUSTER_SECRET", PLAYED_SECRET, 1);
 }
 
 static void

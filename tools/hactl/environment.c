@@ -8,8 +8,7 @@
 #include <unistd.h>
 
 #include "agent/net/http_auth.h"
-#include "agent/net/secret_derive.h"
-#include "agent/net/secret_text.h"
+#include "agent/net/secrets.h"
 #include "tools/hactl/advice.h"
 
 #define DEFAULT_PORT "8008"
@@ -135,30 +134,19 @@ environment_words(struct advice_words *out)
 int
 environment_auth(struct http_auth *auth, struct err *err)
 {
-    struct secret_text secret;
-    uint8_t key[KEY_BYTES];
-    int rc = secret_text_read(
-        "HA_CLUSTER_SECRET", get("HA_CLUSTER_SECRET"), get("HA_CLUSTER_SECRET_FILE"), &secret, err);
+    struct secrets secrets;
+    const struct secret_text *secret = secrets_used(&secrets, SECRET_CLUSTER);
+    int rc = secrets_read(&secrets, SECRET_BIT(SECRET_CLUSTER), getenv, err);
 
-    if (rc == HA_OK && secret.len > 0) {
-        rc = http_auth_init(auth, (const uint8_t *)secret.bytes, secret.len, 0);
-    } else if (rc == HA_OK) {
-        rc = secret_text_read("POSTGRES_PASSWORD",
-                              get("POSTGRES_PASSWORD"),
-                              get("POSTGRES_PASSWORD_FILE"),
-                              &secret,
-                              err);
-        if (rc == HA_OK && secret.len == 0) {
-            rc = err_set(err,
-                         HA_EINVAL,
-                         "a request must be signed: HA_CLUSTER_SECRET_FILE or "
-                         "POSTGRES_PASSWORD_FILE must name the file that the agents have");
-        }
-        if (rc == HA_OK && (rc = secret_derive_cluster(secret.bytes, secret.len, key)) == HA_OK) {
-            rc = http_auth_init(auth, key, sizeof key, 0);
-        }
+    if (rc == HA_OK && secret->len == 0) {
+        rc = err_set(err,
+                     HA_EINVAL,
+                     "a request must be signed: HA_CLUSTER_SECRET_FILE or "
+                     "POSTGRES_PASSWORD_FILE must name the file that the agents have");
     }
-    key_wipe(&secret, sizeof secret);
-    key_wipe(key, sizeof key);
+    if (rc == HA_OK) {
+        rc = http_auth_init(auth, (const uint8_t *)secret->bytes, secret->len, 0);
+    }
+    secrets_wipe(&secrets);
     return rc;
 }

@@ -164,7 +164,7 @@ class GatewayLab(labs.Lab):
     def everybody(self):
         return self.nodes + self.gateways + self.haproxies
 
-    def secret(self, name, text):
+    def secret_file(self, name, text):
         path = f"{self.dir}/secrets/{name}"
         with os.fdopen(os.open(path + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w",
                        encoding="utf-8") as f:
@@ -172,9 +172,9 @@ class GatewayLab(labs.Lab):
         os.rename(path + ".new", path)
 
     def set_passwords(self, app=APP, pcp=PCP):
-        self.secret("pcp_pass", pcp + "\n")
-        self.secret("users", f"# applications\napp:{app}\n")
-        self.secret("pgpass", f"*:*:*:app:{escaped(app)}\n*:*:*:*:{escaped(SUPER)}\n")
+        self.secret_file("pcp_pass", pcp + "\n")
+        self.secret_file("users", f"# applications\napp:{app}\n")
+        self.secret_file("pgpass", f"*:*:*:app:{escaped(app)}\n*:*:*:*:{escaped(SUPER)}\n")
 
     def name_gateways(self, addresses):
         """What the nodes find behind the name tasks.pgpool."""
@@ -186,7 +186,7 @@ class GatewayLab(labs.Lab):
         nodes = self.nodes
         os.makedirs(f"{self.dir}/secrets", mode=0o755, exist_ok=True)
         self.name_gateways(self.named)
-        self.secret("superadmin_pass", SUPER + "\n")
+        self.secret_file("superadmin_pass", SUPER + "\n")
         self.set_passwords()
         self.nodes = self.everybody  # one switch for all
         try:

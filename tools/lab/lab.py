@@ -30,6 +30,25 @@ BIN = os.path.dirname(PSQL)
 PG_MAJOR = int(BIN.split("/")[-2]) if BIN else 0  # what an agent finds here, too
 PF_EXITING = 4  # among the flags of /proc/PID/stat
 
+# Each secret's variable, and its file, which is named as in deploy/stack.yml.
+SECRETS = {"superuser": ("POSTGRES_PASSWORD", "superadmin_pass"),
+           "cluster": ("HA_CLUSTER_SECRET", "ha_secret"),
+           "observer": ("HA_OBSERVER_SECRET", "observer_secret"),
+           "operator": ("HA_OPERATOR_SECRET", "operator_secret"),
+           "breakglass": ("HA_BREAKGLASS_SECRET", "breakglass_secret"),
+           "pooler": ("HA_POOLER_SECRET", "pooler_secret"),
+           "replication": ("REPLICATION_PASSWORD", "replication_pass"),
+           "pcp": ("PCP_PASSWORD", "pcp_pass")}
+PASSWORD = "it's a \"$ecret\" p\u00e4ss"  # the superuser's
+
+
+def write_private(path, text):
+    """A line in a file for its owner alone; a reader sees the old one or the new one."""
+    with os.fdopen(os.open(f"{path}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w",
+                   encoding="utf-8") as f:
+        f.write(text + "\n")
+    os.replace(f"{path}.new", path)
+
 
 def run(*args, check=True, timeout=None, **more):
     """The end of a command, or NoAnswer after the time-out, which stretches with the machine."""
@@ -224,8 +243,7 @@ class Node:
             "PRIMARY_IP": primary,
             "REPLICAS_IP": ",".join(n.ip for n in others if n.ip != primary),
             "NODE_IP": self.ip,
-            "POSTGRES_PASSWORD_FILE": f"{lab.dir}/secrets/superadmin_pass",
-            "HA_CLUSTER_SECRET_FILE": f"{lab.dir}/secrets/ha_secret",
+            **lab.secrets_env(*SECRETS),
             "PGDATA": self.pgdata,
             "HA_STATE_DIR": f"{self.dir}/data/state",
             "HA_RUN_DIR": "/run/hawser",
@@ -376,18 +394,34 @@ class Lab:
         self.primary_ip = self.nodes[0].ip
         self.writers = []
 
+    # ---- secrets, by the names of SECRETS ----
+
+    def secret_path(self, name, other=False):
+        return f"{self.dir}/secrets/{SECRETS[name][1]}{'.other' if other else ''}"
+
+    def secret(self, name):
+        with open(self.secret_path(name), encoding="utf-8") as f:
+            return f.read().rstrip("\n")
+
+    def write_secret(self, name, text, other=False):
+        """None removes the file. The lab's own clients follow the superuser's password."""
+        if text is None:
+            os.unlink(self.secret_path(name, other))
+            return
+        write_private(self.secret_path(name, other), text)
+        if name == "superuser" and not other:
+            write_private(f"{self.dir}/secrets/pgpass", f"*:*:*:*:{text}")
+
+    def secrets_env(self, *names):
+        return {f"{SECRETS[name][0]}_FILE": self.secret_path(name) for name in names}
+
     # ---- the switch ----
 
     def up(self):
         os.makedirs(f"{self.dir}/secrets", mode=0o755, exist_ok=True)
-        for name, text in (("superadmin_pass", "it's a \"$ecret\" p\u00e4ss\n"),
-                           ("ha_secret", os.urandom(24).hex() + "\n"),
-                           ("pgpass", "*:*:*:*:it's a \"$ecret\" p\u00e4ss\n")):
-            path = f"{self.dir}/secrets/{name}"
-            if not os.path.exists(path):
-                with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w",
-                               encoding="utf-8") as f:
-                    f.write(text)
+        for name in SECRETS:
+            if not os.path.exists(self.secret_path(name)):
+                self.write_secret(name, PASSWORD if name == "superuser" else os.urandom(24).hex())
         self.network_down()
         sw = f"{self.prefix}-sw"
         run("ip", "netns", "add", sw)
@@ -480,7 +514,7 @@ class Lab:
         return self.client(self.hactl_path, "--url", urls, *args, check=check,
                            timeout=seconds + 30,
                            env={**os.environ,
-                                "HA_CLUSTER_SECRET_FILE": f"{self.dir}/secrets/ha_secret"})
+                                **self.secrets_env("cluster", "observer", "operator", "breakglass")})
 
     def writable(self):
         """The nodes that take writes now: one, but for a moment."""
