@@ -47,7 +47,7 @@ why_not() {
     POSTGRES_*_FILE) echo "allowed: ${1%_FILE}, with the value itself" ;;
     NODE_IP | MY_NODE_HOSTNAME) echo "each task detects it" ;;
     HA_LISTEN | HA_STATE_DIR | HA_RUN_DIR | HA_LIB_DIR | HA_PG_BIN | HA_PG_USER | \
-        HA_INITDB_SCRIPTS | HAPOOL_RUN_DIR | HAPOOL_PGPOOL) echo "the image sets it" ;;
+        HA_INITDB_SCRIPTS | HA_GATEWAY | HAPOOL_*) echo "the image sets it" ;;
     esac
 }
 

@@ -21,7 +21,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "tools/hapool/hapool.h"
+#include "tools/hapool/pgpool/pgpool.h"
 
 static struct hapool_config config;
 static char dir[] = "/tmp/test-hapool-XXXXXX";
@@ -35,7 +35,7 @@ begin(void)
     (void)setenv("REPLICAS_IP", "10.0.0.1, 10.0.0.2", 1);
     (void)setenv("POSTGRES_PASSWORD", "it's $ecret", 1);
     (void)setenv("HAPOOL_RUN_DIR", dir, 1);
-    assert_int_equal(hapool_config_read(&config, &err), HA_OK);
+    assert_int_equal(hapool_config_read(&pgpool_driver, &config, &err), HA_OK);
     config.version = 403;
 }
 
@@ -125,7 +125,7 @@ a_secret_that_is_given_twice_is_refused(void **state)
     begin();
     (void)setenv("POSTGRES_PASSWORD", "one", 1);
     (void)setenv("POSTGRES_PASSWORD_FILE", "/dev/null", 1);
-    assert_int_equal(hapool_config_read(&config, &err), HA_EINVAL);
+    assert_int_equal(hapool_config_read(&pgpool_driver, &config, &err), HA_EINVAL);
     assert_non_null(strstr(err.text, "POSTGRES_PASSWORD and POSTGRES_PASSWORD_FILE"));
     assert_null(strstr(err.text, "one;"));
     (void)unsetenv("POSTGRES_PASSWORD_FILE");
@@ -147,7 +147,7 @@ read_users(const char *text, struct err *err)
     (void)fputs(text, f);
     (void)fclose(f);
     (void)setenv("PGPOOL_USERS_FILE", path, 1);
-    rc = hapool_config_read(&config, err);
+    rc = hapool_config_read(&pgpool_driver, &config, err);
     (void)unsetenv("PGPOOL_USERS_FILE");
     (void)unlink(path);
     return rc;

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tools/hapool/hapool.h"
+#include "tools/hapool/pgpool/pgpool.h"
 
 static const struct hapool_config config = {.nodes = {"10.0.0.1", "10.0.0.2", "10.0.0.3"},
                                             .n_nodes = 3};

@@ -1,5 +1,5 @@
 /*
- * Programs that hapool runs: Pgpool, and small ones whose output it reads.
+ * Programs that hapool runs: the pooler, and small ones whose output it reads.
  */
 #include "tools/hapool/hapool.h"
 
@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,19 @@ hapool_now_ms(void)
 
     (void)clock_gettime(CLOCK_MONOTONIC, &t);
     return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
+
+void
+hapool_say(const char *event, const char *fmt, ...)
+{
+    va_list args;
+
+    (void)printf("hapool: %s: ", event);
+    va_start(args, fmt);
+    (void)vprintf(fmt, args);
+    va_end(args);
+    (void)printf("\n");
+    (void)fflush(stdout);
 }
 
 /* Children get no environment of ours: it may name what is nobody's business. */
@@ -107,57 +121,13 @@ hapool_capture(const char *const argv[], const char *passfile, char *out, size_t
     return is_read && WIFEXITED(status) && WEXITSTATUS(status) == 0 ? HA_OK : HA_EFAILED;
 }
 
-/* One database that lets nobody in, or is gone, is no illness of a gateway to all of them: whoever
- * owns POSTGRES_DB would have each gateway restarted. */
-bool
-hapool_answers(const struct hapool_config *config, char *text, size_t size)
-{
-    const char *const databases[] = {config->database, "postgres"};
-    char passfile[HAPOOL_PATH_MAX + 16];
-    char port[8];
-    char other[256];
-
-    (void)snprintf(passfile, sizeof passfile, "%s/pgpass", config->run_dir);
-    (void)snprintf(port, sizeof port, "%u", config->port);
-    for (size_t i = 0; i < HA_COUNT_OF(databases); i++) {
-        const char *const argv[] = {"psql",
-                                    "-XAt",
-                                    "-h",
-                                    config->run_dir,
-                                    "-p",
-                                    port,
-                                    "-U",
-                                    config->users[0].name,
-                                    "-d",
-                                    databases[i],
-                                    "-c",
-                                    "SELECT 'alive'",
-                                    NULL};
-        char *const said = i == 0 ? text : other;
-
-        if (hapool_capture(argv, passfile, said, i == 0 ? size : sizeof other) == HA_OK &&
-            strcmp(said, "alive") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 pid_t
-hapool_start(const struct hapool_config *config, struct err *err)
+hapool_spawn(const char *const argv[], int death_signal, struct err *err)
 {
-    char files[4][HAPOOL_PATH_MAX + 32];
-    static const char *const names[] = {"pgpool.conf", "pcp.conf", "pool_hba.conf", "pgpoolkey"};
-    const char *const argv[] = {
-        config->pgpool, "-n", "-f", files[0], "-F", files[1], "-a", files[2], "-k", files[3], NULL};
-    pid_t pid;
+    const pid_t pid = fork();
 
-    for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
-        (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
-    }
-    pid = fork();
     if (pid == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGINT); /* no Pgpool without its hapool */
+        (void)prctl(PR_SET_PDEATHSIG, death_signal);
         exec_clean(argv, NULL);
     }
     return pid > 0 ? pid : (pid_t)err_set(err, HA_EFAILED, "cannot fork: %s", strerror(errno));

@@ -1,10 +1,9 @@
 /*
- * hapool.h - the entry point of the gateway container: Pgpool-II, told what is.
+ * hapool.h - the entry point of a gateway container: a connection pooler that follows the primary.
  *
- * Environment and secret files become Pgpool's files; Pgpool starts when there is a
- * primary (by role, not by open port) and in the state that the agents say; hapool
- * stays beside it and repairs over PCP what no agent does, so that a gateway which none of
- * them can reach still follows. The agents' own word comes first.
+ * Environment and secret files become the pooler's files. The pooler starts when there is a
+ * primary (by role, not by open port), and hapool stays beside it. What differs between poolers is
+ * behind driver.h.
  *
  * Errors:  struct err; one that a person must mend names the variable.
  * Secrets: files of mode 0600 in the run directory; never in argv, log or a child's environment.
@@ -16,11 +15,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/core/gateway_plan.h"
-#include "agent/pcp/pcp_wire.h"
 #include "base/err.h"
 
-struct json_t; /* jansson.h */
+struct hapool_driver; /* driver.h */
+struct json_t;        /* jansson.h */
 
 #define HAPOOL_NODES_MAX 16
 #define HAPOOL_USERS_MAX 64
@@ -50,8 +48,8 @@ struct hapool_config {
     struct hapool_user users[HAPOOL_USERS_MAX]; /* the first is POSTGRES_USER */
     unsigned n_users;
     char run_dir[HAPOOL_PATH_MAX];
-    char pgpool[HAPOOL_PATH_MAX];
-    unsigned version; /* 403 = 4.3 */
+    char program[HAPOOL_PATH_MAX]; /* the pooler */
+    unsigned version;              /* 403 = 4.3 */
 };
 
 /* Whether the agent that leads Raft tells the Pgpool beside us by itself. */
@@ -83,29 +81,14 @@ struct hapool_fact {
 };
 
 /* config.c: reads and checks; the environment's own secrets are taken out of it. */
-int hapool_config_read(struct hapool_config *out, struct err *err) HA_MUST_CHECK;
+int hapool_config_read(const struct hapool_driver *driver,
+                       struct hapool_config *out,
+                       struct err *err) HA_MUST_CHECK;
 void hapool_config_wipe(struct hapool_config *config);
 
 /* config.c: the cluster's newer members become nodes, behind those that Pgpool knows: a number
  * never means another server. How many there were. */
 unsigned hapool_config_add(struct hapool_config *config, const struct hapool_fact *fact);
-
-/* render.c: writes all files. `fact` gives the state that Pgpool starts in; NULL keeps it. */
-int hapool_render(const struct hapool_config *config,
-                  const struct hapool_fact *fact,
-                  struct err *err) HA_MUST_CHECK;
-
-/* When what is wrong is ours to repair. */
-struct hapool_patience {
-    int64_t since; /* ms; what Pgpool sees has been wrong and the same since; 0 = it is right */
-    bool is_up[GATEWAY_NODES_MAX];
-    bool is_primary[GATEWAY_NODES_MAX];
-    int64_t alone_since; /* ms; HAPOOL_REACH_NOT since; 0 = it is not */
-    int64_t told_at;     /* ms; 0 = never */
-    struct gateway_plan told;
-    uint64_t reign; /* that the tries were counted under */
-    struct gateway_tries tries;
-};
 
 /* fact.c: asks all agents of nodes at once, then the witness that leads Raft if one does; the
  * highest reign counts. */
@@ -115,12 +98,6 @@ void hapool_ask(const struct hapool_config *config, struct hapool_fact *out);
 bool
 hapool_fact_parse(const struct hapool_config *config, const char *json, struct hapool_fact *out);
 
-/* pcp.c: one session with the Pgpool beside; HA_OK or why not. The result is in `session`. */
-int hapool_pcp(const struct hapool_config *config,
-               const struct pcp_op *ops,
-               size_t n_ops,
-               struct pcp_session *session) HA_MUST_CHECK;
-
 /* reach.c: our own addresses without the loopback; how many. */
 size_t hapool_own_nets(struct hapool_net *nets, size_t max);
 
@@ -128,32 +105,14 @@ size_t hapool_own_nets(struct hapool_net *nets, size_t max);
 enum hapool_reach
 hapool_reach(const struct json_t *gateways, const struct hapool_net *nets, size_t n_nets);
 
-/* follow.c: plans what would make `view` right, by what the agents say; true when it is to be told
- * now. An agent that reaches Pgpool comes first; while Pgpool's view moves, somebody is at work.
- * `now` in ms. */
-bool hapool_next(struct hapool_patience *patience,
-                 const struct hapool_config *config,
-                 const struct hapool_fact *fact,
-                 const struct gateway_facts *view,
-                 int64_t now,
-                 struct gateway_plan *plan);
-
-/* follow.c: looks, tells when it is due, and leaves what the agents say in `fact`. What it did is
- * in `text` ("" = nothing). Ms until the next look. */
-int64_t hapool_follow(const struct hapool_config *config,
-                      struct hapool_patience *patience,
-                      struct hapool_fact *fact,
-                      char *text,
-                      size_t size);
-
 /* child.c: runs a program to its end; its output without the last newline. < 0: it failed. */
 int hapool_capture(const char *const argv[], const char *passfile, char *out, size_t size);
 
-/* child.c: a question through the Pgpool beside is answered; else `text` says why not. */
-bool hapool_answers(const struct hapool_config *config, char *text, size_t size);
+/* child.c: starts the pooler, which gets `death_signal` when hapool dies. Its process id, or < 0. */
+pid_t hapool_spawn(const char *const argv[], int death_signal, struct err *err) HA_MUST_CHECK;
 
-/* child.c: starts Pgpool; its process id, or < 0. */
-pid_t hapool_start(const struct hapool_config *config, struct err *err) HA_MUST_CHECK;
+/* child.c: a line of the log. */
+void hapool_say(const char *event, const char *fmt, ...) HA_PRINTF(2, 3);
 
 int64_t hapool_now_ms(void);
 

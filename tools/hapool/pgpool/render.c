@@ -1,7 +1,7 @@
 /*
  * Pgpool's files. Each setting that is not Pgpool's default says why it is not.
  */
-#include "tools/hapool/hapool.h"
+#include "tools/hapool/pgpool/pgpool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,41 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/hapool/out.h"
+
 #define KEY_HEX 65
-
-/* A file that is complete or not there. */
-struct out {
-    FILE *f;
-    char path[HAPOOL_PATH_MAX + 64];
-    char next[HAPOOL_PATH_MAX + 72];
-};
-
-static int
-open_out(struct out *o, const char *dir, const char *name, struct err *err)
-{
-    int fd;
-
-    (void)snprintf(o->path, sizeof o->path, "%s/%s", dir, name);
-    (void)snprintf(o->next, sizeof o->next, "%s.new", o->path);
-    (void)unlink(o->next);
-    fd = open(o->next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    o->f = fd < 0 ? NULL : fdopen(fd, "w");
-    if (o->f == NULL) {
-        return err_set(err, HA_EIO, "HAPOOL_RUN_DIR: %s: %s", o->next, strerror(errno));
-    }
-    return HA_OK;
-}
-
-static int
-close_out(struct out *o, struct err *err)
-{
-    const bool is_bad = ferror(o->f) != 0;
-
-    if (fclose(o->f) != 0 || is_bad || rename(o->next, o->path) != 0) {
-        return err_set(err, HA_EIO, "HAPOOL_RUN_DIR: %s: %s", o->path, strerror(errno));
-    }
-    return HA_OK;
-}
 
 /* 'text' with quotes and backslashes as pgpool.conf wants them. */
 static void
@@ -134,7 +102,7 @@ render_conf(const struct hapool_config *c, struct err *err)
 {
     struct out o;
 
-    if (open_out(&o, c->run_dir, "pgpool.conf", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, "pgpool.conf", err) != HA_OK) {
         return err->code;
     }
     (void)fprintf(o.f, "# Written by hapool at each start; what is changed here is lost.\n");
@@ -154,7 +122,7 @@ render_conf(const struct hapool_config *c, struct err *err)
                 "sr_check_database = 'postgres'\n",
                 o.f);
     put_backends(o.f, c);
-    return close_out(&o, err);
+    return out_close(&o, err);
 }
 
 static int
@@ -162,14 +130,14 @@ render_hba(const struct hapool_config *c, struct err *err)
 {
     struct out o;
 
-    if (open_out(&o, c->run_dir, "pool_hba.conf", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, "pool_hba.conf", err) != HA_OK) {
         return err->code;
     }
     (void)fputs("local all all scram-sha-256\n"
                 "host all all 0.0.0.0/0 scram-sha-256\n"
                 "host all all ::/0 scram-sha-256\n",
                 o.f);
-    return close_out(&o, err);
+    return out_close(&o, err);
 }
 
 /* "AES" and base64, as Pgpool decrypts it with that key. False when it does not fit. */
@@ -231,11 +199,11 @@ load_key(const struct hapool_config *c, char key[KEY_HEX], struct err *err)
     for (size_t i = 0; i < sizeof bytes; i++) {
         (void)snprintf(key + 2 * i, 3, "%02x", bytes[i]);
     }
-    if (open_out(&o, c->run_dir, "pgpoolkey", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, "pgpoolkey", err) != HA_OK) {
         return err->code;
     }
     (void)fputs(key, o.f);
-    return close_out(&o, err);
+    return out_close(&o, err);
 }
 
 /* Pgpool logs in to every server itself, so it must know the password: as a verifier it is of no
@@ -247,7 +215,7 @@ render_passwords(const struct hapool_config *c, struct err *err)
     char text[2 * HAPOOL_SECRET_MAX];
     struct out o;
 
-    if (load_key(c, key, err) != HA_OK || open_out(&o, c->run_dir, "pool_passwd", err) != HA_OK) {
+    if (load_key(c, key, err) != HA_OK || out_open(&o, c->run_dir, "pool_passwd", err) != HA_OK) {
         return err->code;
     }
     for (unsigned i = 0; i < c->n_users; i++) {
@@ -258,7 +226,7 @@ render_passwords(const struct hapool_config *c, struct err *err)
         (void)fprintf(o.f, "%s:%s\n", c->users[i].name, text);
     }
     OPENSSL_cleanse(key, sizeof key);
-    return close_out(&o, err);
+    return out_close(&o, err);
 }
 
 static int
@@ -271,7 +239,7 @@ render_pcp(const struct hapool_config *c, struct err *err)
     if (EVP_Digest(c->pcp_password, strlen(c->pcp_password), digest, &n, EVP_md5(), NULL) != 1) {
         return err_set(err, HA_EFAILED, "OpenSSL has no MD5, which PCP needs");
     }
-    if (open_out(&o, c->run_dir, "pcp.conf", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, "pcp.conf", err) != HA_OK) {
         return err->code;
     }
     (void)fprintf(o.f, "%s:", c->pcp_user);
@@ -279,7 +247,7 @@ render_pcp(const struct hapool_config *c, struct err *err)
         (void)fprintf(o.f, "%02x", digest[i]);
     }
     (void)fputc('\n', o.f);
-    return close_out(&o, err);
+    return out_close(&o, err);
 }
 
 static void
@@ -299,19 +267,19 @@ render_passfiles(const struct hapool_config *c, struct err *err)
 {
     struct out o;
 
-    if (open_out(&o, c->run_dir, "pgpass", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, "pgpass", err) != HA_OK) {
         return err->code;
     }
     (void)fprintf(o.f, "*:*:*:%s:", c->users[0].name);
     put_escaped(o.f, c->users[0].password);
     (void)fputc('\n', o.f);
-    if (close_out(&o, err) != HA_OK || open_out(&o, c->run_dir, "pcppass", err) != HA_OK) {
+    if (out_close(&o, err) != HA_OK || out_open(&o, c->run_dir, "pcppass", err) != HA_OK) {
         return err->code;
     }
     (void)fprintf(o.f, "*:*:%s:", c->pcp_user);
     put_escaped(o.f, c->pcp_password);
     (void)fputc('\n', o.f);
-    return close_out(&o, err);
+    return out_close(&o, err);
 }
 
 /* Pgpool starts with each node as this file says. A standby that is not sure, and one that cannot
@@ -321,7 +289,7 @@ render_status(const struct hapool_config *c, const struct hapool_fact *fact, str
 {
     struct out o;
 
-    if (open_out(&o, c->run_dir, "pgpool_status", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, "pgpool_status", err) != HA_OK) {
         return err->code;
     }
     for (unsigned i = 0; i < c->n_nodes; i++) {
@@ -329,7 +297,7 @@ render_status(const struct hapool_config *c, const struct hapool_fact *fact, str
 
         (void)fprintf(o.f, "%s\n", is_up ? "up" : "down");
     }
-    return close_out(&o, err);
+    return out_close(&o, err);
 }
 
 int

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tools/hapool/hapool.h"
+#include "tools/hapool/pgpool/pgpool.h"
 
 #define SESSION_MS 2000
 

@@ -2,7 +2,7 @@
  * Beside Pgpool: what it sees is compared with what the agents say, and repaired when none of them
  * does. What to tell it is decided where the agents decide it: agent/core/gateway_plan.c.
  */
-#include "tools/hapool/hapool.h"
+#include "tools/hapool/pgpool/pgpool.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -177,7 +177,7 @@ tell(const struct hapool_config *config,
 int64_t
 hapool_follow(const struct hapool_config *config,
               struct hapool_patience *patience,
-              struct hapool_fact *fact,
+              const struct hapool_fact *fact,
               char *text,
               size_t size)
 {
@@ -187,7 +187,6 @@ hapool_follow(const struct hapool_config *config,
     struct gateway_plan plan;
 
     text[0] = 0;
-    hapool_ask(config, fact);
     if ((fact->primary[0] == 0 && fact->led_term == 0) ||
         hapool_pcp(config, &look, 1, &session) != HA_OK) {
         patience->since = 0;

@@ -1,0 +1,51 @@
+/*
+ * driver.h - what hapool needs of a pooler. A process has one driver, chosen by HA_GATEWAY.
+ *
+ * Order: read and check; then health alone, or start and any number of the others.
+ * Clock: hapool_now_ms().
+ */
+#ifndef HA_HAPOOL_DRIVER_H
+#define HA_HAPOOL_DRIVER_H
+
+#include "tools/hapool/hapool.h"
+
+/* When a driver wants to be called again, if the agents have no news before. */
+struct hapool_wake {
+    int64_t at;
+    int fd; /* or when this is readable; -1 = none */
+};
+
+struct hapool_driver {
+    const char *name;  /* as HA_GATEWAY has it */
+    const char *title; /* as messages have it */
+    bool can_hold;     /* it makes clients wait during a planned stop of the primary */
+
+    /* Reads its own variables; the common ones are in `config` already. */
+    int (*read)(struct hapool_config *config, struct err *err);
+
+    /* Finds the pooler's version, and refuses what that version cannot do. */
+    int (*check)(struct hapool_config *config, struct err *err);
+
+    /* Optional: what is to be done as the container's user, before hapool becomes postgres. */
+    void (*prepare)(const struct hapool_config *config);
+
+    /* Writes the files and starts the pooler. Its process id, or < 0. */
+    pid_t (*start)(const struct hapool_config *config,
+                   const struct hapool_fact *fact,
+                   struct err *err);
+
+    /* Secrets, certificates or nodes have changed: writes the files and has the pooler read them. */
+    int (*reload)(const struct hapool_config *config, pid_t pooler, struct err *err);
+
+    /* Brings the pooler in line with `fact`. */
+    struct hapool_wake (*follow)(const struct hapool_config *config,
+                                 const struct hapool_fact *fact);
+
+    /* Begins to end the pooler; follow is called until it has ended. */
+    void (*stop)(const struct hapool_config *config, pid_t pooler);
+
+    /* For --health, once the pooler runs: prints a line, and returns the exit status. */
+    int (*health)(const struct hapool_config *config);
+};
+
+#endif

@@ -1,0 +1,36 @@
+/*
+ * Files of the run directory.
+ */
+#include "tools/hapool/out.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+int
+out_open(struct out *o, const char *dir, const char *name, struct err *err)
+{
+    int fd;
+
+    (void)snprintf(o->path, sizeof o->path, "%s/%s", dir, name);
+    (void)snprintf(o->next, sizeof o->next, "%s.new", o->path);
+    (void)unlink(o->next);
+    fd = open(o->next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    o->f = fd < 0 ? NULL : fdopen(fd, "w");
+    if (o->f == NULL) {
+        return err_set(err, HA_EIO, "HAPOOL_RUN_DIR: %s: %s", o->next, strerror(errno));
+    }
+    return HA_OK;
+}
+
+int
+out_close(struct out *o, struct err *err)
+{
+    const bool is_bad = ferror(o->f) != 0;
+
+    if (fclose(o->f) != 0 || is_bad || rename(o->next, o->path) != 0) {
+        return err_set(err, HA_EIO, "HAPOOL_RUN_DIR: %s: %s", o->path, strerror(errno));
+    }
+    return HA_OK;
+}

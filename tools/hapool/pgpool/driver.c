@@ -1,0 +1,187 @@
+/*
+ * Pgpool-II behind driver.h.
+ */
+#include "tools/hapool/pgpool/pgpool.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static int
+read_version(struct hapool_config *config, struct err *err)
+{
+    const char *const argv[] = {config->program, "--version", NULL};
+    char text[256];
+    const char *at;
+    unsigned major;
+    unsigned minor;
+
+    if (hapool_capture(argv, NULL, text, sizeof text) != HA_OK ||
+        (at = strstr(text, "version ")) == NULL ||
+        sscanf(at, "version %u.%u", &major, &minor) != 2) {
+        return err_set(err, HA_EFAILED, "HAPOOL_PGPOOL=%s does not run", config->program);
+    }
+    config->version = major * 100 + minor;
+    if (config->version < 403) {
+        return err_set(
+            err, HA_EVERSION, "Pgpool-II %u.%u; 4.3 is the oldest that will do", major, minor);
+    }
+    return HA_OK;
+}
+
+/* pcp_node_info -w reads ~/.pcppass of whoever runs it in the container. */
+static void
+link_passfile(const struct hapool_config *config)
+{
+    const char *home = getenv("HOME");
+    char path[HAPOOL_PATH_MAX + 16];
+    char to[HAPOOL_PATH_MAX + 16];
+
+    if (home == NULL || home[0] != '/' || strlen(home) >= HAPOOL_PATH_MAX) {
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s/.pcppass", home);
+    (void)snprintf(to, sizeof to, "%s/pcppass", config->run_dir);
+    if (symlink(to, path) != 0 && errno != EEXIST) {
+        hapool_say(
+            "pcppass", "%s: %s; the pcp_* tools need PCPPASSFILE=%s", path, strerror(errno), to);
+    }
+}
+
+static pid_t
+start(const struct hapool_config *config, const struct hapool_fact *fact, struct err *err)
+{
+    char files[4][HAPOOL_PATH_MAX + 32];
+    static const char *const names[] = {"pgpool.conf", "pcp.conf", "pool_hba.conf", "pgpoolkey"};
+    const char *const argv[] = {config->program,
+                                "-n",
+                                "-f",
+                                files[0],
+                                "-F",
+                                files[1],
+                                "-a",
+                                files[2],
+                                "-k",
+                                files[3],
+                                NULL};
+
+    for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
+        (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
+    }
+    return hapool_render(config, fact, err) == HA_OK ? hapool_spawn(argv, SIGINT, err) : -1;
+}
+
+static int
+reload(const struct hapool_config *config, pid_t pooler, struct err *err)
+{
+    const int rc = hapool_render(config, NULL, err);
+
+    if (rc == HA_OK) {
+        (void)kill(pooler, SIGHUP);
+    }
+    return rc;
+}
+
+static struct hapool_wake
+follow(const struct hapool_config *config, const struct hapool_fact *fact)
+{
+    static struct hapool_patience patience;
+    char text[256];
+    const int64_t ms = hapool_follow(config, &patience, fact, text, sizeof text);
+
+    if (text[0] != 0) {
+        hapool_say("repair", "%s", text);
+    }
+    return (struct hapool_wake){.at = hapool_now_ms() + ms, .fd = -1};
+}
+
+static void
+stop(const struct hapool_config *config, pid_t pooler)
+{
+    (void)config;
+    (void)kill(pooler, SIGINT); /* fast: clients would not leave by themselves */
+}
+
+/* One database that lets nobody in, or is gone, is no illness of a gateway to all of them: whoever
+ * owns POSTGRES_DB would have each gateway restarted. */
+bool
+hapool_answers(const struct hapool_config *config, char *text, size_t size)
+{
+    const char *const databases[] = {config->database, "postgres"};
+    char passfile[HAPOOL_PATH_MAX + 16];
+    char port[8];
+    char other[256];
+
+    (void)snprintf(passfile, sizeof passfile, "%s/pgpass", config->run_dir);
+    (void)snprintf(port, sizeof port, "%u", config->port);
+    for (size_t i = 0; i < HA_COUNT_OF(databases); i++) {
+        const char *const argv[] = {"psql",
+                                    "-XAt",
+                                    "-h",
+                                    config->run_dir,
+                                    "-p",
+                                    port,
+                                    "-U",
+                                    config->users[0].name,
+                                    "-d",
+                                    databases[i],
+                                    "-c",
+                                    "SELECT 'alive'",
+                                    NULL};
+        char *const said = i == 0 ? text : other;
+
+        if (hapool_capture(argv, passfile, said, i == 0 ? size : sizeof other) == HA_OK &&
+            strcmp(said, "alive") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A query through Pgpool, and the role that Pgpool has for the primary that the agents name. */
+static int
+health(const struct hapool_config *config)
+{
+    char text[256];
+    const struct pcp_op look = {.verb = PCP_NODE_INFO};
+    struct pcp_session session;
+    struct hapool_fact fact;
+
+    if (!hapool_answers(config, text, sizeof text)) {
+        (void)printf("a query through Pgpool fails: %s\n", text);
+        return 1;
+    }
+    if (hapool_pcp(config, &look, 1, &session) != HA_OK) {
+        (void)printf("%s\n", session.err.text);
+        return 1;
+    }
+    hapool_ask(config, &fact);
+    for (uint32_t i = 0; i < session.n_nodes; i++) {
+        if (session.nodes[i].role == PCP_ROLE_PRIMARY && fact.primary[0] != 0 &&
+            strcmp(session.nodes[i].host, fact.primary) != 0 &&
+            session.nodes[i].status != PCP_STATUS_DOWN) {
+            (void)printf("Pgpool uses %s as the primary, but it is %s\n",
+                         session.nodes[i].host,
+                         fact.primary);
+            return 1;
+        }
+    }
+    (void)printf("alive; the primary is %s\n", fact.primary[0] == 0 ? "unknown" : fact.primary);
+    return 0;
+}
+
+const struct hapool_driver pgpool_driver = {
+    .name = "pgpool",
+    .title = "Pgpool-II",
+    .read = pgpool_config_read,
+    .check = read_version,
+    .prepare = link_passfile,
+    .start = start,
+    .reload = reload,
+    .follow = follow,
+    .stop = stop,
+    .health = health,
+};

@@ -1,0 +1,63 @@
+/*
+ * pgpool.h - Pgpool-II as a gateway.
+ *
+ * Pgpool starts in the state that the agents say. hapool repairs over PCP what no agent does, so
+ * that a gateway which none of them can reach still follows. The agents' own commands come first.
+ */
+#ifndef HA_HAPOOL_PGPOOL_PGPOOL_H
+#define HA_HAPOOL_PGPOOL_PGPOOL_H
+
+#include "agent/core/gateway_plan.h"
+#include "agent/pcp/pcp_wire.h"
+#include "tools/hapool/driver.h"
+
+extern const struct hapool_driver pgpool_driver;
+
+/* config.c: the variables that only Pgpool has. */
+int pgpool_config_read(struct hapool_config *out, struct err *err) HA_MUST_CHECK;
+
+/* render.c: writes all files. `fact` gives the state that Pgpool starts in; NULL keeps it. */
+int hapool_render(const struct hapool_config *config,
+                  const struct hapool_fact *fact,
+                  struct err *err) HA_MUST_CHECK;
+
+/* When what is wrong is ours to repair. */
+struct hapool_patience {
+    int64_t since; /* ms; what Pgpool sees has been wrong and the same since; 0 = it is right */
+    bool is_up[GATEWAY_NODES_MAX];
+    bool is_primary[GATEWAY_NODES_MAX];
+    int64_t alone_since; /* ms; HAPOOL_REACH_NOT since; 0 = it is not */
+    int64_t told_at;     /* ms; 0 = never */
+    struct gateway_plan told;
+    uint64_t reign; /* that the tries were counted under */
+    struct gateway_tries tries;
+};
+
+/* pcp.c: one session with the Pgpool beside; HA_OK or why not. The result is in `session`. */
+int hapool_pcp(const struct hapool_config *config,
+               const struct pcp_op *ops,
+               size_t n_ops,
+               struct pcp_session *session) HA_MUST_CHECK;
+
+/* follow.c: plans what would make `view` right, by what the agents say; true when it is to be told
+ * now. An agent that reaches Pgpool comes first; while Pgpool's view moves, somebody is at work.
+ * `now` in ms. */
+bool hapool_next(struct hapool_patience *patience,
+                 const struct hapool_config *config,
+                 const struct hapool_fact *fact,
+                 const struct gateway_facts *view,
+                 int64_t now,
+                 struct gateway_plan *plan);
+
+/* follow.c: looks, and tells when it is due. What it did is in `text` ("" = nothing). Ms until the
+ * next look. */
+int64_t hapool_follow(const struct hapool_config *config,
+                      struct hapool_patience *patience,
+                      const struct hapool_fact *fact,
+                      char *text,
+                      size_t size);
+
+/* driver.c: a question through the Pgpool beside is answered; else `text` says why not. */
+bool hapool_answers(const struct hapool_config *config, char *text, size_t size);
+
+#endif
