@@ -14,4 +14,7 @@
 /* False when it is no literal. "::ffff:10.0.0.1" becomes "10.0.0.1". */
 bool address_normalise(const char *text, char out[HA_ADDRESS_MAX]);
 
+/* True when a normalised address lies in one of `networks`: CIDRs with commas between. */
+bool address_is_within(const char *address, const char *networks);
+
 #endif

@@ -24,7 +24,6 @@ api_answer_text(struct api_answer *out, int status, const char *content_type, ch
         out->http.content_type = content_type;
         out->http.body = take_text;
         out->http.body_len = strlen(take_text);
-        out->http.headers = "Cache-Control: no-store\r\n";
     }
 }
 

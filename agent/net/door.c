@@ -5,7 +5,8 @@
 #include "base/require.h"
 
 #define LET_IN_MAX 8 /* in one turn of the loop */
-#define BACKLOG 128
+/* Beyond it the kernel drops a connection request, and its client waits for a second. */
+#define BACKLOG 1024
 
 static void
 after_turn(uv_timer_t *timer)

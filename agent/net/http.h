@@ -1,18 +1,18 @@
 /*
  * http.h - a small HTTP/1.1 server on the loop: for people, gateways, hactl.
  *
- * Requests are bounded in size and time, connections in number. When a new one
- * comes and there is no place, the oldest of the source with the most gives way,
- * also one that does not take its answer; and this very host has places of its
- * own, so that nobody can keep a health check out by being slow. An answer is
- * given at once from what is known, or later through a ticket.
+ * One port speaks TLS and plain HTTP: the first byte tells which. Requests are
+ * bounded in size and time, connections in number, and clients in the time that
+ * they take of the loop (http_crowd.h). An answer is given at once from what is
+ * known, later through a ticket, or piece by piece as a stream.
  *
- * Threads: the loop's only. on_request never runs inside a call of this header.
+ * Threads: the loop's only. No callback runs inside a call of this header.
  * Memory:  a request is borrowed for the call; answers are copied.
  */
 #ifndef HA_NET_HTTP_H
 #define HA_NET_HTTP_H
 
+#include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -25,7 +25,12 @@
 #define HTTP_HEADERS_MAX 64
 #define HTTP_BODY_MAX 65536
 #define HTTP_ANSWER_MAX (4 * 1024 * 1024)
-#define HTTP_CONNECTIONS_MAX 64 /* of others, and as many of this very host */
+#define HTTP_CONNECTIONS_MAX 256 /* of strangers */
+#define HTTP_RESERVED_MAX 64     /* each: of this host, of members, of regular clients */
+#define HTTP_STREAMS_MAX 64
+#define HTTP_STREAM_SILENCE_MS 3000
+#define HTTP_ADDRESS_MAX 48
+#define HTTP_CLIENT_NAME_MAX 128
 
 enum http_method {
     HTTP_METHOD_GET = 0,
@@ -48,7 +53,10 @@ struct http_request {
     bool is_keep_alive; /* the client wants to go on, and may */
     const char *body;   /* followed by a NUL that does not count */
     size_t body_len;
-    char remote[48]; /* address of the client */
+    char remote[HTTP_ADDRESS_MAX]; /* address of the client */
+    bool is_tls;
+    /* The common name (else the subject) of a verified client certificate, printable; or "". */
+    char client_name[HTTP_CLIENT_NAME_MAX];
     size_t n_headers;
     struct {
         const char *name;
@@ -67,7 +75,7 @@ struct http_answer {
 struct http_server;
 struct http_exchange;
 
-/* Names one deferred answer; never dangles, and is never used again. */
+/* Names one deferred answer or stream; never dangles, and is never used again. */
 struct http_ticket {
     uint64_t number;
 };
@@ -80,16 +88,45 @@ struct http_limits {
     unsigned write_ms;    /* to take an answer */
 };
 
+/* Why a client did not get what it came for, or not at once. */
+enum http_refusal {
+    HTTP_REFUSAL_NETWORK = 0, /* its address is not in http_config.networks */
+    HTTP_REFUSAL_CROWDED,     /* its place went to another connection */
+    HTTP_REFUSAL_DELAYED,     /* it had to wait for its turn */
+    HTTP_REFUSAL_SLOW,        /* no complete request in time, or it did not read */
+    HTTP_REFUSAL_MALFORMED,
+    HTTP_REFUSAL_HANDSHAKE,
+    HTTP_REFUSAL_CERTIFICATE, /* not valid: the client counts as one without */
+    HTTP_REFUSAL_ACCEPT,      /* accept() failed */
+    HTTP_REFUSAL_COUNT,
+};
+
+struct http_figures {
+    uint64_t n_connections; /* open now */
+    struct {
+        const char *reason; /* a constant: one word, for a metric's label */
+        uint64_t n;         /* since the start */
+    } refusals[HTTP_REFUSAL_COUNT];
+};
+
 struct http_config {
     uv_loop_t *loop;
     const char *host; /* address to bind, IPv4 or IPv6 literal */
     uint16_t port;
     const struct http_limits *limits; /* copied; NULL: 5, 10, 60, 10 seconds */
+    /* Who may connect besides this host and members: CIDRs with commas between, borrowed for the
+     * server's life. NULL or "": anybody. */
+    const char *networks;
     void *data;
-    /* Answers with http_answer() or http_defer() before it returns; else the client is told 500. */
+    /* Answers, defers or opens a stream before it returns; else the client is told 500. */
     void (*on_request)(void *data,
                        const struct http_request *request,
                        struct http_exchange *exchange);
+    /* The client of a stream is gone, or does not read. Not called after http_stream_end() or
+     * http_close(). May be NULL. */
+    void (*on_stream_closed)(void *data, struct http_ticket ticket);
+    /* Members have reserved places. May be NULL. */
+    bool (*is_member)(void *data, const char *address);
     /* As in agent/net/peer.h; may be NULL. */
     void (*on_log)(void *data, int level, const char *event, const char *text);
 };
@@ -102,6 +139,17 @@ int http_open(const struct http_config *config,
 /* Drops every connection; `closed` runs when the memory is freed. Tickets die with it. */
 void http_close(struct http_server *server, void (*closed)(void *data), void *data);
 
+/*
+ * New connections use this context, which has the certificate, its key, and the authorities of
+ * clients. The server takes it over and sets the rest. Until the first call TLS is answered 400.
+ */
+void http_use_tls(struct http_server *server, SSL_CTX *context);
+
+void http_get_figures(const struct http_server *server, struct http_figures *out);
+
+/* The client has proved that it has a key: its address is treated like a member's for a while. */
+void http_vouch(struct http_exchange *exchange);
+
 /* Answers, once. HEAD and OPTIONS get the status and the headers, never a body. */
 void http_answer(struct http_exchange *exchange, const struct http_answer *answer);
 
@@ -112,6 +160,27 @@ struct http_ticket http_defer(struct http_exchange *exchange);
 bool http_finish(struct http_server *server,
                  struct http_ticket ticket,
                  const struct http_answer *answer);
+
+/*
+ * Answers 200 with a body that goes on until either side closes the connection. A stream never
+ * loses its place, so it is only for authenticated clients. False when there is no stream: the
+ * client has been told 503 (HTTP_STREAMS_MAX are open) or 405 (the method is not GET).
+ */
+bool http_stream_open(struct http_exchange *exchange,
+                      const char *content_type,
+                      struct http_ticket *out) HA_MUST_CHECK;
+
+/*
+ * Sends more of the body, also from inside on_request. False when the stream is closed. A client
+ * that takes nothing for HTTP_STREAM_SILENCE_MS, or is HTTP_ANSWER_MAX behind, is dropped.
+ */
+bool http_stream_write(struct http_server *server,
+                       struct http_ticket ticket,
+                       const void *data,
+                       size_t len);
+
+/* Closes a stream after what was written. Harmless when it is closed already. */
+void http_stream_end(struct http_server *server, struct http_ticket ticket);
 
 /* The value of a header, its name in any case; NULL when it was not sent. */
 const char *http_request_header(const struct http_request *request, const char *name);

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#define COMMON_HEADERS "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
+
 const char *
 http_reason(int status)
 {
@@ -59,10 +61,7 @@ http_format_head(const struct http_answer *answer,
                            size,
                            "HTTP/1.1 %d %s\r\n"
                            "%s%s%s"
-                           "Content-Length: %zu\r\n"
-                           "Cache-Control: no-store\r\n"
-                           "X-Content-Type-Options: nosniff\r\n"
-                           "Connection: %s\r\n"
+                           "Content-Length: %zu\r\n" COMMON_HEADERS "Connection: %s\r\n"
                            "%s\r\n",
                            answer->status,
                            http_reason(answer->status),
@@ -74,5 +73,18 @@ http_format_head(const struct http_answer *answer,
                            answer->headers == NULL ? "" : answer->headers);
 
     ENSURE(n > 0, "a head can be formatted");
+    return (size_t)n;
+}
+
+size_t
+http_format_stream_head(const char *content_type, char out[HTTP_STREAM_HEAD_MAX])
+{
+    const int n = snprintf(out,
+                           HTTP_STREAM_HEAD_MAX,
+                           "HTTP/1.1 200 OK\r\nContent-Type: %s\r\n" COMMON_HEADERS
+                           "Connection: close\r\n\r\n",
+                           content_type);
+
+    REQUIRE(n > 0 && n < HTTP_STREAM_HEAD_MAX, "a content type is short");
     return (size_t)n;
 }

@@ -11,6 +11,8 @@
 
 #include "agent/net/http.h"
 
+#define HTTP_STREAM_HEAD_MAX 256
+
 /* The reason phrase of a status, "Unknown" for one that is not used here. */
 const char *http_reason(int status);
 
@@ -23,5 +25,8 @@ size_t http_format_head(const struct http_answer *answer,
                         bool is_keep_alive,
                         char *out,
                         size_t size);
+
+/* The head of a 200 whose body ends with the connection; returns its length. */
+size_t http_format_stream_head(const char *content_type, char out[HTTP_STREAM_HEAD_MAX]);
 
 #endif

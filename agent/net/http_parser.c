@@ -256,7 +256,14 @@ take_found(struct http_parser *parser, const struct found *found)
     }
     request->n_headers = found->n_headers;
     for (size_t i = 0; i < found->n_headers; i++) {
-        request->headers[i].name = cut(parser, found->headers[i].name);
+        const struct span name = found->headers[i].name;
+
+        /* Some versions of llhttp take "Host : a"; RFC 9112, 5.1 forbids it. */
+        if (strcspn(parser->head + name.at, " \t:") != name.len ||
+            parser->head[name.at + name.len] != ':') {
+            return 400;
+        }
+        request->headers[i].name = cut(parser, name);
         request->headers[i].value = cut(parser, found->headers[i].value);
     }
     if (is_sent_twice(request, "Host") || is_sent_twice(request, "Authorization") ||

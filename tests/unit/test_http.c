@@ -403,8 +403,8 @@ slow_clients_are_sent_away_in_time(void **state)
 static void
 a_crowd_of_idle_clients_keeps_nobody_out(void **state)
 {
-    static struct client crowd[3 * HTTP_CONNECTIONS_MAX];
-    static struct client late[HTTP_CONNECTIONS_MAX];
+    static struct client crowd[3 * HTTP_RESERVED_MAX];
+    static struct client late[HTTP_RESERVED_MAX];
     struct client c;
 
     (void)state;
