@@ -34,6 +34,7 @@ FROM tools AS build
 WORKDIR /src
 COPY meson.build meson_options.txt ./
 COPY base base
+COPY trust trust
 COPY store store
 COPY raft raft
 COPY agent agent

@@ -37,6 +37,7 @@ cmocka = dependency('cmocka', required: false)
 threads = dependency('threads')
 
 subdir('base')
+subdir('trust')
 subdir('store')
 subdir('agent/core')
 subdir('agent/net')

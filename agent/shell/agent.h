@@ -70,6 +70,9 @@ struct agent {
     struct log_limit http_refused; /* strangers can fill a disk with lines */
     struct log_limit bad_message;
 
+    struct trust_keeper trust; /* certificates.c */
+    uv_timer_t trust_timer;
+
     struct lease_page page;
     uint64_t page_reign;
     char lease_path[CONFIG_PATH_MAX + 16];

@@ -326,7 +326,7 @@ read_all(struct config *out, config_self_fn ask, struct err *err)
         (rc = config_read_members(out, ask, err)) != HA_OK ||
         (rc = config_read_listen(out, err)) != HA_OK ||
         (rc = config_read_secrets(out, err)) != HA_OK ||
-        (rc = config_read_host(out, err)) != HA_OK ||
+        (rc = config_read_host(out, err)) != HA_OK || (rc = config_read_tls(out, err)) != HA_OK ||
         (rc = check_sync(&out->core.declaration, err)) != HA_OK) {
         return rc;
     }

@@ -18,6 +18,7 @@
 #include "agent/core/core.h"
 #include "agent/net/secrets.h"
 #include "base/err.h"
+#include "trust/keeper.h"
 
 #define CONFIG_PATH_MAX 256
 #define CONFIG_USER_MAX 64 /* PostgreSQL's limit of a name, with its NUL */
@@ -66,6 +67,8 @@ struct config {
     char gateway_hosts[CONFIG_HOSTS_MAX];
     char pcp_user[CONFIG_USER_MAX];
     uint16_t port_pcp;
+
+    struct trust_config trust;
 
     char state_dir[CONFIG_PATH_MAX];
     char run_dir[CONFIG_PATH_MAX];

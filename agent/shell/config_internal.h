@@ -45,6 +45,9 @@ int config_read_rebuild(struct config *out, struct err *err) HA_MUST_CHECK;
 /* config_secret.c: all secrets; needs the member's kind. */
 int config_read_secrets(struct config *out, struct err *err) HA_MUST_CHECK;
 
+/* config_tls.c: HA_TLS_*; needs the member's address and name. */
+int config_read_tls(struct config *out, struct err *err) HA_MUST_CHECK;
+
 /* config_find.c: programs, the fence, the user to run PostgreSQL as. */
 int config_read_host(struct config *out, struct err *err) HA_MUST_CHECK;
 

@@ -14,6 +14,7 @@
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_proc.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/log.h"
 #include "agent/shell/place.h"
@@ -285,6 +286,7 @@ open_world(struct agent *agent, struct err *err)
     if (rc == HA_OK) {
         agent_follow_members(agent);
         agent_watch_space(agent);
+        agent_certificates_watch(agent);
     }
     return rc;
 }
@@ -346,7 +348,8 @@ run(struct agent *agent)
               agent->config.core.name);
     REQUIRE(uv_loop_init(&agent->loop) == 0, "an event loop can be made");
     agent->run_effects = agent_run_effects;
-    if (prepare(agent, &err) != HA_OK) {
+    if (agent_certificates_load(&agent->config, &agent->trust, &err) != HA_OK ||
+        prepare(agent, &err) != HA_OK) {
         log_write(LOG_LEVEL_ERROR, "start_failed", "%s", err.text);
         return agent->exit_status != 0 ? agent->exit_status : 1;
     }
@@ -497,10 +500,15 @@ static int
 check(uint64_t memory)
 {
     static struct config config;
+    static struct trust_keeper trust;
     struct postgres_config postgres;
     struct err err = {0};
     int rc = config_from_env(&config, ask_self_now, &err);
 
+    if (rc == HA_OK) {
+        rc = agent_certificates_load(&config, &trust, &err);
+        trust_keeper_close(&trust);
+    }
     if (rc == HA_OK && config.core.kind == MEMBER_DATABASE) {
         postgres = postgres_config_of(&config);
         postgres.memory = memory;

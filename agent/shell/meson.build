@@ -7,17 +7,19 @@ shell_lib = static_library('shell',
   'config_members.c',
   'config_rebuild.c',
   'config_secret.c',
+  'config_tls.c',
   'config_value.c',
   'log.c',
   'log_format.c',
   'place.c',
   'self.c',
   include_directories: root_inc,
-  dependencies: [core_dep, net_dep, lease_dep, threads])
+  dependencies: [core_dep, net_dep, lease_dep, trust_dep, threads])
 shell_dep = declare_dependency(link_with: shell_lib, include_directories: root_inc,
-  dependencies: [core_dep, net_dep, lease_dep, threads])
+  dependencies: [core_dep, net_dep, lease_dep, trust_dep, threads])
 
 haagent = executable('haagent',
+  'certificates.c',
   'effects.c',
   'end.c',
   'events.c',

@@ -4,12 +4,16 @@
  */
 #include "agent/net/key.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
 
 /* Tells all who keep something that is made of a secret; config.secrets has the new ones. */
 static void
 put_in_force(struct agent *agent, unsigned changed)
 {
+    if ((changed & SECRET_BIT(SECRET_CLUSTER)) != 0) {
+        agent_certificates_rekey(agent);
+    }
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
         if ((changed & SECRET_BIT(p)) != 0) {
             log_write(LOG_LEVEL_INFO,

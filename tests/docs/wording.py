@@ -47,7 +47,7 @@ BETTER = list(DIALECT.values())
 
 ASSERTION = re.compile(r"\b(REQUIRE|ENSURE|_Static_assert|StaticAssert\w*)\s*\([^;{}]*$")
 TOKEN = re.compile(r"//[^\n]*|/\*.*?\*/|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n])+'", re.S)
-PRODUCT = ("base/", "store/", "raft/", "agent/", "fence/", "tools/")
+PRODUCT = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools/")
 SCRIPTS = ("demo", "Dockerfile", "deploy/", "tools/dev/")
 
 

@@ -14,7 +14,7 @@ import shutil
 import subprocess
 import tempfile
 
-FOLDERS = ("base/", "store/", "raft/", "agent/", "fence/", "tools/")
+FOLDERS = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools/")
 FOUND = re.compile(r"^(\S+?):(\d+):\d+: (?:warning|error|style|performance|portability): "
                    r"(.*) \[([\w.,-]+)\]$", re.M)
 FILES_A_CALL = 8

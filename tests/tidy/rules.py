@@ -22,23 +22,24 @@ PURE_STORE = {"apply", "apply_check", "apply_declare", "apply_history", "apply_l
 # a folder, else a file. Nothing points upward.
 ARROWS = {
     "base": ["base/"],
+    "trust": ["base/", "trust/"],
     "store": ["base/", "store/"],
     "agent/core": ["base/", "store/", "agent/core/"],
     "raft": ["base/", "store/", "raft/", "agent/net/peer.h"],
-    "agent/net": ["base/", "store/", "agent/net/"],
+    "agent/net": ["base/", "trust/", "store/", "agent/net/"],
     "agent/postgres": ["base/", "store/", "agent/postgres/", "agent/core/pg_facts.h",
                        "agent/core/pg_op.h", "agent/core/pg_probe.h", "agent/core/pg_slots.h",
                        "agent/core/pg_sync.h", "fence/pulse_page.h", "fence/pulse_layout.h"],
     "agent/pcp": ["base/", "agent/pcp/", "agent/core/"],
-    "agent/shell": ["base/", "store/", "agent/", "raft/", "fence/lease_page.h",
+    "agent/shell": ["base/", "trust/", "store/", "agent/", "raft/", "fence/lease_page.h",
                     "fence/pulse_page.h"],
     "fence": ["base/", "fence/"],
     "fence/ha_fence": ["fence/ha_fence/", "fence/lease_view.h", "fence/pulse_layout.h"],
-    "tools": ["base/", "tools/", "agent/core/gateway_plan.h", "agent/core/rules.h",
+    "tools": ["base/", "trust/", "tools/", "agent/core/gateway_plan.h", "agent/core/rules.h",
               "agent/pcp/pcp_facts.h",
               "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
               "agent/net/secrets.h"],
-    "tests": ["base/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
+    "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 
 # Libraries and the folders or files that alone may see them.
@@ -47,7 +48,8 @@ OWNERS = {
     r"libpq-fe\.h": ["agent/postgres/pg_query.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "tests/"],
-    r"openssl/": ["agent/net/", "agent/postgres/pg_scram.c", "agent/pcp/", "tools/", "tests/"],
+    r"openssl/": ["trust/", "agent/net/", "agent/postgres/pg_scram.c", "agent/pcp/", "tools/",
+                  "tests/"],
     r"jansson\.h": ["agent/net/", "tools/", "tests/"],
     r"curl/": ["tools/"],
     r"llhttp\.h": ["agent/net/"],
@@ -69,7 +71,7 @@ EXCEPTIONS = {
     ("contract", "fence/ha_fence/ha_fence.c"): "PostgreSQL wants its postgres.h first",
 }
 
-CODE_FOLDERS = ("base/", "store/", "raft/", "agent/", "fence/", "tools/")
+CODE_FOLDERS = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools/")
 
 
 def is_pure(path):
