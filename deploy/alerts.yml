@@ -114,6 +114,18 @@ groups:
           summary: "{{ $labels.instance }} waits for an operator"
           description: "hactl explain says what to do."
 
+      - alert: HawserHoldForced
+        expr: increase(hawser_holds_forced[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} stopped its primary while a gateway was busy or silent"
+
+      - alert: HawserWorkPutOff
+        expr: increase(hawser_holds_called_off[1h]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "long transactions keep putting off a switchover or restart of {{ $labels.instance }}"
+
       - alert: HawserPaused
         expr: max by (scope) (patroni_is_paused) == 1
         for: 1h

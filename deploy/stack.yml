@@ -37,6 +37,9 @@ services:
       HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
       HA_ON_CRASH: ${HA_ON_CRASH:-default}
       HA_ON_STOP: ${HA_ON_STOP:-handover}
+      HA_PAUSE_MS: ${HA_PAUSE_MS:-}
+      HA_PAUSE: ${HA_PAUSE:-}
+      HA_RETURN: ${HA_RETURN:-}
       HA_SYNC: ${HA_SYNC:-off}
       HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
       HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}

@@ -21,6 +21,7 @@
 #include "agent/core/rules_found.h"
 #include "agent/core/rules_gateway.h"
 #include "agent/core/rules_handover.h"
+#include "agent/core/rules_hold.h"
 #include "agent/core/rules_holder.h"
 #include "agent/core/rules_lease.h"
 #include "agent/core/rules_postgres.h"
@@ -326,6 +327,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
     case EVENT_GATEWAY:
         gateway_on_facts(core, fx, &event->gateway);
         break;
+    case EVENT_POOLER:
+        hold_on_word(core, fx, &event->pooler);
+        break;
     case EVENT_PG_SYNC:
         sync_on_facts(core, &event->pg_sync);
         break;
@@ -392,6 +396,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         governor_step(core, fx);
         rules_sync(core, fx);
         rules_postgres(core, fx);
+        rules_hold(core, fx);
     }
     rules_fence(core, fx);
     rules_status(core, fx);

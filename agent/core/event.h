@@ -11,6 +11,7 @@
 
 #include "agent/core/gateway_facts.h"
 #include "agent/core/health.h"
+#include "agent/core/hold_facts.h"
 #include "agent/core/message.h"
 #include "agent/core/pg_sync.h"
 #include "agent/core/raft_facts.h"
@@ -35,6 +36,7 @@ enum event_type {
     EVENT_PG_PROBE,  /* the canary has an outcome, or the server's host was looked at */
     /* The free space of the state directory was measured. */
     EVENT_STATE_DISK,
+    EVENT_POOLER, /* a gateway that can hold came, answered or went */
     EVENT_TYPE_COUNT,
 };
 
@@ -96,6 +98,7 @@ struct event {
         } request;
         struct gateway_list gateways;
         struct gateway_facts gateway;
+        struct pooler_word pooler;
         struct pg_probe pg_probe;
         struct pg_sync pg_sync;
         struct {

@@ -200,8 +200,15 @@ governor_keep_or_hand_over(struct core *core,
     } else if (s->declaration.failover == FAILOVER_AUTO && s->generation == s->acted_generation) {
         governor_explain(core, fx, RULE_OTHER_IS_PRIMARY, holder->member->address);
         return;
+    } else if (core->config.on_return == ON_RETURN_NEVER && holder->is_listed &&
+               s->generation == s->acted_generation) {
+        governor_explain(core, fx, RULE_NO_RETURN, holder->member->address);
+        return;
     }
     if (is_too_soon(core, false)) {
+        if (holder->is_fresh && holder->status->rule == RULE_SWITCHOVER_PUT_OFF) {
+governor_explain(core, fx, RULE_SWITCHOVER_WAITS, to->member->address, "a transaction outlasts HA_PAUSE_MS");
+}
         return; /* one was called off a moment ago */
     }
     if (!s->is_opened || s->is_paused || to->unfit != NULL || !is_close(core, holder, to)) {

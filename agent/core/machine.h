@@ -29,6 +29,7 @@ enum machine_wait {
     WAITS_FOR_PEER,
     WAITS_FOR_DISK,
     WAITS_FOR_RAFT,
+    WAITS_FOR_GATEWAYS,
 };
 
 struct machine {

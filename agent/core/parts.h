@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/core/hold_facts.h"
 #include "agent/core/machine.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
@@ -24,6 +25,7 @@
 enum handover_state {
     HANDOVER_NONE = 0,
     HANDOVER_CHECKPOINT, /* clients are still served */
+    HANDOVER_QUIET,      /* gateways hold their clients; running transactions end */
     HANDOVER_STOP,       /* fast stop; the lease is kept, or the last WAL would not leave */
     HANDOVER_KILL,       /* the fast stop took too long */
     HANDOVER_CONFIRM,    /* stopped; the successor must show that it has all of it */
@@ -33,12 +35,36 @@ enum handover_state {
 struct handover {
     struct machine machine;
     uint64_t off; /* the successor that the log still names, though the handover was called off */
+    uint64_t busy_generation; /* of the declaration under which transactions put it off; 0 = none */
+};
+
+struct pooler {
+    char name[POOLER_NAME_MAX];
+    uint8_t says;    /* enum pooler_says, of the hold of now */
+    bool is_suspect; /* it left a hold unanswered, and has said nothing since */
+};
+
+/* The gateways that can hold their clients, and what is asked of them. */
+struct hold {
+    uint64_t id; /* 0 = nothing */
+    uint64_t reign;
+    struct mono since;
+    struct mono until;
+    bool is_judged;             /* nobody is waited for any more */
+    char busy[POOLER_NAME_MAX]; /* for whose transactions the last call-off was */
+    uint32_t n_poolers;
+    struct pooler poolers[POOLERS_MAX];
+    uint64_t n_begun;
+    uint64_t n_forced; /* PostgreSQL was stopped though a gateway was not quiet */
+    uint64_t n_called_off;
+    uint64_t last_ms;
 };
 
 /* A restart that an operator asked for. */
 enum restart_state {
     RESTART_NONE = 0,
     RESTART_CHECKPOINT,
+    RESTART_QUIET,
     RESTART_STOP,
     RESTART_START, /* the rules of every day start it */
     RESTART_COUNT,
@@ -55,6 +81,7 @@ enum stop_state {
     STOP_NONE = 0,
     STOP_ASK,       /* clients are served until a successor is fit and named */
     STOP_HAND_OVER, /* rules_handover.c */
+    STOP_QUIET,     /* nobody took over: gateways hold their clients all the same */
     STOP_SERVER,    /* no handover comes before the end of PostgreSQL any more */
     STOP_KILL,      /* the fast stop took too long */
     STOP_RELEASE,   /* the reign was given back: the log shall have it */

@@ -1,6 +1,6 @@
 /*
  * The planned switchover, as its old primary lives it: checkpoint while clients
- * are served, fast stop under a kept lease (else the last WAL would not leave),
+ * are served, gateways hold them, fast stop under a kept lease (else the last WAL would not leave),
  * the successor's word that it has everything, release. Whenever a step cannot
  * be done, the old primary serves again: nothing is lost.
  */
@@ -11,6 +11,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/machine.h"
 #include "agent/core/proposer.h"
+#include "agent/core/rules_hold.h"
 #include "agent/core/rules_sick.h"
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
@@ -28,8 +29,10 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 static const struct machine_row ROWS[] = {
     [HANDOVER_NONE] = MACHINE_RESTS("none", MACHINE_BIT(HANDOVER_CHECKPOINT)),
     /* A large one takes its time; clients are served. */
-    [HANDOVER_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(HANDOVER_STOP) | OVER,
+    [HANDOVER_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(HANDOVER_QUIET) | OVER,
                                           WAITS_FOR_OPERATION, 120000, HANDOVER_NONE),
+    [HANDOVER_QUIET] = MACHINE_WAITS("quiet", MACHINE_BIT(HANDOVER_STOP) | OVER,
+                                     WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, HANDOVER_NONE),
     [HANDOVER_STOP] = MACHINE_WAITS("stop", MACHINE_BIT(HANDOVER_CONFIRM) | OVER,
                                     WAITS_FOR_OPERATION, 10000, HANDOVER_KILL),
     /* rules_ending.c lets the lease run out meanwhile: another member takes over. */
@@ -58,6 +61,7 @@ void
 handover_end(struct core *core, struct effect_list *fx)
 {
     core->handover.off = 0;
+    core->handover.busy_generation = 0;
     if (core->handover.machine.state != HANDOVER_NONE) {
         move(core, fx, HANDOVER_NONE);
     }
@@ -87,6 +91,8 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
     if (from == HANDOVER_CHECKPOINT) {
         call_off(core, fx, "the checkpoint takes too long");
+    } else if (from == HANDOVER_QUIET) {
+        call_off(core, fx, "PostgreSQL could not be told to stop");
     } else if (from == HANDOVER_CONFIRM) {
         call_off(core, fx, "the successor did not confirm the last record");
     } else {
@@ -131,23 +137,68 @@ handover_follow_log(struct core *core, struct effect_list *fx)
     }
 }
 
-/* Clients lose their sessions from here on. */
-static void
-stop_serving(struct core *core, struct effect_list *fx)
+/* Why the primary must not stop now, or NULL. */
+static const char *
+obstacle(const struct core *core)
 {
     const struct peer_view *to = successor(core);
 
     if (to == NULL || to->status.pg.run != PG_RUN_UP || !to->status.pg.is_streaming) {
-        call_off(core, fx, "the successor does not stream");
-    } else if (to->status.pg.replay != PG_REPLAY_RUNS) {
-        call_off(core, fx, "the successor does not replay");
-    } else if (core->raft.leader == 0) {
-        call_off(core, fx, "Raft has no leader, which would appoint the successor");
+        return "the successor does not stream";
+    }
+    if (to->status.pg.replay != PG_REPLAY_RUNS) {
+        return "the successor does not replay";
+    }
+    return core->raft.leader == 0 ? "Raft has no leader, which would appoint the successor" : NULL;
+}
+
+/* A primary that has to leave would end those transactions anyway. Without a new declaration the
+ * switchover is the way back to the declared primary. */
+static bool
+yields_to_transactions(const struct core *core)
+{
+    if (core_is_stopping(core) || core->sick.is_leaving) {
+        return false;
+    }
+    if (core->state.declaration.failover == FAILOVER_DECLARED &&
+        core->state.generation == core->state.acted_generation) {
+        return core->config.on_return != ON_RETURN_NOW;
+    }
+    return core->config.on_busy == ON_BUSY_CALL_OFF;
+}
+
+/* Clients that no gateway holds lose their sessions from here on. */
+static void
+stop_when_quiet(struct core *core, struct effect_list *fx)
+{
+    const enum hold_verdict verdict = hold_judge(core, fx, yields_to_transactions(core));
+
+    if (verdict == HOLD_WAIT) {
+        return;
+    }
+    if (verdict == HOLD_CALL_OFF) {
+        call_off(core, fx, "a transaction outlasts HA_PAUSE_MS");
+        core->handover.busy_generation = core->state.generation;
+    } else if (obstacle(core) != NULL) {
+        call_off(core, fx, obstacle(core));
     } else if (effect_pg(core, fx, PG_OP_STOP_FAST, NULL)) {
         move(core, fx, HANDOVER_STOP);
         server_stops_by_plan(core);
-        core_explain(core, fx, RULE_HANDOVER_STOP, to->address);
+        core_explain(core, fx, RULE_HANDOVER_STOP, successor(core)->address);
     }
+}
+
+/* No client is held for a switchover that is known to fail. */
+static void
+stop_serving(struct core *core, struct effect_list *fx)
+{
+    if (obstacle(core) != NULL) {
+        call_off(core, fx, obstacle(core));
+        return;
+    }
+    move(core, fx, HANDOVER_QUIET);
+    hold_begin(core, fx);
+    stop_when_quiet(core, fx);
 }
 
 void
@@ -203,10 +254,13 @@ handover_step(struct core *core, struct effect_list *fx)
 
     switch ((enum handover_state)core->handover.machine.state) {
     case HANDOVER_CHECKPOINT:
+    case HANDOVER_QUIET:
         if (core->state.is_paused) {
             call_off(core, fx, "the cluster is paused");
         } else if (core->state.handover == 0 || is_stopped) {
             call_off(core, fx, is_stopped ? "PostgreSQL ended" : "withdrawn");
+        } else if (core->handover.machine.state == HANDOVER_QUIET) {
+            stop_when_quiet(core, fx);
         } else if (core->status.is_leaving && for_ms > CHECKPOINT_LEAVING_MS) {
             stop_serving(core, fx);
         }

@@ -115,6 +115,7 @@ is_busy(const struct core *core)
 {
     return core->server.op != PG_OP_NONE || core->server.is_killing ||
            core->pg.run == PG_RUN_UNKNOWN || core->pg.run == PG_RUN_STOPPING ||
+           core->restart.machine.state == RESTART_QUIET ||
            !mono_reached(core->now, core->server.retry_at);
 }
 

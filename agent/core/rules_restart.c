@@ -1,6 +1,6 @@
 /*
  * A restart of PostgreSQL in place, because a person asked for it (hactl restart): checkpoint while
- * clients are served, clean stop under a kept lease, start. It is no crash: nobody takes over.
+ * clients are served, gateways hold them, clean stop under a kept lease, start. It is no crash: nobody takes over.
  */
 #include "agent/core/rules_restart.h"
 
@@ -8,6 +8,7 @@
 
 #include "agent/core/effects.h"
 #include "agent/core/machine.h"
+#include "agent/core/rules_hold.h"
 #include "agent/core/server.h"
 #include "base/err.h"
 #include "base/require.h"
@@ -19,8 +20,10 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 /* clang-format off */
 static const struct machine_row ROWS[] = {
     [RESTART_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RESTART_CHECKPOINT) | MACHINE_BIT(RESTART_STOP)),
-    [RESTART_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(RESTART_STOP) | OVER,
+    [RESTART_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(RESTART_QUIET) | OVER,
                                          WAITS_FOR_OPERATION, 120000, RESTART_NONE),
+    [RESTART_QUIET] = MACHINE_WAITS("quiet", MACHINE_BIT(RESTART_STOP) | OVER,
+                                    WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, RESTART_NONE),
     [RESTART_STOP] = MACHINE_WAITS("stop", MACHINE_BIT(RESTART_START) | OVER,
                                    WAITS_FOR_OPERATION, 120000, RESTART_NONE),
     [RESTART_START] = MACHINE_WAITS("start", OVER, WAITS_FOR_SERVER, 120000, RESTART_NONE),
@@ -71,6 +74,7 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
            fx,
            HA_ETIMEOUT,
            from == RESTART_CHECKPOINT ? "the checkpoint takes too long; nothing was stopped"
+           : from == RESTART_QUIET    ? "PostgreSQL could not be told to stop"
                                       : "PostgreSQL did not come back in time; see its log");
 }
 
@@ -104,6 +108,23 @@ stop(struct core *core, struct effect_list *fx)
         move(core, fx, RESTART_STOP);
         server_stops_by_plan(core);
         core_explain(core, fx, RULE_RESTART_STOP);
+    }
+}
+
+static void
+stop_when_quiet(struct core *core, struct effect_list *fx)
+{
+    enum hold_verdict verdict;
+
+    if (core->pg.run != PG_RUN_UP || core->server.is_killing) {
+        finish(core, fx, HA_ECANCELED, "PostgreSQL ended before it was stopped");
+        return;
+    }
+    verdict = hold_judge(core, fx, core->config.on_busy == ON_BUSY_CALL_OFF);
+    if (verdict == HOLD_CALL_OFF) {
+        finish(core, fx, HA_EREFUSED, "a transaction outlasts HA_PAUSE_MS; nothing was stopped");
+    } else if (verdict == HOLD_GO) {
+        stop(core, fx);
     }
 }
 
@@ -141,7 +162,9 @@ restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
         core->restart.reload_token = 0;
     } else if (op == PG_OP_CHECKPOINT && core->restart.machine.state == RESTART_CHECKPOINT) {
         if (server_may_stop_after(core, rc)) {
-            stop(core, fx);
+            move(core, fx, RESTART_QUIET);
+            hold_begin(core, fx);
+            stop_when_quiet(core, fx);
         } else {
             finish(core, fx, rc, "the checkpoint failed; nothing was stopped");
         }
@@ -161,5 +184,7 @@ restart_step(struct core *core, struct effect_list *fx)
         finish(core, fx, HA_OK, "");
     } else if (core_is_stopping(core)) {
         finish(core, fx, HA_ECANCELED, "the agent is stopping");
+    } else if (core->restart.machine.state == RESTART_QUIET) {
+        stop_when_quiet(core, fx);
     }
 }

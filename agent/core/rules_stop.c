@@ -8,6 +8,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/machine.h"
 #include "agent/core/rules_handover.h"
+#include "agent/core/rules_hold.h"
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
 #include "agent/core/successor.h"
@@ -19,7 +20,7 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 /* In a rolling update the task before this one was started again a moment ago: its server may not
  * stream yet, and a stop without a successor costs writers the whole restart. */
 #define ASK_MS 5000
-#define HAND_OVER_MS 30000 /* more than its steps together have */
+#define HAND_OVER_MS 30000 /* more than its steps together have, without HA_PAUSE_MS */
 #define SERVER_MS 20000
 #define KILL_MS 10000
 #define RELEASE_MS 3000
@@ -30,8 +31,9 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 /* clang-format off */
 static const struct machine_row ROWS[] = {
     [STOP_NONE] = MACHINE_RESTS("none", MACHINE_BIT(STOP_ASK)),
-    [STOP_ASK] = MACHINE_WAITS("ask", MACHINE_BIT(STOP_HAND_OVER), WAITS_FOR_PEER, ASK_MS, STOP_SERVER),
-    [STOP_HAND_OVER] = MACHINE_WAITS("hand over", 0, WAITS_FOR_PEER, HAND_OVER_MS, STOP_SERVER),
+    [STOP_ASK] = MACHINE_WAITS("ask", MACHINE_BIT(STOP_HAND_OVER), WAITS_FOR_PEER, ASK_MS, STOP_QUIET),
+    [STOP_HAND_OVER] = MACHINE_WAITS("hand over", MACHINE_BIT(STOP_QUIET), WAITS_FOR_PEER, HAND_OVER_MS, STOP_SERVER),
+    [STOP_QUIET] = MACHINE_WAITS("quiet", 0, WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, STOP_SERVER),
     [STOP_SERVER] = MACHINE_WAITS("stop server", DOWN, WAITS_FOR_OPERATION, SERVER_MS, STOP_KILL),
     [STOP_KILL] = MACHINE_WAITS("kill server", DOWN, WAITS_FOR_SERVER, KILL_MS, STOP_END),
     [STOP_RELEASE] = MACHINE_WAITS("release", MACHINE_BIT(STOP_SUCCESSOR), WAITS_FOR_RAFT, RELEASE_MS, STOP_END),
@@ -94,6 +96,7 @@ hand_over_first(struct core *core, struct effect_list *fx)
     if (core->handover.machine.state != HANDOVER_NONE) {
         if (core->stop.machine.state == STOP_ASK) {
             move(core, fx, STOP_HAND_OVER);
+            machine_excuse(&core->stop.machine, core->config.pause_ms);
         }
         return true;
     }
@@ -219,6 +222,13 @@ stop_step(struct core *core, struct effect_list *fx)
     REQUIRE(core_is_stopping(core), "an agent ends its server only when it was asked to stop");
     if (core->stop.machine.state <= STOP_HAND_OVER) {
         if (core->config.kind == MEMBER_DATABASE && hand_over_first(core, fx)) {
+            return;
+        }
+        move(core, fx, STOP_QUIET);
+    }
+    if (core->stop.machine.state == STOP_QUIET) {
+        hold_begin(core, fx);
+        if (core->pg.run == PG_RUN_UP && hold_judge(core, fx, false) == HOLD_WAIT) {
             return;
         }
         move(core, fx, STOP_SERVER);

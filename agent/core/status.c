@@ -121,11 +121,12 @@ static bool
 is_news(const struct core *core, const struct status *old, const struct status *st)
 {
     return old->reign != st->reign || old->is_leaving != st->is_leaving ||
-           old->health != st->health || old->lapsed_reign != st->lapsed_reign ||
-           old->frozen_reign != st->frozen_reign || old->frozen_epoch != st->frozen_epoch ||
-           old->raft_role != st->raft_role || old->freeze_reign != st->freeze_reign ||
-           old->fetch_member != st->fetch_member || old->fetch_from != st->fetch_from ||
-           old->fetch_lsn != st->fetch_lsn || old->vacated_lsn != st->vacated_lsn ||
+           old->is_closed != st->is_closed || old->health != st->health ||
+           old->lapsed_reign != st->lapsed_reign || old->frozen_reign != st->frozen_reign ||
+           old->frozen_epoch != st->frozen_epoch || old->raft_role != st->raft_role ||
+           old->freeze_reign != st->freeze_reign || old->fetch_member != st->fetch_member ||
+           old->fetch_from != st->fetch_from || old->fetch_lsn != st->fetch_lsn ||
+           old->vacated_lsn != st->vacated_lsn ||
            (old->lease_left_ms == 0) != (st->lease_left_ms == 0) || old->pg.run != st->pg.run ||
            old->pg.data != st->pg.data || old->pg.is_in_recovery != st->pg.is_in_recovery ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||

@@ -33,6 +33,21 @@ enum on_stop {
     ON_STOP_COUNT,
 };
 
+/* When a transaction outlasts HA_PAUSE_MS (HA_PAUSE). */
+enum on_busy {
+    ON_BUSY_GO = 0,
+    ON_BUSY_CALL_OFF,
+    ON_BUSY_COUNT,
+};
+
+/* Under `declared`, when the declared primary is back after it handed over (HA_RETURN). */
+enum on_return {
+    ON_RETURN_QUIET = 0, /* a switchover that is called off rather than end a transaction */
+    ON_RETURN_NOW,       /* one that goes on after HA_PAUSE_MS */
+    ON_RETURN_NEVER,
+    ON_RETURN_COUNT,
+};
+
 struct core_config {
     char address[HA_ADDRESS_MAX];   /* own, as the environment lists it */
     char name[HA_NAME_MAX];         /* own host name */
@@ -40,6 +55,9 @@ struct core_config {
     struct declaration declaration; /* of the environment, sorted and without fault */
     uint8_t on_crash;               /* enum on_crash */
     uint8_t on_stop;                /* enum on_stop */
+    uint8_t on_busy;                /* enum on_busy */
+    uint8_t on_return;              /* enum on_return */
+    uint32_t pause_ms;              /* HA_PAUSE_MS: for gateways to get quiet; 0 = none holds */
     uint32_t boot_grace_ms;         /* HA_BOOT_GRACE_MS */
     uint32_t level_pause_ms;        /* HA_LEVEL_PAUSE_MS: until a later level is in force */
     uint32_t sick_ms;               /* HA_SICK_MS: a silence this long is an illness; 0 = none is */
@@ -113,6 +131,7 @@ struct core {
     struct ending ending;
     struct holder holder;
     struct handover handover;
+    struct hold hold;
     struct restart restart;
     struct standby standby;
     struct settings settings;

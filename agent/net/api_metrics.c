@@ -202,6 +202,25 @@ put_hawser(struct page *page, const struct picture *p)
 }
 
 static void
+put_hold(struct page *page, const struct hold *h)
+{
+    gauge(page, "hawser_poolers", "Connected gateways that can hold their clients.", h->n_poolers);
+    gauge(page, "hawser_holding", "1 while this member asks them to.", h->id != 0);
+    gauge(page, "hawser_hold_last_milliseconds", "Length of its last hold.", h->last_ms);
+    metric(page, "hawser_holds", "counter", "Holds that it asked for.", h->n_begun);
+    metric(page,
+           "hawser_holds_forced",
+           "counter",
+           "Planned stops of PostgreSQL while a gateway was busy or silent.",
+           h->n_forced);
+    metric(page,
+           "hawser_holds_called_off",
+           "counter",
+           "Switchovers and restarts that were called off for a running transaction.",
+           h->n_called_off);
+}
+
+static void
 put_readiness(struct page *page, const struct core *core)
 {
     struct readiness r;
@@ -230,6 +249,7 @@ api_metrics_text(const struct picture *p)
     make_labels(&page, p->view->core->config.name);
     put_patroni(&page, p);
     put_hawser(&page, p);
+    put_hold(&page, &p->view->core->hold);
     put_readiness(&page, p->view->core);
     return page.text;
 }

@@ -11,6 +11,7 @@
 #include "agent/core/rules.h"
 #include "agent/core/rules_double.h"
 #include "agent/net/api_gateways.h"
+#include "agent/net/api_hold.h"
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
 #include "agent/net/api_sync.h"
@@ -294,13 +295,13 @@ static bool
 is_amiss(uint16_t rule)
 {
     static const uint16_t RULES[] = {
-        RULE_PRIMARY_NEEDS_RESTART,   RULE_STANDBY_NEEDS_RESTART, RULE_PRIMARY_DOES_NOT_START,
-        RULE_STANDBY_DOES_NOT_START,  RULE_INITDB_FAILS,          RULE_STATE_DISK_FAILS,
-        RULE_LOG_TAKES_NOTHING,       RULE_RECOVERY_HANGS,        RULE_REBUILD_OVERDUE,
-        RULE_STANDBY_DATA_UNREADABLE, RULE_SETTING_REFUSED,       RULE_PRIMARY_SWEPT,
-        RULE_REPLAYING_AT_START,      RULE_LOGINS_LOCKED,         RULE_SUPERUSER_LOCKED_OUT,
-        RULE_DATABASE_CLOSED,         RULE_REPLAY_PAUSED,         RULE_REPLAY_DELAYED,
-        RULE_REPLAY_BLOCKED,          RULE_STANDBY_LACKS_SNAPSHOT};
+        RULE_PRIMARY_NEEDS_RESTART,   RULE_STANDBY_NEEDS_RESTART,  RULE_PRIMARY_DOES_NOT_START,
+        RULE_STANDBY_DOES_NOT_START,  RULE_INITDB_FAILS,           RULE_STATE_DISK_FAILS,
+        RULE_LOG_TAKES_NOTHING,       RULE_RECOVERY_HANGS,         RULE_REBUILD_OVERDUE,
+        RULE_STANDBY_DATA_UNREADABLE, RULE_SETTING_REFUSED,        RULE_PRIMARY_SWEPT,
+        RULE_REPLAYING_AT_START,      RULE_LOGINS_LOCKED,          RULE_SUPERUSER_LOCKED_OUT,
+        RULE_DATABASE_CLOSED,         RULE_REPLAY_PAUSED,          RULE_REPLAY_DELAYED,
+        RULE_REPLAY_BLOCKED,          RULE_STANDBY_LACKS_SNAPSHOT, RULE_SWITCHOVER_PUT_OFF};
     bool is_found = false;
 
     for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {
@@ -451,6 +452,7 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "members", members);
     (void)json_object_set_new(o, "drift", drift_json(p));
     (void)json_object_set_new(o, "gateways", api_gateways_json(p));
+    api_hold_put(o, p->view);
     return o;
 }
 

@@ -12,6 +12,7 @@
 #define MAX_LAG (16ULL << 20)
 #define PRIORITY 100
 #define LAPSE_MS 20000
+#define PAUSE_MS 5000
 #define SICK_MS 10000
 #define START_MS 60000
 #define SICK_MS_LEAST 2000
@@ -167,6 +168,28 @@ read_health(struct core_config *core, struct err *err)
                : config_parse_bytes("HA_DISK_RESERVE", reserve, &core->disk_reserve, err);
 }
 
+/* How planned work treats the clients of gateways. */
+static int
+read_hold(struct core_config *core, struct err *err)
+{
+    static const char *const pauses[] = {"go", "call-off", NULL};
+    static const char *const returns[] = {"quiet", "now", "never", NULL};
+    uint64_t pause;
+
+    if (read_number("HA_PAUSE_MS", PAUSE_MS, 0, PAUSE_MS_MAX, &pause, err) != HA_OK ||
+        read_choice("HA_PAUSE", ON_BUSY_GO, pauses, &core->on_busy, err) != HA_OK ||
+        read_choice("HA_RETURN", ON_RETURN_QUIET, returns, &core->on_return, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    if (pause == 0 && core->on_busy == ON_BUSY_CALL_OFF) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_PAUSE=call-off: no gateway is asked with HA_PAUSE_MS=0; allowed: go");
+    }
+    core->pause_ms = (uint32_t)pause;
+    return HA_OK;
+}
+
 /* What is special about this node. */
 static int
 read_tags(struct core_config *core, struct err *err)
@@ -201,7 +224,7 @@ read_policy(struct config *out, struct err *err)
     uint64_t pause;
     uint8_t is_nofailover;
 
-    if (read_tags(core, err) != HA_OK ||
+    if (read_tags(core, err) != HA_OK || read_hold(core, err) != HA_OK ||
         read_choice("HA_FAILOVER", FAILOVER_DECLARED, failovers, &d->failover, err) != HA_OK ||
         read_choice("HA_ON_CRASH", ON_CRASH_DEFAULT, crashes, &core->on_crash, err) != HA_OK ||
         read_choice("HA_ON_STOP", ON_STOP_HANDOVER, stops, &core->on_stop, err) != HA_OK ||

@@ -211,3 +211,21 @@ tests:
             exp_annotations:
               summary: "the lease of a ran out: it refuses clients"
               description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
+
+  - interval: 1m
+    input_series:
+      - {series: 'hawser_holds_forced{scope="s",instance="a"}', values: '0 0 1+0x10'}
+      - {series: 'hawser_holds_called_off{scope="s",instance="a"}', values: '0+1x12'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HawserHoldForced
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a stopped its primary while a gateway was busy or silent"
+      - eval_time: 5m
+        alertname: HawserWorkPutOff
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "long transactions keep putting off a switchover or restart of a"

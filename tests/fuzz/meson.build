@@ -17,6 +17,7 @@ fuzz_targets = {
   'pcp_wire': [pcp_wire_dep],
   'peer_frame': [net_dep],
   'peer_identity': [net_dep],
+  'pooler_word': [api_dep],
   'pulse_page': [lease_dep],
   'raft_disk': [log_files_dep, raft_alone_dep],
   'raft_message': [raft_node_dep],

@@ -60,6 +60,21 @@ draw_options(struct sim *sim)
     }
 }
 
+static void
+draw_poolers(struct sim *sim)
+{
+    const uint32_t pause_ms = sim_below(sim, 2) == 0 ? 1000 : 5000;
+    const uint8_t on_busy = (uint8_t)sim_below(sim, ON_BUSY_COUNT);
+    const uint8_t on_return = (uint8_t)sim_below(sim, ON_RETURN_COUNT);
+
+    for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
+        n->config.pause_ms = pause_ms;
+        n->config.on_busy = on_busy;
+        n->config.on_return = on_return;
+    }
+    poolers_start(sim, 1 + sim_below(sim, SIM_POOLERS_MAX));
+}
+
 /* After the plan of the other faults, which so stays the same for a seed. */
 static void
 draw_rest(struct sim *sim, int64_t from)
@@ -73,6 +88,10 @@ draw_rest(struct sim *sim, int64_t from)
     if (sim_below(sim, 2) == 0) {
         draw_options(sim);
         lasting_plan(sim, from, sim->faults_end);
+    }
+    /* Not by a draw: the seeds that once broke (tests/sim/run) keep their histories. */
+    if (strchr("2369", '0' + (int)(sim->seed % 10)) != NULL) {
+        draw_poolers(sim);
     }
 }
 

@@ -18,6 +18,7 @@ unit_tests = {
   'core_lapse': [corelab_dep],
   'core_cluster': [corelab_dep],
   'core_promote': [corelab_dep],
+  'core_hold': [corelab_dep],
   'core_stop': [corelab_dep],
   'core_restored': [corelab_dep],
   'declare': [store_dep],

@@ -35,6 +35,7 @@ static const char *const WAITS[] = {
     [WAITS_FOR_SERVER] = "PostgreSQL",
     [WAITS_FOR_PEER] = "another member",
     [WAITS_FOR_DISK] = "the disk",
+    [WAITS_FOR_GATEWAYS] = "gateways, for `HA_PAUSE_MS`",
     [WAITS_FOR_RAFT] = "Raft",
 };
 

@@ -88,7 +88,8 @@ explain(const struct view *v, const struct answers *answers, struct advice *out)
                        RULE_PRIMARY_LOST);
     } else if (is_holder_here(v) &&
                (v->rule == RULE_DECLARED_IS_PRIMARY || v->rule == RULE_OTHER_IS_PRIMARY ||
-                v->rule == RULE_SWITCHOVER_WAITS || v->rule == RULE_PRIMARY_LOST)) {
+                v->rule == RULE_NO_RETURN || v->rule == RULE_SWITCHOVER_WAITS ||
+                v->rule == RULE_PRIMARY_LOST)) {
         (void)snprintf(out->why,
                        sizeof out->why,
                        "%s (%s) is to be the primary, and is not ready: %s (rule %lld)",

@@ -213,6 +213,7 @@ agent_give(struct sim_node *n, struct event *event)
     event->wall_ms = (uint64_t)(sim->now / SIM_MS) + 1000;
     decide_step(&n->core, event, &sim->effects);
     ENSURE(mono_before(event->now, core_wakeup_at(&n->core)), "what is due was done");
+    poolers_check(n);
     if (++sim->n_steps % READINESS_EVERY == 0) { /* anybody may ask for it, in any state */
         struct readiness r;
 
@@ -383,6 +384,7 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
     case SIM_FAULT:
     case SIM_FAULT_END:
     case SIM_REDEPLOY:
+    case SIM_POOLERS:
     default:
         network_on_event(n, e);
         break;

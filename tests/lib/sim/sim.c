@@ -178,6 +178,8 @@ run_event(struct sim *sim, const struct sim_event *e)
         }
     } else if (e->kind < SIM_OF_NODE) {
         postgres_on_event(n, e);
+    } else if (e->kind == SIM_POOLERS) {
+        poolers_look(sim);
     } else if (e->kind == SIM_BOOT) {
         if (e->life == n->life) {
             agent_boot(n);

@@ -27,6 +27,7 @@
 #define SIM_REIGNS_MAX 8192
 #define SIM_TERMS_MAX 65536
 #define SIM_INDEX_MAX 65536
+#define SIM_POOLERS_MAX 3
 #define SIM_PLAN_MAX 48
 #define SIM_RULES_MAX 1000
 #define SIM_MS 1000 /* virtual time is in microseconds */
@@ -62,6 +63,7 @@ enum sim_event_kind {
     SIM_FAULT,
     SIM_FAULT_END,
     SIM_REDEPLOY,
+    SIM_POOLERS,
 };
 
 /* A history of writes that left another one at `fork`. Data are a branch and a position. */
@@ -240,6 +242,28 @@ struct sim_fault {
     bool is_left_out;
 };
 
+/* What a gateway does when it is asked to hold. */
+enum sim_mood {
+    MOOD_PROMPT = 0,
+    MOOD_LATE,
+    MOOD_BUSY, /* a transaction never ends */
+    MOOD_SILENT,
+    MOOD_DIES,
+    MOOD_DEAD,
+};
+
+struct sim_pooler {
+    uint8_t mood; /* enum sim_mood; drawn for each hold, unless the world is staged */
+    uint64_t life_of[SIM_NODES_MAX]; /* of the agent that has its stream */
+    uint64_t hold_id;                /* the last one that it saw, */
+    uint64_t quiet_id;               /* and that it was quiet for */
+    uint64_t reign;
+    uint8_t asker;
+    int64_t since;
+    int64_t until;      /* 0 = it does not hold */
+    uint64_t n_exposed; /* looks at which there was no primary, and it was not quiet */
+};
+
 struct sim {
     uint64_t seed;
     uint64_t chance;
@@ -274,6 +298,9 @@ struct sim {
     int64_t hangs_us; /* the longest time that an operation which hung is waited for */
     bool is_redeploying;
     bool has_lasting_fault; /* one that may need an operator under any policy */
+
+    unsigned n_poolers;
+    struct sim_pooler poolers[SIM_POOLERS_MAX];
 
     int n_branches;
     struct sim_branch branches[SIM_BRANCHES_MAX];
@@ -384,6 +411,13 @@ void postgres_facts(const struct sim_node *n, struct pg_facts *facts);
 bool postgres_is_live(const struct sim_node *n);
 /* True when position (b, l) lies in the history that ends at (of, end). */
 bool postgres_is_prefix(const struct sim *sim, int of, uint64_t end, int b, uint64_t l);
+
+/* ---- poolers.c ---- */
+
+void poolers_start(struct sim *sim, unsigned n);
+void poolers_look(struct sim *sim);
+/* The oracle, after each step of that agent. */
+void poolers_check(struct sim_node *n);
 
 /* ---- sync.c ---- */
 

@@ -1,0 +1,33 @@
+/*
+ * rules_hold.h - gateways hold their clients while the primary is stopped by plan.
+ *
+ * A switchover, a restart and the agent's stop each begin a hold and wait for its verdict. None of
+ * them ends it: rules_hold() does, from what is the case, so no way out of theirs can forget it.
+ * Safety does not depend on any of this. docs/decisions/0021-a-quiet-switchover.md
+ */
+#ifndef HA_CORE_RULES_HOLD_H
+#define HA_CORE_RULES_HOLD_H
+
+#include "agent/core/view.h"
+
+/* For the row of a state that waits for a verdict, which comes before. */
+#define HOLD_VERDICT_MS (PAUSE_MS_MAX + 1000)
+
+enum hold_verdict {
+    HOLD_WAIT = 0,
+    HOLD_GO,       /* PostgreSQL may be stopped */
+    HOLD_CALL_OFF, /* a transaction still runs, at core->hold.busy */
+};
+
+void hold_on_word(struct core *core, struct effect_list *fx, const struct pooler_word *word);
+
+/* Asks the gateways to hold, unless they are asked already, none is here, or nobody is served. */
+void hold_begin(struct core *core, struct effect_list *fx);
+
+/* HOLD_GO at once without a hold. HOLD_CALL_OFF only if `may_call_off`. */
+enum hold_verdict hold_judge(struct core *core, struct effect_list *fx, bool may_call_off);
+
+/* Ends the hold when a primary serves again, here or elsewhere, or when its time is over. */
+void rules_hold(struct core *core, struct effect_list *fx);
+
+#endif
