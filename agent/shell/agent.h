@@ -15,6 +15,7 @@
 #include <uv.h>
 
 #include "agent/core/core.h"
+#include "agent/net/api.h"
 #include "agent/net/http.h"
 #include "agent/net/http_auth.h"
 #include "agent/net/peer.h"
@@ -51,6 +52,22 @@ struct agent_rotation {
     struct err err;
 };
 
+struct agent;
+
+struct agent_stream {
+    struct http_ticket ticket;
+    char gateway[POOLER_NAME_MAX]; /* "" = it only listens */
+};
+
+/* stream.c */
+struct agent_streams {
+    struct api_view (*view)(const struct agent *agent); /* what a line is rendered from */
+    size_t n;
+    struct agent_stream at[POOLERS_MAX];
+    uint64_t digest; /* of the last line */
+    struct mono sent_at;
+};
+
 struct agent {
     uv_loop_t loop;
     struct config config;
@@ -69,6 +86,7 @@ struct agent {
     struct http_auth auth;
     struct log_limit http_refused; /* strangers can fill a disk with lines */
     struct log_limit bad_message;
+    struct agent_streams streams;
 
     struct trust_keeper trust; /* certificates.c */
     uv_timer_t trust_timer;

@@ -6,6 +6,7 @@
 
 #include "agent/shell/agent.h"
 #include "agent/shell/log.h"
+#include "agent/shell/stream.h"
 #include "raft/election.h"
 
 static void
@@ -370,4 +371,5 @@ agent_run_effects(struct agent *agent, const struct effect_list *effects)
         REQUIRE(e->type < EFFECT_TYPE_COUNT && TABLE[e->type] != NULL, "every effect has a row");
         TABLE[e->type](agent, e);
     }
+    stream_follow(agent);
 }

@@ -30,6 +30,7 @@ haagent = executable('haagent',
   'rotation.c',
   'signals.c',
   'step.c',
+  'stream.c',
   'web.c',
   include_directories: root_inc, install: true, install_dir: get_option('sbindir'),
   dependencies: [shell_dep, core_dep, net_dep, api_dep, consensus_dep, pcp_dep, pg_dep, lease_dep])

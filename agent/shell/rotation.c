@@ -6,6 +6,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
+#include "agent/shell/stream.h"
 
 /* Tells all who keep something that is made of a secret; config.secrets has the new ones. */
 static void
@@ -23,6 +24,9 @@ put_in_force(struct agent *agent, unsigned changed)
                       agent->config.secrets.of[p].n > 1 ? "it has two generations"
                                                         : "it has one generation");
         }
+    }
+    if ((changed & SECRET_BIT(SECRET_POOLER)) != 0) {
+        stream_end_all(agent);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/log.h"
+#include "agent/shell/stream.h"
 
 static struct api_view
 view_now(const struct agent *agent)
@@ -101,6 +102,9 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     struct api_view view;
     struct api_answer answer = {0};
 
+    if (stream_on_request(agent, request, exchange)) {
+        return;
+    }
     if (api_is_change(request)) {
         change(agent, request, exchange);
         return;
@@ -127,6 +131,7 @@ agent_web_open(struct agent *agent, struct err *err)
                                        .port = c->port_http,
                                        .data = agent,
                                        .on_request = on_request,
+                                       .on_stream_closed = stream_on_closed,
                                        .on_log = on_log};
     const int rc = http_auth_init(&agent->auth,
                                   (const uint8_t *)secrets_used(&c->secrets, SECRET_CLUSTER)->bytes,
@@ -136,6 +141,7 @@ agent_web_open(struct agent *agent, struct err *err)
     if (rc != HA_OK) {
         return err_set(err, rc, "cannot derive the key of the HTTP port's signatures");
     }
+    agent->streams.view = view_now;
     return http_open(&config, &agent->http, err);
 }
 
