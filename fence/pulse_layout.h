@@ -85,6 +85,12 @@ struct pulse_sender {
     uint64_t flushed_lsn;      /* by that standby */
 };
 
+/* Committed transactions that may have changed what gateways log in with; they wrap around. */
+struct pulse_changes {
+    uint32_t n_access; /* roles, databases, or who may connect */
+    uint32_t n_lookup; /* the function that looks roles up, in any database */
+};
+
 struct pulse {
     uint64_t beats;    /* counts up with every page that is written */
     uint64_t began_ns; /* all below was looked at after this moment */
@@ -121,6 +127,7 @@ struct pulse {
     uint32_t n_locked_logins;       /* new sessions that wait for a lock on a shared catalog */
     uint32_t tells_senders; /* all are in `senders`, as they were after flushed_lsn was read */
     struct pulse_sender senders[PULSE_SENDERS_MAX];
+    struct pulse_changes changes;
 };
 
 struct pulse_layout {

@@ -66,6 +66,7 @@ struct postgres {
     struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */
     struct pg_roles *roles;             /* pg_roles.c */
+    struct pg_pooler *pooler; /* pg_pooler.c */
     struct pg_slots_control *slots;     /* pg_slots.c */
     struct pg_sync_control *sync;       /* pg_sync.c */
     struct pg_logical_control *logical; /* pg_logical.c */

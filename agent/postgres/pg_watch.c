@@ -374,6 +374,7 @@ look_at_page(struct postgres *pg)
     if (p.beats != pg->look.beats) {
         pg->look.beats = p.beats;
         pg->look.canary = p.canary;
+        pg->look.changes = p.changes;
         pg->look.are_logins_locked = p.n_locked_logins != 0;
         pg->look.replayed = (struct pg_replayed){
             p.replayed_lsn, p.timeline, p.segment_bytes, p.replay == PULSE_REPLAY_AT_END};

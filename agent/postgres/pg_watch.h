@@ -41,6 +41,7 @@ struct pg_look {
     /* Of the newest beat, answered or not: */
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;
+    struct pulse_changes changes;
     bool are_logins_locked;
     struct pg_replayed replayed;
     /* As the server has them, valid while the parts are told of the look; the second only where it

@@ -19,6 +19,7 @@
 #include "agent/postgres/pg_operation.h"
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_place.h"
+#include "agent/postgres/pg_pooler.h"
 #include "agent/postgres/pg_probe_host.h"
 #include "agent/postgres/pg_recovery.h"
 #include "agent/postgres/pg_refused.h"
@@ -69,6 +70,7 @@ static const struct pg_part PARTS[] = {
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
     {.open = pg_refused_open, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
+    {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .close = pg_upkeep_close, .free = pg_upkeep_free},
     {.open = pg_sync_open, .start = pg_sync_start, .on_look = pg_sync_on_look, .stop = pg_sync_stop, .close = pg_sync_close, .free = pg_sync_free,
      .add_settings = pg_sync_add_settings, .on_foreign_names = pg_sync_on_foreign_names},
@@ -278,6 +280,12 @@ void
 postgres_set_members(struct postgres *pg, const char *const addresses[], size_t n)
 {
     pg_hba_set_members(pg, addresses, n);
+}
+
+void
+postgres_set_pooler(struct postgres *pg, const struct pooler_login *logins, size_t n)
+{
+    pg_pooler_set(pg, logins, n);
 }
 
 void

@@ -25,6 +25,7 @@
 #include "agent/core/pg_sync.h"
 #include "base/err.h"
 
+struct pooler_login;
 struct postgres;
 
 struct postgres_callbacks {
@@ -118,6 +119,10 @@ void postgres_set_members(struct postgres *pg, const char *const addresses[], si
 /* Whom commits wait for as long as this is a primary: in the settings from the next start on, and
  * at once in a running server, where on_sync tells when all of it uses them. */
 void postgres_set_sync(struct postgres *pg, const struct sync_names *names);
+
+/* The roles that gateways log in as; a primary keeps these and drops those of other generations.
+ * Before the first call none is made or dropped. */
+void postgres_set_pooler(struct postgres *pg, const struct pooler_login *logins, size_t n);
 
 /* Closed: clients are refused, standbys and the agent are not. Open is what a new one is. */
 void postgres_set_gate(struct postgres *pg, bool is_open);

@@ -119,6 +119,7 @@ _PG_init(void)
     fence_init_owned(); /* its setting, before the prefix is reserved */
     define_settings();
     fence_init_gate();
+    fence_init_changes();
     if (!fence_is_off) {
         fence_init_commit();
         fence_init_output();

@@ -27,6 +27,8 @@ struct fence_shared {
     /* Of the canary, which alone writes them; for the pulse page. */
     struct pulse_canary canary;
     uint64_t checkpoint_timeline; /* of the latest checkpoint; 0 = not looked yet */
+
+    struct pulse_changes changes; /* changes.c */
 };
 
 /* gate.c: the question, and the two ways to say no. The others ask it, and it asks none of them. */
@@ -71,6 +73,9 @@ void fence_init_output(void);
 
 /* commit.c: before and after the commit record; commands. */
 void fence_init_commit(void);
+
+/* changes.c: counts changes of roles and databases, for the pulse page. */
+void fence_init_changes(void);
 
 /* owned.c: ALTER SYSTEM for what the agent manages. */
 void fence_init_owned(void);

@@ -1,6 +1,6 @@
 # One module per installed server that has its headers: ha_fence_15.so. It is loaded by its path
 # (shared_preload_libraries takes one), so it need not lie in the server's own directory.
-module_sources = files('canary.c', 'commit.c', 'gate.c', 'ha_fence.c', 'output.c',
+module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.c', 'output.c',
   'owned.c', 'process.c', 'pulse.c', 'replay.c', 'worker.c')
 ha_fence_modules = {}
 

@@ -254,6 +254,7 @@ fence_pulse_beat(void)
     look_at_settings(p);
     look_at_slots(p);
     look_at_logins(p);
+    p->changes = fence_shared->changes;
     page.sum = pulse_sum(&page, sizeof page);
     /* In memory, and in one piece: a reader that comes in between finds a wrong sum. */
     (void)!pwrite(page_fd, &page, sizeof page, 0);

@@ -66,6 +66,7 @@ EXCEPTIONS = {
     ("arrows", "agent/net/api_status.c"): "the same, by the core's own questions",
     ("sleep", "store/lock.c"): "waits for a lock before there is a loop",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
+    ("parameters", "fence/ha_fence/changes.c"): "the same hook",
     ("parameters", "fence/ha_fence/owned.c"): "the same hook",
     ("parameters", "raft/io_load.c"): "libraft's raft_io.load has seven",
     ("contract", "fence/ha_fence/ha_fence.c"): "PostgreSQL wants its postgres.h first",

@@ -1,0 +1,319 @@
+/*
+ * A round looks at the roles, lists the databases, and enters those that are not known to be right,
+ * one after the other. It runs once for each time that the server is a primary, and again when the
+ * pulse page counts a change. Between rounds there is no session.
+ */
+#include "agent/postgres/pg_pooler.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/postgres/pg_log.h"
+#include "agent/postgres/pg_pooler_sql.h"
+#include "agent/postgres/pg_postmaster.h"
+#include "agent/postgres/pg_state.h"
+#include "base/require.h"
+
+#define PAUSE_MS 500 /* between two rounds; doubles with each one that fails */
+#define DOUBLINGS_MAX 7
+#define PROMOTED_MS 1000 /* clients come first: the last primary has left all in place */
+#define BLIND_MS 4000    /* between two rounds where no pulse page tells of changes */
+#define TIMEOUT_MS 10000
+#define NAME_BYTES (4 * 63 + 1) /* a name of PostgreSQL, converted to UTF-8 */
+
+struct database {
+    unsigned long oid;
+    char name[NAME_BYTES];
+    bool may_connect;
+    bool has_lookup;
+};
+
+struct pg_pooler {
+    struct pooler_login logins[POOLER_LOGINS_MAX];
+    size_t n_logins;
+    struct pg_session *session;   /* NULL = no round is under way */
+    struct pulse_changes changes; /* when the last round began */
+    struct database *databases;   /* by OID */
+    size_t n_databases;
+    struct database *entered; /* NULL = the round has not come so far */
+    bool is_current;          /* a round has begun for this server and these logins */
+    bool has_failed;          /* a step of the last round */
+    unsigned n_failures;      /* rounds in a row */
+    uint64_t free_at_ms;      /* no round begins earlier */
+    char unusable[256];       /* as it was logged last */
+};
+
+static void enter_next(struct postgres *pg);
+
+static void
+leave(struct pg_pooler *p)
+{
+    pg_session_close(p->session);
+    p->session = NULL;
+}
+
+static void
+end_round(struct postgres *pg)
+{
+    struct pg_pooler *p = pg->pooler;
+
+    leave(p);
+    p->entered = NULL;
+    p->n_failures = p->has_failed ? p->n_failures + (p->n_failures < DOUBLINGS_MAX) : 0;
+    p->free_at_ms = uv_now(pg->config.loop) + PAUSE_MS;
+}
+
+/* The first failure is not logged: databases are dropped, and servers stop. */
+static bool
+has_worked(struct postgres *pg, const struct pg_answer *answer)
+{
+    struct pg_pooler *p = pg->pooler;
+
+    if (answer->rc != HA_OK && p->n_failures > 0 && !p->has_failed) {
+        pg_log(pg, LOG_LEVEL_WARN, "pooler_access", "logins through gateways may fail: cannot update %s%s: %s",
+               p->entered != NULL ? "database " : "their roles", p->entered != NULL ? p->entered->name : "", answer->text);
+    }
+    p->has_failed |= answer->rc != HA_OK;
+    return answer->rc == HA_OK;
+}
+
+/* Frees `sql`. */
+static void
+ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
+{
+    struct pg_pooler *p = pg->pooler;
+    const char *database = p->entered != NULL ? p->entered->name : PG_ANY_DATABASE;
+    struct err err = {0};
+
+    if (sql->has_failed ||
+        (p->session == NULL && pg_postmaster_session(pg, pg->config.run_dir, database, &p->session, &err) != HA_OK) ||
+        pg_session_ask(p->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
+        p->has_failed = true;
+        end_round(pg);
+    }
+    pg_text_free(sql);
+}
+
+/* --- databases --- */
+
+static void
+on_database_repaired(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct database *d = pg->pooler->entered;
+
+    if (has_worked(pg, answer)) {
+        d->has_lookup = true;
+        pg_log(pg, LOG_LEVEL_INFO, "pooler_access", "gateways can look up roles in database %s", d->name);
+    }
+    enter_next(pg);
+}
+
+static void
+on_lookup_seen(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct database *d = pg->pooler->entered;
+    struct pg_text sql = {0};
+
+    d->has_lookup = answer->n_rows > 0;
+    if (!has_worked(pg, answer) || (d->has_lookup && d->may_connect)) {
+        enter_next(pg);
+        return;
+    }
+    if (!d->has_lookup) {
+        pg_pooler_sql_repair_lookup(&sql, pg->config.replication_user);
+    }
+    if (!d->may_connect) {
+        pg_pooler_sql_repair_connect(&sql, d->name);
+    }
+    ask(pg, &sql, on_database_repaired);
+}
+
+static void
+enter_next(struct postgres *pg)
+{
+    struct pg_pooler *p = pg->pooler;
+    struct pg_text sql = {0};
+
+    leave(p);
+    for (struct database *d = p->entered != NULL ? p->entered + 1 : p->databases; d < p->databases + p->n_databases; d++) {
+        if (!d->has_lookup || !d->may_connect) {
+            p->entered = d;
+            pg_pooler_sql_lookup(&sql, pg->config.replication_user);
+            ask(pg, &sql, on_lookup_seen);
+            return;
+        }
+    }
+    end_round(pg);
+}
+
+static void
+on_databases(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_pooler *p = pg->pooler;
+    struct database *list = has_worked(pg, answer) ? calloc((size_t)answer->n_rows + 1, sizeof *list) : NULL;
+    size_t known = 0;
+
+    if (list == NULL) {
+        p->has_failed = true;
+        end_round(pg);
+        return;
+    }
+    for (int row = 0; row < answer->n_rows; row++) {
+        struct database *d = &list[row];
+
+        d->oid = strtoul(pg_answer_get(answer, row, 0), NULL, 10);
+        (void)snprintf(d->name, sizeof d->name, "%s", pg_answer_get(answer, row, 1));
+        d->may_connect = pg_answer_get(answer, row, 2)[0] == 't';
+        for (; known < p->n_databases && p->databases[known].oid <= d->oid; known++) {
+            d->has_lookup = p->databases[known].oid == d->oid && p->databases[known].has_lookup;
+        }
+    }
+    free(p->databases);
+    p->databases = list;
+    p->n_databases = (size_t)answer->n_rows;
+    enter_next(pg);
+}
+
+static void
+list_databases(struct postgres *pg)
+{
+    struct pg_text sql = {0};
+
+    pg_pooler_sql_databases(&sql);
+    ask(pg, &sql, on_databases);
+}
+
+/* --- roles --- */
+
+static void
+on_roles_repaired(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+
+    if (has_worked(pg, answer)) {
+        pg_log(pg, LOG_LEVEL_INFO, "pooler_access", "gateways can log in as %s", pg->pooler->logins[0].user);
+    } else {
+        leave(pg->pooler); /* it may be in a failed transaction */
+    }
+    list_databases(pg);
+}
+
+/* A gateway tells their clients no more than that the login failed. */
+static void
+log_unusable(struct postgres *pg, const char *roles)
+{
+    struct pg_pooler *p = pg->pooler;
+    const bool is_new = strncmp(p->unusable, roles, sizeof p->unusable - 1) != 0;
+
+    (void)snprintf(p->unusable, sizeof p->unusable, "%s", roles);
+    if (is_new && roles[0] != '\0') {
+        pg_log(pg, LOG_LEVEL_INFO, "pooler_access",
+               "these roles cannot log in until they get a password with password_encryption = scram-sha-256: %s", p->unusable);
+    }
+}
+
+static void
+on_roles_seen(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    const struct pg_pooler *p = pg->pooler;
+    struct pg_text sql = {0};
+
+    if (!has_worked(pg, answer) || !p->is_current) {
+        end_round(pg);
+        return;
+    }
+    log_unusable(pg, pg_answer_get(answer, 0, PG_POOLER_UNUSABLE));
+    pg_pooler_sql_repair_roles(&sql, p->logins, p->n_logins, answer);
+    if (sql.len > 0 || sql.has_failed) {
+        ask(pg, &sql, on_roles_repaired);
+    } else {
+        list_databases(pg);
+    }
+}
+
+/* --- rounds --- */
+
+static bool
+is_due(const struct postgres *pg, uint64_t now_ms)
+{
+    const struct pg_pooler *p = pg->pooler;
+
+    if (p->n_logins == 0 || p->session != NULL || now_ms < p->free_at_ms ||
+        pg->facts.run != PG_RUN_UP || pg->look.is_refused) {
+        return false;
+    }
+    return !p->is_current || p->changes.n_access != pg->look.changes.n_access ||
+           p->changes.n_lookup != pg->look.changes.n_lookup ||
+           (p->has_failed && now_ms - p->free_at_ms >= (uint64_t)PAUSE_MS << p->n_failures) ||
+           (pg->look.beats == 0 && now_ms - p->free_at_ms >= BLIND_MS);
+}
+
+void
+pg_pooler_on_look(struct postgres *pg)
+{
+    struct pg_pooler *p = pg->pooler;
+    const uint64_t now_ms = uv_now(pg->config.loop);
+    struct pg_text sql = {0};
+
+    if (pg->facts.is_in_recovery) {
+        p->free_at_ms = now_ms + PROMOTED_MS;
+    }
+    if (!is_due(pg, now_ms)) {
+        return;
+    }
+    if (p->changes.n_lookup != pg->look.changes.n_lookup) {
+        p->n_databases = 0;
+    }
+    p->changes = pg->look.changes;
+    p->is_current = true;
+    p->has_failed = false;
+    pg_pooler_sql_roles(&sql, p->logins, p->n_logins);
+    ask(pg, &sql, on_roles_seen);
+}
+
+void
+pg_pooler_set(struct postgres *pg, const struct pooler_login *logins, size_t n)
+{
+    struct pg_pooler *p = pg->pooler;
+
+    REQUIRE(n <= POOLER_LOGINS_MAX, "a login for each generation of the secret");
+    explicit_bzero(p->logins, sizeof p->logins);
+    memcpy(p->logins, logins, n * sizeof *logins);
+    p->n_logins = n;
+    p->is_current = false;
+}
+
+void
+pg_pooler_stop(struct postgres *pg)
+{
+    struct pg_pooler *p = pg->pooler;
+
+    leave(p);
+    p->entered = NULL;
+    p->n_databases = 0;
+    p->n_failures = 0;
+    p->is_current = false;
+}
+
+void
+pg_pooler_free(struct postgres *pg)
+{
+    if (pg->pooler != NULL) {
+        explicit_bzero(pg->pooler->logins, sizeof pg->pooler->logins);
+        free(pg->pooler->databases);
+    }
+    free(pg->pooler);
+    pg->pooler = NULL;
+}
+
+int
+pg_pooler_open(struct postgres *pg, struct err *err)
+{
+    pg->pooler = calloc(1, sizeof *pg->pooler);
+    return pg->pooler != NULL ? HA_OK : err_set(err, HA_ENOMEM, "pooler: %s", err_code_text(HA_ENOMEM));
+}

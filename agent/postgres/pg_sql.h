@@ -1,0 +1,34 @@
+/*
+ * pg_sql.h - pieces of SQL that keep the code of other roles out of the agent's sessions.
+ *
+ * The pinned search_path (pg_pins.h) is the first defence. The second is that every function,
+ * table, type and operator is named with pg_catalog. That rules out LIKE, IN, BETWEEN, NULLIF,
+ * IS DISTINCT FROM, JOIN USING and CASE x WHEN, which all look an operator up by its bare name.
+ *
+ * All operators that are written this way have the same precedence: use parentheses.
+ */
+#ifndef HA_POSTGRES_PG_SQL_H
+#define HA_POSTGRES_PG_SQL_H
+
+#define SQL_OP(name) " OPERATOR(pg_catalog." name ") "
+#define SQL_EQ SQL_OP("=")
+#define SQL_NE SQL_OP("<>")
+#define SQL_LT SQL_OP("<")
+#define SQL_GT SQL_OP(">")
+#define SQL_MATCHES SQL_OP("~")
+
+/*
+ * Around the statements that would fire event triggers, in one transaction, so that no other session
+ * sees a trigger disabled. Before PostgreSQL 17 no setting stops those that are enabled ALWAYS, and
+ * their functions may belong to anybody.
+ */
+#define SQL_TRIGGERS_OFF \
+    "SELECT pg_catalog.set_config('hawser.triggers', coalesce(pg_catalog.json_object_agg(" \
+    "evtname, evtenabled)::pg_catalog.text, '{}'), true) FROM pg_catalog.pg_event_trigger;" \
+    "UPDATE pg_catalog.pg_event_trigger SET evtenabled = 'D';"
+#define SQL_TRIGGERS_BACK \
+    ";UPDATE pg_catalog.pg_event_trigger SET evtenabled = pg_catalog.json_extract_path_text(" \
+    "pg_catalog.current_setting('hawser.triggers')::pg_catalog.json, evtname)" \
+    "::pg_catalog.\"char\""
+
+#endif

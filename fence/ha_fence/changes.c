@@ -1,0 +1,108 @@
+/*
+ * changes.c - counts the transactions that may have changed what gateways log in with.
+ *
+ * The agent has no session at rest. It looks at the catalogs when one of these numbers moves on the
+ * pulse page. A count too many costs a look, so statements are judged roughly.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "tcop/utility.h"
+
+#include "fence/ha_fence/ha_fence.h"
+
+static ProcessUtility_hook_type prev_process_utility = NULL;
+static bool has_changed_access = false;
+static bool has_changed_lookup = false;
+
+static bool
+changes_access(const Node *node)
+{
+    switch (nodeTag(node)) {
+    case T_CreateRoleStmt:
+    case T_AlterRoleStmt:
+    case T_AlterRoleSetStmt:
+    case T_DropRoleStmt:
+    case T_GrantRoleStmt:
+    case T_DropOwnedStmt:
+    case T_CreatedbStmt:
+    case T_AlterDatabaseStmt:
+        return true;
+    case T_RenameStmt:
+        return ((const RenameStmt *)node)->renameType == OBJECT_ROLE;
+    case T_GrantStmt:
+        return ((const GrantStmt *)node)->objtype == OBJECT_DATABASE;
+    default:
+        return false;
+    }
+}
+
+/* The agent then enters every database, which only a superuser can make it do. */
+static bool
+changes_lookup(const Node *node, const char *text)
+{
+    switch (nodeTag(node)) {
+    case T_DropOwnedStmt:
+    case T_ReassignOwnedStmt:
+        return superuser();
+    case T_CreateFunctionStmt:
+    case T_AlterFunctionStmt:
+    case T_AlterOwnerStmt:
+    case T_AlterObjectSchemaStmt:
+    case T_RenameStmt:
+    case T_DropStmt:
+    case T_GrantStmt:
+        return superuser() && strcasestr(text, "hawser_verifier") != NULL;
+    default:
+        return false;
+    }
+}
+
+static void
+changes_process_utility(PlannedStmt *stmt,
+                        const char *text,
+#if PG_VERSION_NUM >= 140000
+                        bool is_read_only_tree,
+#endif
+                        ProcessUtilityContext context,
+                        ParamListInfo params,
+                        QueryEnvironment *env,
+                        DestReceiver *dest,
+                        QueryCompletion *completion)
+{
+    const ProcessUtility_hook_type next =
+        prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
+
+    has_changed_access |= changes_access(stmt->utilityStmt);
+    has_changed_lookup |= changes_lookup(stmt->utilityStmt, text);
+#if PG_VERSION_NUM >= 140000
+    next(stmt, text, is_read_only_tree, context, params, env, dest, completion);
+#else
+    next(stmt, text, context, params, env, dest, completion);
+#endif
+}
+
+/* At XACT_EVENT_COMMIT other sessions see the change already. */
+static void
+changes_xact(XactEvent event, void *arg)
+{
+    if (event == XACT_EVENT_COMMIT && has_changed_access) {
+        (void)__atomic_add_fetch(&fence_shared->changes.n_access, 1, __ATOMIC_RELAXED);
+    }
+    if (event == XACT_EVENT_COMMIT && has_changed_lookup) {
+        (void)__atomic_add_fetch(&fence_shared->changes.n_lookup, 1, __ATOMIC_RELAXED);
+    }
+    if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT) {
+        has_changed_access = false;
+        has_changed_lookup = false;
+    }
+}
+
+void
+fence_init_changes(void)
+{
+    RegisterXactCallback(changes_xact, NULL);
+    prev_process_utility = ProcessUtility_hook;
+    ProcessUtility_hook = changes_process_utility;
+}
