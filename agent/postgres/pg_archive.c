@@ -10,24 +10,29 @@
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "base/lsn.h"
 
 #define EVERY_MS 1000
 #define TIMEOUT_MS 5000
 
+/* clang-format off */
 /*
  * The file of an earlier timeline at which the archiver has failed since it was offered. Segments
  * are archived in their order: once the archive has taken one, it does not have the next already,
  * and a failure is the archive's own.
  */
 static const char REFUSED_SQL[] =
-    "SELECT f FROM pg_stat_archiver, LATERAL (SELECT last_failed_wal COLLATE \"C\","
-    " coalesce(last_archived_wal, '')) x(f, a)"
-    " WHERE left(f, 8) < left(pg_walfile_name(pg_current_wal_insert_lsn()), 8)"
-    " AND NOT (length(f) = 24 AND length(a) = 24 AND a < f)"
-    " AND last_failed_time > interval '1 s' +"
-    " (pg_stat_file('pg_wal/archive_status/' || f || '.ready', true)).change";
+    "SELECT f FROM pg_catalog.pg_stat_archiver, LATERAL"
+    " (SELECT last_failed_wal COLLATE pg_catalog.\"C\", coalesce(last_archived_wal, '')) x(f, a)"
+    " WHERE pg_catalog.left(f, 8)" SQL_LT
+    "  pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()), 8)"
+    " AND NOT (pg_catalog.length(f)" SQL_EQ "24 AND pg_catalog.length(a)" SQL_EQ "24"
+    "  AND a" SQL_LT "f)"
+    " AND last_failed_time" SQL_GT "(interval '1 s'" SQL_OP("+") "(pg_catalog.pg_stat_file("
+    "  pg_catalog.concat('pg_wal/archive_status/', f, '.ready'), true)).change)";
+/* clang-format on */
 
 struct pg_archive {
     struct pg_session *session;

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "agent/postgres/pg_query.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_wal.h"
 #include "fence/pulse_layout.h"
 
@@ -31,6 +32,7 @@ enum column {
     COL_LEAST,       /* in the order of pg_control.h */
 };
 
+/* clang-format off */
 /*
  * pg_stat_wal_receiver hides a receiver that is still connecting, pg_stat_activity does not.
  * What the startup process waits for tells what a function would fail to tell while the server is
@@ -39,30 +41,41 @@ enum column {
  * for synchronous_commit hides the server's value, which stands in its files then.
  */
 static const char QUESTION[] =
-    "SELECT r, CASE WHEN r THEN NULL ELSE pg_current_wal_flush_lsn() END,"
-    " CASE WHEN r THEN NULL ELSE substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8) END,"
-    " pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn(), w.status, w.received_tli,"
-    " (SELECT max(pid) FROM pg_stat_activity WHERE backend_type = 'walreceiver'),"
+    "SELECT r, CASE WHEN r THEN NULL ELSE pg_catalog.pg_current_wal_flush_lsn() END,"
+    " CASE WHEN r THEN NULL ELSE"
+    "  pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()), 8) END,"
+    " pg_catalog.pg_last_wal_receive_lsn(), pg_catalog.pg_last_wal_replay_lsn(),"
+    " w.status, w.received_tli,"
+    " (SELECT pg_catalog.max(pid) FROM pg_catalog.pg_stat_activity"
+    "  WHERE backend_type" SQL_EQ "'walreceiver'),"
     " c.timeline_id, m.min_recovery_end_timeline,"
-    " (SELECT max(wait_event) FROM pg_stat_activity WHERE backend_type = 'startup'),"
-    " s.system_identifier, CASE WHEN current_setting('ha_fence.status', true) <> ''"
-    "  THEN current_setting('ha_fence.lease_file', true) END, w.sender_host,"
-    " pg_size_bytes(current_setting('wal_segment_size')), current_setting('archive_mode') = 'on',"
-    " current_setting('synchronous_standby_names'),"
-    " CASE WHEN current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') OR EXISTS"
-    "  (SELECT FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit=%'"
-    "   AND setrole IN (0, to_regrole(quote_ident(current_user))::oid)) THEN"
-    "  (SELECT v FROM pg_settings s, LATERAL (SELECT CASE WHEN s.source NOT IN"
-    "    ('user', 'database', 'database user', 'session') THEN s.setting ELSE"
-    "    (SELECT f.setting FROM pg_file_settings f WHERE f.name = s.name"
-    "     ORDER BY f.seqno DESC LIMIT 1) END) x(v) WHERE s.name = 'synchronous_commit'"
-    "   AND lower(v) NOT IN ('on', 'true', 'yes', '1', 'remote_apply')) END,"
-    " concat_ws(' ', current_setting('max_connections'), current_setting('max_worker_processes'),"
-    "  current_setting('max_wal_senders'), current_setting('max_prepared_transactions'),"
-    "  current_setting('max_locks_per_transaction'))"
-    " FROM (SELECT pg_is_in_recovery() AS r) q"
-    " LEFT JOIN pg_stat_wal_receiver w ON true,"
-    " pg_control_checkpoint() c, pg_control_recovery() m, pg_control_system() s";
+    " (SELECT pg_catalog.max(wait_event) FROM pg_catalog.pg_stat_activity"
+    "  WHERE backend_type" SQL_EQ "'startup'),"
+    " s.system_identifier,"
+    " CASE WHEN pg_catalog.current_setting('ha_fence.status', true)" SQL_NE "''"
+    "  THEN pg_catalog.current_setting('ha_fence.lease_file', true) END, w.sender_host,"
+    " pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size')),"
+    " pg_catalog.current_setting('archive_mode')" SQL_EQ "'on',"
+    " pg_catalog.current_setting('synchronous_standby_names'),"
+    " CASE WHEN pg_catalog.current_setting('synchronous_commit')" SQL_NE
+    "   ALL ('{on, remote_apply}') OR EXISTS (SELECT FROM pg_catalog.pg_db_role_setting"
+    "   WHERE setconfig::pg_catalog.text" SQL_MATCHES "'synchronous_commit='"
+    "   AND (setrole" SQL_EQ "'0' OR"
+    "    setrole" SQL_EQ "pg_catalog.to_regrole(pg_catalog.quote_ident(current_user)))) THEN"
+    "  (SELECT v FROM pg_catalog.pg_settings s, LATERAL (SELECT CASE WHEN s.source" SQL_NE
+    "    ALL ('{user, database, database user, session}') THEN s.setting ELSE"
+    "    (SELECT f.setting FROM pg_catalog.pg_file_settings f WHERE f.name" SQL_EQ "s.name"
+    "     ORDER BY f.seqno DESC LIMIT 1) END) x(v) WHERE s.name" SQL_EQ "'synchronous_commit'"
+    "   AND pg_catalog.lower(v)" SQL_NE "ALL ('{on, true, yes, 1, remote_apply}')) END,"
+    " pg_catalog.concat_ws(' ', pg_catalog.current_setting('max_connections'),"
+    "  pg_catalog.current_setting('max_worker_processes'),"
+    "  pg_catalog.current_setting('max_wal_senders'),"
+    "  pg_catalog.current_setting('max_prepared_transactions'),"
+    "  pg_catalog.current_setting('max_locks_per_transaction'))"
+    " FROM (SELECT pg_catalog.pg_is_in_recovery() AS r) q"
+    " LEFT JOIN pg_catalog.pg_stat_wal_receiver w ON true, pg_catalog.pg_control_checkpoint() c,"
+    " pg_catalog.pg_control_recovery() m, pg_catalog.pg_control_system() s";
+/* clang-format on */
 
 static uint64_t
 get_lsn(const struct pg_answer *answer, int column)

@@ -34,9 +34,10 @@
 #define KNOCK_TURNS 2  /* of EVERY_MS: as long as a session may take to begin */
 #define LOCKED_TURNS 3 /* a shorter wait is not worth a word */
 
-static const char QUESTION[] = "BEGIN READ WRITE; SET LOCAL synchronous_commit = local;"
-                               " SELECT CASE WHEN pg_is_in_recovery() THEN NULL"
-                               " ELSE pg_logical_emit_message(true, 'hawser', '') END; COMMIT";
+static const char QUESTION[] =
+    "BEGIN READ WRITE; SET LOCAL synchronous_commit = local;"
+    " SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN NULL"
+    " ELSE pg_catalog.pg_logical_emit_message(true, 'hawser', '') END; COMMIT";
 static const char QUESTION_STANDBY[] = "SELECT 1";
 
 struct pg_canary {

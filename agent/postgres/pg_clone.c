@@ -26,6 +26,7 @@
 #include "agent/postgres/pg_side.h"
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_source.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_survey.h"
 #include "agent/postgres/pg_swap.h"
@@ -353,12 +354,22 @@ take_sizes(const struct postgres *pg, const struct pg_answer *answer, struct pg_
     return answer->rc == HA_OK && answer->n_rows > 0;
 }
 
+/* clang-format off */
 static const char SIZES[] =
-    "SELECT pg_tablespace_location(t.oid), CASE WHEN t.oid = d.dattablespace"
-    "  OR pg_has_role('pg_read_all_stats', 'USAGE') OR has_tablespace_privilege(t.oid, "
-    "'CREATE')"
-    "  THEN pg_tablespace_size(t.oid) END, t.spcname"
-    " FROM pg_tablespace t, pg_database d WHERE d.datname = current_database()";
+    "SELECT pg_catalog.pg_tablespace_location(t.oid), CASE WHEN t.oid" SQL_EQ "d.dattablespace"
+    "  OR pg_catalog.pg_has_role('pg_read_all_stats', 'USAGE')"
+    "  OR pg_catalog.has_tablespace_privilege(t.oid, 'CREATE')"
+    "  THEN pg_catalog.pg_tablespace_size(t.oid) END, t.spcname"
+    " FROM pg_catalog.pg_tablespace t, pg_catalog.pg_database d"
+    " WHERE d.datname" SQL_EQ "pg_catalog.current_database()";
+
+static const char CATALOG[] =
+    "SELECT '', (SELECT pg_catalog.count(*) FROM pg_catalog.pg_replication_slots"
+    "  WHERE slot_name" SQL_EQ "'%s' AND slot_type" SQL_EQ "'physical'"
+    "  AND NOT active AND restart_lsn IS NOT NULL)"
+    " UNION ALL SELECT pg_catalog.pg_tablespace_location(oid), 0 FROM pg_catalog.pg_tablespace"
+    " WHERE spcname" SQL_NE "ALL ('{pg_default, pg_global}')";
+/* clang-format on */
 
 static void on_sizes(void *data, const struct pg_answer *answer);
 
@@ -462,16 +473,9 @@ on_catalog(void *data, const struct pg_answer *answer)
 static int
 catalog_ask(struct postgres *pg, struct err *err)
 {
-    char sql[512];
+    char sql[sizeof CATALOG + sizeof pg->clone->slot];
 
-    (void)snprintf(sql,
-                   sizeof sql,
-                   "SELECT '', (SELECT count(*) FROM pg_replication_slots WHERE slot_name = '%s'"
-                   "  AND slot_type = 'physical' AND NOT active AND restart_lsn IS NOT NULL)"
-                   " UNION ALL"
-                   " SELECT pg_tablespace_location(oid), 0 FROM pg_tablespace"
-                   " WHERE spcname NOT IN ('pg_default', 'pg_global')",
-                   pg->clone->slot);
+    (void)snprintf(sql, sizeof sql, CATALOG, pg->clone->slot);
     return pg_source_ask(pg, false, sql, on_catalog, err);
 }
 

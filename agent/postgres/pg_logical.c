@@ -31,6 +31,7 @@
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_slots.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_user_conf.h"
@@ -55,12 +56,15 @@ struct pg_logical_control {
     struct standby standbys[HA_MEMBERS_MAX];
 };
 
+/* clang-format off */
 /* Flush position; whether there is a slot to wait for; then each member's slot. */
 static const char LOOK[] =
-    "SELECT CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_flush_lsn() END,"
-    " EXISTS (SELECT FROM pg_replication_slots WHERE failover), s.slot_name, s.active,"
-    " s.restart_lsn FROM (VALUES (1)) one LEFT JOIN pg_replication_slots s"
-    " ON s.slot_type = 'physical' AND s.slot_name LIKE 'hawser\\_%'";
+    "SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN NULL"
+    "  ELSE pg_catalog.pg_current_wal_flush_lsn() END,"
+    " EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE failover), s.slot_name, s.active,"
+    " s.restart_lsn FROM (VALUES (1)) one LEFT JOIN pg_catalog.pg_replication_slots s"
+    " ON s.slot_type" SQL_EQ "'physical' AND s.slot_name" SQL_MATCHES "'^hawser_'";
+/* clang-format on */
 
 enum column { COL_WRITTEN = 0, COL_IS_WANTED, COL_NAME, COL_ACTIVE, COL_RESTART };
 

@@ -40,10 +40,11 @@
 #define CHECKPOINT_PAUSE_MS 200
 
 static const char CHECKPOINT_SQL[] =
-    "SELECT timeline_id, ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))"
-    "::bit(32)::int, has_function_privilege(current_user,"
-    " 'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')"
-    " FROM pg_control_checkpoint()";
+    "SELECT timeline_id, pg_catalog.concat('x', pg_catalog.left("
+    "  pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()), 8))::bit(32)::int,"
+    " pg_catalog.has_function_privilege(current_user,"
+    "  'pg_catalog.pg_read_binary_file(pg_catalog.text, bigint, bigint, boolean)', 'EXECUTE')"
+    " FROM pg_catalog.pg_control_checkpoint()";
 
 static const char *const C_LOCALE[] = {"LC_ALL=C", "LANG=C", NULL};
 

@@ -15,6 +15,7 @@
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_scram.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_upkeep.h"
@@ -188,8 +189,9 @@ pg_roles_on_look(struct postgres *pg)
     }
     r->role = (enum role)__builtin_ctz(~r->right);
     pg_text_add(&sql,
-                "SELECT rolpassword, rolcanlogin AND rolreplication AND rolconnlimit < 0 AND"
-                " coalesce(rolvaliduntil = 'infinity', true) FROM pg_authid WHERE rolname = ");
+                "SELECT rolpassword, rolcanlogin AND rolreplication AND rolconnlimit" SQL_LT "0"
+                " AND coalesce(rolvaliduntil" SQL_EQ "'infinity', true)"
+                " FROM pg_catalog.pg_authid WHERE rolname" SQL_EQ);
     pg_text_add_literal(&sql, name_of(pg));
     ask(pg, &sql, on_seen);
 }

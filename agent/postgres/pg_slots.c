@@ -20,6 +20,7 @@
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_slot_name.h"
+#include "agent/postgres/pg_slots_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_wal.h"
@@ -190,7 +191,7 @@ add_wish(const struct postgres *pg, struct pg_text *values)
     char name[PG_SLOT_NAME_MAX];
     char lsn[LSN_TEXT_MAX];
 
-    pg_text_add(values, "(VALUES (NULL::name, NULL::pg_lsn)");
+    pg_text_add(values, SLOTS_VALUES);
     for (uint32_t i = 0; i < wish->n; i++) {
         pg_slot_name(wish->at[i].address, name);
         lsn_format(kept < wish->at[i].lsn ? kept : wish->at[i].lsn, lsn);
@@ -226,26 +227,11 @@ members_care(struct postgres *pg)
     s->rests_until_ms = now + REST_MS;
     s->rests_until_lsn = pg->facts.replay_lsn + REST_BYTES;
     add_wish(pg, &values);
-    pg_text_add(&sql,
-                "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots, %s"
-                " WHERE slot_name = n AND wal_status = 'lost' AND NOT active;"
-                "SELECT pg_create_physical_replication_slot(n, true) FROM %s WHERE n IS NOT NULL"
-                " AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = n);",
-                values.data,
-                values.data);
+    pg_text_add(&sql, SLOTS_DROP_LOST SLOTS_CREATE, values.data, values.data);
     if (pg->facts.is_in_recovery) {
-        pg_text_add(&sql,
-                    "SELECT pg_replication_slot_advance(n, least(l, pg_last_wal_replay_lsn()))"
-                    " FROM pg_replication_slots, %s WHERE slot_name = n AND NOT active"
-                    " AND slot_type = 'physical'"
-                    " AND restart_lsn < least(l, pg_last_wal_replay_lsn());",
-                    values.data);
+        pg_text_add(&sql, SLOTS_ADVANCE, values.data);
     }
-    pg_text_add(&sql,
-                "SELECT slot_name, pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
-                " WHERE slot_type = 'physical' AND NOT active AND slot_name LIKE 'hawser\\_%%'"
-                " AND NOT EXISTS (SELECT FROM %s WHERE n = slot_name)",
-                values.data);
+    pg_text_add(&sql, SLOTS_DROP_OTHER_MEMBERS, values.data);
     if (!values.has_failed && !sql.has_failed) {
         (void)pg_session_ask(s->own, sql.data, TIMEOUT_MS, on_care, pg);
     }
@@ -274,11 +260,6 @@ take_users(const struct pg_answer *answer, struct user_slot list[USER_SLOTS_MAX]
     }
     return n;
 }
-
-static const char USERS_SQL[] =
-    "SELECT pg_is_in_recovery(), '', '', NULL::pg_lsn UNION ALL"
-    " SELECT NULL, slot_name, slot_type, restart_lsn FROM pg_replication_slots"
-    " WHERE NOT temporary AND slot_name NOT LIKE 'hawser\\_%'";
 
 static bool
 is_primarys(const struct pg_answer *answer)
@@ -347,21 +328,18 @@ add_drops(const struct postgres *pg, const struct user_slot *list, size_t n, str
     const struct pg_slots_control *s = pg->slots;
     const bool has_copies = pg->facts.version >= LOGICAL_COPIED;
 
-    pg_text_add(sql,
-                "SELECT slot_name, pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
-                " WHERE NOT active AND NOT temporary AND (slot_type = 'physical' AND"
-                " slot_name IN (''");
+    pg_text_add(sql, SLOTS_DROP "NOT temporary AND (" SLOT_IS_PHYSICAL " AND " SLOT_IS_AMONG);
     for (size_t i = 0; i < s->n_known; i++) {
         if (!s->known[i].is_logical && find(list, n, s->known[i].name) == NULL) {
             pg_text_add(sql, ",'%s'", s->known[i].name);
         }
     }
     if (pg->facts.version < LOGICAL_ON_STANDBY) {
-        pg_text_add(sql, ") OR slot_type = 'logical' AND slot_name NOT LIKE 'hawser\\_%%')");
+        pg_text_add(sql, "]) OR " SLOT_IS_LOGICAL " AND NOT " SLOT_IS_MEMBERS ")");
         return;
     }
     pg_text_add(sql,
-                ") OR slot_type = 'logical' AND %s (%s slot_name IN (''",
+                "]) OR " SLOT_IS_LOGICAL " AND %s (%s " SLOT_IS_AMONG,
                 has_copies ? "NOT synced AND" : "",
                 has_copies ? "failover OR" : "");
     for (size_t i = 0; s->is_known_own && i < s->n_known; i++) {
@@ -369,7 +347,7 @@ add_drops(const struct postgres *pg, const struct user_slot *list, size_t n, str
             pg_text_add(sql, ",'%s'", s->known[i].name);
         }
     }
-    pg_text_add(sql, ")))");
+    pg_text_add(sql, "])))");
 }
 
 static void
@@ -380,7 +358,7 @@ mirror(struct postgres *pg, const struct user_slot *list, size_t n)
     struct pg_text sql = {0};
     char lsn[LSN_TEXT_MAX];
 
-    pg_text_add(&values, "(VALUES (NULL::name, NULL::pg_lsn)");
+    pg_text_add(&values, SLOTS_VALUES);
     for (size_t i = 0; i < n; i++) {
         if (list[i].is_logical) {
             continue;
@@ -394,16 +372,7 @@ mirror(struct postgres *pg, const struct user_slot *list, size_t n)
         }
     }
     pg_text_add(&values, ") v(n, l)");
-    pg_text_add(&sql,
-                "SELECT pg_create_physical_replication_slot(n, l IS NOT NULL) FROM %s"
-                " WHERE n IS NOT NULL"
-                " AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = n);"
-                "SELECT pg_replication_slot_advance(n, least(l, pg_last_wal_replay_lsn()))"
-                " FROM pg_replication_slots, %s WHERE slot_name = n AND NOT active"
-                " AND slot_type = 'physical'"
-                " AND restart_lsn < least(l, pg_last_wal_replay_lsn());",
-                values.data,
-                values.data);
+    pg_text_add(&sql, SLOTS_CREATE SLOTS_ADVANCE, values.data, values.data);
     add_drops(pg, list, n, &sql);
     if (!values.has_failed && !sql.has_failed) {
         (void)pg_session_ask(s->users, sql.data, TIMEOUT_MS, on_mirrored, pg);
@@ -478,10 +447,10 @@ users_care(struct postgres *pg)
     }
     s->users_at_ms = now + USERS_MS;
     if (!pg->facts.is_in_recovery) {
-        (void)pg_session_ask(s->users, USERS_SQL, TIMEOUT_MS, on_own_users, pg);
+        (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_own_users, pg);
     } else if (pg->settings.follow[0] != '\0' && pg->facts.is_streaming &&
                !(s->upstream != NULL && pg_session_is_busy(s->upstream)) && upstream_open(pg)) {
-        (void)pg_session_ask(s->upstream, USERS_SQL, TIMEOUT_MS, on_upstream_users, pg);
+        (void)pg_session_ask(s->upstream, SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
     }
 }
 

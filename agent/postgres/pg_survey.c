@@ -10,6 +10,7 @@
 #include "agent/postgres/pg_passfile.h"
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_query.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_swap.h"
 #include "agent/postgres/pg_tblspc.h"
@@ -28,13 +29,17 @@ struct pg_survey {
 
 enum column { COL_OID = 0, COL_NAME, COL_LOCATION, COL_MAY_LOOK };
 
+/* clang-format off */
 static const char TABLESPACES[] =
-    "SELECT oid, quote_ident(spcname), pg_tablespace_location(oid),"
-    " has_function_privilege('pg_catalog.pg_ls_dir(text, boolean, boolean)', 'EXECUTE') AND"
-    " has_function_privilege('pg_catalog.pg_stat_file(text, boolean)', 'EXECUTE') AND"
-    " has_function_privilege("
-    "  'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')"
-    " FROM pg_tablespace WHERE spcname <> 'pg_global' ORDER BY spcname = 'pg_default' DESC";
+    "SELECT oid, pg_catalog.quote_ident(spcname), pg_catalog.pg_tablespace_location(oid),"
+    " pg_catalog.has_function_privilege("
+    "  'pg_catalog.pg_ls_dir(pg_catalog.text, boolean, boolean)', 'EXECUTE') AND"
+    " pg_catalog.has_function_privilege("
+    "  'pg_catalog.pg_stat_file(pg_catalog.text, boolean)', 'EXECUTE') AND"
+    " pg_catalog.has_function_privilege("
+    "  'pg_catalog.pg_read_binary_file(pg_catalog.text, bigint, bigint, boolean)', 'EXECUTE')"
+    " FROM pg_catalog.pg_tablespace WHERE spcname" SQL_NE "'pg_global'"
+    " ORDER BY spcname" SQL_EQ "'pg_default' DESC";
 
 /*
  * The first byte of each file at the top of the data directory and in the databases' directories,
@@ -43,15 +48,18 @@ static const char TABLESPACES[] =
  * base backup does not follow. A pipe or a socket is empty, and must not be opened.
  */
 static const char READABLE[] =
-    "SELECT count(CASE WHEN s.isdir THEN (SELECT count(*) FROM pg_ls_dir(f.n, true, false))"
-    "  ELSE length(pg_read_binary_file(f.n, 0, 1, true)) END)"
-    " FROM (SELECT n FROM pg_ls_dir('.', true, false) AS n WHERE n !~"
+    "SELECT pg_catalog.count(CASE WHEN s.isdir"
+    "  THEN (SELECT pg_catalog.count(*) FROM pg_catalog.pg_ls_dir(f.n, true, false))"
+    "  ELSE pg_catalog.length(pg_catalog.pg_read_binary_file(f.n, 0, 1, true)) END)"
+    " FROM (SELECT n FROM pg_catalog.pg_ls_dir('.', true, false) AS n WHERE NOT n" SQL_MATCHES
     "  '^(pgsql_tmp|postmaster[.]|current_logfiles|backup_|tablespace_map|pg_wal$|pg_tblspc$"
     "|pg_internal[.]init|postgresql[.]auto[.]conf[.]tmp)'"
-    "  UNION ALL SELECT d || '/' || n FROM (VALUES ('base'), ('global')"
-    "   UNION ALL SELECT 'base/' || oid FROM pg_database) AS v(d), pg_ls_dir(d, true, false) AS n"
-    "  WHERE n !~ '^(pgsql_tmp|pg_internal[.]init|t?[0-9_]+(fsm|vm|init)?[.0-9]*$)') AS f,"
-    " LATERAL pg_stat_file(f.n, true) AS s WHERE s.isdir OR s.size > 0";
+    "  UNION ALL SELECT pg_catalog.concat(d, '/', n) FROM (VALUES ('base'), ('global')"
+    "   UNION ALL SELECT pg_catalog.concat('base/', oid) FROM pg_catalog.pg_database) AS v(d),"
+    "   pg_catalog.pg_ls_dir(d, true, false) AS n WHERE NOT n" SQL_MATCHES
+    "   '^(pgsql_tmp|pg_internal[.]init|t?[0-9_]+(fsm|vm|init)?[.0-9]*$)') AS f,"
+    " LATERAL pg_catalog.pg_stat_file(f.n, true) AS s WHERE s.isdir OR s.size" SQL_GT "0";
+/* clang-format on */
 
 void
 pg_survey_free(struct pg_survey **survey)

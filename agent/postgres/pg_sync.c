@@ -26,6 +26,7 @@
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_slot_name.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_wal.h"
@@ -40,15 +41,16 @@
 #define NAMES_MAX (HA_MEMBERS_MAX * (PG_SLOT_NAME_MAX + 3) + 16)
 
 static const char SHOW[] = "SHOW synchronous_standby_names";
-static const char END_SENDERS[] = "SELECT pid, pg_terminate_backend(pid) FROM pg_stat_replication"
-                                  " WHERE sync_priority > 0";
+static const char END_SENDERS[] =
+    "SELECT pid, pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_replication"
+    " WHERE sync_priority" SQL_GT "0";
 /* The own position first: what lies before it was acknowledged before the standbys are looked at.
  */
 static const char LOOK[] =
-    "WITH f AS MATERIALIZED (SELECT CASE WHEN pg_is_in_recovery() THEN NULL"
-    " ELSE pg_current_wal_flush_lsn() END AS lsn)"
-    " SELECT f.lsn, pg_is_in_recovery(), r.pid, r.application_name, r.state, r.sync_priority,"
-    " r.flush_lsn FROM f LEFT JOIN pg_stat_replication r ON true";
+    "WITH f AS MATERIALIZED (SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN NULL"
+    " ELSE pg_catalog.pg_current_wal_flush_lsn() END AS lsn)"
+    " SELECT f.lsn, pg_catalog.pg_is_in_recovery(), r.pid, r.application_name, r.state,"
+    " r.sync_priority, r.flush_lsn FROM f LEFT JOIN pg_catalog.pg_stat_replication r ON true";
 
 enum column {
     COL_LSN = 0,

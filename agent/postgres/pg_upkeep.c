@@ -5,6 +5,7 @@
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 
@@ -50,18 +51,19 @@ static void
 ask_grants(struct postgres *pg)
 {
     static const char FUNCTIONS[] =
-        "pg_catalog.pg_ls_dir(text, boolean, boolean),"
-        " pg_catalog.pg_stat_file(text, boolean),"
-        " pg_catalog.pg_read_binary_file(text),"
-        " pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)";
+        "pg_catalog.pg_ls_dir(pg_catalog.text, boolean, boolean),"
+        " pg_catalog.pg_stat_file(pg_catalog.text, boolean),"
+        " pg_catalog.pg_read_binary_file(pg_catalog.text),"
+        " pg_catalog.pg_read_binary_file(pg_catalog.text, bigint, bigint, boolean)";
     struct pg_text sql = {0};
 
     pg_text_add(&sql,
-                "SET LOCAL synchronous_commit = 'local'; GRANT EXECUTE ON FUNCTION %s TO ",
+                "SET LOCAL synchronous_commit = 'local';" SQL_TRIGGERS_OFF
+                "GRANT EXECUTE ON FUNCTION %s TO ",
                 FUNCTIONS);
     pg_text_add_name(&sql, pg->config.replication_user);
     /* Who copies it asks it in that database for its tablespaces and their sizes. */
-    pg_text_add(&sql, "; GRANT CONNECT ON DATABASE postgres TO ");
+    pg_text_add(&sql, SQL_TRIGGERS_BACK "; GRANT CONNECT ON DATABASE postgres TO ");
     pg_text_add_name(&sql, pg->config.replication_user);
     pg_text_add(&sql, "; GRANT pg_read_all_stats TO ");
     pg_text_add_name(&sql, pg->config.replication_user);

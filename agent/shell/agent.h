@@ -169,6 +169,8 @@ void agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *te
 
 /* Reads the secrets' files again, and puts in force what has changed; or nothing, on a fault. */
 void agent_read_secrets(struct agent *agent);
+/* Tells PostgreSQL's part the gateways' logins: one for each generation of their secret. */
+void agent_set_pooler(struct agent *agent);
 
 /* ---- signals.c ---- */
 

@@ -276,6 +276,7 @@ open_world(struct agent *agent, struct err *err)
     rc = open_link(agent, err);
     if (rc == HA_OK && agent->config.core.kind == MEMBER_DATABASE) {
         rc = open_postgres(agent, err);
+        agent_set_pooler(agent);
     }
     if (rc == HA_OK) {
         rc = agent_web_open(agent, err);

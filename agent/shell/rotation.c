@@ -3,10 +3,31 @@
  * neither a file system that hangs nor the stretching of a password may delay a lease.
  */
 #include "agent/net/key.h"
+#include "agent/net/pooler_login.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
+
+void
+agent_set_pooler(struct agent *agent)
+{
+    const struct secret *secret = &agent->config.secrets.of[SECRET_POOLER];
+    struct pooler_login logins[SECRET_GENERATIONS];
+    int rc = HA_OK;
+
+    for (unsigned i = 0; rc == HA_OK && i < secret->n; i++) {
+        rc = pooler_login_derive(
+            secret->generations[i].bytes, secret->generations[i].len, &logins[i]);
+    }
+    if (rc != HA_OK) {
+        log_write(
+            LOG_LEVEL_ERROR, "secrets", "cannot derive the gateways' role: OpenSSL has no HKDF");
+    } else if (agent->postgres != NULL) {
+        postgres_set_pooler(agent->postgres, logins, secret->n);
+    }
+    key_wipe(logins, sizeof logins);
+}
 
 /* Tells all who keep something that is made of a secret; config.secrets has the new ones. */
 static void
@@ -15,6 +36,8 @@ put_in_force(struct agent *agent, unsigned changed)
     if ((changed & SECRET_BIT(SECRET_CLUSTER)) != 0) {
         agent_certificates_rekey(agent);
     }
+
+    agent_set_pooler(agent);
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
         if ((changed & SECRET_BIT(p)) != 0) {
             log_write(LOG_LEVEL_INFO,

@@ -28,6 +28,7 @@ ARROWS = {
     "raft": ["base/", "store/", "raft/", "agent/net/peer.h"],
     "agent/net": ["base/", "trust/", "store/", "agent/net/"],
     "agent/postgres": ["base/", "store/", "agent/postgres/", "agent/core/pg_facts.h",
+                       "agent/net/pooler_login.h",
                        "agent/core/pg_op.h", "agent/core/pg_probe.h", "agent/core/pg_slots.h",
                        "agent/core/pg_sync.h", "fence/pulse_page.h", "fence/pulse_layout.h"],
     "agent/pcp": ["base/", "agent/pcp/", "agent/core/"],
