@@ -1,2 +1,3 @@
+subdir('client')
 subdir('hactl')
 subdir('hapool')

@@ -19,6 +19,7 @@ shell_dep = declare_dependency(link_with: shell_lib, include_directories: root_i
   dependencies: [core_dep, net_dep, lease_dep, trust_dep, threads])
 
 haagent = executable('haagent',
+  'access.c',
   'certificates.c',
   'effects.c',
   'end.c',

@@ -4,6 +4,7 @@
  */
 #include "agent/net/key.h"
 #include "agent/net/pooler_login.h"
+#include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
@@ -38,6 +39,7 @@ put_in_force(struct agent *agent, unsigned changed)
     }
 
     agent_set_pooler(agent);
+    access_rekey(agent);
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
         if ((changed & SECRET_BIT(p)) != 0) {
             log_write(LOG_LEVEL_INFO,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/net/api.h"
+#include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/log.h"
@@ -25,21 +26,6 @@ view_now(const struct agent *agent)
                              .log_lost = figures.n_lost};
 }
 
-static int
-check_signature(struct agent *agent, const struct http_request *request, struct err *err)
-{
-    const struct http_auth_request what = {.method = request->method_text,
-                                           .target = request->target,
-                                           .body = request->body,
-                                           .body_len = request->body_len};
-
-    return http_auth_check(&agent->auth,
-                           &what,
-                           http_request_header(request, "Authorization"),
-                           (int64_t)(clock_wall_ms() / 1000),
-                           err);
-}
-
 /* A place among those that wait for an answer, or -1. */
 static int
 free_place(const struct agent *agent)
@@ -58,24 +44,10 @@ change(struct agent *agent, const struct http_request *request, struct http_exch
     const struct api_view view = view_now(agent);
     struct api_answer answer = {0};
     struct event event;
-    struct err err = {0};
-    int rc = check_signature(agent, request, &err);
-    int place = -1;
+    const int place = free_place(agent);
 
-    if (rc == HA_OK && (place = free_place(agent)) < 0) {
-        rc = err_set(&err, HA_EBUSY, "too many requests wait for an answer");
-    }
-    if (rc != HA_OK) {
-        if (log_limit_passes(&agent->http_refused, uv_now(&agent->loop))) {
-            log_write(LOG_LEVEL_WARN,
-                      "http_refused",
-                      "%s %s from %s: %s",
-                      request->method_text,
-                      request->path,
-                      request->remote,
-                      err.text);
-        }
-        api_reply(rc, err.text, &answer);
+    if (place < 0) {
+        api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
     } else if (strcmp(request->path, "/hawser/plan") == 0) {
         api_plan(&view, request, &answer);
     } else if (api_parse_request(&view, request, &event, &answer)) {
@@ -102,7 +74,7 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     struct api_view view;
     struct api_answer answer = {0};
 
-    if (stream_on_request(agent, request, exchange)) {
+    if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange)) {
         return;
     }
     if (api_is_change(request)) {
@@ -133,15 +105,9 @@ agent_web_open(struct agent *agent, struct err *err)
                                        .on_request = on_request,
                                        .on_stream_closed = stream_on_closed,
                                        .on_log = on_log};
-    const int rc = http_auth_init(&agent->auth,
-                                  (const uint8_t *)secrets_used(&c->secrets, SECRET_CLUSTER)->bytes,
-                                  secrets_used(&c->secrets, SECRET_CLUSTER)->len,
-                                  (int64_t)(clock_wall_ms() / 1000));
 
-    if (rc != HA_OK) {
-        return err_set(err, rc, "cannot derive the key of the HTTP port's signatures");
-    }
     agent->streams.view = view_now;
+    access_open(agent);
     return http_open(&config, &agent->http, err);
 }
 

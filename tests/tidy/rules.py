@@ -39,6 +39,7 @@ ARROWS = {
     "tools": ["base/", "trust/", "tools/", "agent/core/gateway_plan.h", "agent/core/rules.h",
               "agent/pcp/pcp_facts.h",
               "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
+              "agent/net/address.h", "agent/net/http_access.h",
               "agent/net/secrets.h"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
@@ -52,7 +53,7 @@ OWNERS = {
     r"openssl/": ["trust/", "agent/net/", "agent/postgres/pg_scram.c", "agent/pcp/", "tools/",
                   "tests/"],
     r"jansson\.h": ["agent/net/", "tools/", "tests/"],
-    r"curl/": ["tools/"],
+    r"curl/": ["tools/client/"],
     r"llhttp\.h": ["agent/net/"],
     r"cmocka\.h": ["tests/"],
 }

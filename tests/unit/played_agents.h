@@ -2,7 +2,8 @@
  * played_agents.h - for tests of hactl: agents that are played by the real HTTP server on a thread,
  * and hactl in this process.
  *
- * They serve golden pages and check signatures. Included by the test's own source, after cmocka.h.
+ * They serve golden pages and check signatures, as agents of level 1 do: TLS and roles are tested on
+ * real agents, in tests/security. Included by the test's own source, after cmocka.h.
  */
 #ifndef HA_TESTS_PLAYED_AGENTS_H
 #define HA_TESTS_PLAYED_AGENTS_H
@@ -18,12 +19,11 @@
 
 #include "agent/net/http.h"
 #include "agent/net/http_auth.h"
-
-#define PLAYED_SECRET "7c1e95b04fd8a3629e0b5d17c4f8a26d"
 #include "tests/unit/golden.h"
 #include "tests/unit/http_anywhere.h"
 #include "tools/hactl/hactl.h"
 
+#define PLAYED_SECRET "7c1e95b04fd8a3629e0b5d17c4f8a26d"
 #define AGENTS 2
 #define ARGS_MAX 8
 
@@ -105,12 +105,14 @@ on_post(struct agent *agent, const struct http_request *request, struct http_exc
     const struct http_auth_request signed_request = {.method = request->method_text,
                                                      .target = request->target,
                                                      .body = request->body,
-                                                     .body_len = request->body_len};
+                                                     .body_len = request->body_len,
+                                                     .allows_level_1 = true};
+    const struct http_key *key;
     const char *header = http_request_header(request, "authorization");
     json_t *o;
     int status = agent->post_status;
 
-    if (http_auth_check(&auth, &signed_request, header, (int64_t)time(NULL), NULL) != HA_OK) {
+    if (http_auth_check(&auth, &signed_request, header, (int64_t)time(NULL), &key, NULL) != HA_OK) {
         agent->n_unsigned++;
         status = 401;
     } else {
@@ -141,6 +143,8 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     (void)pthread_mutex_lock(&mutex);
     if (request->method == HTTP_METHOD_POST) {
         on_post(agent, request, exchange);
+    } else if (strcmp(request->path, "/hawser/ca") == 0) {
+        http_answer(exchange, &(struct http_answer){.status = 404});
     } else if (agent->status == NULL) {
         http_answer(exchange, &nothing);
     } else if (strcmp(request->path, "/hawser/status") == 0) {
@@ -182,11 +186,9 @@ start(void **state)
 {
     (void)state;
     (void)signal(SIGPIPE, SIG_IGN);
-    if (http_auth_init(&auth,
-                       (const uint8_t *)PLAYED_SECRET,
-                       strlen(PLAYED_SECRET),
-                       (int64_t)time(NULL) - 1) != HA_OK ||
-        uv_loop_init(&loop) != 0 || uv_async_init(&loop, &stop, on_stop) != 0) {
+    http_auth_init(&auth, (int64_t)time(NULL) - 1);
+    http_keys_add(&auth.keys, HTTP_ROLE_LEVEL_1, PLAYED_SECRET, strlen(PLAYED_SECRET));
+    if (uv_loop_init(&loop) != 0 || uv_async_init(&loop, &stop, on_stop) != 0) {
         return -1;
     }
     for (size_t i = 0; i < AGENTS; i++) {

@@ -69,6 +69,7 @@ def the_previous_release_is_updated_and_rolled_back(run):
     """With a failover and a switchover after each node."""
     previous = build_previous()
     lab, w = cluster(run, program=previous)
+    lab.hactl_scheme = "http"
     hactl_does(lab, "level", "hold")
     for n in lab.nodes:
         update(lab, [n], lab.programs.old)

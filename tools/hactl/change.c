@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "tools/hactl/environment.h"
 #include "tools/hactl/render.h"
 #include "tools/hactl/stranger.h"
 #include "tools/hactl/verbs.h"
@@ -22,7 +21,7 @@ change_init(struct change *ch, struct context *c)
     ch->context = c;
     ch->begun_ms = client_now_ms();
     ch->until_ms = ch->begun_ms + (c->options.timeout_ms == 0 ? TIMEOUT_MS : c->options.timeout_ms);
-    if (environment_auth(&ch->auth, &err) != HA_OK) {
+    if (client_check_secret(&c->agents, &err) != HA_OK) {
         (void)fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
@@ -59,7 +58,7 @@ change_ask(struct change *ch, const char *path, const json_t *body, json_t **rep
         struct answer a;
         enum exit_status status = EXIT_UNREACHABLE;
 
-        client_post(agents->urls[i], path, body, &ch->auth, &a);
+        client_post(agents, i, path, body, &a);
         (void)snprintf(ch->text,
                        sizeof ch->text,
                        "%s: %s",
@@ -129,6 +128,9 @@ change_look(struct change *ch, struct answers *answers, bool is_patient)
     }
     if (best != NULL && picture_text(best, "cluster_id")[0] != 0) {
         return best;
+    }
+    if (best == NULL) {
+        (void)hactl_unreachable(ch->context, answers);
     }
     (void)snprintf(ch->text,
                    sizeof ch->text,
@@ -212,7 +214,6 @@ change_report(struct change *ch, enum exit_status status, const char *done)
                                                    : "not yet",
                       ch->text);
     }
-    http_auth_fini(&ch->auth);
     return status;
 }
 
@@ -422,7 +423,8 @@ change_speak_to(struct change *ch, const char *who, char address[64])
     if (port != 0) { /* it did not answer, or is none of those that were asked */
         (void)snprintf(url,
                        sizeof url,
-                       strchr(address, ':') == NULL ? "http://%s:%lld" : "http://[%s]:%lld",
+                       strchr(address, ':') == NULL ? "%s://%s:%lld" : "%s://[%s]:%lld",
+                       strncmp(c->agents.urls[0], "http://", 7) == 0 ? "http" : "https",
                        address,
                        port);
     }

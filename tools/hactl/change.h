@@ -4,12 +4,10 @@
 #ifndef HA_TOOLS_HACTL_CHANGE_H
 #define HA_TOOLS_HACTL_CHANGE_H
 
-#include "agent/net/http_auth.h"
 #include "tools/hactl/picture.h"
 
 struct change {
     struct context *context;
-    struct http_auth auth;
     int64_t begun_ms;
     int64_t until_ms;
     int64_t

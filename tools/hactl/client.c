@@ -1,25 +1,24 @@
 #include "tools/hactl/client.h"
 
-#include <curl/curl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <time.h>
 
-#include "agent/net/http_auth.h"
+#include "agent/net/http_access.h"
+#include "tools/hactl/environment.h"
+#include "tools/hactl/printable.h"
 
-#define BODY_MAX ((size_t)4 * 1024 * 1024)
-#define CONNECT_MS 1000L
 #define AFTER_LEADER_MS 300
+#define CLOCK_WARN_S 30
 
-struct transfer {
-    CURL *curl;
-    char url[HACTL_URL_MAX + 64];
-    char *body;
-    size_t len;
-    bool is_done;
-    char error[CURL_ERROR_SIZE];
+struct client {
+    struct secrets secrets;
+    struct err secrets_err; /* why they could not be read */
+    struct caller_config config;
+    struct caller *caller;
+    FILE *warnings;
+    bool has_warned_unverified;
+    bool has_warned_clock;
 };
 
 int64_t
@@ -37,178 +36,197 @@ client_sleep_ms(int64_t ms)
     (void)poll(NULL, 0, (int)ms);
 }
 
-static size_t
-on_body(char *data, size_t size, size_t n, void *user)
+/*
+ * The weakest of the given roles that is enough for a request. For one without a signature it is
+ * the strongest, because whoever has the same secret can prove a false CA.
+ */
+static enum http_role
+choose_role(const struct secrets *secrets, enum http_role needed)
 {
-    struct transfer *t = user;
-    char *grown;
+    enum http_role chosen = HTTP_ROLE_ANYONE;
 
-    if (t->len + size * n > BODY_MAX || (grown = realloc(t->body, t->len + size * n + 1)) == NULL) {
-        return 0;
-    }
-    t->body = grown;
-    memcpy(t->body + t->len, data, size * n);
-    t->len += size * n;
-    t->body[t->len] = 0;
-    return size * n;
-}
-
-static bool
-transfer_init(struct transfer *t, const char *url, const char *path, long timeout_ms)
-{
-    memset(t, 0, sizeof *t);
-    t->curl = curl_easy_init();
-    if (t->curl == NULL) {
-        return false;
-    }
-    (void)snprintf(t->url, sizeof t->url, "%s%s", url, path);
-    (void)curl_easy_setopt(t->curl, CURLOPT_URL, t->url);
-    /* A stack's HTTP_PROXY is not meant for the agents. */
-    (void)curl_easy_setopt(t->curl, CURLOPT_PROXY, "");
-    (void)curl_easy_setopt(t->curl, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(t->curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    (void)curl_easy_setopt(t->curl, CURLOPT_FOLLOWLOCATION, 0L);
-    (void)curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-    (void)curl_easy_setopt(t->curl, CURLOPT_TIMEOUT_MS, timeout_ms);
-    (void)curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, on_body);
-    (void)curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
-    (void)curl_easy_setopt(t->curl, CURLOPT_ERRORBUFFER, t->error);
-    (void)curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
-    return true;
-}
-
-static void
-transfer_finish(struct transfer *t, CURLcode code, struct answer *out)
-{
-    t->is_done = true;
-    if (code != CURLE_OK) {
-        (void)snprintf(out->error,
-                       sizeof out->error,
-                       "%.120s",
-                       t->error[0] != 0 ? t->error : curl_easy_strerror(code));
-        return;
-    }
-    (void)curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &out->status);
-    if (t->len > 0) {
-        out->json = json_loadb(t->body, t->len, JSON_REJECT_DUPLICATES, NULL);
-    }
-    if (out->json == NULL) {
-        (void)snprintf(out->error, sizeof out->error, "HTTP %ld without JSON", out->status);
-    }
-}
-
-static void
-transfer_fini(struct transfer *t)
-{
-    curl_easy_cleanup(t->curl);
-    free(t->body);
-}
-
-/* Takes what has ended; true when an answer among it knows a leader. */
-static bool
-collect(CURLM *multi, struct transfer *transfers, struct answers *out)
-{
-    bool is_leader_known = false;
-    CURLMsg *message;
-    int n_left;
-
-    while ((message = curl_multi_info_read(multi, &n_left)) != NULL) {
-        char *at = NULL;
-
-        if (message->msg != CURLMSG_DONE) {
-            continue;
+    for (enum http_role role = HTTP_ROLE_OBSERVER; role <= HTTP_ROLE_BREAKGLASS; role++) {
+        if (secrets->of[http_access_secret(role)].is_given &&
+            (needed == HTTP_ROLE_ANYONE || chosen < needed)) {
+            chosen = role;
         }
-        (void)curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &at);
-        for (size_t i = 0; i < out->n; i++) {
-            if (at == (char *)&transfers[i]) {
-                transfer_finish(&transfers[i], message->data.result, &out->at[i]);
-                is_leader_known |= json_is_string(json_object_get(out->at[i].json, "leader"));
+    }
+    const bool is_derived = secrets->of[http_access_secret(needed)].n > 0;
+    return chosen < needed && is_derived ? needed : chosen;
+}
+
+static void
+choose_keys(struct client *client, enum http_role needed)
+{
+    struct http_keys *keys = &client->config.keys;
+    const enum http_role role = choose_role(&client->secrets, needed);
+
+    keys->n = 0;
+    if (role != HTTP_ROLE_ANYONE) {
+        http_access_add_keys(keys, role, &client->secrets);
+    }
+    if (needed == HTTP_ROLE_ANYONE) {
+        http_access_add_keys(keys, HTTP_ROLE_ANYONE, &client->secrets);
+    } else {
+        http_access_add_keys(keys, HTTP_ROLE_LEVEL_1, &client->secrets);
+    }
+}
+
+int
+client_open(struct agents *agents, FILE *warnings, struct err *err)
+{
+    struct client *client = calloc(1, sizeof *client);
+
+    REQUIRE(client != NULL, "there is memory");
+    agents->client = client;
+    client->warnings = warnings;
+    client->config.allows_unverified = true;
+    client->caller = caller_open(&client->config);
+    if (environment_secrets(&client->secrets, &client->secrets_err) == HA_OK) {
+        client->secrets_err.code = HA_OK;
+    }
+    return environment_tls(&client->secrets, &client->config, err);
+}
+
+void
+client_close(struct agents *agents)
+{
+    caller_close(agents->client->caller);
+    key_wipe(agents->client, sizeof *agents->client);
+    free(agents->client);
+    agents->client = NULL;
+}
+
+int
+client_check_secret(const struct agents *agents, struct err *err)
+{
+    struct client *client = agents->client;
+
+    if (client->secrets_err.code != HA_OK) {
+        *err = client->secrets_err;
+        return err->code;
+    }
+    if (choose_role(&client->secrets, HTTP_ROLE_OBSERVER) != HTTP_ROLE_ANYONE) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "a request must be signed: HA_OBSERVER_SECRET_FILE (to read), "
+                   "HA_OPERATOR_SECRET_FILE (to change) or HA_BREAKGLASS_SECRET_FILE (to recover) "
+                   "must name the file that the agents have; where they have none, "
+                   "HA_CLUSTER_SECRET_FILE or POSTGRES_PASSWORD_FILE");
+}
+
+/* Who writes http:// knows that nothing is verified. */
+static void
+warn(struct client *client, const char *url, const struct call_result *result)
+{
+    if (result->status != 0 && !result->is_verified && strncmp(url, "https://", 8) == 0 &&
+        !client->has_warned_unverified) {
+        client->has_warned_unverified = true;
+        (void)fprintf(client->warnings,
+                      "hactl: warning: the agents are not verified: %s\n",
+                      client->secrets_err.code != HA_OK
+                          ? client->secrets_err.text
+                          : "set HA_TLS_CA_FILE or HA_OBSERVER_SECRET_FILE");
+    }
+    if (llabs(result->clock_ahead_s) > CLOCK_WARN_S && !client->has_warned_clock) {
+        client->has_warned_clock = true;
+        (void)fprintf(client->warnings,
+                      "hactl: warning: this clock is %lld s %s that of %s: synchronize the clocks "
+                      "(NTP); requests are signed with the agent's time\n",
+                      llabs(result->clock_ahead_s),
+                      result->clock_ahead_s > 0 ? "ahead of" : "behind",
+                      url);
+    }
+}
+
+/* Ends the call. */
+static void
+take(struct client *client, const char *url, struct call *call, struct answer *out)
+{
+    const struct call_result *result = call_result(call);
+
+    *out = (struct answer){.url = url, .client = client, .error = "no answer in time"};
+    if (result != NULL) {
+        const json_t *ca = json_object_get(result->json, "ca");
+
+        out->status = result->is_key_unknown ? 401 : result->status;
+        out->json = printable_copy(result->json);
+        out->cas = json_is_string(ca)
+                       ? trust_certs_parse(json_string_value(ca), json_string_length(ca))
+                       : NULL;
+        memcpy(out->error, result->error, sizeof out->error);
+        warn(client, url, result);
+    }
+    call_end(call);
+}
+
+static void
+wait_for_all(struct client *client, struct call *const calls[], size_t n)
+{
+    int64_t until_ms = client_now_ms() + CLIENT_ASK_MS;
+
+    for (;;) {
+        const int64_t now_ms = client_now_ms();
+        size_t n_running = 0;
+
+        for (size_t i = 0; i < n; i++) {
+            const struct call_result *result = call_result(calls[i]);
+
+            n_running += result == NULL;
+            if (result != NULL && json_is_string(json_object_get(result->json, "leader")) &&
+                now_ms + AFTER_LEADER_MS < until_ms) {
+                until_ms = now_ms + AFTER_LEADER_MS;
             }
         }
+        if (n_running == 0 || now_ms >= until_ms) {
+            return;
+        }
+        (void)caller_poll(client->caller, NULL, 0, (int)(until_ms - now_ms));
     }
-    return is_leader_known;
 }
 
 void
 client_ask_all(const struct agents *agents, const char *path, struct answers *out)
 {
-    struct transfer *transfers = calloc(HACTL_AGENTS_MAX, sizeof *transfers);
-    CURLM *multi = curl_multi_init();
-    int64_t until = client_now_ms() + CLIENT_ASK_MS;
-    int n_running = 1;
+    const enum http_role needed = http_access_role(path, false);
+    struct call *calls[HACTL_AGENTS_MAX];
+    const size_t n = agents->n;
 
-    REQUIRE(transfers != NULL && multi != NULL, "there is memory");
-    memset(out, 0, sizeof *out);
-    out->n = agents->n;
-    for (size_t i = 0; i < agents->n; i++) {
-        out->at[i].url = agents->urls[i];
-        REQUIRE(transfer_init(&transfers[i], agents->urls[i], path, CLIENT_ASK_MS),
-                "curl has memory");
-        (void)curl_multi_add_handle(multi, transfers[i].curl);
-    }
-    while (n_running > 0 && client_now_ms() < until) {
-        if (curl_multi_perform(multi, &n_running) != CURLM_OK) {
-            break;
-        }
-        if (collect(multi, transfers, out) && client_now_ms() + AFTER_LEADER_MS < until) {
-            until = client_now_ms() + AFTER_LEADER_MS;
-        }
-        if (n_running > 0) {
-            (void)curl_multi_poll(multi, NULL, 0, 50, NULL);
-        }
-    }
-    (void)collect(multi, transfers, out);
-    for (size_t i = 0; i < agents->n; i++) {
-        if (!transfers[i].is_done) {
-            (void)snprintf(out->at[i].error, sizeof out->at[i].error, "no answer in time");
-        }
-        (void)curl_multi_remove_handle(multi, transfers[i].curl);
-        transfer_fini(&transfers[i]);
-    }
-    (void)curl_multi_cleanup(multi);
-    free(transfers);
-}
+    choose_keys(agents->client, needed);
+    for (size_t i = 0; i < n; i++) {
+        const struct call_request request = {.url = agents->urls[i],
+                                             .target =
+                                                 strcmp(path, "/hawser/ca") == 0 ? NULL : path,
+                                             .is_signed = needed != HTTP_ROLE_ANYONE,
+                                             .timeout_ms = CLIENT_ASK_MS};
 
-/* The header that signs a request; "" when it cannot be made. */
-static void
-sign(const struct http_auth *auth, const char *path, const char *body, char *out, size_t size)
-{
-    const struct http_auth_request request = {
-        .method = "POST", .target = path, .body = body, .body_len = strlen(body)};
-    char value[HTTP_AUTH_HEADER_MAX];
-    uint8_t nonce[HTTP_AUTH_NONCE_BYTES];
-
-    out[0] = 0;
-    if (getrandom(nonce, sizeof nonce, 0) == (ssize_t)sizeof nonce &&
-        http_auth_sign(auth, &request, (int64_t)time(NULL), nonce, value) == HA_OK) {
-        (void)snprintf(out, size, "Authorization: %s", value);
+        calls[i] = call_start(agents->client->caller, &request);
+    }
+    wait_for_all(agents->client, calls, n);
+    out->n = n;
+    for (size_t i = 0; i < n; i++) {
+        take(agents->client, agents->urls[i], calls[i], &out->at[i]);
     }
 }
 
 void
-client_post(const char *url,
-            const char *path,
-            const json_t *body,
-            const struct http_auth *auth,
-            struct answer *out)
+client_post(
+    const struct agents *agents, size_t i, const char *path, const json_t *body, struct answer *out)
 {
-    struct curl_slist *headers = NULL;
-    struct transfer t;
-    char header[HTTP_AUTH_HEADER_MAX + 32];
     char *text = body == NULL ? strdup("{}") : json_dumps(body, JSON_COMPACT);
+    const struct call_request request = {.url = agents->urls[i],
+                                         .target = path,
+                                         .body = text,
+                                         .is_signed = true,
+                                         .timeout_ms = CLIENT_POST_MS};
 
-    memset(out, 0, sizeof *out);
-    out->url = url;
-    REQUIRE(text != NULL && transfer_init(&t, url, path, CLIENT_POST_MS), "there is memory");
-    sign(auth, path, text, header, sizeof header);
-    headers = curl_slist_append(headers, header);
-    headers = curl_slist_append(headers, "Content-Type: application/json");
-    headers = curl_slist_append(headers, "Expect:");
-    (void)curl_easy_setopt(t.curl, CURLOPT_HTTPHEADER, headers);
-    (void)curl_easy_setopt(t.curl, CURLOPT_POSTFIELDS, text);
-    transfer_finish(&t, curl_easy_perform(t.curl), out);
-    transfer_fini(&t);
-    curl_slist_free_all(headers);
+    REQUIRE(text != NULL, "there is memory");
+    choose_keys(agents->client, http_access_role(path, true));
+    struct call *call = call_start(agents->client->caller, &request);
+    (void)call_wait(call);
+    take(agents->client, agents->urls[i], call, out);
     free(text);
 }
 
@@ -216,7 +234,9 @@ void
 answer_free(struct answer *answer)
 {
     json_decref(answer->json);
+    sk_X509_pop_free(answer->cas, X509_free);
     answer->json = NULL;
+    answer->cas = NULL;
 }
 
 void

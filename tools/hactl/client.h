@@ -7,24 +7,33 @@
 #ifndef HA_TOOLS_CLIENT_H
 #define HA_TOOLS_CLIENT_H
 
+#include "tools/client/call.h"
 #include "tools/hactl/hactl.h"
+#include "trust/files.h"
 
-#define CLIENT_ASK_MS 2000   /* what an agent may take to answer a question */
+#define CLIENT_ASK_MS 3000   /* what an agent may take to answer a question */
 #define CLIENT_POST_MS 15000 /* and a request: the cluster has to agree */
-
-struct http_auth;
 
 struct answer {
     const char *url;
-    long status;     /* of HTTP; 0 = none came */
-    json_t *json;    /* or NULL */
-    char error[128]; /* why none came */
+    long status;                /* of HTTP; 0 = none came */
+    json_t *json;               /* or NULL; its texts are printable */
+    STACK_OF(X509) * cas;       /* of /hawser/ca, or NULL */
+    char error[CALL_ERROR_MAX]; /* why none came */
+    struct client *client;      /* to ask the same agent again */
 };
 
 struct answers {
     size_t n;
     struct answer at[HACTL_AGENTS_MAX];
 };
+
+/* Sets agents->client, with the environment's secrets. It is to be closed after a failure, too. */
+int client_open(struct agents *agents, FILE *warnings, struct err *err) HA_MUST_CHECK;
+void client_close(struct agents *agents);
+
+/* Fails where there is no secret to sign with. */
+int client_check_secret(const struct agents *agents, struct err *err) HA_MUST_CHECK;
 
 int64_t client_now_ms(void);
 void client_sleep_ms(int64_t ms);
@@ -35,11 +44,11 @@ void client_sleep_ms(int64_t ms);
  */
 void client_ask_all(const struct agents *agents, const char *path, struct answers *out);
 
-/* Signed POST to one agent. `body` may be NULL. */
-void client_post(const char *url,
+/* Signed POST to agent `i`. `body` may be NULL. */
+void client_post(const struct agents *agents,
+                 size_t i,
                  const char *path,
                  const json_t *body,
-                 const struct http_auth *auth,
                  struct answer *out);
 
 /* Tells what each said instead of an answer; show.c. */

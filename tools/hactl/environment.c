@@ -3,13 +3,15 @@
  */
 #include "tools/hactl/environment.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/net/http_auth.h"
 #include "agent/net/secrets.h"
+#include "tools/client/call.h"
 #include "tools/hactl/advice.h"
+#include "trust/files.h"
 
 #define DEFAULT_PORT "8008"
 #define SEPARATORS ", \t\r\n"
@@ -23,7 +25,7 @@ get(const char *name)
     return value == NULL || value[0] == 0 ? NULL : value;
 }
 
-/* Adds http://host:port once; a word that is a URL already keeps what it says. */
+/* Adds https://host:port once; a word that is a URL already keeps what it says. */
 static int
 add_agent(struct agents *out, const char *word, const char *port, struct err *err)
 {
@@ -35,11 +37,11 @@ add_agent(struct agents *out, const char *word, const char *port, struct err *er
     if (is_url) {
         len = snprintf(url, sizeof url, "%s", word);
     } else if (colon != NULL && strchr(colon + 1, ':') != NULL && word[0] != '[') {
-        len = snprintf(url, sizeof url, "http://[%s]:%s", word, port); /* a bare IPv6 address */
+        len = snprintf(url, sizeof url, "https://[%s]:%s", word, port); /* a bare IPv6 address */
     } else if (colon != NULL && (word[0] != '[' || strstr(word, "]:") != NULL)) {
-        len = snprintf(url, sizeof url, "http://%s", word); /* host:port */
+        len = snprintf(url, sizeof url, "https://%s", word); /* host:port */
     } else {
-        len = snprintf(url, sizeof url, "http://%s:%s", word, port);
+        len = snprintf(url, sizeof url, "https://%s:%s", word, port);
     }
     if (len < 0 || (size_t)len >= sizeof url) {
         return err_set(err, HA_EINVAL, "%.60s...: too long for an agent's URL", word);
@@ -132,21 +134,57 @@ environment_words(struct advice_words *out)
 }
 
 int
-environment_auth(struct http_auth *auth, struct err *err)
+environment_secrets(struct secrets *out, struct err *err)
 {
-    struct secrets secrets;
-    const struct secret_text *secret = secrets_used(&secrets, SECRET_CLUSTER);
-    int rc = secrets_read(&secrets, SECRET_BIT(SECRET_CLUSTER), getenv, err);
+    const unsigned wanted = SECRET_BIT(SECRET_CLUSTER) | SECRET_BIT(SECRET_OBSERVER) |
+                            SECRET_BIT(SECRET_OPERATOR) | SECRET_BIT(SECRET_BREAKGLASS);
 
-    if (rc == HA_OK && secret->len == 0) {
-        rc = err_set(err,
-                     HA_EINVAL,
-                     "a request must be signed: HA_CLUSTER_SECRET_FILE or "
-                     "POSTGRES_PASSWORD_FILE must name the file that the agents have");
+    return secrets_read(out, wanted, getenv, err);
+}
+
+/* libcurl judges what is in them. */
+static int
+check_client_files(struct err *err)
+{
+    static const char *const names[] = {"HA_TLS_CERT_FILE", "HA_TLS_KEY_FILE"};
+
+    for (size_t i = 0; i < HA_COUNT_OF(names); i++) {
+        const char *path = get(names[i]);
+
+        if (path != NULL && access(path, R_OK) != 0) {
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s=%s: %s; allowed: a PEM file that can be read",
+                           names[i],
+                           path,
+                           strerror(errno));
+        }
     }
-    if (rc == HA_OK) {
-        rc = http_auth_init(auth, (const uint8_t *)secret->bytes, secret->len, 0);
+    if (get(names[0]) == NULL && get(names[1]) != NULL) {
+        return err_set(err, HA_EINVAL, "%s is set, but %s is not; set both", names[1], names[0]);
     }
-    secrets_wipe(&secrets);
-    return rc;
+    return HA_OK;
+}
+
+int
+environment_tls(const struct secrets *secrets, struct caller_config *out, struct err *err)
+{
+    out->ca_file = get("HA_TLS_CA_FILE");
+    out->cert_file = get("HA_TLS_CERT_FILE");
+    out->key_file = get("HA_TLS_KEY_FILE");
+    /* In a member's environment the file alone has the CAs of clients, not that of the agents. */
+    if (out->cert_file == NULL && get("PRIMARY_IP") != NULL && secrets->of[SECRET_CLUSTER].n > 0) {
+        out->ca_file = NULL;
+    }
+    if (out->ca_file != NULL) {
+        const struct trust_files files = {
+            .prefix = "HA_TLS", .ca = out->ca_file, .cert = "", .key = ""};
+        struct trust_material material;
+
+        if (trust_files_load(&files, time(NULL), &material, err) != HA_OK) {
+            return HA_EINVAL;
+        }
+        trust_material_free(&material);
+    }
+    return check_client_files(err);
 }

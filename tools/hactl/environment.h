@@ -7,7 +7,8 @@
 #include "tools/hactl/hactl.h"
 
 struct advice_words;
-struct http_auth;
+struct caller_config;
+struct secrets;
 
 /* The agents to ask: --url, else HA_URL, else the members that the environment lists. */
 int environment_agents(const char *url, struct agents *out, struct err *err) HA_MUST_CHECK;
@@ -17,7 +18,12 @@ const char *environment_database(void);
 /* HACTL_AS and HACTL_START: what whoever calls hactl types in the place of both. */
 void environment_words(struct advice_words *out);
 
-/* The key that signs requests, from HA_CLUSTER_SECRET or POSTGRES_PASSWORD (or their _FILE). */
-int environment_auth(struct http_auth *auth, struct err *err) HA_MUST_CHECK;
+/* Those of the roles that hactl can have, and the cluster secret; none of them has to be there. */
+int environment_secrets(struct secrets *out, struct err *err) HA_MUST_CHECK;
+
+/* HA_TLS_CA_FILE, HA_TLS_CERT_FILE and HA_TLS_KEY_FILE. */
+int environment_tls(const struct secrets *secrets,
+                    struct caller_config *out,
+                    struct err *err) HA_MUST_CHECK;
 
 #endif

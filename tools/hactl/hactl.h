@@ -52,7 +52,8 @@ struct options {
 
 struct agents {
     size_t n;
-    char urls[HACTL_AGENTS_MAX][HACTL_URL_MAX]; /* http://host:port */
+    char urls[HACTL_AGENTS_MAX][HACTL_URL_MAX]; /* https://host:port */
+    struct client *client;                      /* client.h */
 };
 
 struct context {

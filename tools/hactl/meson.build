@@ -1,5 +1,3 @@
-curl = dependency('libcurl')
-
 hactl_lib = static_library('hactl',
   'advice.c',
   'args.c',
@@ -11,13 +9,14 @@ hactl_lib = static_library('hactl',
   'level.c',
   'picture.c',
   'plan.c',
+  'printable.c',
   'render.c',
   'run.c',
   'show.c',
   'stranger.c',
   'table.c',
   include_directories: root_inc,
-  dependencies: [net_auth_dep, jansson, curl])
+  dependencies: client_dep)
 hactl_dep = declare_dependency(link_with: hactl_lib, include_directories: root_inc,
-  dependencies: [net_auth_dep, jansson, curl])
+  dependencies: client_dep)
 hactl_exe = executable('hactl', 'main.c', dependencies: hactl_dep, install: true)

@@ -80,6 +80,5 @@ verb_plan(struct context *c)
     }
     status = picture_word(plan, "waits")[0] == 0 ? EXIT_YES : EXIT_NO;
     json_decref(plan);
-    http_auth_fini(&ch.auth);
     return status;
 }

@@ -1,10 +1,10 @@
 /*
  * One command line, from its words to its exit status.
  */
-#include <curl/curl.h>
 #include <string.h>
 
 #include "tools/hactl/args.h"
+#include "tools/hactl/client.h"
 #include "tools/hactl/environment.h"
 #include "tools/hactl/hactl.h"
 
@@ -35,12 +35,13 @@ hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
         (void)fprintf(c.err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
-    if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-        (void)fprintf(c.err, "hactl: libcurl does not start\n");
-        return EXIT_UNREACHABLE;
-    }
     c.has_color = environment_wants_color(c.options.color, c.out);
-    status = args_verb(c.options.verb)->run(&c);
-    curl_global_cleanup();
+    if (client_open(&c.agents, c.err, &err) == HA_OK) {
+        status = args_verb(c.options.verb)->run(&c);
+    } else {
+        (void)fprintf(c.err, "hactl: %s\n", err.text);
+        status = EXIT_USAGE;
+    }
+    client_close(&c.agents);
     return status;
 }

@@ -43,7 +43,8 @@ hactl_unreachable(const struct context *c, const struct answers *answers)
         const struct answer *a = &answers->at[i];
 
         (void)fprintf(c->err, "hactl: %s: %s\n", a->url, reason(c, a));
-        status = stranger_knows_not(a) ? EXIT_REFUSED : status;
+        status =
+            stranger_knows_not(a) || a->status == 401 || a->status == 403 ? EXIT_REFUSED : status;
     }
     return status;
 }

@@ -6,12 +6,12 @@
 
 /* As the agent says; "?" when it does not. */
 static void
-ask_version(const char *url, char out[VERSION_MAX])
+ask_version(const struct answer *answer, char out[VERSION_MAX])
 {
-    struct agents one = {.n = 1};
+    struct agents one = {.n = 1, .client = answer->client};
     struct answers answers;
 
-    (void)snprintf(one.urls[0], sizeof one.urls[0], "%s", url);
+    (void)snprintf(one.urls[0], sizeof one.urls[0], "%s", answer->url);
     client_ask_all(&one, "/hawser/status", &answers);
     (void)snprintf(out, VERSION_MAX, "%.31s", picture_word(answers.at[0].json, "agent.version"));
     answers_free(&answers);
@@ -30,7 +30,7 @@ stranger_say(const struct answer *answer, const char *verb, char *out, size_t si
     char version[VERSION_MAX];
 
     if (stranger_knows_not(answer)) {
-        ask_version(answer->url, version);
+        ask_version(answer, version);
         (void)snprintf(out,
                        size,
                        "the agent has version %s and does not know what `hactl %s` of version %s "

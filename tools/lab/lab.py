@@ -386,6 +386,7 @@ class Lab:
         build = build or os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
         self.haagent = f"{build}/agent/shell/haagent"
         self.hactl_path = f"{build}/tools/hactl/hactl"
+        self.hactl_scheme = "http"  # agents of level 1 need "http"
         self.writer_path = f"{build}/tests/lib/writer"
         self.popen = []
         self.nodes = [Node(self, i + 1) for i in range(nodes + witnesses)]
@@ -510,7 +511,7 @@ class Lab:
             n.start()
 
     def hactl(self, *args, check=False, seconds=60):
-        urls = ",".join(f"http://{n.ip}:8008" for n in self.nodes)
+        urls = ",".join(f"{self.hactl_scheme}://{n.ip}:8008" for n in self.nodes)
         return self.client(self.hactl_path, "--url", urls, *args, check=check,
                            timeout=seconds + 30,
                            env={**os.environ,

@@ -1,0 +1,19 @@
+/*
+ * access.h - the one check that each HTTP request passes: is it signed as its path demands?
+ */
+#ifndef HA_SHELL_ACCESS_H
+#define HA_SHELL_ACCESS_H
+
+#include "agent/shell/agent.h"
+
+void access_open(struct agent *agent);
+
+/* The secrets have changed. */
+void access_rekey(struct agent *agent);
+
+/* False: the request has been answered, with a refusal or with /hawser/ca. */
+bool access_admit(struct agent *agent,
+                  const struct http_request *request,
+                  struct http_exchange *exchange);
+
+#endif
