@@ -4,10 +4,10 @@
 # STACK_LEVEL stands for what the files here name: services, volumes, secrets, labels. Each service has
 # it in the label hawser.stack; it is raised when a name gets another meaning. A stack of a higher level is
 # left alone. What these files do not know is never removed: deploy/hawser does not use `--prune`.
-# deploy/hawser has `here`, `env_file`, `die`, `say`, `contains` and `has_secret`.
+# deploy/hawser has `here`, `env_file`, `die`, `say` and `contains`.
 # shellcheck disable=SC2154
 
-STACK_LEVEL=1
+STACK_LEVEL=2
 
 # Without an answer of Docker nothing is deployed: what is not known of data, secrets and versions must
 # not be taken for "there are none".
@@ -41,36 +41,6 @@ refuse_newer_stack() {
 services_known() {
     awk 'FNR == 1 {on = 0} /^[a-z]/ {on = /^services:/} on && /^  [a-z_]+:$/ {print substr($1, 1, length($1) - 1)}' \
         "$here"/*.yml
-}
-
-# The secret that the databases have as the file /run/secrets/$1; nothing when there is no such stack.
-secret_there() {
-    ask_service "${STACK}_database" \
-        '{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}{{if .File}}{{.File.Name}} {{.SecretName}}{{println}}{{end}}{{end}}' |
-        awk -v file="$1" '$1 == file {print $2}'
-}
-
-# "FILE VARIABLE" of each secret that the databases cannot do without.
-secrets_needed() {
-    echo "superadmin_pass SUPERADMIN_PASS_SECRET
-replication_pass REPLICATION_PASS_SECRET
-ha_secret CLUSTER_SECRET"
-}
-
-# A new random secret beside members that have the old one would cut them off from each other.
-check_secrets_there() {
-    local file variable used
-    while read -r file variable; do
-        used=$(secret_there "$file") || no_answer
-        if [ -z "$used" ] || [ "$used" = "${!variable}" ]; then
-            continue
-        elif has_secret "${!variable}"; then
-            say "note: $variable: ${STACK}_database gets the secret ${!variable} instead of $used"
-        else
-            fault "$variable=${!variable}: no such secret, and the stack $STACK runs with $used; allowed:" \
-                "$variable=$used in $env_file, or a new secret of that name with the value that is meant"
-        fi
-    done < <(secrets_needed)
 }
 
 # Data that are in another volume would be gone for the new tasks.

@@ -15,18 +15,18 @@ services:
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
-      HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
+      HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:
-      - {source: ha_secret, target: ha_secret, mode: 0400}
+      - {source: operator_secret, target: operator_secret, mode: 0400}
     healthcheck: {disable: true}
     deploy:
       mode: global-job
       # By this deploy/hawser recognizes an unchanged declaration.
-      labels: {hawser.words: "${DECLARE_SUM:-}", hawser.stack: "1"}
+      labels: {hawser.words: "${DECLARE_SUM:-}", hawser.stack: "2"}
       placement:
         constraints: ["node.labels.database != false"]
       restart_policy: {condition: on-failure, delay: 5s, max_attempts: 5}
 
 secrets:
-  ha_secret: {external: true, name: "${CLUSTER_SECRET:?deploy/hawser sets it}"}
+  operator_secret: {external: true, name: "${OPERATOR_SECRET:?deploy/hawser sets it}"}

@@ -17,7 +17,7 @@ services:
       - {target: 5000, published: "${HAPROXY_WRITE_PORT:-5000}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
       - {target: 5001, published: "${HAPROXY_READ_PORT:-5001}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
     deploy:
-      labels: {hawser.stack: "1"}
+      labels: {hawser.stack: "2"}
       restart_policy: {condition: any, delay: 2s}
       update_config: {parallelism: 1, order: stop-first, delay: 5s, failure_action: pause}
 

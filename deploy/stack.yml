@@ -16,7 +16,6 @@ x-members: &members
   HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
   POSTGRES_USER: ${POSTGRES_USER:-postgres}
   POSTGRES_DB: ${POSTGRES_DB:-}
-  POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
   TZ: ${TZ:-Etc/UTC}
 
 services:
@@ -26,7 +25,14 @@ services:
     environment:
       <<: *members
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
+      POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
       HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
+      HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
+      HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
+      HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
+      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
+      HA_LEGACY_SECRETS: ${HA_LEGACY_SECRETS:-}
+      PCP_PASSWORD_FILE: /run/secrets/pcp_pass
       REPLICATION_USER: ${REPLICATION_USER:-repuser}
       REPLICATION_PASSWORD_FILE: /run/secrets/replication_pass
       POSTGRES_INITDB_ARGS: ${POSTGRES_INITDB_ARGS:-}
@@ -63,6 +69,11 @@ services:
       - {source: superadmin_pass, target: superadmin_pass, mode: 0400}
       - {source: replication_pass, target: replication_pass, mode: 0400}
       - {source: ha_secret, target: ha_secret, mode: 0400}
+      - {source: observer_secret, target: observer_secret, mode: 0400}
+      - {source: operator_secret, target: operator_secret, mode: 0400}
+      - {source: breakglass_secret, target: breakglass_secret, mode: 0400}
+      - {source: pooler_secret, target: pooler_secret, mode: 0400}
+      - {source: pcp_pass, target: pcp_pass, mode: 0400}
     # All that the agent may do beyond its user's rights: it gives files to PostgreSQL's user, reads
     # and changes that user's files, starts programs as that user and ends them. The tests and ./demo
     # read the list here, and run agents with exactly these.
@@ -88,7 +99,7 @@ services:
     stop_grace_period: 120s
     deploy: &one_by_one
       mode: global
-      labels: &level {hawser.stack: "1"} # deploy/before.sh
+      labels: &level {hawser.stack: "2"} # deploy/before.sh
       placement:
         constraints: ["node.labels.database != false"]
       # PostgreSQL that was stopped cleanly exits 0, and must come back all the same.
@@ -108,8 +119,11 @@ services:
       PGPOOL_PORT: ${PGPOOL_PORT:-9999}
       PGPOOL_NUM_INIT_CHILDREN: ${PGPOOL_NUM_INIT_CHILDREN:-32}
       PGPOOL_MAX_POOL: ${PGPOOL_MAX_POOL:-4}
+      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
+      PCP_PASSWORD_FILE: /run/secrets/pcp_pass
     secrets:
-      - {source: superadmin_pass, target: superadmin_pass, mode: 0400}
+      - {source: pooler_secret, target: pooler_secret, mode: 0400}
+      - {source: pcp_pass, target: pcp_pass, mode: 0400}
     ports:
       - {target: "${PGPOOL_PORT:-9999}", published: "${PGPOOL_PORT:-9999}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
     # A server whose packets are dropped must not hold Pgpool up; see docs/gateway.md.
@@ -130,8 +144,13 @@ volumes:
   database:
 
 # External, so that `docker stack rm` keeps them: docs/deploying.md says how they are made, and
-# docs/operating.md how a new password is rolled out under a new name.
+# docs/secrets.md how they are rotated.
 secrets:
   superadmin_pass: {external: true, name: "${SUPERADMIN_PASS_SECRET:?deploy/hawser sets it}"}
   replication_pass: {external: true, name: "${REPLICATION_PASS_SECRET:?deploy/hawser sets it}"}
   ha_secret: {external: true, name: "${CLUSTER_SECRET:?deploy/hawser sets it}"}
+  observer_secret: {external: true, name: "${OBSERVER_SECRET:?deploy/hawser sets it}"}
+  operator_secret: {external: true, name: "${OPERATOR_SECRET:?deploy/hawser sets it}"}
+  breakglass_secret: {external: true, name: "${BREAKGLASS_SECRET:?deploy/hawser sets it}"}
+  pooler_secret: {external: true, name: "${POOLER_SECRET:?deploy/hawser sets it}"}
+  pcp_pass: {external: true, name: "${PCP_PASS_SECRET:?deploy/hawser sets it}"}

@@ -35,12 +35,17 @@ why_not() {
         echo "the password is a Docker secret; allowed: its name in SUPERADMIN_PASS_SECRET" ;;
     REPLICATION_PASSWORD | REPLICATION_PASSWORD_FILE)
         echo "the password is a Docker secret; allowed: its name in REPLICATION_PASS_SECRET" ;;
-    HA_CLUSTER_SECRET | HA_CLUSTER_SECRET_FILE)
-        echo "it is a Docker secret; allowed: its name in CLUSTER_SECRET" ;;
+    HA_*_SECRET | HA_*_SECRET_FILE)
+        set -- "${1%_FILE}"
+        echo "it is a Docker secret; allowed: its name in ${1#HA_}" ;;
+    PCP_PASSWORD | PCP_PASSWORD_FILE)
+        echo "the password is a Docker secret; allowed: its name in PCP_PASS_SECRET" ;;
+    *_OTHER_FILE) echo "deploy/hawser rotate provides the second generation" ;;
+    HA_CORE_DUMPS) echo "a core dump would contain secrets" ;;
     PGPOOL_USERS_FILE)
         echo "the roles are a Docker secret; allowed: its name in GATEWAY_USERS" ;;
-    PCP_USER | PCP_PASSWORD | PCP_PASSWORD_FILE | PGPOOL_PCP_PORT)
-        echo "the stack's agents log in to the gateways as the superuser, on port 9898" ;;
+    PCP_USER | PGPOOL_PCP_PORT)
+        echo "the stack's agents log in to the gateways under the superuser's name, on port 9898" ;;
     POSTGRES_HOST_AUTH_METHOD) echo "clients always use SCRAM passwords" ;;
     POSTGRES_INITDB_WALDIR) echo "the WAL is always in the data directory" ;;
     HA_FENCE) echo "the fence is always on: without it two primaries could accept writes" ;;

@@ -16,6 +16,11 @@ services:
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
+      HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
+      HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
+      HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
+      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
+      HA_LEGACY_SECRETS: ${HA_LEGACY_SECRETS:-}
       HA_FAILOVER: ${HA_FAILOVER:-declared}
       HA_LEASE_MS: ${HA_LEASE_MS:-2000}
       HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
@@ -29,6 +34,10 @@ services:
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:
       - {source: ha_secret, target: ha_secret, mode: 0400}
+      - {source: observer_secret, target: observer_secret, mode: 0400}
+      - {source: operator_secret, target: operator_secret, mode: 0400}
+      - {source: breakglass_secret, target: breakglass_secret, mode: 0400}
+      - {source: pooler_secret, target: pooler_secret, mode: 0400}
     # Its volume belongs to PostgreSQL's user, and nothing else is to be done here.
     cap_drop: [ALL]
     cap_add: [DAC_OVERRIDE]
@@ -40,7 +49,7 @@ services:
     stop_grace_period: 30s
     deploy:
       mode: global
-      labels: {hawser.stack: "1"}
+      labels: {hawser.stack: "2"}
       placement:
         constraints: ["node.labels.witness == true"]
       restart_policy: {condition: any, delay: 2s}

@@ -1,0 +1,140 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: which Docker secrets the stack gets, and making those that are missing.
+#
+# A Docker secret cannot change, so each generation has a name: NAME, NAME.2, NAME.3. hawser.env only
+# knows NAME. The databases' service says which generation is in force, so a deployment from any copy
+# of hawser.env neither undoes a rotation nor disturbs one that is half done.
+# shellcheck disable=SC2154
+
+# The purpose; the file in /run/secrets; the variable with the Docker secret's name; the agent's variable.
+SECRET_TABLE='superuser superadmin_pass SUPERADMIN_PASS_SECRET POSTGRES_PASSWORD
+replication replication_pass REPLICATION_PASS_SECRET REPLICATION_PASSWORD
+cluster ha_secret CLUSTER_SECRET HA_CLUSTER_SECRET
+observer observer_secret OBSERVER_SECRET HA_OBSERVER_SECRET
+operator operator_secret OPERATOR_SECRET HA_OPERATOR_SECRET
+breakglass breakglass_secret BREAKGLASS_SECRET HA_BREAKGLASS_SECRET
+pooler pooler_secret POOLER_SECRET HA_POOLER_SECRET
+pcp pcp_pass PCP_PASS_SECRET PCP_PASSWORD'
+declare -A first_name_of=() other_of=() # by file: the name in hawser.env; the second generation
+
+secret_names() {
+    local file variable
+    while read -r _ file variable _; do
+        first_name_of[$file]=${!variable:-${STACK}_$file}
+        export "$variable=${first_name_of[$file]}"
+        [[ ${!variable} =~ ^[A-Za-z0-9][A-Za-z0-9_.-]*$ ]] ||
+            fault "$variable: not the name of a Docker secret; allowed: letters, digits, _, . and -"
+    done <<<"$SECRET_TABLE"
+}
+
+has_secret() { docker secret inspect "$1" >/dev/null 2>&1; }
+
+# Random, and never in an argument or a file.
+create_secret() {
+    head -c 24 /dev/urandom | od -An -tx1 | tr -d ' \n' | docker secret create "$1" - >/dev/null
+    say "created the secret $1"
+}
+
+# The secret that the databases have as /run/secrets/$1; nothing when there is none.
+secret_there() {
+    ask_service "${STACK}_database" \
+        '{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}{{if .File}}{{.File.Name}} {{.SecretName}}{{println}}{{end}}{{end}}' |
+        awk -v file="$1" '$1 == file {print $2}'
+}
+
+# The number of the newest generation of the secret $1.
+newest_generation() {
+    local name names newest=1
+    names=$(docker secret ls --format '{{.Name}}') || return
+    for name in $names; do
+        if [[ $name =~ ^"$1"\.([1-9][0-9]*)$ ]] && [ "${BASH_REMATCH[1]}" -gt "$newest" ]; then
+            newest=${BASH_REMATCH[1]}
+        fi
+    done
+    echo "$newest"
+}
+
+# Those in force; the newest ones for a stack that was removed.
+find_generations() {
+    local file variable used n
+    while read -r _ file variable _; do
+        used=$(secret_there "$file") || no_answer
+        other_of[$file]=$(secret_there "$file.other") || no_answer
+        if [[ $used =~ ^"${first_name_of[$file]}"(\.[0-9]+)?$ ]]; then
+            export "$variable=$used"
+        else
+            n=$(newest_generation "${first_name_of[$file]}") || no_answer
+            [ "$n" -eq 1 ] || export "$variable=${first_name_of[$file]}.$n"
+        fi
+    done <<<"$SECRET_TABLE"
+}
+
+# For files(): a compose file for each second generation. Only agents get one: they accept both, so
+# gateways and the job can go from the old one to the new one in a single step.
+files_of_other_generations() {
+    local file service
+    for file in "${!other_of[@]}"; do
+        [ -n "${other_of[$file]}" ] || continue
+        {
+            printf 'version: "3.8"\nservices:\n'
+            for service in database ${witness:+witness}; do
+                [ "$service" = database ] || grep -q "source: $file," "$here/witness.yml" || continue
+                echo "  $service: {secrets: [{source: ${file}_other, target: $file.other, mode: 0400}]}"
+            done
+            echo "secrets: {${file}_other: {external: true, name: \"${other_of[$file]}\"}}"
+        } >"$scratch/$file.yml"
+        echo "-c $scratch/$file.yml"
+    done
+}
+
+# The options of `docker service update` that give the job the operator's secret that is in force.
+job_secret_options() {
+    local has
+    has=$(secrets_of "${STACK}_declare" | xargs) || no_answer
+    [ "$has" = "$OPERATOR_SECRET" ] || [ -z "$(secret_there operator_secret)" ] ||
+        echo "${has:+--secret-rm $has} --secret-add source=$OPERATOR_SECRET,target=operator_secret,mode=0400" \
+            "--env-rm HA_CLUSTER_SECRET_FILE --env-add HA_OPERATOR_SECRET_FILE=/run/secrets/operator_secret"
+}
+
+# A new random secret beside members that have the old one would cut them off from each other.
+check_secrets_there() {
+    local purpose file variable used
+    while read -r purpose file variable _; do
+        used=$(secret_there "$file") || no_answer
+        if [ -z "$used" ] || [ "$used" = "${!variable}" ]; then
+            continue
+        elif has_secret "${!variable}"; then
+            say "note: $variable: ${STACK}_database gets the secret ${!variable} instead of $used; if its" \
+                "value differs, old and new tasks do not work together, which '$(me rotate "$purpose")' avoids"
+        else
+            fault "$variable=${!variable}: no such secret, and the stack $STACK runs with $used; allowed:" \
+                "$variable=$used in $env_file, or a new secret of that name with the value that is meant"
+        fi
+    done <<<"$SECRET_TABLE"
+}
+
+check_secrets() {
+    local purpose file variable missing=()
+    while read -r purpose file variable _; do
+        # Of a stack that runs with another one, check_secrets_there() says more.
+        has_secret "${!variable}" || [ -n "$(secret_there "$file")" ] || missing+=("${!variable}")
+        [ -z "${other_of[$file]:-}" ] || [ "${words[0]}" = rotate ] ||
+            say "note: two generations of the $purpose secret stay valid until: $(me rotate "$purpose")"
+    done <<<"$SECRET_TABLE"
+    [ ${#missing[@]} -eq 0 ] || fault "no such secret: ${missing[*]}; create the missing ones:" \
+        "$(me secrets), or one with your own password: docker secret create NAME FILE"
+    [ -z "${GATEWAY_USERS:-}" ] || has_secret "$GATEWAY_USERS" ||
+        fault "GATEWAY_USERS=$GATEWAY_USERS: no such secret; create it from a file with a line ROLE:PASSWORD" \
+            "for each role: docker secret create $GATEWAY_USERS FILE"
+    end_if_faulty
+}
+
+make_secrets() {
+    local variable
+    find_generations
+    check_secrets_there
+    end_if_faulty
+    while read -r _ _ variable _; do
+        has_secret "${!variable}" || create_secret "${!variable}"
+    done <<<"$SECRET_TABLE"
+}

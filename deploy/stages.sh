@@ -1,0 +1,67 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: deploying one service after the other. `docker stack deploy` updates all
+# services of its files at the same time, and leaves those alone that are not in them.
+# shellcheck disable=SC2154
+
+UPDATE_SECONDS=1800
+
+# Whether each task of the service $1 runs, with the image and the secrets that the service has now.
+is_updated() {
+    local spec='ContainerSpec}}{{.Image}} {{range .Secrets}}{{.SecretName}}={{.File.Name}} {{end}}{{end}}'
+    local wanted tasks task state is_done=1
+    wanted=$(docker service inspect --format "running {{with .Spec.TaskTemplate.$spec" "$1") &&
+        tasks=$(docker service ps -q --no-trunc --filter desired-state=running \
+            --filter desired-state=ready "$1") || return 1
+    for task in $tasks; do
+        [ "$(docker inspect --type task --format "{{.Status.State}} {{with .Spec.$spec" "$task")" = \
+            "$wanted" ] || is_done=''
+    done
+    state=$(docker service inspect --format '{{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}' "$1") ||
+        return 1
+    [ "$state" != paused ] || die "Swarm has paused the update of $1, because a task did not start:" \
+        "$(me logs "${1#"${STACK}"_}"); correct that, and repeat this command"
+    [ -n "$is_done" ] && [ "$state" != updating ]
+}
+
+wait_updated() {
+    local until=$((SECONDS + UPDATE_SECONDS))
+    ! is_updated "$1" || return 0
+    say "waiting until all tasks of $1 are replaced"
+    until is_updated "$1"; do
+        [ "$SECONDS" -lt "$until" ] ||
+            die "the update of $1 has not ended: docker service ps $1; repeat this command to go on waiting"
+        sleep 1
+    done
+}
+
+# Deploys copies of the stack's files from which all services but $1 are left out, and waits for it.
+deploy_service() {
+    local file copy options=()
+    for file in $(files | cut -c 4-); do
+        copy=$scratch/only-$(basename "$file")
+        awk -v wanted="$1:" '
+            /^[a-z]/ {skip = inside = /^services:/}
+            inside && /^  [a-z_]+:/ {skip = $1 != wanted; if (!skip) print "services:"}
+            !skip' "$file" >"$copy"
+        options+=(-c "$copy")
+    done
+    docker stack deploy --resolve-image "$resolve" "${options[@]}" "$STACK"
+    wait_updated "${STACK}_$1"
+}
+
+# The databases, then the witness: two votes must not be away at once.
+deploy_agents() {
+    deploy_service database
+    [ -z "$witness" ] || deploy_service witness
+}
+
+# Gateways and job prove themselves with secrets that the agents of a stack of level 1 do not know.
+deploy_agents_first_if_old() {
+    local level
+    # shellcheck disable=SC2086 # one word each
+    contains "${STACK}_pgpool" $services || return 0
+    level=$(level_of "${STACK}_pgpool") || no_answer
+    [ "${level:-1}" -lt 2 ] || return 0
+    say "the agents are updated first, then the gateways"
+    deploy_agents
+}
