@@ -29,6 +29,9 @@ services:
       HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
       HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
       HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
+      HA_HTTP_TLS: ${HA_HTTP_TLS:-}
+      HA_HTTP_CLIENT_CERT: ${HA_HTTP_CLIENT_CERT:-}
+      HA_HTTP_NETWORKS: ${HA_HTTP_NETWORKS:-}
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.

@@ -105,6 +105,12 @@ lock_take(const char *path, int64_t wait_ms, int *fd, struct err *err)
         /* The postmaster inherits it: see lock.h. NOLINTNEXTLINE(android-cloexec-open) */
         file = open(path, O_RDWR | O_CREAT | O_NOFOLLOW, FILE_MODE);
     } while (file < 0 && errno == EINTR);
+    if (file < 0 && errno == EACCES) {
+        /* fs.protected_regular refuses O_CREAT for another user's file in a sticky directory.
+         * NOLINTNEXTLINE(android-cloexec-open) */
+        file = open(path, O_RDWR | O_NOFOLLOW);
+        errno = file < 0 && errno == ENOENT ? EACCES : errno;
+    }
     if (file < 0 && errno == EISDIR) {
         /* NOLINTNEXTLINE(android-cloexec-open) */
         file = open(path, O_RDONLY | O_DIRECTORY);

@@ -32,6 +32,7 @@ struct api_view {
     uint16_t port_http;
     uint64_t log_queued;
     uint64_t log_lost;
+    const struct http_server *http; /* for its counters; may be NULL */
 };
 
 struct api_answer {

@@ -11,7 +11,7 @@
 
 #include "agent/net/api_picture.h"
 
-#define METRICS_MAX 16384
+#define METRICS_MAX 32768
 
 struct page {
     char *text;
@@ -221,6 +221,28 @@ put_hold(struct page *page, const struct hold *h)
 }
 
 static void
+put_http(struct page *page, const struct http_server *server)
+{
+    struct http_figures figures;
+
+    http_get_figures(server, &figures);
+    gauge(page,
+          "hawser_http_connections",
+          "Open connections of the HTTP port.",
+          figures.n_connections);
+    put(page,
+        "# HELP hawser_http_refused Clients of the HTTP port that were refused or delayed.\n"
+        "# TYPE hawser_http_refused counter\n");
+    for (size_t i = 0; i < HA_COUNT_OF(figures.refusals); i++) {
+        put(page,
+            "hawser_http_refused{%s,reason=\"%s\"} %llu\n",
+            page->labels,
+            figures.refusals[i].reason,
+            (unsigned long long)figures.refusals[i].n);
+    }
+}
+
+static void
 put_readiness(struct page *page, const struct core *core)
 {
     struct readiness r;
@@ -249,6 +271,9 @@ api_metrics_text(const struct picture *p)
     make_labels(&page, p->view->core->config.name);
     put_patroni(&page, p);
     put_hawser(&page, p);
+    if (p->view->http != NULL) {
+        put_http(&page, p->view->http);
+    }
     put_hold(&page, &p->view->core->hold);
     put_readiness(&page, p->view->core);
     return page.text;

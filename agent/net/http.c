@@ -33,6 +33,9 @@ http_answer(struct http_exchange *exchange, const struct http_answer *answer)
         return; /* the server was closed meanwhile */
     }
     REQUIRE(exchange->state == EXCHANGE_HANDLING, "a request is answered once");
+    if (answer->status == 401 || answer->status == 403) {
+        http_conn_note(exchange, HTTP_REFUSAL_DENIED, http_reason(answer->status));
+    }
     http_conn_answer(exchange, answer);
 }
 
@@ -262,6 +265,7 @@ http_open(const struct http_config *config, struct http_server **out, struct err
     (void)signal(SIGPIPE, SIG_IGN);
     server->config = *config;
     server->limits = config->limits != NULL ? *config->limits : LIMITS_DEFAULT;
+    server->tls = config->tls != NULL ? http_tls_context() : NULL;
     server->log.config = &server->config;
     server->sweep_timer.data = server;
     server->turn_timer.data = server;
@@ -275,14 +279,6 @@ http_open(const struct http_config *config, struct http_server **out, struct err
     ENSURE(rc == 0, "a timer that is not closing starts");
     *out = server;
     return HA_OK;
-}
-
-void
-http_use_tls(struct http_server *server, SSL_CTX *context)
-{
-    http_tls_prepare(context);
-    SSL_CTX_free(server->tls); /* its sessions keep it alive */
-    server->tls = context;
 }
 
 void

@@ -12,7 +12,6 @@
 #ifndef HA_NET_HTTP_H
 #define HA_NET_HTTP_H
 
-#include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -74,6 +73,7 @@ struct http_answer {
 
 struct http_server;
 struct http_exchange;
+struct trust_material;
 
 /* Names one deferred answer or stream; never dangles, and is never used again. */
 struct http_ticket {
@@ -97,6 +97,7 @@ enum http_refusal {
     HTTP_REFUSAL_MALFORMED,
     HTTP_REFUSAL_HANDSHAKE,
     HTTP_REFUSAL_CERTIFICATE, /* not valid: the client counts as one without */
+    HTTP_REFUSAL_DENIED,      /* it was answered 401 or 403 */
     HTTP_REFUSAL_ACCEPT,      /* accept() failed */
     HTTP_REFUSAL_COUNT,
 };
@@ -114,6 +115,8 @@ struct http_config {
     const char *host; /* address to bind, IPv4 or IPv6 literal */
     uint16_t port;
     const struct http_limits *limits; /* copied; NULL: 5, 10, 60, 10 seconds */
+    /* Borrowed for the server's life; a connection uses what is in it then. NULL: TLS gets 400. */
+    const struct trust_material *tls;
     /* Who may connect besides this host and members: CIDRs with commas between, borrowed for the
      * server's life. NULL or "": anybody. */
     const char *networks;
@@ -138,12 +141,6 @@ int http_open(const struct http_config *config,
 
 /* Drops every connection; `closed` runs when the memory is freed. Tickets die with it. */
 void http_close(struct http_server *server, void (*closed)(void *data), void *data);
-
-/*
- * New connections use this context, which has the certificate, its key, and the authorities of
- * clients. The server takes it over and sets the rest. Until the first call TLS is answered 400.
- */
-void http_use_tls(struct http_server *server, SSL_CTX *context);
 
 void http_get_figures(const struct http_server *server, struct http_figures *out);
 

@@ -295,8 +295,9 @@ name_client(struct http_exchange *exchange, struct http_request *request)
     if (fault != NULL) {
         http_conn_note(exchange, HTTP_REFUSAL_CERTIFICATE, fault);
     }
-    if (SSL_get_SSL_CTX(exchange->tls) != exchange->server->tls) {
-        exchange->is_keep_alive = false; /* its authority may have been withdrawn since */
+    /* The certificate expires, and its CA may be withdrawn: each request has it verified anew. */
+    if (request->client_name[0] != '\0') {
+        exchange->is_keep_alive = false;
     }
 }
 
@@ -371,7 +372,7 @@ take_input(struct http_exchange *exchange, const char *data, size_t len)
     SSL_CTX *context = exchange->server->tls;
 
     if (!exchange->has_spoken && data[0] == SSL3_RT_HANDSHAKE && context != NULL) {
-        exchange->tls = http_tls_accept(context);
+        exchange->tls = http_tls_accept(context, exchange->server->config.tls);
     }
     exchange->has_spoken = true;
     if (exchange->tls == NULL) {

@@ -10,6 +10,8 @@
 #ifndef HA_NET_HTTP_CONN_H
 #define HA_NET_HTTP_CONN_H
 
+#include <openssl/types.h>
+
 #include "agent/net/door.h"
 #include "agent/net/http.h"
 #include "agent/net/http_crowd.h"

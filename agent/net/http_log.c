@@ -20,6 +20,8 @@ static const struct {
     [HTTP_REFUSAL_MALFORMED] = {LOG_LEVEL_DEBUG, "malformed", "http_malformed"},
     [HTTP_REFUSAL_HANDSHAKE] = {LOG_LEVEL_INFO, "tls", "http_tls_failed"},
     [HTTP_REFUSAL_CERTIFICATE] = {LOG_LEVEL_WARN, "certificate", "http_bad_certificate"},
+    /* Whoever answers so knows the reason, and logs it. */
+    [HTTP_REFUSAL_DENIED] = {LOG_LEVEL_DEBUG, "denied", "http_denied"},
     [HTTP_REFUSAL_ACCEPT] = {LOG_LEVEL_ERROR, "accept", "http_accept_failed"},
 };
 

@@ -3,6 +3,8 @@
 #include <openssl/err.h>
 #include <openssl/x509.h>
 
+#include "trust/subject.h"
+
 #define CLIENT_CHAIN_BYTES_MAX 16384
 #define CLIENT_CHAIN_DEPTH_MAX 4
 
@@ -17,9 +19,12 @@ verify_and_go_on(X509_STORE_CTX *store, void *data)
     return 1;
 }
 
-void
-http_tls_prepare(SSL_CTX *context)
+SSL_CTX *
+http_tls_context(void)
 {
+    SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+
+    REQUIRE(context != NULL, "memory for TLS");
     /* TLS 1.2 is for load balancers and monitors that have nothing newer. */
     const bool is_set = SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
                         SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
@@ -34,18 +39,20 @@ http_tls_prepare(SSL_CTX *context)
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     (void)SSL_CTX_set_max_cert_list(context, CLIENT_CHAIN_BYTES_MAX);
     SSL_CTX_set_verify_depth(context, CLIENT_CHAIN_DEPTH_MAX);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, trust_verify_agent);
     SSL_CTX_set_cert_verify_callback(context, verify_and_go_on, NULL);
+    return context;
 }
 
 SSL *
-http_tls_accept(SSL_CTX *context)
+http_tls_accept(SSL_CTX *context, const struct trust_material *material)
 {
     SSL *session = SSL_new(context);
     BIO *in = BIO_new(BIO_s_mem());
     BIO *out = BIO_new(BIO_s_mem());
 
-    if (session == NULL || in == NULL || out == NULL) {
+    if (session == NULL || in == NULL || out == NULL ||
+        trust_material_use(material, session) != HA_OK) {
         SSL_free(session);
         BIO_free(in);
         BIO_free(out);

@@ -14,12 +14,13 @@
 #include <stddef.h>
 
 #include "agent/net/http.h"
+#include "trust/material.h"
 
-/* Sets versions, ciphers and options. */
-void http_tls_prepare(SSL_CTX *context);
+/* Versions, ciphers and options; for SSL_CTX_free(). */
+SSL_CTX *http_tls_context(void);
 
 /* NULL without memory. */
-SSL *http_tls_accept(SSL_CTX *context);
+SSL *http_tls_accept(SSL_CTX *context, const struct trust_material *material);
 
 /* Keeps bytes from the network; no work is done on them yet. False without memory. */
 bool http_tls_put(SSL *session, const char *data, size_t len);

@@ -33,6 +33,7 @@ net_lib = static_library('net',
   'http.c',
   'http_conn.c',
   'http_crowd.c',
+  'http_demands.c',
   'http_head.c',
   'http_log.c',
   'http_parser.c',
@@ -46,15 +47,16 @@ net_lib = static_library('net',
   'peer_log.c',
   'peer_tls.c',
   include_directories: root_inc,
-  dependencies: [base_dep, uv, net_auth_dep, llhttp_dep])
+  dependencies: [base_dep, uv, net_auth_dep, trust_dep, llhttp_dep])
 net_dep = declare_dependency(link_with: net_lib, include_directories: root_inc,
-  dependencies: [base_dep, uv, net_auth_dep])
+  dependencies: [base_dep, uv, net_auth_dep, trust_dep])
 
 # What the HTTP port answers: the core's picture, rendered.
 api_lib = static_library('api',
   'api.c',
   'api_answer.c',
   'api_ca.c',
+  'api_cache.c',
   'api_gateways.c',
   'api_health.c',
   'api_hold.c',

@@ -12,17 +12,31 @@
 #include "agent/postgres/pg_text.h"
 
 #define FILES_MAX 100 /* ends a file that includes itself */
+#define CONNECTIONS_DEFAULT 100
 #define BLANKS " \t\r"
 
-enum { LIBRARIES, WAL_LEVEL, SENDERS, SLOTS, FIRST_REPLACED };
+enum {
+    LIBRARIES,
+    WAL_LEVEL,
+    SENDERS,
+    SLOTS,
+    CONNECTIONS,
+    FOR_SUPERUSERS,
+    FOR_ROLES,
+    FIRST_REPLACED
+};
 
 static const char *const NAMES[] = {"shared_preload_libraries",
                                     "wal_level",
                                     "max_wal_senders",
                                     "max_replication_slots",
+                                    "max_connections",
+                                    "superuser_reserved_connections",
+                                    "reserved_connections",
                                     "wal_keep_size",
                                     "max_slot_wal_keep_size",
-                                    "wal_sender_timeout"};
+                                    "wal_sender_timeout",
+                                    "authentication_timeout"};
 
 struct reading {
     const char *skipped; /* the agent's own file */
@@ -133,6 +147,36 @@ reading_free(struct reading *r)
     }
 }
 
+/* A setting as the server will have it, but for the agent's defaults; "" when nobody gives it. */
+static const char *
+configured(const struct postgres *pg,
+           const struct reading *files,
+           const struct reading *altered,
+           size_t i)
+{
+    const char *own = pg_user_conf_get(&pg->user_conf, NAMES[i]);
+
+    if (altered->values[i].len != 0) {
+        return value_of(altered, i);
+    }
+    return own != NULL ? own : value_of(files, i);
+}
+
+/* A server does not start with more reserved connections than it has, whoever has set them. */
+static void
+read_connections(struct postgres *pg, const struct reading *files)
+{
+    struct reading altered = {.skipped = pg->paths.settings};
+
+    read_file(&altered, pg->config.pgdata, "postgresql.auto.conf");
+    const char *most = configured(pg, files, &altered, CONNECTIONS);
+
+    pg->adopted.max_connections = most[0] == '\0' ? CONNECTIONS_DEFAULT : strtoul(most, NULL, 0);
+    pg->adopted.has_reserve = configured(pg, files, &altered, FOR_SUPERUSERS)[0] != '\0' ||
+                              configured(pg, files, &altered, FOR_ROLES)[0] != '\0';
+    reading_free(&altered);
+}
+
 /* postgresql.auto.conf outranks the agent's file by itself. */
 void
 pg_adopt_read(struct postgres *pg)
@@ -145,6 +189,7 @@ pg_adopt_read(struct postgres *pg)
         .max_wal_senders = strtoul(value_of(&r, SENDERS), NULL, 0),
         .max_replication_slots = strtoul(value_of(&r, SLOTS), NULL, 0),
     };
+    read_connections(pg, &r);
     for (size_t i = FIRST_REPLACED; i < HA_COUNT_OF(NAMES); i++) {
         if (r.values[i].len != 0 && pg_user_conf_get(&pg->user_conf, NAMES[i]) == NULL) {
             pg_log(pg,

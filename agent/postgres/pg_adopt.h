@@ -21,6 +21,8 @@ struct pg_adopted {
     bool is_logical; /* wal_level */
     unsigned long max_wal_senders;
     unsigned long max_replication_slots;
+    unsigned long max_connections; /* also by POSTGRESQL_CONF or ALTER SYSTEM */
+    bool has_reserve; /* one of them, or a file, says how many connections are reserved */
 };
 
 /* Before a start. Warns of settings that the agent's defaults replace. */

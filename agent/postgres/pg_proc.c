@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define TITLE "postgres: " /* of each process that knows what it is for */
 #define ORPHAN_LOOKS_MAX 100
 
 static bool
@@ -178,34 +179,33 @@ pg_proc_is_server(pid_t pid, const char *pgdata, uid_t uid, gid_t gid)
     return is_there;
 }
 
-/* A process that has ended has no command line. */
-static bool
-still_runs(pid_t pid)
+/* The beginning of its command line; "" when it has ended. */
+static void
+read_title(pid_t pid, char out[sizeof TITLE])
 {
     char path[64];
     FILE *file;
-    bool has_line;
 
+    memset(out, 0, sizeof TITLE);
     (void)snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
     file = fopen(path, "re");
-    if (file == NULL) {
-        return false;
+    if (file != NULL) {
+        (void)!fread(out, 1, sizeof TITLE - 1, file);
+        (void)fclose(file);
     }
-    has_line = fgetc(file) != EOF;
-    (void)fclose(file);
-    return has_line;
 }
 
-bool
-pg_proc_hold(pid_t root, int depth) /* NOLINT(misc-no-recursion): `depth` times */
+/* Visits all processes `depth` levels below `root`. True when one of the visits was. */
+static bool
+visit_below(pid_t root, int depth, bool (*visit)(pid_t pid)) /* NOLINT(misc-no-recursion) */
 {
     char path[80];
-    bool is_running = false;
+    bool is_any = false;
     FILE *file;
     int child;
 
     if (depth == 0) {
-        (void)kill(root, SIGSTOP);
+        return visit(root);
     }
     (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)root, (int)root);
     file = fopen(path, "re");
@@ -213,8 +213,51 @@ pg_proc_hold(pid_t root, int depth) /* NOLINT(misc-no-recursion): `depth` times 
         return false;
     }
     while (fscanf(file, "%d", &child) == 1) { /* NOLINT(cert-err34-c): the kernel writes numbers */
-        is_running |= depth == 0 ? still_runs(child) : pg_proc_hold(child, depth - 1);
+        is_any |= visit_below(child, depth - 1, visit);
     }
     (void)fclose(file);
-    return is_running;
+    return is_any;
+}
+
+static bool
+still_runs(pid_t pid)
+{
+    char title[sizeof TITLE];
+
+    read_title(pid, title);
+    return title[0] != '\0';
+}
+
+static bool
+hold(pid_t pid)
+{
+    (void)kill(pid, SIGSTOP);
+    return visit_below(pid, 1, still_runs);
+}
+
+bool
+pg_proc_hold(pid_t root, int depth)
+{
+    return visit_below(root, depth, hold);
+}
+
+/* Until its client has sent a startup packet, a backend has the postmaster's command line. */
+static bool
+end_if_untitled(pid_t pid)
+{
+    char title[sizeof TITLE];
+    char name[64];
+    long parent;
+
+    if (!read_stat(pid, name, &parent) || strcmp(name, "postgres") != 0) {
+        return false;
+    }
+    read_title(pid, title);
+    return title[0] != '\0' && strcmp(title, TITLE) != 0 && kill(pid, SIGTERM) == 0;
+}
+
+void
+pg_proc_end_strangers(pid_t root, int depth)
+{
+    (void)visit_below(root, depth, end_if_untitled);
 }

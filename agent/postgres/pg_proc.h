@@ -34,4 +34,7 @@ bool pg_proc_is_server(pid_t pid, const char *pgdata, uid_t uid, gid_t gid);
  * has started still runs. */
 bool pg_proc_hold(pid_t root, int depth);
 
+/* Ends those of them whose client has connected and not said who it is. */
+void pg_proc_end_strangers(pid_t root, int depth);
+
 #endif

@@ -18,6 +18,7 @@
 #define SLOT_KEEP_MB_MAX (16U * 1024)
 #define SLOT_KEEP_MB_MIN 128U
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
+#define RESERVING_FROM 40       /* max_connections; a smaller server keeps PostgreSQL's three */
 #define OWNED_REFUSED_SINCE 17
 
 bool
@@ -68,6 +69,23 @@ add_owned_names(const struct postgres *pg, struct pg_text *text)
     pg_text_add(text, "'\n");
 }
 
+/*
+ * Whoever has not logged in yet takes a connection as well, and so gets little time. The agent's
+ * sessions are a superuser's; those of a member that rewinds are the replication role's.
+ */
+static void
+add_connection_defaults(const struct postgres *pg, struct pg_text *text)
+{
+    pg_text_add(text, "authentication_timeout = 5s\n");
+    if (pg->adopted.has_reserve || pg->adopted.max_connections < RESERVING_FROM) {
+        return;
+    }
+    pg_text_add(text, "superuser_reserved_connections = 8\n");
+    if (pg->facts.version >= PG_RESERVED_FOR_ROLES_SINCE) {
+        pg_text_add(text, "reserved_connections = 2\n");
+    }
+}
+
 /* Defaults of ours that POSTGRESQL_CONF may override, then its settings, then what we own. */
 int
 pg_settings_write(struct postgres *pg, struct err *err)
@@ -83,6 +101,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "wal_sender_timeout = 10s\n",
                 pg->adopted.is_logical ? "logical" : "replica",
                 slot_keep_mb(pg));
+    add_connection_defaults(pg, &text);
     pg_least_add_senders(pg, &text);
     pg_parts_add_defaults(pg, &text);
     for (size_t i = 0; i < pg->user_conf.n; i++) {

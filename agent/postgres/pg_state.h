@@ -43,6 +43,7 @@ struct postgres {
     struct pg_lines lines;           /* pg_log.c */
     struct pg_operation op;          /* pg_operation.c */
     uint64_t stop_cut_ms;            /* when the rest of a clean stop was given up: pg_stop.c */
+    uint64_t stop_written_ms;        /* when the shutdown checkpoint was seen */
     struct pg_tool tool;             /* pg_tool.c */
     struct pg_data_look data;        /* pg_data.c */
     struct pg_postmaster postmaster; /* pg_postmaster.c */
@@ -66,7 +67,7 @@ struct postgres {
     struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */
     struct pg_roles *roles;             /* pg_roles.c */
-    struct pg_pooler *pooler; /* pg_pooler.c */
+    struct pg_pooler *pooler;           /* pg_pooler.c */
     struct pg_slots_control *slots;     /* pg_slots.c */
     struct pg_sync_control *sync;       /* pg_sync.c */
     struct pg_logical_control *logical; /* pg_logical.c */

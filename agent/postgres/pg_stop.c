@@ -18,13 +18,28 @@
 #include "agent/postgres/pg_state.h"
 
 #define COMMAND_MS 1500
-#define LOOK_MS 100
+#define LOOK_MS 25
 #define LINGER_MS 1000 /* a receiver that is no member has this long for the last WAL */
 
-static void
-on_lingering(struct postgres *pg)
+/* How far the postmaster's children are below the agent's child. */
+static int
+depth_of_backends(const struct postgres *pg)
 {
-    pg_report_lingers(pg, pg_control_read_shutdown(pg->config.pgdata));
+    return pg->config.guardian[0] != '\0' ? 2 : 1;
+}
+
+/* Strangers come back for as long as the postmaster accepts, so they are ended at each look. */
+static void
+linger(struct postgres *pg)
+{
+    if (pg->postmaster.child != NULL) {
+        pg_proc_end_strangers(pg_child_pid(pg->postmaster.child), depth_of_backends(pg));
+    }
+    if (uv_now(pg->config.loop) - pg->stop_written_ms < LINGER_MS) {
+        pg_op_step_after(pg, LOOK_MS, linger);
+    } else {
+        pg_report_lingers(pg, pg_control_read_shutdown(pg->config.pgdata));
+    }
 }
 
 static void
@@ -33,7 +48,8 @@ look(struct postgres *pg)
     if (pg_control_read_shutdown(pg->config.pgdata) == 0) {
         pg_op_step_after(pg, LOOK_MS, look);
     } else {
-        pg_op_step_after(pg, LINGER_MS, on_lingering);
+        pg->stop_written_ms = uv_now(pg->config.loop);
+        linger(pg);
     }
 }
 
@@ -57,13 +73,11 @@ pg_stop_begin(struct postgres *pg, struct err *err)
 static void
 let_command_end(struct postgres *pg)
 {
-    const int depth = pg->config.guardian[0] != '\0' ? 2 : 1;
-
     if (pg->postmaster.child == NULL) {
         return;
     }
     if (pg->look.archives_as_primary && uv_now(pg->config.loop) - pg->stop_cut_ms < COMMAND_MS &&
-        pg_proc_hold(pg_child_pid(pg->postmaster.child), depth)) {
+        pg_proc_hold(pg_child_pid(pg->postmaster.child), depth_of_backends(pg))) {
         pg_op_step_after(pg, LOOK_MS, let_command_end);
     } else {
         pg_child_kill(pg->postmaster.child);

@@ -65,7 +65,10 @@ ask_grants(struct postgres *pg)
     /* Who copies it asks it in that database for its tablespaces and their sizes. */
     pg_text_add(&sql, SQL_TRIGGERS_BACK "; GRANT CONNECT ON DATABASE postgres TO ");
     pg_text_add_name(&sql, pg->config.replication_user);
-    pg_text_add(&sql, "; GRANT pg_read_all_stats TO ");
+    pg_text_add(&sql,
+                "; GRANT pg_read_all_stats%s TO ",
+                pg->facts.version >= PG_RESERVED_FOR_ROLES_SINCE ? ", pg_use_reserved_connections"
+                                                                 : "");
     pg_text_add_name(&sql, pg->config.replication_user);
     if (!sql.has_failed) {
         (void)pg_session_ask(pg->upkeep->session, sql.data, TIMEOUT_MS, on_upkeep, pg);

@@ -16,6 +16,7 @@
 
 #include "agent/core/core.h"
 #include "agent/net/api.h"
+#include "agent/net/api_cache.h"
 #include "agent/net/http.h"
 #include "agent/net/http_auth.h"
 #include "agent/net/peer.h"
@@ -81,6 +82,7 @@ struct agent {
     struct consensus *consensus;
     struct effect raft_again; /* how it is started when the one before is closed */
     struct postgres *postgres;
+    struct api_cache pages;
     struct gateways *gateways; /* NULL without PGPOOL_HOSTS */
     struct http_server *http;
     struct http_auth auth;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/shell/clock.h"
+#include "agent/shell/liveness.h"
 
 #define LOOK_MS 1000
 
@@ -35,6 +36,11 @@ agent_certificates_load(const struct config *config, struct trust_keeper *out, s
 static void
 on_change(struct agent *agent)
 {
+    struct err err = {0};
+
+    if (liveness_pin(agent->config.run_dir, agent->trust.http.cert, &err) != HA_OK) {
+        log_write(LOG_LEVEL_ERROR, "certificates", "the health check will fail: %s", err.text);
+    }
     log_write(LOG_LEVEL_INFO,
               "certificates",
               "new certificates are in force, valid for %lld days",

@@ -6,6 +6,7 @@
 #include "agent/shell/config_internal.h"
 #include "store/sync.h"
 
+#define RUN_DIR_DEFAULT "/run/hawser"
 #define BOOT_GRACE_MS 15000
 #define LEVEL_PAUSE_MS 600000       /* long enough to see that an update went wrong, and go back */
 #define LEVEL_PAUSE_MS_MAX 86400000 /* for longer there is `hactl level hold` */
@@ -312,7 +313,7 @@ read_database(struct config *out, struct err *err)
                               err) != HA_OK ||
         read_path("PGDATA", "/var/lib/postgresql/data", out->pgdata, err) != HA_OK ||
         read_path("HA_STATE_DIR", "/var/lib/hawser", out->state_dir, err) != HA_OK ||
-        read_path("HA_RUN_DIR", "/run/hawser", out->run_dir, err) != HA_OK) {
+        read_path("HA_RUN_DIR", RUN_DIR_DEFAULT, out->run_dir, err) != HA_OK) {
         return HA_EINVAL;
     }
     if (strcmp(out->superuser, out->replication_user) == 0) {
@@ -346,6 +347,7 @@ read_all(struct config *out, config_self_fn ask, struct err *err)
             HA_OK ||
         (rc = read_ports(out, err)) != HA_OK || (rc = read_policy(out, err)) != HA_OK ||
         (rc = read_database(out, err)) != HA_OK || (rc = read_gateways(out, err)) != HA_OK ||
+        (rc = config_read_http(out, err)) != HA_OK ||
         (rc = config_read_members(out, ask, err)) != HA_OK ||
         (rc = config_read_listen(out, err)) != HA_OK ||
         (rc = config_read_secrets(out, err)) != HA_OK ||
@@ -373,26 +375,17 @@ config_from_env(struct config *out, config_self_fn ask, struct err *err)
 }
 
 int
-config_http_from_env(char host[HA_ADDRESS_MAX], uint16_t *port, struct err *err)
+config_http_from_env(struct config *out, struct err *err)
 {
-    static struct config config; /* too big for a stack */
-    int rc;
-
-    memset(&config, 0, sizeof config);
-    rc = read_ports(&config, err);
-    if (rc != HA_OK) {
-        return rc;
+    memset(out, 0, sizeof *out);
+    if (read_ports(out, err) != HA_OK ||
+        read_path("HA_RUN_DIR", RUN_DIR_DEFAULT, out->run_dir, err) != HA_OK) {
+        return HA_EINVAL;
     }
-    if (config_read_members(&config, NULL, NULL) != HA_OK) {
-        config.core.address[0] = 0; /* it listens on all, then */
+    if (config_read_members(out, NULL, NULL) != HA_OK) {
+        out->core.address[0] = 0; /* it listens on all, then */
     }
-    rc = config_read_listen(&config, err);
-    if (rc != HA_OK) {
-        return rc;
-    }
-    memcpy(host, config.listen, HA_ADDRESS_MAX);
-    *port = config.port_http;
-    return HA_OK;
+    return config_read_listen(out, err);
 }
 
 void

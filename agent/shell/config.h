@@ -16,6 +16,7 @@
 #include <sys/types.h>
 
 #include "agent/core/core.h"
+#include "agent/net/http_demands.h"
 #include "agent/net/secrets.h"
 #include "base/err.h"
 #include "trust/keeper.h"
@@ -62,6 +63,8 @@ struct config {
     char listen[HA_ADDRESS_MAX];
     uint16_t port_peer;
     uint16_t port_http;
+    struct http_demands http_demands;
+    char http_networks[CONFIG_TEXT_MAX]; /* as client_networks */
 
     /* The gateways; hosts "" = none. */
     char gateway_hosts[CONFIG_HOSTS_MAX];
@@ -107,8 +110,8 @@ typedef int (*config_self_fn)(const struct config *config,
  */
 int config_from_env(struct config *out, config_self_fn ask, struct err *err) HA_MUST_CHECK;
 
-/* Only where the agent of this very environment answers over HTTP. */
-int config_http_from_env(char host[HA_ADDRESS_MAX], uint16_t *port, struct err *err) HA_MUST_CHECK;
+/* Only where the agent of this very environment answers: `listen`, the ports, `run_dir`. */
+int config_http_from_env(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /*
  * HA_EVERSION, with the versions and what to do, where haguard or ha_fence read another lease page

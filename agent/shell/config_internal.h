@@ -39,6 +39,9 @@ int config_read_members(struct config *out, config_self_fn ask, struct err *err)
 /* config_members.c: HA_LISTEN. */
 int config_read_listen(struct config *out, struct err *err) HA_MUST_CHECK;
 
+/* config_http.c: HA_HTTP_TLS, HA_HTTP_CLIENT_CERT, HA_HTTP_NETWORKS. */
+int config_read_http(struct config *out, struct err *err) HA_MUST_CHECK;
+
 /* config_rebuild.c: how data that must be replaced are. */
 int config_read_rebuild(struct config *out, struct err *err) HA_MUST_CHECK;
 

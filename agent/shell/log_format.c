@@ -52,6 +52,21 @@ utf8_length(const unsigned char *at)
     return n;
 }
 
+/* The code point if it is a C1 control, a line separator or changes the direction of text; else 0. */
+static unsigned
+wide_control(const unsigned char *at, size_t n)
+{
+    unsigned c = at[0] & (0x7fU >> n);
+
+    for (size_t i = 1; i < n; i++) {
+        c = c << 6 | (at[i] & 0x3fU);
+    }
+    const bool is_control = (c >= 0x80 && c <= 0x9f) || c == 0x61c || c == 0x200e || c == 0x200f ||
+                            (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+
+    return is_control ? c : 0;
+}
+
 /* A reader takes one line for one event: nothing in a text may look like another line. */
 static void
 put_escaped(struct writer *w, const char *text, bool is_json)
@@ -67,6 +82,9 @@ put_escaped(struct writer *w, const char *text, bool is_json)
         } else if (*at < 0x20 || *at == 0x7f) {
             (void)snprintf(escape, sizeof escape, is_json ? "\\u%04x" : "\\x%02x", *at);
             put_text(w, *at == '\n' ? "\\n" : *at == '\t' ? "\\t" : escape);
+        } else if (wide_control(at, n) != 0) {
+            (void)snprintf(escape, sizeof escape, "\\u%04x", wide_control(at, n) & 0xffff);
+            put_text(w, escape);
         } else if (is_json && (*at == '"' || *at == '\\')) {
             put_text(w, *at == '"' ? "\\\"" : "\\\\");
         } else {

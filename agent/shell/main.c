@@ -16,6 +16,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/liveness.h"
 #include "agent/shell/log.h"
 #include "agent/shell/place.h"
 #include "agent/shell/self.h"
@@ -323,6 +324,9 @@ prepare(struct agent *agent, struct err *err)
         rc = make_directory(agent->config.state_dir, 0755, err);
     }
     if (rc == HA_OK) {
+        rc = place_secure(&agent->config, err);
+    }
+    if (rc == HA_OK) {
         rc = lock_volumes(agent, err);
     }
     if (rc == HA_OK) {
@@ -365,6 +369,8 @@ run(struct agent *agent)
     }
     (void)uv_run(&agent->loop, UV_RUN_DEFAULT);
     lease_page_close(&agent->page);
+    liveness_unpin(agent->config.run_dir);
+    api_cache_free(&agent->pages);
     return agent->exit_status;
 }
 
@@ -484,12 +490,11 @@ ask_self_patiently(const struct config *config,
 static int
 health(void)
 {
-    char host[HA_ADDRESS_MAX];
-    uint16_t port;
+    static struct config config;
     struct err err = {0};
 
-    if (config_http_from_env(host, &port, &err) != HA_OK ||
-        self_health(host, port, &err) != HA_OK) {
+    if (config_http_from_env(&config, &err) != HA_OK ||
+        liveness_ask(config.listen, config.port_http, config.run_dir, &err) != HA_OK) {
         fprintf(stderr, "haagent: %s\n", err.text);
         return 1;
     }
@@ -557,6 +562,7 @@ main(int argc, char **argv)
         return 2;
     }
     agent_signals_ignore();
+    place_drop_privileges();
     if (config_from_env(&agent.config, ask_self_patiently, &err) != HA_OK) {
         fprintf(stderr, "haagent: %s\n", err.text);
         return 1;

@@ -1,15 +1,18 @@
 #include "agent/shell/place.h"
 
+#include <errno.h>
 #include <linux/capability.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "agent/shell/config.h"
 #include "agent/shell/log.h"
+#include "agent/shell/own_dir.h"
 #include "base/require.h"
 
 /* deploy/stack.yml gives these and no others. */
@@ -81,4 +84,45 @@ place_check(const struct config *config, struct err *err)
     }
     warn_of_disk(config->run_dir);
     return check_rights(err);
+}
+
+/* The program does it itself: `docker stack deploy` ignores security_opt, and `docker run` gives
+ * fourteen capabilities. With no_new_privs, an exec as root does not bring them back. */
+void
+place_drop_privileges(void)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct has[_LINUX_CAPABILITY_U32S_3] = {{0}};
+    struct __user_cap_data_struct keeps[_LINUX_CAPABILITY_U32S_3] = {{0}};
+    uint32_t used = 1U << CAP_NET_BIND_SERVICE; /* where it was given: for a port below 1024 */
+
+    for (size_t i = 0; i < HA_COUNT_OF(NEEDED); i++) {
+        used |= 1U << NEEDED[i].number;
+    }
+    const bool is_known = syscall(SYS_capget, &header, has) == 0;
+    keeps[0].permitted = has[0].permitted & used;
+    keeps[0].effective = has[0].effective & used;
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || !is_known ||
+        syscall(SYS_capset, &header, keeps) != 0) {
+        log_write(LOG_LEVEL_WARN, "privileges", "cannot drop privileges: %s", strerror(errno));
+    }
+}
+
+int
+place_secure(const struct config *config, struct err *err)
+{
+    char fence[CONFIG_PATH_MAX + 16];
+
+    /* Otherwise no second user runs here. */
+    if (config->core.kind != MEMBER_DATABASE || geteuid() != 0) {
+        return HA_OK;
+    }
+    if (own_dir_secure(config->state_dir, config->uid, config->gid, err) != HA_OK) {
+        return err_prefix(err, "HA_STATE_DIR");
+    }
+    (void)snprintf(fence, sizeof fence, "%s/fence", config->run_dir);
+    if (own_dir_secure(fence, config->uid, config->gid, err) != HA_OK) {
+        return err_prefix(err, "HA_RUN_DIR");
+    }
+    return HA_OK;
 }

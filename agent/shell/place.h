@@ -14,4 +14,12 @@ struct config;
  * page would lie on a disk: HA_RUN_DIR must be there. */
 int place_check(const struct config *config, struct err *err) HA_MUST_CHECK;
 
+/* Gives up all capabilities that the agent does not use, and the gaining of privileges by setuid
+ * programs, for its children as well. Before any thread is started. */
+void place_drop_privileges(void);
+
+/* PostgreSQL's user cannot touch the agent's state or the lease page: own_dir.h. Both directories
+ * must be there. */
+int place_secure(const struct config *config, struct err *err) HA_MUST_CHECK;
+
 #endif

@@ -19,7 +19,6 @@
 #define DOORS 2
 #define WORD_BYTES 16
 #define WORD_CHARS (2 * WORD_BYTES)
-#define HEALTH_MS 3000
 
 /* One way out: to an address, with a word of its own. */
 struct way {
@@ -281,48 +280,5 @@ self_ask(const struct self_question *question, size_t *index, struct err *err)
         return err_set(err, HA_ENOTFOUND, "no listed address leads here");
     }
     *index = (size_t)found;
-    return HA_OK;
-}
-
-/* Waits until the socket is ready; false when the time is over. */
-static bool
-wait_ready(int fd, short events, int64_t until)
-{
-    struct pollfd p = {.fd = fd, .events = events};
-    const int64_t left = until - now_ms();
-
-    return left > 0 && poll(&p, 1, (int)left) > 0;
-}
-
-int
-self_health(const char *host, uint16_t port, struct err *err)
-{
-    static const char ASK[] = "GET /liveness HTTP/1.0\r\n\r\n";
-    const int64_t until = now_ms() + HEALTH_MS;
-    const int fd = begin_connect(host, port);
-    char text[64] = "";
-    bool is_well = false;
-
-    if (fd >= 0 && wait_ready(fd, POLLOUT, until) &&
-        send(fd, ASK, sizeof ASK - 1, MSG_NOSIGNAL) == (ssize_t)(sizeof ASK - 1) &&
-        wait_ready(fd, POLLIN, until)) {
-        const ssize_t n = recv(fd, text, sizeof text - 1, 0);
-
-        text[n < 0 ? 0 : n] = 0;
-        is_well = strncmp(text, "HTTP/1.", 7) == 0 && strncmp(text + 8, " 200", 4) == 0;
-    }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    if (!is_well) {
-        text[strcspn(text, "\r\n")] = 0;
-        return err_set(err,
-                       HA_EUNREACHABLE,
-                       "no agent is alive at %s port %u%s%s",
-                       host,
-                       port,
-                       text[0] == 0 ? "" : ": ",
-                       text);
-    }
     return HA_OK;
 }

@@ -33,7 +33,4 @@ struct self_question {
  */
 int self_ask(const struct self_question *question, size_t *index, struct err *err) HA_MUST_CHECK;
 
-/* `haagent --health`: 0 when an agent answers 200 to /liveness on this port of this host. */
-int self_health(const char *host, uint16_t port, struct err *err) HA_MUST_CHECK;
-
 #endif

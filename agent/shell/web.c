@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "agent/net/api.h"
+#include "agent/net/api_answer.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/liveness.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
 
@@ -22,6 +24,7 @@ view_now(const struct agent *agent)
                              .wall_ms = clock_wall_ms(),
                              .port_database = agent->config.port_database,
                              .port_http = agent->config.port_http,
+                             .http = agent->http,
                              .log_queued = figures.n_queued,
                              .log_lost = figures.n_lost};
 }
@@ -67,13 +70,36 @@ change(struct agent *agent, const struct http_request *request, struct http_exch
     api_answer_free(&answer);
 }
 
+/* False when the request has been answered, because its connection is not good enough. */
+static bool
+meets_demands(struct agent *agent,
+              const struct http_request *request,
+              struct http_exchange *exchange)
+{
+    const char *why = http_demands_unmet(&agent->config.http_demands, request);
+    struct api_answer answer = {0};
+
+    if (why == NULL) {
+        return true;
+    }
+    if (log_limit_passes(&agent->http_refused, uv_now(&agent->loop))) {
+        log_write(LOG_LEVEL_WARN, "http_refused", "from %s: %s", request->remote, why);
+    }
+    api_answer_error(&answer, 403, "%s", why);
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
+    return false;
+}
+
 static void
 on_request(void *data, const struct http_request *request, struct http_exchange *exchange)
 {
     struct agent *agent = data;
     struct api_view view;
-    struct api_answer answer = {0};
 
+    if (!meets_demands(agent, request, exchange)) {
+        return;
+    }
     if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange)) {
         return;
     }
@@ -82,9 +108,20 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
         return;
     }
     view = view_now(agent);
-    api_handle(&view, request, &answer);
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    http_answer(exchange, api_cache_get(&agent->pages, &view, request));
+}
+
+static bool
+is_member(void *data, const char *address)
+{
+    const struct agent *agent = data;
+
+    for (size_t i = 0; i < agent->n_members; i++) {
+        if (strcmp(agent->members[i], address) == 0) {
+            return true;
+        }
+    }
+    return strcmp(agent->config.core.address, address) == 0;
 }
 
 static void
@@ -101,14 +138,19 @@ agent_web_open(struct agent *agent, struct err *err)
     const struct http_config config = {.loop = &agent->loop,
                                        .host = c->listen,
                                        .port = c->port_http,
+                                       .tls = &agent->trust.http,
+                                       .networks = c->http_networks,
                                        .data = agent,
+                                       .is_member = is_member,
                                        .on_request = on_request,
                                        .on_stream_closed = stream_on_closed,
                                        .on_log = on_log};
 
     agent->streams.view = view_now;
     access_open(agent);
-    return http_open(&config, &agent->http, err);
+    const int rc = http_open(&config, &agent->http, err);
+
+    return rc == HA_OK ? liveness_pin(c->run_dir, agent->trust.http.cert, err) : rc;
 }
 
 void

@@ -27,7 +27,7 @@
 #include <uv.h>
 
 #include "agent/net/http.h"
-#include "agent/shell/self.h"
+#include "agent/shell/liveness.h"
 #include "tests/unit/http_anywhere.h"
 
 #define SERVER "127.0.0.1"
@@ -145,7 +145,8 @@ is_well(const char *source)
 {
     struct err err = {0};
 
-    return source == NULL ? self_health(SERVER, port, &err) == HA_OK : is_answered(source);
+    return source == NULL ? liveness_ask(SERVER, port, "/nowhere", &err) == HA_OK
+                          : is_answered(source);
 }
 
 /* How many of the questions had no good answer. A machine that stands still for seconds is asked

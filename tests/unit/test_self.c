@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "agent/net/listen.h"
+#include "agent/shell/liveness.h"
 #include "agent/shell/self.h"
 
 static const char *const ADDRESSES[] = {"127.0.0.3", "127.0.0.2", "127.0.0.4"};
@@ -100,9 +101,10 @@ a_port_in_use_is_an_error(void **state)
     (void)state;
     assert_int_equal(listen_tcp("127.0.0.2", q.port, &fd, &err), HA_OK);
     assert_int_equal(self_ask(&q, &index, &err), HA_EBUSY);
-    assert_int_equal(self_health("127.0.0.2", q.port, &err), HA_EUNREACHABLE); /* mute */
+    assert_int_equal(liveness_ask("127.0.0.2", q.port, "/nowhere", &err),
+                     HA_EUNREACHABLE); /* mute */
     (void)close(fd);
-    assert_int_equal(self_health("127.0.0.2", q.port, &err), HA_EUNREACHABLE);
+    assert_int_equal(liveness_ask("127.0.0.2", q.port, "/nowhere", &err), HA_EUNREACHABLE);
     assert_non_null(strstr(err.text, "127.0.0.2 port"));
 }
 
@@ -113,14 +115,14 @@ is_alive_all_the_time(const char *host, uint16_t port, unsigned times)
     struct err err = {0};
 
     /* The parent opens the port after the fork. */
-    for (unsigned i = 0; i < 2000 && self_health(host, port, &err) != HA_OK; i++) {
+    for (unsigned i = 0; i < 2000 && liveness_ask(host, port, "/nowhere", &err) != HA_OK; i++) {
         (void)poll(NULL, 0, 10);
     }
     for (unsigned i = 0; i < times; i++) {
         struct pollfd nothing = {.fd = -1};
 
         (void)poll(&nothing, 1, 100);
-        if (self_health(host, port, &err) != HA_OK) {
+        if (liveness_ask(host, port, "/nowhere", &err) != HA_OK) {
             return false;
         }
     }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -348,6 +349,8 @@ main(int argc, char **argv)
         (void)fprintf(stderr, "usage: hapool [--check | --health]\n");
         return 2;
     }
+    /* `docker stack deploy` ignores security_opt. */
+    (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
     if (choose_driver(&h, &err) != HA_OK ||
         hapool_config_read(h.driver, &h.config, &err) != HA_OK) {
         (void)fprintf(stderr, "hapool: %s\n", err.text);
