@@ -50,6 +50,41 @@ read_nodes(const char *name, struct hapool_config *out, struct err *err)
 }
 
 static int
+read_secrets(unsigned wanted, struct hapool_config *out, struct err *err)
+{
+    const struct secret_text *pooler = &out->secrets.of[SECRET_POOLER].generations[SECRET_USED];
+
+    if (secrets_read(&out->secrets, wanted, getenv, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    for (enum secret_purpose p = 0; p < SECRET_COUNT; p++) {
+        if ((wanted & SECRET_BIT(p)) != 0 && out->secrets.of[p].n == 0) {
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s_FILE is not set; allowed: the path of a file with the same secret "
+                           "as the agents have",
+                           secrets_variable(p));
+        }
+    }
+    if (pooler->len > 0 && pooler_login_derive(pooler->bytes, pooler->len, &out->login) != HA_OK) {
+        return err_set(err, HA_EFAILED, "OpenSSL cannot derive the gateway's login");
+    }
+    return HA_OK;
+}
+
+static int
+read_client_tls(struct hapool_config *out, struct err *err)
+{
+    const char *value = env_get("HA_CLIENT_TLS");
+
+    out->is_tls_required = value != NULL && strcmp(value, "required") == 0;
+    if (value != NULL && !out->is_tls_required && strcmp(value, "optional") != 0) {
+        return err_set(err, HA_EINVAL, "HA_CLIENT_TLS=%s: allowed: optional, required", value);
+    }
+    return HA_OK;
+}
+
+static int
 read_all(const struct hapool_driver *driver, struct hapool_config *out, struct err *err)
 {
     if (read_nodes("PRIMARY_IP", out, err) != HA_OK) {
@@ -63,6 +98,8 @@ read_all(const struct hapool_driver *driver, struct hapool_config *out, struct e
         env_port("HA_HTTP_PORT", 8008, &out->port_http, err) != HA_OK ||
         env_text("HAPOOL_RUN_DIR", "/run/hapool", out->run_dir, sizeof out->run_dir, err) !=
             HA_OK ||
+        env_number("HA_WAIT_MS", 30000, 3600000, &out->wait_ms, err) != HA_OK ||
+        read_client_tls(out, err) != HA_OK || read_secrets(driver->secrets, out, err) != HA_OK ||
         driver->read(out, err) != HA_OK) {
         return HA_EINVAL;
     }
@@ -97,6 +134,8 @@ hapool_config_add(struct hapool_config *config, const struct hapool_fact *fact)
 void
 hapool_config_wipe(struct hapool_config *config)
 {
+    secrets_wipe(&config->secrets);
+    OPENSSL_cleanse(&config->login, sizeof config->login);
     OPENSSL_cleanse(config->pcp_password, sizeof config->pcp_password);
     OPENSSL_cleanse(config->users, sizeof config->users);
 }

@@ -12,13 +12,15 @@
 /* When a driver wants to be called again, if the agents have no news before. */
 struct hapool_wake {
     int64_t at;
-    int fd; /* or when this is readable; -1 = none */
+    int fd;           /* or when this is readable; -1 = none */
+    uint64_t hold_id; /* the hold that it obeys; 0 = none */
+    bool is_quiet;    /* under that hold no transaction runs */
 };
 
 struct hapool_driver {
     const char *name;  /* as HA_GATEWAY has it */
     const char *title; /* as messages have it */
-    bool can_hold;     /* it makes clients wait during a planned stop of the primary */
+    unsigned secrets;  /* the SECRET_BIT()s that it needs */
 
     /* Reads its own variables; the common ones are in `config` already. */
     int (*read)(struct hapool_config *config, struct err *err);

@@ -192,6 +192,7 @@ hapool_fact_parse(const struct hapool_config *config, const char *json, struct h
     }
     out->reign = (uint64_t)int_of(json_object_get(root, "reign"), "reign");
     primary = find_primary(root);
+    out->is_opened = primary != NULL;
     if (primary != NULL) {
         (void)snprintf(out->primary, sizeof out->primary, "%s", text_of(primary, "address"));
     }

@@ -15,7 +15,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "agent/net/pooler_login.h"
+#include "agent/net/secrets.h"
 #include "base/err.h"
+#include "tools/hapool/settings.h"
 
 struct hapool_driver; /* driver.h */
 struct json_t;        /* jansson.h */
@@ -37,8 +40,18 @@ struct hapool_config {
     char nodes[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
     unsigned n_nodes;
     uint16_t port_database;
-    uint16_t port_http; /* of the agents */
+    uint16_t port_http;        /* of the agents */
+    struct secrets secrets;    /* those that the driver wants */
+    struct pooler_login login; /* of the pooler's secret that is in use */
+    struct settings settings;  /* the user's, for the pooler */
+    unsigned wait_ms;          /* so long a writer waits for a primary */
+    bool is_tls_required;      /* of clients */
+    bool can_hold;             /* clients can be made to wait during a planned stop */
     uint16_t port;
+    /* PgBouncer */
+    uint16_t port_read;
+    unsigned drain_ms;
+    /* Pgpool-II */
     uint16_t port_pcp;
     unsigned n_children;
     unsigned max_pool;
@@ -47,6 +60,7 @@ struct hapool_config {
     char pcp_password[HAPOOL_SECRET_MAX];
     struct hapool_user users[HAPOOL_USERS_MAX]; /* the first is POSTGRES_USER */
     unsigned n_users;
+    /* Both */
     char run_dir[HAPOOL_PATH_MAX];
     char program[HAPOOL_PATH_MAX]; /* the pooler */
     unsigned version;              /* 403 = 4.3 */
@@ -70,6 +84,9 @@ struct hapool_net {
 struct hapool_fact {
     uint64_t reign;                    /* 0 = nothing is known */
     char primary[HAPOOL_ADDRESS_MAX];  /* "" = nobody may write */
+    bool is_opened;                    /* the primary lets clients in */
+    uint64_t hold_id;                  /* 0 = no hold is asked for */
+    int64_t hold_until;                /* hapool_now_ms() */
     bool is_standby[HAPOOL_NODES_MAX]; /* streams from the primary, close enough */
     bool is_harmful[HAPOOL_NODES_MAX]; /* a primary that is none, or it hangs: never attached */
     bool is_away[HAPOOL_NODES_MAX];    /* who leads Raft wants it detached; it may be gone */

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "tools/hapool/env.h"
+#include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 #define FIRST_LOOK_MS 1000
@@ -80,7 +81,7 @@ wait_signal(struct hapool *h, int ms)
 }
 
 static const char *const SECRETS[] = {
-    "POSTGRES_PASSWORD_FILE", "PCP_PASSWORD_FILE", "PGPOOL_USERS_FILE"};
+    "HA_POOLER_SECRET_FILE", "POSTGRES_PASSWORD_FILE", "PCP_PASSWORD_FILE", "PGPOOL_USERS_FILE"};
 
 static void
 warn_of_exposed_secrets(void)
@@ -326,7 +327,7 @@ health(const struct hapool *h)
 static int
 choose_driver(struct hapool *h, struct err *err)
 {
-    static const struct hapool_driver *const drivers[] = {&pgpool_driver};
+    static const struct hapool_driver *const drivers[] = {&pgpool_driver, &pgbouncer_driver};
     const char *name = env_get("HA_GATEWAY");
 
     for (size_t i = 0; i < HA_COUNT_OF(drivers); i++) {
@@ -335,7 +336,7 @@ choose_driver(struct hapool *h, struct err *err)
             return HA_OK;
         }
     }
-    return err_set(err, HA_EINVAL, "HA_GATEWAY=%s: allowed: pgpool", name);
+    return err_set(err, HA_EINVAL, "HA_GATEWAY=%s: allowed: pgpool, pgbouncer", name);
 }
 
 int

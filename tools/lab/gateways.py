@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 
+from bouncers import Bouncer
 import lab as labs
 
 ROOT = labs.ROOT
@@ -146,7 +147,7 @@ class GatewayLab(labs.Lab):
     """`silent`: one more gateway whose PCP port accepts and says nothing, at the client's address.
     """
 
-    def __init__(self, directory, gateways=1, haproxies=0, silent=False, **more):
+    def __init__(self, directory, gateways=1, haproxies=0, silent=False, bouncers=0, **more):
         super().__init__(directory, **more)
         build = os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
         self.hapool = f"{build}/tools/hapool/hapool"
@@ -155,14 +156,17 @@ class GatewayLab(labs.Lab):
         self.first = list(self.databases)  # whom the gateways' environment names
         self.gateways = [Gateway(self, i + 1) for i in range(gateways)]
         self.haproxies = [HAProxy(self, i + 1) for i in range(haproxies)]
+        self.bouncers = [Bouncer(self, i + 1) for i in range(bouncers)]
         self.is_silent = silent
         self.named = [g.ip for g in self.gateways] + ([f"{labs.NET}.1"] if silent else [])
         self.env.update({"PGPOOL_HOSTS": "tasks.pgpool", "PCP_USER": PCP_USER,
                          "PCP_PASSWORD_FILE": f"{self.dir}/secrets/pcp_pass"})
+        if bouncers and not self.named:
+            del self.env["PGPOOL_HOSTS"]
 
     @property
     def everybody(self):
-        return self.nodes + self.gateways + self.haproxies
+        return self.nodes + self.gateways + self.haproxies + self.bouncers
 
     def secret_file(self, name, text):
         path = f"{self.dir}/secrets/{name}"
@@ -209,16 +213,16 @@ class GatewayLab(labs.Lab):
     def down(self, purge=False):
         if getattr(self, "silent_popen", None):
             self.silent_popen.kill()
-        for g in self.gateways + self.haproxies:
+        for g in self.gateways + self.haproxies + self.bouncers:
             g.power_off()
         super().down(purge)
-        for g in self.gateways + self.haproxies:
+        for g in self.gateways + self.haproxies + self.bouncers:
             labs.run("ip", "netns", "del", g.ns, check=False)
 
     def start_gateways(self):
-        for g in self.gateways + self.haproxies:
+        for g in self.gateways + self.haproxies + self.bouncers:
             g.start()
-        for g in self.gateways:
+        for g in self.gateways + self.bouncers:
             g.wait_right()
 
     def save(self):

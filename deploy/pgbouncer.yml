@@ -1,0 +1,43 @@
+# PgBouncer as a gateway: docs/gateway.md. `deploy/hawser deploy --gateway pgbouncer` (or `both`) adds
+# this file to stack.yml.
+version: "3.8"
+
+services:
+  pgbouncer:
+    image: ${HAWSER_PGBOUNCER_IMAGE:-hawser-pgbouncer}
+    environment:
+      PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
+      REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
+      WITNESS_IPS: ${WITNESS_IPS:-}
+      PORT_DATABASE: ${PORT_DATABASE:-5432}
+      HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
+      TZ: ${TZ:-Etc/UTC}
+      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
+      HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
+      HA_WAIT_MS: ${HA_WAIT_MS:-}
+      PGBOUNCER_PORT: ${PGBOUNCER_PORT:-6432}
+      PGBOUNCER_READ_PORT: ${PGBOUNCER_READ_PORT:-6433}
+      PGBOUNCER_DRAIN_MS: ${PGBOUNCER_DRAIN_MS:-}
+      PGBOUNCER_CONF: ${PGBOUNCER_CONF:-}
+    secrets:
+      - {source: pooler_secret, target: pooler_secret, mode: 0400}
+    # hapool makes its directory and becomes postgres; tini signals it. Docker's seccomp profile
+    # allows pidfd_getfd only with SYS_PTRACE, and hapool drops connections to a lost server with it.
+    # PgBouncer itself has no capability.
+    cap_drop: [ALL]
+    cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID, SYS_PTRACE]
+    # The key and the login stay off the disk.
+    volumes:
+      - {type: tmpfs, target: /run/hapool, tmpfs: {size: 4194304}}
+    # Through the mesh: a port in host mode would keep a new task from starting beside the old one.
+    ports:
+      - {target: "${PGBOUNCER_PORT:-6432}", published: "${PGBOUNCER_PORT:-6432}", mode: ingress}
+      - {target: "${PGBOUNCER_READ_PORT:-6433}", published: "${PGBOUNCER_READ_PORT:-6433}", mode: ingress}
+    # Twice the longest PGBOUNCER_DRAIN_MS must fit.
+    stop_grace_period: 130s
+    deploy:
+      replicas: ${PGBOUNCER_REPLICAS:-2}
+      labels: {hawser.stack: "1"}
+      restart_policy: {condition: any, delay: 2s}
+      update_config: &update {parallelism: 1, order: start-first, delay: 5s, failure_action: pause}
+      rollback_config: *update

@@ -1,0 +1,117 @@
+/*
+ * The variables that only PgBouncer has.
+ */
+#include "tools/hapool/pgbouncer/pgbouncer.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "tools/hapool/env.h"
+
+static const struct settings_owned OWNED[] = {
+    {"listen_port", "allowed: PGBOUNCER_PORT and PGBOUNCER_READ_PORT"},
+    {"query_wait_timeout", "allowed: HA_WAIT_MS"},
+    {"client_tls_sslmode", "allowed: HA_CLIENT_TLS"},
+    {"*_tls_*_file", "allowed: HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE"},
+    {"auth_*", "roles and passwords are those of PostgreSQL"},
+    {"admin_users", "the console is open inside the container only"},
+    {"stats_users", "the console is open inside the container only"},
+    {"unix_socket_*", "it reaches the console there"},
+    {"disable_pqexec", "the console needs simple queries"},
+    {"server_login_retry", "a longer time would keep clients from a new primary"},
+    {"conffile", "it runs the processes"},
+    {"pidfile", "it runs the processes"},
+    {"user", "it runs the processes"},
+    {"logfile", "the log is the container's"},
+    {NULL, NULL},
+};
+
+int
+pgbouncer_config_read(struct hapool_config *out, struct err *err)
+{
+    const char *sslmode;
+
+    if (env_port("PGBOUNCER_PORT", 6432, &out->port, err) != HA_OK ||
+        env_port("PGBOUNCER_READ_PORT", 6433, &out->port_read, err) != HA_OK ||
+        env_number("PGBOUNCER_DRAIN_MS", 5000, 60000, &out->drain_ms, err) != HA_OK ||
+        env_text(
+            "HAPOOL_PGBOUNCER", "/usr/sbin/pgbouncer", out->program, sizeof out->program, err) !=
+            HA_OK ||
+        settings_parse("PGBOUNCER_CONF", env_get("PGBOUNCER_CONF"), OWNED, &out->settings, err) !=
+            HA_OK) {
+        return HA_EINVAL;
+    }
+    if (out->port == out->port_read) {
+        return err_set(
+            err,
+            HA_EINVAL,
+            "PGBOUNCER_READ_PORT=%u: PGBOUNCER_PORT is the same; allowed: a port for each",
+            out->port_read);
+    }
+    sslmode = settings_get(&out->settings, "server_tls_sslmode", NULL);
+    if (sslmode != NULL && strcmp(sslmode, "verify-full") != 0) {
+        return err_set(
+            err, HA_EINVAL, "PGBOUNCER_CONF: server_tls_sslmode=%s; allowed: verify-full", sslmode);
+    }
+    /* In session pooling PAUSE waits for the clients to leave. */
+    out->can_hold = strcasecmp(settings_get(&out->settings, "pool_mode", ""), "session") != 0;
+    return HA_OK;
+}
+
+/* PgBouncer has no option that only checks a file, but it ends at the first line that it refuses.
+ * So it gets the setting and then a line that no version knows. */
+static int
+check_setting(const struct hapool_config *config, const struct setting *s, struct err *err)
+{
+    const int fd = memfd_create("pgbouncer.ini", 0);
+    char path[32];
+    char said[256];
+    const char *const argv[] = {config->program, path, NULL};
+
+    if (fd < 0) {
+        return err_set(err, HA_EIO, "PGBOUNCER_CONF cannot be checked: %s", strerror(errno));
+    }
+    (void)dprintf(fd, "[pgbouncer]\n%s = %s\nend-of-check = 1\n", s->name, s->value);
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    (void)hapool_capture(argv, NULL, said, sizeof said);
+    (void)close(fd);
+    if (strstr(said, " ERROR ") == NULL || strstr(said, "end-of-check") != NULL) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "PGBOUNCER_CONF: %s=%.100s: PgBouncer %u.%u %s; allowed: what pgbouncer(5) "
+                   "lists for [pgbouncer]",
+                   s->name,
+                   s->value,
+                   config->version / 100,
+                   config->version % 100,
+                   strstr(said, "unknown parameter") != NULL ? "has no such setting"
+                                                             : "refuses the value");
+}
+
+int
+pgbouncer_config_check(struct hapool_config *config, struct err *err)
+{
+    const char *const argv[] = {config->program, "--version", NULL};
+    char text[256];
+    unsigned major;
+    unsigned minor;
+    int rc = HA_OK;
+
+    if (hapool_capture(argv, NULL, text, sizeof text) != HA_OK ||
+        sscanf(text, "PgBouncer %u.%u", &major, &minor) != 2) {
+        return err_set(err, HA_EFAILED, "HAPOOL_PGBOUNCER=%s does not run", config->program);
+    }
+    config->version = major * 100 + minor;
+    if (config->version < 118) {
+        return err_set(err, HA_EVERSION, "PgBouncer %u.%u; allowed: 1.18 or later", major, minor);
+    }
+    for (unsigned i = 0; rc == HA_OK && i < config->settings.n; i++) {
+        rc = check_setting(config, &config->settings.of[i], err);
+    }
+    return rc;
+}

@@ -1,0 +1,175 @@
+/*
+ * PgBouncer behind driver.h. The process of the writers is "the pooler": hapool ends with it.
+ */
+#include "tools/hapool/pgbouncer/pgbouncer.h"
+
+#include <signal.h>
+#include <sys/param.h>
+#include <sys/resource.h>
+
+#include "tools/hapool/pgbouncer/pool.h"
+
+#define RESTART_MS 1000
+#define DRAIN_LOOK_MS 50
+
+static struct {
+    struct aims aims;
+    struct pool pools[AIM_SIDES];
+    int64_t stopped_at; /* when it was told to end; 0 = it was not */
+} gateway;
+
+/* Each client is a descriptor, and the usual soft limit is 1024. */
+static void
+raise_file_limit(const struct hapool_config *config)
+{
+    struct rlimit limit;
+
+    (void)config;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
+    }
+}
+
+static pid_t
+start(const struct hapool_config *config, const struct hapool_fact *fact, struct err *err)
+{
+    const uint16_t ports[AIM_SIDES] = {config->port, config->port_read};
+
+    if (!config->can_hold) {
+        hapool_say("config", "pool_mode=session: a planned switchover ends the clients' sessions");
+    }
+    aim_update(&gateway.aims, config, fact, hapool_now_ms());
+    if (gateway.aims.primary == 0) {
+        return err_set(err, HA_ENOTFOUND, "the primary %s is not among the nodes", fact->primary);
+    }
+    for (unsigned i = 0; i < AIM_SIDES; i++) {
+        if (pool_start(&gateway.pools[i], config, ports[i], &gateway.aims.of[i], err) != HA_OK) {
+            return -1;
+        }
+    }
+    return gateway.pools[AIM_WRITE].pid;
+}
+
+/* Left to follow(), which picks a moment at which it costs no client an error. */
+static int
+reload(const struct hapool_config *config, pid_t pooler, struct err *err)
+{
+    (void)config;
+    (void)pooler;
+    (void)err;
+    for (unsigned i = 0; i < AIM_SIDES; i++) {
+        gateway.pools[i].is_stale = true;
+    }
+    return HA_OK;
+}
+
+static bool
+is_running(const struct pool *pool)
+{
+    return pool->pid > 0 && kill(pool->pid, 0) == 0;
+}
+
+/* The end of the readers' process shall not cost the writers their connections. */
+static void
+revive_readers(const struct hapool_config *config)
+{
+    struct pool *pool = &gateway.pools[AIM_READ];
+    const struct aim *aim = &gateway.aims.of[AIM_READ];
+    struct err err = {0};
+
+    if (is_running(pool) || aim->is_paused || hapool_now_ms() - pool->started_at < RESTART_MS) {
+        return;
+    }
+    hapool_say("start", "the PgBouncer of port %u has ended; starting another", config->port_read);
+    if (pool_start(pool, config, config->port_read, aim, &err) != HA_OK) {
+        hapool_say("start", "%s", err.text);
+    }
+}
+
+static bool
+is_drained(struct pool *pool, bool is_closing)
+{
+    struct err err = {0};
+
+    return !is_running(pool) || (is_closing && pool->is_quiet) ||
+           (console_count(&pool->console, "cl_waiting", &err) == 0 &&
+            console_count(&pool->console, "cl_active", &err) == 0);
+}
+
+/* Clients have PGBOUNCER_DRAIN_MS to leave; then running transactions have as long again. */
+static void
+drain(const struct hapool_config *config)
+{
+    const int64_t periods = (hapool_now_ms() - gateway.stopped_at) / config->drain_ms;
+    bool is_done = true;
+
+    for (unsigned i = 0; periods < 2 && i < AIM_SIDES; i++) {
+        gateway.aims.of[i].is_paused |= periods > 0;
+        is_done = is_done && is_drained(&gateway.pools[i], periods > 0);
+    }
+    for (unsigned i = 0; is_done && i < AIM_SIDES; i++) {
+        if (is_running(&gateway.pools[i])) { /* since 1.23 SIGTERM waits for the clients */
+            (void)kill(gateway.pools[i].pid, config->version >= 123 ? SIGQUIT : SIGTERM);
+        }
+    }
+}
+
+static struct hapool_wake
+follow(const struct hapool_config *config, const struct hapool_fact *fact)
+{
+    struct hapool_wake wake = {.fd = -1, .is_quiet = true};
+    int64_t ms = RESTART_MS;
+
+    aim_update(&gateway.aims, config, fact, hapool_now_ms());
+    if (gateway.stopped_at != 0) {
+        drain(config);
+        ms = DRAIN_LOOK_MS;
+    } else {
+        revive_readers(config);
+    }
+    for (unsigned i = 0; i < AIM_SIDES; i++) {
+        struct pool *pool = &gateway.pools[i];
+        int64_t next_ms;
+
+        if (!is_running(pool)) {
+            continue;
+        }
+        next_ms = pool_steer(pool, config, &gateway.aims.of[i]);
+        ms = MIN(ms, next_ms);
+        if (gateway.aims.of[i].is_paused && !pool->is_quiet) {
+            wake.is_quiet = false;
+            wake.fd = PQsocket(pool->pauser.conn);
+        }
+    }
+    wake.at = hapool_now_ms() + ms;
+    wake.hold_id = gateway.aims.hold_id;
+    if (wake.hold_id != 0) {
+        wake.at = MIN(wake.at, fact->hold_until);
+    }
+    return wake;
+}
+
+static void
+stop(const struct hapool_config *config, pid_t pooler)
+{
+    (void)pooler;
+    if (gateway.stopped_at == 0) {
+        gateway.stopped_at = hapool_now_ms();
+        hapool_say("drain", "clients have %u ms to leave", config->drain_ms);
+    }
+}
+
+const struct hapool_driver pgbouncer_driver = {
+    .name = "pgbouncer",
+    .title = "PgBouncer",
+    .secrets = SECRET_BIT(SECRET_POOLER),
+    .read = pgbouncer_config_read,
+    .check = pgbouncer_config_check,
+    .prepare = raise_file_limit,
+    .start = start,
+    .reload = reload,
+    .follow = follow,
+    .stop = stop,
+    .health = pgbouncer_health,
+};

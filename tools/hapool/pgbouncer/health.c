@@ -1,0 +1,52 @@
+/*
+ * hapool --health for PgBouncer. A gateway is well when both of its processes serve a client. The
+ * servers behind it do not count: a restart would not mend them, and would cut those who wait.
+ */
+#include "tools/hapool/pgbouncer/pgbouncer.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tools/hapool/pgbouncer/console.h"
+
+static bool
+report(const struct hapool_config *config, uint16_t port)
+{
+    struct console console = {.dir = config->run_dir, .port = port};
+    struct err err = {0};
+    PGresult *rows = NULL;
+    const int n_waiting = console_count(&console, "cl_waiting", &err);
+    const bool is_well =
+        n_waiting >= 0 && console_run(&console, "SHOW DATABASES", &rows, &err) == HA_OK;
+
+    if (!is_well) {
+        (void)printf("port %u: %s\n", port, err.text);
+    }
+    for (int i = 0; i < PQntuples(rows); i++) {
+        if (strcmp(console_field(rows, i, "name"), "template1") == 0) { /* always listed */
+            (void)printf("port %u: alive; leads to %s; waiting clients: %d\n",
+                         port,
+                         console_field(rows, i, "host"),
+                         n_waiting);
+        }
+    }
+    PQclear(rows);
+    console_close(&console);
+    return is_well;
+}
+
+int
+pgbouncer_health(const struct hapool_config *config)
+{
+    struct stat dir;
+
+    /* The console lets in only the user that runs it. */
+    if (stat(config->run_dir, &dir) != 0 || seteuid(dir.st_uid) != 0) {
+        (void)printf("cannot become the owner of %s: %s\n", config->run_dir, strerror(errno));
+        return 1;
+    }
+    return report(config, config->port) && report(config, config->port_read) ? 0 : 1;
+}

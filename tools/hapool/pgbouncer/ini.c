@@ -1,0 +1,113 @@
+/*
+ * PgBouncer's files. Each setting that is not PgBouncer's default says why it is not.
+ */
+#include "tools/hapool/pgbouncer/ini.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/hapool/out.h"
+
+#define HOLD_S 35 /* the longest hold with the default of HA_PAUSE_MS */
+
+/* The user's settings stand behind these, and the last line of a name counts. */
+static const char DEFAULTS[] =
+    "listen_addr = *\n"
+    "; Only between two transactions can a client be moved to another server.\n"
+    "pool_mode = transaction\n"
+    "; Clients are cheap, and many arrive while the gateway holds.\n"
+    "max_client_conn = 5000\n"
+    "listen_backlog = 4096\n"
+    "; hapool lowers these before a pause, and a reload restores them.\n"
+    "default_pool_size = 20\n"
+    "reserve_pool_size = 0\n"
+    "; After a failed login a pool refuses clients for this long (15 s by default).\n"
+    "server_login_retry = 0.1\n"
+    "; Anybody can name a database before logging in; unused entries must not pile up.\n"
+    "autodb_idle_timeout = 60\n"
+    "; A peer that is gone must not keep a connection for two hours.\n"
+    "tcp_keepidle = 15\n"
+    "tcp_keepintvl = 5\n"
+    "tcp_keepcnt = 3\n"
+    "; JDBC sends it. Since PostgreSQL 12 floats are exact without it.\n"
+    "ignore_startup_parameters = extra_float_digits\n"
+    "; Errors are still logged.\n"
+    "log_connections = 0\n"
+    "log_disconnections = 0\n"
+    "log_stats = 0\n"
+    "; The client's proof opens the server too, so no password is needed here.\n"
+    "auth_type = scram-sha-256\n"
+    "auth_query = " POOLER_AUTH_QUERY "\n";
+
+static int
+write_login(const struct hapool_config *c, struct err *err)
+{
+    struct out o;
+
+    if (out_open(&o, c->run_dir, "userlist.txt", err) != HA_OK) {
+        return err->code;
+    }
+    (void)fprintf(o.f, "\"%s\" \"%s\"\n", c->login.user, c->login.password);
+    return out_close(&o, err);
+}
+
+static void
+put_databases(FILE *f, const struct hapool_config *c, const char *hosts)
+{
+    (void)fputs("[databases]\n", f);
+    (void)fprintf(f, "* = host=%s port=%u auth_user=%s\n", hosts, c->port_database, c->login.user);
+    (void)fputs("; No lookup here: its idle connection would block CREATE DATABASE.\n", f);
+    (void)fprintf(f, "template1 = host=%s port=%u\n", hosts, c->port_database);
+}
+
+static void
+put_tls(FILE *f, const struct hapool_config *c, const char *hosts)
+{
+    char ca[HAPOOL_PATH_MAX + 16];
+
+    (void)snprintf(ca, sizeof ca, "%s/ca.crt", c->run_dir);
+    if (access(ca, R_OK) != 0) {
+        return;
+    }
+    (void)fprintf(f, "client_tls_sslmode = %s\n", c->is_tls_required ? "require" : "allow");
+    (void)fprintf(f, "client_tls_cert_file = %s/gateway.crt\n", c->run_dir);
+    (void)fprintf(f, "client_tls_key_file = %s/gateway.key\n", c->run_dir);
+    (void)fprintf(f, "client_tls_ca_file = %s/ca.crt\n", c->run_dir);
+    (void)fprintf(f, "server_tls_ca_file = %s/ca.crt\n", c->run_dir);
+    (void)fputs("; With several hosts PgBouncer would expect the whole list in a certificate.\n",
+                f);
+    (void)fprintf(
+        f, "server_tls_sslmode = %s\n", strchr(hosts, ',') == NULL ? "verify-full" : "verify-ca");
+}
+
+int
+ini_write(const struct hapool_config *config, uint16_t port, const struct aim *aim, struct err *err)
+{
+    char name[32];
+    char hosts[AIM_LIST_MAX];
+    struct out o;
+
+    REQUIRE(aim->hosts != 0, "a PgBouncer leads somewhere");
+    aim_list(config, aim->hosts, hosts);
+    (void)snprintf(name, sizeof name, INI_NAME, port);
+    if (write_login(config, err) != HA_OK || out_open(&o, config->run_dir, name, err) != HA_OK) {
+        return err->code;
+    }
+    (void)fputs("; Written by hapool; what is changed here is lost.\n", o.f);
+    put_databases(o.f, config, hosts);
+    (void)fprintf(o.f, "[pgbouncer]\n%s", DEFAULTS);
+    (void)fprintf(o.f, "auth_file = %s/userlist.txt\n", config->run_dir);
+    (void)fprintf(o.f, "listen_port = %u\nunix_socket_dir = %s\n", port, config->run_dir);
+    (void)fprintf(o.f, "query_wait_timeout = %.3f\n", aim->wait_ms / 1000.0);
+    (void)fputs("; A login waits for a server too, for its lookup.\n", o.f);
+    (void)fprintf(o.f, "client_login_timeout = %u\n", config->wait_ms / 1000 + HOLD_S);
+    if (config->version >= 121) {
+        (void)fputs("max_prepared_statements = 200\n", o.f);
+    }
+    put_tls(o.f, config, hosts);
+    (void)fputs("; PGBOUNCER_CONF\n", o.f);
+    for (unsigned i = 0; i < config->settings.n; i++) {
+        (void)fprintf(o.f, "%s = %s\n", config->settings.of[i].name, config->settings.of[i].value);
+    }
+    return out_close(&o, err);
+}

@@ -1,0 +1,23 @@
+/*
+ * pgbouncer.h - PgBouncer as a gateway (docs/decisions/0022).
+ *
+ * Two processes run: one leads to the primary, the other to the standbys. aim.h decides where each
+ * should lead and whether its clients wait; pool.h makes a process do that.
+ */
+#ifndef HA_HAPOOL_PGBOUNCER_PGBOUNCER_H
+#define HA_HAPOOL_PGBOUNCER_PGBOUNCER_H
+
+#include "tools/hapool/driver.h"
+
+extern const struct hapool_driver pgbouncer_driver;
+
+/* config.c: the variables that only PgBouncer has. */
+int pgbouncer_config_read(struct hapool_config *out, struct err *err) HA_MUST_CHECK;
+
+/* config.c: finds PgBouncer's version, and has it judge each of the user's settings. */
+int pgbouncer_config_check(struct hapool_config *config, struct err *err) HA_MUST_CHECK;
+
+/* health.c: prints how the gateway is; 0 when it is well. */
+int pgbouncer_health(const struct hapool_config *config);
+
+#endif
