@@ -207,8 +207,12 @@ governor_keep_or_hand_over(struct core *core,
     }
     if (is_too_soon(core, false)) {
         if (holder->is_fresh && holder->status->rule == RULE_SWITCHOVER_PUT_OFF) {
-governor_explain(core, fx, RULE_SWITCHOVER_WAITS, to->member->address, "a transaction outlasts HA_PAUSE_MS");
-}
+            governor_explain(core,
+                             fx,
+                             RULE_SWITCHOVER_WAITS,
+                             to->member->address,
+                             "a transaction outlasts HA_PAUSE_MS");
+        }
         return; /* one was called off a moment ago */
     }
     if (!s->is_opened || s->is_paused || to->unfit != NULL || !is_close(core, holder, to)) {

@@ -92,7 +92,7 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
     if (from == HANDOVER_CHECKPOINT) {
         call_off(core, fx, "the checkpoint takes too long");
     } else if (from == HANDOVER_QUIET) {
-        call_off(core, fx, "PostgreSQL could not be told to stop");
+        call_off(core, fx, "PostgreSQL could not be stopped");
     } else if (from == HANDOVER_CONFIRM) {
         call_off(core, fx, "the successor did not confirm the last record");
     } else {

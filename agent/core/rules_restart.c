@@ -74,7 +74,7 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
            fx,
            HA_ETIMEOUT,
            from == RESTART_CHECKPOINT ? "the checkpoint takes too long; nothing was stopped"
-           : from == RESTART_QUIET    ? "PostgreSQL could not be told to stop"
+           : from == RESTART_QUIET    ? "PostgreSQL could not be stopped"
                                       : "PostgreSQL did not come back in time; see its log");
 }
 

@@ -106,7 +106,7 @@ open_stream(struct agent *agent,
             struct api_answer *refusal)
 {
     struct agent_streams *all = &agent->streams;
-    struct agent_stream stream;
+    struct agent_stream stream = {0};
     size_t old = all->n;
 
     if (!api_hold_parse_name(request, stream.gateway, refusal)) {

@@ -26,7 +26,8 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char text[HTTP_TARGET_MAX] = "";
-    const struct http_request request = {.query = text, .body = text, .body_len = len % sizeof text};
+    const struct http_request request = {
+        .query = text, .body = text, .body_len = len % sizeof text};
     struct api_answer refusal = {0};
     struct pooler_word word = {0};
 

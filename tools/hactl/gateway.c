@@ -105,7 +105,41 @@ are_all_right(const json_t *gateways)
             return false;
         }
     }
-    return json_array_size(gateways) > 0;
+    return true;
+}
+
+/* The gateways that can hold their clients, as the holder's agent has them: it alone asks them. */
+static const json_t *
+find_poolers(const struct answers *answers)
+{
+    const char *holder = picture_text(picture_best(answers), "holder");
+
+    for (size_t i = 0; i < answers->n; i++) {
+        if (strcmp(picture_text(answers->at[i].json, "agent.address"), holder) == 0) {
+            return json_object_get(answers->at[i].json, "poolers");
+        }
+    }
+    return NULL;
+}
+
+/* False when one is silent. */
+static bool
+render_poolers(const struct context *c, const json_t *poolers)
+{
+    bool is_well = true;
+
+    for (size_t i = 0; i < json_array_size(poolers); i++) {
+        const json_t *p = json_array_get(poolers, i);
+
+        is_well = is_well && strcmp(picture_text(p, "state"), "silent") != 0;
+        if (!c->options.is_json) {
+            (void)fprintf(c->out,
+                          "%s holds its clients through planned work: %s\n",
+                          picture_word(p, "name"),
+                          picture_word(p, "state"));
+        }
+    }
+    return is_well;
 }
 
 enum exit_status
@@ -113,7 +147,9 @@ verb_gateway(struct context *c)
 {
     struct answers answers;
     const json_t *gateways;
+    const json_t *poolers;
     enum exit_status status;
+    bool is_well;
     bool is_asked;
 
     client_ask_all(&c->agents, "/hawser/status", &answers);
@@ -129,12 +165,15 @@ verb_gateway(struct context *c)
     } else if (json_array_size(gateways) > 0 && is_asked) {
         render_gateways(gateways, c->out);
     }
-    if (json_array_size(gateways) == 0) {
+    poolers = find_poolers(&answers);
+    is_well = render_poolers(c, poolers);
+    if (json_array_size(gateways) + json_array_size(poolers) == 0) {
+        is_well = false;
         (void)fprintf(c->err, "hactl: the agents know no gateway (PGPOOL_HOSTS)\n");
     } else if (!is_asked) {
         (void)fprintf(c->err, "hactl: there is no Raft leader, so no agent watches the gateways\n");
     }
-    status = is_asked && are_all_right(gateways) ? EXIT_YES : EXIT_NO;
+    status = is_well && is_asked && are_all_right(gateways) ? EXIT_YES : EXIT_NO;
     answers_free(&answers);
     return status;
 }
