@@ -1,10 +1,11 @@
-# Hawser's two images.
+# Hawser's three images.
 #
 #   docker build --target database -t hawser-database .
 #   docker build --target pgpool -t hawser-pgpool .
+#   docker build --target pgbouncer -t hawser-pgbouncer .
 #
 # --build-arg DEBIAN=trixie --build-arg PG_MAJOR=17 makes them of Debian 13: PostgreSQL 17,
-# Pgpool-II 4.6, libraft 0.22.
+# Pgpool-II 4.6, PgBouncer 1.24, libraft 0.22.
 #
 # If the build's network has no name service, add --network host.
 
@@ -123,6 +124,36 @@ ENTRYPOINT ["/usr/bin/tini", "--"]
 CMD ["/usr/sbin/hapool"]
 LABEL org.opencontainers.image.title="hawser-pgpool" \
       org.opencontainers.image.description="Pgpool-II that follows Hawser's primary" \
+      org.opencontainers.image.licenses="Apache-2.0" \
+      org.opencontainers.image.version="${VERSION}" \
+      org.opencontainers.image.revision="${REVISION}"
+
+# ---- pgbouncer: the gateway that holds its clients through a switchover ----
+FROM ${BASE} AS pgbouncer-packages
+ARG PG_MAJOR=15
+ENV DEBIAN_FRONTEND=noninteractive
+# psql is there for people who want to see the console.
+RUN set -eux; \
+    apt-get update; \
+    apt-get install -y --no-install-recommends \
+        pgbouncer "postgresql-client-${PG_MAJOR}" libcurl4 libjansson4 tini; \
+    rm -rf /var/lib/apt/lists/*
+
+FROM pgbouncer-packages AS pgbouncer
+ARG VERSION=0.1.0
+ARG REVISION=unknown
+COPY --from=build /out/usr/sbin/hapool /usr/sbin/
+ENV HA_GATEWAY=pgbouncer
+EXPOSE 6432 6433
+STOPSIGNAL SIGTERM
+# Swarm sends clients to a task, and stops the one that it replaces, when this has passed. It passes
+# once PgBouncer runs, and the wait for a first primary may be long.
+HEALTHCHECK --interval=10s --timeout=30s --start-period=1h --retries=3 \
+    CMD ["/usr/sbin/hapool", "--health"]
+ENTRYPOINT ["/usr/bin/tini", "--"]
+CMD ["/usr/sbin/hapool"]
+LABEL org.opencontainers.image.title="hawser-pgbouncer" \
+      org.opencontainers.image.description="PgBouncer that follows Hawser's primary" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"

@@ -29,15 +29,19 @@ services:
     # The key and the login stay off the disk.
     volumes:
       - {type: tmpfs, target: /run/hapool, tmpfs: {size: 4194304}}
-    # Through the mesh: a port in host mode would keep a new task from starting beside the old one.
     ports:
-      - {target: "${PGBOUNCER_PORT:-6432}", published: "${PGBOUNCER_PORT:-6432}", mode: ingress}
-      - {target: "${PGBOUNCER_READ_PORT:-6433}", published: "${PGBOUNCER_READ_PORT:-6433}", mode: ingress}
+      - target: ${PGBOUNCER_PORT:-6432}
+        published: ${PGBOUNCER_PORT:-6432}
+        mode: ${PGBOUNCER_PUBLISH_MODE:-ingress}
+      - target: ${PGBOUNCER_READ_PORT:-6433}
+        published: ${PGBOUNCER_READ_PORT:-6433}
+        mode: ${PGBOUNCER_PUBLISH_MODE:-ingress}
     # Twice the longest PGBOUNCER_DRAIN_MS must fit.
     stop_grace_period: 130s
     deploy:
       replicas: ${PGBOUNCER_REPLICAS:-2}
-      labels: {hawser.stack: "1"}
+      labels: {hawser.stack: "2"}
+      endpoint_mode: ${PGBOUNCER_ENDPOINT_MODE:-vip}
       restart_policy: {condition: any, delay: 2s}
       update_config: &update {parallelism: 1, order: start-first, delay: 5s, failure_action: pause}
       rollback_config: *update

@@ -40,9 +40,12 @@ check_new_value() {
 
 # Each step deploys the stack, which must not exchange its gateway on the way.
 check_same_gateway() {
-    [ -n "$(docker service ps -q --filter desired-state=running --filter desired-state=ready \
-        "${STACK}_$gateway" 2>/dev/null)" ] ||
-        die "the stack does not run $gateway; give --gateway as for deploy"
+    local service
+    for service in $(gateways); do
+        [ -n "$(docker service ps -q --filter desired-state=running --filter desired-state=ready \
+            "${STACK}_$service" 2>/dev/null)" ] ||
+            die "the stack does not run $service; give --gateway as for deploy"
+    done
 }
 
 # The functions below share the variables of rotate().
@@ -90,7 +93,8 @@ deploy_step() {
     [ "$gateway" != haproxy ] || render_haproxy
     # shellcheck disable=SC2046 # two words a file
     docker stack deploy --resolve-image "$resolve" $(files) "$STACK"
-    wait_updated "${STACK}_$gateway"
+    local service
+    for service in $(gateways); do wait_updated "${STACK}_$service"; done
 }
 
 undo_rotation() {

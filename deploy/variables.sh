@@ -132,7 +132,7 @@ read_env() {
             say "note: $name=${said_before[$name]} comes from the environment; $1 does not set it" >&2
     done
     for name in $(compgen -e); do
-        [[ ! $name =~ ^(HA|PGPOOL)_ || $name = HA_URL ]] || grep -Fqx "$name" <<<"$known" ||
+        [[ ! $name =~ ^(HA|PGPOOL|PGBOUNCER)_ || $name = HA_URL ]] || grep -Fqx "$name" <<<"$known" ||
             say "note: in the environment, $(about_unknown "$name")" >&2
     done
 }
@@ -159,7 +159,7 @@ read_env_py() {
             fi
             value=${BASH_REMATCH[2]}${BASH_REMATCH[3]}${BASH_REMATCH[4]}
             [ -z "$value" ] || export "$name=$value"
-        elif [[ $name =~ ^(HA|HAWSER|PGPOOL)_ ]]; then
+        elif [[ $name =~ ^(HA|HAWSER|PGPOOL|PGBOUNCER)_ ]]; then
             fault "$1 line $n: $name: not read there; allowed: in hawser.env"
         else
             like=$(nearest $((${#name} > 8 ? 2 : 1)) "$name" "${OF_ENV_PY[@]}")
