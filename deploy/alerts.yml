@@ -90,6 +90,14 @@ groups:
           summary: "the server of {{ $labels.instance }} needs an operator: rule {{ $value }}"
           description: "Data, disk, start or copy: hactl explain says which, docs/rules.md what to do."
 
+      - alert: HawserCertificateProblem
+        expr: hawser_certificate_problem == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "a certificate of {{ $labels.instance }} cannot be used, or expires soon"
+          description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
+
       - alert: HawserStateDiskLow
         expr: hawser_state_disk_low == 1
         for: 30s

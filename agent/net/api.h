@@ -32,7 +32,9 @@ struct api_view {
     uint16_t port_http;
     uint64_t log_queued;
     uint64_t log_lost;
-    const struct http_server *http; /* for its counters; may be NULL */
+    const struct http_server *http;  /* for its counters; may be NULL */
+    uint64_t certificate_expiry_s;   /* wall clock; 0 = there is none */
+    const char *certificate_problem; /* NULL = none */
 };
 
 struct api_answer {

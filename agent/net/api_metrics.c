@@ -243,6 +243,19 @@ put_http(struct page *page, const struct http_server *server)
 }
 
 static void
+put_certificates(struct page *page, const struct api_view *view)
+{
+    gauge(page,
+          "hawser_certificate_problem",
+          "1 if a certificate file cannot be used, or expires soon.",
+          view->certificate_problem != NULL);
+    gauge(page,
+          "hawser_certificate_expiry_timestamp_seconds",
+          "When the first of the certificates in force expires.",
+          view->certificate_expiry_s);
+}
+
+static void
 put_readiness(struct page *page, const struct core *core)
 {
     struct readiness r;
@@ -275,6 +288,7 @@ api_metrics_text(const struct picture *p)
         put_http(&page, p->view->http);
     }
     put_hold(&page, &p->view->core->hold);
+    put_certificates(&page, p->view);
     put_readiness(&page, p->view->core);
     return page.text;
 }

@@ -46,6 +46,9 @@ agent_json(const struct picture *p)
     put_text(o, "node", core->config.name);
     put_int(o, "uptime_ms", mono_sub(p->view->now, core->started_at));
     put_u64(o, "log_lost", p->view->log_lost);
+    if (p->view->certificate_problem != NULL) {
+        put_text(o, "certificate_problem", p->view->certificate_problem);
+    }
     return o;
 }
 

@@ -23,6 +23,7 @@ enum {
     CONNECTIONS,
     FOR_SUPERUSERS,
     FOR_ROLES,
+    CERTIFICATE,
     FIRST_REPLACED
 };
 
@@ -33,6 +34,7 @@ static const char *const NAMES[] = {"shared_preload_libraries",
                                     "max_connections",
                                     "superuser_reserved_connections",
                                     "reserved_connections",
+                                    "ssl_cert_file",
                                     "wal_keep_size",
                                     "max_slot_wal_keep_size",
                                     "wal_sender_timeout",
@@ -190,6 +192,13 @@ pg_adopt_read(struct postgres *pg)
         .max_replication_slots = strtoul(value_of(&r, SLOTS), NULL, 0),
     };
     read_connections(pg, &r);
+    if (r.values[CERTIFICATE].len != 0) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "setting_ignored",
+               "ssl_cert_file of postgresql.conf is replaced by the agent's certificate: name it "
+               "in HA_TLS_POSTGRES_CERT_FILE");
+    }
     for (size_t i = FIRST_REPLACED; i < HA_COUNT_OF(NAMES); i++) {
         if (r.values[i].len != 0 && pg_user_conf_get(&pg->user_conf, NAMES[i]) == NULL) {
             pg_log(pg,

@@ -7,6 +7,7 @@
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_tls.h"
 #include "agent/postgres/pg_user_conf.h"
 #include "base/require.h"
 
@@ -14,6 +15,7 @@ void
 pg_close_free(struct postgres *pg)
 {
     pg_parts_free(pg);
+    pg_tls_free(pg);
     pg_user_conf_free(&pg->user_conf);
     if (pg->memory != NULL) {
         explicit_bzero(pg->memory, pg->memory_len); /* passwords */

@@ -3,6 +3,7 @@
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "agent/postgres/pg_tls.h"
 
 void
 pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_text *text)
@@ -19,11 +20,11 @@ pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_te
     pg_text_add_conninfo(&info, pg->paths.follow_passfile);
     pg_text_add(&info,
                 " application_name=%s connect_timeout=3 keepalives=1 keepalives_idle=2"
-                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=5000"
-                " sslmode=prefer gssencmode=disable%s",
+                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=5000%s",
                 name,
                 /* For the worker that copies failover slots; the WAL receiver needs none. */
                 has_failover_slots ? " dbname=postgres" : "");
+    pg_tls_add_conninfo(pg, &info);
     text->has_failed |= info.has_failed;
     pg_text_add(text, "primary_conninfo = ");
     pg_text_add_conf(text, info.data == NULL ? "" : info.data);

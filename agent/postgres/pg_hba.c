@@ -10,37 +10,74 @@
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_way.h"
 
+static const char *const LOOPBACK[] = {"127.0.0.1", "::1"};
+
+/* Loopback, then the members; NULL behind the last. */
+static const char *
+near_address(const struct postgres *pg, size_t i)
+{
+    if (i < HA_COUNT_OF(LOOPBACK)) {
+        return LOOPBACK[i];
+    }
+    i -= HA_COUNT_OF(LOOPBACK);
+    return i < pg->hba.n_members ? pg->hba.members[i] : NULL;
+}
+
+/* The end of a line that lets somebody in. */
 static void
-add_hba_line(struct pg_text *text, const char *database, const char *user, const char *address)
+add_address(struct pg_text *text, const char *address)
 {
     const char *const width =
         strchr(address, '/') != NULL ? "" : (strchr(address, ':') != NULL ? "/128" : "/32");
 
-    pg_text_add(text, "host %s ", database);
-    if (user != NULL) {
-        pg_text_add_name(text, user);
-    } else {
-        pg_text_add(text, "all");
-    }
     pg_text_add(text, " %s%s scram-sha-256\n", address, width);
 }
 
-/* Client networks, comma-separated; pg_find.c has checked their characters. */
+/* pg_rewind and the agent's questions need SQL in one database. Everything else is rejected ahead
+ * of the clients' lines, whose `all` would let replication=database take a base backup. */
 static void
-add_networks(struct pg_text *text, const char *networks)
+add_replication(const struct postgres *pg, const char *role, struct pg_text *text)
+{
+    const char *const type = pg->tls.verify_with[0] != '\0' ? "hostssl" : "host";
+    const char *address;
+
+    for (size_t i = 0; (address = near_address(pg, i)) != NULL; i++) {
+        pg_text_add(text, "%s replication," PG_USUAL_DATABASE "," PG_SPARE_DATABASE " ", type);
+        pg_text_add_name(text, role);
+        add_address(text, address);
+    }
+    pg_text_add(text, "host all ");
+    pg_text_add_name(text, role);
+    pg_text_add(text, " all reject\nlocal all ");
+    pg_text_add_name(text, role);
+    pg_text_add(text, " reject\n");
+}
+
+/* The networks are comma-separated; pg_find.c has checked their characters. */
+static void
+add_clients(const struct postgres *pg, struct pg_text *text)
 {
     static const char SEPARATORS[] = ", ";
+    const char *const type = pg->config.is_client_tls_required ? "hostssl" : "host";
+    const char *networks = pg->config.client_networks;
+    const char *address;
     char one[64];
 
+    pg_text_add(text, "local all all scram-sha-256\n");
     if (networks[strspn(networks, SEPARATORS)] == '\0') {
-        pg_text_add(text, "host all all all scram-sha-256\n");
+        pg_text_add(text, "%s all all all scram-sha-256\n", type);
         return;
+    }
+    for (size_t i = 0; (address = near_address(pg, i)) != NULL; i++) {
+        pg_text_add(text, "%s all all", type);
+        add_address(text, address);
     }
     while (*(networks += strspn(networks, SEPARATORS)) != '\0') {
         const size_t len = strcspn(networks, SEPARATORS);
 
         (void)snprintf(one, sizeof one, "%.*s", (int)len, networks);
-        add_hba_line(text, "all", NULL, one);
+        pg_text_add(text, "%s all all", type);
+        add_address(text, one);
         networks += len;
     }
 }
@@ -48,9 +85,6 @@ add_networks(struct pg_text *text, const char *networks)
 int
 pg_hba_write(struct postgres *pg, struct err *err)
 {
-    static const char *const LOOPBACK[] = {"127.0.0.1", "::1"};
-    const char *const repl = pg->config.replication_user;
-    const bool is_open = !pg->hba.is_closed;
     struct pg_text hba = {0};
     struct pg_text ident = {0};
     int rc;
@@ -60,19 +94,9 @@ pg_hba_write(struct postgres *pg, struct err *err)
     pg_text_add(&hba,
                 " peer map=hawser\nlocal all " PG_SPARE_ROLE
                 " peer map=hawser\nhost all " PG_SPARE_ROLE " all reject\n");
-    if (is_open) {
-        pg_text_add(&hba, "local all all scram-sha-256\n");
-    }
-    for (size_t i = 0; i < HA_COUNT_OF(LOOPBACK); i++) {
-        add_hba_line(&hba, "replication", repl, LOOPBACK[i]);
-        add_hba_line(&hba, "all", is_open ? NULL : repl, LOOPBACK[i]);
-    }
-    for (size_t i = 0; i < pg->hba.n_members; i++) {
-        add_hba_line(&hba, "replication", repl, pg->hba.members[i]);
-        add_hba_line(&hba, "all", is_open ? NULL : repl, pg->hba.members[i]);
-    }
-    if (is_open) {
-        add_networks(&hba, pg->config.client_networks);
+    add_replication(pg, pg->config.replication_user, &hba);
+    if (!pg->hba.is_closed) {
+        add_clients(pg, &hba);
     }
 
     pg_text_add(&ident, "# Written by the agent; changes are lost.\nhawser root ");
@@ -93,9 +117,8 @@ pg_hba_write(struct postgres *pg, struct err *err)
     return pg_file_put(pg, pg->paths.hba, &hba, err);
 }
 
-/* In a running server; else they are written when it starts. */
-static void
-put_in_force(struct postgres *pg)
+void
+pg_hba_put_in_force(struct postgres *pg)
 {
     struct err err = {0};
 
@@ -114,7 +137,7 @@ pg_hba_set_gate(struct postgres *pg, bool is_open)
 {
     if (pg->hba.is_closed != !is_open) {
         pg->hba.is_closed = !is_open;
-        put_in_force(pg);
+        pg_hba_put_in_force(pg);
     }
 }
 
@@ -131,6 +154,6 @@ pg_hba_set_members(struct postgres *pg, const char *const addresses[], size_t n)
     if (n != pg->hba.n_members || memcmp(members, pg->hba.members, sizeof members) != 0) {
         memcpy(pg->hba.members, members, sizeof members);
         pg->hba.n_members = n;
-        put_in_force(pg);
+        pg_hba_put_in_force(pg);
     }
 }

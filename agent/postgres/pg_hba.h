@@ -22,6 +22,9 @@ struct pg_hba {
 
 int pg_hba_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
+/* Writes them for a running server; any other gets them when it starts. */
+void pg_hba_put_in_force(struct postgres *pg);
+
 /* Both count at once in a running server: see postgres_set_members() and postgres_set_gate(). */
 void pg_hba_set_members(struct postgres *pg, const char *const addresses[], size_t n);
 void pg_hba_set_gate(struct postgres *pg, bool is_open);

@@ -35,6 +35,7 @@
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_tool.h"
 #include "agent/postgres/pg_user_conf.h"
+#include "agent/postgres/pg_way.h"
 #include "agent/postgres/postgres.h"
 
 #define ARGS_MAX 64
@@ -338,7 +339,7 @@ role_create(struct postgres *pg)
     }
     pg_text_add(&sql, "CREATE ROLE ");
     pg_text_add_name(&sql, role);
-    pg_text_add(&sql, " LOGIN REPLICATION PASSWORD ");
+    pg_text_add(&sql, " LOGIN REPLICATION CONNECTION LIMIT " PG_REPLICATION_LIMIT " PASSWORD ");
     pg_text_add_literal(&sql, verifier);
     free(verifier);
     ask(pg, &sql, on_role);

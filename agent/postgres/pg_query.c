@@ -329,6 +329,7 @@ connect_begin(struct pg_session *s)
 {
     const struct pg_session_config *c = &s->config;
     const bool is_socket = c->host[0] == '/';
+    const bool is_verified = c->ca_file != NULL && c->ca_file[0] != '\0';
     char port[8];
     char pins[PG_PINS_MAX];
     const char *const keys[] = {"host",
@@ -343,6 +344,7 @@ connect_begin(struct pg_session *s)
                                 "options",
                                 "replication",
                                 "sslmode",
+                                "sslrootcert",
                                 "gssencmode",
                                 "channel_binding",
                                 "requirepeer",
@@ -361,9 +363,10 @@ connect_begin(struct pg_session *s)
                                   "hawser",
                                   pins,
                                   c->is_replication ? "true" : "false",
-                                  "prefer",
+                                  is_verified ? "verify-full" : "prefer",
+                                  is_verified ? c->ca_file : "",
                                   "disable",
-                                  "prefer",
+                                  is_verified ? "require" : "prefer",
                                   "",
                                   "any",
                                   "UTF8",

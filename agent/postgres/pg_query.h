@@ -31,9 +31,11 @@ struct pg_session_config {
     const char *user;
     const char *database; /* or PG_ANY_DATABASE */
     const char *passfile; /* "" = none */
-    bool is_replication;  /* a walsender that takes replication commands */
-    bool is_superuser;    /* the user is one: more settings are pinned, see pg_pins.h */
-    unsigned major;       /* of the server; 0 = not known */
+    /* Borrowed, and read for each connection; NULL or "" = the server is not verified. */
+    const char *ca_file;
+    bool is_replication; /* a walsender that takes replication commands */
+    bool is_superuser;   /* the user is one: more settings are pinned, see pg_pins.h */
+    unsigned major;      /* of the server; 0 = not known */
     unsigned connect_ms;
 };
 

@@ -1,7 +1,7 @@
 /*
  * pg_refused.h - a value of ALTER SYSTEM with which PostgreSQL does not start is set aside.
  *
- * PostgreSQL accepts huge_pages=on without huge pages, and ssl=on without a certificate; it shows
+ * PostgreSQL accepts huge_pages=on without huge pages, and ssl_ca_file without the file; it shows
  * at the next start, perhaps months later. What postgresql.auto.conf was at the last start that
  * worked is kept beside it. When the postmaster refuses to start, each line that is new since then
  * is taken back in turn, and at last all of them. If none of that helps, the file is as it was.

@@ -121,7 +121,8 @@ static void
 change(struct postgres *pg, bool is_there)
 {
     static const char *const ATTRIBUTES[ROLE_COUNT] = {
-        [ROLE_REPLICATION] = " LOGIN REPLICATION CONNECTION LIMIT -1 VALID UNTIL 'infinity'",
+        [ROLE_REPLICATION] =
+            " LOGIN REPLICATION CONNECTION LIMIT " PG_REPLICATION_LIMIT " VALID UNTIL 'infinity'",
         [ROLE_SUPERUSER] = "",
         [ROLE_SPARE] = " LOGIN SUPERUSER",
     };
@@ -189,8 +190,9 @@ pg_roles_on_look(struct postgres *pg)
     }
     r->role = (enum role)__builtin_ctz(~r->right);
     pg_text_add(&sql,
-                "SELECT rolpassword, rolcanlogin AND rolreplication AND rolconnlimit" SQL_LT "0"
-                " AND coalesce(rolvaliduntil" SQL_EQ "'infinity', true)"
+                "SELECT rolpassword, rolcanlogin AND rolreplication"
+                " AND rolconnlimit" SQL_EQ PG_REPLICATION_LIMIT " AND coalesce(rolvaliduntil" SQL_EQ
+                "'infinity', true)"
                 " FROM pg_catalog.pg_authid WHERE rolname" SQL_EQ);
     pg_text_add_literal(&sql, name_of(pg));
     ask(pg, &sql, on_seen);

@@ -32,13 +32,14 @@
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "agent/postgres/pg_tls.h"
 #include "agent/postgres/pg_user_conf.h"
 #include "agent/postgres/pg_watch.h"
 #include "agent/postgres/postgres.h"
 
 #define RECEIVER_PATIENCE_MS 100
 #define COMMON_SOCKET_DIR "/var/run/postgresql"
-#define ARGS_MAX 48
+#define ARGS_MAX (48 + PG_TLS_ARGS)
 
 void
 pg_server_init(struct postgres *pg)
@@ -168,6 +169,7 @@ spawn(struct postgres *pg, struct err *err)
         (void)snprintf(
             set[n_set++], sizeof set[0], "ha_fence.reads=%.8s", reads == NULL ? "off" : reads);
     }
+    n += pg_tls_args(pg, &argv[n]);
     n_set += pg_least_args(pg, &set[n_set]);
     for (size_t i = 0; i < n_set; i++) {
         argv[n++] = "-c";
@@ -200,6 +202,9 @@ launch(struct postgres *pg, struct err *err)
 
     pg_postmaster_remove_stale_pid_file(pg);
     rc = pg_watch_prepare(pg, err);
+    if (rc == HA_OK) {
+        rc = pg_tls_write(pg, err);
+    }
     if (rc == HA_OK) {
         rc = spawn(pg, err);
     }

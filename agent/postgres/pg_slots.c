@@ -411,6 +411,7 @@ upstream_open(struct postgres *pg)
         .user = pg->config.replication_user,
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
+        .ca_file = pg->tls.verify_with,
         .major = pg->facts.version, /* WAL streams between equals only */
         .connect_ms = CONNECT_MS,
     };

@@ -11,6 +11,7 @@
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "agent/postgres/pg_tls.h"
 
 #define CONNECT_MS 5000
 #define QUESTION_MS 10000
@@ -27,6 +28,7 @@ pg_source_ask(
         .user = pg->config.replication_user,
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.clone_passfile,
+        .ca_file = pg->tls.verify_with,
         .is_replication = is_replication,
         .connect_ms = CONNECT_MS,
     };
@@ -99,8 +101,8 @@ pg_source_conninfo(const struct postgres *pg, const char *database, struct pg_te
        as a synchronous standby, though nothing of it can be promoted. */
     pg_text_add(info,
                 " application_name=hawser_copy connect_timeout=5 keepalives=1 keepalives_idle=2"
-                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=10000"
-                " sslmode=prefer gssencmode=disable");
+                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=10000");
+    pg_tls_add_conninfo(pg, info);
 }
 
 static bool

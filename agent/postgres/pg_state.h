@@ -21,6 +21,7 @@
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_source.h"
 #include "agent/postgres/pg_swap_old.h"
+#include "agent/postgres/pg_tls.h"
 #include "agent/postgres/pg_tool.h"
 #include "agent/postgres/pg_user_conf.h"
 #include "agent/postgres/pg_watch.h"
@@ -50,6 +51,7 @@ struct postgres {
     struct pg_settings settings;     /* pg_settings.c */
     struct pg_adopted adopted;       /* pg_adopt.c */
     struct pg_hba hba;               /* pg_hba.c */
+    struct pg_tls tls;               /* pg_tls.c */
     struct pg_owned owned;           /* pg_owned.c */
     struct pg_least least;           /* pg_least.c */
     struct pg_look look;             /* pg_watch.c */

@@ -198,6 +198,7 @@ pg_survey_begin(struct postgres *pg,
         .user = pg->config.replication_user,
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
+        .ca_file = pg->tls.verify_with,
         .connect_ms = CONNECT_MS,
     };
     struct pg_survey *s = calloc(1, sizeof *s);

@@ -25,6 +25,9 @@ static const char *const OWNED[] = {
     "promote_trigger_file",
     "recovery_end_command",
     "restart_after_crash",
+    "ssl",
+    "ssl_cert_file",
+    "ssl_key_file",
     "synchronized_standby_slots",
     "synchronous_standby_names",
     "unix_socket_directories",
@@ -151,6 +154,10 @@ setting_fault(const struct pg_user_conf *conf, const char *name, const char *val
 {
     if (!is_name(name)) {
         return "this is not the name of a setting";
+    }
+    if (strncmp(name, "ssl", 3) == 0 && pg_user_conf_is_owned(name)) {
+        return "the agent owns this setting, and TLS is always on; leave it out, and name an own "
+               "certificate in HA_TLS_POSTGRES_CERT_FILE (docs/tls.md)";
     }
     if (pg_user_conf_is_owned(name)) {
         return "the agent owns this setting; leave it out";

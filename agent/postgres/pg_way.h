@@ -14,6 +14,7 @@
 #include "agent/core/pg_facts.h"
 
 #define PG_SPARE_ROLE "hawser_agent" /* a superuser without a password, for the local socket */
+#define PG_REPLICATION_LIMIT "36" /* connections: for each member two WAL senders, two sessions */
 #define PG_USUAL_DATABASE "postgres"
 #define PG_SPARE_DATABASE "template1"
 

@@ -34,6 +34,7 @@
 #include "agent/postgres/pg_swap.h"
 #include "agent/postgres/pg_swap_old.h"
 #include "agent/postgres/pg_sync.h"
+#include "agent/postgres/pg_tls.h"
 #include "agent/postgres/pg_tool.h"
 #include "agent/postgres/pg_upkeep.h"
 #include "agent/postgres/pg_watch.h"
@@ -292,6 +293,26 @@ void
 postgres_set_gate(struct postgres *pg, bool is_open)
 {
     pg_hba_set_gate(pg, is_open);
+}
+
+int
+postgres_set_certificates(struct postgres *pg, const char *server, const char *cas, struct err *err)
+{
+    const int rc = pg_tls_set(pg, server, cas, err);
+
+    if (rc == HA_OK && pg_postmaster_is_real(pg)) {
+        pg_postmaster_reload(pg);
+    }
+    return rc;
+}
+
+void
+postgres_demand_tls(struct postgres *pg)
+{
+    if (pg_tls_demand(pg) && pg_postmaster_is_real(pg)) {
+        pg_hba_put_in_force(pg);
+        pg_owned_put_back(pg);
+    }
 }
 
 void

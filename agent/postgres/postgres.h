@@ -59,8 +59,9 @@ struct postgres_config {
     const char *extra_conf;      /* POSTGRESQL_CONF: name=value|name=value */
     const char *init_scripts;    /* /docker-entrypoint-initdb.d, or "" */
     const char *client_networks; /* CIDRs of clients, comma between; "" = all (scram) */
-    const char *fence_library;   /* path of ha_fence.so, "" = none */
-    bool is_fence_off;           /* the module only writes the pulse page */
+    bool is_client_tls_required;
+    const char *fence_library; /* path of ha_fence.so, "" = none */
+    bool is_fence_off;         /* the module only writes the pulse page */
     const char *lease_path;
     /* Of the pulse page, in a directory of the agent alone; "" = the server is asked over SQL. */
     const char *pulse_path;
@@ -115,6 +116,15 @@ void postgres_kill(struct postgres *pg, const char *why);
 
 /* Members and their addresses, for pg_hba.conf and the physical slots of a primary. */
 void postgres_set_members(struct postgres *pg, const char *const addresses[], size_t n);
+
+/* The server's certificate with its key, and the CAs, as PEM; at once in a running server. */
+int postgres_set_certificates(struct postgres *pg,
+                              const char *server,
+                              const char *cas,
+                              struct err *err) HA_MUST_CHECK;
+
+/* All members' servers have certificates: from now on they are verified, and TLS is required. */
+void postgres_demand_tls(struct postgres *pg);
 
 /* Whom commits wait for as long as this is a primary: in the settings from the next start on, and
  * at once in a running server, where on_sync tells when all of it uses them. */

@@ -91,6 +91,7 @@ struct agent {
     struct agent_streams streams;
 
     struct trust_keeper trust; /* certificates.c */
+    struct err trust_err;      /* why PostgreSQL has not got them */
     uv_timer_t trust_timer;
 
     struct lease_page page;

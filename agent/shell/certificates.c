@@ -1,9 +1,12 @@
 #include "agent/shell/certificates.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "agent/core/rules.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/liveness.h"
+#include "base/level.h"
 
 #define LOOK_MS 1000
 
@@ -33,6 +36,30 @@ agent_certificates_load(const struct config *config, struct trust_keeper *out, s
     return trust_keeper_open(out, &config->trust, secrets, now_s(), err);
 }
 
+static int
+hand_to_postgres(struct agent *agent, struct err *err)
+{
+    char *server = trust_material_pem(&agent->trust.postgres, TRUST_PEM_CERT | TRUST_PEM_KEY);
+    char *cas = trust_material_pem(&agent->trust.postgres, TRUST_PEM_CAS);
+    int rc = HA_OK;
+
+    *err = (struct err){0};
+    if (server == NULL || cas == NULL) {
+        rc = err_set(err, HA_ENOMEM, "%s", err_code_text(HA_ENOMEM));
+    } else if (agent->postgres != NULL) {
+        rc = postgres_set_certificates(agent->postgres, server, cas, err);
+    }
+    trust_text_free(server);
+    trust_text_free(cas);
+    return rc == HA_OK ? HA_OK : err_prefix(err, "PostgreSQL cannot get its certificate");
+}
+
+const char *
+agent_certificates_problem(const struct agent *agent)
+{
+    return agent->trust_err.code != HA_OK ? agent->trust_err.text : agent->trust.problem;
+}
+
 static void
 on_change(struct agent *agent)
 {
@@ -50,15 +77,21 @@ on_change(struct agent *agent)
 static void
 refresh(struct agent *agent)
 {
-    const char *problem = agent->trust.problem;
-    char before[sizeof agent->trust.problem];
+    char before[HA_ERR_TEXT_MAX];
+    const char *problem;
+    bool is_new;
 
-    memcpy(before, problem, sizeof before);
-    if (trust_keeper_refresh(&agent->trust, now_s())) {
+    (void)snprintf(before, sizeof before, "%s", agent_certificates_problem(agent));
+    is_new = trust_keeper_refresh(&agent->trust, now_s());
+    if (is_new || agent->trust_err.code != HA_OK) {
+        (void)hand_to_postgres(agent, &agent->trust_err);
+    }
+    if (is_new) {
         on_change(agent);
     }
+    problem = agent_certificates_problem(agent);
     if (problem[0] != '\0' && strcmp(problem, before) != 0) {
-        log_write(LOG_LEVEL_WARN, "certificates", "%s", problem);
+        log_write_rule(LOG_LEVEL_WARN, RULE_CERTIFICATE_PROBLEM, "certificates", "%s", problem);
     }
 }
 
@@ -69,11 +102,22 @@ on_timer(uv_timer_t *timer)
 }
 
 void
-agent_certificates_watch(struct agent *agent)
+agent_certificates_follow_level(struct agent *agent, const struct state *state)
+{
+    if (agent->postgres != NULL &&
+        (state_level(state) >= LEVEL_VERIFIED || agent->core.durable.level >= LEVEL_VERIFIED)) {
+        postgres_demand_tls(agent->postgres);
+    }
+}
+
+int
+agent_certificates_watch(struct agent *agent, struct err *err)
 {
     REQUIRE(uv_timer_init(&agent->loop, &agent->trust_timer) == 0, "a timer can be made");
     agent->trust_timer.data = agent;
     (void)uv_timer_start(&agent->trust_timer, on_timer, LOOK_MS, LOOK_MS);
+    agent_certificates_follow_level(agent, &agent->core.state);
+    return hand_to_postgres(agent, err);
 }
 
 void

@@ -11,8 +11,14 @@ int agent_certificates_load(const struct config *config,
                             struct trust_keeper *out,
                             struct err *err) HA_MUST_CHECK;
 
-/* Looks after them from now on. */
-void agent_certificates_watch(struct agent *agent);
+/* Hands them to PostgreSQL, and looks after them from now on. */
+int agent_certificates_watch(struct agent *agent, struct err *err) HA_MUST_CHECK;
+
+/* Other members' servers are verified from the level on at which all of them have certificates. */
+void agent_certificates_follow_level(struct agent *agent, const struct state *state);
+
+/* What an operator has to put right; "" = nothing. */
+const char *agent_certificates_problem(const struct agent *agent);
 
 /* The cluster secret in `agent->config` has changed. */
 void agent_certificates_rekey(struct agent *agent);

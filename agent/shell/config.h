@@ -72,6 +72,7 @@ struct config {
     uint16_t port_pcp;
 
     struct trust_config trust;
+    bool is_client_tls_required;
 
     char state_dir[CONFIG_PATH_MAX];
     char run_dir[CONFIG_PATH_MAX];

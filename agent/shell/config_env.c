@@ -69,6 +69,7 @@ static const struct config_variable VARIABLES[] = {
     {"HA_HTTP_NETWORKS", "all", "networks that may use the HTTP port, besides the members", false},
     {"HA_LISTEN", "NODE_IP if local, else all", "address that the agent and PostgreSQL listen on", false},
     {"HA_CLIENT_NETWORKS", "all", "networks that clients may connect from: 10.0.0.0/8,fd00::/8", false},
+    {"HA_CLIENT_TLS", "optional", "`required`: PostgreSQL refuses clients that connect over TCP without TLS", false},
     {"HA_TLS_NAMES", "none", "more DNS names and addresses for this node's certificates, separated by commas", false},
     {"HA_TLS_CA_FILE", "none", "CAs of an own PKI; with HA_TLS_CERT_FILE they replace the derived CA", false},
     {"HA_TLS_CERT_FILE", "issued by the agent", "this node's certificate; read again when it changes", false},

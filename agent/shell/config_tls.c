@@ -80,11 +80,17 @@ warn_if_exposed(struct config *out, const char *name, const char *path)
 int
 config_read_tls(struct config *out, struct err *err)
 {
+    static const char *const CHOICES[] = {"optional", "required", NULL};
+    const char *clients = config_env("HA_CLIENT_TLS");
     struct trust_config *t = &out->trust;
+    uint8_t is_required = 0;
 
-    if (read_files(t, err) != HA_OK || read_names(out, err) != HA_OK) {
+    if (read_files(t, err) != HA_OK || read_names(out, err) != HA_OK ||
+        (clients != NULL &&
+         config_parse_choice("HA_CLIENT_TLS", clients, CHOICES, &is_required, err) != HA_OK)) {
         return HA_EINVAL;
     }
+    out->is_client_tls_required = is_required != 0;
     (void)snprintf(t->address, sizeof t->address, "%s", out->core.address);
     warn_if_exposed(out, "HA_TLS_KEY_FILE", t->key_file);
     warn_if_exposed(out, "HA_TLS_POSTGRES_KEY_FILE", t->postgres_key_file);

@@ -3,6 +3,7 @@
 
 #include "agent/core/rules_double.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
 
 /* ---- the peer link ---- */
@@ -70,6 +71,7 @@ on_state(void *data, const struct state *state, uint64_t index)
 
     e.state.state = state;
     e.state.index = index;
+    agent_certificates_follow_level(agent, state); /* before the step connects to anybody */
     agent_event(agent, &e);
     agent_remember_state(agent, state, index);
     agent_follow_members(agent);

@@ -239,6 +239,7 @@ postgres_config_of(const struct config *c)
         .extra_conf = c->extra_conf,
         .init_scripts = c->initdb_scripts,
         .client_networks = c->client_networks,
+        .is_client_tls_required = c->is_client_tls_required,
         .fence_library = c->fence_library,
         .is_fence_off = c->is_fence_off,
         .lease_path = "",
@@ -288,7 +289,7 @@ open_world(struct agent *agent, struct err *err)
     if (rc == HA_OK) {
         agent_follow_members(agent);
         agent_watch_space(agent);
-        agent_certificates_watch(agent);
+        rc = agent_certificates_watch(agent, err);
     }
     return rc;
 }

@@ -8,6 +8,7 @@
 #include "agent/net/api_answer.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/liveness.h"
 #include "agent/shell/log.h"
@@ -16,6 +17,7 @@
 static struct api_view
 view_now(const struct agent *agent)
 {
+    const char *problem = agent_certificates_problem(agent);
     struct log_figures figures;
 
     log_get_figures(&figures);
@@ -25,6 +27,8 @@ view_now(const struct agent *agent)
                              .port_database = agent->config.port_database,
                              .port_http = agent->config.port_http,
                              .http = agent->http,
+                             .certificate_expiry_s = (uint64_t)trust_keeper_expiry(&agent->trust),
+                             .certificate_problem = problem[0] != '\0' ? problem : NULL,
                              .log_queued = figures.n_queued,
                              .log_lost = figures.n_lost};
 }

@@ -31,6 +31,20 @@ tests:
       - {eval_time: 70m, alertname: HawserLogLost}
       - {eval_time: 70m, alertname: HawserNothingGuaranteed}
 
+  - name: one member has a bad certificate, another is between two files of a renewal
+    interval: 15s
+    input_series:
+      - {series: 'hawser_certificate_problem{scope="s",instance="a"}', values: '0 1+0x20'}
+      - {series: 'hawser_certificate_problem{scope="s",instance="b"}', values: '0+0x11 1 0'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HawserCertificateProblem
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "a certificate of a cannot be used, or expires soon"
+              description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
+
   - name: the state disk of one member fills
     interval: 15s
     input_series:

@@ -106,11 +106,11 @@ def another_port(case):
 
 
 def encryption_without_certificate(case):
-    """ssl=on with no certificate, and a restart."""
-    set_and_restart(case, "ssl = on", "ssl_cert_file = '/nowhere.crt'")
-    case.says("set aside: ssl\n", 30)
+    """ssl_ca_file names no file, and a restart."""
+    set_and_restart(case, "ssl_ca_file = '/nowhere.crt'")
+    case.says("set aside: ssl_ca_file\n", 30)
     yield
-    case.reset("ssl", "ssl_cert_file")
+    case.reset("ssl_ca_file")
 
 
 def typing_error_in_the_file(case):

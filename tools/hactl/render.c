@@ -280,6 +280,23 @@ render_status(const json_t *picture, bool has_color, FILE *to)
 }
 
 void
+render_certificates(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *problem = picture_text(page, "agent.certificate_problem");
+
+        if (problem[0] != 0) {
+            (void)fprintf(to,
+                          "Certificate: %s: %s (rule %d)\n",
+                          picture_word(page, "agent.node"),
+                          problem,
+                          RULE_CERTIFICATE_PROBLEM);
+        }
+    }
+}
+
+void
 render_members(const json_t *picture, FILE *to)
 {
     static struct table t;

@@ -10,6 +10,7 @@ void render_status(const json_t *picture, bool has_color, FILE *to);
 /* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */
 void render_level(const json_t *picture, bool is_whole, FILE *to); /* level.c */
 void render_levels(const json_t *picture, FILE *to);               /* of each member */
+void render_certificates(const struct answers *answers, FILE *to); /* each knows only its own */
 void render_members(const json_t *picture, FILE *to);
 void render_topology(const json_t *picture, FILE *to);
 void render_history(const json_t *page, FILE *to);

@@ -200,6 +200,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
                 print_head(c, &advice);
             }
             render(best, c->out);
+            render_certificates(&answers, c->out);
             tell_waiting(c, &answers);
         }
     }

@@ -1,0 +1,116 @@
+"""Between servers: who may use the replication role, and whom a standby gives its password."""
+import os
+import sys
+
+from company import Company
+from harness import check, scenario
+import lab as labs
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+TLS = "/run/hawser/tls"
+FALSE_PORT = 15432
+# Connections that are open stay; new ones from that address reach the impostor.
+DIVERSION = """table ip impostor {
+    chain prerouting {
+        type nat hook prerouting priority -100;
+        ip saddr %s tcp dport 5432 tcp flags syn redirect to :%d
+    }
+}"""
+
+
+def psql(where, password, conninfo, text="SELECT 1"):
+    return where(labs.PSQL, "-XAt", conninfo, "-c", text, check=False, timeout=60,
+                 env={**os.environ, "PGPASSWORD": password})
+
+
+def stolen_password(run, lab):
+    n1, n2 = lab.nodes
+    n1.sql("CREATE DATABASE shop")
+    role = n1.sql("SELECT usename FROM pg_stat_replication")
+
+    def login(where, more):
+        return psql(where, lab.secret("replication"),
+                    f"host={n1.ip} user={role} dbname=postgres {more}",
+                    "IDENTIFY_SYSTEM" if "replication" in more else "SELECT 1")
+    done = login(n2.exec, "replication=true")
+    check(done.returncode == 0, f"the password does not work for a member: {done.stderr}")
+    for attack, where, more in (
+            ("a stranger replicates", lab.client, "replication=true"),
+            ("a stranger takes a backup through a database", lab.client, "replication=database"),
+            ("a stranger uses SQL", lab.client, ""),
+            ("a member replicates in clear", n2.exec, "replication=true sslmode=disable"),
+            ("a member uses SQL in clear", n2.exec, "sslmode=disable"),
+            ("a member enters an application's database", n2.exec, "dbname=shop"),
+            ("a local user takes the socket", n1.exec, "host=/run/hawser replication=database")):
+        done = login(where, more)
+        run.repelled(f"with the replication password, {attack}",
+                     done.returncode != 0 and "pg_hba.conf" in done.stderr,
+                     done.stderr.partition("FATAL:")[2])
+    done = n2.exec(f"{labs.BIN}/pgbench", "-n", "-c", "40", "-t", "1", "-f", "-",
+                   f"host={n1.ip} user={role} dbname=postgres", input="SELECT 1", check=False,
+                   env={**os.environ, "PGPASSWORD": lab.secret("replication")}, timeout=120)
+    run.repelled("the replication role takes the clients' connections",
+                 "too many connections for role" in done.stderr, done.stderr.partition("FATAL:")[2])
+
+
+def clients(run, lab):
+    n1, n2 = lab.nodes
+    to = f"hostaddr={n1.ip} user=postgres"
+    for who, where in ("a client", lab.client), ("a client on a member's machine", n2.exec):
+        done = psql(where, labs.PASSWORD, f"{to} sslmode=disable")
+        run.repelled(f"{who} connects in clear where TLS is required",
+                     "no encryption" in done.stderr, done.stderr.partition("FATAL:")[2])
+    n1.sql("ALTER SYSTEM SET ssl = off", "SELECT pg_reload_conf()", check=False)
+    source = n1.sql("SELECT setting, source FROM pg_settings WHERE name = 'ssl'")
+    run.repelled("ALTER SYSTEM turns TLS off", source == "on|command line", source)
+    for name in n1.ip, "n1", "db.example.org":
+        done = psql(n2.exec, labs.PASSWORD,
+                    f"{to} host={name} sslmode=verify-full sslrootcert={TLS}/ca.crt")
+        check(done.returncode == 0, f"the server is not verified as {name}: {done.stderr}")
+
+
+def disguises(run, lab):
+    """(what it is, the impostor's arguments, how far a caller may go)"""
+    n1, n2 = lab.nodes
+    foreign = Company(run, "foreign").issue(n1.ip)
+    labs.write_private(f"{run.dir}/foreign", foreign["CERT"] + foreign["KEY"])
+    for n in n1, n2:
+        labs.write_private(f"{run.dir}/{n.name}", n.exec("cat", f"{TLS}/server.pem").stdout)
+    own = f"{run.dir}/n1"
+    return [("has a foreign CA", ["password", f"{run.dir}/foreign"], "left"),
+            ("has another member's certificate", ["password", f"{run.dir}/n2"], "left"),
+            ("has the real key and asks for the password", ["password", own], "refused"),
+            ("offers no TLS", ["password"], "left"),
+            ("has the real key and asks for an MD5 hash", ["md5", own], "refused"),
+            ("has the real key and offers SCRAM without binding", ["unbound", own], "refused"),
+            ("has the real key and asks for nothing", ["nothing", own], "refused")]
+
+
+def pretend(run, node, victim, callers, tricks):
+    for what, words, furthest in tricks:
+        def outcomes(words=words, furthest=furthest):
+            seen = node.exec(sys.executable, f"{HERE}/impostor.py", str(FALSE_PORT), str(callers),
+                             *words, timeout=120).stdout.split()
+            # On a slow machine a caller leaves by its timeout, which proves nothing.
+            return seen if furthest == "left" or set(seen) != {"left"} else None
+        seen = labs.wait_for(f"{victim} to call", outcomes, 120)
+        run.repelled(f"{victim} calls an impostor that {what}", set(seen) <= {"left", furthest},
+                     seen)
+
+
+@scenario
+def replication_is_for_verified_members(run):
+    lab = run.cluster(nodes=2, lease_ms=10000,
+                      env={"HA_CLIENT_TLS": "required", "HA_TLS_NAMES": "db.example.org"})
+    n1, n2 = lab.nodes
+    stolen_password(run, lab)
+    clients(run, lab)
+    tricks = disguises(run, lab)
+    n1.exec("nft", "-f", "-", input=DIVERSION % (n2.ip, FALSE_PORT))
+    # A standby's agent keeps asking the primary about a user's slot.
+    n1.sql("SELECT pg_create_physical_replication_slot('users', true)")
+    pretend(run, n1, "an agent", 1, tricks[:3])
+    n1.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    pretend(run, n1, "a standby", 2, tricks)
+    n1.exec("nft", "delete", "table", "ip", "impostor")
+    lab.wait_healthy()
