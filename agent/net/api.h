@@ -28,6 +28,7 @@ struct api_view {
     const struct core *core;
     struct mono now; /* may be later than the core's last event */
     uint64_t wall_ms;
+    uint32_t authorities; /* api_certificate_authorities() */
     uint16_t port_database;
     uint16_t port_http;
     uint64_t log_queued;

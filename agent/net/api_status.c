@@ -435,6 +435,7 @@ api_status_json(const struct picture *p)
     put_text_or_null(o, "sysid", s->sysid == 0 ? NULL : sysid);
     put_int(o, "port_database", p->view->port_database);
     put_int(o, "port_http", p->view->port_http);
+    put_int(o, "authorities", p->view->authorities);
     (void)json_object_set_new(o, "declaration", declaration_json(p));
     (void)json_object_set_new(o, "reign", reign_json(p));
     put_text_or_null(

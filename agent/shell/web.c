@@ -6,6 +6,7 @@
 
 #include "agent/net/api.h"
 #include "agent/net/api_answer.h"
+#include "agent/net/api_certificate.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/certificates.h"
@@ -24,6 +25,7 @@ view_now(const struct agent *agent)
     return (struct api_view){.core = &agent->core,
                              .now = clock_mono(),
                              .wall_ms = clock_wall_ms(),
+                             .authorities = api_certificate_authorities(&agent->trust),
                              .port_database = agent->config.port_database,
                              .port_http = agent->config.port_http,
                              .http = agent->http,
@@ -105,6 +107,14 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
         return;
     }
     if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange)) {
+        return;
+    }
+    if (strcmp(request->path, "/hawser/certificate") == 0) {
+        struct api_answer answer = {0};
+
+        api_certificate(&agent->trust, request, (time_t)(clock_wall_ms() / 1000), &answer);
+        http_answer(exchange, &answer.http);
+        api_answer_free(&answer);
         return;
     }
     if (api_is_change(request)) {

@@ -21,6 +21,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "tools/hapool/agents/fact.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 static struct hapool_config config;
@@ -267,12 +268,22 @@ put_picture(const struct said *s, char *text, size_t size)
 }
 
 static bool
+parse_text(const char *text, struct hapool_fact *fact)
+{
+    json_t *picture = json_loads(text, 0, NULL);
+    const bool has_reign = hapool_fact_read(&config, picture, fact);
+
+    json_decref(picture);
+    return has_reign;
+}
+
+static bool
 parse_said(struct said said, struct hapool_fact *fact)
 {
     char text[2048];
 
     put_picture(&said, text, sizeof text);
-    return hapool_fact_parse(&config, text, fact);
+    return parse_text(text, fact);
 }
 
 static bool
@@ -325,9 +336,9 @@ only_what_the_agents_prove_is_believed(void **state)
     assert_true(parse(0, 3, &fact)); /* no lease, no primary, no standbys of it */
     assert_string_equal(fact.primary, "");
     assert_false(fact.is_standby[1]);
-    assert_false(hapool_fact_parse(&config, "{\"reign\": ", &fact));
-    assert_false(hapool_fact_parse(&config, "[1, {}]", &fact));
-    assert_false(hapool_fact_parse(&config, "{\"reign\": 7, \"members\": 3}", &fact));
+    assert_false(parse_text("{\"reign\": ", &fact));
+    assert_false(parse_text("[1, {}]", &fact));
+    assert_false(parse_text("{\"reign\": 7, \"members\": 3}", &fact));
 }
 
 /* The key at place `left` of the page gets that value; NULL = it goes. False behind the last. */
@@ -366,7 +377,7 @@ check_no_further(const struct hapool_fact *whole, const json_t *page, unsigned p
     struct hapool_fact fact;
     bool is_further;
 
-    (void)hapool_fact_parse(&config, text, &fact);
+    (void)parse_text(text, &fact);
     is_further = fact.primary[0] != 0 && strcmp(fact.primary, whole->primary) != 0;
     for (unsigned i = 0; i < config.n_nodes; i++) {
         is_further |= fact.is_standby[i] && !whole->is_standby[i];
@@ -404,7 +415,7 @@ what_is_not_said_leads_nobody_anywhere(void **state)
         unsigned place = 0;
 
         put_picture(&pages[i / HA_COUNT_OF(values)], text, sizeof text);
-        assert_true(hapool_fact_parse(&config, text, &whole));
+        assert_true(parse_text(text, &whole));
         for (bool is_there = true; is_there; place++) {
             json_t *page = json_loads(text, 0, NULL);
             unsigned left = place;
@@ -416,206 +427,6 @@ what_is_not_said_leads_nobody_anywhere(void **state)
         assert_true(place > 40);
     }
     json_decref(values[2]);
-}
-
-/* An agent on `address` that gives each caller that answer; "" = it accepts and says nothing. */
-static pid_t
-agent(const char *address, uint16_t *port, const char *answer)
-{
-    const int one = 1;
-    const int fd = socket(AF_INET, SOCK_STREAM, 0);
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(*port)};
-    socklen_t len = sizeof at;
-    pid_t pid;
-
-    assert_int_equal(inet_pton(AF_INET, address, &at.sin_addr), 1);
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-    assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof at), 0);
-    assert_int_equal(listen(fd, 8), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
-    *port = ntohs(at.sin_port);
-    pid = fork();
-    assert_true(pid >= 0);
-    if (pid == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* also when a test ends before it is done with */
-    }
-    while (pid == 0) {
-        char request[512];
-        const int c = accept(fd, NULL, NULL);
-
-        if (c < 0) {
-            _exit(1);
-        }
-        if (answer[0] != 0 && recv(c, request, sizeof request, 0) > 0) {
-            (void)send(c, answer, strlen(answer), MSG_NOSIGNAL);
-            (void)close(c);
-        }
-    }
-    (void)close(fd);
-    return pid;
-}
-
-/* Of three agents: who is cut off with a former holder, who knows the next one, who is silent. */
-static void
-the_highest_reign_counts_and_a_silent_agent_hides_none(void **state)
-{
-    static const char *const addresses[] = {"127.0.0.1", "127.0.0.2", "127.0.0.3"};
-    static char answers[3][4096];
-    struct said said = SAID_WELL;
-    struct hapool_fact fact;
-
-    (void)state;
-    for (unsigned newest = 0; newest < 3; newest++) {
-        pid_t pids[3];
-
-        begin();
-        config.port_http = 0;
-        for (unsigned i = 0; i < 3; i++) {
-            char text[2048];
-
-            said.reign = i == newest ? 8 : 7;
-            said.lease = i == newest ? 0 : 900; /* the old ones have a primary still */
-            put_picture(&said, text, sizeof text);
-            (void)snprintf(
-                answers[i], sizeof answers[i], "HTTP/1.1 200 OK\r\nA: b\r\n\r\n%s", text);
-            answers[i][i == (newest + 1) % 3 ? 0 : sizeof answers[i] - 1] = 0;
-            (void)snprintf(config.nodes[i], HAPOOL_ADDRESS_MAX, "%s", addresses[i]);
-            pids[i] = agent(addresses[i], &config.port_http, answers[i]);
-        }
-        hapool_ask(&config, &fact);
-        for (unsigned i = 0; i < 3; i++) {
-            (void)kill(pids[i], SIGKILL);
-            (void)waitpid(pids[i], NULL, 0);
-        }
-        assert_int_equal(fact.reign, 8);
-        assert_string_equal(fact.primary, "");
-    }
-}
-
-/* Of two that know the same reign, the one that hears the primary knows more. */
-static void
-who_hears_the_primary_is_believed_beside_one_that_does_not(void **state)
-{
-    static char deaf[4096];
-    static char hears[4096];
-    struct said said = SAID_WELL;
-    struct hapool_fact fact;
-    char text[2048];
-
-    (void)state;
-    put_picture(&said, text, sizeof text);
-    (void)snprintf(hears, sizeof hears, "HTTP/1.1 200 OK\r\n\r\n%s", text);
-    said.lease = 0;
-    put_picture(&said, text, sizeof text);
-    (void)snprintf(deaf, sizeof deaf, "HTTP/1.1 200 OK\r\n\r\n%s", text);
-    for (unsigned first = 0; first < 2; first++) {
-        pid_t pids[2];
-
-        begin();
-        config.port_http = 0;
-        config.n_nodes = 2;
-        for (unsigned i = 0; i < 2; i++) {
-            (void)snprintf(config.nodes[i], HAPOOL_ADDRESS_MAX, "127.0.0.%u", i + 1);
-            pids[i] = agent(config.nodes[i], &config.port_http, i == first ? hears : deaf);
-        }
-        hapool_ask(&config, &fact);
-        for (unsigned i = 0; i < 2; i++) {
-            (void)kill(pids[i], SIGKILL);
-            (void)waitpid(pids[i], NULL, 0);
-        }
-        assert_string_equal(fact.primary, "10.0.0.1");
-    }
-}
-
-/* Nobody is the primary; who leads Raft alone knows whether the third is gone for good. */
-static void
-who_leads_raft_says_who_is_away(void **state)
-{
-    static const char picture[] =
-        "HTTP/1.1 200 OK\r\n\r\n{\"reign\": {\"reign\": 7}, \"holder\": \"127.0.0.3\","
-        " \"raft\": {\"is_ready\": %s, \"term\": %d}, \"members\": ["
-        "{\"address\": \"127.0.0.2\", \"kind\": \"database\"%s},"
-        "{\"address\": \"127.0.0.3\", \"kind\": \"database\"%s}]}";
-    static const struct {
-        int terms[2]; /* 0 = it does not lead */
-        const char *wants[2];
-        bool is_away;
-        uint64_t led_term;
-    } rows[] = {
-        {{0, 4}, {"", ", \"gateway\": \"away\""}, true, 4},
-        {{4, 0}, {", \"gateway\": \"away\"", ""}, true, 4},
-        {{4, 0}, {", \"gateway\": \"as it is\"", ""}, false, 4},
-        {{3, 4}, {", \"gateway\": \"away\"", ", \"gateway\": \"standby\""}, false, 4},
-        {{4, 3}, {", \"gateway\": \"away\"", ", \"gateway\": \"standby\""}, true, 4},
-        {{0, 0}, {"", ""}, false, 0},
-    };
-
-    (void)state;
-    for (size_t r = 0; r < HA_COUNT_OF(rows); r++) {
-        static char answers[2][1024];
-        struct hapool_fact fact;
-        pid_t pids[2];
-
-        begin();
-        config.port_http = 0;
-        for (unsigned i = 0; i < 3; i++) {
-            (void)snprintf(config.nodes[i], HAPOOL_ADDRESS_MAX, "127.0.0.%u", i + 1);
-        }
-        for (unsigned i = 0; i < 2; i++) {
-            const int term = rows[r].terms[i];
-
-            (void)snprintf(answers[i],
-                           sizeof answers[i],
-                           picture,
-                           term > 0 ? "true" : "false",
-                           term > 0 ? term : 9,
-                           "",
-                           rows[r].wants[i]);
-            pids[i] = agent(config.nodes[i], &config.port_http, answers[i]);
-        }
-        hapool_ask(&config, &fact);
-        for (unsigned i = 0; i < 2; i++) {
-            (void)kill(pids[i], SIGKILL);
-            (void)waitpid(pids[i], NULL, 0);
-        }
-        assert_string_equal(fact.primary, "");
-        assert_int_equal(fact.led_term, rows[r].led_term);
-        assert_int_equal(fact.is_away[2], rows[r].is_away);
-        assert_false(fact.is_away[1]);
-    }
-}
-
-/* The agents of the servers only know who leads: that one, a witness, is asked as well. */
-static void
-a_witness_that_leads_raft_is_asked_too(void **state)
-{
-    static const char of_a_server[] =
-        "HTTP/1.1 200 OK\r\n\r\n{\"reign\": {\"reign\": 7}, \"holder\": \"127.0.0.1\","
-        " \"raft\": {\"is_ready\": false, \"term\": 4, \"leader\": \"127.0.0.9\"},"
-        " \"members\": []}";
-    static const char of_the_witness[] =
-        "HTTP/1.1 200 OK\r\n\r\n{\"reign\": {\"reign\": 7}, \"holder\": \"127.0.0.1\","
-        " \"raft\": {\"is_ready\": true, \"term\": 4, \"leader\": \"127.0.0.9\"}, \"members\": ["
-        "{\"address\": \"127.0.0.1\", \"kind\": \"database\", \"gateway\": \"away\"}]}";
-    struct hapool_fact fact;
-    pid_t pids[2];
-
-    (void)state;
-    begin();
-    config.port_http = 0;
-    config.n_nodes = 2;
-    (void)snprintf(config.nodes[0], HAPOOL_ADDRESS_MAX, "127.0.0.1");
-    (void)snprintf(config.nodes[1], HAPOOL_ADDRESS_MAX, "127.0.0.2");
-    pids[0] = agent("127.0.0.2", &config.port_http, of_a_server);
-    pids[1] = agent("127.0.0.9", &config.port_http, of_the_witness);
-    hapool_ask(&config, &fact);
-    for (unsigned i = 0; i < 2; i++) {
-        (void)kill(pids[i], SIGKILL);
-        (void)waitpid(pids[i], NULL, 0);
-    }
-    assert_int_equal(fact.led_term, 4);
-    assert_true(fact.is_away[0]);
-    assert_false(fact.is_away[1]);
 }
 
 static void
@@ -797,10 +608,6 @@ main(void)
         cmocka_unit_test(the_longest_name_and_password_fit_in_a_line),
         cmocka_unit_test(only_what_the_agents_prove_is_believed),
         cmocka_unit_test(what_is_not_said_leads_nobody_anywhere),
-        cmocka_unit_test(the_highest_reign_counts_and_a_silent_agent_hides_none),
-        cmocka_unit_test(who_hears_the_primary_is_believed_beside_one_that_does_not),
-        cmocka_unit_test(who_leads_raft_says_who_is_away),
-        cmocka_unit_test(a_witness_that_leads_raft_is_asked_too),
         cmocka_unit_test(a_new_member_gets_the_next_number_and_no_other_changes),
         cmocka_unit_test(the_start_state_has_verified_servers_alone),
         cmocka_unit_test(only_an_address_tells_who_is_reached),

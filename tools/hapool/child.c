@@ -31,13 +31,18 @@ hapool_now_ms(void)
 void
 hapool_say(const char *event, const char *fmt, ...)
 {
+    char text[1024];
     va_list args;
 
-    (void)printf("hapool: %s: ", event);
     va_start(args, fmt);
-    (void)vprintf(fmt, args);
+    (void)vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
-    (void)printf("\n");
+    for (char *c = text; *c != 0; c++) { /* parts of it come from the network */
+        if (*c < ' ' || *c > '~') {
+            *c = '?';
+        }
+    }
+    (void)printf("hapool: %s: %s\n", event, text);
     (void)fflush(stdout);
 }
 

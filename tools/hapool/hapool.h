@@ -92,7 +92,7 @@ struct hapool_fact {
     bool is_away[HAPOOL_NODES_MAX];    /* who leads Raft wants it detached; it may be gone */
     uint64_t led_term;                 /* of who leads Raft and said so; 0 = nobody did */
     uint8_t reach;                     /* enum hapool_reach, by its word */
-    char leader[HAPOOL_ADDRESS_MAX];   /* who leads Raft, as others say; "" = unknown */
+    uint64_t authorities;              /* changes with the agents' CAs */
     unsigned n_new;                    /* database members that the configuration lacks */
     char added[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
 };
@@ -107,13 +107,8 @@ void hapool_config_wipe(struct hapool_config *config);
  * never means another server. How many there were. */
 unsigned hapool_config_add(struct hapool_config *config, const struct hapool_fact *fact);
 
-/* fact.c: asks all agents of nodes at once, then the witness that leads Raft if one does; the
- * highest reign counts. */
+/* agents/agents.c: asks all agents once, and waits until a primary is known or all have answered. */
 void hapool_ask(const struct hapool_config *config, struct hapool_fact *out);
-
-/* fact.c: one answer's picture; false when it cannot be read or says nothing. */
-bool
-hapool_fact_parse(const struct hapool_config *config, const char *json, struct hapool_fact *out);
 
 /* reach.c: our own addresses without the loopback; how many. */
 size_t hapool_own_nets(struct hapool_net *nets, size_t max);

@@ -18,8 +18,9 @@
 #include "tools/hapool/env.h"
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"
+#include "tools/hapool/tls_files.h"
 
-#define FIRST_LOOK_MS 1000
+#define FILES_MS 1000      /* secrets and certificates are looked at so often */
 #define WAIT_SAID_MS 15000 /* "still waiting" is said so often */
 
 struct hapool {
@@ -30,7 +31,12 @@ struct hapool {
     bool is_stopping;
     bool is_root; /* it may be again, to read secrets that are root's alone */
     struct hapool_wake wake;
-    int64_t secrets_seen;
+    struct hapool_agents *agents;
+    struct hapool_fact fact;
+    bool has_news; /* `fact` may be out of date */
+    struct tls_files tls;
+    int64_t files_at;
+    struct err files_err; /* what was said of them last */
 };
 
 /* As root: the directory is made, the tools' password file is left for `docker exec`, and the
@@ -70,7 +76,7 @@ wait_signal(struct hapool *h, int ms)
                          {.fd = h->wake.fd, .events = POLLIN}};
     struct signalfd_siginfo info;
 
-    (void)poll(p, HA_COUNT_OF(p), ms);
+    h->has_news = hapool_agents_poll(h->agents, p, h->wake.fd < 0 ? 1 : 2, ms);
     if (p[1].revents != 0) {
         h->wake.at = 0;
     }
@@ -80,78 +86,11 @@ wait_signal(struct hapool *h, int ms)
     return 0;
 }
 
-static const char *const SECRETS[] = {
-    "HA_POOLER_SECRET_FILE", "POSTGRES_PASSWORD_FILE", "PCP_PASSWORD_FILE", "PGPOOL_USERS_FILE"};
-
 static void
-warn_of_exposed_secrets(void)
+warn(void *data, const char *text)
 {
-    for (size_t i = 0; i < HA_COUNT_OF(SECRETS); i++) {
-        const char *path = getenv(SECRETS[i]);
-        struct stat st;
-
-        if (path != NULL && stat(path, &st) == 0 && (st.st_mode & (S_IRGRP | S_IROTH)) != 0) {
-            hapool_say(
-                "config",
-                "%s=%s: other users can read it (mode %04o); set mode 0400 on the secret or the "
-                "file",
-                SECRETS[i],
-                path,
-                (unsigned)st.st_mode & 0777);
-        }
-    }
-}
-
-/* The time of the newest change among the secret files. */
-static int64_t
-secrets_changed_at(void)
-{
-    int64_t newest = 0;
-
-    for (size_t i = 0; i < HA_COUNT_OF(SECRETS); i++) {
-        const char *path = getenv(SECRETS[i]);
-        struct stat st;
-
-        if (path != NULL && path[0] != 0 && stat(path, &st) == 0) {
-            const int64_t at = (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
-
-            newest = at > newest ? at : newest;
-        }
-    }
-    return newest;
-}
-
-/* The pooler starts when somebody may write; false when it is told to end before. */
-static bool
-wait_primary(struct hapool *h, struct hapool_fact *fact)
-{
-    int64_t said = 0;
-
-    for (;;) {
-        hapool_ask(&h->config, fact);
-        if (fact->primary[0] != 0) {
-            hapool_say("start",
-                       "%s is the primary of reign %llu",
-                       fact->primary,
-                       (unsigned long long)fact->reign);
-            return true;
-        }
-        if (said == 0 || hapool_now_ms() - said > WAIT_SAID_MS) {
-            said = hapool_now_ms();
-            hapool_say("wait",
-                       fact->reign == 0 ? "no agent answers yet on port %u"
-                                        : "the agents know no primary yet (port %u)",
-                       h->config.port_http);
-        }
-        switch (wait_signal(h, 300)) {
-        case SIGTERM:
-        case SIGINT:
-        case SIGQUIT:
-            return false;
-        default:
-            break;
-        }
-    }
+    (void)data;
+    hapool_say("config", "%s", text);
 }
 
 /* The pooler is made to read its files again. */
@@ -160,47 +99,55 @@ render_again(struct hapool *h, const char *what)
 {
     struct err err = {0};
 
+    if (h->child == 0) {
+        return;
+    }
     if (h->driver->reload(&h->config, h->child, &err) != HA_OK) {
         hapool_say("reload", "%s", err.text);
         return;
     }
+    h->wake.at = 0;
     hapool_say("reload", "%s %s", h->driver->title, what);
 }
 
 static int
-read_as_root(const struct hapool *h, struct hapool_config *out, struct err *err)
-{
-    const uid_t uid = geteuid();
-    int rc;
-
-    if (!h->is_root) {
-        return hapool_config_read(h->driver, out, err);
-    }
-    if (seteuid(0) != 0) {
-        return err_set(err, HA_EFAILED, "cannot read the secrets as root: %s", strerror(errno));
-    }
-    rc = hapool_config_read(h->driver, out, err);
-    REQUIRE(seteuid(uid) == 0, "privileges can always be dropped");
-    return rc;
-}
-
-static void
-reload(struct hapool *h)
+read_files(struct hapool *h, bool *is_new, struct err *err)
 {
     static struct hapool_config next;
+    unsigned changed = 0;
+    int rc = secrets_read_again(&h->config.secrets, &changed, err);
+
+    if (rc == HA_OK && changed != 0 && (rc = hapool_config_read(h->driver, &next, err)) == HA_OK) {
+        /* The servers stay as Pgpool has numbered them: a slot is never taken out or moved. */
+        memcpy(next.nodes, h->config.nodes, sizeof next.nodes);
+        next.n_nodes = h->config.n_nodes;
+        next.version = h->config.version;
+        memcpy(&h->config, &next, sizeof next);
+        hapool_config_wipe(&next);
+        *is_new = true;
+    }
+    return rc == HA_OK ? tls_files_read(&h->tls, err) : rc;
+}
+
+/* Follows the files of secrets and certificates. `is_new`: the pooler reloads in any case. */
+static void
+keep_files(struct hapool *h, bool is_new)
+{
+    const uid_t uid = geteuid();
     struct err err = {0};
 
-    if (read_as_root(h, &next, &err) != HA_OK) {
-        hapool_say("reload", "%s; the old files stay", err.text);
-        return;
+    if (is_new || hapool_now_ms() >= h->files_at) {
+        h->files_at = hapool_now_ms() + FILES_MS;
+        REQUIRE(!h->is_root || seteuid(0) == 0, "the saved user can be taken again");
+        if (read_files(h, &is_new, &err) != HA_OK && strcmp(err.text, h->files_err.text) != 0) {
+            hapool_say("reload", "%s; the old files stay", err.text);
+        }
+        REQUIRE(seteuid(uid) == 0, "privileges can always be dropped");
+        h->files_err = err;
     }
-    /* The servers stay as Pgpool has numbered them: a slot is never taken out or moved. */
-    memcpy(next.nodes, h->config.nodes, sizeof next.nodes);
-    next.n_nodes = h->config.n_nodes;
-    next.version = h->config.version;
-    memcpy(&h->config, &next, sizeof next);
-    hapool_config_wipe(&next);
-    render_again(h, "reloads its files");
+    if (tls_files_keep(&h->tls, &h->config, h->agents, &h->fact) || is_new) {
+        render_again(h, "reloads its files");
+    }
 }
 
 /* Members that the environment of this container does not name. */
@@ -212,20 +159,61 @@ add_members(struct hapool *h, const struct hapool_fact *fact)
     for (unsigned i = 0; i < fact->n_new; i++) {
         hapool_say("member", "%s is new: node %u", fact->added[i], h->config.n_nodes + i);
     }
-    if (hapool_config_add(&h->config, fact) > 0 && h->child > 0) {
+    if (hapool_config_add(&h->config, fact) > 0) {
         (void)snprintf(text, sizeof text, "gets %u servers in all", h->config.n_nodes);
         render_again(h, text);
     }
 }
 
+/* The driver is due when the fact has changed. */
 static void
-follow(struct hapool *h)
+learn(struct hapool *h)
 {
-    struct hapool_fact fact;
+    uint8_t before[sizeof h->fact];
 
-    hapool_ask(&h->config, &fact);
-    h->wake = h->driver->follow(&h->config, &fact);
-    add_members(h, &fact);
+    memcpy(before, &h->fact, sizeof before);
+    hapool_agents_fact(h->agents, &h->fact);
+    if (h->fact.n_new > 0) {
+        add_members(h, &h->fact);
+        hapool_agents_fact(h->agents, &h->fact); /* which now tells of those, too */
+    }
+    if (memcmp(before, (const uint8_t *)&h->fact, sizeof before) != 0) {
+        h->wake.at = 0;
+    }
+}
+
+static bool
+is_stop(int number)
+{
+    return number == SIGTERM || number == SIGINT || number == SIGQUIT;
+}
+
+/* The pooler starts when somebody may write; false when hapool is to end before. */
+static bool
+wait_primary(struct hapool *h)
+{
+    int64_t say_at = hapool_now_ms() + FILES_MS;
+
+    do {
+        learn(h);
+        keep_files(h, false);
+        if (h->fact.is_opened && h->tls.is_complete) {
+            hapool_say("start",
+                       "%s is the primary of reign %llu",
+                       h->fact.primary,
+                       (unsigned long long)h->fact.reign);
+            return true;
+        }
+        if (hapool_now_ms() >= say_at) {
+            say_at = hapool_now_ms() + WAIT_SAID_MS;
+            hapool_say("wait",
+                       h->fact.reign == 0   ? "no agent answers yet on port %u"
+                       : !h->fact.is_opened ? "the agents know no primary yet (port %u)"
+                                            : "no agent has issued a certificate yet (port %u)",
+                       h->config.port_http);
+        }
+    } while (!is_stop(wait_signal(h, FILES_MS)));
+    return false;
 }
 
 /* What the child's end means for the container. */
@@ -247,7 +235,6 @@ reap(struct hapool *h)
 static int
 stay(struct hapool *h)
 {
-    h->wake.at = hapool_now_ms() + FIRST_LOOK_MS;
     for (;;) {
         const int64_t left = h->wake.at - hapool_now_ms();
         const int number = wait_signal(h, left > 0 ? (int)left : 0);
@@ -257,27 +244,25 @@ stay(struct hapool *h)
             hapool_say("end", "%s ended with %d", h->driver->title, status);
             return h->is_stopping ? 0 : status == 0 ? 1 : status;
         }
-        if (number == SIGHUP) {
-            reload(h);
-        } else if (number == SIGTERM || number == SIGINT || number == SIGQUIT) {
+        if (is_stop(number)) {
             h->is_stopping = true;
             h->driver->stop(&h->config, h->child);
             h->wake.at = 0;
         }
-        if (hapool_now_ms() >= h->wake.at) {
-            if (secrets_changed_at() != h->secrets_seen) {
-                h->secrets_seen = secrets_changed_at();
-                reload(h);
-            }
-            follow(h);
+        if (h->has_news || hapool_now_ms() >= h->wake.at) {
+            learn(h);
         }
+        if (hapool_now_ms() >= h->wake.at) {
+            h->wake = h->driver->follow(&h->config, &h->fact);
+            hapool_agents_say_quiet(h->agents, h->wake.hold_id, h->wake.is_quiet);
+        }
+        keep_files(h, number == SIGHUP);
     }
 }
 
 static int
 run(struct hapool *h)
 {
-    struct hapool_fact fact;
     struct err err = {0};
     sigset_t set;
 
@@ -290,18 +275,16 @@ run(struct hapool *h)
     (void)sigaddset(&set, SIGUSR1); /* these three are taken and mean nothing: no gateway ends by */
     (void)sigaddset(&set, SIGUSR2); /* a signal that was not meant to end it */
     (void)sigaddset(&set, SIGALRM);
+    (void)sigaddset(&set, SIGPIPE); /* from a write to an agent that is gone */
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
     h->wake.fd = -1;
     h->signals = signalfd(-1, &set, SFD_CLOEXEC);
-    h->secrets_seen = secrets_changed_at();
-    warn_of_exposed_secrets();
-    do { /* until all members are among the nodes, so that the start state has them */
-        if (!wait_primary(h, &fact)) {
-            return 0;
-        }
-        add_members(h, &fact);
-    } while (fact.n_new > 0);
-    h->child = h->driver->start(&h->config, &fact, &err);
+    secrets_warn(&h->config.secrets, warn, NULL);
+    h->agents = hapool_agents_open(&h->config);
+    if (!wait_primary(h)) {
+        return 0;
+    }
+    h->child = h->driver->start(&h->config, &h->fact, &err);
     if (h->child < 0) {
         hapool_say("start", "%s", err.text);
         return 1;
@@ -360,7 +343,7 @@ main(int argc, char **argv)
     if (strcmp(mode, "--health") == 0) {
         return health(&h);
     }
-    if (h.driver->check(&h.config, &err) != HA_OK ||
+    if (h.driver->check(&h.config, &err) != HA_OK || tls_files_read(&h.tls, &err) != HA_OK ||
         (mode[0] == 0 && drop_rights(&h, &err) != HA_OK)) {
         (void)fprintf(stderr, "hapool: %s\n", err.text);
         return 1;

@@ -1,9 +1,14 @@
 # The entry point of the gateway container.
+hapool_deps = [base_dep, client_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, trust_dep,
+  jansson, libpq, openssl]
 hapool_lib = static_library('hapool_parts',
+  'agents/agents.c',
+  'agents/fact.c',
+  'agents/hold.c',
+  'agents/voices.c',
   'child.c',
   'config.c',
   'env.c',
-  'fact.c',
   'out.c',
   'pgbouncer/aim.c',
   'pgbouncer/config.c',
@@ -20,10 +25,11 @@ hapool_lib = static_library('hapool_parts',
   'pgpool/render.c',
   'reach.c',
   'settings.c',
+  'tls_files.c',
   include_directories: root_inc,
-  dependencies: [base_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, jansson, libpq, openssl])
+  dependencies: hapool_deps)
 hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root_inc,
-  dependencies: [base_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, jansson, libpq, openssl])
+  dependencies: hapool_deps)
 
 executable('hapool', 'main.c', include_directories: root_inc, install: true,
   install_dir: get_option('sbindir'), dependencies: hapool_dep)

@@ -1,0 +1,306 @@
+#include "tools/hapool/agents/agents.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/hapool/agents/hold.h"
+#include "tools/hapool/agents/page.h"
+#include "tools/hapool/env.h"
+
+#define SILENCE_MS 4000       /* four beats of a stream */
+#define AGAIN_MS 250          /* between two polls, and before a call that failed is repeated */
+#define STREAM_AGAIN_MS 10000 /* before an agent that had no stream to give is asked for one */
+#define TROUBLE_SAID_MS 60000
+#define NAME_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
+
+/* The connection to the agent of one voice. */
+struct line {
+    struct hapool_agents *agents;
+    struct voice *voice;
+    struct call *call; /* a stream, a poll, or NULL until `call_at` */
+    bool is_stream;
+    int64_t call_at;
+    int64_t stream_at;
+    int64_t say_at; /* the next trouble is logged */
+};
+
+/* This gateway's answer to the hold. */
+struct word {
+    uint64_t hold_id;
+    bool is_quiet;
+    bool is_due;
+    int64_t call_at;
+    struct call *call;
+};
+
+struct hapool_agents {
+    const struct hapool_config *config;
+    struct caller_config caller_config;
+    char files[3][HAPOOL_PATH_MAX + 16];
+    struct caller *caller;
+    char name[64];
+    bool is_once; /* for hapool_ask(): nobody waits for it, and it logs nothing */
+    bool has_news;
+    struct voices voices;
+    const struct voice *believed;
+    struct line lines[VOICES_MAX];
+    struct hold hold;
+    struct word word;
+};
+
+static struct call *
+start(struct hapool_agents *a, const char *address, struct call_request request)
+{
+    const struct secret *secret = &a->config->secrets.of[SECRET_POOLER];
+    const bool is_v6 = strchr(address, ':') != NULL;
+    char url[HAPOOL_ADDRESS_MAX + 24];
+
+    a->caller_config.keys.n = 0; /* the secret may have been rotated */
+    for (unsigned g = 0; g < secret->n; g++) {
+        http_keys_add(&a->caller_config.keys,
+                      HTTP_ROLE_POOLER,
+                      secret->generations[g].bytes,
+                      secret->generations[g].len);
+    }
+    (void)snprintf(url,
+                   sizeof url,
+                   "https://%s%s%s:%u",
+                   is_v6 ? "[" : "",
+                   address,
+                   is_v6 ? "]" : "",
+                   a->config->port_http);
+    request.url = url;
+    request.timeout_ms = SILENCE_MS;
+    request.is_signed = true;
+    return call_start(a->caller, &request);
+}
+
+static struct call *
+post(struct hapool_agents *a, const struct voice *to, const char *target, json_t *take_body)
+{
+    char *body = json_dumps(take_body, JSON_COMPACT);
+    struct call *call;
+
+    REQUIRE(body != NULL, "there is memory for a request");
+    call = start(a, to->address, (struct call_request){.target = target, .body = body});
+    free(body);
+    json_decref(take_body);
+    return call;
+}
+
+static void
+hang_up(struct call **call)
+{
+    if (*call != NULL) {
+        call_end(*call);
+        *call = NULL;
+    }
+}
+
+static void
+hear(void *data, const json_t *picture)
+{
+    struct line *line = data;
+    struct hapool_agents *a = line->agents;
+    const bool was_silent = line->voice->picture == NULL;
+
+    /* An agent forgets the answer of a gateway whose stream has ended. */
+    a->word.is_due |= was_silent && picture != NULL && line->voice == a->hold.asker;
+    a->has_news |= picture != NULL || !was_silent || !line->voice->was_asked;
+    voice_hear(line->voice, picture, hapool_now_ms());
+}
+
+static void
+take_result(struct line *line, const struct call_result *result, int64_t now)
+{
+    const bool is_picture = !line->is_stream && result->status == 200 && result->is_verified;
+
+    line->call_at = now + AGAIN_MS;
+    if (line->is_stream && result->status != 0) {
+        line->stream_at = now + (result->status == 401 ? AGAIN_MS : STREAM_AGAIN_MS);
+        line->call_at = now;
+        return;
+    }
+    if (line->voice->picture != NULL && line->is_stream) {
+        line->call_at = now;
+    } else if (!is_picture && now >= line->say_at && !line->agents->is_once) {
+        line->say_at = now + TROUBLE_SAID_MS;
+        hapool_say("agent", "%s: %s", line->voice->address, hapool_agents_trouble(result));
+    }
+    hear(line, is_picture ? result->json : NULL);
+}
+
+static void
+keep_line(struct line *line, int64_t now)
+{
+    struct hapool_agents *a = line->agents;
+    const bool can_hold = a->config->can_hold && !a->is_once;
+    struct call_request request = {.target = "/hawser/status", .data = line};
+    char stream[sizeof a->name + 32];
+
+    if (line->call != NULL && call_result(line->call) != NULL) {
+        take_result(line, call_result(line->call), now);
+        hang_up(&line->call);
+    }
+    if (line->call != NULL || line->voice->address[0] == 0 || now < line->call_at) {
+        return;
+    }
+    line->is_stream = now >= line->stream_at;
+    if (line->is_stream) {
+        (void)snprintf(stream,
+                       sizeof stream,
+                       "/hawser/stream%s%s",
+                       can_hold ? "?gateway=" : "",
+                       can_hold ? a->name : "");
+        request.target = stream;
+        request.on_line = hear;
+    }
+    line->call = start(a, line->voice->address, request);
+}
+
+static void
+keep_word(struct hapool_agents *a, int64_t now)
+{
+    struct word *w = &a->word;
+
+    if (w->call != NULL && call_result(w->call) != NULL) {
+        if (call_result(w->call)->status != 200) {
+            w->is_due = true;
+            w->call_at = now + AGAIN_MS;
+        }
+        hang_up(&w->call);
+    }
+    if (w->is_due && w->call == NULL && now >= w->call_at && a->hold.asker != NULL &&
+        a->hold.id == w->hold_id) {
+        w->is_due = false;
+        w->call = post(a,
+                       a->hold.asker,
+                       "/hawser/quiet",
+                       json_pack("{s:s,s:I,s:b}",
+                                 "gateway",
+                                 a->name,
+                                 "id",
+                                 (json_int_t)w->hold_id,
+                                 "is_quiet",
+                                 w->is_quiet));
+    }
+}
+
+static void
+keep_calls(struct hapool_agents *a)
+{
+    const int64_t now = hapool_now_ms();
+
+    for (size_t i = 0; i < VOICES_MAX; i++) {
+        keep_line(&a->lines[i], now);
+    }
+    keep_word(a, now);
+}
+
+/* The run directory's copy of a file that the variable names, which may be root's alone. */
+static const char *
+copy_of(struct hapool_agents *a, size_t i, const char *variable, const char *name)
+{
+    (void)snprintf(a->files[i], sizeof a->files[i], "%s/%s", a->config->run_dir, name);
+    return env_get(variable) == NULL ? NULL : a->files[i];
+}
+
+struct hapool_agents *
+hapool_agents_open(const struct hapool_config *config)
+{
+    struct hapool_agents *a = calloc(1, sizeof *a);
+    char host[256] = "";
+    char nonce[HTTP_AUTH_NONCE_SIZE];
+    struct hapool_fact none;
+
+    REQUIRE(a != NULL, "there is memory at the start");
+    a->config = config;
+    a->caller_config.ca_file = copy_of(a, 0, "HA_TLS_CA_FILE", "ca.crt");
+    a->caller_config.cert_file = copy_of(a, 1, "HA_TLS_CERT_FILE", "gateway.crt");
+    a->caller_config.key_file = copy_of(a, 2, "HA_TLS_KEY_FILE", "gateway.key");
+    a->caller = caller_open(&a->caller_config);
+    (void)gethostname(host, sizeof host - 1);
+    host[strspn(host, NAME_CHARS)] = 0;
+    http_auth_nonce(nonce);
+    (void)snprintf(a->name, sizeof a->name, "%.40s-%.8s", host, nonce);
+    for (size_t i = 0; i < VOICES_MAX; i++) {
+        a->lines[i] = (struct line){.agents = a, .voice = &a->voices.at[i]};
+    }
+    hapool_agents_fact(a, &none);
+    return a;
+}
+
+void
+hapool_agents_close(struct hapool_agents *agents)
+{
+    for (size_t i = 0; i < VOICES_MAX; i++) {
+        hang_up(&agents->lines[i].call);
+    }
+    hang_up(&agents->word.call);
+    caller_close(agents->caller);
+    voices_free(&agents->voices);
+    key_wipe(agents, sizeof *agents);
+    free(agents);
+}
+
+bool
+hapool_agents_poll(struct hapool_agents *agents, struct pollfd *fds, unsigned n, int ms)
+{
+    agents->has_news = false;
+    keep_calls(agents);
+    (void)caller_poll(agents->caller, fds, n, ms < AGAIN_MS ? ms : AGAIN_MS);
+    keep_calls(agents);
+    return agents->has_news;
+}
+
+void
+hapool_agents_fact(struct hapool_agents *agents, struct hapool_fact *out)
+{
+    const int64_t now = hapool_now_ms();
+
+    agents->believed = voices_weigh(&agents->voices, agents->config, now, out);
+    hold_follow(&agents->hold, agents->believed, now, out);
+    for (size_t i = 0; i < VOICES_MAX; i++) {
+        if (agents->voices.at[i].address[0] == 0) { /* before another agent gets this place */
+            hang_up(&agents->lines[i].call);
+        }
+    }
+}
+
+void
+hapool_agents_say_quiet(struct hapool_agents *agents, uint64_t hold_id, bool is_quiet)
+{
+    struct word *w = &agents->word;
+
+    w->is_due |= hold_id != w->hold_id || is_quiet != w->is_quiet;
+    w->hold_id = hold_id;
+    w->is_quiet = is_quiet;
+}
+
+struct call *
+hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *take_body)
+{
+    REQUIRE(agents->believed != NULL, "the last fact has a reign");
+    return post(agents, agents->believed, target, take_body);
+}
+
+const char *
+hapool_agents_trouble(const struct call_result *result)
+{
+    return result->json == NULL ? result->error : text_of(result->json, "text");
+}
+
+void
+hapool_ask(const struct hapool_config *config, struct hapool_fact *out)
+{
+    struct hapool_agents *a = hapool_agents_open(config);
+
+    a->is_once = true;
+    do {
+        (void)hapool_agents_poll(a, NULL, 0, AGAIN_MS);
+        hapool_agents_fact(a, out);
+    } while (out->primary[0] == 0 && !voices_are_all_asked(&a->voices));
+    hapool_agents_close(a);
+}

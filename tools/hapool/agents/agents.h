@@ -1,0 +1,44 @@
+/*
+ * agents.h - hapool's connections to the agents: what they say, verified, as soon as it changes.
+ *
+ * A stream is kept open to every agent; one that has no stream to give is polled. Each answer comes
+ * over TLS, from a certificate for the address that was asked. voices.h decides what is believed.
+ *
+ * Clock:  hapool_now_ms().
+ * Memory: `config` stays the caller's, and may change between calls (new nodes, new secrets).
+ * Errors: an agent that cannot be asked says nothing, and is asked again.
+ */
+#ifndef HA_HAPOOL_AGENTS_AGENTS_H
+#define HA_HAPOOL_AGENTS_AGENTS_H
+
+#include <poll.h>
+
+#include "tools/client/call.h"
+#include "tools/hapool/hapool.h"
+
+struct hapool_agents;
+
+/* With `config->can_hold` the primary's agent waits for this gateway before a planned stop. */
+struct hapool_agents *hapool_agents_open(const struct hapool_config *config);
+
+void hapool_agents_close(struct hapool_agents *agents);
+
+/* poll() for at most CALLER_FDS_MAX descriptors of the caller, during which the agents are served.
+ * May return early. True when an agent has said something, or has fallen silent. */
+bool hapool_agents_poll(struct hapool_agents *agents, struct pollfd *fds, unsigned n, int ms);
+
+/* What is believed now. Does not wait. */
+void hapool_agents_fact(struct hapool_agents *agents, struct hapool_fact *out);
+
+/* Answers the hold of that id: whether transactions still run. It is sent until it arrives. */
+void hapool_agents_say_quiet(struct hapool_agents *agents, uint64_t hold_id, bool is_quiet);
+
+/* A signed request to the agent that the last fact came from, which must have a reign. Takes the
+ * reference; the caller ends the call. */
+struct call *
+hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *take_body);
+
+/* Why a call did not succeed; borrowed from the result. */
+const char *hapool_agents_trouble(const struct call_result *result);
+
+#endif
