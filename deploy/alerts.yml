@@ -134,6 +134,19 @@ groups:
         annotations:
           summary: "long transactions keep putting off a switchover or restart of {{ $labels.instance }}"
 
+      - alert: HawserSecretRefused
+        expr: hawser_secrets_refused == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses a secret's file, and would not start again with it"
+
+      - alert: HawserRotationUnfinished
+        expr: hawser_secrets_rotating > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has accepted two generations of a secret for a day"
+
       - alert: HawserPaused
         expr: max by (scope) (patroni_is_paused) == 1
         for: 1h

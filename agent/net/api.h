@@ -31,6 +31,8 @@ struct api_view {
     uint32_t authorities; /* api_certificate_authorities() */
     uint16_t port_database;
     uint16_t port_http;
+    unsigned secrets_rotating; /* SECRET_BIT()s */
+    const char *secrets_fault; /* why the files' secrets are not in force; NULL = they are */
     uint64_t log_queued;
     uint64_t log_lost;
     const struct http_server *http;  /* for its counters; may be NULL */

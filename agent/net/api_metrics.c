@@ -202,6 +202,21 @@ put_hawser(struct page *page, const struct picture *p)
 }
 
 static void
+put_secrets(struct page *page, const struct api_view *view)
+{
+    metric(page,
+           "hawser_secrets_rotating",
+           "gauge",
+           "Secrets of which two generations are valid.",
+           (uint64_t)__builtin_popcount(view->secrets_rotating));
+    metric(page,
+           "hawser_secrets_refused",
+           "gauge",
+           "1 if a secret's file was refused, so that the former secrets are in force.",
+           view->secrets_fault != NULL);
+}
+
+static void
 put_hold(struct page *page, const struct hold *h)
 {
     gauge(page, "hawser_poolers", "Connected gateways that can hold their clients.", h->n_poolers);
@@ -287,6 +302,7 @@ api_metrics_text(const struct picture *p)
     if (p->view->http != NULL) {
         put_http(&page, p->view->http);
     }
+    put_secrets(&page, p->view);
     put_hold(&page, &p->view->core->hold);
     put_certificates(&page, p->view);
     put_readiness(&page, p->view->core);

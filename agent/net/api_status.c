@@ -15,6 +15,7 @@
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
 #include "agent/net/api_sync.h"
+#include "agent/net/secrets.h"
 #include "store/sync.h"
 
 static const char *
@@ -34,6 +35,20 @@ failover_text(uint8_t failover)
     return failover == FAILOVER_AUTO ? "auto" : "declared";
 }
 
+/* Names only: anything that is made of a value would let a reader test guesses. */
+static json_t *
+rotating_json(unsigned rotating)
+{
+    json_t *names = json_array();
+
+    for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        if ((rotating & SECRET_BIT(p)) != 0) {
+            (void)json_array_append_new(names, json_string(secrets_name((enum secret_purpose)p)));
+        }
+    }
+    return names;
+}
+
 static json_t *
 agent_json(const struct picture *p)
 {
@@ -45,6 +60,8 @@ agent_json(const struct picture *p)
     put_text(o, "address", core->config.address);
     put_text(o, "node", core->config.name);
     put_int(o, "uptime_ms", mono_sub(p->view->now, core->started_at));
+    (void)json_object_set_new(o, "secrets_rotating", rotating_json(p->view->secrets_rotating));
+    put_text_or_null(o, "secrets_fault", p->view->secrets_fault);
     put_u64(o, "log_lost", p->view->log_lost);
     if (p->view->certificate_problem != NULL) {
         put_text(o, "certificate_problem", p->view->certificate_problem);

@@ -7,9 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define INFO_MAX 256
+/* A handshake takes some hundred bytes of it. Only the pages in use are resident. */
+#define SECURE_HEAP_BYTES (2U << 20)
 
 int
 key_derive(const uint8_t *secret,
@@ -61,6 +65,20 @@ key_lock(void *data, size_t len)
 
     (void)mlock(data, len);
     (void)madvise((char *)data - before, before + len, MADV_DONTDUMP);
+}
+
+void
+key_guard_process(void)
+{
+    /* Linux ignores a limit of 0 where dumps go to a program, such as systemd-coredump; one byte
+     * stops both kinds. Unlike the flag, the limit survives exec() and a change of user. */
+    const struct rlimit one_byte = {1, 1};
+
+    (void)setrlimit(RLIMIT_CORE, &one_byte);
+    (void)prctl(PR_SET_DUMPABLE, 0);
+    if (!CRYPTO_secure_malloc_initialized()) {
+        (void)CRYPTO_secure_malloc_init(SECURE_HEAP_BYTES, KEY_BYTES);
+    }
 }
 
 void

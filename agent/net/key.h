@@ -29,6 +29,10 @@ int key_derive(const uint8_t *secret,
  * a page may hold more than one key. */
 void key_lock(void *data, size_t len);
 
+/* No core dump of this process or its descendants, and no debugger without CAP_SYS_PTRACE on it.
+ * OpenSSL keeps private keys in locked memory from now on. */
+void key_guard_process(void);
+
 /* Overwrites in a way that the compiler may not leave out. */
 void key_wipe(void *data, size_t len);
 

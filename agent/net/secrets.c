@@ -97,6 +97,19 @@ find_legacy(struct secrets *s, secrets_env_fn env, struct err *err)
 }
 
 static int
+guard_process(secrets_env_fn env, struct err *err)
+{
+    const char *value = get(env, "HA_CORE_DUMPS", "");
+
+    if (value == NULL || strcmp(value, "off") == 0) {
+        key_guard_process();
+    } else if (strcmp(value, "on") != 0) {
+        return err_set(err, HA_EINVAL, "HA_CORE_DUMPS=%.40s: unknown; allowed: off, on", value);
+    }
+    return HA_OK;
+}
+
+static int
 find(struct secret *secret, const char *variable, secrets_env_fn env, struct err *err)
 {
     static const char OTHER[] = ".other";
@@ -273,7 +286,8 @@ secrets_read(struct secrets *out, unsigned wanted, secrets_env_fn env, struct er
     memset(out, 0, sizeof *out);
     key_lock(out, sizeof *out);
     out->wanted = wanted;
-    if ((rc = find_all(out, env, err)) != HA_OK || (rc = fill(out, NULL, err)) != HA_OK) {
+    if ((rc = guard_process(env, err)) != HA_OK || (rc = find_all(out, env, err)) != HA_OK ||
+        (rc = fill(out, NULL, err)) != HA_OK) {
         secrets_wipe(out);
     }
     return rc;
@@ -336,6 +350,17 @@ secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
             }
         }
     }
+}
+
+unsigned
+secrets_rotating(const struct secrets *secrets)
+{
+    unsigned bits = 0;
+
+    for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        bits |= secrets->of[p].n > 1 ? SECRET_BIT(p) : 0;
+    }
+    return bits;
 }
 
 void

@@ -77,7 +77,7 @@ const char *secrets_name(enum secret_purpose purpose);
 /*
  * Reads and judges the `wanted` ones (SECRET_BIT()s), and others only where a wanted one is derived
  * from them. One that is neither given nor can be derived is no error: its `n` is 0. On failure
- * `out` is wiped.
+ * `out` is wiped. First the process is guarded (key_guard_process()), unless HA_CORE_DUMPS=on.
  */
 int secrets_read(struct secrets *out, unsigned wanted, secrets_env_fn env, struct err *err)
     HA_MUST_CHECK;
@@ -90,6 +90,9 @@ int secrets_read_again(struct secrets *secrets, unsigned *changed, struct err *e
 
 /* Calls `warn` for each file that another user can read or write, and for HA_LEGACY_SECRETS. */
 void secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data);
+
+/* The SECRET_BIT()s of those that have two generations. */
+unsigned secrets_rotating(const struct secrets *secrets);
 
 /* Overwrites them. */
 void secrets_wipe(struct secrets *secrets);

@@ -27,12 +27,14 @@ struct run {
     struct gateways *owner;
     struct pcp *pcp;
     struct gateway_facts facts;
+    struct pcp_op ops[PCP_OPS_MAX];
+    uint32_t n_ops;
+    const char *password;
 };
 
 struct gateways {
     struct gateways_config config;
     char user[PCP_USER_MAX];
-    char password[PCP_PASSWORD_MAX];
     struct name names[NAMES_MAX];
     size_t n_names;
     struct gateway_list list;
@@ -47,7 +49,6 @@ static void
 free_when_done(struct gateways *g)
 {
     if (g->is_closing && g->n_asking == 0 && g->is_timer_closed) {
-        memset(g->password, 0, sizeof g->password);
         free(g);
     }
 }
@@ -200,7 +201,6 @@ gateways_open(const struct gateways_config *config, struct gateways **out, struc
     }
     g->config = *config;
     memcpy(g->user, config->user, strlen(config->user));
-    memcpy(g->password, config->password, strlen(config->password));
     rc = read_names(g, config->hosts, err);
     if (rc != HA_OK) {
         free(g);
@@ -215,14 +215,41 @@ gateways_open(const struct gateways_config *config, struct gateways **out, struc
 
 /* ---- sessions ---- */
 
+static void on_done(void *data, int rc, const struct pcp_session *s);
+
+static int
+begin(struct run *run, const char *password, struct err *err)
+{
+    const struct gateways *g = run->owner;
+    const struct pcp_config config = {.loop = g->config.loop,
+                                      .address = run->facts.address,
+                                      .port = g->config.pcp_port,
+                                      .user = g->user,
+                                      .password = password,
+                                      .done = on_done,
+                                      .data = run};
+    const int rc = pcp_begin(&config, run->ops, run->n_ops, &run->pcp, err);
+
+    run->password = password;
+    if (rc != HA_OK) {
+        run->pcp = NULL;
+    }
+    return rc;
+}
+
 static void
 on_done(void *data, int rc, const struct pcp_session *s)
 {
     struct run *run = data;
     struct gateways *g = run->owner;
     struct gateway_facts facts = run->facts;
+    const char *other = g->config.password_other;
 
     run->pcp = NULL;
+    if (rc == HA_EAUTH && other != NULL && other[0] != 0 && run->password != other &&
+        begin(run, other, NULL) == HA_OK) {
+        return;
+    }
     facts.rc = rc;
     (void)snprintf(facts.text, sizeof facts.text, "%.119s", s->err.text);
     if (s->has_nodes) {
@@ -260,14 +287,6 @@ gateways_run(struct gateways *g, const char *address, const struct gateway_op *o
 {
     struct run *run = find_run(g);
     struct gateway_facts facts = {.rc = HA_EBUSY, .text = "all sessions are in use"};
-    struct pcp_op list[PCP_OPS_MAX];
-    struct pcp_config config = {.loop = g->config.loop,
-                                .address = address,
-                                .port = g->config.pcp_port,
-                                .user = g->user,
-                                .password = g->password,
-                                .done = on_done,
-                                .data = run};
     struct err err = {0};
 
     if (n_ops == 0) {
@@ -276,16 +295,16 @@ gateways_run(struct gateways *g, const char *address, const struct gateway_op *o
     }
     (void)snprintf(facts.address, sizeof facts.address, "%s", address);
     REQUIRE(n_ops <= PCP_OPS_MAX, "GATEWAY_OPS_MAX fits");
-    pcp_ops(ops, n_ops, list);
     if (run != NULL) {
+        pcp_ops(ops, n_ops, run->ops);
+        run->n_ops = n_ops;
         run->owner = g;
         memset(&run->facts, 0, sizeof run->facts);
         (void)snprintf(run->facts.address, sizeof run->facts.address, "%s", address);
-        facts.rc = pcp_begin(&config, list, n_ops, &run->pcp, &err);
+        facts.rc = begin(run, g->config.password, &err);
         if (facts.rc == HA_OK) {
             return;
         }
-        run->pcp = NULL;
         (void)snprintf(facts.text, sizeof facts.text, "%.119s", err.text);
     }
     g->config.on_facts(g->config.data, &facts);

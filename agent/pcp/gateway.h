@@ -6,7 +6,7 @@
  * here: the core says what is asked and told (agent/core/rules_gateway.c).
  *
  * Threads: the loop's; names are resolved in libuv's pool.
- * Memory:  copies what it is given; holds the PCP password until it is closed.
+ * Memory:  copies what it is given, but for the passwords: those are read for each session.
  * Errors:  come back as facts, never as a failed call.
  */
 #ifndef HA_PCP_GATEWAY_H
@@ -27,6 +27,7 @@ struct gateways_config {
     uint16_t pcp_port;
     const char *user;
     const char *password;
+    const char *password_other; /* tried where that is refused; NULL or "" = none */
     void *data;
     /* The addresses changed. */
     void (*on_list)(void *data, const struct gateway_list *list);

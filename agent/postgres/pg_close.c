@@ -17,9 +17,6 @@ pg_close_free(struct postgres *pg)
     pg_parts_free(pg);
     pg_tls_free(pg);
     pg_user_conf_free(&pg->user_conf);
-    if (pg->memory != NULL) {
-        explicit_bzero(pg->memory, pg->memory_len); /* passwords */
-    }
     if (pg->common_socket_lock >= 0) {
         (void)close(pg->common_socket_lock);
     }

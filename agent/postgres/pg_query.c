@@ -17,6 +17,8 @@ enum session_phase {
     PHASE_ASKING,
 };
 
+#define WRONG_PASSWORD_SIGN ":  28P01: "
+
 struct pg_session {
     struct pg_session_config config; /* texts are in `memory` */
     char *memory;
@@ -24,6 +26,8 @@ struct pg_session {
     bool was_refused;
     uint8_t detours;    /* enum pg_detour */
     uint64_t detour_ms; /* when the last one was found to be needed */
+    const char *spare;  /* the spare password as it was when libpq read the passfile */
+    bool is_spare_tried;
     PGconn *conn;
     PGresult *result;  /* what the question has brought so far */
     uv_poll_t *poll;   /* on the heap: a fresh one for each step of a connect */
@@ -95,6 +99,7 @@ session_drop(struct pg_session *s)
         s->conn = NULL;
     }
     s->phase = PHASE_DOWN;
+    s->is_spare_tried = false;
 }
 
 /* One line: the server's messages come with line ends and a prefix of their own. */
@@ -259,6 +264,12 @@ connect_failed(struct pg_session *s)
     const char *source = strstr(said, "\nLOCATION:");
     char text[512];
 
+    if (!s->is_spare_tried && s->spare[0] != '\0' && strstr(said, WRONG_PASSWORD_SIGN) != NULL) {
+        session_drop(s);
+        s->is_spare_tried = true;
+        connect_begin(s);
+        return;
+    }
     if (detour == 0) {
         (void)snprintf(text,
                        sizeof text,
@@ -283,6 +294,9 @@ connecting_step(struct pg_session *s)
     switch (PQconnectPoll(s->conn)) {
     case PGRES_POLLING_OK:
         s->was_refused = false;
+        if (s->is_spare_tried) {
+            s->config.spare->on_taken(s->config.spare->data, s->spare);
+        }
         (void)PQsetErrorVerbosity(s->conn, PQERRORS_DEFAULT);
         (void)PQsetnonblocking(s->conn, 1);
         question_send(s);
@@ -357,7 +371,7 @@ connect_begin(struct pg_session *s)
                                   port,
                                   (s->detours & PG_DETOUR_ROLE) != 0 ? PG_SPARE_ROLE : c->user,
                                   database_of(s),
-                                  "",
+                                  s->is_spare_tried ? s->spare : "",
                                   c->passfile[0] != '\0' ? c->passfile : "/dev/null/none",
                                   "",
                                   "hawser",
@@ -375,6 +389,9 @@ connect_begin(struct pg_session *s)
 
     (void)snprintf(port, sizeof port, "%u", (unsigned)c->port);
     pg_pins_text(c->is_superuser, c->major, pins);
+    if (!s->is_spare_tried) {
+        s->spare = c->spare == NULL ? "" : c->spare->password;
+    }
     s->phase = PHASE_CONNECTING;
     (void)uv_timer_start(s->timer, on_deadline, c->connect_ms, 0);
     s->conn = PQconnectStartParams(keys, values, 0);

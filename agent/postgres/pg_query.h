@@ -24,6 +24,13 @@
 
 struct pg_session;
 
+/* A password that is tried when the server refuses that of the passfile. */
+struct pg_spare {
+    const char *password; /* "" = none */
+    void (*on_taken)(void *data, const char *password);
+    void *data;
+};
+
 struct pg_session_config {
     uv_loop_t *loop;
     const char *host; /* directory of a unix socket, or a numeric address */
@@ -37,6 +44,7 @@ struct pg_session_config {
     bool is_superuser;   /* the user is one: more settings are pinned, see pg_pins.h */
     unsigned major;      /* of the server; 0 = not known */
     unsigned connect_ms;
+    const struct pg_spare *spare; /* NULL = none; it outlives the session */
 };
 
 struct pg_answer {

@@ -34,8 +34,9 @@ enum column { COL_PASSWORD = 0, COL_MAY_REPLICATE };
 
 struct pg_roles {
     struct pg_session *session;
-    unsigned right; /* ROLE_BIT()s: seen to be so, or made so */
-    enum role role; /* that is being looked at */
+    unsigned right;   /* ROLE_BIT()s: seen to be so, or made so */
+    enum role role;   /* that is being looked at */
+    bool is_outdated; /* `right` and the statement under way are of former passwords */
     uint64_t again_at_ms;
 };
 
@@ -184,6 +185,10 @@ pg_roles_on_look(struct postgres *pg)
         pg_session_is_busy(r->session)) {
         return;
     }
+    if (r->is_outdated) {
+        r->is_outdated = false;
+        r->right = 0;
+    }
     if (r->right == ROLE_BIT(ROLE_COUNT) - 1) {
         pg_session_reset(r->session);
         return;
@@ -202,6 +207,12 @@ void
 pg_roles_check(struct postgres *pg)
 {
     pg->roles->right &= ~ROLE_BIT(ROLE_REPLICATION);
+}
+
+void
+pg_roles_renew(struct postgres *pg)
+{
+    pg->roles->is_outdated = true;
 }
 
 void

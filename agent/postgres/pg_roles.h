@@ -11,6 +11,9 @@ struct postgres;
 /* The replication role is looked at again. */
 void pg_roles_check(struct postgres *pg);
 
+/* All are, because their passwords have changed. */
+void pg_roles_renew(struct postgres *pg);
+
 /* As a part: see pg_parts.h. */
 int pg_roles_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_roles_on_look(struct postgres *pg);

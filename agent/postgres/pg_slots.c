@@ -17,6 +17,7 @@
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
+#include "agent/postgres/pg_passfile.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_slot_name.h"
@@ -412,6 +413,7 @@ upstream_open(struct postgres *pg)
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
         .ca_file = pg->tls.verify_with,
+        .spare = pg_passfile_spare(pg),
         .major = pg->facts.version, /* WAL streams between equals only */
         .connect_ms = CONNECT_MS,
     };

@@ -6,6 +6,7 @@
 
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_operation.h"
+#include "agent/postgres/pg_passfile.h"
 #include "agent/postgres/pg_pins.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
@@ -29,6 +30,7 @@ pg_source_ask(
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.clone_passfile,
         .ca_file = pg->tls.verify_with,
+        .spare = pg_passfile_spare(pg),
         .is_replication = is_replication,
         .connect_ms = CONNECT_MS,
     };

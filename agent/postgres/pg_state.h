@@ -33,7 +33,6 @@ struct postgres {
     struct postgres_config config; /* postgres.c; its texts are in `memory` */
     char real_pgdata[PG_PATH_MAX]; /* postgres.c; config.pgdata where that was a link */
     char *memory;                  /* postgres.c */
-    size_t memory_len;             /* postgres.c */
     const struct pg_part *parts;   /* postgres.c */
     size_t n_parts;                /* postgres.c */
 
@@ -68,6 +67,7 @@ struct postgres {
     struct pg_work *work;               /* pg_work.c */
     struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */
+    struct pg_passfile *passfile;       /* pg_passfile.c */
     struct pg_roles *roles;             /* pg_roles.c */
     struct pg_pooler *pooler;           /* pg_pooler.c */
     struct pg_slots_control *slots;     /* pg_slots.c */

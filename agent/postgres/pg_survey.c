@@ -199,6 +199,7 @@ pg_survey_begin(struct postgres *pg,
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
         .ca_file = pg->tls.verify_with,
+        .spare = pg_passfile_spare(pg),
         .connect_ms = CONNECT_MS,
     };
     struct pg_survey *s = calloc(1, sizeof *s);

@@ -18,6 +18,7 @@
 #include "agent/postgres/pg_logical.h"
 #include "agent/postgres/pg_operation.h"
 #include "agent/postgres/pg_parts.h"
+#include "agent/postgres/pg_passfile.h"
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_pooler.h"
 #include "agent/postgres/pg_probe_host.h"
@@ -70,6 +71,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close, .free = pg_logical_free,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
     {.open = pg_refused_open, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
+    {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .close = pg_upkeep_close, .free = pg_upkeep_free},
@@ -112,10 +114,8 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         &c->self,
         &c->listen,
         &c->superuser,
-        &c->superuser_password,
         &c->database,
         &c->replication_user,
-        &c->replication_password,
         &c->initdb_args,
         &c->extra_conf,
         &c->init_scripts,
@@ -147,7 +147,6 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         }
         at += len;
     }
-    pg->memory_len = size;
     return HA_OK;
 }
 
@@ -351,6 +350,13 @@ void
 postgres_check_roles(struct postgres *pg)
 {
     pg_roles_check(pg);
+}
+
+void
+postgres_renew_passwords(struct postgres *pg)
+{
+    pg_passfile_renew(pg);
+    pg_roles_renew(pg);
 }
 
 void

@@ -52,9 +52,12 @@ struct postgres_config {
     uint16_t port;
     uid_t uid; /* to run PostgreSQL as; never 0 */
     gid_t gid;
+    /* Passwords are not copied: they stay in the caller's locked memory, where they may change. */
     const char *superuser, *superuser_password;
     const char *database;
     const char *replication_user, *replication_password;
+    /* Its second generation, which other servers may have; NULL or "" = none. */
+    const char *replication_password_other;
     const char *initdb_args;     /* POSTGRES_INITDB_ARGS */
     const char *extra_conf;      /* POSTGRESQL_CONF: name=value|name=value */
     const char *init_scripts;    /* /docker-entrypoint-initdb.d, or "" */
@@ -151,6 +154,9 @@ void postgres_release_ballast(struct postgres *pg);
 
 /* A primary looks at the replication role once more, and puts right what keeps it out. */
 void postgres_check_roles(struct postgres *pg);
+
+/* The passwords that the configuration points to have changed. */
+void postgres_renew_passwords(struct postgres *pg);
 
 /* Ends what is left of a server after its shutdown checkpoint; the stop counts as a clean one. */
 void postgres_cut_stop(struct postgres *pg);

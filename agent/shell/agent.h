@@ -47,7 +47,8 @@ struct agent_reply {
 struct agent_rotation {
     uv_work_t work;
     bool is_busy;
-    bool is_due; /* it was asked for again meanwhile */
+    bool is_due;                 /* it was asked for again meanwhile */
+    char fault[HA_ERR_TEXT_MAX]; /* of the last reading that ended; the loop's */
     struct secrets next;
     unsigned changed;
     struct err err;

@@ -120,6 +120,9 @@ int config_http_from_env(struct config *out, struct err *err) HA_MUST_CHECK;
  */
 int config_check_fence(const struct config *config, struct err *err) HA_MUST_CHECK;
 
+/* For --secret: the secret of that name to standard output. Returns the exit status. */
+int config_print_secret(const char *name);
+
 /* Overwrites the secrets. */
 void config_wipe(struct config *config);
 

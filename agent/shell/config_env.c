@@ -35,6 +35,7 @@ static const struct config_variable VARIABLES[] = {
     {"HA_OPERATOR_SECRET", "derived from HA_CLUSTER_SECRET", "for changes over HTTP", true},
     {"HA_BREAKGLASS_SECRET", "derived from HA_CLUSTER_SECRET", "for forced recovery", true},
     {"HA_POOLER_SECRET", "derived from HA_CLUSTER_SECRET", "authenticates gateways", true},
+    {"HA_CORE_DUMPS", "off", "`on` allows core dumps, which contain secrets, also of PostgreSQL", false},
     {"HA_LEGACY_SECRETS", "off", "`use` or `accept` the secrets of a cluster of level 1, even if they are weak", false},
     {"HA_FAILOVER", "declared", "who may take over: `declared` = only the declared primary, `auto` = the best standby", false},
     {"HA_LEASE_MS", "2000", "length of the primary's lease in ms, 500 to 60000", false},
@@ -132,9 +133,9 @@ config_env(const char *name)
 }
 
 int
-config_env_secrets(struct secrets *out, struct err *err)
+config_env_secrets(struct secrets *out, unsigned wanted, struct err *err)
 {
-    return secrets_read(out, SECRETS_ALL, getenv, err);
+    return secrets_read(out, wanted, getenv, err);
 }
 
 /* Overwrites the value in the process's environment and takes the variable out. */

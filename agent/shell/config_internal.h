@@ -12,8 +12,8 @@
 /* The value of a variable, or NULL when it is not set or empty. REQUIREs that the table has it. */
 const char *config_env(const char *name);
 
-/* All secrets, given or derived. */
-int config_env_secrets(struct secrets *out, struct err *err) HA_MUST_CHECK;
+/* secrets_read() from this environment. */
+int config_env_secrets(struct secrets *out, unsigned wanted, struct err *err) HA_MUST_CHECK;
 
 void config_warn(struct config *config, const char *fmt, ...) HA_PRINTF(2, 3);
 

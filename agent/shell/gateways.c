@@ -34,15 +34,17 @@ int
 agent_gateways_open(struct agent *agent, struct err *err)
 {
     const struct config *c = &agent->config;
-    const struct gateways_config config = {.loop = &agent->loop,
-                                           .hosts = c->gateway_hosts,
-                                           .pcp_port = c->port_pcp,
-                                           .user = c->pcp_user,
-                                           .password = secrets_used(&c->secrets, SECRET_PCP)->bytes,
-                                           .data = agent,
-                                           .on_list = on_list,
-                                           .on_facts = on_facts,
-                                           .on_log = on_log};
+    const struct gateways_config config = {
+        .loop = &agent->loop,
+        .hosts = c->gateway_hosts,
+        .pcp_port = c->port_pcp,
+        .user = c->pcp_user,
+        .password = secrets_used(&c->secrets, SECRET_PCP)->bytes,
+        .password_other = c->secrets.of[SECRET_PCP].generations[SECRET_OTHER].bytes,
+        .data = agent,
+        .on_list = on_list,
+        .on_facts = on_facts,
+        .on_log = on_log};
 
     return c->gateway_hosts[0] == 0 ? HA_OK : gateways_open(&config, &agent->gateways, err);
 }

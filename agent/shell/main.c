@@ -40,6 +40,7 @@ usage(FILE *to)
             "       haagent --check [BYTES]   check the environment, start nothing;\n"
             "                                 BYTES: memory of the machines, if not as here\n"
             "       haagent --health          check whether this node's agent is alive\n"
+            "       haagent --secret NAME     print a secret, also one that is derived\n"
             "       haagent --version\n"
             "       haagent --help\n\n"
             "Environment:\n");
@@ -235,6 +236,8 @@ postgres_config_of(const struct config *c)
         .database = c->database,
         .replication_user = c->replication_user,
         .replication_password = secrets_used(&c->secrets, SECRET_REPLICATION)->bytes,
+        .replication_password_other =
+            c->secrets.of[SECRET_REPLICATION].generations[SECRET_OTHER].bytes,
         .initdb_args = c->initdb_args,
         .extra_conf = c->extra_conf,
         .init_scripts = c->initdb_scripts,
@@ -547,6 +550,9 @@ main(int argc, char **argv)
     if (argc > 1) {
         if ((argc == 2 || argc == 3) && strcmp(argv[1], "--check") == 0) {
             return check(argc == 3 ? strtoull(argv[2], NULL, 10) : 0);
+        }
+        if (argc == 3 && strcmp(argv[1], "--secret") == 0) {
+            return config_print_secret(argv[2]);
         }
         if (argc == 2 && strcmp(argv[1], "--health") == 0) {
             return health();

@@ -2,6 +2,8 @@
  * The secrets are read again while the agent runs. That happens in the thread pool, on a copy:
  * neither a file system that hangs nor the stretching of a password may delay a lease.
  */
+#include <string.h>
+
 #include "agent/net/key.h"
 #include "agent/net/pooler_login.h"
 #include "agent/shell/access.h"
@@ -40,6 +42,10 @@ put_in_force(struct agent *agent, unsigned changed)
 
     agent_set_pooler(agent);
     access_rekey(agent);
+    if (agent->postgres != NULL &&
+        (changed & (SECRET_BIT(SECRET_SUPERUSER) | SECRET_BIT(SECRET_REPLICATION))) != 0) {
+        postgres_renew_passwords(agent->postgres);
+    }
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
         if ((changed & SECRET_BIT(p)) != 0) {
             log_write(LOG_LEVEL_INFO,
@@ -80,6 +86,7 @@ on_read(uv_work_t *work, int status)
     struct agent_rotation *r = &agent->rotation;
 
     r->is_busy = false;
+    memcpy(r->fault, r->err.text, sizeof r->fault);
     if (r->err.code != HA_OK) {
         log_write(LOG_LEVEL_ERROR, "secrets", "all secrets stay as they were: %s", r->err.text);
     } else if (status == 0 && !agent->is_ending) {

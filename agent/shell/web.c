@@ -31,6 +31,9 @@ view_now(const struct agent *agent)
                              .http = agent->http,
                              .certificate_expiry_s = (uint64_t)trust_keeper_expiry(&agent->trust),
                              .certificate_problem = problem[0] != '\0' ? problem : NULL,
+                             .secrets_rotating = secrets_rotating(&agent->config.secrets),
+                             .secrets_fault =
+                                 agent->rotation.fault[0] == 0 ? NULL : agent->rotation.fault,
                              .log_queued = figures.n_queued,
                              .log_lost = figures.n_lost};
 }

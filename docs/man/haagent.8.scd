@@ -8,7 +8,7 @@ haagent - keep one PostgreSQL of a highly available cluster
 
 *haagent*
 
-*haagent* *--check* [_BYTES_] | *--health* | *--version* | *--help*
+*haagent* *--check* [_BYTES_] | *--secret* _NAME_ | *--health* | *--version* | *--help*
 
 # DESCRIPTION
 
@@ -32,6 +32,10 @@ the same on every node.
 	_BYTES_ is the memory of the machines that the environment is for, if the check
 	runs on a different machine.
 
+*--secret* _NAME_
+	Print the secret that this environment gives, or derives, for a purpose: cluster,
+	observer, operator, breakglass, pooler, pcp, replication or superuser.
+
 *--health*
 	Exit 0 if this node's agent answers: the container's health check. It does not
 	check PostgreSQL, whose recovery may take hours.
@@ -46,8 +50,9 @@ the same on every node.
 
 *SIGHUP*
 	Make PostgreSQL reload its settings, as *hactl reload* does. The result is in
-	the log (_ev=reload_). The agent reads its own environment and secrets only at
-	its start.
+	the log (_ev=reload_). The agent reads the files of its secrets again
+	(_ev=secrets_), and keeps all as they were if it refuses one. It reads its
+	environment only at its start.
 
 Others
 	Ignored and logged (_ev=signal_), including *SIGQUIT*: PostgreSQL ends with the

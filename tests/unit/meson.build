@@ -44,6 +44,7 @@ unit_tests = {
   # The tests of the configuration play the host themselves.
   'config_env': [shell_dep, docs_dep, declare_dependency(link_args: ['-Wl,--wrap=getifaddrs',
     '-Wl,--wrap=freeifaddrs', '-Wl,--wrap=getaddrinfo', '-Wl,--wrap=getpwnam'])],
+  'secrets': [net_auth_dep],
   'found': [core_dep],
   'gateway': [core_dep],
   'gateway_plan': [gateway_plan_dep],

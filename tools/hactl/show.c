@@ -49,6 +49,32 @@ hactl_unreachable(const struct context *c, const struct answers *answers)
     return status;
 }
 
+/* Each agent knows only its own. */
+static void
+tell_secrets(const struct context *c, const struct answers *answers)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *agent = json_object_get(answers->at[i].json, "agent");
+        const json_t *names = json_object_get(agent, "secrets_rotating");
+        const char *fault = picture_text(agent, "secrets_fault");
+        const char *node = picture_word(agent, "node");
+
+        if (fault[0] != 0) {
+            (void)fprintf(c->out, "Secrets: %s keeps its former ones: %s\n", node, fault);
+        }
+        if (json_array_size(names) == 0) {
+            continue;
+        }
+        (void)fprintf(c->out, "Secrets: %s accepts two generations of:", node);
+        for (size_t k = 0; k < json_array_size(names); k++) {
+            const char *name = json_string_value(json_array_get(names, k));
+
+            (void)fprintf(c->out, " %s", name == NULL ? "?" : name);
+        }
+        (void)fputc('\n', c->out);
+    }
+}
+
 /* Agents that answer, but not as members yet: they say what they wait for. */
 static void
 tell_waiting(const struct context *c, const struct answers *answers)
@@ -201,6 +227,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
             }
             render(best, c->out);
             render_certificates(&answers, c->out);
+            tell_secrets(c, &answers);
             tell_waiting(c, &answers);
         }
     }

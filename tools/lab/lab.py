@@ -273,6 +273,14 @@ class Node:
             if self.agent_popen.poll() is None:
                 self.agent_popen.send_signal(signal.SIGCONT)
 
+    def read_secrets(self):
+        """SIGHUP, and until the agent has put its files in force (True) or refused them."""
+        said = len(self.log_text())
+        self.kill_agent(signal.SIGHUP)
+        ends_with = ("the secrets were read again", "all secrets stay as they were")
+        return wait_for(f"{self.name} to read its secrets", lambda: [
+            text for text in ends_with if text in self.log_text()[said:]])[0] == ends_with[0]
+
     def stop_agent(self, seconds=60):
         """SIGTERM, and until it has ended."""
         self.kill_agent(signal.SIGTERM)
