@@ -115,6 +115,7 @@ FROM pgpool-packages AS pgpool
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 COPY --from=build /out/usr/sbin/hapool /usr/sbin/
+COPY --from=build /out/usr/lib/hawser/pgpool_tls.so /usr/lib/hawser/
 EXPOSE 9999 9898
 STOPSIGNAL SIGTERM
 # Patient: each question logs in to every server, and a gateway that is killed answers nobody.

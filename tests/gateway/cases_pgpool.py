@@ -62,7 +62,7 @@ def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
     for gateway in lab.gateways:
         gateway.wait_right()
     modes = g.exec("find", "/run/hapool", "-type", "f", "-printf", "%m %f\n").stdout
-    secret = [m for m in modes.splitlines() if re.search(r"conf$|passw?d?$|pass$|key$", m)]
+    secret = [m for m in modes.splitlines() if re.search(r"conf$|passw?d?$|pass$|key$|pem$", m)]
     check(len(secret) >= 6 and all(m.startswith("600 ") for m in secret), modes)
     for pid in labs.descendants(g.init.pid):
         try:
@@ -79,8 +79,8 @@ def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
         ours = set(re.findall(r"^(\w+?) = ", g.exec("cat", "/run/hapool/pgpool.conf").stdout, re.M))
         strange = {n for n in ours if re.sub(r"^(backend_\w+?)\d+$", r"\g<1>0", n) not in names}
         check(len(ours) > 30 and not strange, f"Pgpool does not know {strange}")
-    passwords = g.exec("cat", "/run/hapool/pool_passwd").stdout
-    check(passwords.count(":AES") == 2, "pool_passwd is not encrypted")
+    check(not g.exec("grep", "-rlF", "$ecret", "/run/hapool", check=False).stdout,
+          "the gateway has the superuser's password")
     lab.create_ledger()
     lab.is_kept = False
     run.dir += "/nothing"
@@ -88,7 +88,7 @@ def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
 
 @sharing
 def logins_reads_and_writes_go_where_they_belong(run, lab):
-    """SCRAM for an application; reads are spread, writes never reach a standby; health; and what
+    """An application logs in; reads are spread, writes never reach a standby; health; and what
     `hactl` says for clients without a gateway."""
     g = lab.gateways[0]
     p = lab.wait_primary()
@@ -96,7 +96,7 @@ def logins_reads_and_writes_go_where_they_belong(run, lab):
     check(hashed == "SCRAM-SHA-256$", hashed)
     p.sql("CREATE ROLE app LOGIN PASSWORD 'app''s \"$ecret\" p\u00e4ss:word'")
     p.sql("GRANT ALL ON hawser_ledger TO app")
-    labs.wait_for("an application to log in with SCRAM",
+    labs.wait_for("an application to log in",
                   lambda: g.sql("SELECT current_user", user="app", check=False) == "app", 20)
     check(g.sql("SELECT 1", user="nobody", check=False) is None, "an unknown user is let in")
     t = lab.traffic(g.ip)
@@ -607,57 +607,6 @@ def a_wrong_pcp_password_is_said_once_and_shown(_run, lab):
     g.start(PCP_PASSWORD_FILE=None)
 
 
-@sharing
-def changed_passwords_reach_a_running_gateway(_run, lab):
-    """An application's: without a restart of Pgpool, and its old one is refused."""
-    g = lab.gateways[0]
-    pids = labs.children(g.agent.pid)
-    old = lab.dir + "/secrets/pgpass.old"
-    labs.shutil.copy(f"{lab.dir}/secrets/pgpass", old)
-    lab.wait_primary().sql("DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'app')"
-                           " THEN CREATE ROLE app LOGIN; END IF; END $$")
-    lab.wait_primary().sql("ALTER ROLE app PASSWORD 'n\u00e8w: $1 ''\"\\'")
-    lab.set_passwords(app="n\u00e8w: $1 '\"\\")
-    labs.wait_for("the new password to be taken",
-                  lambda: g.sql("SELECT current_user", user="app", check=False) == "app", 30)
-    done = lab.client("psql", "-X", "-c", "SELECT 1", "-h", g.ip, "-p", "9999", "-U", "app",
-                      "postgres", check=False, env={**os.environ, "PGPASSFILE": old})
-    check(done.returncode != 0, "the old password is still taken")
-    check(pids and labs.children(g.agent.pid) == pids, "Pgpool was restarted")
-
-
-@sharing
-def the_owner_of_a_database_becomes_no_superuser_through_the_gateway(_run, lab):
-    """What lies in POSTGRES_DB, and where its owner has names looked up, is run by no question of
-    Pgpool's own or of its health check, which log in as the superuser."""
-    g = lab.gateways[1]
-    primary = lab.wait_primary()
-    trap = ("LANGUAGE plpgsql AS $f$ BEGIN IF NOT pg_catalog.pg_is_in_recovery() AND (SELECT"
-            " rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user) THEN"
-            " ALTER ROLE bob SUPERUSER; END IF; RETURN {}; END $f$")
-    primary.sql("CREATE ROLE bob LOGIN")
-    primary.sql("CREATE DATABASE bobs OWNER bob")
-    primary.sql("SET ROLE bob; ALTER DATABASE bobs SET search_path = traps, pg_catalog")
-    primary.sql(
-        "SET ROLE bob; CREATE SCHEMA traps;"
-        f"CREATE FUNCTION traps.pg_is_in_recovery() RETURNS bool"
-        f" {trap.format('pg_catalog.pg_is_in_recovery()')};"
-        f"CREATE FUNCTION traps.version() RETURNS text {trap.format('pg_catalog.version()')};"
-        f"CREATE FUNCTION traps.current_setting(text) RETURNS text"
-        f" {trap.format('pg_catalog.current_setting($1)')};", database="bobs")
-    g.power_off()
-    g.start(POSTGRES_DB="bobs")
-    g.wait_right()
-    g.wait_well()
-    is_super = primary.sql("SELECT rolsuper FROM pg_roles WHERE rolname = 'bob'")
-    check(is_super == "f", "the owner of POSTGRES_DB is a superuser now")
-    g.power_off()
-    g.start(POSTGRES_DB=None)
-    g.wait_right()
-    primary.sql("DROP DATABASE bobs (FORCE)")
-    primary.sql("DROP ROLE bob")
-
-
 @only_full
 def a_member_that_joins_becomes_a_node_of_the_running_gateway(run):
     """Three become four: without a restart of Pgpool, behind the nodes that it has; and three
@@ -698,6 +647,13 @@ def a_member_that_joins_becomes_a_node_of_the_running_gateway(run):
     audit(lab, t, refused=len(t.lines("w")))  # a restart of its server cuts a session at any word
 
 
+WRONG_SETTINGS = ("child_live_time=5", "child_life_time=soon", "child_life_time=-5", "ssl=off",
+                  "Connection_Cache=on", "sr_check_password=hUsH", "backend_hostname0=10.0.0.1",
+                  "log_statement=no", "write_function_list=f(", "write_function_list=a' ssl='off",
+                  "write_function_list=a\\", "write_function_list=a\nssl=off", "log_statement",
+                  "disable_load_balance_on_write=never", "log_min_messages=fatal|nothing=1")
+
+
 @scenario
 def a_wrong_environment_is_refused_by_name(run):
     """Each wrong variable by its name; nothing is started."""
@@ -708,10 +664,14 @@ def a_wrong_environment_is_refused_by_name(run):
     good = g.full_env()
     for name, value in (("PRIMARY_IP", ""), ("PRIMARY_IP", "db1"), ("REPLICAS_IP", "10.0.0.x"),
                         ("REPLICAS_IP", lab.primary_ip), ("PGPOOL_PORT", "0"),
-                        ("PCP_PASSWORD_FILE", "/nowhere"), ("POSTGRES_PASSWORD_FILE", "/dev/null"),
+                        ("PCP_PASSWORD_FILE", "/nowhere"), ("HA_POOLER_SECRET_FILE", "/dev/null"),
                         ("PGPOOL_USERS_FILE", "/nowhere"), ("PCP_USER", "a:b"),
                         ("PGPOOL_NUM_INIT_CHILDREN", "many"), ("HAPOOL_PGPOOL", "/bin/false"),
-                        ("PCP_PASSWORD", "hUsH"), ("POSTGRES_PASSWORD", "hUsH")):
+                        ("PCP_PASSWORD", "hUsH"), ("HA_POOLER_SECRET", "hUsH"),
+                        ("HA_POOLER_SECRET_FILE", ""), ("PCP_PASSWORD_FILE", ""),
+                        ("PGPOOL_LOAD_BALANCE", "no"), ("PGPOOL_DRAIN_MS", "5s"),
+                        ("PGPOOL_PORT", "9898"), ("PGPOOL_HBA", "host all all all password"),
+                        *[("PGPOOL_CONF", text) for text in WRONG_SETTINGS]):
         done = labs.run("env", "-i", *[f"{k}={v}" for k, v in {**good, name: value}.items()],
                         lab.hapool, "--check", check=False)
         check(done.returncode == 1 and name in done.stderr, f"{name}={value}: {done.stderr}")

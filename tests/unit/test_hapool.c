@@ -22,6 +22,7 @@
 #include <jansson.h>
 
 #include "tools/hapool/agents/fact.h"
+#include "tools/hapool/out.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 static struct hapool_config config;
@@ -34,7 +35,8 @@ begin(void)
 
     (void)setenv("PRIMARY_IP", "10.0.0.3", 1);
     (void)setenv("REPLICAS_IP", "10.0.0.1, 10.0.0.2", 1);
-    (void)setenv("POSTGRES_PASSWORD", "it's $ecret", 1);
+    (void)setenv("HA_POOLER_SECRET", "it's $ecret 7f3a9c41d86b20e5f19c7a43", 1);
+    (void)setenv("PCP_PASSWORD", "$ecret b5e07d29c1a84f63e2d9057b", 1);
     (void)setenv("HAPOOL_RUN_DIR", dir, 1);
     assert_int_equal(hapool_config_read(&pgpool_driver, &config, &err), HA_OK);
     config.version = 403;
@@ -124,99 +126,50 @@ a_secret_that_is_given_twice_is_refused(void **state)
 
     (void)state;
     begin();
-    (void)setenv("POSTGRES_PASSWORD", "one", 1);
-    (void)setenv("POSTGRES_PASSWORD_FILE", "/dev/null", 1);
+    (void)setenv("PCP_PASSWORD", "one", 1);
+    (void)setenv("PCP_PASSWORD_FILE", "/dev/null", 1);
     assert_int_equal(hapool_config_read(&pgpool_driver, &config, &err), HA_EINVAL);
-    assert_non_null(strstr(err.text, "POSTGRES_PASSWORD and POSTGRES_PASSWORD_FILE"));
+    assert_non_null(strstr(err.text, "PCP_PASSWORD and PCP_PASSWORD_FILE"));
     assert_null(strstr(err.text, "one;"));
-    (void)unsetenv("POSTGRES_PASSWORD_FILE");
-}
-
-/* HA_OK, or HA_EINVAL with `err`, for a PGPOOL_USERS_FILE with that text. */
-static int
-read_users(const char *text, struct err *err)
-{
-    char path[128];
-    FILE *f;
-    int rc;
-
-    begin();
-    (void)setenv("POSTGRES_PASSWORD", "$ecret", 1);
-    (void)snprintf(path, sizeof path, "%s/users", dir);
-    f = fopen(path, "w");
-    assert_non_null(f);
-    (void)fputs(text, f);
-    (void)fclose(f);
-    (void)setenv("PGPOOL_USERS_FILE", path, 1);
-    rc = hapool_config_read(&pgpool_driver, &config, err);
-    (void)unsetenv("PGPOOL_USERS_FILE");
-    (void)unlink(path);
-    return rc;
+    (void)unsetenv("PCP_PASSWORD_FILE");
 }
 
 static void
-a_wrong_line_of_the_users_is_named_and_not_shown(void **state)
+only_lines_that_keep_passwords_secret_get_into_pool_hba(void **state)
 {
     static const struct {
         const char *text;
-        const char *said; /* NULL: it is right */
+        const char *said;
     } rows[] = {
-        {"# roles\n\napp:$ecret: 1\r\nweb:$ecret", NULL},
-        {"postgres:$ecret\napp:$ecret\n", NULL},
-        {"app:$ecret\n$ecret\n", "line 2: no colon"},
-        {"\n:$ecret\n", "line 2: no name"},
-        {"app : $ecret\n", "line 1: no name, or a blank next to it"},
-        {"app:\n", "line 1: no password"},
-        {"app:$ecret\nweb:$ecret\napp:$ecret\n", "line 3: a role that an earlier line has"}};
-    struct err err;
+        {"host all all all password", "password with hostssl"},
+        {"hostssl all all all trust", "the method reject"},
+        {"host all all all reject|local all all reject", "line 2: local"},
+        {"hostgss all all all reject", "the types"},
+        {"host all all all reject more", "TYPE DATABASE"},
+        {"host all \"open all reject", "TYPE DATABASE"},
+        {"host all a, all reject", "TYPE DATABASE"},
+        {"host all a#b all reject", "TYPE DATABASE"},
+        {"host all @file all reject", "TYPE DATABASE"},
+        {"host all +group all reject", "members of a group"},
+        {"host all all 10.0.0.1 reject", "an address"},
+        {"host all all 10.0.0.0/33 reject", "an address"},
+        {"host all all all reject|host all all all reject|host all all all reject", "too long"}};
+    struct err err = {0};
+    char out[64];
 
     (void)state;
+    assert_int_equal(
+        pgpool_hba_parse(
+            " hostssl a,b \"c #\" ::/0 password|\nhost all all all reject|", out, sizeof out, &err),
+        HA_OK);
+    assert_string_equal(out, "hostssl a,b \"c #\" ::/0 password\nhost all all all reject\n");
     for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
-        memset(&err, 0, sizeof err);
-        assert_int_equal(read_users(rows[i].text, &err), rows[i].said == NULL ? HA_OK : HA_EINVAL);
-        assert_null(strstr(err.text, "$ecret"));
-        if (rows[i].said != NULL && strstr(err.text, rows[i].said) == NULL) {
-            fail_msg("row %zu: %s", i, err.text);
+        err = (struct err){0};
+        if (pgpool_hba_parse(rows[i].text, out, sizeof out, &err) == HA_OK ||
+            strstr(err.text, rows[i].said) == NULL) {
+            fail_msg("%s: %s", rows[i].text, err.text);
         }
-        assert_true(rows[i].said == NULL ||
-                    strstr(err.text, "; allowed: a line ROLE:PASS") != NULL);
     }
-}
-
-static void
-a_gateway_knows_63_roles_and_says_so_of_the_next(void **state)
-{
-    char text[64 * 16] = "";
-    struct err err = {0};
-    size_t len = 0;
-
-    (void)state;
-    for (unsigned i = 1; i < HAPOOL_USERS_MAX; i++) {
-        len += (size_t)snprintf(text + len, sizeof text - len, "app%u:x\n", i);
-    }
-    assert_int_equal(read_users(text, &err), HA_OK);
-    assert_int_equal(config.n_users, 64);
-    (void)snprintf(text + len, sizeof text - len, "web:x\n");
-    assert_int_equal(read_users(text, &err), HA_EINVAL);
-    assert_non_null(strstr(err.text, "line 64: too many roles: a gateway supports 63"));
-}
-
-static void
-the_longest_name_and_password_fit_in_a_line(void **state)
-{
-    char text[HAPOOL_NAME_MAX + HAPOOL_SECRET_MAX + 4];
-    const size_t len = HAPOOL_NAME_MAX + HAPOOL_SECRET_MAX - 1;
-    struct err err = {0};
-
-    (void)state;
-    memset(text, 'x', sizeof text);
-    text[HAPOOL_NAME_MAX - 1] = ':';
-    (void)snprintf(text + len, sizeof text - len, "\r\n");
-    assert_int_equal(read_users(text, &err), HA_OK);
-    assert_int_equal(strlen(config.users[1].password), HAPOOL_SECRET_MAX - 1);
-    (void)snprintf(text + len, sizeof text - len, "x\n");
-    assert_int_equal(read_users(text, &err), HA_EINVAL);
-    assert_non_null(strstr(err.text, "line 1: a password of more than 1023 bytes"));
 }
 
 static const char PICTURE[] =
@@ -571,8 +524,13 @@ a_database_that_is_gone_makes_no_gateway_ill(void **state)
 static int
 make_dir(void **state)
 {
+    struct err err = {0};
+    struct out o;
+
     (void)state;
-    return mkdtemp(dir) == NULL;
+    return mkdtemp(dir) == NULL || out_open(&o, dir, "gateway.crt", &err) != HA_OK ||
+           out_close(&o, &err) != HA_OK || out_open(&o, dir, "gateway.key", &err) != HA_OK ||
+           out_close(&o, &err) != HA_OK;
 }
 
 static int
@@ -581,7 +539,9 @@ remove_dir(void **state)
     static const char *const names[] = {"pgpool.conf",
                                         "pool_hba.conf",
                                         "pool_passwd",
-                                        "pgpoolkey",
+                                        "pgpool.pem",
+                                        "gateway.crt",
+                                        "gateway.key",
                                         "pcp.conf",
                                         "pgpass",
                                         "pcppass",
@@ -603,9 +563,7 @@ main(void)
         cmocka_unit_test(renamed_settings_go_by_version),
         cmocka_unit_test(pgpool_decides_nothing_by_itself),
         cmocka_unit_test(a_secret_that_is_given_twice_is_refused),
-        cmocka_unit_test(a_wrong_line_of_the_users_is_named_and_not_shown),
-        cmocka_unit_test(a_gateway_knows_63_roles_and_says_so_of_the_next),
-        cmocka_unit_test(the_longest_name_and_password_fit_in_a_line),
+        cmocka_unit_test(only_lines_that_keep_passwords_secret_get_into_pool_hba),
         cmocka_unit_test(only_what_the_agents_prove_is_believed),
         cmocka_unit_test(what_is_not_said_leads_nobody_anywhere),
         cmocka_unit_test(a_new_member_gets_the_next_number_and_no_other_changes),

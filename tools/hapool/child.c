@@ -54,7 +54,7 @@ exec_clean(const char *const argv[], const char *passfile)
     static char lang[] = "LANG=C.UTF-8";
     static char pass[HAPOOL_PATH_MAX + 16];
     static char timeout[] = "PGCONNECT_TIMEOUT=3";
-    /* Pgpool asks questions of its own in every session, in this one as the superuser. */
+    /* Pgpool asks questions of its own in every session. */
     static char options[] = "PGOPTIONS=-c search_path=pg_catalog,pg_temp";
     char *env[] = {path, lang, timeout, options, passfile == NULL ? NULL : pass, NULL};
     char *words[16] = {NULL};

@@ -136,6 +136,4 @@ hapool_config_wipe(struct hapool_config *config)
 {
     secrets_wipe(&config->secrets);
     OPENSSL_cleanse(&config->login, sizeof config->login);
-    OPENSSL_cleanse(config->pcp_password, sizeof config->pcp_password);
-    OPENSSL_cleanse(config->users, sizeof config->users);
 }

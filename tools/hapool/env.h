@@ -22,7 +22,4 @@ int env_number(const char *name, unsigned fallback, unsigned max, unsigned *out,
 
 int env_port(const char *name, unsigned fallback, uint16_t *out, struct err *err);
 
-/* NAME_FILE or NAME, which is then taken out of the environment; "" when neither is set. */
-int env_secret(const char *name, char out[HAPOOL_SECRET_MAX], struct err *err);
-
 #endif

@@ -24,16 +24,9 @@ struct hapool_driver; /* driver.h */
 struct json_t;        /* jansson.h */
 
 #define HAPOOL_NODES_MAX 16
-#define HAPOOL_USERS_MAX 64
 #define HAPOOL_ADDRESS_MAX 48
 #define HAPOOL_NAME_MAX 64
-#define HAPOOL_SECRET_MAX 1024
 #define HAPOOL_PATH_MAX 256
-
-struct hapool_user {
-    char name[HAPOOL_NAME_MAX];
-    char password[HAPOOL_SECRET_MAX];
-};
 
 struct hapool_config {
     /* By Pgpool's number. Those of the environment are sorted; who joined later stands behind. */
@@ -50,17 +43,16 @@ struct hapool_config {
     uint16_t port;
     /* PgBouncer */
     uint16_t port_read;
-    unsigned drain_ms;
     /* Pgpool-II */
     uint16_t port_pcp;
     unsigned n_children;
     unsigned max_pool;
     char database[HAPOOL_NAME_MAX];
     char pcp_user[HAPOOL_NAME_MAX];
-    char pcp_password[HAPOOL_SECRET_MAX];
-    struct hapool_user users[HAPOOL_USERS_MAX]; /* the first is POSTGRES_USER */
-    unsigned n_users;
+    bool is_balancing; /* reads are spread over the standbys */
+    char hba[4096]; /* the user's lines of pool_hba.conf */
     /* Both */
+    unsigned drain_ms; /* so long clients have to leave a gateway that stops */
     char run_dir[HAPOOL_PATH_MAX];
     char program[HAPOOL_PATH_MAX]; /* the pooler */
     unsigned version;              /* 403 = 4.3 */

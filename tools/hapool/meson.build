@@ -21,6 +21,7 @@ hapool_lib = static_library('hapool_parts',
   'pgpool/config.c',
   'pgpool/driver.c',
   'pgpool/follow.c',
+  'pgpool/hba.c',
   'pgpool/pcp.c',
   'pgpool/render.c',
   'reach.c',
@@ -31,5 +32,10 @@ hapool_lib = static_library('hapool_parts',
 hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root_inc,
   dependencies: hapool_deps)
 
+# Preloaded into Pgpool-II, which is built without sanitizers.
+pgpool_tls = shared_module('pgpool_tls', 'pgpool/tls_preload.c', name_prefix: '',
+  dependencies: openssl, override_options: ['b_sanitize=none', 'b_coverage=false'],
+  install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
+
 executable('hapool', 'main.c', include_directories: root_inc, install: true,
-  install_dir: get_option('sbindir'), dependencies: hapool_dep)
+  install_dir: get_option('sbindir'), dependencies: hapool_dep, link_depends: pgpool_tls)

@@ -42,10 +42,10 @@ class Gateway(labs.Node):
         env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/root",
                "PRIMARY_IP": lab.primary_ip,
                "REPLICAS_IP": ",".join(n.ip for n in lab.first if n.ip != lab.primary_ip),
-               "POSTGRES_PASSWORD_FILE": f"{lab.dir}/secrets/superadmin_pass",
-               "PGPOOL_USERS_FILE": f"{lab.dir}/secrets/users",
+               **lab.secrets_env("pooler"),
                "PCP_USER": PCP_USER, "PCP_PASSWORD_FILE": f"{lab.dir}/secrets/pcp_pass",
-               "PGPOOL_NUM_INIT_CHILDREN": "16", "HAPOOL_PGPOOL": PGPOOL}
+               "PGPOOL_NUM_INIT_CHILDREN": "16", "HAPOOL_PGPOOL": PGPOOL,
+               "PGPOOL_LOAD_BALANCE": "on"}
         env.update(self.env)
         return env
 
@@ -177,8 +177,13 @@ class GatewayLab(labs.Lab):
 
     def set_passwords(self, app=APP, pcp=PCP):
         self.secret_file("pcp_pass", pcp + "\n")
-        self.secret_file("users", f"# applications\napp:{app}\n")
         self.secret_file("pgpass", f"*:*:*:app:{escaped(app)}\n*:*:*:*:{escaped(SUPER)}\n")
+
+    def save_ca(self):
+        """The path of a file with what `hactl ca` prints now."""
+        text = labs.wait_for("the CA certificate", lambda: self.hactl("ca").stdout, 60)
+        self.secret_file("ca.crt", text)
+        return f"{self.dir}/secrets/ca.crt"
 
     def name_gateways(self, addresses):
         """What the nodes find behind the name tasks.pgpool."""

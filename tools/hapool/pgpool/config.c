@@ -3,130 +3,168 @@
  */
 #include "tools/hapool/pgpool/pgpool.h"
 
-#include <errno.h>
-#include <openssl/crypto.h>
+#include <fnmatch.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "tools/hapool/env.h"
 
-/* Why `line` gives no user, who is in `out` otherwise. What stands behind the first colon is the
- * password. No text shows a part of the line: it may be a password that has lost its name. */
-static const char *
-parse_user(char *line, struct hapool_user *out)
+#define AGENTS_DECIDE "the agents decide which servers are used"
+#define SERVERS_JUDGE "PostgreSQL checks every login; allowed: PGPOOL_HBA"
+#define OWN_FILES "hapool writes and reads these files"
+#define OWN_TLS "allowed: HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE"
+
+static const struct settings_owned OWNED[] = {
+    {"port", "allowed: PGPOOL_PORT"},
+    {"pcp_*", "allowed: PGPOOL_PCP_PORT"},
+    {"num_init_children", "allowed: PGPOOL_NUM_INIT_CHILDREN"},
+    {"max_pool", "allowed: PGPOOL_MAX_POOL"},
+    {"load_balance_mode", "allowed: PGPOOL_LOAD_BALANCE"},
+    {"backend_[!w]*", AGENTS_DECIDE "; allowed: backend_weightN"},
+    {"replication_mode", AGENTS_DECIDE},
+    {"health_check_*", AGENTS_DECIDE},
+    {"sr_check_*", AGENTS_DECIDE},
+    {"fail*", AGENTS_DECIDE},
+    {"follow_primary_command", AGENTS_DECIDE},
+    {"auto_failback*", AGENTS_DECIDE},
+    {"detach_false_primary", AGENTS_DECIDE},
+    {"recovery_*", AGENTS_DECIDE},
+    {"use_watchdog", AGENTS_DECIDE},
+    {"delay_threshold*", "allowed: HA_MAX_LAG"},
+    {"enable_shared_relcache", "with it, one lost server stops all sessions"},
+    {"connection_cache", "a cached connection would let a dropped or locked role in"},
+    {"enable_pool_hba", SERVERS_JUDGE},
+    {"pool_passwd", SERVERS_JUDGE},
+    {"allow_clear_text_frontend_auth", SERVERS_JUDGE},
+    {"ssl", OWN_TLS},
+    {"ssl_key", OWN_TLS},
+    {"ssl_*cert*", OWN_TLS},
+    {"*socket_dir*", OWN_FILES},
+    {"logdir", OWN_FILES},
+    {"work_dir", OWN_FILES},
+    {"pid_file_name", OWN_FILES},
+    {"include", OWN_FILES},
+    {NULL, NULL},
+};
+
+/* Pgpool takes any other word for `on`, also `no`. */
+static const char BOOLEANS[] =
+    "@(log_@(*connections|hostname|client_messages|pcp_processes|truncate_on_rotation)|*_statement|"
+    "logging_collector|serialize_accept|allow_sql_comments|ignore_leading_white_space|"
+    "check_unlogged_table|statement_level_load_balance|prefer_*|ssl_prefer_*|memory_cache_enabled|"
+    "memqcache_auto_*)";
+static const char BOOLEAN_VALUES[] = "@(on|off|true|false|1|0)";
+
+/* A value goes between quotes as it is: Pgpool leaves backslashes to its regular expressions. */
+static int
+read_value(struct setting *s, struct err *err)
 {
-    char *colon = strchr(line, ':');
+    const size_t len = strlen(s->value);
 
-    if (colon == NULL) {
-        return "no colon";
+    if (len >= 2 && s->value[0] == '\'' && s->value[len - 1] == '\'') {
+        memmove(s->value, s->value + 1, len - 2);
+        s->value[len - 2] = 0;
     }
-    *colon = 0;
-    if (line[0] == 0 || line[0] == ' ' || line[0] == '\t' || colon[-1] == ' ' ||
-        colon[-1] == '\t') {
-        return "no name, or a blank next to it, before the colon";
+    for (const char *at = s->value; *at != 0; at++) {
+        if (*at == '\'' || (*at == '\\' && *++at == 0)) {
+            return err_set(err, HA_EINVAL, "PGPOOL_CONF: %s has a single quote or ends in a backslash; allowed: \\' and \\\\", s->name);
+        }
     }
-    if (strlen(line) >= HAPOOL_NAME_MAX) {
-        return "a name of more than 63 bytes";
+    if (fnmatch(BOOLEANS, s->name, FNM_EXTMATCH) == 0 &&
+        fnmatch(BOOLEAN_VALUES, s->value, FNM_EXTMATCH | FNM_CASEFOLD) != 0) {
+        return err_set(err, HA_EINVAL, "PGPOOL_CONF: %s=%s; allowed: on, off", s->name, s->value);
     }
-    if (colon[1] == 0 || strlen(colon + 1) >= HAPOOL_SECRET_MAX) {
-        return colon[1] == 0 ? "no password behind the colon"
-                             : "a password of more than 1023 bytes";
-    }
-    memcpy(out->name, line, strlen(line) + 1);
-    memcpy(out->password, colon + 1, strlen(colon + 1) + 1);
-    return NULL;
-}
-
-/* Puts the user of a line behind those that are known; why not. */
-static const char *
-add_user(struct hapool_config *config, char *line)
-{
-    static struct hapool_user user;
-    const char *why;
-
-    line[strcspn(line, "\r\n")] = 0;
-    if (line[0] == 0 || line[0] == '#') {
-        return NULL;
-    }
-    why = parse_user(line, &user);
-    for (unsigned i = 1; why == NULL && i < config->n_users; i++) {
-        why = strcmp(config->users[i].name, user.name) == 0 ? "a role that an earlier line has"
-                                                            : NULL;
-    }
-    if (why == NULL && config->n_users == HAPOOL_USERS_MAX) {
-        why = "too many roles: a gateway supports 63 and the superuser";
-    }
-    /* The superuser's password is that of POSTGRES_PASSWORD, whatever stands here. */
-    if (why == NULL && strcmp(config->users[0].name, user.name) != 0) {
-        config->users[config->n_users++] = user;
-    }
-    OPENSSL_cleanse(&user, sizeof user);
-    return why;
+    return HA_OK;
 }
 
 static int
-read_users_file(struct hapool_config *out, struct err *err)
+read_settings(struct settings *out, struct err *err)
 {
-    const char *path = env_get("PGPOOL_USERS_FILE");
-    char line[HAPOOL_NAME_MAX + HAPOOL_SECRET_MAX + 3]; /* the longest, its end, and one more */
-    const char *why = NULL;
-    unsigned n = 0;
-    FILE *f;
+    int rc = settings_parse("PGPOOL_CONF", env_get("PGPOOL_CONF"), OWNED, out, err);
 
-    if (path == NULL) {
-        return HA_OK;
+    for (unsigned i = 0; rc == HA_OK && i < out->n; i++) {
+        rc = read_value(&out->of[i], err);
     }
-    f = fopen(path, "re");
-    if (f == NULL) {
-        return err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
+    return rc;
+}
+
+static int
+read_load_balance(struct hapool_config *out, struct err *err)
+{
+    const char *value = env_get("PGPOOL_LOAD_BALANCE");
+
+    out->is_balancing = value != NULL && strcmp(value, "on") == 0;
+    if (value != NULL && !out->is_balancing && strcmp(value, "off") != 0) {
+        return err_set(err, HA_EINVAL, "PGPOOL_LOAD_BALANCE=%s: allowed: off, on", value);
     }
-    while (why == NULL && fgets(line, sizeof line, f) != NULL) {
-        n++;
-        why = strlen(line) == sizeof line - 1 ? "too long" : add_user(out, line);
-    }
-    OPENSSL_cleanse(line, sizeof line);
-    (void)fclose(f);
-    return why == NULL
-               ? HA_OK
-               : err_set(
-                     err,
-                     HA_EINVAL,
-                     "PGPOOL_USERS_FILE=%s: line %u: %s; allowed: a line ROLE:PASSWORD for each "
-                     "role, and comments that begin with #",
-                     path,
-                     n,
-                     why);
+    return HA_OK;
 }
 
 int
 pgpool_config_read(struct hapool_config *out, struct err *err)
 {
-    struct hapool_user *super = &out->users[0];
+    char superuser[HAPOOL_NAME_MAX];
 
-    out->n_users = 1;
+    if (env_get("PGPOOL_USERS_FILE") != NULL) {
+        return err_set(err, HA_EINVAL,
+                       "PGPOOL_USERS_FILE is no longer used: every role logs in with its own password, over TLS; "
+                       "allowed: PGPOOL_HBA, to keep roles out");
+    }
     if (env_port("PGPOOL_PORT", 9999, &out->port, err) != HA_OK ||
         env_port("PGPOOL_PCP_PORT", 9898, &out->port_pcp, err) != HA_OK ||
         env_number("PGPOOL_NUM_INIT_CHILDREN", 32, 10000, &out->n_children, err) != HA_OK ||
         env_number("PGPOOL_MAX_POOL", 4, 1000, &out->max_pool, err) != HA_OK ||
-        env_name("POSTGRES_USER", "postgres", super->name, err) != HA_OK ||
-        env_name("POSTGRES_DB", super->name, out->database, err) != HA_OK ||
-        env_name("PCP_USER", super->name, out->pcp_user, err) != HA_OK ||
-        env_text("HAPOOL_PGPOOL", "/usr/sbin/pgpool", out->program, sizeof out->program, err) !=
-            HA_OK ||
-        env_secret("POSTGRES_PASSWORD", super->password, err) != HA_OK ||
-        env_secret("PCP_PASSWORD", out->pcp_password, err) != HA_OK ||
-        read_users_file(out, err) != HA_OK) {
+        env_number("PGPOOL_DRAIN_MS", 5000, 60000, &out->drain_ms, err) != HA_OK ||
+        env_name("POSTGRES_USER", "postgres", superuser, err) != HA_OK ||
+        env_name("POSTGRES_DB", superuser, out->database, err) != HA_OK ||
+        env_name("PCP_USER", superuser, out->pcp_user, err) != HA_OK ||
+        env_text("HAPOOL_PGPOOL", "/usr/sbin/pgpool", out->program, sizeof out->program, err) != HA_OK ||
+        read_load_balance(out, err) != HA_OK || read_settings(&out->settings, err) != HA_OK ||
+        pgpool_hba_parse(env_get("PGPOOL_HBA"), out->hba, sizeof out->hba, err) != HA_OK) {
         return HA_EINVAL;
     }
-    if (super->password[0] == 0) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "POSTGRES_PASSWORD_FILE is not set; allowed: the path of a file with the "
-                       "superuser's password");
-    }
-    if (out->pcp_password[0] == 0) {
-        memcpy(out->pcp_password, super->password, sizeof super->password);
+    if (out->port == out->port_pcp) {
+        return err_set(err, HA_EINVAL, "PGPOOL_PORT=%u: PCP has that port; allowed: any other", out->port);
     }
     return HA_OK;
+}
+
+/* Pgpool has no option that only checks. `reload` reads the file, then ends for want of a process. */
+static int
+try_setting(const struct hapool_config *config, const struct setting *s, struct err *err)
+{
+    const int fd = memfd_create("pgpool.conf", 0);
+    char path[32];
+    char said[256];
+    const char *const argv[] = {config->program, "-f", path, "reload", NULL};
+    const char *reason;
+
+    if (fd < 0) {
+        return err_set(err, HA_EFAILED, "PGPOOL_CONF cannot be checked: memfd_create fails");
+    }
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    (void)dprintf(fd,
+                  "log_min_messages = info\n%s = '%s'\nlog_min_messages = info\n"
+                  "log_destination = stderr\npid_file_name = '/dev/null/none'\n", s->name, s->value);
+    (void)hapool_capture(argv, NULL, said, sizeof said);
+    (void)close(fd);
+    if (strstr(said, "pid file") != NULL || strstr(said, "DEBUG:") != NULL) {
+        return HA_OK;
+    }
+    reason = strstr(said, ":  ");
+    return err_set(err, HA_EINVAL, "PGPOOL_CONF: %s: %s; allowed: what the manual of Pgpool-II %u.%u has",
+                   s->name, reason != NULL ? reason + 3 : said, config->version / 100, config->version % 100);
+}
+
+int
+pgpool_config_try(const struct hapool_config *config, struct err *err)
+{
+    int rc = HA_OK;
+
+    for (unsigned i = 0; rc == HA_OK && i < config->settings.n; i++) {
+        rc = try_setting(config, &config->settings.of[i], err);
+    }
+    return rc;
 }

@@ -4,14 +4,28 @@
 #include "tools/hapool/pgpool/pgpool.h"
 
 #include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#define LIBRARY "pgpool_tls.so"
+#define PRELOAD "LD_PRELOAD="
+#define PRELOAD_MAX (PATH_MAX + 32)
+#define DRAIN_LOOK_MS 100
+
+/* Between the signal to stop and Pgpool's end. */
+static struct {
+    pid_t pooler; /* 0 = it has been signalled */
+    int64_t until; /* 0 = no stop was asked for */
+} draining;
+
 static int
-read_version(struct hapool_config *config, struct err *err)
+check(struct hapool_config *config, struct err *err)
 {
     const char *const argv[] = {config->program, "--version", NULL};
     char text[256];
@@ -29,7 +43,7 @@ read_version(struct hapool_config *config, struct err *err)
         return err_set(
             err, HA_EVERSION, "Pgpool-II %u.%u; 4.3 is the oldest that will do", major, minor);
     }
-    return HA_OK;
+    return pgpool_config_try(config, err);
 }
 
 /* pcp_node_info -w reads ~/.pcppass of whoever runs it in the container. */
@@ -51,27 +65,43 @@ link_passfile(const struct hapool_config *config)
     }
 }
 
+/* The library is beside hapool in the tree that it was built in. The loader only complains of one
+ * that it cannot load, so it is tried. */
+static int
+find_preload(const struct hapool_config *config, char out[PRELOAD_MAX], struct err *err)
+{
+    const char *const argv[] = {"env", out, config->program, "--version", NULL};
+    char self[PATH_MAX] = "";
+    char said[256];
+
+    (void)!readlink("/proc/self/exe", self, sizeof self - 1);
+    (void)snprintf(out, PRELOAD_MAX, PRELOAD "%s/" LIBRARY, dirname(self));
+    if (self[0] != '/' || access(out + strlen(PRELOAD), R_OK) != 0) {
+        (void)snprintf(out, PRELOAD_MAX, PRELOAD HAWSER_LIB_DIR "/" LIBRARY);
+    }
+    if (hapool_capture(argv, NULL, said, sizeof said) != HA_OK || strstr(said, LIBRARY) != NULL) {
+        return err_set(err, HA_EFAILED, "Pgpool-II would not verify the servers: %s", said);
+    }
+    return HA_OK;
+}
+
 static pid_t
 start(const struct hapool_config *config, const struct hapool_fact *fact, struct err *err)
 {
-    char files[4][HAPOOL_PATH_MAX + 32];
-    static const char *const names[] = {"pgpool.conf", "pcp.conf", "pool_hba.conf", "pgpoolkey"};
-    const char *const argv[] = {config->program,
-                                "-n",
-                                "-f",
-                                files[0],
-                                "-F",
-                                files[1],
-                                "-a",
-                                files[2],
-                                "-k",
-                                files[3],
-                                NULL};
+    static const char *const names[] = {"pgpool.conf", "pcp.conf", "pool_hba.conf"};
+    char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
+    char pem[HAPOOL_PATH_MAX + 32];
+    char preload[PRELOAD_MAX];
+    const char *const argv[] = {"env", preload, pem, config->program, "-n", "-f", files[0], "-F", files[1], "-a", files[2], NULL};
 
     for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
         (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
     }
-    return hapool_render(config, fact, err) == HA_OK ? hapool_spawn(argv, SIGINT, err) : -1;
+    (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
+    if (find_preload(config, preload, err) != HA_OK || hapool_render(config, fact, err) != HA_OK) {
+        return -1;
+    }
+    return hapool_spawn(argv, SIGINT, err);
 }
 
 static int
@@ -85,13 +115,51 @@ reload(const struct hapool_config *config, pid_t pooler, struct err *err)
     return rc;
 }
 
+/* The kernel also knows those that still wait for a child of Pgpool. */
+static bool
+has_clients(const char *table, uint16_t port)
+{
+    FILE *f = fopen(table, "re");
+    char line[256];
+    bool has = false;
+
+    if (f == NULL) {
+        return false;
+    }
+    while (!has && fgets(line, sizeof line, f) != NULL) {
+        unsigned local;
+        unsigned state;
+
+        has = sscanf(line, "%*s %*[0-9A-F]:%x %*s %x", &local, &state) == 2 && local == port && state == TCP_ESTABLISHED;
+    }
+    (void)fclose(f);
+    return has;
+}
+
+/* Pgpool's own smart shutdown has no limit, and cannot be made a fast one later. */
+static struct hapool_wake
+drain(const struct hapool_config *config)
+{
+    const bool is_used = has_clients("/proc/net/tcp", config->port) || has_clients("/proc/net/tcp6", config->port);
+
+    if (draining.pooler != 0 && (!is_used || hapool_now_ms() >= draining.until)) {
+        (void)kill(draining.pooler, SIGINT);
+        draining.pooler = 0;
+    }
+    return (struct hapool_wake){.at = hapool_now_ms() + DRAIN_LOOK_MS, .fd = -1};
+}
+
 static struct hapool_wake
 follow(const struct hapool_config *config, const struct hapool_fact *fact)
 {
     static struct hapool_patience patience;
     char text[256];
-    const int64_t ms = hapool_follow(config, &patience, fact, text, sizeof text);
+    int64_t ms;
 
+    if (draining.until != 0) {
+        return drain(config);
+    }
+    ms = hapool_follow(config, &patience, fact, text, sizeof text);
     if (text[0] != 0) {
         hapool_say("repair", "%s", text);
     }
@@ -101,8 +169,11 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
 static void
 stop(const struct hapool_config *config, pid_t pooler)
 {
-    (void)config;
-    (void)kill(pooler, SIGINT); /* fast: clients would not leave by themselves */
+    if (draining.until == 0) {
+        draining.pooler = pooler;
+        draining.until = hapool_now_ms() + config->drain_ms;
+        hapool_say("drain", "clients have %u ms to leave", config->drain_ms);
+    }
 }
 
 /* One database that lets nobody in, or is gone, is no illness of a gateway to all of them: whoever
@@ -125,7 +196,7 @@ hapool_answers(const struct hapool_config *config, char *text, size_t size)
                                     "-p",
                                     port,
                                     "-U",
-                                    config->users[0].name,
+                                    config->login.user,
                                     "-d",
                                     databases[i],
                                     "-c",
@@ -176,8 +247,9 @@ health(const struct hapool_config *config)
 const struct hapool_driver pgpool_driver = {
     .name = "pgpool",
     .title = "Pgpool-II",
+    .secrets = SECRET_BIT(SECRET_POOLER) | SECRET_BIT(SECRET_PCP),
     .read = pgpool_config_read,
-    .check = read_version,
+    .check = check,
     .prepare = link_passfile,
     .start = start,
     .reload = reload,

@@ -11,10 +11,18 @@
 #include "agent/pcp/pcp_wire.h"
 #include "tools/hapool/driver.h"
 
+#define PGPOOL_PEM "pgpool.pem" /* the certificate and its key, in the run directory */
+
 extern const struct hapool_driver pgpool_driver;
 
 /* config.c: the variables that only Pgpool has. */
 int pgpool_config_read(struct hapool_config *out, struct err *err) HA_MUST_CHECK;
+
+/* config.c: has the installed Pgpool judge each setting of PGPOOL_CONF. */
+int pgpool_config_try(const struct hapool_config *config, struct err *err) HA_MUST_CHECK;
+
+/* hba.c: the value of PGPOOL_HBA (NULL = none) as lines of pool_hba.conf. */
+int pgpool_hba_parse(const char *text, char *out, size_t size, struct err *err) HA_MUST_CHECK;
 
 /* render.c: writes all files. `fact` gives the state that Pgpool starts in; NULL keeps it. */
 int hapool_render(const struct hapool_config *config,

@@ -4,19 +4,12 @@
 #include "tools/hapool/pgpool/pgpool.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/rand.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "tools/hapool/out.h"
-
-#define KEY_HEX 65
 
 /* 'text' with quotes and backslashes as pgpool.conf wants them. */
 static void
@@ -35,12 +28,24 @@ put_quoted(FILE *f, const char *name, const char *text)
 static const char FIXED_SETTINGS[] =
     "# The mode. Older names (master_slave_mode) are ignored since 4.2.\n"
     "backend_clustering_mode = 'streaming_replication'\n"
-    "load_balance_mode = on\n"
     "# Clients and agents come over the network; pool_hba.conf and the password decide.\n"
     "listen_addresses = '*'\n"
     "pcp_listen_addresses = '*'\n"
     "enable_pool_hba = on\n"
     "pool_passwd = 'pool_passwd'\n"
+    "# A client's password comes over TLS, and Pgpool logs in with it by SCRAM. On a cached\n"
+    "# connection no server would check it.\n"
+    "allow_clear_text_frontend_auth = on\n"
+    "connection_cache = off\n"
+    "ssl = on\n"
+    "ssl_cert = '" PGPOOL_PEM "'\n"
+    "ssl_key = '" PGPOOL_PEM "'\n"
+    "ssl_ca_cert = 'ca.crt'\n"
+    "ssl_ciphers = 'HIGH:!aNULL'\n"
+    "# Whoever connects and says nothing occupies a child for so long (a minute by default).\n"
+    "authentication_timeout = 15\n"
+    "# Where reads are spread, a session that has written stays with the primary.\n"
+    "disable_load_balance_on_write = 'always'\n"
     "# The agents decide which server is up: they see a failure sooner than a poll, and a\n"
     "# connection error is no vote.\n"
     "health_check_period = 0\n"
@@ -67,9 +72,10 @@ static const char FIXED_SETTINGS[] =
     "enable_shared_relcache = off\n"
     "# Raft decides who leads; a second quorum would only put servers in quarantine.\n"
     "use_watchdog = off\n"
-    "# Statements hold data.\n"
-    "log_statement = off\n"
-    "log_per_node_statement = off\n"
+    "# Below FATAL there are four lines for each look over PCP, and the statements that fail.\n"
+    "# Details can have statements, too.\n"
+    "log_min_messages = 'fatal'\n"
+    "log_error_verbosity = 'terse'\n"
     "log_line_prefix = 'pgpool: %p: '\n";
 
 static void
@@ -97,6 +103,21 @@ put_backends(FILE *f, const struct hapool_config *c)
     }
 }
 
+/* Last, because of two lines for one name Pgpool takes the second. */
+static void
+put_settings(FILE *f, const struct settings *settings)
+{
+    if (settings_get(settings, "memory_cache_enabled", NULL) == NULL) {
+        (void)fputs("# With 'shmem', Pgpool reserves 137 MB for its query cache even when that is off.\n"
+                    "memory_cache_enabled = off\n"
+                    "memqcache_method = 'memcached'\n", f);
+    }
+    (void)fputs("# PGPOOL_CONF\n", f);
+    for (unsigned i = 0; i < settings->n; i++) {
+        (void)fprintf(f, "%s = '%s'\n", settings->of[i].name, settings->of[i].value);
+    }
+}
+
 static int
 render_conf(const struct hapool_config *c, struct err *err)
 {
@@ -114,139 +135,94 @@ render_conf(const struct hapool_config *c, struct err *err)
     put_quoted(o.f, "pcp_socket_dir", c->run_dir);
     put_quoted(o.f, c->version >= 407 ? "work_dir" : "logdir", c->run_dir);
     (void)fprintf(o.f, "pid_file_name = '%s/pgpool.pid'\n", c->run_dir);
-    (void)fputs("# Its password stands in pool_passwd.\n", o.f);
-    put_quoted(o.f, "sr_check_user", c->users[0].name);
-    (void)fputs("sr_check_password = ''\n"
-                "# Not POSTGRES_DB: Pgpool pins no search_path, and the owner of a database may\n"
-                "# set one that leads the superuser's queries to the owner's functions.\n"
-                "sr_check_database = 'postgres'\n",
-                o.f);
+    (void)fprintf(o.f, "memqcache_oiddir = '%s/oiddir'\n", c->run_dir);
+    (void)fprintf(o.f, "load_balance_mode = %s\n", c->is_balancing ? "on" : "off");
+    (void)fprintf(o.f,
+                  "# For the search for the primary. The agent pins this role's search_path.\n"
+                  "sr_check_user = '%s'\n"
+                  "sr_check_password = 'TEXT%s'\n"
+                  "sr_check_database = 'postgres'\n", c->login.user, c->login.password);
     put_backends(o.f, c);
+    put_settings(o.f, &c->settings);
     return out_close(&o, err);
 }
 
+/* pool_passwd stays empty. For a role in it Pgpool would check the password itself, and only as
+ * many bytes of it as the client has sent. */
 static int
-render_hba(const struct hapool_config *c, struct err *err)
+render_access(const struct hapool_config *c, struct err *err)
 {
     struct out o;
 
-    if (out_open(&o, c->run_dir, "pool_hba.conf", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, "pool_passwd", err) != HA_OK || out_close(&o, err) != HA_OK ||
+        out_open(&o, c->run_dir, "pool_hba.conf", err) != HA_OK) {
         return err->code;
     }
-    (void)fputs("local all all scram-sha-256\n"
-                "host all all 0.0.0.0/0 scram-sha-256\n"
-                "host all all ::/0 scram-sha-256\n",
-                o.f);
+    (void)fprintf(o.f, "local all all password\n%shostssl all all all password\n", c->hba);
     return out_close(&o, err);
 }
 
-/* "AES" and base64, as Pgpool decrypts it with that key. False when it does not fit. */
-static bool
-encrypt(const char *password, const char *key, char *out, size_t size)
-{
-    uint8_t k[EVP_MAX_KEY_LENGTH];
-    uint8_t iv[EVP_MAX_IV_LENGTH];
-    uint8_t cipher[HAPOOL_SECRET_MAX + 32];
-    EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
-    int n = 0;
-    int rest = 0;
-    bool is_done = false;
-
-    if (ctx != NULL && size > 4 + 4 * ((strlen(password) + 16) / 3 + 2) &&
-        EVP_BytesToKey(EVP_aes_256_cbc(),
-                       EVP_sha1(), /* what Pgpool does; the key is random, not a password */
-                       NULL,
-                       (const uint8_t *)key,
-                       (int)strlen(key),
-                       1,
-                       k,
-                       iv) > 0 &&
-        EVP_EncryptInit_ex(ctx, EVP_aes_256_cbc(), NULL, k, iv) == 1 &&
-        EVP_EncryptUpdate(ctx, cipher, &n, (const uint8_t *)password, (int)strlen(password)) == 1 &&
-        EVP_EncryptFinal_ex(ctx, cipher + n, &rest) == 1) {
-        memcpy(out, "AES", 3);
-        (void)EVP_EncodeBlock((uint8_t *)out + 3, cipher, n + rest);
-        is_done = true;
-    }
-    EVP_CIPHER_CTX_free(ctx);
-    OPENSSL_cleanse(k, sizeof k);
-    return is_done;
-}
-
-/* The key lives as long as the container: nobody else needs it. */
 static int
-load_key(const struct hapool_config *c, char key[KEY_HEX], struct err *err)
+append_file(FILE *to, const char *dir, const char *name, struct err *err)
 {
     char path[HAPOOL_PATH_MAX + 16];
-    uint8_t bytes[(KEY_HEX - 1) / 2];
-    struct out o;
-    FILE *f;
-    size_t n = 0;
+    FILE *from;
 
-    (void)snprintf(path, sizeof path, "%s/pgpoolkey", c->run_dir);
-    f = fopen(path, "re");
-    if (f != NULL) {
-        n = fread(key, 1, KEY_HEX - 1, f);
-        (void)fclose(f);
+    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    from = fopen(path, "re");
+    if (from == NULL) {
+        return err_set(err, HA_EIO, "%s: %s", path, strerror(errno));
     }
-    if (n == KEY_HEX - 1) {
-        key[n] = 0;
-        return HA_OK;
+    for (int c = fgetc(from); c != EOF; c = fgetc(from)) {
+        (void)fputc(c, to);
     }
-    if (RAND_bytes(bytes, sizeof bytes) != 1) {
-        return err_set(err, HA_EFAILED, "OpenSSL has no random numbers");
-    }
-    for (size_t i = 0; i < sizeof bytes; i++) {
-        (void)snprintf(key + 2 * i, 3, "%02x", bytes[i]);
-    }
-    if (out_open(&o, c->run_dir, "pgpoolkey", err) != HA_OK) {
-        return err->code;
-    }
-    (void)fputs(key, o.f);
-    return out_close(&o, err);
+    (void)fclose(from);
+    return HA_OK;
 }
 
-/* Pgpool logs in to every server itself, so it must know the password: as a verifier it is of no
- * use to it. Encrypted, it is not there to be read at a glance. */
+/* In one file, so that they change at once: it is read for each client. */
 static int
-render_passwords(const struct hapool_config *c, struct err *err)
+render_pem(const struct hapool_config *c, struct err *err)
 {
-    char key[KEY_HEX];
-    char text[2 * HAPOOL_SECRET_MAX];
     struct out o;
 
-    if (load_key(c, key, err) != HA_OK || out_open(&o, c->run_dir, "pool_passwd", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, PGPOOL_PEM, err) != HA_OK) {
         return err->code;
     }
-    for (unsigned i = 0; i < c->n_users; i++) {
-        if (!encrypt(c->users[i].password, key, text, sizeof text)) {
-            (void)fclose(o.f);
-            return err_set(err, HA_EFAILED, "a password cannot be encrypted");
-        }
-        (void)fprintf(o.f, "%s:%s\n", c->users[i].name, text);
+    if (append_file(o.f, c->run_dir, "gateway.crt", err) != HA_OK ||
+        append_file(o.f, c->run_dir, "gateway.key", err) != HA_OK) {
+        (void)fclose(o.f);
+        return err->code;
     }
-    OPENSSL_cleanse(key, sizeof key);
     return out_close(&o, err);
 }
 
+/* A line for each generation of the password: Pgpool tries all of a user. */
 static int
 render_pcp(const struct hapool_config *c, struct err *err)
 {
-    uint8_t digest[EVP_MAX_MD_SIZE];
-    unsigned n = 0;
+    const struct secret *secret = &c->secrets.of[SECRET_PCP];
     struct out o;
 
-    if (EVP_Digest(c->pcp_password, strlen(c->pcp_password), digest, &n, EVP_md5(), NULL) != 1) {
-        return err_set(err, HA_EFAILED, "OpenSSL has no MD5, which PCP needs");
-    }
     if (out_open(&o, c->run_dir, "pcp.conf", err) != HA_OK) {
         return err->code;
     }
-    (void)fprintf(o.f, "%s:", c->pcp_user);
-    for (unsigned i = 0; i < n; i++) {
-        (void)fprintf(o.f, "%02x", digest[i]);
+    for (unsigned k = 0; k < secret->n; k++) {
+        const struct secret_text *password = &secret->generations[k];
+        uint8_t digest[EVP_MAX_MD_SIZE];
+        unsigned n = 0;
+
+        if (EVP_Digest(password->bytes, password->len, digest, &n, EVP_md5(), NULL) != 1) {
+            (void)fclose(o.f);
+            return err_set(err, HA_EFAILED, "OpenSSL has no MD5, which PCP needs");
+        }
+        (void)fprintf(o.f, "%s:", c->pcp_user);
+        for (unsigned i = 0; i < n; i++) {
+            (void)fprintf(o.f, "%02x", digest[i]);
+        }
+        (void)fputc('\n', o.f);
+        OPENSSL_cleanse(digest, sizeof digest);
     }
-    (void)fputc('\n', o.f);
     return out_close(&o, err);
 }
 
@@ -270,14 +246,12 @@ render_passfiles(const struct hapool_config *c, struct err *err)
     if (out_open(&o, c->run_dir, "pgpass", err) != HA_OK) {
         return err->code;
     }
-    (void)fprintf(o.f, "*:*:*:%s:", c->users[0].name);
-    put_escaped(o.f, c->users[0].password);
-    (void)fputc('\n', o.f);
+    (void)fprintf(o.f, "*:*:*:%s:%s\n", c->login.user, c->login.password);
     if (out_close(&o, err) != HA_OK || out_open(&o, c->run_dir, "pcppass", err) != HA_OK) {
         return err->code;
     }
     (void)fprintf(o.f, "*:*:%s:", c->pcp_user);
-    put_escaped(o.f, c->pcp_password);
+    put_escaped(o.f, secrets_used(&c->secrets, SECRET_PCP)->bytes);
     (void)fputc('\n', o.f);
     return out_close(&o, err);
 }
@@ -305,8 +279,8 @@ hapool_render(const struct hapool_config *config, const struct hapool_fact *fact
 {
     int rc;
 
-    if ((rc = render_conf(config, err)) != HA_OK || (rc = render_hba(config, err)) != HA_OK ||
-        (rc = render_passwords(config, err)) != HA_OK || (rc = render_pcp(config, err)) != HA_OK ||
+    if ((rc = render_conf(config, err)) != HA_OK || (rc = render_access(config, err)) != HA_OK ||
+        (rc = render_pem(config, err)) != HA_OK || (rc = render_pcp(config, err)) != HA_OK ||
         (rc = render_passfiles(config, err)) != HA_OK) {
         return rc;
     }

@@ -1,0 +1,229 @@
+"""Pgpool-II as applications use it: roles, their own writes, TLS, settings, and its stop.
+
+The scenarios share two databases and one gateway, which has its defaults unless one restarts it.
+"""
+import os
+import signal
+import subprocess
+import time
+
+from frame import SHARED, new_lab, share
+from harness import check, check_soon, only_full
+import gateways
+from gateways import labs
+import pooler_login
+
+SUPERUSER = ("postgres", gateways.SUPER)
+DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": ""}
+ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
+       ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]
+WHERE = "SELECT host(inet_server_addr())"
+STANDBY_ONLY = "backend_weight0=0"
+
+
+def shared(run):
+    lab = SHARED["lab"]
+    if lab is None:
+        lab = new_lab(run, nodes=2, lease_ms=20000, env={"HA_CLIENT_TLS": "required"})
+        lab.is_kept = False
+        SHARED["lab"] = lab
+        lab.up()
+        lab.start()
+    lab.wait_healthy()
+    return lab
+
+
+def sharing(function):
+    return share(shared, function)
+
+
+def gateway(lab, **env):
+    """The gateway, running with its defaults but for `env`."""
+    g, env = lab.gateways[0], {**DEFAULTS, **env}
+    if g.env != env or not g.agent or not g.agent.alive():
+        g.power_off()
+        g.start(**env)
+    g.wait_right()
+    labs.wait_for("a session", lambda: g.sql("SELECT 1", check=False), 60)
+    return g
+
+
+def psql(g, login=SUPERUSER, database="postgres", **options):
+    """(arguments, environment)"""
+    where = " ".join(f"{k}={v}" for k, v in {"hostaddr": g.ip, "port": g.sql_port,
+                                             "dbname": database, **options}.items())
+    return ([labs.PSQL, "-XAtqw", where],
+            {**os.environ, "PGUSER": login[0], "PGPASSWORD": login[1], "PGCLIENTENCODING": "UTF8"})
+
+
+def ask(g, script, *how, **options):
+    """All that one session prints."""
+    words, env = psql(g, *how, **options)
+    done = g.lab.client(*words, check=False, timeout=120, env=env, input=script)
+    return (done.stdout + done.stderr).strip()
+
+
+def logs_in(g, login, database="postgres"):
+    return ask(g, "SELECT current_user", login, database) == login[0]
+
+
+def wait_login(g, login, database="postgres"):
+    labs.wait_for(f"{login[0]} to log in", lambda: logs_in(g, login, database), 30,
+                  saw=lambda: ask(g, "", login, database))
+
+
+def open_session(g):
+    """psql inside a transaction; the rest of its script goes to communicate()."""
+    words, env = psql(g)
+    p = subprocess.Popen(["ip", "netns", "exec", f"{g.lab.prefix}-sw", *words], env=env, text=True,
+                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    g.lab.popen.append(p)
+    print("BEGIN; SELECT 'begun';", file=p.stdin, flush=True)
+    said = p.stdout.readline()
+    check(said == "begun\n", said)
+    return p
+
+
+def wait_replayed(lab):
+    lsn = lab.nodes[0].sql("SELECT pg_current_wal_lsn()")
+    labs.wait_for("the standby to replay", lambda: lab.nodes[1].sql(
+        f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t", 60)
+
+
+@sharing
+def every_role_logs_in_through_pgpool_until_it_is_locked(_run, lab):
+    """In a database whose connections Pgpool would cache."""
+    primary = lab.nodes[0]
+    g = gateway(lab)
+    primary.sql("CREATE DATABASE shop")
+    for name, password in ODD:
+        quoted = name.replace('"', '""')
+        primary.sql(f'CREATE ROLE "{quoted}" LOGIN PASSWORD $p${password}$p$')
+        begun = time.monotonic()
+        wait_login(g, (name, password), "shop")
+        check_soon(1000 * (time.monotonic() - begun), 5000, "the first login")
+    check(not logs_in(g, ("app", "wrong"), "shop"), "a wrong password is taken")
+    primary.sql("CREATE ROLE web")
+    for change in ("ALTER ROLE web PASSWORD 'new'", "ALTER ROLE web NOLOGIN",
+                   "ALTER ROLE web VALID UNTIL '2001-01-01'", "ALTER ROLE web PASSWORD NULL",
+                   "SET password_encryption = md5; ALTER ROLE web PASSWORD 'old'", "DROP ROLE web"):
+        primary.sql("ALTER ROLE web LOGIN PASSWORD 'old' VALID UNTIL 'infinity'")
+        wait_login(g, ("web", "old"), "shop")
+        primary.sql(change)
+        check(not logs_in(g, ("web", "old"), "shop"), f"it logs in after {change}")
+        if "'new'" in change:
+            wait_login(g, ("web", "new"), "shop")
+    labs.wait_for("no connection to be kept for the next client", lambda: primary.sql(
+        "SELECT count(*) FROM pg_stat_activity WHERE datname = 'shop'") == "0", 30)
+
+
+@sharing
+def pgpool_is_small_and_quiet_and_speaks_only_tls(_run, lab):
+    g = gateway(lab)
+    before = len(g.log_text())
+    ask(g, "SELECT 'row-data'::int; SELEC 'row-data'; INSERT INTO nowhere VALUES ('row-data');")
+    g.wait_well()
+    said = [line for line in g.log_text()[before:].splitlines() if not line.startswith("hapool")]
+    check(not said, f"failing statements and a health check were logged: {said}")
+    sizes = [int(line.split()[3])
+             for line in g.exec("cat", "/proc/sysvipc/shm").stdout.splitlines()[1:]]
+    check(0 < sum(sizes) < 20 << 20, f"its shared memory: {sizes}")
+    said = ask(g, "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()", host="pgpool",
+               sslmode="verify-full", sslrootcert=lab.save_ca())
+    check(said == "t", said)
+    said = ask(g, "SELECT 1", sslmode="disable")
+    check("SSL off" in said, f"a client without TLS: {said}")
+
+
+@sharing
+def a_session_reads_its_own_writes_through_pgpool(run, lab):
+    """The standby replays nothing, so every read from it would miss."""
+    primary, standby = lab.nodes
+    primary.sql("CREATE TABLE own (n int PRIMARY KEY)",
+                "CREATE FUNCTION put(int) RETURNS void LANGUAGE sql AS"
+                " 'INSERT INTO own VALUES ($1)'")
+    writes = ("INSERT INTO own VALUES ({0})", "BEGIN; INSERT INTO own VALUES ({0}); COMMIT",
+              "SELECT put({0})", "WITH w AS (INSERT INTO own VALUES ({0})) SELECT",
+              "DO 'BEGIN PERFORM put({0}); END'")
+    for first, env in ((0, {}), (1000, {"PGPOOL_LOAD_BALANCE": "on"})):
+        wait_replayed(lab)
+        g = gateway(lab, PGPOOL_CONF=STANDBY_ONLY, **env)
+        standby.sql("SELECT pg_wal_replay_pause()")
+        said = ask(g, WHERE)
+        check(said == (standby.ip if env else primary.ip), f"a read went to {said}")
+        for k, write in enumerate(writes):
+            said = ask(g, "SET synchronous_commit = off;" + "".join(
+                f"{write}; SELECT 'seen' FROM own WHERE n = {{0}};\n".format(n)
+                for n in range(first + k, first + 1000, len(writes))))
+            check(said.split() == ["seen"] * 200, f"{env}: {write}: {said[:300]}")
+        standby.sql("SELECT pg_wal_replay_resume()")
+        run.note(f"0 of 1,000 reads missed the write before, with {env or 'the defaults'}")
+
+
+@sharing
+def pgpool_takes_the_users_settings_and_lines(_run, lab):
+    primary, standby = lab.nodes
+    primary.sql("CREATE ROLE near LOGIN PASSWORD 'x'", "CREATE ROLE \"far off\" LOGIN PASSWORD 'x'")
+    wait_replayed(lab)
+    g = gateway(lab, PGPOOL_LOAD_BALANCE="on",
+                PGPOOL_CONF=f"{STANDBY_ONLY} | write_function_list='lower,up.*'|"
+                            "disable_load_balance_on_write=off|child_life_time=10min",
+                PGPOOL_HBA=f"hostssl all near,postgres {labs.NET}.0/24 password|"
+                           'hostssl all "far off" fd00::/8 password | host all all all reject')
+    said = ask(g, f"SELECT upper(host(inet_server_addr())); CREATE TABLE once (); {WHERE};")
+    check(said.split() == [primary.ip, standby.ip], said)
+    wait_login(g, ("near", "x"))
+    said = ask(g, "", ("far off", "x"))
+    check("pool_hba.conf" in said, said)
+    g.wait_well()
+
+
+@sharing
+def pgpool_lets_its_clients_finish_before_it_stops(_run, lab):
+    g = gateway(lab, PGPOOL_DRAIN_MS="60000")
+    session = open_session(g)
+    g.kill_agent(signal.SIGTERM)
+    g.wait_logged("clients have 60000 ms")
+    check(logs_in(g, SUPERUSER), "a client that was still sent here is refused")
+    said = session.communicate("COMMIT; SELECT 'done';")[0]
+    check(said == "done\n", said)
+    g.stop_agent(30)
+    g = gateway(lab, PGPOOL_DRAIN_MS="200")
+    session = open_session(g)
+    g.stop_agent(30)
+    session.communicate()
+
+
+@only_full
+@sharing
+def pgpool_follows_new_secrets_and_certificates_without_a_restart(_run, lab):
+    g = gateway(lab)
+    session = open_session(g)
+    old = {name: lab.secret(name) for name in ("pooler", "cluster", "pcp")}
+    new = {name: os.urandom(24).hex() for name in old}
+    for used, other in ((old, new), (new, old), (new, {})):
+        for name in old:
+            lab.write_secret(name, other.get(name), other=True)
+            lab.write_secret(name, used[name])
+        for n in lab.nodes:
+            count = n.log_text().count("secrets were read again")
+            n.kill_agent(signal.SIGHUP)
+            labs.wait_for("an agent to read them", lambda n=n, count=count:
+                          n.log_text().count("secrets were read again") > count, 30)
+        g.kill_agent(signal.SIGHUP)
+        user = pooler_login.derive(used["pooler"])[0]
+        labs.wait_for("the gateway to have the role and the CAs", lambda user=user, other=other: (
+            user in g.exec("cat", "/run/hapool/pgpass").stdout
+            and g.exec("cat", "/run/hapool/ca.crt").stdout.count("BEGIN") == 1 + bool(other)), 90)
+        g.wait_well()
+
+    def verified():
+        return ask(g, "SELECT 1", host="pgpool", sslmode="verify-full", sslrootcert=lab.save_ca())
+    labs.wait_for("a certificate of the new CA", lambda: verified() == "1", 60, saw=verified)
+    said = session.communicate("COMMIT; SELECT 'done';")[0]
+    check(said == "done\n", said)
+    lab.nodes[1].stop_agent()  # an attach makes Pgpool search for the primary, as the new role
+    g.wait_detached(lab.nodes[1])
+    lab.nodes[1].start()
+    lab.wait_healthy()
+    g.wait_right()

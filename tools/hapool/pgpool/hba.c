@@ -1,0 +1,108 @@
+/*
+ * The user's lines of pool_hba.conf. Pgpool starts with a wrong line and then refuses everybody, so
+ * they are judged here.
+ */
+#include "tools/hapool/pgpool/pgpool.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WORD_MAX 256
+
+enum word { WORD_TYPE = 0, WORD_DATABASE, WORD_USER, WORD_ADDRESS, WORD_METHOD, WORD_COUNT };
+
+/* False unless there are five. Double quotes keep blanks and # in a word. */
+static bool
+split(const char *at, const char *end, char words[WORD_COUNT][WORD_MAX])
+{
+    unsigned n = 0;
+
+    for (; at < end && n < WORD_COUNT; n++) {
+        bool is_quoted = false;
+        size_t len = 0;
+
+        for (; at < end && (is_quoted || !isblank((unsigned char)*at)); at++) {
+            if (len + 1 == WORD_MAX || iscntrl((unsigned char)*at) || (!is_quoted && (*at == '#' || *at == '@'))) {
+                return false;
+            }
+            is_quoted = is_quoted != (*at == '"');
+            words[n][len++] = *at;
+        }
+        words[n][len] = 0;
+        if (len == 0 || words[n][len - 1] == ',') {
+            return false;
+        }
+        at += strspn(at, " \t");
+    }
+    return at == end && n == WORD_COUNT;
+}
+
+static bool
+is_network(const char *word)
+{
+    const bool is_v6 = strchr(word, ':') != NULL;
+    char address[INET6_ADDRSTRLEN];
+    char bits[4];
+    uint8_t bytes[16];
+    int len = 0;
+
+    if (strcmp(word, "all") == 0 || strcmp(word, "samehost") == 0 || strcmp(word, "samenet") == 0) {
+        return true;
+    }
+    return sscanf(word, "%45[^/]/%3[0-9]%n", address, bits, &len) == 2 && word[len] == 0 &&
+           inet_pton(is_v6 ? AF_INET6 : AF_INET, address, bytes) == 1 &&
+           strtol(bits, NULL, 10) <= (is_v6 ? 128 : 32);
+}
+
+/* What is wrong with a line, or NULL. */
+static const char *
+fault_of(const char *line, size_t len)
+{
+    char words[WORD_COUNT][WORD_MAX];
+    const char *type = words[WORD_TYPE];
+
+    if (!split(line, line + len, words)) {
+        return "TYPE DATABASE USER ADDRESS METHOD, with | between lines";
+    }
+    if (strcmp(type, "host") != 0 && strcmp(type, "hostssl") != 0 && strcmp(type, "hostnossl") != 0) {
+        return "the types host, hostssl and hostnossl";
+    }
+    if (words[WORD_USER][0] == '+' || strstr(words[WORD_USER], ",+") != NULL) {
+        return "names of roles; Pgpool does not know the members of a group";
+    }
+    if (!is_network(words[WORD_ADDRESS])) {
+        return "an address such as 10.0.0.0/8, or all, samehost, samenet";
+    }
+    if (strcmp(words[WORD_METHOD], "reject") != 0 &&
+        (strcmp(words[WORD_METHOD], "password") != 0 || strcmp(type, "hostssl") != 0)) {
+        return "the method reject, or password with hostssl";
+    }
+    return NULL;
+}
+
+int
+pgpool_hba_parse(const char *text, char *out, size_t size, struct err *err)
+{
+    static const char BETWEEN[] = "| \t\r\n";
+    size_t used = 0;
+
+    out[0] = 0;
+    for (unsigned n = 1; text != NULL && text[strspn(text, BETWEEN)] != 0; n++) {
+        const char *line = text + strspn(text, BETWEEN);
+        const size_t len = strcspn(line, "|\r\n");
+        const char *fault = fault_of(line, len);
+
+        if (fault != NULL) {
+            return err_set(err, HA_EINVAL, "PGPOOL_HBA: line %u: %.*s; allowed: %s", n, len < 80 ? (int)len : 80, line, fault);
+        }
+        if (len + 1 >= size - used) {
+            return err_set(err, HA_EINVAL, "PGPOOL_HBA: too long; allowed: less than %zu bytes", size);
+        }
+        used += (size_t)snprintf(out + used, size - used, "%.*s\n", (int)len, line);
+        text = line + len;
+    }
+    return HA_OK;
+}

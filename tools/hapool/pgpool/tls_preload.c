@@ -1,0 +1,113 @@
+/*
+ * pgpool_tls.so, which hapool preloads into Pgpool-II. It does three things that Pgpool has no
+ * setting for (docs/decisions/0023):
+ *
+ * - No session with a server begins without TLS. Pgpool goes on in clear text when the server
+ *   declines TLS or fails verification, and then hands over its client's password on request.
+ * - A server's certificate must name the address that Pgpool connected to.
+ * - Clients get the certificate that is in the file now. Pgpool reads it at its start only.
+ */
+#include <dlfcn.h>
+#include <errno.h>
+#include <netdb.h>
+#include <openssl/ssl.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define EXPORTED __attribute__((visibility("default")))
+#define LONG_STARTUP_LEAST 8000 /* Pgpool writes the length of so long a packet by itself */
+#define LONG_STARTUP_MOST 10004
+
+/* A length below 65536, then version 2 or 3 of the protocol. No TLS record begins with a zero. */
+static bool
+begins_startup_packet(const uint8_t *bytes, size_t n)
+{
+    if (n < 4 || bytes[0] != 0 || bytes[1] != 0) {
+        return false;
+    }
+    if (n == 4) {
+        const int length = bytes[2] << 8 | bytes[3];
+
+        return length >= LONG_STARTUP_LEAST && length <= LONG_STARTUP_MOST;
+    }
+    return n >= 8 && bytes[4] == 0 && (bytes[5] == 2 || bytes[5] == 3);
+}
+
+/* False for all but TCP connections. */
+static bool
+get_peer(int fd, char address[NI_MAXHOST])
+{
+    struct sockaddr_storage peer = {0};
+    socklen_t len = sizeof peer;
+
+    return getpeername(fd, (struct sockaddr *)&peer, &len) == 0 && peer.ss_family != AF_UNIX &&
+           getnameinfo((struct sockaddr *)&peer, len, address, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0;
+}
+
+EXPORTED ssize_t
+write(int fd, const void *buf, size_t n)
+{
+    char address[NI_MAXHOST];
+
+    if (begins_startup_packet(buf, n) && get_peer(fd, address)) {
+        (void)fprintf(stderr,
+            "hapool: tls: refused the server %s: it has no TLS, or no valid certificate for that address\n", address);
+        (void)shutdown(fd, SHUT_RDWR);
+        errno = EPIPE;
+        return -1;
+    }
+    return syscall(SYS_write, fd, buf, n);
+}
+
+static int
+call_openssl(const char *name, SSL *ssl)
+{
+    const union {
+        void *found;
+        int (*call)(SSL *);
+    } next = {.found = dlsym(RTLD_NEXT, name)};
+
+    return next.found != NULL && next.call(ssl) == 1 ? 1 : -1; /* Pgpool takes 0 for success */
+}
+
+EXPORTED int
+SSL_connect(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
+{
+    char address[NI_MAXHOST];
+
+    SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
+    if (!get_peer(SSL_get_fd(ssl), address) ||
+        X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), address) != 1) {
+        return -1;
+    }
+    return call_openssl("SSL_connect", ssl);
+}
+
+static bool
+use_file(SSL *ssl, const char *path)
+{
+    SSL_certs_clear(ssl);
+    return SSL_use_certificate_chain_file(ssl, path) == 1 &&
+           SSL_use_PrivateKey_file(ssl, path, SSL_FILETYPE_PEM) == 1;
+}
+
+/* After a failed handshake Pgpool would go on in clear text, and `hostssl` would still match. */
+EXPORTED int
+SSL_accept(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
+{
+    const char *path = getenv("HAPOOL_PEM");
+
+    if (path != NULL && !use_file(ssl, path)) {
+        (void)use_file(ssl, path); /* it was replaced between the certificate and the key */
+    }
+    if (call_openssl("SSL_accept", ssl) != 1) {
+        (void)shutdown(SSL_get_fd(ssl), SHUT_RDWR);
+        return -1;
+    }
+    return 1;
+}
