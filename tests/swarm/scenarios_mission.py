@@ -37,8 +37,8 @@ def a_stack_forms_and_writes_go_through_the_gateway(stack, note, _is_full):
 
 def check_secrets_are_roots(stack, node):
     """PostgreSQL's user, and so whoever may read files by SQL, cannot read the stack's secrets."""
-    for service, names in (("database", ("superadmin_pass", "replication_pass", "ha_secret")),
-                           ("pgpool", ("superadmin_pass",))):
+    for service, names in (("database", stacks.SECRETS),
+                           ("pgpool", ("pooler_secret", "pcp_pass"))):
         for name in names:
             path = f"/run/secrets/{name}"
             as_root = stack.in_container(node, "cat", path, service=service)
@@ -248,7 +248,7 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
             return lines if wanted in lines else None
         lines = labs.wait_for(f"hawser {words} to show {wanted!r}", said, 60, 0.5)
         check(not stacks.leaks(lines), f"{words} shows a secret")
-    spare = [f"spare_{name}" for name in ("superadmin_pass", "replication_pass", "ha_secret")]
+    spare = [f"spare_{name}" for name in stacks.SECRETS]
     for changes, made in (({}, []), ({"STACK": "spare"}, spare), ({"STACK": "spare"}, [])):
         lines = stack.script("secrets", **changes).stdout.splitlines()
         check(lines == [f"hawser: created the secret {name}" for name in made], f"secrets: {lines}")

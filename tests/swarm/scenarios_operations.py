@@ -122,6 +122,41 @@ def passwords_are_rotated_by_new_secrets(stack, note, _is_full):
     note("all passwords are new, and the old one is out")
 
 
+def mounted_secrets(stack):
+    """File -> the Docker secret that the databases have there."""
+    return dict(pair.split("=") for pair in stack.service(
+        "database", "{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}"
+        "{{.File.Name}}={{.SecretName}} {{end}}").split())
+
+
+@only_full
+def the_cluster_secret_is_rotated_under_writers(stack, note, _is_full):
+    """deploy/hawser rotate, in two runs; no deployment between or after them restarts a task."""
+    def deploy_changes_nothing():
+        tasks = task_ids(stack), mounted_secrets(stack)
+        stack.deploy()
+        check((task_ids(stack), mounted_secrets(stack)) == tasks, "a deployment replaced tasks")
+
+    stack.deploy()
+    node = stack.wait_healthy()
+    old, old_ca = mounted_secrets(stack)["ha_secret"], stack.hactl(node, "ca").stdout
+    writers = stack.write()
+    at = labs.boottime_ns()
+    writers.wait_acks(at)
+    stack.script("rotate", "cluster", "--step", seconds=900)
+    new = mounted_secrets(stack)["ha_secret.other"]
+    check(all(stack.status(n)["agent"]["secrets_rotating"] == ["cluster"] for n in stack.members),
+          "an agent does not accept the new secret after step 1")
+    deploy_changes_nothing()
+    stack.script("rotate", "cluster", seconds=1800)
+    mounted = mounted_secrets(stack)
+    check(mounted["ha_secret"] == new and old not in mounted.values(), f"in the end: {mounted}")
+    check(old_ca not in stack.hactl(node, "ca").stdout, "the old CA is still trusted")
+    deploy_changes_nothing()
+    wait_gateways(stack, stack.wait_healthy())
+    note(f"longest write outage: {labs.outage_ms(writers.finish(), at, within_s=3600):.0f} ms")
+
+
 @only_full
 def a_task_that_dies_without_a_manager_comes_back_with_one(stack, note, _is_full):
     """Two of three managers off: what dies on the third stays dead until a manager is back."""

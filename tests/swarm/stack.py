@@ -19,6 +19,8 @@ USER = "migasfree"
 PASSWORD = "it's a \"$ecret\" p\u00e4ss"
 REPLICATION = "stre@m 'pass' 17"
 APP, APP_PASSWORD = "app", "an 'app': p\u00e4ss 3"  # a role of an application
+SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret", "operator_secret",
+           "breakglass_secret", "pooler_secret", "pcp_pass")
 GATEWAY_PORT = 9999
 TRIXIE = ("DEBIAN=trixie", "PG_MAJOR=17")
 IMAGES = ("hawser-database:test", "hawser-pgpool:test")
@@ -47,7 +49,7 @@ class Stack:
         os.makedirs(self.secrets, exist_ok=True)
         self.write_passfile(PASSWORD)
         for name, text in (("superadmin_pass", PASSWORD), ("replication_pass", REPLICATION),
-                           ("ha_secret", os.urandom(24).hex()),
+                           *[(name, os.urandom(24).hex()) for name in SECRETS[2:]],
                            ("gateway_users", f"# roles\n{APP}:{APP_PASSWORD}")):
             self.write_secret(name, text + "\n")
             self.create_secret(f"{NAME}_{name}", name)
