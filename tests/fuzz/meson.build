@@ -11,6 +11,7 @@ fuzz_targets = {
   'apply': [store_dep],
   'core': [corelab_dep],
   'durable': [store_disk_dep, fs_mem_dep],
+  'hapool_voices': [hapool_dep],
   'http_auth': [net_auth_dep],
   'http_parser': [net_dep],
   'log': [log_files_dep],

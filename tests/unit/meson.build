@@ -50,6 +50,7 @@ unit_tests = {
   'gateway_plan': [gateway_plan_dep],
   'hapool': [hapool_dep, jansson],
   'hapool_follow': [hapool_dep],
+  'hapool_voices': [hapool_dep],
   'governor': [core_dep],
   'governor_members': [core_dep],
   'handover': [core_dep],
