@@ -9,6 +9,7 @@ log_files_dep = declare_dependency(link_with: log_files_lib,
 fuzz_targets = {
   'agent_message': [core_dep],
   'apply': [store_dep],
+  'certificate': [trust_dep],
   'core': [corelab_dep],
   'durable': [store_disk_dep, fs_mem_dep],
   'hapool_voices': [hapool_dep],

@@ -28,6 +28,7 @@ unit_tests = {
   'core_stuck': [corelab_dep],
   'lease': [core_dep],
   'promise': [core_dep],
+  'trust': [trust_dep],
   'rejoin': [core_dep],
   'double': [core_dep],
   'governor_sync': [core_dep],
