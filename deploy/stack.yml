@@ -65,11 +65,6 @@ services:
       HA_CLIENT_NETWORKS: ${HA_CLIENT_NETWORKS:-}
       HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
       HA_TLS_NAMES: ${HA_TLS_NAMES:-}
-      HA_TLS_CA_FILE: ${HA_TLS_CA_FILE:-}
-      HA_TLS_CERT_FILE: ${HA_TLS_CERT_FILE:-}
-      HA_TLS_KEY_FILE: ${HA_TLS_KEY_FILE:-}
-      HA_TLS_POSTGRES_CERT_FILE: ${HA_TLS_POSTGRES_CERT_FILE:-}
-      HA_TLS_POSTGRES_KEY_FILE: ${HA_TLS_POSTGRES_KEY_FILE:-}
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
       # Every task of the gateway, by the name that Swarm resolves.

@@ -48,6 +48,7 @@ why_not() {
         echo "the stack's agents log in to the gateways under the superuser's name, on port 9898" ;;
     POSTGRES_HOST_AUTH_METHOD) echo "clients always use SCRAM passwords" ;;
     POSTGRES_INITDB_WALDIR) echo "the WAL is always in the data directory" ;;
+    HA_TLS_*_FILE) echo "allowed: HA_TLS_DIR, a directory with these files on each node" ;;
     HA_FENCE) echo "the fence is always on: without it two primaries could accept writes" ;;
     POSTGRES_*_FILE) echo "allowed: ${1%_FILE}, with the value itself" ;;
     NODE_IP | MY_NODE_HOSTNAME) echo "each task detects it" ;;
@@ -184,6 +185,8 @@ check_values() {
     one_of PGPOOL_DEPLOY_MODE replicated global
     one_of PGPOOL_ENDPOINT_MODE vip dnsrr
     # Elsewhere they would lie in the container, and be gone with it: at each deploy.
+    [[ ${HA_TLS_DIR:-/} = /* ]] ||
+        fault "HA_TLS_DIR=$HA_TLS_DIR: not absolute; allowed: a directory that each node has"
     if [[ ! ${PGDATA:-/var/lib/postgresql/data} =~ ^/var/lib/postgresql/[^/.] || \
         ${PGDATA:-} =~ ^/var/lib/postgresql/hawser(/|$) || ${PGDATA:-} = */../* ]]; then
         fault "PGDATA=$PGDATA: not in the volume, or in the agent's part of it; allowed: a" \
