@@ -86,6 +86,36 @@ def disguises(run, lab):
             ("has the real key and asks for nothing", ["nothing", own], "refused")]
 
 
+def stolen_key(run, lab):
+    """SQL can read the server's key, whose certificate is of the agents' CA and address."""
+    n1, n2 = lab.nodes
+    pem, ca = f"{run.dir}/stolen", f"{run.dir}/ca"
+    labs.write_private(pem, n1.sql("SELECT pg_read_file(current_setting('ssl_key_file'))"))
+    labs.write_private(ca, n1.exec("cat", f"{TLS}/ca.crt").stdout)
+    n2.stop_agent()
+    n2.start(HA_HTTP_CLIENT_CERT="required", HA_TLS_CA_FILE=ca)
+    for port, refusal in (8008, "HTTP/1.1 403"), (7420, "alert"):
+        def reply(port=port):
+            done = n1.exec("openssl", "s_client", "-quiet", "-cert", pem, "-connect",
+                           f"{n2.ip}:{port}", input="GET /hawser/status HTTP/1.0\r\n\r\n",
+                           check=False, timeout=60, errors="replace")
+            return done.stdout or "".join(done.stderr.partition("alert")[1:])
+        said = labs.wait_for(f"port {port} to answer or refuse", reply, 60)
+        run.repelled(f"PostgreSQL's key is presented to port {port}", said.startswith(refusal),
+                     said)
+    url = f"https://{n1.ip}:8443"
+    n1.exec("sh", "-c", f"openssl s_server -www -accept 8443 -cert {pem} >/dev/null 2>&1 &")
+    labs.wait_for("curl to believe the false agent", lambda: lab.client(
+        "curl", "-sf", "--cacert", ca, url, check=False, timeout=30).returncode == 0, 60)
+
+    def answer():
+        said = lab.client(lab.hactl_path, "--url", url, "status", check=False, timeout=60,
+                          env={**os.environ, "HA_TLS_CA_FILE": ca}).stderr
+        return "time" not in said.lower() and said
+    said = labs.wait_for("hactl to reach the false agent", answer, 60)
+    run.repelled("PostgreSQL's key is shown to hactl as an agent's", "purpose" in said, said)
+
+
 def pretend(run, node, victim, callers, tricks):
     for what, words, furthest in tricks:
         def outcomes(words=words, furthest=furthest):
@@ -114,3 +144,4 @@ def replication_is_for_verified_members(run):
     pretend(run, n1, "a standby", 2, tricks)
     n1.exec("nft", "delete", "table", "ip", "impostor")
     lab.wait_healthy()
+    stolen_key(run, lab)
