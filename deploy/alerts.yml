@@ -106,6 +106,22 @@ groups:
           summary: "the disk of HA_STATE_DIR of {{ $labels.instance }} is nearly full"
           description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
 
+      - alert: HawserFalseClaims
+        expr: increase(hawser_false_claims[2m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "somebody with the cluster's secret speaks to {{ $labels.instance }} under a false name"
+          description: "hactl status says who; docs/rules.md what to do (rule 160)."
+
+      - alert: HawserMemberExpelled
+        expr: max by (scope) (hawser_members_expelled) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a declared member is expelled"
+          description: "Rotate all secrets; then hactl readmit it, or take it off the lists."
+
       - alert: HawserNotReady
         expr: max by (scope) (hawser_ready) == 0 and max by (scope) (hawser_members) > 2
         for: 2m

@@ -53,6 +53,9 @@ int raft_node_start(struct raft_node *node, struct err *err) HA_MUST_CHECK;
 /* Asks for the end; `closed` runs from a later raft_node_turn(), when the memory is freed. */
 void raft_node_close(struct raft_node *node, void (*closed)(void *data), void *data);
 
+/* The id under which such a message is sent; 0 when it names none, and would be dropped. */
+uint64_t raft_node_sender_id(uint8_t type, const void *body, size_t len);
+
 void raft_node_receive(
     struct raft_node *node, const char *from, uint8_t type, const void *body, size_t len);
 int raft_node_propose(struct raft_node *node,

@@ -228,7 +228,14 @@ struct raft_node {
     struct {
         uint64_t n;
         int64_t told_ms;
-    } complaints; /* of messages that were refused */
+        unsigned n_told;  /* since then */
+        uint32_t digest;  /* of the last one, which is not repeated */
+    } complaints;         /* of messages that were refused */
+    int64_t led_until_ms; /* so long the last word of a leader of the configuration counts */
+    struct {
+        int64_t since_ms;
+        uint64_t from_term;
+    } rise;       /* of the term in the current second */
     uint8_t *out; /* MESSAGE_BYTES_MAX */
 
     /* Role. */
@@ -286,6 +293,11 @@ void io_release_held(struct raft_node *node);
 bool sender_is_plausible(struct raft_node *node, struct raft_message *m, const char *from);
 /* "FROM sent WHY", once a minute at most, with the count of all that were refused. */
 void sender_complain(struct raft_node *node, const char *event, const char *from, const char *why);
+/* Why that server may not propose this command to the leader, or NULL. */
+const char *sender_proposal_fault(const struct raft_node *node,
+                                  uint64_t id,
+                                  const char *from,
+                                  const struct command *command);
 
 /* io_load.c */
 void io_load_init(struct raft_node *node);

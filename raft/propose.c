@@ -109,8 +109,8 @@ raft_node_propose(struct raft_node *node,
     if (!node->is_started || node->is_failed || node->is_closing) {
         return HA_EFAILED;
     }
-    local->len =
-        command_encode(command, command_level(command, &node->fsm.state), local->bytes, sizeof local->bytes);
+    local->len = command_encode(
+        command, command_level(command, &node->fsm.state), local->bytes, sizeof local->bytes);
     if (local->len == 0) {
         return HA_EINVAL;
     }
@@ -315,6 +315,7 @@ receive_propose(struct raft_node *node,
 {
     struct proposal p = {.from_id = from_id, .request = request, .deadline_ms = deadline(node)};
     struct command command;
+    const char *fault;
 
     p.len = codec_get_u32(r);
     if (p.len == 0 || p.len > sizeof p.bytes || p.len % 8 != 0 || p.len > r->left) {
@@ -326,10 +327,9 @@ receive_propose(struct raft_node *node,
     if (command_decode(&command, p.bytes, p.len) != HA_OK) {
         sender_complain(node, "raft_bad_message", from, "a command that cannot be decoded");
         send_proposed(node, &p, HA_EREFUSED, 0);
-    } else if (command.type == COMMAND_RECOVER) {
-        /* Who is forced leads, alone. Of a group that is well this would leave one member. */
-        sender_complain(
-            node, "raft_nonsense", from, "a forced recovery that no operator requested here");
+    } else if (node_is_leader(node) &&
+               (fault = sender_proposal_fault(node, from_id, from, &command)) != NULL) {
+        sender_complain(node, "raft_nonsense", from, fault);
         send_proposed(node, &p, HA_EREFUSED, 0);
     } else if (command.level > state_level(&node->fsm.state) || !node_is_leader(node) ||
                !queue_push(node, &p)) {
@@ -381,4 +381,18 @@ propose_receive(
     } else if (type == PEER_PROPOSED) {
         receive_proposed(node, from_id, request, &header);
     }
+}
+
+uint64_t
+raft_node_sender_id(uint8_t type, const void *body, size_t len)
+{
+    struct codec_reader r;
+
+    codec_reader_init(&r, body, len);
+    if (type == PEER_RAFT) {
+        (void)codec_get_u8(&r);
+    }
+    struct codec_reader header = codec_get_block(&r);
+
+    return codec_get_u64(&header);
 }

@@ -1,8 +1,9 @@
 /*
- * Who may speak to this node, and of what: the link vouches for the address alone.
+ * Who may speak to this node, and of what: the caller vouches for the address.
  */
 #include <string.h>
 
+#include "base/crc32c.h"
 #include "raft/node_internal.h"
 #include "store/snapshot.h"
 #include "store/state_check.h"
@@ -17,6 +18,15 @@
  */
 #define TERM_STEP_MAX ((uint64_t)1 << 20)
 
+/* Steps are few in a second, so that it takes more than a day of them to lead a member out of the
+ * reach of the others. What is further ahead than that is not followed at all. */
+#define RISE_MS 1000
+#define RISE_MAX (8 * TERM_STEP_MAX)
+#define TERM_REACH_MAX ((uint64_t)1 << 40)
+
+/* A promotion skips the numbers of history files that it finds. */
+#define TIMELINE_STEP_MAX ((uint64_t)1 << 20)
+
 /* A thousand entries a second for a month. */
 #define ENTRIES_MISSED_MAX ((uint64_t)1 << 32)
 
@@ -24,17 +34,26 @@
 #define GENERATIONS_MISSED_MAX 4096
 
 #define COMPLAIN_EVERY_MS 60000
+#define COMPLAINTS_MAX 20 /* lines in that time */
+#define WHY_MAX 256
 
 void
 sender_complain(struct raft_node *node, const char *event, const char *from, const char *why)
 {
     const int64_t now = node->env->now_ms(node->env);
+    const uint32_t digest = crc32c(0, why, strlen(why));
 
     node->complaints.n++;
-    if (node->complaints.n > 1 && now - node->complaints.told_ms < COMPLAIN_EVERY_MS) {
+    if (node->complaints.n == 1 || now - node->complaints.told_ms >= COMPLAIN_EVERY_MS) {
+        node->complaints.told_ms = now;
+        node->complaints.n_told = 0;
+    }
+    if (node->complaints.n_told == COMPLAINTS_MAX ||
+        (node->complaints.n_told > 0 && node->complaints.digest == digest)) {
         return;
     }
-    node->complaints.told_ms = now;
+    node->complaints.n_told++;
+    node->complaints.digest = digest;
     node_log(node,
              LOG_LEVEL_WARN,
              event,
@@ -80,57 +99,178 @@ was_configured(const struct raft_node *node, uint64_t id, const char *from)
     return is_found;
 }
 
+static const struct raft_server *
+find_server(const struct raft_node *node, uint64_t id)
+{
+    const struct raft_configuration *conf = &node->raft.configuration;
+
+    for (unsigned i = 0; i < conf->n; i++) {
+        if (conf->servers[i].id == id) {
+            return &conf->servers[i];
+        }
+    }
+    return NULL;
+}
+
 /*
- * The id that the message names must not be another address's: an id belongs to one address for
- * ever. One that our configuration does not know yet is let in where it can be that address's, for
- * a member that was away learns from such a sender who belongs to the group now, and its vote may
- * be the one that the group needs. A member without any configuration has nothing to compare.
+ * An id belongs to one address for ever. One that is not in the configuration is heard only while
+ * that has no leader: a member that was away learns from such a sender who belongs to the group
+ * now, and its vote may be the one that the group needs. A member without any configuration has
+ * nothing to compare.
  */
 static bool
 is_known(const struct raft_node *node, uint64_t id, const char *from)
 {
-    const struct raft_configuration *conf = &node->raft.configuration;
+    const struct raft *r = &node->raft;
+    const struct raft_server *server = find_server(node, id);
+    struct raft_view view;
 
-    if (id == node->raft.id) {
+    if (id == r->id) {
         return false;
     }
-    for (unsigned i = 0; i < conf->n; i++) {
-        if (conf->servers[i].id == id) {
-            return strcmp(conf->servers[i].address, from) == 0;
-        }
+    if (server != NULL) {
+        return strcmp(server->address, from) == 0;
     }
-    return conf->n == 0 || was_configured(node, id, from) || is_id_of(node, id, from);
+    raft_node_get_view(node, &view);
+    if (view.is_uncommitted && was_configured(node, id, from)) {
+        return true;
+    }
+    if (r->state == RAFT_LEADER ||
+        (r->state == RAFT_FOLLOWER && r->follower_state.current_leader.id != id &&
+         node->env->now_ms(node->env) < node->led_until_ms)) {
+        return false;
+    }
+    return r->configuration.n == 0 || was_configured(node, id, from) || is_id_of(node, id, from);
 }
 
-/*
- * What a leader alone says, where that cannot be. This node leads the term itself: libraft would
- * use its memory as a follower's. Or a snapshot that nobody can read, which would be on the disk
- * before that was noticed, and end the agent at each start; or one so far ahead that no entry fits
- * behind it.
- */
+/* Once committed, a command that nobody can read would end the agent at each start. */
 static const char *
-why_no_leader_says_so(const struct raft_node *node, const struct raft_message *m)
+entries_fault(const struct raft_node *node, const struct raft_append_entries *args)
+{
+    for (unsigned i = 0; i < args->n_entries; i++) {
+        const struct raft_entry *entry = &args->entries[i];
+        struct command c;
+
+        if (entry->type != RAFT_COMMAND) {
+            continue;
+        }
+        const int rc = command_decode(&c, entry->buf.base, entry->buf.len);
+
+        if (rc == HA_ECORRUPT) {
+            return "an entry that is no command";
+        }
+        if (rc == HA_OK && c.type == COMMAND_RECOVER && c.recover.era > node->era) {
+            return "an entry of a later era than its own";
+        }
+    }
+    return NULL;
+}
+
+/* It would be on the disk before anybody noticed, and be read at each start. */
+static const char *
+snapshot_fault(const struct raft_node *node, const struct raft_install_snapshot *args)
+{
+    const uint64_t applied = node->raft.last_applied;
+    const char *fault;
+    struct state state;
+
+    if (args->last_index > node->last_index + ENTRIES_MISSED_MAX) {
+        return "it is of impossibly many entries";
+    }
+    if (snapshot_decode(&state, args->data.base, args->data.len) != HA_OK) {
+        return "it is damaged, or of a newer version";
+    }
+    if (state.era > node->era) {
+        return "it is of a later era than its sender";
+    }
+    fault = state_fault(&state);
+    if (fault != NULL || args->last_index <= applied) {
+        return fault; /* libraft does not install what it has applied */
+    }
+    return state_succession_fault(&node->fsm.state, &state, args->last_index - applied);
+}
+
+/* What a leader alone says, where that cannot be. `text` is room for the answer. */
+static const char *
+why_no_leader_says_so(const struct raft_node *node,
+                      const struct raft_message *m,
+                      char text[WHY_MAX])
 {
     const struct raft *r = &node->raft;
-    const struct raft_install_snapshot *args = &m->install_snapshot;
-    struct state state;
+    const char *fault;
 
     if (m->type != RAFT_IO_APPEND_ENTRIES && m->type != RAFT_IO_INSTALL_SNAPSHOT) {
         return NULL;
     }
+    /* libraft would use the leader's memory as a follower's. */
     if (r->state == RAFT_LEADER && message_term(m) == r->current_term) {
         return "a message as leader of a term in which this member is the leader";
     }
     if (m->type == RAFT_IO_APPEND_ENTRIES) {
+        return entries_fault(node, &m->append_entries);
+    }
+    fault = snapshot_fault(node, &m->install_snapshot);
+    if (fault == NULL) {
         return NULL;
     }
-    if (args->last_index > node->last_index + ENTRIES_MISSED_MAX) {
-        return "a snapshot of impossibly many entries";
+    (void)snprintf(text, WHY_MAX, "a snapshot that is refused (%s)", fault);
+    return text;
+}
+
+/* The member of which a command speaks, where only that one may propose it; else the proposer. */
+static uint64_t
+subject_of(const struct state *s, const struct command *c, uint64_t proposer)
+{
+    switch (c->type) {
+    case COMMAND_VACATE:
+        return c->vacate.holder;
+    case COMMAND_OPENED:
+        return c->opened.holder;
+    case COMMAND_SETTLE:
+        return c->settle.holder;
+    case COMMAND_REBUILD:
+        return c->rebuild.member;
+    case COMMAND_ACCEPT:
+        return c->accept.member;
+    case COMMAND_SYNC:
+        return c->sync.reign == s->reign ? s->holder : proposer;
+    case COMMAND_HANDOVER:
+        return c->handover.reign == s->reign ? s->holder : proposer;
+    default:
+        return proposer;
     }
-    if (snapshot_decode(&state, args->data.base, args->data.len) != HA_OK) {
-        return "a snapshot that this version cannot read: damaged, or newer";
+}
+
+const char *
+sender_proposal_fault(const struct raft_node *node,
+                      uint64_t id,
+                      const char *from,
+                      const struct command *command)
+{
+    const struct state *s = &node->fsm.state;
+    const uint8_t type = command->type;
+
+    if (!is_known(node, id, from)) {
+        return "a proposal under an id that is not in the configuration";
     }
-    return state_fault(&state) != NULL ? "a snapshot with an impossible state" : NULL;
+    /* Who is forced leads, alone. Of a group that is well a recovery would leave one member. */
+    if (type == COMMAND_RECOVER || type == COMMAND_APPOINT || type == COMMAND_LEVEL ||
+        type == COMMAND_MEMBER_ADD || type == COMMAND_MEMBER_REMOVE ||
+        type == COMMAND_MEMBER_REPLACE) {
+        return "a command that only the leader gives";
+    }
+    if ((command->origin != 0 && command->origin != id) || subject_of(s, command, id) != id ||
+        (type == COMMAND_REGISTER && strcmp(command->member_register.address, from) != 0) ||
+        (type == COMMAND_DECLARE && command->declare.declarer[0] != 0 &&
+         strcmp(command->declare.declarer, from) != 0)) {
+        return "a command in the name of another member";
+    }
+    if (s->opened_reign != 0 && (type == COMMAND_OPENED || type == COMMAND_ACCEPT) &&
+        (type == COMMAND_OPENED ? command->opened.timeline : command->accept.timeline) >
+            state_next_timeline(s) + TIMELINE_STEP_MAX) {
+        return "a timeline far ahead of the cluster's";
+    }
+    return NULL;
 }
 
 /* The candidate of a term that this node can follow to, with a log that nobody votes for. */
@@ -168,36 +308,75 @@ note_later_level(struct raft_node *node, const struct raft_message *m)
     }
 }
 
+/* False when the term has risen too far in this second to rise any further. */
+static bool
+may_rise(struct raft_node *node)
+{
+    const int64_t now = node->env->now_ms(node->env);
+
+    if (node->rise.from_term == 0 || now - node->rise.since_ms >= RISE_MS) {
+        node->rise.since_ms = now;
+        node->rise.from_term = node->raft.current_term;
+    }
+    return node->raft.current_term < node->rise.from_term + RISE_MAX;
+}
+
+/* False: the message is dropped. One that is too far ahead may become a step towards its term. */
+static bool
+bound_term(struct raft_node *node, struct raft_message *m, const char *from)
+{
+    const uint64_t own = node->raft.current_term;
+    const uint64_t term = message_term(m);
+    char why[WHY_MAX];
+
+    if (term <= own) {
+        return true;
+    }
+    const bool is_followed = term - own <= TERM_REACH_MAX && may_rise(node);
+
+    if (is_followed && term - own <= TERM_STEP_MAX) {
+        return true;
+    }
+    (void)snprintf(why,
+                   sizeof why,
+                   "term %llu, far ahead of term %llu here: %s. That member is in other hands, or "
+                   "its HA_STATE_DIR was damaged",
+                   (unsigned long long)term,
+                   (unsigned long long)own,
+                   is_followed ? "following in steps" : "ignored");
+    sender_complain(node, "raft_leap", from, why);
+    /* A pre-vote only asks; the answer leads to the term that it has. */
+    if (!is_followed || (m->type == RAFT_IO_REQUEST_VOTE && m->request_vote.pre_vote)) {
+        return false;
+    }
+    become_step(m, own + TERM_STEP_MAX);
+    return true;
+}
+
 bool
 sender_is_plausible(struct raft_node *node, struct raft_message *m, const char *from)
 {
     const struct raft *r = &node->raft;
     const char *nonsense;
-    char why[256];
+    char why[WHY_MAX];
 
     if (!is_known(node, m->server_id, from)) {
-        sender_complain(node, "raft_stranger", from, "a message with the id of another server");
+        sender_complain(
+            node, "raft_stranger", from, "a message under an id that is not in the configuration");
         return false;
     }
-    nonsense = why_no_leader_says_so(node, m);
+    nonsense = why_no_leader_says_so(node, m, why);
     if (nonsense != NULL) {
         sender_complain(node, "raft_nonsense", from, nonsense);
         note_later_level(node, m);
         return false;
     }
-    if (r->configuration.n == 0 || message_term(m) <= r->current_term + TERM_STEP_MAX) {
-        return true;
+    if (!bound_term(node, m, from)) {
+        return false;
     }
-    (void)snprintf(why,
-                   sizeof why,
-                   "term %llu, far ahead of term %llu here: following in steps. Somebody with the "
-                   "cluster's secret sends such terms, or an HA_STATE_DIR was damaged",
-                   (unsigned long long)message_term(m),
-                   (unsigned long long)r->current_term);
-    sender_complain(node, "raft_leap", from, why);
-    if (m->type == RAFT_IO_REQUEST_VOTE && m->request_vote.pre_vote) {
-        return false; /* it only asks; the answer leads to the term that it has */
+    if (m->type == RAFT_IO_APPEND_ENTRIES && message_term(m) >= r->current_term &&
+        find_server(node, m->server_id) != NULL) {
+        node->led_until_ms = node->env->now_ms(node->env) + r->election_timeout;
     }
-    become_step(m, r->current_term + TERM_STEP_MAX);
     return true;
 }

@@ -4,6 +4,7 @@
 
 #include "base/level.h"
 #include "base/require.h"
+#include "store/admission.h"
 #include "store/apply_check.h"
 #include "store/apply_declare.h"
 #include "store/apply_history.h"
@@ -120,7 +121,7 @@ apply_member_add(struct state *s, const struct command *c)
     const struct member_spec *spec = &c->members.spec;
 
     if (!members_may_change(s, c) || spec->address[0] == 0 || spec->kind >= MEMBER_KIND_COUNT ||
-        state_member_at(s, spec->address) != NULL) {
+        state_member_at(s, spec->address) != NULL || admission_is_expelled(s, spec->address)) {
         return HA_EREFUSED;
     }
     if (state_count_members(s) == HA_MEMBERS_MAX ||
@@ -435,6 +436,10 @@ apply_one(struct state *s, const struct command *c)
         return apply_accept(s, c);
     case COMMAND_REBUILD:
         return apply_rebuild(s, c);
+    case COMMAND_KEY:
+    case COMMAND_EXPEL:
+    case COMMAND_READMIT:
+        return admission_apply(s, c);
     case COMMAND_LEVEL:
         return apply_level(s, c);
     case COMMAND_LEVEL_WISH:

@@ -204,6 +204,13 @@ put_body(struct codec_writer *w, const struct command *c)
     case COMMAND_RECOVER:
         put_recover(w, c);
         break;
+    case COMMAND_KEY:
+        codec_put_bytes(w, c->key.bytes, sizeof c->key.bytes);
+        break;
+    case COMMAND_EXPEL:
+    case COMMAND_READMIT:
+        codec_put_text(w, c->address);
+        break;
     case COMMAND_LEVEL:
         codec_put_u8(w, c->to_level);
         break;
@@ -355,6 +362,13 @@ get_body(struct codec_reader *r, struct command *c)
     case COMMAND_RECOVER:
         get_recover(r, c);
         break;
+    case COMMAND_KEY:
+        codec_get_bytes(r, c->key.bytes, sizeof c->key.bytes);
+        break;
+    case COMMAND_EXPEL:
+    case COMMAND_READMIT:
+        codec_get_text(r, c->address, sizeof c->address);
+        break;
     case COMMAND_LEVEL:
         c->to_level = codec_get_u8(r);
         break;
@@ -382,14 +396,14 @@ type_level(uint8_t type)
         return LEVEL_HIGHEST;
     }
 #endif
-    (void)type;
-    return LEVEL_LOWEST;
+    return type >= COMMAND_KEY ? LEVEL_VERIFIED : LEVEL_LOWEST;
 }
 
 uint8_t
 command_level(const struct command *command, const struct state *state)
 {
-    return command->type == COMMAND_FOUND && state->cluster_id == 0 ? level_of_founding() : state_level(state);
+    return command->type == COMMAND_FOUND && state->cluster_id == 0 ? level_of_founding()
+                                                                    : state_level(state);
 }
 
 size_t
@@ -466,6 +480,9 @@ command_type_text(uint8_t type)
         [COMMAND_LEVEL] = "level",
         [COMMAND_LEVEL_WISH] = "level_wish",
         [COMMAND_ACCEPT] = "accept",
+        [COMMAND_KEY] = "key",
+        [COMMAND_EXPEL] = "expel",
+        [COMMAND_READMIT] = "readmit",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

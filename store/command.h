@@ -37,7 +37,10 @@ enum command_type {
     COMMAND_REBUILD, /* a member's data are to be replaced, or are (rung = 0) */
     COMMAND_LEVEL,   /* all members speak a later level: it is in force from here on */
     COMMAND_LEVEL_WISH,
-    COMMAND_ACCEPT, /* the cluster continues from one member's timeline; later ones are given up */
+    COMMAND_ACCEPT,  /* the cluster continues from one member's timeline; later ones are given up */
+    COMMAND_KEY,     /* level 2: the proposer's own key */
+    COMMAND_EXPEL,   /* level 2: nobody at that address is heard, or let in, */
+    COMMAND_READMIT, /* until this */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -138,6 +141,8 @@ struct command {
             uint32_t timeline;
             bool is_forced; /* by an operator, who also gives up synchronous commits */
         } accept;
+        struct member_key key;
+        char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
         uint8_t to_level;
         uint8_t level_wish; /* enum level_wish */
         uint64_t next_reign;

@@ -1,5 +1,6 @@
 # What the cluster agreed on: pure, libc only. Includes nothing of the durable half.
 store_lib = static_library('store',
+  'admission.c',
   'apply.c',
   'apply_check.c',
   'apply_declare.c',

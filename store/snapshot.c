@@ -146,27 +146,39 @@ get_scalars(struct codec_reader *r, struct state *s)
 static void
 put_later_levels(struct codec_writer *w, const struct state *s)
 {
+    if (s->level >= LEVEL_VERIFIED) {
+        for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+            codec_put_bytes(w, s->members[i].key.bytes, HA_KEY_BYTES);
+        }
+        for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+            codec_put_text(w, s->expelled[i]);
+        }
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_put_u64(w, s->next_said);
         codec_put_u64(w, s->next_count);
     }
 #endif
-    (void)w;
-    (void)s;
 }
 
 static void
 get_later_levels(struct codec_reader *r, struct state *s)
 {
+    if (s->level >= LEVEL_VERIFIED) {
+        for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+            codec_get_bytes(r, s->members[i].key.bytes, HA_KEY_BYTES);
+        }
+        for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+            codec_get_text(r, s->expelled[i], HA_ADDRESS_MAX);
+        }
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         s->next_said = codec_get_u64(r);
         s->next_count = codec_get_u64(r);
     }
 #endif
-    (void)r;
-    (void)s;
 }
 
 size_t

@@ -20,6 +20,8 @@
 #define HA_NAME_MAX 64                       /* a host name, with its NUL */
 #define HA_WHY_MAX 80                        /* why a reign began, with its NUL */
 #define HA_HISTORY_MAX 64                    /* reigns that are remembered */
+#define HA_EXPELLED_MAX 16                   /* addresses that are expelled at one time */
+#define HA_KEY_BYTES 32
 #define HA_LEASE_MS_MIN 500
 #define HA_LEASE_MS_MAX 60000
 #define HA_LEASE_MS_DEFAULT 2000
@@ -81,6 +83,11 @@ struct declaration {
     struct member_spec members[HA_MEMBERS_MAX]; /* sorted by address, see declaration_sort() */
 };
 
+/* The public half of a member's own key (Ed25519); all zero = none. */
+struct member_key {
+    uint8_t bytes[HA_KEY_BYTES];
+};
+
 /*
  * A member of the cluster. The set of members in force is all with left == 0.
  * While settled_generation < members_generation a change of members is under
@@ -102,6 +109,7 @@ struct member {
     uint8_t level;         /* highest that its program speaks (base/level.h); 0 = not on record */
     char address[HA_ADDRESS_MAX];
     char name[HA_NAME_MAX]; /* host name, "" until it registered */
+    struct member_key key;  /* who speaks under this id must have it; from level 2 on */
 };
 
 /* One reign, as history keeps it. */
@@ -159,6 +167,8 @@ struct state {
 
     uint32_t n_history;
     struct reign_row history[HA_HISTORY_MAX]; /* oldest first, see apply_history.h */
+
+    char expelled[HA_EXPELLED_MAX][HA_ADDRESS_MAX]; /* "" = free entry; see admission.h */
 
 #ifdef HA_TEST_NEXT_LEVEL
     uint64_t next_said;  /* the newest reign that a COMMAND_NEXT named */

@@ -303,6 +303,32 @@ state_fault(const struct state *s)
     return broken_row(s);
 }
 
+const char *
+state_succession_fault(const struct state *state, const struct state *later, uint64_t n_entries)
+{
+    if (state->cluster_id == 0) {
+        return NULL;
+    }
+    if (later->cluster_id != state->cluster_id ||
+        (state->sysid != 0 && later->sysid != state->sysid)) {
+        return "it is of another cluster";
+    }
+    if (later->era < state->era || later->level < state->level || later->reign < state->reign ||
+        later->generation < state->generation || later->sync_epoch < state->sync_epoch ||
+        later->members_generation < state->members_generation) {
+        return "it is older than the state here";
+    }
+    /* A force and an accept skip reigns, by less than 2^32 each. */
+    if (later->generation - state->generation > n_entries ||
+        later->sync_epoch - state->sync_epoch > n_entries ||
+        later->members_generation - state->members_generation > n_entries ||
+        (later->reign != state->reign &&
+         (later->reign - state->reign) >> 32 >= later->sync_epoch - state->sync_epoch)) {
+        return "a counter has grown faster than the log";
+    }
+    return NULL;
+}
+
 void
 check_state(const struct state *s)
 {

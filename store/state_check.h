@@ -21,4 +21,8 @@ const char *state_fault(const struct state *state);
 /* Asserts the same of a state that this program made. */
 void check_state(const struct state *state);
 
+/* Why `later` cannot be what `n_entries` more entries of the log have made of `state`, or NULL. */
+const char *
+state_succession_fault(const struct state *state, const struct state *later, uint64_t n_entries);
+
 #endif

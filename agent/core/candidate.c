@@ -8,6 +8,7 @@
 
 #include "agent/core/rejoin.h"
 #include "base/require.h"
+#include "store/admission.h"
 
 #define SILENT_MS 10000
 #define LONG_MS 60000 /* a machine that is started again is back by then */
@@ -71,7 +72,7 @@ candidates_list(const struct core *core, struct candidate out[HA_MEMBER_SLOTS])
             continue;
         }
         c->member = m;
-        c->is_listed = declaration_lists(&core->state.declaration, m->address);
+        c->is_listed = admission_wants(&core->state, m->address);
         if (m->id == core->durable.id) {
             c->status = &core->status;
             c->is_fresh = core->status_at.ms != 0;

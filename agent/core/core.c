@@ -13,6 +13,7 @@
 #include "agent/core/promise.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_accept.h"
+#include "agent/core/rules_admission.h"
 #include "agent/core/rules_declare.h"
 #include "agent/core/rules_double.h"
 #include "agent/core/rules_ending.h"
@@ -283,6 +284,10 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
         accept_on_request(core, fx, event);
         return;
     }
+    if (event->request.type == REQUEST_EXPEL || event->request.type == REQUEST_READMIT) {
+        admission_on_request(core, fx, event);
+        return;
+    }
     proposer_on_request(core, fx, event);
 }
 
@@ -297,7 +302,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         proposer_on_raft(core, &event->raft);
         break;
     case EVENT_MESSAGE:
-        if (!double_speaks(core, fx, event)) {
+        if (!admission_refuses(core, fx, event) && !double_speaks(core, fx, event)) {
             on_message(core, fx, event);
         }
         break;
@@ -393,6 +398,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         rules_recover(core, fx);
         rules_vacate(core, fx);
         rules_declare(core, fx);
+        admission_step(core, fx);
         governor_step(core, fx);
         rules_sync(core, fx);
         rules_postgres(core, fx);

@@ -9,6 +9,7 @@
 #ifndef HA_CORE_EVENT_H
 #define HA_CORE_EVENT_H
 
+#include "agent/core/claim.h"
 #include "agent/core/gateway_facts.h"
 #include "agent/core/health.h"
 #include "agent/core/hold_facts.h"
@@ -51,6 +52,8 @@ enum request_type {
     REQUEST_LEVEL_HOLD,
     REQUEST_LEVEL_RELEASE,
     REQUEST_ACCEPT, /* this member's data are to be the cluster's */
+    REQUEST_EXPEL,
+    REQUEST_READMIT,
     REQUEST_TYPE_COUNT,
 };
 
@@ -68,6 +71,7 @@ struct event {
             const char *from;   /* the member that it says it is */
             const char *source; /* the address that it came from; NULL = not known */
             const struct message *message;
+            struct claim claim;
         } message;
         struct pg_facts pg;
         struct {
@@ -91,9 +95,10 @@ struct event {
             uint64_t number;
             bool is_anew; /* REQUEST_DECLARE: by a person, who means it though it was said before */
             char primary[HA_ADDRESS_MAX];
-            bool is_forced;   /* ACCEPT: do it; else only say what would be lost */
-            bool is_failover; /* RECOVER: the one that is asked shall be the primary */
-            uint32_t n_dead;  /* RECOVER: whom the operator names */
+            char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
+            bool is_forced;               /* ACCEPT: do it; else only say what would be lost */
+            bool is_failover;             /* RECOVER: the one that is asked shall be the primary */
+            uint32_t n_dead;              /* RECOVER: whom the operator names */
             char dead[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
         } request;
         struct gateway_list gateways;

@@ -8,6 +8,7 @@
 #include "agent/core/proposer.h"
 #include "agent/core/rules_found.h"
 #include "base/require.h"
+#include "store/admission.h"
 #include "store/sync.h"
 
 #define PROBE_FRESH_MS 1000
@@ -261,7 +262,7 @@ follow_declaration(struct core *core, struct effect_list *fx)
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         const struct member *m = &s->members[i];
 
-        if (member_is_current(m) && !declaration_lists(&s->declaration, m->address) &&
+        if (member_is_current(m) && !admission_wants(s, m->address) &&
             (m->id != s->holder || s->is_vacant)) {
             if (!is_majority_here_without(core, m->id) || !is_dispensable(core, m)) {
                 continue;

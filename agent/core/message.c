@@ -359,3 +359,22 @@ agent_message_decode(struct message *m, uint8_t type, const void *bytes, size_t 
     next_level_get(&r);
     return r.failed ? HA_ECORRUPT : HA_OK;
 }
+
+uint64_t
+agent_message_sender_id(const struct message *message)
+{
+    switch (message->type) {
+    case MESSAGE_STATUS:
+        return message->status.id;
+    case MESSAGE_PROBE:
+        return message->probe.id;
+    case MESSAGE_LEASE_REQUEST:
+        return message->lease_request.holder;
+    case MESSAGE_LEASE_GRANT:
+        return message->lease_grant.grantor;
+    case MESSAGE_RELEASE:
+        return message->release.holder;
+    default:
+        return 0;
+    }
+}

@@ -179,6 +179,9 @@ struct message {
     };
 };
 
+/* The member id that a message names as its sender's; 0 = none. */
+uint64_t agent_message_sender_id(const struct message *message);
+
 /* Bytes written, or 0 when `size` is too small (MESSAGE_BYTES_MAX never is). */
 size_t agent_message_encode(const struct message *message, void *out, size_t size);
 

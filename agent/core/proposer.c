@@ -187,6 +187,9 @@ proposer_command(const struct event *event, struct command *out)
         out->type = COMMAND_LEVEL_WISH;
         out->level_wish =
             event->request.type == REQUEST_LEVEL_HOLD ? LEVEL_WISH_HELD : LEVEL_WISH_NOW;
+    } else if (event->request.type == REQUEST_EXPEL || event->request.type == REQUEST_READMIT) {
+        out->type = event->request.type == REQUEST_EXPEL ? COMMAND_EXPEL : COMMAND_READMIT;
+        memcpy(out->address, event->request.address, HA_ADDRESS_MAX);
     } else {
         REQUIRE(event->request.type == REQUEST_PAUSE || event->request.type == REQUEST_RESUME,
                 "each request for the log has its command");

@@ -13,12 +13,14 @@
 #include "agent/core/effects.h"
 #include "agent/core/rules_found.h"
 #include "agent/core/rules_recover.h"
+#include "store/admission.h"
 
 /* An operator's force counts one up. Nobody has used so many while a member was away. */
 #define FORCES_MISSED_MAX 64
 #define ERA_SHIFT 48
-#define INSISTS_MS 300 /* three statuses */
-#define SILENT_MS 1000 /* what was said before that is forgotten */
+#define INSISTS_MS 300     /* three statuses */
+#define SILENT_MS 1000     /* what was said before that is forgotten */
+#define LEADERLESS_MS 5000 /* longer than an election */
 #define TELL_EVERY_MS 60000
 
 static bool
@@ -45,6 +47,24 @@ is_possible(struct core *core, struct effect_list *fx, const char *from, uint64_
     return false;
 }
 
+/* Whoever has the secret can take the address of a member that is off. Against a majority that
+ * works, only that member's key counts. */
+static bool
+is_outvoted(struct core *core, struct effect_list *fx, const struct event *event)
+{
+    const struct member *m = state_member_at(&core->state, event->message.from);
+
+    if (mono_sub(core->now, core->led_at) > LEADERLESS_MS || m == NULL ||
+        !member_key_is_set(&m->key) || member_key_equals(&m->key, &event->message.claim.key)) {
+        return false;
+    }
+    if (core->doubt.told_at.ms == 0 || mono_sub(core->now, core->doubt.told_at) >= TELL_EVERY_MS) {
+        core->doubt.told_at = core->now;
+        effect_log_rule(fx, "era", RULE_RECOVERY_UNPROVEN, event->message.from);
+    }
+    return true;
+}
+
 /* A newer era ends this member's reign at once, but only by the word of somebody who is known here.
  * Anybody else is asked first: a single message is not enough. */
 void
@@ -58,7 +78,7 @@ era_on_status(struct core *core,
     const bool is_from_there = source == NULL || strcmp(source, from) == 0;
 
     if (status->era < core->durable.era || core->durable.id == 0 ||
-        !is_possible(core, fx, from, status->era)) {
+        !is_possible(core, fx, from, status->era) || is_outvoted(core, fx, event)) {
         return; /* a member of an older era hears of the newer one, and restarts as a new member */
     }
     if (core->doubt.era != status->era || mono_sub(core->now, core->doubt.heard_at) > SILENT_MS) {

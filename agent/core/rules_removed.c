@@ -19,6 +19,7 @@
 
 #define OUT_OF_TOUCH_MS 2000
 #define ASK_EVERY_MS 1000
+#define GENERATIONS_MISSED_MAX 65536
 
 /* A member with a Raft leader learns of the members from the log. */
 static void
@@ -33,12 +34,14 @@ ask_around(struct core *core, struct effect_list *fx)
 }
 
 /* Ids are never used again, so one answer is enough, if it knows newer members than this one joined
- * with. While Raft still counts on this member's vote it keeps its id. */
+ * with. While Raft still counts on this member's vote it keeps its id; and one that has a leader has not asked. */
 static bool
 says_removed(const struct core *core, const struct peer_view *p)
 {
-    return found_has_answered(core, p) && p->answer.cluster_id != 0 &&
-           p->answer.cluster_id == core->durable.cluster_id && p->answer.era == core->durable.era &&
+    return mono_sub(core->now, core->led_at) >= OUT_OF_TOUCH_MS && found_has_answered(core, p) &&
+           p->answer.members_generation < core->state.members_generation + GENERATIONS_MISSED_MAX &&
+           p->answer.cluster_id != 0 && p->answer.cluster_id == core->durable.cluster_id &&
+           p->answer.era == core->durable.era &&
            p->answer.members_generation > core->durable.joined &&
            p->answer.your_id != core->durable.id && !p->answer.is_server;
 }

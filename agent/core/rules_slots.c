@@ -10,6 +10,7 @@
 
 #include "agent/core/effects.h"
 #include "agent/core/rejoin.h"
+#include "store/admission.h"
 
 #define SLOTS_MS 3000 /* between two words about positions */
 
@@ -54,7 +55,7 @@ slots_step(struct core *core, struct effect_list *fx)
         const struct peer_view *p = core_peer(core, m->id);
 
         if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id ||
-            is_away_for_good(core, p)) {
+            is_away_for_good(core, p) || admission_is_expelled(&core->state, m->address)) {
             continue;
         }
         (void)snprintf(wish.at[wish.n].address, sizeof wish.at[wish.n].address, "%s", m->address);
@@ -67,6 +68,7 @@ slots_step(struct core *core, struct effect_list *fx)
         }
         wish.n++;
     }
+    memcpy(wish.expelled, core->state.expelled, sizeof wish.expelled);
     is_same = core->slots.is_said && wish.n == core->slots.sent.n &&
               wish.unarchived.lsn == core->slots.sent.unarchived.lsn &&
               wish.unarchived.timeline == core->slots.sent.unarchived.timeline &&

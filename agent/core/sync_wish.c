@@ -8,6 +8,7 @@
 
 #include "agent/core/rules_sync.h"
 #include "base/require.h"
+#include "store/admission.h"
 #include "store/sync.h"
 
 #define AWAY_MS 3000               /* one that streams no more is waited for so long */
@@ -79,7 +80,7 @@ is_eligible(const struct core *core, const struct member *m)
     const struct peer_view *p = core_peer(core, m->id);
 
     return member_is_current(m) && m->kind == MEMBER_DATABASE && m->id != core->durable.id &&
-           declaration_lists(&core->state.declaration, m->address) &&
+           admission_wants(&core->state, m->address) &&
            !(p != NULL && p->is_heard && p->status.id == m->id && p->status.is_nosync);
 }
 

@@ -65,6 +65,7 @@ struct core_config {
         start_ms; /* HA_START_TIMEOUT_MS: a start without progress for so long is ended; 0 = 60 s */
     uint32_t lapse_ms; /* HA_LAPSE_MS: a fenced primary outlives its lease so long; 0 = no fence */
     uint64_t disk_reserve; /* HA_DISK_RESERVE: bytes; 0 = not watched */
+    struct member_key key; /* own */
     bool is_nofailover;
     bool is_nosync;        /* HA_NOSYNC: no commit waits for this member */
     bool is_noloadbalance; /* HA_NOLOADBALANCE: no gateway sends reads here */
@@ -112,6 +113,16 @@ struct core {
         struct mono heard_at;
         struct mono told_at;
     } doubt;
+
+    /* Messages whose sender was not who it claimed to be: rules_admission.c. */
+    struct {
+        uint64_t n;
+        struct mono at;
+        struct mono told_at;
+        struct mono own_told_at;      /* what is wrong with this member itself */
+        char address[HA_ADDRESS_MAX]; /* in whose name the last one came, */
+        char source[HA_ADDRESS_MAX];  /* and from where */
+    } impostor;
 
     struct mono level_since; /* all members speak a later level since then: governor_level.c */
 

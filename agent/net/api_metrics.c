@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "agent/net/api_picture.h"
+#include "store/admission.h"
 
 #define METRICS_MAX 32768
 
@@ -271,6 +272,23 @@ put_certificates(struct page *page, const struct api_view *view)
 }
 
 static void
+put_admission(struct page *page, const struct core *core)
+{
+    const struct declaration *d = &core->state.declaration;
+    size_t n = 0;
+
+    for (size_t i = 0; i < d->n_members; i++) {
+        n += admission_is_expelled(&core->state, d->members[i].address);
+    }
+    gauge(page, "hawser_members_expelled", "Declared addresses that are expelled.", n);
+    metric(page,
+           "hawser_false_claims",
+           "counter",
+           "Messages that were refused: not sent with the key and id of their member.",
+           core->impostor.n);
+}
+
+static void
 put_readiness(struct page *page, const struct core *core)
 {
     struct readiness r;
@@ -305,6 +323,7 @@ api_metrics_text(const struct picture *p)
     put_secrets(&page, p->view);
     put_hold(&page, &p->view->core->hold);
     put_certificates(&page, p->view);
+    put_admission(&page, p->view->core);
     put_readiness(&page, p->view->core);
     return page.text;
 }

@@ -19,6 +19,8 @@ static const struct {
     {"/hawser/reinit", REQUEST_REINIT},
     {"/hawser/recover", REQUEST_RECOVER},
     {"/hawser/accept", REQUEST_ACCEPT},
+    {"/hawser/expel", REQUEST_EXPEL},
+    {"/hawser/readmit", REQUEST_READMIT},
     {"/hawser/level/hold", REQUEST_LEVEL_HOLD},
     {"/hawser/level/release", REQUEST_LEVEL_RELEASE},
 };
@@ -120,6 +122,22 @@ parse_accept(const json_t *body, struct event *out, struct api_answer *refusal)
     return true;
 }
 
+static bool
+parse_address(const json_t *body, struct event *out, struct api_answer *refusal)
+{
+    const char *address = json_string_value(json_object_get(body, "address"));
+
+    if (json_object_size(body) != 1 || address == NULL) {
+        api_answer_error(refusal, 400, "wanted: {\"address\": \"IP address\"}");
+        return false;
+    }
+    if (!address_normalise(address, out->request.address)) {
+        api_answer_error(refusal, 422, "%.60s is neither a member nor an IP address", address);
+        return false;
+    }
+    return true;
+}
+
 /* An empty body is an empty object. */
 static json_t *
 parse_body(const struct http_request *request)
@@ -157,7 +175,7 @@ api_parse_request(const struct api_view *view,
                          "no such request; there are POST /hawser/declare, /hawser/pause, "
                          "/hawser/resume, /hawser/restart, /hawser/reload, /hawser/reinit, "
                          "/hawser/recover, /hawser/accept, /hawser/level/hold, "
-                         "/hawser/level/release and /hawser/plan");
+                         "/hawser/level/release, /hawser/expel, /hawser/readmit and /hawser/plan");
         return false;
     }
     body = parse_body(request);
@@ -171,6 +189,8 @@ api_parse_request(const struct api_view *view,
         is_good = parse_recover(body, out, refusal);
     } else if (out->request.type == REQUEST_ACCEPT) {
         is_good = parse_accept(body, out, refusal);
+    } else if (out->request.type == REQUEST_EXPEL || out->request.type == REQUEST_READMIT) {
+        is_good = parse_address(body, out, refusal);
     } else {
         is_good = json_object_size(body) == 0;
         if (!is_good) {

@@ -10,12 +10,14 @@
 #include "agent/core/governor_level.h"
 #include "agent/core/rules.h"
 #include "agent/core/rules_double.h"
+#include "agent/net/api_admission.h"
 #include "agent/net/api_gateways.h"
 #include "agent/net/api_hold.h"
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
 #include "agent/net/api_sync.h"
 #include "agent/net/secrets.h"
+#include "store/admission.h"
 #include "store/sync.h"
 
 static const char *
@@ -259,6 +261,11 @@ member_json(const struct picture *p, const struct picture_member *m)
     put_bool(o, "is_nosync", st->is_nosync);
     put_bool(o, "is_noloadbalance", st->is_noloadbalance);
     put_int(o, "priority", st->priority);
+    const struct member *recorded = state_member(&p->view->core->state, m->id);
+
+    if (recorded != NULL && member_key_is_set(&recorded->key)) {
+        put_bool(o, "has_key", true);
+    }
     if (m->kind == MEMBER_DATABASE && !m->is_leader) {
         put_text_or_null(o, "unfit", core_why_unfit(p->view->core, m->id));
     }
@@ -472,6 +479,7 @@ api_status_json(const struct picture *p)
     }
     (void)json_object_set_new(o, "members", members);
     (void)json_object_set_new(o, "drift", drift_json(p));
+    api_admission_put(o, core);
     (void)json_object_set_new(o, "gateways", api_gateways_json(p));
     api_hold_put(o, p->view);
     return o;

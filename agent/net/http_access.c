@@ -12,6 +12,7 @@ static const struct {
     {"/hawser/recover", HTTP_ROLE_BREAKGLASS},
     {"/hawser/accept", HTTP_ROLE_BREAKGLASS},
     {"/hawser/expel", HTTP_ROLE_BREAKGLASS},
+    {"/hawser/readmit", HTTP_ROLE_BREAKGLASS},
     {"/hawser/stream", HTTP_ROLE_POOLER},
     {"/hawser/quiet", HTTP_ROLE_POOLER},
     {"/hawser/certificate", HTTP_ROLE_POOLER},

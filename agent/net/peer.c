@@ -30,6 +30,7 @@ struct peer {
     struct peer_conn *conn; /* NULL between two attempts */
     uint64_t retry_at_ms;
     uint64_t retry_ms;
+    bool offers_other;    /* generation of the secret */
     bool is_failure_told; /* since it was up the last time */
 };
 
@@ -39,8 +40,6 @@ struct peer_link {
     struct peer_log log;
     char self[HA_ADDRESS_MAX];
     uint16_t port;
-    uint8_t *secret;
-    size_t secret_len;
     struct peer_tls_context *tls;
     struct door door;
     uv_timer_t timer;
@@ -102,8 +101,7 @@ release_handle(struct peer_link *link)
     void (*closed)(void *data) = link->closed;
     void *data = link->closed_data;
     peer_tls_context_free(link->tls);
-    key_wipe(link->secret, link->secret_len);
-    free(link->secret);
+    key_wipe(link->env.key, sizeof link->env.key);
     free(link);
     if (closed != NULL) {
         closed(data);
@@ -124,6 +122,7 @@ on_closing(void *data, struct peer_conn *conn)
         return; /* no longer listed */
     }
     peer->conn = NULL;
+    peer->offers_other = conn->is_refused && !conn->offers_other;
     if (conn->was_up && link_now(link) - conn->opened_ms >= STEADY_MS) {
         peer->retry_ms = RETRY_MIN_MS;
     }
@@ -181,12 +180,17 @@ static void
 on_up(void *data, struct peer_conn *conn)
 {
     struct peer_link *link = data;
+    struct peer *peer = find_peer(link, conn->address);
 
     if (!conn->is_outgoing) {
         peer_calls_admit(&link->calls, conn, link_now(link));
+        if (peer == NULL) { /* since its handshake began */
+            peer_conn_close(conn, PEER_EVENT_DOWN, "no longer a member");
+        } else {
+            peer->retry_at_ms = 0; /* a new member is heard once it has answered at its address */
+        }
         return;
     }
-    struct peer *peer = find_peer(link, conn->address);
     ENSURE(peer != NULL && peer->conn == conn, "only listed members are connected");
     peer->is_failure_told = false;
     peer_log_say(&link->log, link_now(link), PEER_EVENT_UP, "connected to %s", conn->address);
@@ -199,12 +203,15 @@ static void
 on_message(void *data, struct peer_conn *conn, const struct peer_frame_message *message)
 {
     struct peer_link *link = data;
+    const struct peer *peer = find_peer(link, conn->address);
+    const struct peer_conn *out = peer != NULL ? peer->conn : NULL;
+    const struct peer_sender from = {.address = conn->address,
+                                     .source = conn->source,
+                                     .key = conn->is_proven ? &conn->key : NULL,
+                                     .key_there = out != NULL && out->is_proven ? &out->key : NULL};
 
-    link->callbacks.on_message(link->callbacks.data,
-                               &(struct peer_sender){conn->address, conn->source},
-                               message->type,
-                               message->body,
-                               message->len);
+    link->callbacks.on_message(
+        link->callbacks.data, &from, message->type, message->body, message->len);
 }
 
 static void
@@ -227,13 +234,14 @@ after_knock(uv_stream_t *stream, int status)
     link->n_handles++;
     peer_calls_add(&link->calls, conn);
     peer_conn_accept(conn, stream);
-    peer_calls_make_room(&link->calls);
+    peer_calls_make_room(&link->calls, conn, link_now(link));
 }
 
 static void
 dial(struct peer_link *link, struct peer *peer)
 {
     peer->conn = peer_conn_new(&link->env, peer->address);
+    peer->conn->offers_other = peer->offers_other;
     link->n_handles++;
     peer_conn_dial(peer->conn, link->self, link->port);
 }
@@ -361,16 +369,10 @@ prepare(struct peer_link *link, const struct peer_config *config, int *fd, struc
     if (config->secret_len == 0) {
         return err_set(err, HA_EINVAL, "the cluster secret is empty");
     }
-    link->secret = malloc(config->secret_len);
-    if (link->secret == NULL) {
-        return err_set(err, HA_ENOMEM, "no memory for the peer link");
-    }
-    memcpy(link->secret, config->secret, config->secret_len);
-    link->secret_len = config->secret_len;
     (void)snprintf(link->self, sizeof link->self, "%s", config->self);
     const struct peer_tls_config tls = {
-        .secret = link->secret,
-        .secret_len = link->secret_len,
+        .secret = config->secret,
+        .secret_len = config->secret_len,
         .self = link->self,
         .data = link,
         .is_listed = is_listed,
@@ -406,10 +408,6 @@ peer_open(const struct peer_config *config, struct peer_link **out, struct err *
     const int rc = prepare(link, config, &fd, err);
     if (rc != HA_OK) {
         peer_tls_context_free(link->tls);
-        if (link->secret != NULL) {
-            key_wipe(link->secret, link->secret_len);
-        }
-        free(link->secret);
         free(link);
         return rc;
     }
@@ -424,6 +422,11 @@ peer_open(const struct peer_config *config, struct peer_link **out, struct err *
     link->log.data = link;
     link->log.write = write_log;
     link->port = config->port;
+    if (config->key != NULL) {
+        link->env.has_key = true;
+        key_lock(link->env.key, sizeof link->env.key);
+        memcpy(link->env.key, config->key, sizeof link->env.key);
+    }
     link->env.loop = config->loop;
     link->env.tls = link->tls;
     link->env.data = link;
@@ -512,6 +515,30 @@ peer_set_members(struct peer_link *link, const char *const addresses[], size_t n
         memset(peer, 0, sizeof *peer);
         (void)snprintf(peer->address, sizeof peer->address, "%s", address);
         peer->retry_ms = RETRY_MIN_MS;
+    }
+}
+
+static void
+close_if_outdated(struct peer_conn *conn)
+{
+    if (conn != NULL && conn->tls != NULL && peer_tls_is_outdated(conn->tls)) {
+        peer_conn_close(conn, PEER_EVENT_REPLACED, "its generation of the secret was dropped");
+    }
+}
+
+void
+peer_set_secret(struct peer_link *link, const struct secret *secret)
+{
+    struct peer_conn *next = NULL;
+
+    peer_tls_set_secret(link->tls, secret);
+    for (struct peer_conn *conn = link->calls.first; conn != NULL; conn = next) {
+        next = conn->next;
+        close_if_outdated(conn);
+    }
+    for (size_t i = 0; i < link->n_peers; i++) {
+        close_if_outdated(link->peers[i].conn);
+        link->peers[i].retry_at_ms = 0;
     }
 }
 

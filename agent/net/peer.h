@@ -4,7 +4,8 @@
  * Every agent dials every other one and sends on the connection that it dialled;
  * what it accepted it only reads. TLS 1.3 with an external PSK per ordered pair of
  * members, derived from the cluster secret, so that nothing is parsed before both
- * ends have shown that they know the secret and who they are.
+ * ends have shown that they know the secret and who they are. Then each shows its own key
+ * (peer_proof.h).
  *
  * Delivery: in order per pair while a connection lasts, else lost. Nobody is told:
  *           every protocol above repeats itself.
@@ -39,11 +40,14 @@ enum peer_type {
 };
 
 struct peer_link;
+struct secret;
 
 /* Who knows the cluster's secret, and says that it is the member at `address`. */
 struct peer_sender {
     const char *address;
-    const char *source; /* where its connection comes from */
+    const char *source;                 /* where its connection comes from */
+    const struct member_key *key;       /* that it has proved to have, or NULL */
+    const struct member_key *key_there; /* that of the agent that answers at `address`, or NULL */
 };
 
 struct peer_callbacks {
@@ -65,6 +69,7 @@ struct peer_config {
     uint16_t port;           /* HA_PEER_PORT; the same on every member */
     const uint8_t *secret;   /* cluster secret; copied, wiped on close */
     size_t secret_len;
+    const uint8_t *key; /* own private one, 32 bytes; copied. NULL: none is shown, as at level 1 */
     struct peer_callbacks callbacks;
 };
 
@@ -80,6 +85,9 @@ void peer_close(struct peer_link *link, void (*closed)(void *data), void *data);
  * members that are no longer listed are closed. n <= 2 * HA_MEMBERS_MAX.
  */
 void peer_set_members(struct peer_link *link, const char *const addresses[], size_t n);
+
+/* The generations of the cluster secret from now on. Connections of any other one are closed. */
+void peer_set_secret(struct peer_link *link, const struct secret *secret);
 
 /* False when nothing was queued: unknown address, not connected, or the queue is full. */
 bool peer_send(struct peer_link *link, const char *to, uint8_t type, const void *body, size_t len);

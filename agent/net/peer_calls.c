@@ -2,7 +2,12 @@
 
 #include <string.h>
 
+#include "base/crc32c.h"
+
 #define PENDING_MAX 32 /* accepted and not yet known; with few per member, all that is ever open */
+#define PENDING_PER_SOURCE HA_MEMBERS_MAX /* behind a proxy all members have one source */
+#define HANDSHAKE_EVERY_MS 100 /* of one budget; all together take less than a tenth of the loop */
+#define HANDSHAKES_AT_ONCE 20
 #define SPEAKERS_MAX 4 /* connections of one member */
 #define IDLE_MS 10000  /* an accepted connection that was silent for so long is closed, */
 #define SILENT_MS                                                                                  \
@@ -74,6 +79,36 @@ find_quietest(const struct peer_calls *calls, const struct peer_conn *conn, size
     return quietest;
 }
 
+static bool
+is_known(const struct peer_calls *calls, const char *source)
+{
+    for (size_t i = 0; source[0] != 0 && i < PEER_SOURCES_KNOWN; i++) {
+        if (strcmp(calls->known[i], source) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool
+is_stranger(const struct peer_calls *calls, const struct peer_conn *conn)
+{
+    return !calls->is_listed(calls->data, conn->source) && !is_known(calls, conn->source);
+}
+
+/* False when the budget of that address is spent. */
+static bool
+charge(struct peer_calls *calls, const char *source, uint64_t now_ms)
+{
+    uint64_t *paid_at_ms = &calls->paid_at_ms[crc32c(0, source, strlen(source)) % PEER_BUDGETS];
+
+    if (*paid_at_ms >= now_ms + (uint64_t)HANDSHAKES_AT_ONCE * HANDSHAKE_EVERY_MS) {
+        return false;
+    }
+    *paid_at_ms = (*paid_at_ms > now_ms ? *paid_at_ms : now_ms) + HANDSHAKE_EVERY_MS;
+    return true;
+}
+
 void
 peer_calls_admit(struct peer_calls *calls, const struct peer_conn *conn, uint64_t now_ms)
 {
@@ -81,6 +116,10 @@ peer_calls_admit(struct peer_calls *calls, const struct peer_conn *conn, uint64_
     struct peer_conn *other = NULL;
 
     calls->n_pending--;
+    if (!is_known(calls, conn->source)) {
+        memcpy(
+            calls->known[calls->next_known++ % PEER_SOURCES_KNOWN], conn->source, HA_ADDRESS_MAX);
+    }
     while ((other = find_quietest(calls, conn, &n)) != NULL &&
            (n >= SPEAKERS_MAX || now_ms - other->received_ms >= SILENT_MS)) {
         peer_conn_close(other, PEER_EVENT_REPLACED, "replaced by a newer connection");
@@ -93,12 +132,15 @@ peer_calls_admit(struct peer_calls *calls, const struct peer_conn *conn, uint64_
  * and while there is another choice, it is not somebody at a member's address that has to go.
  */
 void
-peer_calls_make_room(struct peer_calls *calls)
+peer_calls_make_room(struct peer_calls *calls, struct peer_conn *newest, uint64_t now_ms)
 {
     struct peer_conn *oldest = NULL;
     struct peer_conn *oldest_stranger = NULL;
+    struct peer_conn *oldest_alike = NULL;
+    size_t n_alike = 0;
 
-    if (calls->n_pending <= PENDING_MAX) {
+    if (is_stranger(calls, newest) && !charge(calls, newest->source, now_ms)) {
+        peer_conn_close(newest, PEER_EVENT_CROWDED, "it connects too often");
         return;
     }
     for (struct peer_conn *conn = calls->first; conn != NULL; conn = conn->next) {
@@ -106,9 +148,22 @@ peer_calls_make_room(struct peer_calls *calls)
             continue;
         }
         oldest = conn; /* the list is newest first */
-        if (!calls->is_listed(calls->data, conn->source)) {
+        if (is_stranger(calls, conn)) {
             oldest_stranger = conn;
         }
+        if (strcmp(conn->source, newest->source) == 0) {
+            oldest_alike = conn;
+            n_alike++;
+        }
+    }
+    if (n_alike > PENDING_PER_SOURCE) {
+        peer_conn_close(oldest_alike,
+                        PEER_EVENT_CROWDED,
+                        "more than %d connections of one address without a handshake",
+                        PENDING_PER_SOURCE);
+    }
+    if (calls->n_pending <= PENDING_MAX) {
+        return;
     }
     ENSURE(oldest != NULL, "too many connections");
     peer_conn_close(oldest_stranger != NULL ? oldest_stranger : oldest,

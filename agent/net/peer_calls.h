@@ -17,9 +17,15 @@
 
 #include "agent/net/peer_conn.h"
 
+#define PEER_BUDGETS 32
+#define PEER_SOURCES_KNOWN (2 * HA_MEMBERS_MAX)
+
 struct peer_calls {
-    struct peer_conn *first; /* newest first, none of them closing */
-    size_t n_pending;        /* of them in handshake */
+    struct peer_conn *first;           /* newest first, none of them closing */
+    size_t n_pending;                  /* of them in handshake */
+    uint64_t paid_at_ms[PEER_BUDGETS]; /* strangers' handshakes, by a hash of the address */
+    char known[PEER_SOURCES_KNOWN][HA_ADDRESS_MAX]; /* where members have called from */
+    size_t next_known;
     /* The address is a member's. */
     void *data;
     bool (*is_listed)(void *data, const char *address);
@@ -31,8 +37,10 @@ void peer_calls_remove(struct peer_calls *calls, struct peer_conn *conn);
 /* A member has proved itself. */
 void peer_calls_admit(struct peer_calls *calls, const struct peer_conn *conn, uint64_t now_ms);
 
-/* Closes who is silent, who takes too long, and who waits while too many do. */
-void peer_calls_make_room(struct peer_calls *calls);
+/* `newest` was accepted: closes it if its address calls too often, or one of too many that wait. */
+void peer_calls_make_room(struct peer_calls *calls, struct peer_conn *newest, uint64_t now_ms);
+
+/* Closes who is silent, and who takes too long. */
 void peer_calls_sweep(struct peer_calls *calls, uint64_t now_ms);
 
 /* Some member calls here. */

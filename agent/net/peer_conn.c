@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "agent/net/listen.h"
+#include "agent/net/peer_proof.h"
 
 #define KEEPALIVE_S 2
 #define USER_TIMEOUT_MS 2500 /* unacknowledged for so long: the way is gone */
@@ -145,10 +146,12 @@ refuse(struct peer_conn *conn)
     const char *from = peer_tls_from(conn->tls);
 
     (void)flush(conn); /* the alert */
+    conn->is_refused = true;
     if (conn->is_outgoing) {
         peer_conn_close(conn,
                         PEER_EVENT_DIAL_FAILED,
-                        "handshake: %s; is HA_CLUSTER_SECRET the same on both?",
+                        "handshake: %s; is HA_CLUSTER_SECRET the same on both, and this member "
+                        "listed there and not expelled?",
                         peer_tls_why(conn->tls));
         return;
     }
@@ -161,15 +164,42 @@ refuse(struct peer_conn *conn)
 }
 
 static void
+send_proof(struct peer_conn *conn)
+{
+    uint8_t binding[KEY_BYTES];
+    uint8_t proof[PEER_PROOF_BYTES];
+
+    if (!conn->env->has_key) {
+        return;
+    }
+    if (!peer_tls_binding(conn->tls, conn->is_outgoing, binding) ||
+        !peer_proof_make(conn->env->key, binding, proof) ||
+        !peer_conn_send(conn, PEER_FRAME_ALIVE, proof, sizeof proof)) {
+        peer_conn_close(conn, PEER_EVENT_DOWN, "cannot show the own key");
+    }
+}
+
+/* The accepting end shows its key only in return: a program of level 1 takes any answer for a
+ * fault. */
+static void
+take_proof(struct peer_conn *conn, const struct peer_frame_message *message)
+{
+    uint8_t binding[KEY_BYTES];
+
+    conn->is_proven = peer_tls_binding(conn->tls, !conn->is_outgoing, binding) &&
+                      peer_proof_check(message->body, message->len, binding, &conn->key);
+    if (!conn->is_proven) {
+        peer_conn_close(conn, PEER_EVENT_BAD_FRAME, "it does not have the key that it shows");
+    } else if (!conn->is_outgoing) {
+        send_proof(conn);
+    }
+}
+
+static void
 deliver(struct peer_conn *conn, const uint8_t *data, size_t len)
 {
     struct peer_frame_message message;
 
-    if (conn->is_outgoing) {
-        peer_conn_close(
-            conn, PEER_EVENT_BAD_FRAME, "it sent data on a connection that it may only read");
-        return;
-    }
     while (conn->state == PEER_CONN_UP) {
         const int rc = peer_frame_read(&conn->frame, &data, &len, &message);
         if (rc == 0) {
@@ -179,7 +209,12 @@ deliver(struct peer_conn *conn, const uint8_t *data, size_t len)
             peer_conn_close(conn, PEER_EVENT_BAD_FRAME, "bad frame: %s", err_code_text(rc));
             return;
         }
-        if (message.type != PEER_FRAME_ALIVE) {
+        if (message.type == PEER_FRAME_ALIVE && message.len > 0 && !conn->is_proven) {
+            take_proof(conn, &message);
+        } else if (conn->is_outgoing) {
+            peer_conn_close(
+                conn, PEER_EVENT_BAD_FRAME, "it sent data on a connection that it may only read");
+        } else if (message.type != PEER_FRAME_ALIVE) {
             conn->env->on_message(conn->env->data, conn, &message);
         }
     }
@@ -236,8 +271,12 @@ advance(struct peer_conn *conn)
         conn->was_up = true;
         if (!conn->is_outgoing) {
             (void)snprintf(conn->address, sizeof conn->address, "%s", peer_tls_from(conn->tls));
+        } else {
+            send_proof(conn);
         }
-        conn->env->on_up(conn->env->data, conn);
+        if (conn->state == PEER_CONN_UP) {
+            conn->env->on_up(conn->env->data, conn);
+        }
     }
     drain(conn);
 }
@@ -304,6 +343,9 @@ after_connect(uv_connect_t *request, int status)
     if (peer_tls_new(conn->env->tls, conn->address, &conn->tls) != HA_OK) {
         peer_conn_close(conn, PEER_EVENT_DIAL_FAILED, "out of memory");
         return;
+    }
+    if (conn->offers_other) {
+        peer_tls_offer_other(conn->tls);
     }
     conn->state = PEER_CONN_HANDSHAKE;
     start_reading(conn);

@@ -37,6 +37,8 @@ struct peer_conn;
 struct peer_conn_env {
     uv_loop_t *loop;
     struct peer_tls_context *tls;
+    bool has_key;
+    uint8_t key[KEY_BYTES]; /* own, private */
     void *data;
     /* The handshake is done. */
     void (*on_up)(void *data, struct peer_conn *conn);
@@ -61,6 +63,10 @@ struct peer_conn {
     enum peer_conn_state state;
     bool is_outgoing;
     bool was_up;
+    bool offers_other; /* generation of the secret */
+    bool is_refused;   /* the other end did not take that key */
+    bool is_proven;    /* the other end has shown that it has `key` */
+    struct member_key key;
     struct peer_tls *tls; /* an accepted one gets it with its first byte */
     struct peer_frame frame;
     size_t handshake_bytes;

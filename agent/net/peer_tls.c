@@ -13,10 +13,15 @@
 #define IDENTITY_VERSION "hawser/1"
 #define IDENTITY_MAX (16 + 2 * HA_ADDRESS_MAX)
 #define RECORD_BYTES 16384 /* plain bytes of one TLS record */
+#define LABEL_TAG "hawser peer generation v1"
+#define TAG_CHARS 16
 
 struct peer_tls_context {
     SSL_CTX *ssl;
     struct peer_tls_config config;
+    unsigned n_secrets;
+    struct secret_text secrets[SECRET_GENERATIONS];
+    char tags[SECRET_GENERATIONS][TAG_CHARS + 1]; /* their public names */
 };
 
 struct peer_tls {
@@ -30,6 +35,7 @@ struct peer_tls {
     char from[HA_ADDRESS_MAX];
     char to[HA_ADDRESS_MAX];
     char identity[IDENTITY_MAX];
+    char tag[TAG_CHARS + 1]; /* of the secret that its key is of; "" = not chosen yet */
     char why[128];
 };
 
@@ -45,9 +51,94 @@ keep_why(struct peer_tls *tls)
     ERR_clear_error();
 }
 
+static const struct secret_text *
+secret_of(const struct peer_tls *tls)
+{
+    for (unsigned i = 0; i < tls->context->n_secrets; i++) {
+        if (strcmp(tls->context->tags[i], tls->tag) == 0) {
+            return &tls->context->secrets[i];
+        }
+    }
+    return NULL;
+}
+
+static void
+choose_secret(struct peer_tls *tls, unsigned generation)
+{
+    memcpy(tls->tag, tls->context->tags[generation], sizeof tls->tag);
+    if (!tls->is_server) {
+        (void)SSL_set_tlsext_host_name(tls->ssl, tls->tag);
+    }
+}
+
+/* OpenSSL asks for the key before it has parsed the server name. */
+static int
+on_hello(SSL *ssl, int *alert, void *data) /* NOLINT(readability-non-const-parameter) */
+{
+    const struct peer_tls_context *context = data;
+    const unsigned char *name = NULL;
+    size_t len = 0;
+    const bool is_other =
+        context->n_secrets > SECRET_OTHER &&
+        SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_server_name, &name, &len) == 1 &&
+        memmem(name, len, context->tags[SECRET_OTHER], TAG_CHARS) != NULL;
+
+    (void)alert;
+    choose_secret(SSL_get_app_data(ssl), is_other ? SECRET_OTHER : SECRET_USED);
+    return SSL_CLIENT_HELLO_SUCCESS;
+}
+
+static void
+add_secret(struct peer_tls_context *context, const void *bytes, size_t len)
+{
+    const unsigned at = context->n_secrets++;
+    uint8_t digest[KEY_BYTES];
+
+    REQUIRE(at < SECRET_GENERATIONS && len <= sizeof context->secrets[at].bytes,
+            "secrets are bounded");
+    memcpy(context->secrets[at].bytes, bytes, len);
+    context->secrets[at].len = len;
+    REQUIRE(key_derive(bytes, len, LABEL_TAG, "", digest) == HA_OK, "a secret is not empty");
+    for (size_t i = 0; i < TAG_CHARS / 2; i++) {
+        (void)snprintf(context->tags[at] + 2 * i, 3, "%02x", digest[i]);
+    }
+}
+
+void
+peer_tls_set_secret(struct peer_tls_context *context, const struct secret *secret)
+{
+    REQUIRE(secret->n > 0, "an agent has a cluster secret");
+    key_wipe(context->secrets, sizeof context->secrets);
+    context->n_secrets = 0;
+    for (unsigned i = 0; i < secret->n; i++) {
+        add_secret(context, secret->generations[i].bytes, secret->generations[i].len);
+    }
+}
+
+void
+peer_tls_offer_other(struct peer_tls *tls)
+{
+    choose_secret(tls, tls->context->n_secrets - 1);
+}
+
+bool
+peer_tls_is_outdated(const struct peer_tls *tls)
+{
+    return tls->tag[0] != 0 && secret_of(tls) == NULL;
+}
+
+bool
+peer_tls_binding(struct peer_tls *tls, bool is_of_dialler, uint8_t out[KEY_BYTES])
+{
+    const char *label = is_of_dialler ? "EXPORTER-hawser-dials" : "EXPORTER-hawser-accepts";
+
+    return SSL_export_keying_material(tls->ssl, out, KEY_BYTES, label, strlen(label), NULL, 0, 0) ==
+           1;
+}
+
 /* The session that stands for the key of an ordered pair, or NULL. */
 static SSL_SESSION *
-pair_session(SSL *ssl, const struct peer_tls_config *config, const char *from, const char *to)
+pair_session(SSL *ssl, const struct secret_text *secret, const char *from, const char *to)
 {
     static const unsigned char suite_id[2] = {0x13, 0x01};
     char pair[2 * HA_ADDRESS_MAX + 1];
@@ -56,8 +147,9 @@ pair_session(SSL *ssl, const struct peer_tls_config *config, const char *from, c
     SSL_SESSION *session = SSL_SESSION_new();
 
     (void)snprintf(pair, sizeof pair, "%s %s", from, to);
-    if (session == NULL || suite == NULL ||
-        key_derive(config->secret, config->secret_len, KEY_LABEL_PEER, pair, key) != HA_OK ||
+    if (session == NULL || suite == NULL || secret == NULL ||
+        key_derive((const uint8_t *)secret->bytes, secret->len, KEY_LABEL_PEER, pair, key) !=
+            HA_OK ||
         SSL_SESSION_set1_master_key(session, key, sizeof key) != 1 ||
         SSL_SESSION_set_cipher(session, suite) != 1 ||
         SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) != 1) {
@@ -76,7 +168,7 @@ use_session(
     struct peer_tls *tls = SSL_get_app_data(ssl);
 
     (void)md; /* there is one suite, hence one digest */
-    *session = pair_session(ssl, &tls->context->config, tls->from, tls->to);
+    *session = pair_session(ssl, secret_of(tls), tls->from, tls->to);
     *id = (const unsigned char *)tls->identity;
     *id_len = strlen(tls->identity);
     return *session != NULL;
@@ -145,7 +237,7 @@ find_session(SSL *ssl, const unsigned char *id, size_t id_len, SSL_SESSION **ses
         return 1;
     }
     tls->refusal = PEER_TLS_WRONG_KEY; /* until the handshake shows otherwise */
-    *session = pair_session(ssl, config, tls->from, tls->to);
+    *session = pair_session(ssl, secret_of(tls), tls->from, tls->to);
     return 1;
 }
 
@@ -173,6 +265,9 @@ peer_tls_context_new(const struct peer_tls_config *config,
     SSL_CTX_set_psk_find_session_callback(ssl, find_session);
     context->ssl = ssl;
     context->config = *config;
+    SSL_CTX_set_client_hello_cb(ssl, on_hello, context);
+    key_lock(context->secrets, sizeof context->secrets);
+    add_secret(context, config->secret, config->secret_len);
     *out = context;
     return HA_OK;
 }
@@ -182,6 +277,7 @@ peer_tls_context_free(struct peer_tls_context *context)
 {
     if (context != NULL) {
         SSL_CTX_free(context->ssl);
+        key_wipe(context->secrets, sizeof context->secrets);
         free(context);
     }
 }
@@ -201,6 +297,7 @@ init_role(struct peer_tls *tls, const char *to)
     /* No certificate is trusted, so that one cannot stand in for the key. */
     SSL_set_verify(tls->ssl, SSL_VERIFY_PEER, NULL);
     SSL_set_connect_state(tls->ssl);
+    choose_secret(tls, SECRET_USED);
 }
 
 int

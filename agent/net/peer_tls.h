@@ -4,10 +4,11 @@
  * Bytes in, bytes out: the caller moves them. The key of a session is derived
  * from the cluster secret and the ordered pair (from, to); the PSK identity is
  * the text "hawser/1 FROM TO". There are no certificates and no tickets: who
- * does not know the secret gets nothing but an alert, on either side.
+ * does not know the secret gets nothing but an alert, on either side. The server name
+ * of the hello says which generation of the secret the key is of; without one it is the used one.
  *
  * Clock:  none.
- * Memory: sessions borrow the context, which borrows the configuration's pointers.
+ * Memory: sessions borrow the context, which borrows `self` and copies the secret.
  * Errors: HA_EAUTH for a handshake that failed; peer_tls_why() says it in words.
  */
 #ifndef HA_NET_PEER_TLS_H
@@ -17,6 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/net/key.h"
+#include "agent/net/secrets.h"
 #include "base/err.h"
 
 /* After so many records the sender changes keys, far below the limit of AES-GCM (2^24.5). */
@@ -46,10 +49,22 @@ int peer_tls_context_new(const struct peer_tls_config *config,
                          struct err *err) HA_MUST_CHECK;
 void peer_tls_context_free(struct peer_tls_context *context);
 
+/* The generations of the cluster secret for all later handshakes; they are copied. */
+void peer_tls_set_secret(struct peer_tls_context *context, const struct secret *secret);
+
 /* One end of a session; `to` is the member that is dialled, NULL at the end that accepts. */
 int
 peer_tls_new(struct peer_tls_context *context, const char *to, struct peer_tls **out) HA_MUST_CHECK;
 void peer_tls_free(struct peer_tls *tls);
+
+/* Before the handshake of a dialling end: it offers the other generation, if there is one. */
+void peer_tls_offer_other(struct peer_tls *tls);
+
+/* True when its key is of a generation that the context no longer has. */
+bool peer_tls_is_outdated(const struct peer_tls *tls);
+
+/* After the handshake: what the dialling, or the accepting, end signs as its proof. */
+bool peer_tls_binding(struct peer_tls *tls, bool is_of_dialler, uint8_t out[KEY_BYTES]);
 
 /* Bytes that came from the network. */
 int peer_tls_feed(struct peer_tls *tls, const void *data, size_t len) HA_MUST_CHECK;

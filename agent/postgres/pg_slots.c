@@ -211,6 +211,19 @@ may_rest(const struct postgres *pg, uint64_t now)
            now < s->rests_until_ms && pg->facts.replay_lsn < s->rests_until_lsn;
 }
 
+/* pg_hba.conf keeps out new sessions only. */
+static void
+add_expelled(const struct pg_slots *wish, struct pg_text *sql)
+{
+    for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+        const char *address = wish->expelled[i];
+
+        if (address[0] != 0 && address[strspn(address, "0123456789abcdef.:")] == 0) {
+            pg_text_add(sql, SLOTS_END_SENDERS, address);
+        }
+    }
+}
+
 /* What fell out of max_slot_wal_keep_size is of no use and is made anew. The last question is the
  * one whose rows are the answer. */
 static void
@@ -228,6 +241,7 @@ members_care(struct postgres *pg)
     s->rests_until_ms = now + REST_MS;
     s->rests_until_lsn = pg->facts.replay_lsn + REST_BYTES;
     add_wish(pg, &values);
+    add_expelled(&s->wish, &sql);
     pg_text_add(&sql, SLOTS_DROP_LOST SLOTS_CREATE, values.data, values.data);
     if (pg->facts.is_in_recovery) {
         pg_text_add(&sql, SLOTS_ADVANCE, values.data);

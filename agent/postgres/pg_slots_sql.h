@@ -47,4 +47,9 @@
 
 /* clang-format on */
 
+/* Ends what streams to an address. */
+#define SLOTS_END_SENDERS                                                                          \
+    "SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_replication"              \
+    " WHERE pg_catalog.host(client_addr)" SQL_EQ "'%s';"
+
 #endif

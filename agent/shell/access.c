@@ -6,6 +6,7 @@
 #include "agent/net/http_access.h"
 #include "agent/shell/clock.h"
 #include "base/level.h"
+#include "store/admission.h"
 
 static int64_t
 wall_s(void)
@@ -70,6 +71,10 @@ check_signature(struct agent *agent,
                                                state_level(&core->state) < LEVEL_VERIFIED &&
                                                core->durable.level < LEVEL_VERIFIED};
 
+    if (admission_is_expelled(&core->state, request->remote)) {
+        (void)err_set(err, HA_EAUTH, "%s is expelled: ask from another machine", request->remote);
+        return HA_EAUTH;
+    }
     name_recipient(agent, now_s, to);
     return http_auth_check(
         &agent->auth, &what, http_request_header(request, "Authorization"), now_s, key, err);

@@ -127,6 +127,7 @@ struct agent {
 
     char members[2 * HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* whom the link and PostgreSQL know */
     size_t n_members;
+    size_t n_shunned; /* expelled addresses that are left out of them */
 
     bool is_ending;
     bool is_again; /* when all is closed, the process begins anew */

@@ -1,27 +1,71 @@
 /* What the peer link, Raft and PostgreSQL say becomes events. */
 #include <string.h>
 
+#include "agent/core/rules_admission.h"
 #include "agent/core/rules_double.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
+#include "raft/node.h"
+#include "store/admission.h"
 
 /* ---- the peer link ---- */
+
+static struct claim
+claim_of(const struct peer_sender *from)
+{
+    struct claim claim = {.place = CLAIM_UNKNOWN};
+
+    if (from->key != NULL) {
+        claim.key = *from->key;
+    }
+    if (from->key_there == NULL) {
+        return claim;
+    }
+    /* After a machine was set up anew, the connection to its last life lasts for a moment. */
+    if (from->key != NULL && member_key_equals(from->key, from->key_there)) {
+        claim.place = CLAIM_THERE;
+    } else if (strcmp(from->source, from->address) != 0) {
+        claim.place = CLAIM_ELSEWHERE;
+    }
+    return claim;
+}
+
+/* Who is shunned also depends on what the others say. */
+static void
+follow_shunned(struct agent *agent)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+        n += core_shuns(&agent->core, agent->core.state.expelled[i]);
+    }
+    if (n != agent->n_shunned && !agent->is_ending) {
+        agent->n_shunned = n;
+        agent_follow_members(agent);
+    }
+}
 
 static void
 on_message(void *data, const struct peer_sender *from, uint8_t type, const void *body, size_t len)
 {
     struct agent *agent = data;
-    struct message m;
+    struct message m = {.type = MESSAGE_UNKNOWN};
     struct event e = {.type = EVENT_MESSAGE};
 
+    e.message.claim = claim_of(from);
     if (type >= PEER_RAFT && type < PEER_TYPE_COUNT) {
-        if (agent->consensus != NULL && core_hears(&agent->core, from->address, from->source)) {
-            consensus_receive(agent->consensus, from->address, type, body, len);
+        e.message.claim.id = raft_node_sender_id(type, body, len);
+        if (core_believes(&agent->core, from->address, &e.message.claim)) {
+            if (agent->consensus != NULL && core_hears(&agent->core, from->address, from->source)) {
+                consensus_receive(agent->consensus, from->address, type, body, len);
+            }
+            return;
         }
-        return;
-    }
-    if (agent_message_decode(&m, type, body, len) != HA_OK) {
+        /* The core gets the claim alone, and reports it. */
+    } else if (agent_message_decode(&m, type, body, len) == HA_OK) {
+        e.message.claim.id = agent_message_sender_id(&m);
+    } else {
         if (log_limit_passes(&agent->bad_message, uv_now(&agent->loop))) {
             log_write(LOG_LEVEL_WARN,
                       "bad_message",
@@ -34,6 +78,7 @@ on_message(void *data, const struct peer_sender *from, uint8_t type, const void 
     e.message.source = from->source;
     e.message.message = &m;
     agent_event(agent, &e);
+    follow_shunned(agent);
 }
 
 static void
@@ -74,6 +119,7 @@ on_state(void *data, const struct state *state, uint64_t index)
     agent_certificates_follow_level(agent, state); /* before the step connects to anybody */
     agent_event(agent, &e);
     agent_remember_state(agent, state, index);
+    agent->n_shunned = admission_count_expelled(state) > 0 ? SIZE_MAX : 0; /* to be counted */
     agent_follow_members(agent);
 }
 

@@ -16,18 +16,18 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/link.h"
 #include "agent/shell/liveness.h"
 #include "agent/shell/log.h"
 #include "agent/shell/place.h"
 #include "agent/shell/self.h"
+#include "agent/shell/self_search.h"
 #include "base/level.h"
 #include "store/durable.h"
 #include "store/lock.h"
 
 #define LOCK_WAIT_MS 60000 /* a task before this one may need its grace period to stop */
 #define ORPHANS_MS 2000    /* the guardian needs 100 ms, and its processes some time to end */
-#define WAIT_SAID_MS 15000 /* "it waits" is said so often */
-#define WHY_LOOKING "this agent looks for its own address among the listed ones"
 
 static void
 usage(FILE *to)
@@ -191,6 +191,9 @@ start_core(struct agent *agent, struct err *err)
     if (rc != HA_OK && rc != HA_ENOTFOUND) {
         return rc;
     }
+    if (agent_identity_load(agent, durable.nonce, err) != HA_OK) {
+        return err->code;
+    }
     agent->config.core.random = random_u64();
     core_init(&agent->core,
               &agent->config.core,
@@ -199,22 +202,6 @@ start_core(struct agent *agent, struct err *err)
               index,
               clock_mono());
     return HA_OK;
-}
-
-static int
-open_link(struct agent *agent, struct err *err)
-{
-    const struct config *c = &agent->config;
-    const struct peer_config config = {
-        .loop = &agent->loop,
-        .self = c->core.address,
-        .listen_host = c->listen,
-        .port = c->port_peer,
-        .secret = (const uint8_t *)secrets_used(&c->secrets, SECRET_CLUSTER)->bytes,
-        .secret_len = secrets_used(&c->secrets, SECRET_CLUSTER)->len,
-        .callbacks = agent_peer_callbacks(agent)};
-
-    return peer_open(&config, &agent->link, err);
 }
 
 /* What the environment says of PostgreSQL; judged alike by a start and by --check. */
@@ -278,7 +265,7 @@ open_world(struct agent *agent, struct err *err)
     REQUIRE(uv_timer_init(&agent->loop, &agent->timer) == 0, "a timer can be made");
     agent->timer.data = agent;
     agent_signals_open(agent);
-    rc = open_link(agent, err);
+    rc = agent_link_open(agent, err);
     if (rc == HA_OK && agent->config.core.kind == MEMBER_DATABASE) {
         rc = open_postgres(agent, err);
         agent_set_pooler(agent);
@@ -378,119 +365,6 @@ run(struct agent *agent)
     return agent->exit_status;
 }
 
-/* The other ports must lead here as well: the members speak and stream through them. Others are
- * told `why` meanwhile. */
-static int
-check_published(const struct config *config, size_t index, const char *why, struct err *err)
-{
-    const struct member_spec *self = &config->core.declaration.members[index];
-    const char *const address[] = {self->address};
-    const struct {
-        const char *name;
-        uint16_t port;
-        bool is_used;
-    } ports[] = {{"HA_PEER_PORT", config->port_peer, true},
-                 {"PORT_DATABASE", config->port_database, self->kind == MEMBER_DATABASE}};
-
-    for (size_t i = 0; i < HA_COUNT_OF(ports); i++) {
-        const struct self_question question = {.listen = config->listen,
-                                               .port = ports[i].port,
-                                               .port_http = config->port_http,
-                                               .addresses = address,
-                                               .n = 1,
-                                               .why = why};
-        size_t same;
-        const int rc = ports[i].is_used ? self_ask(&question, &same, err) : HA_OK;
-
-        if (rc == HA_ENOTFOUND) {
-            return err_set(err,
-                           rc,
-                           "%s=%u: that port of %s does not lead to this container; allowed: "
-                           "published in host mode, under the same number",
-                           ports[i].name,
-                           ports[i].port,
-                           self->address);
-        }
-        if (rc != HA_OK) {
-            return rc;
-        }
-    }
-    return HA_OK;
-}
-
-/* Who this is, asked once; others are told `why` meanwhile. */
-static int
-ask_self_once(const struct config *config,
-              const char *const addresses[],
-              size_t n,
-              const char *why,
-              size_t *index,
-              struct err *err)
-{
-    const struct self_question question = {.listen = config->listen,
-                                           .port = config->port_http,
-                                           .port_http = config->port_http,
-                                           .addresses = addresses,
-                                           .n = n,
-                                           .why = why};
-    char listed[HA_MEMBERS_MAX * HA_ADDRESS_MAX] = "";
-    const int rc = self_ask(&question, index, err);
-
-    if (rc != HA_ENOTFOUND) {
-        return rc == HA_OK ? check_published(config, *index, why, err) : rc;
-    }
-    for (size_t i = 0; i < n; i++) {
-        const size_t used = strlen(listed);
-
-        (void)snprintf(
-            listed + used, sizeof listed - used, "%s%s", used > 0 ? " " : "", addresses[i]);
-    }
-    return err_set(
-        err,
-        HA_ENOTFOUND,
-        "no listed address (%s) leads to port %u of this container: either this node is "
-        "not in PRIMARY_IP, REPLICAS_IP or WITNESS_IPS, or HA_HTTP_PORT is not published "
-        "in host mode; allowed: either of them corrected, or NODE_IP set",
-        listed,
-        config->port_http);
-}
-
-static int
-ask_self_now(const struct config *config,
-             const char *const addresses[],
-             size_t n,
-             size_t *index,
-             struct err *err)
-{
-    return ask_self_once(config, addresses, n, WHY_LOOKING, index, err);
-}
-
-/* Who this is, asked until something answers. What is not in the list waits here: a stack may be
- * deployed with the right one while the task goes on. */
-static int
-ask_self_patiently(const struct config *config,
-                   const char *const addresses[],
-                   size_t n,
-                   size_t *index,
-                   struct err *err)
-{
-    char why[HA_ERR_TEXT_MAX] = WHY_LOOKING;
-    int64_t said_ms = 0;
-
-    for (;;) {
-        const int rc = ask_self_once(config, addresses, n, why, index, err);
-
-        if (rc != HA_ENOTFOUND) {
-            return rc;
-        }
-        memcpy(why, err->text, sizeof why);
-        if (said_ms == 0 || clock_mono().ms - said_ms >= WAIT_SAID_MS) {
-            said_ms = clock_mono().ms;
-            log_write(LOG_LEVEL_WARN, "self_not_found", "%s", err->text);
-        }
-    }
-}
-
 static int
 health(void)
 {
@@ -513,7 +387,7 @@ check(uint64_t memory)
     static struct trust_keeper trust;
     struct postgres_config postgres;
     struct err err = {0};
-    int rc = config_from_env(&config, ask_self_now, &err);
+    int rc = config_from_env(&config, self_search_now, &err);
 
     if (rc == HA_OK) {
         rc = agent_certificates_load(&config, &trust, &err);
@@ -570,7 +444,7 @@ main(int argc, char **argv)
     }
     agent_signals_ignore();
     place_drop_privileges();
-    if (config_from_env(&agent.config, ask_self_patiently, &err) != HA_OK) {
+    if (config_from_env(&agent.config, self_search_patiently, &err) != HA_OK) {
         fprintf(stderr, "haagent: %s\n", err.text);
         return 1;
     }

@@ -2,12 +2,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/rules_admission.h"
 #include "agent/shell/agent.h"
 
 static void
 add_member(struct agent *agent, const char *address)
 {
-    if (address[0] == 0 || strcmp(address, agent->config.core.address) == 0 ||
+    if (address[0] == 0 || core_shuns(&agent->core, address) ||
+        strcmp(address, agent->config.core.address) == 0 ||
         agent->n_members == HA_COUNT_OF(agent->members)) {
         return;
     }

@@ -11,15 +11,18 @@ shell_lib = static_library('shell',
   'config_tls.c',
   'config_value.c',
   'liveness.c',
+  'identity.c',
   'log.c',
   'log_format.c',
   'own_dir.c',
   'place.c',
   'self.c',
+  'self_request.c',
+  'self_search.c',
   include_directories: root_inc,
-  dependencies: [core_dep, net_dep, lease_dep, trust_dep, threads])
+  dependencies: [core_dep, store_disk_dep, net_dep, lease_dep, trust_dep, threads])
 shell_dep = declare_dependency(link_with: shell_lib, include_directories: root_inc,
-  dependencies: [core_dep, net_dep, lease_dep, trust_dep, threads])
+  dependencies: [core_dep, store_disk_dep, net_dep, lease_dep, trust_dep, threads])
 
 haagent = executable('haagent',
   'access.c',
@@ -28,6 +31,7 @@ haagent = executable('haagent',
   'end.c',
   'events.c',
   'gateways.c',
+  'link.c',
   'main.c',
   'members.c',
   'memory.c',

@@ -36,6 +36,7 @@ agent_set_pooler(struct agent *agent)
 static void
 put_in_force(struct agent *agent, unsigned changed)
 {
+    peer_set_secret(agent->link, &agent->config.secrets.of[SECRET_CLUSTER]);
     if ((changed & SECRET_BIT(SECRET_CLUSTER)) != 0) {
         agent_certificates_rekey(agent);
     }

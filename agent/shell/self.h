@@ -23,12 +23,14 @@ struct self_question {
     uint16_t port_http;           /* where others ask for this agent; may be the same */
     const char *const *addresses; /* the members' */
     size_t n;
-    const char *why; /* what others are told meanwhile; without quotes and backslashes */
+    const char *kept; /* the only one that is accepted; NULL = none is known yet */
+    const char *why;  /* what others are told meanwhile; without quotes and backslashes */
 };
 
 /*
  * Asks once, for two seconds at most. The index of the own address in *index, or HA_ENOTFOUND.
- * HA_EBUSY: a port is in use here. While it asks, others that come to `port_http` are told `why`
+ * HA_EREFUSED: what leads here is not the kept one, is relayed by a listed machine, or is more
+ * than one. HA_EBUSY: a port is in use here. While it asks, others that come to `port_http` are told `why`
  * with 503, and 200 on /liveness.
  */
 int self_ask(const struct self_question *question, size_t *index, struct err *err) HA_MUST_CHECK;

@@ -68,6 +68,14 @@ the answer with the newest reign: an agent that is isolated knows an older one.
 	_NODE_ and wait until writes continue. Newer data that return are rewound. It needs a
 	majority, and is refused while the primary serves.
 
+*expel* _NODE_
+	Shut out a member that is in other hands: nobody hears its address or streams to it,
+	and it is removed. The other members must be a majority. It still knows the secrets:
+	rotate them.
+
+*readmit* _ADDRESS_
+	End an expulsion. If the address is declared, its agent joins again.
+
 *plan* _PRIMARY_
 	Show what a switchover to _PRIMARY_ would do, step by step, how long writes would
 	be interrupted and what is at risk. With _pause_ or _resume_ instead,

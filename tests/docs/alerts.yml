@@ -45,6 +45,28 @@ tests:
               summary: "a certificate of a cannot be used, or expires soon"
               description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
 
+  - name: somebody speaks under a false name, and a member is expelled
+    interval: 15s
+    input_series:
+      - {series: 'hawser_false_claims{scope="s",instance="a"}', values: '0+10x30'}
+      - {series: 'hawser_false_claims{scope="s",instance="b"}', values: '0 3+0x29'}
+      - {series: 'hawser_members_expelled{scope="s",instance="a"}', values: '1+0x30'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HawserFalseClaims
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "somebody with the cluster's secret speaks to a under a false name"
+              description: "hactl status says who; docs/rules.md what to do (rule 160)."
+      - eval_time: 5m
+        alertname: HawserMemberExpelled
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s}
+            exp_annotations:
+              summary: "a declared member is expelled"
+              description: "Rotate all secrets; then hactl readmit it, or take it off the lists."
+
   - name: the state disk of one member fills
     interval: 15s
     input_series:

@@ -20,9 +20,11 @@ fuzz_targets = {
   'peer_frame': [net_dep],
   'peer_identity': [net_dep],
   'pooler_word': [api_dep],
+  'peer_proof': [net_dep],
   'pulse_page': [lease_dep],
   'raft_disk': [log_files_dep, raft_alone_dep],
   'raft_message': [raft_node_dep],
+  'self_request': [shell_dep],
   'snapshot': [store_dep],
   'state_cache': [store_disk_dep, fs_mem_dep],
 }

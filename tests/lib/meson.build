@@ -4,6 +4,7 @@ pg_ask_dep = declare_dependency(link_with: pg_ask_lib, dependencies: [libpq, thr
   include_directories: root_inc)
 writer = executable('writer', 'writer.c', dependencies: pg_ask_dep)
 traffic = executable('traffic', 'traffic.c', dependencies: pg_ask_dep)
+fake_member = executable('fake_member', 'fake_member.c', dependencies: [shell_dep, consensus_dep])
 
 # What several tests share.
 fs_mem_lib = static_library('fs_mem',

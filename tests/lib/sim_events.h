@@ -16,6 +16,7 @@ struct sim_event {
     uint8_t type; /* message type, operation, or the number of a fault */
     int32_t rc;
     uint64_t life; /* of whom it is for; an event for an earlier life is void */
+    uint64_t key;  /* stands for that of a message's sender; 0 = its program has none */
     uint8_t *body; /* malloc; the queue owns it until the event is taken out */
     size_t len;
 };

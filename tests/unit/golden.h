@@ -69,15 +69,15 @@ golden_check(const char *name, const char *text)
     free(wanted);
 }
 
-/* The bytes of tests/golden/levels/1/NAME.bin; returns how many. */
+/* The bytes of tests/golden/levels/LEVEL/NAME.bin; returns how many. */
 static inline size_t
-golden_read_level_1(const char *name, void *out, size_t size)
+golden_read_level(unsigned level, const char *name, void *out, size_t size)
 {
     char path[512];
     FILE *file;
     size_t len;
 
-    (void)snprintf(path, sizeof path, "%s/levels/1/%s.bin", GOLDEN_DIR, name);
+    (void)snprintf(path, sizeof path, "%s/levels/%u/%s.bin", GOLDEN_DIR, level, name);
     file = fopen(path, "re");
     assert_non_null(file);
     len = fread(out, 1, size, file);
@@ -85,24 +85,24 @@ golden_read_level_1(const char *name, void *out, size_t size)
     return len;
 }
 
-/* What the first program of level 1 wrote of a message: tests/golden/levels/1/NAME.bin. `bytes` are
+/* What the first program of a level wrote of a message: tests/golden/levels/LEVEL/NAME.bin. `bytes` are
  * this program's, and must be the same. --rewrite writes a file that is not there yet, and changes
  * none: a longer form gets a name of its own. */
 static inline void
-golden_check_level_1(const char *name, const void *bytes, size_t len)
+golden_check_level(unsigned level, const char *name, const void *bytes, size_t len)
 {
     static unsigned char wanted[4096];
     char path[512];
     FILE *file;
 
     assert_in_range(len, 1, sizeof wanted - 1);
-    (void)snprintf(path, sizeof path, "%s/levels/1/%s.bin", GOLDEN_DIR, name);
+    (void)snprintf(path, sizeof path, "%s/levels/%u/%s.bin", GOLDEN_DIR, level, name);
     file = golden_is_rewriting ? fopen(path, "wxe") : NULL;
     if (file != NULL) {
         assert_int_equal(fwrite(bytes, 1, len, file), len);
         assert_int_equal(fclose(file), 0);
     }
-    assert_int_equal(golden_read_level_1(name, wanted, sizeof wanted), len);
+    assert_int_equal(golden_read_level(level, name, wanted, sizeof wanted), len);
     assert_memory_equal(bytes, wanted, len);
 }
 

@@ -103,6 +103,10 @@ sample(enum command_type type)
         c.rebuild.rung = 32;
     } else if (type == COMMAND_ACCEPT) {
         c.accept = (__typeof__(c.accept)){33, 34, 35, 36, 37, 38, 39, true};
+    } else if (type == COMMAND_KEY) {
+        memset(c.key.bytes, 40, sizeof c.key.bytes);
+    } else if (type == COMMAND_EXPEL || type == COMMAND_READMIT) {
+        SET_TEXT(c.address, LONGEST_ADDRESS);
     } else if (type == COMMAND_SETTINGS) {
         c.settings.lease_ms = 25;
         c.settings.max_lag = 26;
@@ -380,19 +384,20 @@ any_order_of_commands_keeps_the_invariants(void **unused)
     assert_true(s.members_generation > 50);
 }
 
-/* What the first program of level 1 wrote: each later one reads it, and writes the same. */
+/* What the first program of its level wrote: each later one reads it, and writes the same. */
 static void
-the_commands_of_level_1_are_read_for_ever(void **unused)
+the_commands_of_each_level_are_read_for_ever(void **unused)
 {
     (void)unused;
-    for (int type = 1; type <= COMMAND_ACCEPT; type++) {
+    for (int type = 1; type <= COMMAND_READMIT; type++) {
+        const uint8_t level = type < COMMAND_KEY ? 1 : 2;
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX];
-        const size_t len = command_encode(&c, 1, bytes, sizeof bytes);
+        const size_t len = command_encode(&c, level, bytes, sizeof bytes);
         char name[64];
 
         (void)snprintf(name, sizeof name, "command_%s", command_type_text((uint8_t)type));
-        golden_check_level_1(name, bytes, len);
+        golden_check_level(level, name, bytes, len);
     }
 }
 
@@ -407,7 +412,7 @@ main(int argc, char **argv)
         cmocka_unit_test(every_flipped_bit_gives_damage_or_another_whole_command),
         cmocka_unit_test(random_bytes_never_change_a_state),
         cmocka_unit_test(any_order_of_commands_keeps_the_invariants),
-        cmocka_unit_test(the_commands_of_level_1_are_read_for_ever),
+        cmocka_unit_test(the_commands_of_each_level_are_read_for_ever),
     };
 
     golden_init(argc, argv);

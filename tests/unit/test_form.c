@@ -85,6 +85,10 @@ state_of(struct state *s, uint8_t level)
     state_init(s);
     assert_int_equal(apply_command(s, &c), HA_OK);
     s->level = level;
+    if (level >= LEVEL_VERIFIED) {
+        memset(s->members[1].key.bytes, 26, HA_KEY_BYTES);
+        SET_TEXT(s->expelled[1], "10.0.0.9");
+    }
 }
 
 static void
@@ -207,22 +211,22 @@ golden_open(uint8_t level, const char *name, const char *mode)
 }
 
 static void
-each_level_is_read_as_its_first_program_wrote_it(void **unused)
+check_level(uint8_t level)
 {
     static uint8_t golden[64 * 1024];
     static uint8_t written[sizeof golden];
-    struct fs_mem *const disk = member_disk(1);
+    struct fs_mem *const disk = member_disk(level);
     struct fs_mem *const old = fs_mem_copy(disk, 1);
 
-    (void)unused;
     for (size_t i = 0; i < N_FILES; i++) {
         size_t len = 0;
         const uint8_t *bytes = fs_mem_bytes(disk, path_of(FILES[i].name), &len);
-        FILE *file = golden_open(1, FILES[i].name, golden_is_rewriting ? "we" : "re");
+        FILE *fresh = golden_is_rewriting ? golden_open(level, FILES[i].name, "wxe") : NULL;
+        FILE *file = fresh != NULL ? fresh : golden_open(level, FILES[i].name, "re");
 
         assert_non_null(file);
         assert_in_range(len, FORM_BYTES, sizeof written);
-        if (golden_is_rewriting) {
+        if (fresh != NULL) {
             assert_int_equal(fwrite(bytes, 1, len, file), len);
         } else {
             assert_int_equal(fread(golden, 1, sizeof golden, file), len);
@@ -234,9 +238,18 @@ each_level_is_read_as_its_first_program_wrote_it(void **unused)
         }
         assert_int_equal(fclose(file), 0);
     }
-    check_member(old, 1);
+    check_member(old, level);
     fs_mem_free(old);
     fs_mem_free(disk);
+}
+
+static void
+each_level_is_read_as_its_first_program_wrote_it(void **unused)
+{
+    (void)unused;
+    for (uint8_t level = LEVEL_LOWEST; level <= LEVEL_CURRENT; level++) {
+        check_level(level);
+    }
 }
 
 /* As a program of level 200 would have written it, in the slot or at the beginning. */
@@ -326,7 +339,8 @@ the_next_level_is_written_when_it_is_in_force(void **unused)
         struct err err = {0};
         size_t len = 0;
 
-        assert_int_equal(fs_mem_bytes(disk, path_of(FILES[i].name), &len)[FORM_KIND_BYTES], LEVEL_HIGHEST);
+        assert_int_equal(fs_mem_bytes(disk, path_of(FILES[i].name), &len)[FORM_KIND_BYTES],
+                         LEVEL_HIGHEST);
         assert_int_equal(read_file(disk, FILES[i].name, &err), HA_EVERSION);
         assert_non_null(strstr(err.text, "is of level 3"));
     }

@@ -1,7 +1,7 @@
 /*
- * Goal:   a command of level 1 means the same to every later program: the same answer, and the same
+ * Goal:   a command of a level means the same to every later program: the same answer, and the same
  *         state. Else two versions that apply one log would differ without knowing it.
- * Method: tests/golden/levels/1/history.bin has commands, accepted and refused ones, each with its
+ * Method: tests/golden/levels/N/history.bin has commands, accepted and refused ones, each with its
  *         answer and the checksum of the snapshot after it. --rewrite makes it if it is missing.
  */
 #include <setjmp.h>
@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "base/codec.h"
+#include "base/level.h"
 #include "store/apply.h"
 #include "store/snapshot.h"
 #include "tests/fuzz/story.h"
@@ -20,6 +21,7 @@
 #define CRC_BYTES 4
 
 static uint8_t history[256 * 1024];
+static uint8_t level; /* of that history */
 
 static uint32_t
 checksum_of(const struct state *s)
@@ -37,7 +39,7 @@ static void
 put_step(struct codec_writer *w, struct state *s, const struct command *c, bool is_kept)
 {
     uint8_t bytes[COMMAND_BYTES_MAX];
-    const size_t len = command_encode(c, 1, bytes, sizeof bytes);
+    const size_t len = command_encode(c, level, bytes, sizeof bytes);
     struct state after = *s;
 
     codec_put_u16(w, (uint16_t)len);
@@ -46,6 +48,20 @@ put_step(struct codec_writer *w, struct state *s, const struct command *c, bool 
     codec_put_u32(w, checksum_of(&after));
     codec_put_bool(w, is_kept);
     *s = is_kept ? after : *s;
+}
+
+static void
+put_admission(struct codec_writer *w, struct state *s, unsigned n)
+{
+    const struct member *m = &s->members[n % 4];
+    struct command c = {.type = COMMAND_KEY, .origin = m->id, .key = {{(uint8_t)n}}};
+
+    put_step(w, s, &c, true);
+    c.type = COMMAND_EXPEL;
+    memcpy(c.address, m->address, sizeof c.address);
+    put_step(w, s, &c, true);
+    c.type = COMMAND_READMIT;
+    put_step(w, s, &c, n % 3 != 0);
 }
 
 /* In each state of the story, every command of it is tried. */
@@ -69,24 +85,27 @@ write_history(FILE *file)
         }
         story_fit(&c, &s, STORY_ALL, pick);
         put_step(&w, &s, &c, true);
+        put_admission(&w, &s, n);
     }
     assert_int_equal(fwrite(history, 1, w.len, file), w.len);
     assert_int_equal(fclose(file), 0);
 }
 
 static void
-the_commands_of_level_1_keep_their_meaning(void **unused)
+check_history(void)
 {
-    FILE *file = golden_is_rewriting ? fopen(GOLDEN_DIR "/levels/1/history.bin", "wxe") : NULL;
+    char path[512];
+    FILE *file;
     unsigned n_by_answer[2] = {0};
     struct codec_reader r;
     struct state s;
 
-    (void)unused;
+    (void)snprintf(path, sizeof path, "%s/levels/%u/history.bin", GOLDEN_DIR, level);
+    file = golden_is_rewriting ? fopen(path, "wxe") : NULL;
     if (file != NULL) {
         write_history(file);
     }
-    codec_reader_init(&r, history, golden_read_level_1("history", history, sizeof history));
+    codec_reader_init(&r, history, golden_read_level(level, "history", history, sizeof history));
     state_init(&s);
     while (codec_has_more(&r)) {
         uint8_t bytes[COMMAND_BYTES_MAX];
@@ -106,11 +125,20 @@ the_commands_of_level_1_keep_their_meaning(void **unused)
     assert_true(n_by_answer[true] > 100 && n_by_answer[false] > 100);
 }
 
+static void
+the_commands_of_each_level_keep_their_meaning(void **unused)
+{
+    (void)unused;
+    for (level = LEVEL_LOWEST; level <= LEVEL_CURRENT; level++) {
+        check_history();
+    }
+}
+
 int
 main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_commands_of_level_1_keep_their_meaning),
+        cmocka_unit_test(the_commands_of_each_level_keep_their_meaning),
     };
 
     golden_init(argc, argv);

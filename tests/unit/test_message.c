@@ -176,7 +176,7 @@ level_1_is_written_and_read_as_ever(void **state)
         uint8_t bytes[MESSAGE_BYTES_MAX];
         const size_t len = agent_message_encode(&m, bytes, sizeof bytes);
 
-        golden_check_level_1(NEWEST[type] != NULL ? NEWEST[type] : NAMES[type], bytes, len);
+        golden_check_level(1, NEWEST[type] != NULL ? NEWEST[type] : NAMES[type], bytes, len);
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);
     }
@@ -191,7 +191,7 @@ what_the_first_version_wrote_is_read(void **state)
         struct message m = a_message(type);
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
-        const size_t len = golden_read_level_1(NAMES[type], bytes, sizeof bytes);
+        const size_t len = golden_read_level(1, NAMES[type], bytes, sizeof bytes);
 
         if (type == MESSAGE_STATUS) {
             m.status.pg.replay = PG_REPLAY_RUNS;

@@ -756,6 +756,88 @@ the_newest_connection_of_a_member_replaces_a_silent_one(void **state)
     node_close(&a);
 }
 
+static void
+set_secret(struct node *node, const char *used, const char *other)
+{
+    const char *const texts[] = {used, other};
+    struct secret secret = {.n = other == NULL ? 1 : 2};
+
+    for (unsigned i = 0; i < secret.n; i++) {
+        secret.generations[i].len = strlen(texts[i]);
+        memcpy(secret.generations[i].bytes, texts[i], strlen(texts[i]));
+    }
+    peer_set_secret(node->link, &secret);
+}
+
+static void
+one_common_generation_is_enough_until_it_is_dropped(void **state)
+{
+    static struct node a;
+    static struct node b;
+
+    (void)state;
+    node_open(&a, A, SECRET);
+    node_open(&b, B, SECRET);
+    set_secret(&a, "the next secret", SECRET);
+    RUN_UNTIL(are_connected(&a, &b));
+    set_secret(&a, "the next secret", NULL);
+    RUN_UNTIL(a.n_down > 0 && b.n_down > 0 && strstr(a.log, "peer_wrong_key") != NULL);
+    assert_false(peer_send(b.link, A, PEER_RAFT, "old", 3));
+    set_secret(&b, SECRET, "the next secret");
+    RUN_UNTIL(are_connected(&a, &b));
+    node_close(&a);
+    node_close(&b);
+}
+
+static bool
+is_b(void *data, const char *address)
+{
+    (void)data;
+    return strcmp(address, B) == 0;
+}
+
+static struct peer_conn *
+knock_from(struct peer_conn_env *env, const char *source, uint64_t at_ms)
+{
+    struct peer_conn *conn = peer_conn_new(env, NULL);
+
+    (void)snprintf(conn->source, sizeof conn->source, "%s", source);
+    peer_calls_add(env->data, conn);
+    peer_calls_make_room(env->data, conn, at_ms);
+    return conn;
+}
+
+static void
+an_address_has_its_places_and_its_budget(void **state)
+{
+    static struct peer_conn_env env = {.on_closing = leaves, .on_closed = has_left};
+    static struct peer_calls calls = {.is_listed = is_b};
+    unsigned n_let_in = 0;
+
+    (void)state;
+    env.loop = loop;
+    env.data = &calls;
+    const struct peer_conn *member = knock_from(&env, B, 1000);
+
+    for (unsigned i = 0; i < 1000; i++) {
+        n_let_in += knock_from(&env, C, 1000 + i)->state != PEER_CONN_CLOSING;
+    }
+    assert_in_range(n_let_in, 20, 31);
+    assert_int_equal(calls.n_pending, 1 + HA_MEMBERS_MAX);
+    for (unsigned i = 0; i < 2000; i++) {
+        char source[HA_ADDRESS_MAX];
+
+        (void)snprintf(source, sizeof source, "fd00::%x", i);
+        (void)knock_from(&env, source, 2000);
+    }
+    assert_int_equal(member->state, PEER_CONN_HANDSHAKE);
+    assert_int_equal(knock_from(&env, B, 2000)->state, PEER_CONN_HANDSHAKE);
+    while (calls.first != NULL) {
+        peer_conn_close(calls.first, PEER_EVENT_DOWN, "closing");
+    }
+    (void)uv_run(loop, UV_RUN_NOWAIT);
+}
+
 static int
 set_up(void **state)
 {
@@ -792,6 +874,8 @@ main(void)
         cmocka_unit_test(the_largest_messages_pass_both_ways_and_a_full_queue_drops),
         cmocka_unit_test(a_member_with_the_wrong_secret_never_joins),
         cmocka_unit_test(who_is_not_listed_is_refused),
+        cmocka_unit_test(one_common_generation_is_enough_until_it_is_dropped),
+        cmocka_unit_test(an_address_has_its_places_and_its_budget),
         cmocka_unit_test(garbage_changes_nothing),
         cmocka_unit_test(a_thousand_idle_connections_keep_no_member_out),
         cmocka_unit_test(a_killed_member_is_noticed_and_its_successor_is_connected),

@@ -369,7 +369,7 @@ level_1_is_written_as_ever_and_may_grow(void **unused)
         const size_t len = make_bytes(type, &bytes);
         const size_t end = 3U + bytes[1];
 
-        golden_check_level_1(names[type], bytes, len);
+        golden_check_level(1, names[type], bytes, len);
         assert_says(bytes, len, bytes, len);
         memcpy(longer, bytes, end);
         memset(longer + end, 0xee, 7);

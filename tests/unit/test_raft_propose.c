@@ -84,7 +84,7 @@ a_leader_takes_a_longer_proposal(void **state)
     c.type = COMMAND_RECOVER;
     hear_proposal(a, &c);
     const struct alone_sent *s = last_sent(a, PEER_PROPOSED);
-    golden_check_level_1("raft_proposed", s->body, s->len);
+    golden_check_level(1, "raft_proposed", s->body, s->len);
     alone_free(a);
 }
 
@@ -112,7 +112,7 @@ a_follower_takes_a_longer_answer(void **state)
     assert_int_equal(raft_node_propose(a->node, &c, note_rc, &rc), HA_OK);
     alone_settle(a);
     const struct alone_sent *s = last_sent(a, PEER_PROPOSE);
-    golden_check_level_1("raft_propose", s->body, s->len);
+    golden_check_level(1, "raft_propose", s->body, s->len);
     assert_int_equal(rc, 1);
     codec_writer_init(&w, body, sizeof body);
     put_longer_block(&w, (uint64_t)7 << 32 | 1, HA_EREFUSED);

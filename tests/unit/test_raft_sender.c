@@ -95,7 +95,7 @@ free_snapshot(struct raft_message *m)
 }
 
 static void
-a_term_that_leaps_is_followed_in_steps(void **state)
+a_term_out_of_reach_is_ignored(void **state)
 {
     struct alone *a = alone_new(0);
     struct raft_message results[] = {{.type = RAFT_IO_APPEND_ENTRIES_RESULT},
@@ -114,7 +114,7 @@ a_term_that_leaps_is_followed_in_steps(void **state)
     for (int i = 0; i < 3; i++) {
         hear_as(a, ID2, &results[i]);
     }
-    assert_true(term_of(a) <= term + 5 * LEAP);
+    assert_int_equal(term_of(a), term);
     assert_true(alone_win(a) > term_of(a) - 1); /* the group goes on */
     alone_free(a);
 }
@@ -289,11 +289,47 @@ one_that_came_meanwhile_is_heard(void **state)
     alone_free(a);
 }
 
+static void
+beside_a_leader_only_the_configuration_is_heard(void **state)
+{
+    struct alone *a = alone_new(0);
+    uint64_t term = term_of(a) + 1;
+    const uint64_t id = member_id(IP2, 7);
+    struct raft_message m = heartbeat(term);
+
+    (void)state;
+    hear_as(a, ID2, &m);
+    for (int is_leader = 0; is_leader < 2; is_leader++) {
+        term = is_leader ? alone_win(a) : term;
+        m = question(id, term + 1);
+        hear_as(a, id, &m);
+        m = heartbeat(term + 1);
+        hear_as(a, id, &m);
+        assert_int_equal(term_of(a), term);
+    }
+    alone_free(a);
+}
+
+static void
+many_steps_make_no_leap(void **state)
+{
+    struct alone *a = alone_new(0);
+
+    (void)state;
+    for (int i = 0; i < 100; i++) {
+        const struct raft_message m = heartbeat(term_of(a) + LEAP);
+
+        hear_as(a, ID2, &m);
+    }
+    assert_in_range(term_of(a), LEAP, 10 * LEAP);
+    alone_free(a);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_term_that_leaps_is_followed_in_steps),
+        cmocka_unit_test(a_term_out_of_reach_is_ignored),
         cmocka_unit_test(members_that_leaps_have_parted_meet_again),
         cmocka_unit_test(a_leader_hears_no_other_one_of_its_term),
         cmocka_unit_test(a_snapshot_that_cannot_be_is_not_written),
@@ -302,6 +338,8 @@ main(void)
         cmocka_unit_test(behind_the_last_term_of_before_there_is_another),
         cmocka_unit_test(a_server_that_nobody_can_be_is_not_heard),
         cmocka_unit_test(one_that_came_meanwhile_is_heard),
+        cmocka_unit_test(beside_a_leader_only_the_configuration_is_heard),
+        cmocka_unit_test(many_steps_make_no_leap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -220,7 +220,7 @@ another_format_is_told_apart_from_damage(void **unused)
     (void)unused;
     cluster_reigned(&s);
     len = snapshot_encode(&s, bytes_out, sizeof bytes_out);
-    bytes_out[8] = 2;
+    bytes_out[8] = 200;
     reseal(bytes_out, len);
     assert_refused(bytes_out, len, HA_EVERSION);
     bytes_out[8] = 1;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/expel.h"
 #include "tools/hactl/verbs.h"
 
 static const struct verb VERBS[] = {
@@ -27,6 +28,8 @@ static const struct verb VERBS[] = {
     {"restart", "NODE", "restart the PostgreSQL of NODE in place", "hactl restart n2", 1, 1, verb_restart},
     {"reload", "NODE", "make the PostgreSQL of NODE reload its settings", "hactl reload n2", 1, 1, verb_reload},
     {"reinit", "NODE", "replace the data of the standby NODE with a base backup", "hactl reinit n3", 1, 1, verb_reinit},
+    {"expel", "NODE", "shut out a member that is in other hands, and remove it", "hactl expel n3", 1, 1, verb_expel},
+    {"readmit", "ADDRESS", "let an agent at an expelled address join again", "hactl readmit 10.0.0.13", 1, 1, verb_readmit},
     {"guarantee", "", "show what is guaranteed about acknowledged writes now", "hactl guarantee", 0, 0, verb_guarantee},
     {"pause", "", "no failover or switchover until resume", "hactl pause", 0, 0, verb_pause},
     {"resume", "", "end a pause", "hactl resume", 0, 0, verb_resume},

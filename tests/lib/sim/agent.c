@@ -7,6 +7,7 @@
 #include "agent/core/readiness.h"
 #include "base/level.h"
 #include "store/durable.h"
+#include "tests/lib/sim/claim.h"
 #include "tests/lib/sim/sim.h"
 
 #define READINESS_EVERY 251 /* steps */
@@ -244,6 +245,7 @@ give_message(struct sim_node *n, const struct sim_event *e)
             "what was encoded can be read");
     event.message.from = n->sim->nodes[e->from].address;
     event.message.message = &m;
+    event.message.claim = claim_of(n, e, agent_message_sender_id(&m));
     agent_give(n, &event);
 }
 
@@ -534,6 +536,7 @@ agent_boot(struct sim_node *n)
     n->agent_frozen_until = 0;
     n->max_reign = 0;
     n->pg.sync.is_closed = false;
+    memcpy(n->config.key.bytes, &durable.nonce, sizeof durable.nonce);
     n->config.random = sim_random(n->sim) | 1;
     postgres_set_page(n, 0, 0);
     core_init(&n->core,

@@ -2,7 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/rules_admission.h"
+#include "base/level.h"
 #include "raft/election.h"
+#include "tests/lib/sim/claim.h"
 #include "tests/lib/sim/sim.h"
 
 /* Of the agents' own messages these may be doubled and overtake each other. */
@@ -45,6 +48,9 @@ network_send(
     if (peer == NULL || peer == from || !peer->is_on || sim->cut[from->self][peer->self] != 0 ||
         sim_below(sim, 100) < sim->lose_percent) {
         return;
+    }
+    if (from->level >= LEVEL_VERIFIED) {
+        memcpy(&e.key, from->config.key.bytes, sizeof e.key);
     }
     e.node = peer->self;
     e.life = peer->life;
@@ -350,7 +356,12 @@ network_on_event(struct sim_node *n, const struct sim_event *e)
         return;
     }
     if (e->kind == SIM_RAFT_MESSAGE) {
-        raft_node_receive(n->raft, n->sim->nodes[e->from].address, e->type, e->body, e->len);
+        const char *from = n->sim->nodes[e->from].address;
+        const struct claim claim = claim_of(n, e, raft_node_sender_id(e->type, e->body, e->len));
+
+        if (core_believes(&n->core, from, &claim)) {
+            raft_node_receive(n->raft, from, e->type, e->body, e->len);
+        }
     } else if (e->kind == SIM_RAFT_TICK) {
         if (n->is_ticking) {
             tick_later(n);

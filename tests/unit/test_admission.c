@@ -1,0 +1,130 @@
+/*
+ * Goal:   a member is heard with its own key and id alone, an expelled address not at all; and
+ *         neither keeps out who lost its disk, or was readmitted.
+ * Method: claims and commands in the healthy picture, as n2 sees it.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "agent/core/rules_admission.h"
+#include "store/admission.h"
+#include "store/apply.h"
+#include "store/snapshot.h"
+#include "tests/unit/governor_scenes.h"
+
+#define NEW_ID 77
+
+static struct core core;
+
+static int
+record_key(unsigned i, uint8_t key)
+{
+    const struct command c = {
+        .type = COMMAND_KEY, .origin = core.state.members[i].id, .key = {{key}}};
+
+    return apply_command(&core.state, &c);
+}
+
+static int
+say(uint8_t type, const char *address)
+{
+    struct command c = {.type = type};
+
+    SCENE_TEXT(c.address, address);
+    return apply_command(&core.state, &c);
+}
+
+static bool
+is_n3_believed(uint64_t id, uint8_t key, uint8_t place)
+{
+    return core_believes(&core, SCENE_IPS[N3], &(struct claim){id, {{key}}, place});
+}
+
+static int
+begin(void **unused)
+{
+    (void)unused;
+    scene_healthy(&core, N2);
+    core.durable.level = LEVEL_VERIFIED;
+    return record_key(N3, 3);
+}
+
+static void
+an_id_goes_with_its_key(void **unused)
+{
+    const uint64_t id = core.state.members[N3].id;
+
+    (void)unused;
+    assert_true(is_n3_believed(id, 3, CLAIM_UNKNOWN));
+    assert_false(is_n3_believed(id, 4, CLAIM_THERE));
+    assert_false(is_n3_believed(id, 0, CLAIM_UNKNOWN));
+    assert_false(is_n3_believed(NEW_ID, 3, CLAIM_THERE));
+    assert_false(is_n3_believed(core.state.members[N1].id, 3, CLAIM_THERE));
+    assert_int_equal(record_key(N3, 4), HA_EREFUSED);
+    assert_int_equal(record_key(N1, 0), HA_EREFUSED);
+}
+
+static void
+a_new_life_must_answer_at_its_address(void **unused)
+{
+    (void)unused;
+    assert_true(is_n3_believed(NEW_ID, 4, CLAIM_THERE));
+    assert_false(is_n3_believed(NEW_ID, 4, CLAIM_ELSEWHERE));
+    assert_false(is_n3_believed(NEW_ID, 0, CLAIM_UNKNOWN));
+    core.durable.level = LEVEL_LOWEST;
+    assert_true(is_n3_believed(NEW_ID, 0, CLAIM_UNKNOWN));
+}
+
+static void
+a_majority_is_never_expelled(void **unused)
+{
+    static uint8_t bytes[SNAPSHOT_BYTES_MAX];
+    static struct state back;
+
+    (void)unused;
+    assert_int_equal(say(COMMAND_EXPEL, ""), HA_EREFUSED);
+    assert_int_equal(say(COMMAND_EXPEL, "10.9.9.9"), HA_EREFUSED);
+    assert_int_equal(say(COMMAND_EXPEL, SCENE_IPS[N3]), HA_OK);
+    assert_int_equal(say(COMMAND_EXPEL, SCENE_IPS[N3]), HA_OK);
+    assert_int_equal(say(COMMAND_EXPEL, SCENE_IPS[W]), HA_EREFUSED);
+    assert_int_equal(
+        snapshot_decode(&back, bytes, snapshot_encode(&core.state, bytes, sizeof bytes)), HA_OK);
+    assert_int_equal(admission_count_expelled(&back), 1);
+    assert_int_equal(back.members[N3].key.bytes[0], 3);
+    assert_false(is_n3_believed(core.state.members[N3].id, 3, CLAIM_THERE));
+    assert_int_equal(say(COMMAND_READMIT, SCENE_IPS[N3]), HA_OK);
+    assert_true(admission_wants(&core.state, SCENE_IPS[N3]));
+    core.state.level = LEVEL_LOWEST;
+    assert_int_equal(say(COMMAND_EXPEL, SCENE_IPS[N3]), HA_EREFUSED);
+}
+
+static void
+who_missed_a_readmission_hears_the_leader(void **unused)
+{
+    struct status *n1 = &scene_peer(&core, N1)->status;
+
+    (void)unused;
+    assert_int_equal(say(COMMAND_EXPEL, SCENE_IPS[N3]), HA_OK);
+    n1->raft_leader = member_id(SCENE_IPS[N3], core.state.members_generation + 2);
+    n1->raft_applied = core.state_index;
+    assert_false(is_n3_believed(n1->raft_leader, 4, CLAIM_THERE));
+    n1->raft_applied++;
+    assert_true(is_n3_believed(n1->raft_leader, 4, CLAIM_THERE));
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(an_id_goes_with_its_key, begin),
+        cmocka_unit_test_setup(a_new_life_must_answer_at_its_address, begin),
+        cmocka_unit_test_setup(a_majority_is_never_expelled, begin),
+        cmocka_unit_test_setup(who_missed_a_readmission_hears_the_leader, begin),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
