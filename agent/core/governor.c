@@ -416,7 +416,9 @@ static void
 move_leadership(struct core *core, struct effect_list *fx)
 {
     const bool is_removed = !is_member(core, core->durable.id);
-    const bool is_due = core_is_holder(core) || core_is_stopping(core);
+    /* A switchover that finds Raft without a leader is called off. */
+    const bool is_due =
+        (core_is_holder(core) && core->state.handover == 0) || core_is_stopping(core);
     struct effect *e;
 
     if (!(is_removed || (is_due && core_majority(core) >= 2)) || core->raft.is_changing ||
