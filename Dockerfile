@@ -108,7 +108,7 @@ ENV DEBIAN_FRONTEND=noninteractive
 RUN set -eux; \
     apt-get update; \
     apt-get install -y --no-install-recommends \
-        pgpool2 "postgresql-client-${PG_MAJOR}" libjansson4 tini; \
+        pgpool2 "postgresql-client-${PG_MAJOR}" libcurl4 libjansson4 tini; \
     rm -rf /var/lib/apt/lists/*
 
 FROM pgpool-packages AS pgpool

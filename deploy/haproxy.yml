@@ -1,5 +1,5 @@
 # HAProxy in the place of Pgpool-II: port 5000 writes, port 5001 reads. It knows no passwords and asks
-# the agents over HTTP. deploy/hawser makes haproxy.rendered.cfg of haproxy.cfg and the members.
+# the agents over HTTPS. deploy/hawser makes haproxy.rendered.cfg of haproxy.cfg and the members.
 #   deploy/hawser deploy --gateway haproxy
 version: "3.8"
 
@@ -13,16 +13,23 @@ services:
     configs:
       - source: haproxy
         target: /usr/local/etc/haproxy/haproxy.cfg
+      - source: haproxy_ca
+        target: /usr/local/etc/haproxy/ca.crt
     ports:
       - {target: 5000, published: "${HAPROXY_WRITE_PORT:-5000}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
       - {target: 5001, published: "${HAPROXY_READ_PORT:-5001}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
     deploy:
       labels: {hawser.stack: "2"}
       restart_policy: {condition: any, delay: 2s}
-      update_config: {parallelism: 1, order: stop-first, delay: 5s, failure_action: pause}
+      update_config: &gateway_update
+        {parallelism: 1, order: "${GATEWAY_UPDATE_ORDER:-start-first}", delay: 5s, failure_action: pause}
+      rollback_config: *gateway_update
 
 configs:
   # A config cannot change; the sum of its content in the name makes a new one of each content.
   haproxy:
     name: ${STACK}_haproxy_${HAPROXY_CFG_SUM:?deploy/hawser sets it}
     file: ${HAPROXY_CFG:?deploy/hawser sets it}
+  haproxy_ca:
+    name: ${STACK}_haproxy_ca_${HAPROXY_CFG_SUM}
+    file: ${HAPROXY_CA:?deploy/hawser sets it}

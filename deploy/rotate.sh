@@ -90,7 +90,7 @@ deploy_step() {
     say "$purpose secret, step $1 of 3: ${STEPS[$1]}"
     deploy_agents
     wait_settled "$health"
-    [ "$gateway" != haproxy ] || render_haproxy
+    give_haproxy_the_ca
     # shellcheck disable=SC2046 # two words a file
     docker stack deploy --resolve-image "$resolve" $(files) "$STACK"
     local service

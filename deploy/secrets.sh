@@ -123,9 +123,6 @@ check_secrets() {
     done <<<"$SECRET_TABLE"
     [ ${#missing[@]} -eq 0 ] || fault "no such secret: ${missing[*]}; create the missing ones:" \
         "$(me secrets), or one with your own password: docker secret create NAME FILE"
-    [ -z "${GATEWAY_USERS:-}" ] || has_secret "$GATEWAY_USERS" ||
-        fault "GATEWAY_USERS=$GATEWAY_USERS: no such secret; create it from a file with a line ROLE:PASSWORD" \
-            "for each role: docker secret create $GATEWAY_USERS FILE"
     end_if_faulty
 }
 

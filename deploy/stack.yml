@@ -124,6 +124,12 @@ services:
       PGPOOL_PORT: ${PGPOOL_PORT:-9999}
       PGPOOL_NUM_INIT_CHILDREN: ${PGPOOL_NUM_INIT_CHILDREN:-32}
       PGPOOL_MAX_POOL: ${PGPOOL_MAX_POOL:-4}
+      HA_GATEWAY_NAMES: pgpool,tasks.pgpool,${STACK:-hawser}_pgpool,${HA_GATEWAY_NAMES:-}
+      HA_WAIT_MS: ${HA_WAIT_MS:-}
+      PGPOOL_LOAD_BALANCE: ${PGPOOL_LOAD_BALANCE:-}
+      PGPOOL_CONF: ${PGPOOL_CONF:-}
+      PGPOOL_HBA: ${PGPOOL_HBA:-}
+      PGPOOL_DRAIN_MS: ${PGPOOL_DRAIN_MS:-}
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
       PCP_PASSWORD_FILE: /run/secrets/pcp_pass
     secrets:
@@ -137,13 +143,17 @@ services:
       net.ipv4.tcp_keepalive_time: 5
       net.ipv4.tcp_keepalive_intvl: 2
       net.ipv4.tcp_keepalive_probes: 2
+    # The longest PGPOOL_DRAIN_MS must fit.
+    stop_grace_period: 70s
     deploy:
       mode: ${PGPOOL_DEPLOY_MODE:-replicated}
       labels: *level
       # tasks.pgpool must name every task, which needs no virtual address.
       endpoint_mode: ${PGPOOL_ENDPOINT_MODE:-vip}
       restart_policy: {condition: any, delay: 2s}
-      update_config: {parallelism: 1, order: stop-first, delay: 5s, failure_action: pause}
+      update_config: &gateway_update
+        {parallelism: 1, order: "${GATEWAY_UPDATE_ORDER:-start-first}", delay: 5s, failure_action: pause}
+      rollback_config: *gateway_update
 
 volumes:
   database:

@@ -7,6 +7,7 @@
 
 # deploy/hawser works these out itself; nobody writes them down.
 WORKED_OUT='MEMBERS_PRIMARY_IP|MEMBERS_REPLICAS_IP|HAPROXY_CFG|HAPROXY_CFG_SUM|DECLARE_SUM'
+WORKED_OUT+='|HAPROXY_CA|GATEWAY_UPDATE_ORDER'
 # These are read from an env.py; the rest of that file belongs to other programs.
 OF_ENV_PY=(POSTGRES_PRIMARY_NODE STACK PORT_DATABASE)
 
@@ -42,8 +43,8 @@ why_not() {
         echo "the password is a Docker secret; allowed: its name in PCP_PASS_SECRET" ;;
     *_OTHER_FILE) echo "deploy/hawser rotate provides the second generation" ;;
     HA_CORE_DUMPS) echo "a core dump would contain secrets" ;;
-    PGPOOL_USERS_FILE)
-        echo "the roles are a Docker secret; allowed: its name in GATEWAY_USERS" ;;
+    PGPOOL_USERS_FILE | GATEWAY_USERS)
+        echo "every role logs in through the gateway now; allowed: PGPOOL_HBA, to keep roles out" ;;
     PCP_USER | PGPOOL_PCP_PORT)
         echo "the stack's agents log in to the gateways under the superuser's name, on port 9898" ;;
     POSTGRES_HOST_AUTH_METHOD) echo "clients always use SCRAM passwords" ;;

@@ -65,7 +65,7 @@ def memory(node):
 
 @scenario
 def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_full):
-    """SCRAM only; reads of all servers, writes of one; the manual's PCP commands by hand."""
+    """Passwords are checked; reads of all servers, writes of one; the manual's PCP commands by hand."""
     node = stack.members[1]
     ask = stack.gateway(node)
     # Its address tells no server from another: each task has one of its own node's bridge. And what
@@ -99,7 +99,7 @@ def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_ful
 
 @scenario
 def a_role_of_an_application_logs_in_through_the_gateway(stack, _note, _is_full):
-    """Its password is in the secret that GATEWAY_USERS names; it is no superuser."""
+    """The gateway was told nothing of it; it is no superuser."""
     app_logs_in(stack)
     node = stack.members[0]
     ask = stack.gateway(node)
@@ -439,29 +439,25 @@ def all_engines_lose_their_power_at_once_and_the_cluster_comes_back(stack, note,
 def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, _is_full):
     """Wrong primary, an address twice, a node left out, no secret, a port not published."""
     n1, n2, n3 = [n.ip for n in stack.members[:3]]
-    stack.write_secret("bad_users", f"{APP}:{APP_PASSWORD}\n{APP_PASSWORD.replace(':', '')}\n")
-    stack.create_secret("bad_users", "bad_users")
     for changes, *wanted in (
             ({"PRIMARY_IP": "10.78.0.99"}, "10.78.0.99 is no node"),
             ({"PRIMARY_IP": n1, "REPLICAS_IP": f"{n1},{n2}"}, f"{n1} is listed twice"),
             ({"PRIMARY_IP": n1, "REPLICAS_IP": n2}, f"note: node {n3} is not listed"),
             ({"PRIMARY_IP": "", "REPLICAS_IP": n2}, "PRIMARY_IP is not set"),
             ({"POSTGRES_PRIMARY_NODE": "n9"}, "POSTGRES_PRIMARY_NODE=n9: no node"),
-            ({"SUPERADMIN_PASS_SECRET": "nowhere", "GATEWAY_USERS": "nobody"},
-             "SUPERADMIN_PASS_SECRET=nowhere: no such secret",
-             "GATEWAY_USERS=nobody: no such secret; create it from a"),
+            ({"SUPERADMIN_PASS_SECRET": "nowhere"},
+             "SUPERADMIN_PASS_SECRET=nowhere: no such secret"),
             ({"HA_LEASE_MS": "5", "PGPOOL_MAX_POOL": "many"}, "HA_LEASE_MS=5",
              "PGPOOL_MAX_POOL=many"),
             ({"TZ": "Europe/Madird", "HAWSER_PGPOOL_IMAGE": "nowhere"}, "TZ=Europe/Madird: no such",
              "HAWSER_PGPOOL_IMAGE=nowhere: no such image"),
-            ({"GATEWAY_USERS": "bad_users"}, "GATEWAY_USERS=bad_users: line 2: no colon")):
+            ({"PGPOOL_CONF": "child_live_time=5"}, "PGPOOL_CONF: child_live_time: unrecognized")):
         done = stack.script("check", check_status=False, **changes)
         told = done.stdout + done.stderr
         for text in wanted:
             check(text in told, f"{changes}: {text!r} is not in {told[-600:]!r}")
         check(done.returncode != 0 or "note" in wanted[0], f"{changes}: it was let through")
         check(not stacks.leaks(told), f"{changes}: a secret is shown")
-    stack.manager().docker("secret", "rm", "bad_users")
     done = stack.script("check", "--print")
     check("\nservices:\n" in f"\n{done.stdout}" and "hawser: " not in done.stdout, done.stdout)
     check(done.stderr.splitlines()[-1].startswith("hawser: everything is valid"), done.stderr)

@@ -101,12 +101,10 @@ def passwords_are_rotated_by_new_secrets(stack, note, _is_full):
     stack.write_secret("superadmin_pass_2", "another 'pass' \u00fc 2\n")
     stack.write_secret("replication_pass_2", "another stre@m 2\n")
     stack.app_password = "another 'app' 2"
-    stack.write_secret("gateway_users_2", f"{APP}:{stack.app_password}\n")
-    for name in ("superadmin_pass", "replication_pass", "gateway_users"):
+    for name in ("superadmin_pass", "replication_pass"):
         stack.create_secret(f"{NAME}_{name}_2", f"{name}_2")
     stack.env.update(SUPERADMIN_PASS_SECRET=f"{NAME}_superadmin_pass_2",
-                     REPLICATION_PASS_SECRET=f"{NAME}_replication_pass_2",
-                     GATEWAY_USERS=f"{NAME}_gateway_users_2")
+                     REPLICATION_PASS_SECRET=f"{NAME}_replication_pass_2")
     stack.deploy(wait=False)
     wait_update(stack, "completed")
     stack.write_passfile("another 'pass' \u00fc 2")

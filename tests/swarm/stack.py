@@ -49,8 +49,7 @@ class Stack:
         os.makedirs(self.secrets, exist_ok=True)
         self.write_passfile(PASSWORD)
         for name, text in (("superadmin_pass", PASSWORD), ("replication_pass", REPLICATION),
-                           *[(name, os.urandom(24).hex()) for name in SECRETS[2:]],
-                           ("gateway_users", f"# roles\n{APP}:{APP_PASSWORD}")):
+                           *[(name, os.urandom(24).hex()) for name in SECRETS[2:]]):
             self.write_secret(name, text + "\n")
             self.create_secret(f"{NAME}_{name}", name)
 
@@ -83,7 +82,7 @@ class Stack:
                 # of its own, and no scenario is about that.
                 "HA_LEASE_MS": "4000",
                 "POSTGRES_USER": USER, "POSTGRES_DB": USER,
-                "GATEWAY_USERS": f"{NAME}_gateway_users",
+                "PGPOOL_LOAD_BALANCE": "on",
                 "HAWSER_DATABASE_IMAGE": IMAGES[0], "HAWSER_PGPOOL_IMAGE": IMAGES[1],
                 # This kernel may have no IPVS, hence neither mesh nor virtual addresses.
                 "PGPOOL_PUBLISH_MODE": "host", "PGPOOL_DEPLOY_MODE": "global",

@@ -130,9 +130,9 @@ class HAProxy(labs.Node):
         with open(f"{ROOT}/deploy/haproxy.cfg", encoding="utf-8") as f:
             text = f.read()
         for i, n in enumerate(self.lab.databases):
-            text = text.replace(f"192.0.2.{11 + i}:", f"{n.ip}:")
-        if "192.0.2." in text:
-            raise labs.LabError("deploy/haproxy.cfg has servers that the test does not know")
+            text = text.replace(f"192.0.2.{11 + i}", n.ip)
+        text = "".join(line for line in text.splitlines(True) if "192.0.2." not in line)
+        text = text.replace("/usr/local/etc/haproxy/ca.crt", self.lab.save_ca())
         with open(f"{self.dir}/haproxy.cfg", "w", encoding="utf-8") as f:
             f.write(text)
         with open(self.log, "ab") as log:
@@ -180,8 +180,8 @@ class GatewayLab(labs.Lab):
         self.secret_file("pgpass", f"*:*:*:app:{escaped(app)}\n*:*:*:*:{escaped(SUPER)}\n")
 
     def save_ca(self):
-        """The path of a file with what `hactl ca` prints now."""
-        text = labs.wait_for("the CA certificate", lambda: self.hactl("ca").stdout, 60)
+        """The path of a copy of the CA certificates that the primary has now."""
+        text = self.wait_primary().exec("cat", "/run/hawser/tls/ca.crt").stdout
         self.secret_file("ca.crt", text)
         return f"{self.dir}/secrets/ca.crt"
 
