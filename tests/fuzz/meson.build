@@ -19,6 +19,7 @@ fuzz_targets = {
   'pcp_wire': [pcp_wire_dep],
   'peer_frame': [net_dep],
   'peer_identity': [net_dep],
+  'pool_hba': [hapool_dep],
   'pooler_word': [api_dep],
   'peer_proof': [net_dep],
   'pulse_page': [lease_dep],

@@ -12,6 +12,7 @@ from harness import check, check_soon, only_full
 import gateways
 from gateways import labs
 import pooler_login
+import rest
 
 SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": ""}
@@ -178,6 +179,7 @@ def pgpool_takes_the_users_settings_and_lines(_run, lab):
     g.wait_well()
 
 
+@only_full
 @sharing
 def pgpool_lets_its_clients_finish_before_it_stops(_run, lab):
     g = gateway(lab, PGPOOL_DRAIN_MS="60000")
@@ -210,7 +212,6 @@ def pgpool_follows_new_secrets_and_certificates_without_a_restart(_run, lab):
             n.kill_agent(signal.SIGHUP)
             labs.wait_for("an agent to read them", lambda n=n, count=count:
                           n.log_text().count("secrets were read again") > count, 30)
-        g.kill_agent(signal.SIGHUP)
         user = pooler_login.derive(used["pooler"])[0]
         labs.wait_for("the gateway to have the role and the CAs", lambda user=user, other=other: (
             user in g.exec("cat", "/run/hapool/pgpass").stdout
@@ -227,3 +228,27 @@ def pgpool_follows_new_secrets_and_certificates_without_a_restart(_run, lab):
     lab.nodes[1].start()
     lab.wait_healthy()
     g.wait_right()
+
+
+@only_full
+def new_sessions_wait_in_pgpool_for_the_next_primary(run):
+    """With HA_WAIT_MS. A second gateway without it shows that there was reason to wait."""
+    lab = new_lab(run, nodes=2, witnesses=1, gateways=2, failover="auto", lease_ms=4000)
+    run.labs.append(lab)
+    lab.up()
+    lab.start()
+    lab.create_ledger()
+    lab.gateways[0].env = {**DEFAULTS, "HA_WAIT_MS": "600000"}
+    old = rest.wait(lab)
+    lab.start_gateways()
+    waiting, hasty = [lab.traffic(g.ip, writers=1, readers=0) for g in lab.gateways]
+    waiting.wait("W", 0)
+    lab.hactl("pause", check=True)
+    old.power_off()
+
+    def refused(traffic):
+        return [w for w in traffic.lines("w") if w[3] == "25006"]
+    labs.wait_for("the standby to refuse writes", lambda: len(refused(hasty)) > 20, 90, every=0.2)
+    lab.hactl("resume", check=True)
+    waiting.wait("W", 0, host=lab.wait_successor(old).ip)
+    check(not refused(waiting), f"{len(refused(waiting))} writes went to the standby")

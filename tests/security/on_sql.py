@@ -14,11 +14,11 @@ PIN, NO_PIN = b"search_path=pg_catalog,pg_temp", b"search_path=public,pg_catalog
 SAFE = "SET search_path = pg_catalog"
 
 # Eve's copy of each function, table and type that the programs name, and of the usual operators.
-# All end in trap(), which tells the log of anybody but psql.
+# All end in trap(), which tells the log of anybody but the lab's psql.
 TRAPS = """
 CREATE FUNCTION public.trap() RETURNS bool LANGUAGE plpgsql SET search_path = pg_catalog AS $$
 BEGIN
-    IF current_setting('application_name') <> 'psql' THEN
+    IF current_setting('application_name') <> 'psql' OR session_user ~ '^hawser' THEN
         RAISE LOG 'TRAP % as %: %', 'RAN', session_user, current_query();
     END IF;
     RETURN true;
@@ -128,8 +128,8 @@ def life_among_traps(run, lab, how):
     clusters.wait_settled(lab)
     lay_traps(n1, lab.haagent)
     n1.sql("SELECT pg_create_physical_replication_slot('unused', true)")
-    done = lab.hactl("reinit", n2.ip)
-    check(done.returncode == 0, done.stderr)
+    lab.hactl("reinit", n2.ip, check=True)
+    labs.wait_for("the copy", lambda: n2.log_text().count("clone: ok") > 1, 120)
     clusters.wait_settled(lab)
     labs.wait_for("the standby to have the slot", lambda: n2.sql(
         "SELECT slot_name FROM pg_replication_slots WHERE slot_name = 'unused'"), 60, every=0.2)
@@ -159,11 +159,12 @@ def code_of_a_sql_user_never_runs_in_the_agents_sessions(run):
 @only_full
 def qualified_names_alone_keep_that_code_out(run):
     lab = run.cluster(nodes=2, lease_ms=20000, start=False, env={"HA_SYNC": "on"})
-    lab.env["HA_LIB_DIR"] = os.path.dirname(lab.haagent)
+    os.makedirs(f"{run.dir}/agent/shell")  # it finds the fence as in the tree of the build
+    os.symlink(os.path.abspath(f"{lab.haagent}/../../../fence"), f"{run.dir}/fence")
     with open(lab.haagent, "rb") as f:
         program = f.read()
     check(PIN in program, "the agent pins its search_path in another way now")
-    with open(f"{run.dir}/haagent", "wb") as f:
+    with open(f"{run.dir}/agent/shell/haagent", "wb") as f:
         f.write(program.replace(PIN, NO_PIN))
     os.chmod(f.name, 0o755)
     for n in lab.nodes:

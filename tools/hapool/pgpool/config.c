@@ -11,6 +11,9 @@
 
 #include "tools/hapool/env.h"
 
+/* Shorter than for PgBouncer: while Pgpool waits, it cannot attach a primary that comes back. */
+#define WAIT_MS 1000
+
 #define AGENTS_DECIDE "the agents decide which servers are used"
 #define SERVERS_JUDGE "PostgreSQL checks every login; allowed: PGPOOL_HBA"
 #define OWN_FILES "hapool writes and reads these files"
@@ -22,6 +25,7 @@ static const struct settings_owned OWNED[] = {
     {"num_init_children", "allowed: PGPOOL_NUM_INIT_CHILDREN"},
     {"max_pool", "allowed: PGPOOL_MAX_POOL"},
     {"load_balance_mode", "allowed: PGPOOL_LOAD_BALANCE"},
+    {"search_primary_node_timeout", "allowed: HA_WAIT_MS"},
     {"backend_[!w]*", AGENTS_DECIDE "; allowed: backend_weightN"},
     {"replication_mode", AGENTS_DECIDE},
     {"health_check_*", AGENTS_DECIDE},
@@ -69,7 +73,11 @@ read_value(struct setting *s, struct err *err)
     }
     for (const char *at = s->value; *at != 0; at++) {
         if (*at == '\'' || (*at == '\\' && *++at == 0)) {
-            return err_set(err, HA_EINVAL, "PGPOOL_CONF: %s has a single quote or ends in a backslash; allowed: \\' and \\\\", s->name);
+            return err_set(
+                err,
+                HA_EINVAL,
+                "PGPOOL_CONF: %s has a single quote or ends in a backslash; allowed: \\' and \\\\",
+                s->name);
         }
     }
     if (fnmatch(BOOLEANS, s->name, FNM_EXTMATCH) == 0 &&
@@ -108,8 +116,10 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
     char superuser[HAPOOL_NAME_MAX];
 
     if (env_get("PGPOOL_USERS_FILE") != NULL) {
-        return err_set(err, HA_EINVAL,
-                       "PGPOOL_USERS_FILE is no longer used: every role logs in with its own password, over TLS; "
+        return err_set(err,
+                       HA_EINVAL,
+                       "PGPOOL_USERS_FILE is no longer used: every role logs in with its own "
+                       "password, over TLS; "
                        "allowed: PGPOOL_HBA, to keep roles out");
     }
     if (env_port("PGPOOL_PORT", 9999, &out->port, err) != HA_OK ||
@@ -120,13 +130,18 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
         env_name("POSTGRES_USER", "postgres", superuser, err) != HA_OK ||
         env_name("POSTGRES_DB", superuser, out->database, err) != HA_OK ||
         env_name("PCP_USER", superuser, out->pcp_user, err) != HA_OK ||
-        env_text("HAPOOL_PGPOOL", "/usr/sbin/pgpool", out->program, sizeof out->program, err) != HA_OK ||
+        env_text("HAPOOL_PGPOOL", "/usr/sbin/pgpool", out->program, sizeof out->program, err) !=
+            HA_OK ||
         read_load_balance(out, err) != HA_OK || read_settings(&out->settings, err) != HA_OK ||
         pgpool_hba_parse(env_get("PGPOOL_HBA"), out->hba, sizeof out->hba, err) != HA_OK) {
         return HA_EINVAL;
     }
+    if (env_get("HA_WAIT_MS") == NULL) {
+        out->wait_ms = WAIT_MS;
+    }
     if (out->port == out->port_pcp) {
-        return err_set(err, HA_EINVAL, "PGPOOL_PORT=%u: PCP has that port; allowed: any other", out->port);
+        return err_set(
+            err, HA_EINVAL, "PGPOOL_PORT=%u: PCP has that port; allowed: any other", out->port);
     }
     return HA_OK;
 }
@@ -147,15 +162,22 @@ try_setting(const struct hapool_config *config, const struct setting *s, struct 
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     (void)dprintf(fd,
                   "log_min_messages = info\n%s = '%s'\nlog_min_messages = info\n"
-                  "log_destination = stderr\npid_file_name = '/dev/null/none'\n", s->name, s->value);
+                  "log_destination = stderr\npid_file_name = '/dev/null/none'\n",
+                  s->name,
+                  s->value);
     (void)hapool_capture(argv, NULL, said, sizeof said);
     (void)close(fd);
     if (strstr(said, "pid file") != NULL || strstr(said, "DEBUG:") != NULL) {
         return HA_OK;
     }
     reason = strstr(said, ":  ");
-    return err_set(err, HA_EINVAL, "PGPOOL_CONF: %s: %s; allowed: what the manual of Pgpool-II %u.%u has",
-                   s->name, reason != NULL ? reason + 3 : said, config->version / 100, config->version % 100);
+    return err_set(err,
+                   HA_EINVAL,
+                   "PGPOOL_CONF: %s: %s; allowed: what the manual of Pgpool-II %u.%u has",
+                   s->name,
+                   reason != NULL ? reason + 3 : said,
+                   config->version / 100,
+                   config->version % 100);
 }
 
 int

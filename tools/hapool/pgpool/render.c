@@ -60,8 +60,6 @@ static const char FIXED_SETTINGS[] =
     "auto_failback = off\n"
     "# It may take the new primary for the false one: with two servers it always does.\n"
     "detach_false_primary = off\n"
-    "# A search that finds nothing must not keep readers waiting (5 minutes by default).\n"
-    "search_primary_node_timeout = 1\n"
     "# A server whose packets are dropped delays a new session by this (10 s by default).\n"
     "connect_timeout = 1000\n"
     "# No look at the lag: it waits without end for a server that is frozen, and holds a lock\n"
@@ -108,9 +106,11 @@ static void
 put_settings(FILE *f, const struct settings *settings)
 {
     if (settings_get(settings, "memory_cache_enabled", NULL) == NULL) {
-        (void)fputs("# With 'shmem', Pgpool reserves 137 MB for its query cache even when that is off.\n"
-                    "memory_cache_enabled = off\n"
-                    "memqcache_method = 'memcached'\n", f);
+        (void)fputs(
+            "# With 'shmem', Pgpool reserves 137 MB for its query cache even when that is off.\n"
+            "memory_cache_enabled = off\n"
+            "memqcache_method = 'memcached'\n",
+            f);
     }
     (void)fputs("# PGPOOL_CONF\n", f);
     for (unsigned i = 0; i < settings->n; i++) {
@@ -136,12 +136,19 @@ render_conf(const struct hapool_config *c, struct err *err)
     put_quoted(o.f, c->version >= 407 ? "work_dir" : "logdir", c->run_dir);
     (void)fprintf(o.f, "pid_file_name = '%s/pgpool.pid'\n", c->run_dir);
     (void)fprintf(o.f, "memqcache_oiddir = '%s/oiddir'\n", c->run_dir);
+    (void)fprintf(
+        o.f,
+        "# So long all new sessions wait when the primary is detached (5 minutes by default).\n"
+        "search_primary_node_timeout = %u\n",
+        (c->wait_ms + 999) / 1000);
     (void)fprintf(o.f, "load_balance_mode = %s\n", c->is_balancing ? "on" : "off");
     (void)fprintf(o.f,
                   "# For the search for the primary. The agent pins this role's search_path.\n"
                   "sr_check_user = '%s'\n"
                   "sr_check_password = 'TEXT%s'\n"
-                  "sr_check_database = 'postgres'\n", c->login.user, c->login.password);
+                  "sr_check_database = 'postgres'\n",
+                  c->login.user,
+                  c->login.password);
     put_backends(o.f, c);
     put_settings(o.f, &c->settings);
     return out_close(&o, err);
