@@ -201,7 +201,7 @@ judge(const struct secrets *s, unsigned p, unsigned g, struct err *err)
             is_same(text, &s->of[before].generations[SECRET_OTHER])) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s: the same as %s; allowed: a secret of its own for each purpose (for "
+                           "%s: the same as %s; allowed: a separate secret for each purpose (for "
                            "a cluster that already runs with it: HA_LEGACY_SECRETS=use)",
                            source_of(s, p, g, source),
                            PURPOSES[before].variable);

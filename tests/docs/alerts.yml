@@ -236,6 +236,25 @@ tests:
               summary: "a waits for an operator"
               description: "hactl explain says what to do."
 
+  - interval: 1m
+    input_series:
+      - {series: 'hawser_secrets_refused{scope="s",instance="a"}', values: '0 1+0x10'}
+      - {series: 'hawser_secrets_rotating{scope="s",instance="a"}', values: '1+0x1500'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HawserSecretRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a refuses a secret's file, and would not start again with it"
+      - {eval_time: 1h, alertname: HawserRotationUnfinished, exp_alerts: []}
+      - eval_time: 1450m
+        alertname: HawserRotationUnfinished
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a has accepted two generations of a secret for a day"
+
   - interval: 10s
     input_series:
       - {series: 'hawser_rule{scope="s",instance="a"}', values: '331 318+0x10'}

@@ -50,7 +50,7 @@ def known_variables():
                           check=True, stdout=subprocess.PIPE, text=True).stdout
     quoted = set(re.findall(r'"([A-Z][A-Z0-9_]+)=?"', text))          # C and Python
     expanded = set(re.findall(r"\$\{?([A-Z][A-Z0-9_]+)", text))       # shell, Compose, Dockerfile
-    return quoted | expanded | {f"{name}_FILE" for name in quoted}
+    return quoted | expanded | {name + end for name in quoted for end in ("_FILE", "_OTHER_FILE")}
 
 
 def check_variables(documents):

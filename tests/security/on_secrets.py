@@ -128,21 +128,17 @@ def damage_while_it_runs(run, lab, node):
             "n1 accepts two generations of: observer"])
 
 
-def may_dump(pid):
-    return int(re.search(r"Max core file size +\S+ +(\S+)", read(f"/proc/{pid}/limits"))[1]
-               .replace("unlimited", "2")) > 1
-
-
 def crash(run, lab, node):
     postmaster = node.postmaster()
     for name, pid in (("the agent", node.agent.pid), ("haguard", postmaster.stat()[1]),
                       ("PostgreSQL", postmaster.pid)):
-        check(not may_dump(pid), f"{name} may dump core")
+        check(not labs.Process(pid).may_dump(), f"{name} may dump core")
     if "libasan" not in read(f"/proc/{node.agent.pid}/maps"):  # its mlock() does nothing
         check(re.search(r"VmLck:\s+[1-9]", read(f"/proc/{node.agent.pid}/status")), "none locked")
     with subprocess.Popen([*with_dumps(lab), "ip", "netns", "exec", node.ns, lab.hactl_path,
                            "--url", f"http://{node.ip}:8008", "status", "--watch"],
-                          stdout=subprocess.PIPE, env=os.environ | lab.secrets_env("operator")) as p:
+                          stdout=subprocess.PIPE,
+                          env=os.environ | lab.secrets_env("operator")) as p:
         p.stdout.read(1)
         p.send_signal(signal.SIGABRT)
         end = os.waitid(os.P_PID, p.pid, os.WEXITED | os.WNOWAIT)

@@ -126,6 +126,11 @@ class Process:
         words = self.stat()
         return bool(words) and not int(words[6]) & PF_EXITING
 
+    def may_dump(self):
+        """Whether its hard limit leaves room for a core dump."""
+        with open(f"/proc/{self.pid}/limits", encoding="ascii") as f:
+            return next(x for x in f if "core file" in x).split()[5] not in ("0", "1")
+
     def kill(self, sig=signal.SIGKILL):
         if self.alive():
             with contextlib.suppress(ProcessLookupError):
