@@ -98,6 +98,14 @@ groups:
           summary: "a certificate of {{ $labels.instance }} cannot be used, or expires soon"
           description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
 
+      - alert: HawserAuditNotWritten
+        expr: hawser_audit_problem == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the audit of {{ $labels.instance }} is only in memory"
+          description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
+
       - alert: HawserStateDiskLow
         expr: hawser_state_disk_low == 1
         for: 30s

@@ -235,7 +235,9 @@ trust_key_new(void)
 static bool
 describe_leaf(X509 *cert, X509 *ca, enum trust_kind kind, time_t now)
 {
-    const char *usage = kind == TRUST_AGENT ? "serverAuth,clientAuth" : "serverAuth";
+    const char *usage = kind == TRUST_AGENT    ? "serverAuth,clientAuth"
+                        : kind == TRUST_CLIENT ? "clientAuth"
+                                               : "serverAuth";
     BIGNUM *serial = BN_new();
     const bool is_ok = serial != NULL &&
                        BN_rand(serial, 127, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&

@@ -11,6 +11,7 @@
 
 static const char *const UNITS[] = {
     [TRUST_AGENT] = "hawser agent",
+    [TRUST_CLIENT] = "hawser client",
     [TRUST_POSTGRES] = "hawser postgres",
     [TRUST_GATEWAY] = "hawser gateway",
 };
@@ -121,6 +122,21 @@ add_member(const struct trust_subject *subject, X509 *cert, GENERAL_NAMES *names
            (subject->kind != TRUST_POSTGRES || add_name(names, GEN_DNS, subject->address));
 }
 
+static int
+write_client(const char *name, X509 *cert, struct err *err)
+{
+    /* OpenSSL refuses a common name that is empty or too long. */
+    if (name[strspn(name, NAME_CHARACTERS "@")] != '\0' || is_address(name) ||
+        !add_field(cert, NID_organizationalUnitName, UNITS[TRUST_CLIENT]) ||
+        !add_field(cert, NID_commonName, name)) {
+        return err_set(
+            err,
+            HA_EINVAL,
+            "not a name for a client; allowed: 1 to 64 letters, digits and -_.@, but no address");
+    }
+    return HA_OK;
+}
+
 int
 trust_subject_write(const struct trust_subject *subject, X509 *cert, struct err *err)
 {
@@ -128,6 +144,9 @@ trust_subject_write(const struct trust_subject *subject, X509 *cert, struct err 
     bool is_ok;
 
     REQUIRE(subject->kind != TRUST_OTHER, "an issued certificate is of a kind");
+    if (subject->kind == TRUST_CLIENT) {
+        return write_client(subject->names, cert, err);
+    }
     if (trust_names_check(subject->names, subject->kind, err) != HA_OK) {
         return HA_EINVAL;
     }

@@ -17,7 +17,8 @@
 
 enum trust_kind {
     TRUST_OTHER = 0, /* none of the units below: a company's own certificate */
-    TRUST_AGENT,     /* OU=hawser agent; the only one that is issued for TLS clients as well */
+    TRUST_AGENT,     /* OU=hawser agent; for TLS servers and clients */
+    TRUST_CLIENT,    /* OU=hawser client; for TLS clients only; `names` is its one name */
     TRUST_POSTGRES,  /* OU=hawser postgres */
     TRUST_GATEWAY,   /* OU=hawser gateway; DNS names only, as members are verified by address */
 };

@@ -37,6 +37,7 @@ struct api_view {
     uint64_t log_lost;
     const struct http_server *http;  /* for its counters; may be NULL */
     uint64_t certificate_expiry_s;   /* wall clock; 0 = there is none */
+    const char *audit_problem;       /* NULL = none */
     const char *certificate_problem; /* NULL = none */
 };
 

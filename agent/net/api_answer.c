@@ -53,6 +53,21 @@ api_answer_error(struct api_answer *out, int status, const char *fmt, ...)
 }
 
 void
+api_answer_summarize(const struct api_answer *answer, char *out, size_t size)
+{
+    json_t *json = answer->memory == NULL ? NULL : json_loads(answer->memory, 0, NULL);
+    const char *text = json_string_value(json_object_get(json, "text"));
+
+    (void)snprintf(out,
+                   size,
+                   "%d%s%s",
+                   answer->http.status,
+                   text == NULL ? "" : " ",
+                   text == NULL ? "" : text);
+    json_decref(json);
+}
+
+void
 api_answer_free(struct api_answer *answer)
 {
     free(answer->memory);

@@ -18,4 +18,7 @@ void api_answer_empty(struct api_answer *out, int status);
 /* {"code":..., "text":...} */
 void api_answer_error(struct api_answer *out, int status, const char *fmt, ...) HA_PRINTF(3, 4);
 
+/* The status, and the "text" if the answer has one. */
+void api_answer_summarize(const struct api_answer *answer, char *out, size_t size);
+
 #endif

@@ -199,6 +199,10 @@ put_hawser(struct page *page, const struct picture *p)
            "counter",
            "Messages of other agents that only their later version knows: ignored.",
            n_unknown);
+    gauge(page,
+          "hawser_audit_problem",
+          "1 if the audit cannot be written.",
+          p->view->audit_problem != NULL);
     metric(page, "hawser_log_lost", "counter", "Log lines that were dropped.", p->view->log_lost);
 }
 

@@ -65,6 +65,9 @@ agent_json(const struct picture *p)
     (void)json_object_set_new(o, "secrets_rotating", rotating_json(p->view->secrets_rotating));
     put_text_or_null(o, "secrets_fault", p->view->secrets_fault);
     put_u64(o, "log_lost", p->view->log_lost);
+    if (p->view->audit_problem != NULL) {
+        put_text(o, "audit_problem", p->view->audit_problem);
+    }
     if (p->view->certificate_problem != NULL) {
         put_text(o, "certificate_problem", p->view->certificate_problem);
     }

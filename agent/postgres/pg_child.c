@@ -305,7 +305,7 @@ on_output(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     for (ssize_t i = 0; i < n; i++) {
         const char c = buf->base[i];
 
-        if (c == '\n' || c == '\r') {
+        if (c == '\n' || (c == '\r' && !child->spec.quotes_clients)) {
             line_flush(child);
         } else if (child->line_len < sizeof child->line - 1) {
             child->line[child->line_len++] = c;

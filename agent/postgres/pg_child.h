@@ -30,8 +30,9 @@ struct pg_child_spec {
     char *const *env;        /* from pg_child_env() */
     uid_t uid;               /* taken on when this process is root */
     gid_t gid;
-    bool is_guardian; /* stays who we are, and ends its tree by itself when it gets time */
-    int quit_signal;  /* the first step of pg_child_kill(), and the death signal */
+    bool is_guardian;    /* stays who we are, and ends its tree by itself when it gets time */
+    int quit_signal;     /* the first step of pg_child_kill(), and the death signal */
+    bool quotes_clients; /* a carriage return in its output must not begin a line */
     int keep_fds[4];
     size_t n_keep_fds;
     void *data;

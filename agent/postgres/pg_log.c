@@ -83,11 +83,53 @@ pg_log_forget_tail(struct postgres *pg)
     pg->lines.n = 0;
 }
 
+/* The message of a line with that severity, or NULL. Only the first severity in a line counts, and
+ * none in a continued line: clients choose what follows. */
+static const char *
+message_of(const char *line, const char *severity)
+{
+    const char *end = strstr(line, ":  ");
+    const size_t len = strlen(severity);
+
+    if (line[0] == '\t' || end == NULL || (size_t)(end - line) < len ||
+        strncmp(end - len, severity, len) != 0) {
+        return NULL;
+    }
+    return end + strlen(":  ");
+}
+
+static bool
+begins_with(const char *text, const char *start)
+{
+    return text != NULL && strncmp(text, start, strlen(start)) == 0;
+}
+
+static bool
+is_unlimited(const struct postgres *pg, const char *line)
+{
+    static const char *const STARTS[] = {
+        "connection ", "disconnection: ", "replication connection ", "AUDIT: "};
+    const char *message = message_of(line, "LOG");
+
+    if (begins_with(message, "00000: ")) { /* log_error_verbosity = verbose */
+        message += strlen("00000: ");
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(STARTS); i++) {
+        if (begins_with(message, STARTS[i])) {
+            return true;
+        }
+    }
+    /* With %u or %d in the prefix, a client can put a false severity before the real one. */
+    return begins_with(line, "haguard: ") ||
+           (strstr(line, "FATAL:  ") != NULL &&
+            pg_user_conf_get(&pg->user_conf, "log_line_prefix") != NULL);
+}
+
 void
 pg_log_forward(struct postgres *pg, const char *line)
 {
     const uint64_t second = uv_now(pg->config.loop) / 1000;
-    const bool is_debug = strstr(line, "DEBUG:") != NULL || strstr(line, "DEBUG1:") != NULL;
+    const bool is_debug = message_of(line, "DEBUG") != NULL;
     struct pg_lines *l = &pg->lines;
 
     (void)snprintf(l->tail[l->n % PG_TAIL_LINES], PG_TAIL_LINE_MAX, "%s", line);
@@ -98,6 +140,13 @@ pg_log_forward(struct postgres *pg, const char *line)
         }
         l->second = second;
         l->n_second = l->n_dropped = 0;
+    }
+    l->is_after_fatal = message_of(line, "FATAL") != NULL || message_of(line, "PANIC") != NULL ||
+                        (l->is_after_fatal && message_of(line, "DETAIL") != NULL);
+    if (l->is_after_fatal || is_unlimited(pg, line)) {
+        pg_log(
+            pg, LOG_LEVEL_INFO, l->is_after_fatal ? "postgres_fatal" : "postgres_log", "%s", line);
+        return;
     }
     if (l->n_second++ >= LINES_A_SECOND) {
         l->n_dropped++;

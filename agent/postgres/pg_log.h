@@ -4,6 +4,7 @@
 #ifndef HA_POSTGRES_PG_LOG_H
 #define HA_POSTGRES_PG_LOG_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -23,12 +24,14 @@ struct pg_lines {
     uint64_t second;
     unsigned n_second;
     unsigned n_dropped;
+    bool is_after_fatal;
 };
 
 void pg_log(struct postgres *pg, int level, const char *event, const char *fmt, ...)
     HA_PRINTF(4, 5);
 
-/* A line of a child of ours: kept for error texts, forwarded to the log. */
+/* A line of a child of ours: kept for error texts, forwarded to the log. The limit does not apply to
+ * FATAL and PANIC, to lines about connections, and to the guardian's. */
 void pg_log_forward(struct postgres *pg, const char *line);
 
 /* The lines that tell most, newest last, as one text. */

@@ -4,6 +4,7 @@
 
 #include "agent/net/api_ca.h"
 #include "agent/net/http_access.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/clock.h"
 #include "base/level.h"
 #include "store/admission.h"
@@ -90,6 +91,7 @@ is_allowed(struct agent *agent,
     struct err err = {0};
     const int rc = check_signature(agent, request, &key, &err);
 
+    audit_identify(agent, request, key, rc == HA_OK);
     if (rc == HA_OK && http_role_includes(key->role, needed)) {
         return true;
     }
@@ -105,15 +107,7 @@ is_allowed(struct agent *agent,
     if (rc == HA_OK) {
         refusal->http.status = 403;
     }
-    if (log_limit_passes(&agent->http_refused, uv_now(&agent->loop))) {
-        log_write(LOG_LEVEL_WARN,
-                  "http_refused",
-                  "%s %.100s from %s: %s",
-                  request->method_text,
-                  request->path,
-                  request->remote,
-                  err.text);
-    }
+    audit_answered(agent, &agent->asked, refusal);
     return false;
 }
 

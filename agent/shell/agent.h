@@ -14,6 +14,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+#include "agent/audit/trail.h"
 #include "agent/core/core.h"
 #include "agent/net/api.h"
 #include "agent/net/api_cache.h"
@@ -37,8 +38,15 @@
 
 struct queued_event; /* step.c */
 
+/* A request, as the audit has it. */
+struct agent_asked {
+    enum audit_source source;
+    struct audit_record record;
+};
+
 /* Somebody who waits for an answer. */
 struct agent_reply {
+    struct agent_asked asked;
     bool is_used;
     struct http_ticket ticket;
 };
@@ -87,6 +95,9 @@ struct agent {
     struct gateways *gateways; /* NULL without PGPOOL_HOSTS */
     struct http_server *http;
     struct http_auth auth;
+    struct audit_trail *audit;
+    const char *audit_problem;     /* NULL = none */
+    struct agent_asked asked;      /* the request that is being handled */
     struct log_limit http_refused; /* strangers can fill a disk with lines */
     struct log_limit bad_message;
     struct agent_streams streams;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/shell/agent.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
 #include "raft/election.h"
@@ -324,8 +325,8 @@ run_reply(struct agent *agent, const struct effect *e)
 static void
 run_log(struct agent *agent, const struct effect *e)
 {
-    (void)agent;
     log_write_rule(e->log.level, e->log.rule, e->log.event, "%s", e->log.text);
+    audit_decision(agent, e);
 }
 
 static void

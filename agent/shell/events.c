@@ -4,6 +4,7 @@
 #include "agent/core/rules_admission.h"
 #include "agent/core/rules_double.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
 #include "raft/node.h"
@@ -184,6 +185,13 @@ on_done(void *data, enum pg_op op, int rc, const char *text)
 {
     struct event e = {.type = EVENT_PG_DONE};
 
+    if (op == PG_OP_CLONE || op == PG_OP_REWIND) {
+        audit_act(data,
+                  "reinit",
+                  "agent",
+                  op == PG_OP_CLONE ? "base backup" : "rewind",
+                  rc == HA_OK ? "done" : text);
+    }
     e.pg_done.op = (uint8_t)op;
     e.pg_done.rc = rc;
     e.pg_done.text = text;
@@ -208,13 +216,20 @@ on_sync(void *data, const struct pg_sync *seen)
     agent_event(data, &e);
 }
 
+static void
+on_postgres_log(void *data, int level, const char *event, const char *text)
+{
+    on_log(data, level, event, text);
+    audit_postgres_line(data, event, text);
+}
+
 struct postgres_callbacks
 agent_postgres_callbacks(struct agent *agent)
 {
     return (struct postgres_callbacks){.data = agent,
                                        .on_facts = on_facts,
                                        .on_done = on_done,
-                                       .on_log = on_log,
+                                       .on_log = on_postgres_log,
                                        .on_probe = on_probe,
                                        .on_sync = on_sync};
 }

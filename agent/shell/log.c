@@ -13,6 +13,21 @@
 
 #include "agent/core/effect.h"
 
+#define SHARE_SLOTS 4096
+
+static const struct share {
+    const char *event; /* NULL: all others */
+    size_t slots;
+    bool ignores_level;
+} SHARES[] = {
+    {LOG_EVENT_AUDIT, SHARE_SLOTS, true},
+    {"postgres_fatal", SHARE_SLOTS, true},
+    {"postgres_log", SHARE_SLOTS, false},
+    {NULL, LOG_SLOTS, false},
+};
+
+#define RING_SLOTS (LOG_SLOTS + (HA_COUNT_OF(SHARES) - 1) * SHARE_SLOTS)
+
 /* One writer and its ring. Whoever leaves last frees it: a writer can be stuck for ever. */
 struct ring {
     pthread_mutex_t mutex;
@@ -28,11 +43,23 @@ struct ring {
     size_t n;
     uint64_t n_lost;
     uint64_t n_lost_told;
-    struct log_line lines[LOG_SLOTS];
+    size_t n_of_share[HA_COUNT_OF(SHARES)];
+    struct log_line lines[RING_SLOTS];
 };
 
 static struct ring *ring;
 static uint8_t level_max = LOG_LEVEL_INFO;
+
+static size_t
+share_of(const char *event)
+{
+    size_t i = 0;
+
+    while (SHARES[i].event != NULL && strcmp(SHARES[i].event, event) != 0) {
+        i++;
+    }
+    return i;
+}
 
 /* ---- the writer ---- */
 
@@ -87,8 +114,10 @@ take(struct ring *r, struct log_line *line)
     }
     if (r->n > 0) {
         *line = r->lines[r->first];
-        r->first = (r->first + 1) % LOG_SLOTS;
         r->n--;
+        r->n_of_share[share_of(line->event)]--;
+        /* An empty ring begins at its front again, so most of its pages are never touched. */
+        r->first = r->n == 0 ? 0 : (r->first + 1) % RING_SLOTS;
     } else if (r->n_lost != r->n_lost_told) {
         fill(line, LOG_LEVEL_WARN, 0, "log_lost");
         (void)snprintf(line->text,
@@ -194,12 +223,14 @@ static void
 push(const struct log_line *line)
 {
     struct ring *r = ring;
+    const size_t share = share_of(line->event);
 
     (void)pthread_mutex_lock(&r->mutex);
-    if (r->n == LOG_SLOTS) {
+    if (r->n_of_share[share] == SHARES[share].slots) {
         r->n_lost++;
     } else {
-        r->lines[(r->first + r->n) % LOG_SLOTS] = *line;
+        r->lines[(r->first + r->n) % RING_SLOTS] = *line;
+        r->n_of_share[share]++;
         r->n++;
         (void)pthread_cond_signal(&r->is_news);
     }
@@ -219,7 +250,7 @@ static void HA_PRINTF(4, 0)
 {
     struct log_line line;
 
-    if (level > level_max) {
+    if (level > level_max && !SHARES[share_of(event)].ignores_level) {
         return;
     }
     fill(&line, level, rule, event);

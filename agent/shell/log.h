@@ -5,6 +5,9 @@
  * stalled, and a freeze costs the lease. So lines go into a ring of LOG_SLOTS, and a thread of
  * its own writes them. A full ring loses the newest line, counts it, and says so later.
  *
+ * The audit, PostgreSQL's FATAL lines and its other lines each have a share of their own on top of
+ * that, so a flood of one kind loses none of another. No log level hides the first two.
+ *
  * One line each, whatever the text holds: control characters are escaped.
  *
  * Clock:   the wall clock, for people.
@@ -21,6 +24,7 @@
 #include "base/require.h"
 
 #define LOG_SLOTS 256
+#define LOG_EVENT_AUDIT "audit"
 #define LOG_EVENT_MAX 32
 #define LOG_NAME_MAX 64
 #define LOG_LINE_TEXT_MAX 512

@@ -14,6 +14,7 @@
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_proc.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/link.h"
@@ -321,6 +322,7 @@ prepare(struct agent *agent, struct err *err)
         rc = lock_volumes(agent, err);
     }
     if (rc == HA_OK) {
+        audit_open(agent);
         rc = start_core(agent, err);
     }
     return rc == HA_OK ? open_world(agent, err) : rc;
@@ -449,6 +451,7 @@ main(int argc, char **argv)
         return 1;
     }
     status = run(&agent);
+    audit_close(&agent);
     config_wipe(&agent.config);
     log_stop();
     if (agent.is_again) {

@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 
 #include "agent/shell/agent.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/log.h"
 #include "store/durable.h"
 
@@ -120,6 +121,7 @@ on_space_timer(uv_timer_t *timer)
 {
     struct agent *agent = timer->data;
 
+    audit_watch(agent);
     if (agent->is_cache_busy || agent->is_ending) {
         return;
     }

@@ -26,6 +26,7 @@ shell_dep = declare_dependency(link_with: shell_lib, include_directories: root_i
 
 haagent = executable('haagent',
   'access.c',
+  'audit.c',
   'certificates.c',
   'effects.c',
   'end.c',
@@ -41,4 +42,5 @@ haagent = executable('haagent',
   'stream.c',
   'web.c',
   include_directories: root_inc, install: true, install_dir: get_option('sbindir'),
-  dependencies: [shell_dep, core_dep, net_dep, api_dep, consensus_dep, pcp_dep, pg_dep, lease_dep])
+  dependencies: [shell_dep, audit_dep,
+    core_dep, net_dep, api_dep, consensus_dep, pcp_dep, pg_dep, lease_dep])

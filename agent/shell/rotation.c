@@ -8,6 +8,7 @@
 #include "agent/net/pooler_login.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
@@ -55,6 +56,11 @@ put_in_force(struct agent *agent, unsigned changed)
                       secrets_variable((enum secret_purpose)p),
                       agent->config.secrets.of[p].n > 1 ? "it has two generations"
                                                         : "it has one generation");
+            audit_act(agent,
+                      "secret",
+                      "agent",
+                      secrets_variable((enum secret_purpose)p),
+                      agent->config.secrets.of[p].n > 1 ? "changed, 2 generations" : "changed");
         }
     }
     if ((changed & SECRET_BIT(SECRET_POOLER)) != 0) {

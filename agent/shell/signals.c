@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/shell/agent.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/log.h"
 
 enum meaning {
@@ -69,9 +70,11 @@ on_signal(uv_signal_t *handle, int number)
     switch (meaning_of(number)) {
     case MEANS_STOP:
         log_write(LOG_LEVEL_INFO, "signal", "stop requested (%s)", strsignal(number));
+        audit_act(agent, "process", "signal", "stop", "received");
         agent_event(agent, &stop);
         break;
     case MEANS_RELOAD:
+        audit_act(agent, "process", "signal", "reload", "received");
         agent_read_secrets(agent);
         reload(agent);
         break;

@@ -9,6 +9,7 @@
 #include "agent/net/api_certificate.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/liveness.h"
@@ -34,6 +35,7 @@ view_now(const struct agent *agent)
                              .secrets_rotating = secrets_rotating(&agent->config.secrets),
                              .secrets_fault =
                                  agent->rotation.fault[0] == 0 ? NULL : agent->rotation.fault,
+                             .audit_problem = agent->audit_problem,
                              .log_queued = figures.n_queued,
                              .log_lost = figures.n_lost};
 }
@@ -57,23 +59,23 @@ change(struct agent *agent, const struct http_request *request, struct http_exch
     struct api_answer answer = {0};
     struct event event;
     const int place = free_place(agent);
+    const bool is_plan = strcmp(request->path, "/hawser/plan") == 0;
 
-    if (place < 0) {
-        api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
-    } else if (strcmp(request->path, "/hawser/plan") == 0) {
+    if (is_plan) {
         api_plan(&view, request, &answer);
+    } else if (place < 0) {
+        api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
     } else if (api_parse_request(&view, request, &event, &answer)) {
-        log_write(LOG_LEVEL_INFO,
-                  "http_request",
-                  "%s %s from %s",
-                  request->method_text,
-                  request->path,
-                  request->remote);
+        audit_received(agent, &agent->asked);
+        agent->replies[place].asked = agent->asked;
         agent->replies[place].is_used = true;
         agent->replies[place].ticket = http_defer(exchange);
         event.request.token = (uint64_t)place + 1;
         agent_event(agent, &event);
         return;
+    }
+    if (!is_plan) {
+        audit_answered(agent, &agent->asked, &answer);
     }
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
@@ -95,6 +97,10 @@ meets_demands(struct agent *agent,
         log_write(LOG_LEVEL_WARN, "http_refused", "from %s: %s", request->remote, why);
     }
     api_answer_error(&answer, 403, "%s", why);
+    if (api_is_change(request)) {
+        audit_identify(agent, request, NULL, false);
+        audit_answered(agent, &agent->asked, &answer);
+    }
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
     return false;
@@ -116,12 +122,21 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
         struct api_answer answer = {0};
 
         api_certificate(&agent->trust, request, (time_t)(clock_wall_ms() / 1000), &answer);
+        audit_answered(agent, &agent->asked, &answer);
         http_answer(exchange, &answer.http);
         api_answer_free(&answer);
         return;
     }
     if (api_is_change(request)) {
         change(agent, request, exchange);
+        return;
+    }
+    if (strcmp(request->path, "/hawser/audit") == 0) {
+        struct api_answer answer = {0};
+
+        audit_page(agent, request->query, &answer);
+        http_answer(exchange, &answer.http);
+        api_answer_free(&answer);
         return;
     }
     view = view_now(agent);
@@ -183,6 +198,7 @@ agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text)
     }
     reply->is_used = false;
     api_reply(rc, text, &answer);
+    audit_answered(agent, &reply->asked, &answer);
     (void)http_finish(agent->http, reply->ticket, &answer.http);
     api_answer_free(&answer);
 }

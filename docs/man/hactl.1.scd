@@ -13,6 +13,11 @@ hactl - query and control the agents of a PostgreSQL cluster
 *hactl* uses the HTTP API of the agents. It asks all known agents at once, and uses
 the answer with the newest reign: an agent that is isolated knows an older one.
 
+It uses TLS and verifies each agent, with *HA_TLS_CA_FILE* or with the CA that the
+agent proves by a secret. With neither it can only read, and warns that nothing is
+verified. It never falls back to plain HTTP: an agent of level 1 has to be named as
+http://_HOST_:_PORT_. Control characters in answers are printed as question marks.
+
 # VERBS
 
 *leader*
@@ -115,6 +120,19 @@ the answer with the newest reign: an agent that is isolated knows an older one.
 	*--read-only* to a standby. For clients without a gateway: libpq tries the
 	servers in turn until one accepts writes.
 
+*audit* [_NODE_]
+	List who asked for what, and every forced act, fence and reinit, of all agents or
+	of that of _NODE_. Exit 1 if an agent's records are missing.
+
+*ca*
+	Print the CA certificates that clients verify servers, gateways and agents with.
+	If the agents are not verified, their fingerprints go to standard error.
+
+*certificate* _NAME_
+	Print a client certificate for the HTTP port and its private key, valid for 90
+	days. The audit shows _NAME_. It needs the cluster secret, and only a rotation of
+	that revokes it. Not for clusters with a PKI of their own.
+
 *version*
 	Print the versions of hactl and of the agents.
 
@@ -125,7 +143,7 @@ the answer with the newest reign: an agent that is isolated knows an older one.
 
 *--url* _URL_[,_URL_]
 	Agents to ask. Default: *HA_URL*, else the members in the environment, else
-	http://127.0.0.1:8008.
+	https://127.0.0.1:8008.
 
 *--timeout* _SECONDS_
 	Total time to wait; default 60.
@@ -143,6 +161,19 @@ the answer with the newest reign: an agent that is isolated knows an older one.
 *--read-only*
 	dsn, uri: prefer a standby.
 
+*--format* _FORM_
+	uri: libpq (default), jdbc or npgsql.
+
+*--user* _ROLE_, *--database* _NAME_
+	uri: the defaults are those of *POSTGRES_USER* and *POSTGRES_DB*.
+
+*--ca-file* _PATH_, *--sslmode* _MODE_
+	uri: where the client has the output of *hactl ca*, and how it uses TLS; by
+	default verify-full with that file, and require without.
+
+*--libpq* _MAJOR_
+	uri: the version of the client's libpq, if it is not that of the servers.
+
 *--color* _WHEN_
 	auto, always or never.
 
@@ -154,8 +185,21 @@ the answer with the newest reign: an agent that is isolated knows an older one.
 *HA_URL*, *PRIMARY_IP*, *REPLICAS_IP*, *WITNESS_IPS*, *NODE_IP*, *HA_HTTP_PORT*
 	The agents to ask.
 
+*HA_OBSERVER_SECRET_FILE*, *HA_OPERATOR_SECRET_FILE*, *HA_BREAKGLASS_SECRET_FILE*
+	The secrets that sign requests, as the agents have them. An observer may use
+	*audit* and *plan*; an operator may also change the cluster; *failover*, *recover*,
+	*accept* and *expel* need breakglass. The weakest one that is enough is used.
+
 *HA_CLUSTER_SECRET_FILE*, *POSTGRES_PASSWORD_FILE*
-	The secret that signs requests: the same as the agents have.
+	What those are derived from, where the agents have none of their own.
+
+*HA_TLS_CA_FILE*
+	The only CAs to believe. In a member's environment it counts only together with
+	*HA_TLS_CERT_FILE*, since the agents use their own CA otherwise.
+
+*HA_TLS_CERT_FILE*, *HA_TLS_KEY_FILE*
+	A client certificate, and its key unless that is in the same file. With the cluster
+	secret, hactl makes one by itself when an agent demands it.
 
 *HACTL_AS*, *HACTL_START*
 	For scripts that run hactl: the command that an operator types instead of

@@ -45,6 +45,20 @@ tests:
               summary: "a certificate of a cannot be used, or expires soon"
               description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
 
+  - name: one member cannot write its audit
+    interval: 15s
+    input_series:
+      - {series: 'hawser_audit_problem{scope="s",instance="a"}', values: '0 1+0x10'}
+      - {series: 'hawser_audit_problem{scope="s",instance="b"}', values: '0+0x7 1 0'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HawserAuditNotWritten
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "the audit of a is only in memory"
+              description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
+
   - name: somebody speaks under a false name, and a member is expelled
     interval: 15s
     input_series:

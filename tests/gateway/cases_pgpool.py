@@ -114,8 +114,7 @@ def logins_reads_and_writes_go_where_they_belong(run, lab):
     for words, servers in (("uri", {p.ip}), ("dsn", {p.ip}), ("uri --read-only", standbys),
                            ("dsn --read-only", standbys)):
         where = lab.hactl(*words.split()).stdout.strip()
-        where = (where.replace("postgres://", "postgres://postgres@") if words[:3] == "uri"
-                 else f"{where} user=postgres dbname=postgres")
+        where += "" if words[:3] == "uri" else " user=postgres dbname=postgres"
         done = lab.client("psql", "-X", "-A", "-t", "-c", "SELECT host(inet_server_addr())",
                           where, check=False,
                           env={**os.environ, "PGPASSFILE": f"{lab.dir}/secrets/pgpass"})

@@ -403,8 +403,8 @@ addresses_for_clients(void **state)
     assert_string_equal(said.out, "host=10.0.0.1 port=5432\n");
     ASK(&said, "uri");
     assert_string_equal(said.out,
-                        "postgres://10.0.0.1:5432,10.0.0.2:5432,10.0.0.3:5432/postgres"
-                        "?target_session_attrs=read-write&connect_timeout=2\n");
+                        "postgres://postgres@10.0.0.1:5432,10.0.0.2:5432,10.0.0.3:5432/postgres"
+                        "?target_session_attrs=read-write&connect_timeout=2&sslmode=require\n");
     ASK(&said, "uri", "--read-only");
     assert_non_null(strstr(said.out, "=prefer-standby&"));
     ASK(&said, "dsn", "--read-only");

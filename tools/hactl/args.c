@@ -37,6 +37,9 @@ static const struct verb VERBS[] = {
     {"gateway", "", "compare each gateway's view with the cluster; exit 1 while they differ", "hactl gateway", 0, 0, verb_gateway},
     {"dsn", "", "print connection parameters of the primary", "psql \"$(hactl dsn) dbname=app\"", 0, 0, verb_dsn},
     {"uri", "", "print one URI that always leads to the primary", "psql \"$(hactl uri)\"", 0, 0, verb_uri},
+    {"audit", "[NODE]", "list who asked for what, and every forced act, fence and reinit", "hactl audit n2 --json", 0, 1, verb_audit},
+    {"ca", "", "print the CA certificates that clients verify the cluster with", "hactl ca > ca.crt", 0, 0, verb_ca},
+    {"certificate", "NAME", "print a client certificate for the HTTP port, with its key", "hactl certificate prometheus > client.pem", 1, 1, verb_certificate},
     {"version", "", "print the versions of hactl and of the agents", "hactl version", 0, 0, verb_version},
     /* clang-format on */
 };
@@ -54,6 +57,12 @@ enum option_key {
     KEY_READ_ONLY,
     KEY_FORCE,
     KEY_DEAD,
+    KEY_FORMAT,
+    KEY_USER,
+    KEY_DATABASE,
+    KEY_CA_FILE,
+    KEY_SSLMODE,
+    KEY_LIBPQ,
 };
 
 static const struct {
@@ -70,6 +79,12 @@ static const struct {
     {"number", "N", KEY_NUMBER, "declare: the deploy counter (HA_DECLARATION)"},
     {"watch", NULL, KEY_WATCH, "status: repeat every second"},
     {"read-only", NULL, KEY_READ_ONLY, "dsn, uri: prefer a standby"},
+    {"format", "FORM", KEY_FORMAT, "uri: libpq (default), jdbc or npgsql"},
+    {"user", "ROLE", KEY_USER, "uri: the role (default: POSTGRES_USER, else postgres)"},
+    {"database", "NAME", KEY_DATABASE, "uri: the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres)"},
+    {"ca-file", "PATH", KEY_CA_FILE, "uri: where the client has the output of hactl ca"},
+    {"sslmode", "MODE", KEY_SSLMODE, "uri: as in libpq (default: verify-full with --ca-file, else require)"},
+    {"libpq", "MAJOR", KEY_LIBPQ, "uri: the version of the client's libpq (default: that of the servers)"},
     {"force", NULL, KEY_FORCE, "failover, accept: required, because writes may be lost"},
     {"dead", "NODE[,NODE]", KEY_DEAD, "failover, recover: the members that are permanently lost"},
     {"color", "WHEN", KEY_COLOR, "auto, always or never"},
@@ -199,6 +214,24 @@ take_option(int key, struct options *out, struct err *err)
         return HA_OK;
     case KEY_DEAD:
         out->dead = optarg;
+        return HA_OK;
+    case KEY_FORMAT:
+        out->uri.format = optarg;
+        return HA_OK;
+    case KEY_USER:
+        out->uri.user = optarg;
+        return HA_OK;
+    case KEY_DATABASE:
+        out->uri.database = optarg;
+        return HA_OK;
+    case KEY_CA_FILE:
+        out->uri.ca_file = optarg;
+        return HA_OK;
+    case KEY_SSLMODE:
+        out->uri.sslmode = optarg;
+        return HA_OK;
+    case KEY_LIBPQ:
+        out->uri.libpq = optarg;
         return HA_OK;
     case KEY_NUMBER:
         return parse_number(optarg, out, err);

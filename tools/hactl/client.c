@@ -7,6 +7,7 @@
 #include "agent/net/http_access.h"
 #include "tools/hactl/environment.h"
 #include "tools/hactl/printable.h"
+#include "trust/authority.h"
 
 #define AFTER_LEADER_MS 300
 #define CLOCK_WARN_S 30
@@ -16,6 +17,7 @@ struct client {
     struct err secrets_err; /* why they could not be read */
     struct caller_config config;
     struct caller *caller;
+    char *certificate; /* of its own making, or NULL */
     FILE *warnings;
     bool has_warned_unverified;
     bool has_warned_clock;
@@ -92,6 +94,7 @@ void
 client_close(struct agents *agents)
 {
     caller_close(agents->client->caller);
+    trust_text_free(agents->client->certificate);
     key_wipe(agents->client, sizeof *agents->client);
     free(agents->client);
     agents->client = NULL;
@@ -115,6 +118,50 @@ client_check_secret(const struct agents *agents, struct err *err)
                    "HA_OPERATOR_SECRET_FILE (to change) or HA_BREAKGLASS_SECRET_FILE (to recover) "
                    "must name the file that the agents have; where they have none, "
                    "HA_CLUSTER_SECRET_FILE or POSTGRES_PASSWORD_FILE");
+}
+
+char *
+client_issue(const struct client *client, const char *name, struct err *err)
+{
+    const struct secret_text *secret = secrets_used(&client->secrets, SECRET_CLUSTER);
+    const struct trust_subject subject = {.kind = TRUST_CLIENT, .names = name};
+    struct trust_authority authority = {0};
+    struct trust_material material = {.key = trust_key_new()};
+    char *pem = NULL;
+
+    REQUIRE(material.key != NULL, "OpenSSL makes a key");
+    if (client->secrets_err.code != HA_OK) {
+        *err = client->secrets_err;
+    } else if (secret->len == 0) {
+        (void)err_set(err,
+                      HA_EINVAL,
+                      "a certificate is issued with the cluster secret: set "
+                      "HA_CLUSTER_SECRET_FILE, or run this in a member's container");
+    } else if (trust_authority_derive(
+                   (const uint8_t *)secret->bytes, secret->len, &authority, err) == HA_OK &&
+               trust_issue(&authority, &subject, material.key, time(NULL), &material.cert, err) ==
+                   HA_OK) {
+        pem = trust_material_pem(&material, TRUST_PEM_CERT | TRUST_PEM_KEY);
+    }
+    trust_material_free(&material);
+    trust_authority_free(&authority);
+    return pem;
+}
+
+/* True, once, when an agent demands a client certificate and one could be made. It is not shown
+ * unasked, because an agent with a company's own PKI would refuse it. */
+static bool
+makes_certificate(struct client *client, const struct answer *answer)
+{
+    const char *text = json_string_value(json_object_get(answer->json, "text"));
+    struct err err = {0};
+
+    if (answer->status != 403 || text == NULL || strstr(text, "HA_HTTP_CLIENT_CERT") == NULL ||
+        client->config.cert_file != NULL || client->certificate != NULL) {
+        return false;
+    }
+    client->config.cert_pem = client->certificate = client_issue(client, "hactl", &err);
+    return client->certificate != NULL;
 }
 
 /* Who writes http:// knows that nothing is verified. */
@@ -152,6 +199,7 @@ take(struct client *client, const char *url, struct call *call, struct answer *o
         const json_t *ca = json_object_get(result->json, "ca");
 
         out->status = result->is_key_unknown ? 401 : result->status;
+        out->is_verified = result->is_verified;
         out->json = printable_copy(result->json);
         out->cas = json_is_string(ca)
                        ? trust_certs_parse(json_string_value(ca), json_string_length(ca))
@@ -187,8 +235,8 @@ wait_for_all(struct client *client, struct call *const calls[], size_t n)
     }
 }
 
-void
-client_ask_all(const struct agents *agents, const char *path, struct answers *out)
+static void
+ask_all(const struct agents *agents, const char *path, struct answers *out)
 {
     const enum http_role needed = http_access_role(path, false);
     struct call *calls[HACTL_AGENTS_MAX];
@@ -212,6 +260,18 @@ client_ask_all(const struct agents *agents, const char *path, struct answers *ou
 }
 
 void
+client_ask_all(const struct agents *agents, const char *path, struct answers *out)
+{
+    ask_all(agents, path, out);
+    for (size_t i = 0; i < out->n; i++) {
+        if (makes_certificate(agents->client, &out->at[i])) {
+            answers_free(out);
+            ask_all(agents, path, out);
+        }
+    }
+}
+
+void
 client_post(
     const struct agents *agents, size_t i, const char *path, const json_t *body, struct answer *out)
 {
@@ -224,9 +284,16 @@ client_post(
 
     REQUIRE(text != NULL, "there is memory");
     choose_keys(agents->client, http_access_role(path, true));
-    struct call *call = call_start(agents->client->caller, &request);
-    (void)call_wait(call);
-    take(agents->client, agents->urls[i], call, out);
+    for (;;) {
+        struct call *call = call_start(agents->client->caller, &request);
+
+        (void)call_wait(call);
+        take(agents->client, agents->urls[i], call, out);
+        if (!makes_certificate(agents->client, out)) {
+            break;
+        }
+        answer_free(out);
+    }
     free(text);
 }
 

@@ -20,7 +20,8 @@ struct answer {
     json_t *json;               /* or NULL; its texts are printable */
     STACK_OF(X509) * cas;       /* of /hawser/ca, or NULL */
     char error[CALL_ERROR_MAX]; /* why none came */
-    struct client *client;      /* to ask the same agent again */
+    bool is_verified;
+    struct client *client; /* to ask the same agent again */
 };
 
 struct answers {
@@ -34,6 +35,9 @@ void client_close(struct agents *agents);
 
 /* Fails where there is no secret to sign with. */
 int client_check_secret(const struct agents *agents, struct err *err) HA_MUST_CHECK;
+
+/* A client certificate of the cluster's own CA, with its key, for trust_text_free(); or NULL. */
+char *client_issue(const struct client *client, const char *name, struct err *err);
 
 int64_t client_now_ms(void);
 void client_sleep_ms(int64_t ms);

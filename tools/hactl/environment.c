@@ -113,15 +113,17 @@ environment_wants_color(uint8_t choice, FILE *to)
            (term == NULL || strcmp(term, "dumb") != 0);
 }
 
-const char *
-environment_database(void)
+void
+environment_login(struct uri_options *options)
 {
-    const char *database = get("POSTGRES_DB");
+    const char *user = get("POSTGRES_USER") != NULL ? get("POSTGRES_USER") : "postgres";
 
-    if (database == NULL) {
-        database = get("POSTGRES_USER");
+    if (options->user == NULL) {
+        options->user = user;
     }
-    return database == NULL ? "postgres" : database;
+    if (options->database == NULL) {
+        options->database = get("POSTGRES_DB") != NULL ? get("POSTGRES_DB") : user;
+    }
 }
 
 void

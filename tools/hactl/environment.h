@@ -13,7 +13,9 @@ struct secrets;
 /* The agents to ask: --url, else HA_URL, else the members that the environment lists. */
 int environment_agents(const char *url, struct agents *out, struct err *err) HA_MUST_CHECK;
 bool environment_wants_color(uint8_t choice, FILE *to);
-const char *environment_database(void);
+
+/* Fills in the user and the database where they are not given. */
+void environment_login(struct uri_options *options);
 
 /* HACTL_AS and HACTL_START: what whoever calls hactl types in the place of both. */
 void environment_words(struct advice_words *out);

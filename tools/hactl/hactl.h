@@ -32,6 +32,16 @@ enum exit_status {
 
 enum color_choice { COLOR_AUTO = 0, COLOR_ALWAYS, COLOR_NEVER };
 
+/* As on the command line; NULL = not given. */
+struct uri_options {
+    const char *format;
+    const char *user;
+    const char *database;
+    const char *ca_file;
+    const char *sslmode;
+    const char *libpq;
+};
+
 struct options {
     const char *verb;
     const char *words[HACTL_WORDS_MAX];
@@ -48,6 +58,7 @@ struct options {
     int64_t timeout_ms; /* 0 = the verb's own */
     bool has_number;
     uint64_t number;
+    struct uri_options uri;
 };
 
 struct agents {

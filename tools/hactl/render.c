@@ -497,3 +497,10 @@ render_explain_all(const json_t *picture, FILE *to)
         }
     }
 }
+
+void
+render_json(const json_t *json, FILE *to)
+{
+    (void)json_dumpf(json, to, JSON_INDENT(2));
+    (void)fputc('\n', to);
+}

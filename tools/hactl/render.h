@@ -6,6 +6,9 @@
 
 #include "tools/hactl/picture.h"
 
+void render_json(const json_t *json, FILE *to);
+void render_audit(const json_t *records, FILE *to); /* render_audit.c */
+void render_audit_problems(const struct answers *answers, FILE *to);
 void render_status(const json_t *picture, bool has_color, FILE *to);
 /* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */
 void render_level(const json_t *picture, bool is_whole, FILE *to); /* level.c */

@@ -1,22 +1,17 @@
 /*
  * The verbs that only ask.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "tools/hactl/advice.h"
 #include "tools/hactl/environment.h"
 #include "tools/hactl/render.h"
 #include "tools/hactl/stranger.h"
+#include "tools/hactl/uri.h"
 #include "tools/hactl/verbs.h"
 
 #define WATCH_MS 1000
-
-static void
-print_json(const struct context *c, const json_t *json)
-{
-    (void)json_dumpf(json, c->out, JSON_INDENT(2));
-    (void)fputc('\n', c->out);
-}
 
 /* Why an answer is no picture. */
 static const char *
@@ -130,7 +125,7 @@ print_advised(const struct context *c, const json_t *best, const struct advice *
 
     (void)json_object_set_new(
         copy, "no_primary", json_pack("{s:s, s:s}", "why", advice->why, "do", advice->act));
-    print_json(c, copy);
+    render_json(copy, c->out);
     json_decref(copy);
 }
 
@@ -160,7 +155,7 @@ verb_leader(struct context *c)
                           advice.why,
                           "do",
                           advice.act);
-            print_json(c, o);
+            render_json(o, c->out);
             json_decref(o);
         } else if (leader[0] != 0) {
             (void)fprintf(c->out, "%s\n", leader);
@@ -220,13 +215,14 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
         if (is_lost && c->options.is_json) {
             print_advised(c, best, &advice);
         } else if (c->options.is_json) {
-            print_json(c, best);
+            render_json(best, c->out);
         } else {
             if (is_lost) {
                 print_head(c, &advice);
             }
             render(best, c->out);
             render_certificates(&answers, c->out);
+            render_audit_problems(&answers, c->out);
             tell_secrets(c, &answers);
             tell_waiting(c, &answers);
         }
@@ -243,7 +239,7 @@ show(struct context *c, void (*render)(const json_t *picture, FILE *to))
     const json_t *best = ask(c, &answers);
 
     if (best != NULL && c->options.is_json) {
-        print_json(c, best);
+        render_json(best, c->out);
     } else if (best != NULL) {
         render(best, c->out);
         tell_waiting(c, &answers);
@@ -329,7 +325,7 @@ verb_history(struct context *c)
     if (best == NULL) {
         status = hactl_unreachable(c, &answers);
     } else if (c->options.is_json) {
-        print_json(c, best);
+        render_json(best, c->out);
     } else {
         render_history(best, c->out);
     }
@@ -353,7 +349,7 @@ explain_node(struct context *c, const char *who)
             continue;
         }
         if (c->options.is_json) {
-            print_json(c, page);
+            render_json(page, c->out);
         } else {
             render_explain(page, c->out);
         }
@@ -382,7 +378,7 @@ verb_explain(struct context *c)
     }
     best = ask(c, &answers);
     if (best != NULL && c->options.is_json) {
-        print_json(c, best);
+        render_json(best, c->out);
     } else if (best != NULL) {
         const char *to_do = picture_text(picture_governor(&answers), "governor.do");
         struct advice advice;
@@ -426,7 +422,7 @@ verb_version(struct context *c)
     }
     (void)json_object_set_new(o, "agents", agents);
     if (c->options.is_json) {
-        print_json(c, o);
+        render_json(o, c->out);
     }
     json_decref(o);
     answers_free(&answers);
@@ -466,10 +462,14 @@ verb_dsn(struct context *c)
         const long long port = picture_int(best, "port_database");
 
         status = leader[0] == 0 ? no_primary(c, &answers, best) : require_port(c, best);
+        if (leader[strspn(leader, "0123456789abcdef.:")] != 0) { /* it could add parameters */
+            (void)fprintf(c->err, "hactl: the agents name a server that has no IP address\n");
+            status = EXIT_UNREACHABLE;
+        }
         if (status == EXIT_YES && c->options.is_json) {
             json_t *o = json_pack("{s:s, s:I}", "host", leader, "port", (json_int_t)port);
 
-            print_json(c, o);
+            render_json(o, c->out);
             json_decref(o);
         } else if (status == EXIT_YES) {
             (void)fprintf(c->out, "host=%s port=%lld\n", leader, port);
@@ -479,56 +479,44 @@ verb_dsn(struct context *c)
     return status;
 }
 
-static void
-make_uri(const struct context *c, const json_t *picture, char *out, size_t size)
+static enum exit_status
+print_uri(const struct context *c, const json_t *best)
 {
-    const json_t *members = json_object_get(picture, "members");
-    const long long port = picture_int(picture, "port_database");
-    size_t len = (size_t)snprintf(out, size, "postgres://");
+    struct uri_options options = c->options.uri;
 
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-        const char *address = picture_text(m, "address");
-        const bool is_v6 = strchr(address, ':') != NULL;
-
-        if (strcmp(picture_text(m, "kind"), "database") == 0 && len < size) {
-            len += (size_t)snprintf(out + len,
-                                    size - len,
-                                    "%s%s%s%s:%lld",
-                                    out[len - 1] == '/' ? "" : ",",
-                                    is_v6 ? "[" : "",
-                                    address,
-                                    is_v6 ? "]" : "",
-                                    port);
-        }
+    environment_login(&options);
+    char *uri = uri_make(best, &options, c->options.is_read_only);
+    if (uri == NULL) {
+        (void)fprintf(c->err, "hactl: the agents name no database member\n");
+        return EXIT_UNREACHABLE;
     }
-    (void)snprintf(out + len,
-                   size - len,
-                   /* 2 s: libpq asks the servers in turn, and one may be a black hole */
-                   "/%s?target_session_attrs=%s&connect_timeout=2",
-                   environment_database(),
-                   c->options.is_read_only ? "prefer-standby" : "read-write");
+    if (c->options.is_json) {
+        json_t *o = json_pack("{s:s}", "uri", uri);
+
+        render_json(o, c->out);
+        json_decref(o);
+    } else {
+        (void)fprintf(c->out, "%s\n", uri);
+    }
+    free(uri);
+    return EXIT_YES;
 }
 
 enum exit_status
 verb_uri(struct context *c)
 {
     struct answers answers;
+    struct err err = {0};
+
+    if (uri_check(&c->options.uri, &err) != HA_OK) {
+        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        return EXIT_USAGE;
+    }
     const json_t *best = ask(c, &answers);
-    const enum exit_status status = best == NULL ? EXIT_UNREACHABLE : require_port(c, best);
+    enum exit_status status = best == NULL ? EXIT_UNREACHABLE : require_port(c, best);
 
     if (status == EXIT_YES) {
-        char uri[1024];
-
-        make_uri(c, best, uri, sizeof uri);
-        if (c->options.is_json) {
-            json_t *o = json_pack("{s:s}", "uri", uri);
-
-            print_json(c, o);
-            json_decref(o);
-        } else {
-            (void)fprintf(c->out, "%s\n", uri);
-        }
+        status = print_uri(c, best);
     }
     answers_free(&answers);
     return status;

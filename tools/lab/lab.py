@@ -399,7 +399,7 @@ class Lab:
         build = build or os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
         self.haagent = f"{build}/agent/shell/haagent"
         self.hactl_path = f"{build}/tools/hactl/hactl"
-        self.hactl_scheme = "http"  # agents of level 1 need "http"
+        self.hactl_scheme = "https"  # agents of level 1 need "http"
         self.writer_path = f"{build}/tests/lib/writer"
         self.popen = []
         self.nodes = [Node(self, i + 1) for i in range(nodes + witnesses)]

@@ -28,8 +28,9 @@ def key_of(role, secret):
 def send(node, method, target, body="", line=None):
     """(status, body). `line` is a header; the agent's certificate is not verified."""
     done = node.lab.client(
-        "curl", "-sSk", "--path-as-is", "-m", f"{30 * stretch():.0f}", "-X", method, "-w",
-        "\n%{http_code}", *(["-H", line] if line else []),
+        "curl", "-sSk", "--path-as-is", "-m", f"{30 * stretch():.0f}", "-X", method,
+        "--cacert", os.devnull,  # reading the system's CAs would take longer than all the rest
+        "-w", "\n%{http_code}", *(["-H", line] if line else []),
         *(["--data-binary", body] if method != "GET" else []),
         f"https://{node.ip}:8008{target}", check=False)
     if done.returncode != 0:

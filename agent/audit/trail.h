@@ -1,0 +1,48 @@
+/*
+ * trail.h - the newest records of the audit, in memory and in files.
+ *
+ * Each source has a journal of its own size, so nobody's records displace those of another. A
+ * thread appends and syncs them; the caller never waits for the disk, and what could not be
+ * written is tried again for as long as it is in memory.
+ *
+ * Threads: one caller.
+ */
+#ifndef HA_AUDIT_TRAIL_H
+#define HA_AUDIT_TRAIL_H
+
+#include "agent/audit/record.h"
+#include "store/fs.h"
+
+#define AUDIT_KEPT_MANY 1000
+#define AUDIT_KEPT_FEW 200
+#define AUDIT_PAGE_MAX ((2 * AUDIT_KEPT_MANY + 3 * AUDIT_KEPT_FEW + 1) * AUDIT_LINE_MAX)
+
+enum audit_source {
+    AUDIT_AGENT = 0, /* keeps many */
+    AUDIT_OPERATOR,  /* keeps many */
+    AUDIT_BREAKGLASS,
+    AUDIT_CLIENTS, /* observers and gateways */
+    AUDIT_STRANGERS,
+    AUDIT_SOURCE_COUNT,
+};
+
+struct audit_trail;
+
+/* Reads the files audit-SOURCE.jsonl in `dir`, and blocks for that. Damaged lines are skipped and
+ * counted. Nothing here keeps an agent from starting. */
+struct audit_trail *audit_trail_open(struct fs *fs, const char *dir, size_t *n_damaged);
+
+/* Waits that long at most for the last records to be written. */
+void audit_trail_close(struct audit_trail *trail, unsigned patience_s);
+
+/* Gives the record its number. */
+void
+audit_trail_add(struct audit_trail *trail, enum audit_source source, struct audit_record *record);
+
+/* {"agent": address, "records": [those above `after`, in order]}, from malloc(). */
+char *audit_trail_page(const struct audit_trail *trail, const char *address, uint64_t after);
+
+/* Why records are only in memory, or "". Valid until the next call. */
+const char *audit_trail_problem(struct audit_trail *trail);
+
+#endif

@@ -1,0 +1,52 @@
+/*
+ * The audit as people read it.
+ */
+#include "agent/core/rules.h"
+#include "tools/hactl/render.h"
+
+static void
+print_part(const json_t *record, const char *before, const char *key, FILE *to)
+{
+    if (picture_text(record, key)[0] != 0) {
+        (void)fprintf(to, "%s%s", before, picture_text(record, key));
+    }
+}
+
+void
+render_audit(const json_t *records, FILE *to)
+{
+    for (size_t i = 0; i < json_array_size(records); i++) {
+        const json_t *r = json_array_get(records, i);
+
+        (void)fprintf(to,
+                      "%s %s #%-4s %-7s %s",
+                      picture_word(r, "time"),
+                      picture_word(r, "agent"),
+                      picture_number(r, "number"),
+                      picture_word(r, "kind"),
+                      picture_word(r, "who"));
+        print_part(r, " at ", "address", to);
+        print_part(r, ", key ", "key", to);
+        print_part(r, ", certificate ", "certificate", to);
+        print_part(r, ": ", "what", to);
+        print_part(r, " -> ", "outcome", to);
+        (void)fputc('\n', to);
+    }
+}
+
+void
+render_audit_problems(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *problem = picture_text(page, "agent.audit_problem");
+
+        if (problem[0] != 0) {
+            (void)fprintf(to,
+                          "Audit not written: %s: %s (rule %d)\n",
+                          picture_word(page, "agent.node"),
+                          problem,
+                          RULE_AUDIT_NOT_WRITTEN);
+        }
+    }
+}
