@@ -1,6 +1,6 @@
 # Each target is replayed over its seeds and its corpus with any compiler. tests/fuzz/run fuzzes, in
 # a tree that clang built with -fsanitize=fuzzer-no-link.
-fuzz_lib = static_library('fuzz', 'story.c', 'vary.c', dependencies: store_dep,
+fuzz_lib = static_library('fuzz', 'scratch.c', 'story.c', 'vary.c', dependencies: store_dep,
   include_directories: root_inc)
 log_files_lib = static_library('log_files', 'log_files.c',
   dependencies: [raft_node_dep, fs_mem_dep], include_directories: root_inc)
@@ -8,11 +8,13 @@ log_files_dep = declare_dependency(link_with: log_files_lib,
   dependencies: [raft_node_dep, fs_mem_dep])
 fuzz_targets = {
   'agent_message': [core_dep],
+  'api_request': [api_dep, audit_dep, corelab_dep],
   'apply': [store_dep],
   'certificate': [trust_dep],
   'core': [corelab_dep],
   'durable': [store_disk_dep, fs_mem_dep],
   'hapool_voices': [hapool_dep],
+  'hactl_answer': [hactl_dep],
   'http_auth': [net_auth_dep],
   'http_parser': [net_dep],
   'log': [log_files_dep],
@@ -20,6 +22,9 @@ fuzz_targets = {
   'peer_frame': [net_dep],
   'peer_identity': [net_dep],
   'pool_hba': [hapool_dep],
+  'pg_conf': [pg_dep],
+  'pg_control': [pg_dep],
+  'pg_history': [pg_dep],
   'pooler_word': [api_dep],
   'peer_proof': [net_dep],
   'pulse_page': [lease_dep],
