@@ -23,7 +23,7 @@ put(json_t *object, const char *key, const char *text)
     char clean[AUDIT_LINE_MAX];
     size_t len = 0;
 
-    for (; text[len] != 0 && len < sizeof clean; len++) {
+    for (; len < sizeof clean && text[len] != 0; len++) {
         clean[len] = (char)(is_printable(text[len]) ? text[len] : '?');
     }
     if (len > 0) {

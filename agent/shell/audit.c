@@ -19,6 +19,7 @@ static const struct {
 } DECISIONS[] = {
     {"recover", 0, "forced"},
     {"accept", 0, "forced"},
+    {"expelled", 0, "forced"},
     {"rule", RULE_LEFT_OUT_OF_RECOVERY, "forced"},
     {"postgres_kill", 0, "fence"},
     {"step_down", 0, "fence"},
@@ -135,16 +136,20 @@ audit_identify(struct agent *agent,
                bool is_valid)
 {
     struct audit_record *r = &agent->asked.record;
-    const bool is_known = key != NULL && is_valid;
 
-    agent->asked.source = is_known ? SOURCES[key->role] : AUDIT_STRANGERS;
-    *r = (struct audit_record){.kind = "request",
-                               .who = is_known ? http_role_name(key->role) : "stranger"};
-    (void)snprintf(r->key, sizeof r->key, "%s", key == NULL ? "" : key->id);
+    *r = (struct audit_record){.kind = "request", .who = "stranger"};
+    agent->asked.source = AUDIT_STRANGERS;
+    if (key != NULL) {
+        memcpy(r->key, key->id, sizeof r->key);
+        if (is_valid) {
+            r->who = http_role_name(key->role);
+            agent->asked.source = SOURCES[key->role];
+        }
+    }
     (void)snprintf(r->certificate, sizeof r->certificate, "%.64s", request->client_name);
     (void)snprintf(r->address, sizeof r->address, "%s", request->remote);
     /* A stranger's body is not worth parsing. */
-    audit_record_set_request(r, request->method_text, request->path, is_known ? request->body : "");
+    audit_record_set_request(r, request->method_text, request->path, is_valid ? request->body : "");
 }
 
 void

@@ -131,7 +131,7 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 *certificate* _NAME_
 	Print a client certificate for the HTTP port and its private key, valid for 90
 	days. The audit shows _NAME_. It needs the cluster secret, and only a rotation of
-	that revokes it. Not for clusters with a PKI of their own.
+	that revokes it. Not for clusters with their own PKI.
 
 *version*
 	Print the versions of hactl and of the agents.
@@ -188,10 +188,10 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 *HA_OBSERVER_SECRET_FILE*, *HA_OPERATOR_SECRET_FILE*, *HA_BREAKGLASS_SECRET_FILE*
 	The secrets that sign requests, as the agents have them. An observer may use
 	*audit* and *plan*; an operator may also change the cluster; *failover*, *recover*,
-	*accept* and *expel* need breakglass. The weakest one that is enough is used.
+	*accept*, *expel* and *readmit* need breakglass. The weakest that is enough is used.
 
 *HA_CLUSTER_SECRET_FILE*, *POSTGRES_PASSWORD_FILE*
-	What those are derived from, where the agents have none of their own.
+	What those are derived from, where the agents are not given them.
 
 *HA_TLS_CA_FILE*
 	The only CAs to believe. In a member's environment it counts only together with

@@ -17,7 +17,8 @@ ROUTES = {
     **{f"POST /hawser/{path}": OPERATORS for path in (
         "declare", "pause", "resume", "restart", "reload", "reinit", "level/hold", "level/release",
         "unknown")},
-    **{f"POST /hawser/{path}": {"breakglass"} for path in ("recover", "accept", "expel")},
+    **{f"POST /hawser/{path}": {"breakglass"}
+       for path in ("recover", "accept", "expel", "readmit")},
     **{f"POST /hawser/{path}": {"pooler"} for path in ("quiet", "certificate")},
     "GET /hawser/stream?gateway=%21": {"pooler"},
     "GET /hawser/audit": {"observer", *OPERATORS},

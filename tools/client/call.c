@@ -1,17 +1,19 @@
 #include "tools/client/call.h"
 
 #include <curl/curl.h>
+#include <errno.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
 
 #include "tools/client/greeting.h"
 #include "trust/subject.h"
 
 #define URL_MAX 2048
-#define CONNECT_MS 3000L /* with the handshake */
-#define REUSE_S 2L       /* well before the agent closes an idle connection */
+#define CONNECT_MS 1000 /* for TCP alone; libcurl's limit would include the handshake */
+#define REUSE_S 2L      /* well before the agent closes an idle connection */
 
 /* A call skips the steps that it does not need. */
 enum step {
@@ -39,6 +41,8 @@ struct call {
     enum step step;
     bool has_learned;
     int64_t until_ms;
+    int64_t connect_until_ms; /* 0 = no connection is being made */
+    int socket;
     char nonce[HTTP_AUTH_NONCE_SIZE];
     char signature[HTTP_AUTH_HEADER_MAX];
     CURL *curl;
@@ -102,6 +106,7 @@ drop_transfer(struct call *call)
     call->headers = NULL;
     call->received = NULL;
     call->len = 0;
+    call->connect_until_ms = 0;
 }
 
 static void
@@ -187,6 +192,31 @@ on_bytes(char *data, size_t size, size_t n, void *user)
     memcpy(grown + call->len, data, len);
     call->len += len;
     return !is_streaming(call) || deliver_lines(call) ? len : 0;
+}
+
+static int
+on_socket(void *user, curl_socket_t fd, curlsocktype type)
+{
+    struct call *call = user;
+
+    (void)type;
+    call->socket = fd;
+    call->connect_until_ms = now_ms() + CONNECT_MS;
+    return CURL_SOCKOPT_OK;
+}
+
+/* A machine that is off must not delay the declaration of its successor for long. */
+static bool
+is_late(struct call *call)
+{
+    struct sockaddr peer;
+    socklen_t len = sizeof peer;
+
+    if (call->connect_until_ms != 0 && now_ms() >= call->connect_until_ms) {
+        call->connect_until_ms = 0;
+        return getpeername(call->socket, &peer, &len) != 0 && errno == ENOTCONN;
+    }
+    return now_ms() >= call->until_ms;
 }
 
 static void
@@ -287,7 +317,8 @@ begin(struct call *call, enum step step)
     (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, is_tls(call) ? "https" : "http");
     (void)curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    (void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+    (void)curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, on_socket);
+    (void)curl_easy_setopt(curl, CURLOPT_SOCKOPTDATA, call);
     (void)curl_easy_setopt(curl, CURLOPT_MAXAGE_CONN, REUSE_S);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, call);
@@ -428,7 +459,7 @@ advance(struct caller *caller)
         }
     }
     for (struct call *call = caller->calls; call != NULL; call = call->next) {
-        if (call->step != STEP_DONE && now_ms() >= call->until_ms) {
+        if (call->step != STEP_DONE && is_late(call)) {
             fail(call, "no answer in time", "");
         }
     }
@@ -472,7 +503,9 @@ caller_poll(struct caller *caller, struct pollfd *fds, size_t n_fds, int timeout
                                   ((fds[i].events & POLLOUT) != 0 ? CURL_WAIT_POLLOUT : 0));
     }
     for (const struct call *call = caller->calls; call != NULL; call = call->next) {
-        const int64_t left_ms = call->until_ms - now_ms();
+        const bool connects =
+            call->connect_until_ms != 0 && call->connect_until_ms < call->until_ms;
+        const int64_t left_ms = (connects ? call->connect_until_ms : call->until_ms) - now_ms();
 
         if (call->step != STEP_DONE && left_ms < wait_ms) {
             wait_ms = left_ms;

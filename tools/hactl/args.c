@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/ca.h"
 #include "tools/hactl/expel.h"
 #include "tools/hactl/verbs.h"
 

@@ -1,10 +1,8 @@
-/*
- * hactl ca and hactl certificate: what other clients need for TLS.
- */
+#include "tools/hactl/ca.h"
+
 #include <openssl/crypto.h>
 
 #include "tools/hactl/render.h"
-#include "tools/hactl/verbs.h"
 
 static void
 print_pem(const struct context *c, const char *key, char *take_pem)

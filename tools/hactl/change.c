@@ -74,6 +74,8 @@ change_ask(struct change *ch, const char *path, const json_t *body, json_t **rep
 
             (void)stranger_say(
                 &a, ch->context->options.verb, stranger + len, sizeof stranger - (size_t)len);
+        } else if (a.status == 401 && a.json == NULL) { /* not verified: the next may be real */
+            memcpy(stranger, ch->text, sizeof stranger);
         } else if (a.status >= 400 && a.status < 500) {
             status = EXIT_REFUSED;
         }
