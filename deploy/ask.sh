@@ -1,0 +1,48 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: asking the agents. Swarm gives a manager no secret, so it reads without
+# verification. Where they demand a client certificate, which neither it nor the job `declare` has,
+# hactl runs in a member's container on this node.
+# shellcheck disable=SC2154
+
+needs_certificate() { [ "${HA_HTTP_CLIENT_CERT:-}" = required ]; }
+
+agents_url() {
+    local address url='' all="$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-}"
+    local scheme=http # which agents of level 1 speak, too
+    [ "${HA_HTTP_TLS:-}" != required ] || scheme=https
+    # A witness as well: who leads the agents knows why there is no primary, and that may be it.
+    for address in ${all//,/ }; do
+        [[ $address != *:* ]] || address="[$address]"
+        url+="${url:+,}$scheme://$address:${HA_HTTP_PORT:-8008}"
+    done
+    echo "$url"
+}
+
+# What hactl tells to type works on each node that runs a database.
+ask_agents() {
+    local id as="HACTL_AS=docker exec \$(docker ps -qf name=/${STACK}_database.) hactl"
+    if ! needs_certificate; then
+        docker run --rm -e HA_URL="$(agents_url)" -e "$as" "$HAWSER_DATABASE_IMAGE" "$@"
+        return
+    fi
+    id=$(docker ps -q -f "name=/${STACK}_database\\." -f "name=/${STACK}_witness\\.")
+    if [ -z "$id" ]; then
+        say "HA_HTTP_CLIENT_CERT=required: no member runs on this node now; allowed: a manager that runs one" >&2
+        return 3
+    fi
+    docker exec -e "$as" "${id%%$'\n'*}" "$@"
+}
+
+# In the place of the job. The container may not have started yet, or be replaced meanwhile.
+declare_from_member() {
+    local until=$((SECONDS + 600)) status
+    while :; do
+        status=0
+        ask_agents hactl declare "$PRIMARY_IP" "$@" --wait || status=$?
+        [ "$status" -ne 0 ] || return 0
+        if [ "$status" -eq 2 ] || [ "$SECONDS" -ge "$until" ]; then
+            die "the primary $PRIMARY_IP is not declared, or does not accept writes yet: $(me status)"
+        fi
+        sleep 5
+    done
+}
