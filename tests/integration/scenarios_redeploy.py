@@ -123,7 +123,8 @@ def a_new_secret_is_a_new_password(run):
         node.stop_agent()
         node.start()
     primary = wait_settled(lab)  # it may have handed over, and gets its reign back
-    stored = primary.sql("SELECT count(*) FROM pg_authid WHERE rolpassword LIKE 'SCRAM-SHA-256$%'")
+    stored = primary.sql("SELECT count(*) FROM pg_authid WHERE rolpassword LIKE 'SCRAM-SHA-256$%'"
+                         " AND rolname IN ('postgres', 'replicator')")
     check(stored == "2", f"{stored} verifiers")
     refused = lab.client("psql", "-X", "-h", primary.ip, "-U", "postgres", "-d", "postgres", "-c",
                          "SELECT 1", check=False,
