@@ -411,7 +411,8 @@ is_member(const struct core *core, uint64_t id)
 }
 
 /* Losing the primary should cost no election, nor should the end of an agent. One that was removed
- * cannot take itself out of Raft: another must lead for that. */
+ * cannot take itself out of Raft: another must lead for that. Never one that is leaving: its
+ * successor would wait for an election to hear that its reign is open. */
 static void
 move_leadership(struct core *core, struct effect_list *fx)
 {
@@ -431,7 +432,7 @@ move_leadership(struct core *core, struct effect_list *fx)
         const struct peer_view *p = core_peer(core, id);
 
         if (id != core->durable.id && core->raft.servers[i].is_voter && is_member(core, id) &&
-            peer_is_fresh(core, p) && p->status.id == id &&
+            peer_is_fresh(core, p) && p->status.id == id && !p->status.is_leaving &&
             p->status.raft_applied >= core->state_index) {
             core->governor.transfer_at = core->now;
             e = effect_push(fx, EFFECT_RAFT_TRANSFER);

@@ -40,8 +40,8 @@ struct handover {
 
 struct pooler {
     char name[POOLER_NAME_MAX];
-    uint8_t says;    /* enum pooler_says, of the hold of now */
-    bool is_suspect; /* it left a hold unanswered, and has said nothing since */
+    uint8_t says;   /* enum pooler_says, of the hold of now */
+    bool is_silent; /* it left a hold unanswered, and has said nothing since */
 };
 
 /* The gateways that can hold their clients, and what is asked of them. */

@@ -4,8 +4,6 @@
 
 #include "agent/core/effects.h"
 
-#define SUSPECT_MS 500 /* for a first word of one that had none for the hold before */
-
 static struct pooler *
 find(struct core *core, const char *name)
 {
@@ -32,7 +30,7 @@ hold_on_word(struct core *core, struct effect_list *fx, const struct pooler_word
     if (p == NULL) {
         return;
     }
-    p->is_suspect = false;
+    p->is_silent = false;
     if (word->says == POOLER_GONE) {
         effect_log(fx, LOG_LEVEL_DEBUG, 0, "pooler", "the gateway %s is gone", p->name);
         *p = h->poolers[--h->n_poolers];
@@ -82,7 +80,7 @@ is_anybody_awaited(const struct core *core)
     for (uint32_t i = 0; i < core->hold.n_poolers && for_ms < core->config.pause_ms; i++) {
         const struct pooler *p = &core->hold.poolers[i];
 
-        if (p->says != POOLER_QUIET && (!p->is_suspect || for_ms < SUSPECT_MS)) {
+        if (p->says != POOLER_QUIET && !p->is_silent) {
             return true;
         }
     }
@@ -104,8 +102,8 @@ hold_judge(struct core *core, struct effect_list *fx, bool may_call_off)
         return HOLD_WAIT;
     }
     for (struct pooler *p = h->poolers; p < h->poolers + h->n_poolers; p++) {
-        p->is_suspect = p->says == POOLER_HERE;
-        silent = p->is_suspect ? p : silent;
+        p->is_silent = p->says == POOLER_HERE;
+        silent = p->is_silent ? p : silent;
         busy = p->says == POOLER_BUSY ? p : busy;
     }
     if (silent != NULL) {

@@ -14,7 +14,7 @@ state_text(const struct hold *hold, const struct pooler *p)
     if (p->says != POOLER_HERE) {
         return p->says == POOLER_QUIET ? "quiet" : "busy";
     }
-    return p->is_suspect ? "silent" : hold->id != 0 ? "asked" : "ready";
+    return p->is_silent ? "silent" : hold->id != 0 ? "asked" : "ready";
 }
 
 void

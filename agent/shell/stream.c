@@ -35,6 +35,21 @@ send_line(struct agent *agent, size_t first)
     free(line);
 }
 
+/* After the last line of a hold that it left unanswered. If it lives, it calls again. */
+static void
+end_silent(struct agent *agent)
+{
+    const struct hold *h = &agent->core.hold;
+
+    for (uint32_t k = 0; k < h->n_poolers && h->id == 0; k++) {
+        for (size_t i = 0; i < agent->streams.n && h->poolers[k].is_silent; i++) {
+            if (strcmp(agent->streams.at[i].gateway, h->poolers[k].name) == 0) {
+                stream_on_closed(agent, agent->streams.at[i].ticket);
+            }
+        }
+    }
+}
+
 void
 stream_follow(struct agent *agent)
 {
@@ -49,6 +64,7 @@ stream_follow(struct agent *agent)
         all->digest = digest;
         all->sent_at = agent->core.now;
         send_line(agent, 0);
+        end_silent(agent);
     }
 }
 
