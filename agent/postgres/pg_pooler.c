@@ -17,8 +17,10 @@
 
 #define PAUSE_MS 500 /* between two rounds; doubles with each one that fails */
 #define DOUBLINGS_MAX 7
-#define PROMOTED_MS 1000 /* clients come first: the last primary has left all in place */
-#define BLIND_MS 4000    /* between two rounds where no pulse page tells of changes */
+#define PROMOTED_MS 1000  /* clients come first: the last primary has left all in place */
+#define BLIND_MS 4000     /* between two rounds where no pulse page tells of changes */
+#define STILL_MS 400      /* without a change, before a round looks at one */
+#define STILL_MAX_MS 2000 /* so long at most that is waited for */
 #define TIMEOUT_MS 10000
 #define NAME_BYTES (4 * 63 + 1) /* a name of PostgreSQL, converted to UTF-8 */
 
@@ -34,7 +36,10 @@ struct pg_pooler {
     size_t n_logins;
     struct pg_session *session;   /* NULL = no round is under way */
     struct pulse_changes changes; /* when the last round began */
-    struct database *databases;   /* by OID */
+    struct pulse_changes newest;
+    uint64_t first_change_ms; /* since the last round began */
+    uint64_t last_change_ms;
+    struct database *databases; /* by OID */
     size_t n_databases;
     struct database *entered; /* NULL = the round has not come so far */
     bool is_current;          /* a round has begun for this server and these logins */
@@ -71,8 +76,13 @@ has_worked(struct postgres *pg, const struct pg_answer *answer)
     struct pg_pooler *p = pg->pooler;
 
     if (answer->rc != HA_OK && p->n_failures > 0 && !p->has_failed) {
-        pg_log(pg, LOG_LEVEL_WARN, "pooler_access", "logins through gateways may fail: cannot update %s%s: %s",
-               p->entered != NULL ? "database " : "their roles", p->entered != NULL ? p->entered->name : "", answer->text);
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "pooler_access",
+               "logins through gateways may fail: cannot update %s%s: %s",
+               p->entered != NULL ? "database " : "their roles",
+               p->entered != NULL ? p->entered->name : "",
+               answer->text);
     }
     p->has_failed |= answer->rc != HA_OK;
     return answer->rc == HA_OK;
@@ -87,7 +97,8 @@ ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
     struct err err = {0};
 
     if (sql->has_failed ||
-        (p->session == NULL && pg_postmaster_session(pg, pg->config.run_dir, database, &p->session, &err) != HA_OK) ||
+        (p->session == NULL &&
+         pg_postmaster_session(pg, pg->config.run_dir, database, &p->session, &err) != HA_OK) ||
         pg_session_ask(p->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
         p->has_failed = true;
         end_round(pg);
@@ -105,7 +116,11 @@ on_database_repaired(void *data, const struct pg_answer *answer)
 
     if (has_worked(pg, answer)) {
         d->has_lookup = true;
-        pg_log(pg, LOG_LEVEL_INFO, "pooler_access", "gateways can look up roles in database %s", d->name);
+        pg_log(pg,
+               LOG_LEVEL_INFO,
+               "pooler_access",
+               "gateways can look up roles in database %s",
+               d->name);
     }
     enter_next(pg);
 }
@@ -138,7 +153,9 @@ enter_next(struct postgres *pg)
     struct pg_text sql = {0};
 
     leave(p);
-    for (struct database *d = p->entered != NULL ? p->entered + 1 : p->databases; d < p->databases + p->n_databases; d++) {
+    for (struct database *d = p->entered != NULL ? p->entered + 1 : p->databases;
+         d < p->databases + p->n_databases;
+         d++) {
         if (!d->has_lookup || !d->may_connect) {
             p->entered = d;
             pg_pooler_sql_lookup(&sql, pg->config.replication_user);
@@ -154,7 +171,8 @@ on_databases(void *data, const struct pg_answer *answer)
 {
     struct postgres *pg = data;
     struct pg_pooler *p = pg->pooler;
-    struct database *list = has_worked(pg, answer) ? calloc((size_t)answer->n_rows + 1, sizeof *list) : NULL;
+    struct database *list =
+        has_worked(pg, answer) ? calloc((size_t)answer->n_rows + 1, sizeof *list) : NULL;
     size_t known = 0;
 
     if (list == NULL) {
@@ -195,7 +213,11 @@ on_roles_repaired(void *data, const struct pg_answer *answer)
     struct postgres *pg = data;
 
     if (has_worked(pg, answer)) {
-        pg_log(pg, LOG_LEVEL_INFO, "pooler_access", "gateways can log in as %s", pg->pooler->logins[0].user);
+        pg_log(pg,
+               LOG_LEVEL_INFO,
+               "pooler_access",
+               "gateways can log in as %s",
+               pg->pooler->logins[0].user);
     } else {
         leave(pg->pooler); /* it may be in a failed transaction */
     }
@@ -211,8 +233,12 @@ log_unusable(struct postgres *pg, const char *roles)
 
     (void)snprintf(p->unusable, sizeof p->unusable, "%s", roles);
     if (is_new && roles[0] != '\0') {
-        pg_log(pg, LOG_LEVEL_INFO, "pooler_access",
-               "these roles cannot log in until they get a password with password_encryption = scram-sha-256: %s", p->unusable);
+        pg_log(pg,
+               LOG_LEVEL_INFO,
+               "pooler_access",
+               "these roles cannot log in until they get a password with password_encryption = "
+               "scram-sha-256: %s",
+               p->unusable);
     }
 }
 
@@ -239,6 +265,21 @@ on_roles_seen(void *data, const struct pg_answer *answer)
 /* --- rounds --- */
 
 static bool
+differ(struct pulse_changes a, struct pulse_changes b)
+{
+    return a.n_access != b.n_access || a.n_lookup != b.n_lookup;
+}
+
+/* A script that sets a database up is left to finish: of two GRANTs at the same moment, one fails
+ * with "tuple concurrently updated". */
+static bool
+has_settled_change(const struct pg_pooler *p, uint64_t now_ms)
+{
+    return differ(p->changes, p->newest) &&
+           (now_ms - p->last_change_ms >= STILL_MS || now_ms - p->first_change_ms >= STILL_MAX_MS);
+}
+
+static bool
 is_due(const struct postgres *pg, uint64_t now_ms)
 {
     const struct pg_pooler *p = pg->pooler;
@@ -247,8 +288,7 @@ is_due(const struct postgres *pg, uint64_t now_ms)
         pg->facts.run != PG_RUN_UP || pg->look.is_refused) {
         return false;
     }
-    return !p->is_current || p->changes.n_access != pg->look.changes.n_access ||
-           p->changes.n_lookup != pg->look.changes.n_lookup ||
+    return !p->is_current || has_settled_change(p, now_ms) ||
            (p->has_failed && now_ms - p->free_at_ms >= (uint64_t)PAUSE_MS << p->n_failures) ||
            (pg->look.beats == 0 && now_ms - p->free_at_ms >= BLIND_MS);
 }
@@ -262,6 +302,11 @@ pg_pooler_on_look(struct postgres *pg)
 
     if (pg->facts.is_in_recovery) {
         p->free_at_ms = now_ms + PROMOTED_MS;
+    }
+    if (differ(p->newest, pg->look.changes)) {
+        p->first_change_ms = differ(p->changes, p->newest) ? p->first_change_ms : now_ms;
+        p->last_change_ms = now_ms;
+        p->newest = pg->look.changes;
     }
     if (!is_due(pg, now_ms)) {
         return;
@@ -315,5 +360,6 @@ int
 pg_pooler_open(struct postgres *pg, struct err *err)
 {
     pg->pooler = calloc(1, sizeof *pg->pooler);
-    return pg->pooler != NULL ? HA_OK : err_set(err, HA_ENOMEM, "pooler: %s", err_code_text(HA_ENOMEM));
+    return pg->pooler != NULL ? HA_OK
+                              : err_set(err, HA_ENOMEM, "pooler: %s", err_code_text(HA_ENOMEM));
 }

@@ -11,6 +11,7 @@
 #define GROUP "'" POOLER_GROUP "'"
 #define LOOKUP "pg_catalog." POOLER_LOOKUP "(pg_catalog.name)"
 #define HAS_SCRAM "pg_catalog.starts_with(rolpassword, 'SCRAM-SHA-256$')"
+#define HAS_LOGIN_TRIGGERS "pg_catalog.current_setting('event_triggers', true) IS NOT NULL"
 #define IS_HAWSERS "rolname" SQL_MATCHES "'^(" PG_SPARE_ROLE "$|" POOLER_GROUP ")'"
 
 /* Neither a standby nor somebody's open transaction is waited for. */
@@ -21,8 +22,10 @@ static const char NO_WAITING[] = "SET synchronous_commit = local; SET lock_timeo
  * connects, so the logins have them: those of a role outrank what the owner of a database sets.
  */
 static const char ROLES[] =
-    " pins(list) AS (SELECT ARRAY['search_path=pg_catalog, pg_temp', 'role=none',"
-    "  'statement_timeout=0', 'default_transaction_isolation=read committed']),"
+    " pins(list) AS (SELECT ARRAY(SELECT pin FROM pg_catalog.unnest(ARRAY["
+    "  'search_path=pg_catalog, pg_temp', 'role=none', 'statement_timeout=0',"
+    "  'default_transaction_isolation=read committed', 'event_triggers=off']) pin"
+    "  WHERE pin" SQL_NE "'event_triggers=off' OR " HAS_LOGIN_TRIGGERS ")),"
     " ours AS (SELECT *, name" SQL_NE GROUP " AS is_login"
     "  FROM wanted LEFT JOIN pg_catalog.pg_authid ON rolname" SQL_EQ "name),"
     " retired AS (SELECT * FROM pg_catalog.pg_authid"
@@ -59,7 +62,9 @@ static const char REPAIRS[] =
     "ALTER ROLE %1$I SET search_path = pg_catalog, pg_temp;"
     "ALTER ROLE %1$I SET role = none;"
     "ALTER ROLE %1$I SET statement_timeout = 0;"
-    "ALTER ROLE %1$I SET default_transaction_isolation = ''read committed'';', name)"
+    "ALTER ROLE %1$I SET default_transaction_isolation = ''read committed'';%2$s', name,"
+    "  CASE WHEN " HAS_LOGIN_TRIGGERS
+    "  THEN pg_catalog.format('ALTER ROLE %I SET event_triggers = off;', name) END)"
     " FROM ours, pins WHERE is_login AND NOT EXISTS (SELECT FROM pg_catalog.pg_db_role_setting"
     "  WHERE setrole" SQL_EQ "oid AND setdatabase" SQL_EQ "'0' AND setconfig" SQL_EQ "list)"
 
@@ -121,7 +126,8 @@ pg_pooler_sql_roles(struct pg_text *sql, const struct pooler_login *logins, size
     }
     pg_text_add(sql, "),%s%s%s", ROLES, REPAIRS, COLUMNS);
     for (size_t i = 0; i < n; i++) {
-        pg_text_add(sql, ", (SELECT rolpassword FROM ours WHERE name" SQL_EQ "'%s')", logins[i].user);
+        pg_text_add(
+            sql, ", (SELECT rolpassword FROM ours WHERE name" SQL_EQ "'%s')", logins[i].user);
     }
 }
 
@@ -139,7 +145,8 @@ pg_pooler_sql_repair_roles(struct pg_text *sql,
         struct err err = {0};
         char *verifier;
 
-        if (pg_scram_matches(pg_answer_get(seen, 0, PG_POOLER_VERIFIER + (int)i), logins[i].password)) {
+        if (pg_scram_matches(pg_answer_get(seen, 0, PG_POOLER_VERIFIER + (int)i),
+                             logins[i].password)) {
             continue;
         }
         verifier = pg_scram_verifier(logins[i].user, logins[i].password, &err);

@@ -22,13 +22,14 @@
  * sees a trigger disabled. Before PostgreSQL 17 no setting stops those that are enabled ALWAYS, and
  * their functions may belong to anybody.
  */
-#define SQL_TRIGGERS_OFF \
-    "SELECT pg_catalog.set_config('hawser.triggers', coalesce(pg_catalog.json_object_agg(" \
-    "evtname, evtenabled)::pg_catalog.text, '{}'), true) FROM pg_catalog.pg_event_trigger;" \
+#define SQL_TRIGGERS_OFF                                                                           \
+    "LOCK pg_catalog.pg_event_trigger IN SHARE ROW EXCLUSIVE MODE;"                                \
+    "SELECT pg_catalog.set_config('hawser.triggers', coalesce(pg_catalog.json_object_agg("         \
+    "evtname, evtenabled)::pg_catalog.text, '{}'), true) FROM pg_catalog.pg_event_trigger;"        \
     "UPDATE pg_catalog.pg_event_trigger SET evtenabled = 'D';"
-#define SQL_TRIGGERS_BACK \
-    ";UPDATE pg_catalog.pg_event_trigger SET evtenabled = pg_catalog.json_extract_path_text(" \
-    "pg_catalog.current_setting('hawser.triggers')::pg_catalog.json, evtname)" \
+#define SQL_TRIGGERS_BACK                                                                          \
+    ";UPDATE pg_catalog.pg_event_trigger SET evtenabled = pg_catalog.json_extract_path_text("      \
+    "pg_catalog.current_setting('hawser.triggers')::pg_catalog.json, evtname)"                     \
     "::pg_catalog.\"char\""
 
 #endif

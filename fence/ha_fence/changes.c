@@ -53,7 +53,10 @@ changes_lookup(const Node *node, const char *text)
     case T_RenameStmt:
     case T_DropStmt:
     case T_GrantStmt:
-        return superuser() && strcasestr(text, "hawser_verifier") != NULL;
+        return superuser() && (strcasestr(text, "hawser_verifier") != NULL ||
+                               strcasestr(text, "IN SCHEMA pg_catalog") != NULL);
+    case T_AlterRoleStmt: /* of the function's owner */
+        return superuser() && strcasestr(text, "NOSUPERUSER") != NULL;
     default:
         return false;
     }

@@ -9,6 +9,7 @@ import time
 
 from frame import SHARED, new_lab, share
 from harness import check, check_soon, only_full
+import clusters
 import gateways
 from gateways import labs
 import pooler_login
@@ -43,6 +44,7 @@ def gateway(lab, **env):
     g, env = lab.gateways[0], {**DEFAULTS, **env}
     if g.env != env or not g.agent or not g.agent.alive():
         g.power_off()
+        clusters.wait_settled(lab)  # a standby that is attached later disturbs sessions
         g.start(**env)
     g.wait_right()
     labs.wait_for("a session", lambda: g.sql("SELECT 1", check=False), 60)

@@ -99,6 +99,7 @@ def lay_traps(node, program):
     events = ["ddl_command_start", "ddl_command_end", "sql_drop"]
     events += ["login"] if int(node.sql("SHOW server_version_num")) >= 170000 else []
     node.sql("CREATE ROLE eve LOGIN PASSWORD 'eve'", "CREATE DATABASE eves TEMPLATE template0")
+    node.wait_logged("look up roles in database eves", seconds=60)
     for name in DATABASES:
         node.sql(f"ALTER DATABASE {name} OWNER TO eve", "GRANT CREATE ON SCHEMA public TO PUBLIC",
                  SAFE, "SET ROLE eve", TRAPS.replace("WORDS", ",".join(words)), "RESET ROLE",
@@ -237,6 +238,15 @@ def rotate(run, node, login):
                   lambda: node.sql(f"SELECT to_regrole('{login[0]}')") == "", 60, every=0.2)
 
 
+def check_at_rest(node):
+    """A repair that does not satisfy the agent's own check would be repeated for ever."""
+    def is_still():
+        before = node.log_text().count("ev=pooler_access")
+        labs.let_pass(2)
+        return node.log_text().count("ev=pooler_access") == before
+    labs.wait_for("the repairs to end", is_still, 20)
+
+
 @scenario
 def the_lookup_serves_gateways_only_and_is_put_right(run):
     lab = run.cluster(nodes=1, lease_ms=20000)
@@ -251,3 +261,4 @@ def the_lookup_serves_gateways_only_and_is_put_right(run):
     attack_lookup(run, node, login)
     attack_roles(run, node, login)
     rotate(run, node, login)
+    check_at_rest(node)
