@@ -1,6 +1,7 @@
 #include "agent/postgres/pg_upkeep.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_postmaster.h"
@@ -12,6 +13,7 @@
 #define TIMEOUT_MS (3600 * 1000)
 #define RETRY_MS 1000
 #define DOUBLINGS_MAX 6
+#define LOGIN_TRIGGERS_SINCE 17
 
 struct pg_upkeep {
     struct pg_session *session;
@@ -70,6 +72,13 @@ ask_grants(struct postgres *pg)
                 pg->facts.version >= PG_RESERVED_FOR_ROLES_SINCE ? ", pg_use_reserved_connections"
                                                                  : "");
     pg_text_add_name(&sql, pg->config.replication_user);
+    /* A login trigger would run with these rights, and only a superuser can pin this setting. */
+    if (pg->facts.version >= LOGIN_TRIGGERS_SINCE &&
+        strcmp(pg->config.replication_user, pg->config.superuser) != 0) {
+        pg_text_add(&sql, "; ALTER ROLE ");
+        pg_text_add_name(&sql, pg->config.replication_user);
+        pg_text_add(&sql, " SET event_triggers = off");
+    }
     if (!sql.has_failed) {
         (void)pg_session_ask(pg->upkeep->session, sql.data, TIMEOUT_MS, on_upkeep, pg);
     }
