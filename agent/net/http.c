@@ -156,29 +156,41 @@ is_less(const struct http_exchange *e, const struct http_exchange *than)
     return e->is_served != than->is_served ? e->is_served : e->since_ms <= than->since_ms;
 }
 
-/* The newcomer itself gives way when all others are being dealt with. */
+static bool
+is_rival(const struct http_exchange *e, const struct http_exchange *newcomer)
+{
+    return e->rank == newcomer->rank && e->state != EXCHANGE_STREAMING;
+}
+
+/*
+ * The newcomer itself gives way when all others are being dealt with. Those who wait for their turn
+ * have some more room: they are the oldest, and would else be closed just before it comes.
+ */
 static void
 make_room(struct http_server *server, struct http_exchange *newcomer)
 {
+    const size_t places =
+        newcomer->rank == HTTP_RANK_STRANGER ? HTTP_CONNECTIONS_MAX : HTTP_RESERVED_MAX;
     struct http_exchange *least = newcomer;
     size_t n = 0;
 
+    for (const struct http_exchange *e = server->exchanges; e != NULL; e = e->next) {
+        n += is_rival(e, newcomer);
+    }
+    const bool may_wait = n <= places + HTTP_WAITING_ROOM;
+    if (may_wait && n - server->n_waiting[newcomer->rank] <= places) {
+        return;
+    }
     for (struct http_exchange *e = server->exchanges; e != NULL; e = e->next) {
-        if (e->rank != newcomer->rank || e->state == EXCHANGE_STREAMING) {
-            continue;
-        }
-        n++;
-        if (e != newcomer && e->state != EXCHANGE_DEFERRED &&
-            (least == newcomer || is_less(e, least))) {
+        if (is_rival(e, newcomer) && e != newcomer && e->state != EXCHANGE_DEFERRED &&
+            !(may_wait && e->is_waiting) && (least == newcomer || is_less(e, least))) {
             least = e;
         }
     }
-    if (n > (newcomer->rank == HTTP_RANK_STRANGER ? HTTP_CONNECTIONS_MAX : HTTP_RESERVED_MAX)) {
-        server->crowd.crowded_ms = uv_now(server->config.loop);
-        least->source->is_regular = false;
-        http_conn_note(least, HTTP_REFUSAL_CROWDED, "too many connections; one is closed");
-        http_conn_close(least);
-    }
+    server->crowd.crowded_ms = uv_now(server->config.loop);
+    least->source->is_regular = false;
+    http_conn_note(least, HTTP_REFUSAL_CROWDED, "too many connections; one is closed");
+    http_conn_close(least);
 }
 
 static void

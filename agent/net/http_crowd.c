@@ -7,8 +7,9 @@
 #define HALF_LIFE_MS 1000
 #define WAIT_PER_USE (US_PER_MS / HTTP_SHARE_US_PER_MS)
 
-_Static_assert(HTTP_SOURCES_MAX >
-                   HTTP_CONNECTIONS_MAX + HTTP_RANK_COUNT * HTTP_RESERVED_MAX + HTTP_STREAMS_MAX,
+_Static_assert(HTTP_SOURCES_MAX > HTTP_CONNECTIONS_MAX +
+                                      HTTP_RANK_COUNT * (HTTP_RESERVED_MAX + HTTP_WAITING_ROOM) +
+                                      HTTP_STREAMS_MAX,
                "there is always a source without a connection");
 
 uint64_t

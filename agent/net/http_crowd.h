@@ -18,6 +18,7 @@
 #include "agent/net/http.h"
 
 #define HTTP_SOURCES_MAX 1024
+#define HTTP_WAITING_ROOM 32     /* more places of each rank, while as many wait for their turn */
 #define HTTP_SHARE_US_PER_MS 100 /* of each rank: a tenth of one processor */
 #define HTTP_BURST_US 20000      /* what a rank may use at once */
 #define HTTP_REGULAR_AFTER_MS 3000

@@ -1,8 +1,8 @@
 #include "agent/postgres/pg_file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 
+#define TREE_DEPTH_MAX 64
 #define READ_MAX (1024 * 1024)
 
 int
@@ -206,18 +207,40 @@ pg_file_write_standby_signal(struct postgres *pg, const char *pgdata, struct err
     return pg_file_write(pg, path, &empty, err);
 }
 
-static int
-remove_entry(const char *path, const struct stat *st, int type, struct FTW *ftw)
+/* By descriptors: PostgreSQL's user owns the tree, and could turn any part of a path into a link
+ * while root walks it. */
+static void
+remove_at(int parent,
+          const char *name,
+          dev_t device,
+          unsigned depth) /* NOLINT(misc-no-recursion) */
 {
-    (void)st;
-    (void)type;
-    (void)ftw;
-    (void)remove(path);
-    return 0;
+    if (unlinkat(parent, name, 0) == 0 || depth == TREE_DEPTH_MAX) {
+        return;
+    }
+    const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    const struct dirent *entry;
+    struct stat st;
+
+    if (fd < 0) {
+        return;
+    }
+    DIR *dir = fstat(fd, &st) == 0 && (depth == 0 || st.st_dev == device) ? fdopendir(fd) : NULL;
+    if (dir == NULL) {
+        (void)close(fd);
+        return;
+    }
+    while ((entry = readdir(dir)) != NULL) {
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
+            remove_at(fd, entry->d_name, st.st_dev, depth + 1);
+        }
+    }
+    (void)closedir(dir);
+    (void)unlinkat(parent, name, AT_REMOVEDIR);
 }
 
 void
 pg_file_remove_tree(const char *path)
 {
-    (void)nftw(path, remove_entry, 32, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    remove_at(AT_FDCWD, path, 0, 0);
 }

@@ -10,6 +10,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -535,8 +536,9 @@ make_socket_dir(const struct postgres *pg, struct err *err)
     if (strlen(dir) >= PG_SOCKET_PATH_MAX) {
         return err_set(err, HA_EINVAL, "%s: too long for a socket", dir);
     }
-    if ((mkdir(dir, 0700) != 0 && errno != EEXIST) || chmod(dir, 0700) != 0 ||
-        (geteuid() == 0 && chown(dir, pg->config.uid, pg->config.gid) != 0)) {
+    if ((mkdir(dir, 0700) != 0 && errno != EEXIST) ||
+        fchmodat(AT_FDCWD, dir, 0700, AT_SYMLINK_NOFOLLOW) != 0 ||
+        (geteuid() == 0 && lchown(dir, pg->config.uid, pg->config.gid) != 0)) {
         return err_set(err, HA_EIO, "%s: %s", dir, strerror(errno));
     }
     return HA_OK;

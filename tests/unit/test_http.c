@@ -37,6 +37,15 @@ static size_t n_requests;
 static struct http_ticket ticket;
 static char last_remote[48];
 static char *big;
+static size_t n_streams_lost;
+
+static void
+on_stream_closed(void *data, struct http_ticket closed)
+{
+    (void)data;
+    assert_false(http_stream_write(server, closed, "x", 1));
+    n_streams_lost++;
+}
 
 static void
 on_request(void *data, const struct http_request *request, struct http_exchange *exchange)
@@ -48,6 +57,12 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     memcpy(last_remote, request->remote, sizeof last_remote);
     if (strcmp(request->path, "/later") == 0) {
         ticket = http_defer(exchange);
+        return;
+    }
+    if (strcmp(request->path, "/stream") == 0) {
+        if (http_stream_open(exchange, "text/plain", &ticket)) {
+            assert_true(http_stream_write(server, ticket, "first,", 6));
+        }
         return;
     }
     if (strcmp(request->path, "/forgotten") == 0) {
@@ -474,6 +489,45 @@ a_port_in_use_is_told(void **state)
 }
 
 static void
+stream_open(struct client *client)
+{
+    client_open(client);
+    client_send(client, "GET /stream HTTP/1.0\r\n\r\n");
+    RUN_UNTIL(client_count(client, "\r\n\r\nfirst,") == 1);
+}
+
+static void
+streams_are_bounded_and_their_end_is_told(void **state)
+{
+    static struct client all[HTTP_STREAMS_MAX];
+    struct client c;
+
+    (void)state;
+    stream_open(&c);
+    assert_true(http_stream_write(server, ticket, "last", 4));
+    http_stream_end(server, ticket);
+    RUN_UNTIL(client_poll(&c));
+    assert_non_null(strstr(c.text, "first,last"));
+    client_close(&c);
+
+    stream_open(&c); /* and does not read */
+    RUN_UNTIL(!http_stream_write(server, ticket, big, BIG_LEN / 4));
+    RUN_UNTIL(n_streams_lost == 1);
+    client_close(&c);
+
+    for (size_t i = 0; i < HA_COUNT_OF(all); i++) {
+        stream_open(&all[i]);
+    }
+    ask(&c, "GET /stream HTTP/1.0\r\n\r\n");
+    assert_true(begins_with(&c, "HTTP/1.1 503"));
+    assert_int_equal(n_streams_lost, 1);
+    for (size_t i = 0; i < HA_COUNT_OF(all); i++) {
+        client_close(&all[i]);
+    }
+    RUN_UNTIL(n_streams_lost == 1 + HA_COUNT_OF(all));
+}
+
+static void
 closing_drops_everybody(void **state)
 {
     /* The group's tear-down closes the server while these are open. */
@@ -499,8 +553,11 @@ on_closed(void *data)
 static int
 set_up(void **state)
 {
-    struct http_config config = {
-        .loop = &loop, .host = "127.0.0.1", .limits = &LIMITS, .on_request = on_request};
+    struct http_config config = {.loop = &loop,
+                                 .host = "127.0.0.1",
+                                 .limits = &LIMITS,
+                                 .on_stream_closed = on_stream_closed,
+                                 .on_request = on_request};
 
     (void)state;
     big = calloc(1, BIG_LEN);
@@ -540,6 +597,7 @@ main(void)
         cmocka_unit_test(a_crowd_of_idle_clients_keeps_nobody_out),
         cmocka_unit_test(a_big_answer_arrives_whole),
         cmocka_unit_test(a_port_in_use_is_told),
+        cmocka_unit_test(streams_are_bounded_and_their_end_is_told),
         cmocka_unit_test(closing_drops_everybody),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -33,7 +33,7 @@
 #define SERVER "127.0.0.1"
 #define STRANGER "127.0.0.66"
 #define GATEWAY "127.0.0.77"
-#define CROWD (HTTP_CONNECTIONS_MAX + 16) /* fewer than may wait to be accepted */
+#define TOO_MANY 16
 #define ANSWER_LEN (128 * 1024)
 #define QUESTIONS 25
 
@@ -90,14 +90,16 @@ ask_much(int fd)
 static void
 crowd(const char *source)
 {
-    int fds[CROWD];
+    const int n_fds =
+        TOO_MANY + (strcmp(source, SERVER) == 0 ? HTTP_RESERVED_MAX : HTTP_CONNECTIONS_MAX);
+    int fds[HTTP_CONNECTIONS_MAX + TOO_MANY];
 
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < n_fds; i++) {
         fds[i] = connect_from(source);
         ask_much(fds[i]);
     }
     for (;;) {
-        for (int i = 0; i < CROWD; i++) {
+        for (int i = 0; i < n_fds; i++) {
             char byte;
             /* Without taking anything: closed by the server, or not. */
             const ssize_t n = recv(fds[i], &byte, 1, MSG_DONTWAIT | MSG_PEEK);

@@ -154,6 +154,7 @@ what_could_be_read_in_two_ways_is_refused(void **state)
         {400, "GET / HTTP/1.1\nHost: x\r\n\r\n"},
         {400, "GET / HTTP/1.1\r\nHost: x\rX: y\r\n\r\n"},
         {400, "GET / HTTP/1.1\r\nHost: x\r\nX: a\x01z\r\n\r\n"},
+        {400, "GET / HTTP/1.1\r\nHost : x\r\n\r\n"},
         {400, "GET / HTTP/1.1\r\nHost x\r\n\r\n"},
         {400, "GET http://elsewhere/ HTTP/1.1\r\nHost: x\r\n\r\n"},
         {400, "\r\n\r\n"},

@@ -47,8 +47,8 @@ __wrap_readdir64(DIR *dir)
 /* A file of this name can be neither removed nor renamed. */
 static const char *stuck;
 
-int __real_remove(const char *path);
-int __wrap_remove(const char *path);
+int __real_unlinkat(int dir, const char *path, int flags);
+int __wrap_unlinkat(int dir, const char *path, int flags);
 int __real_rename(const char *from, const char *to);
 int __wrap_rename(const char *from, const char *to);
 
@@ -60,9 +60,9 @@ is_stuck(const char *path)
 }
 
 int
-__wrap_remove(const char *path)
+__wrap_unlinkat(int dir, const char *path, int flags)
 {
-    return is_stuck(path) ? -1 : __real_remove(path);
+    return is_stuck(path) ? -1 : __real_unlinkat(dir, path, flags);
 }
 
 int
@@ -351,7 +351,7 @@ the_marker_goes_last(void **state)
     (void)state;
     put("data/busy", "x");
     copy();
-    stuck = "/busy";
+    stuck = "busy";
     discard();
     assert_true(pg_side_has_old(&pg));
     assert_int_not_equal(access(at("data.old/data/PG_VERSION"), F_OK), 0);
@@ -376,7 +376,7 @@ a_move_that_fails_halfway_is_taken_back(void **state)
     make_dir("data/.hawser.new");
     put("data/busy", "x");
     put("data/last", "x");
-    stuck = "/busy";
+    stuck = "busy";
     assert_int_equal(pg_swap_aside(&pg, NULL), HA_EIO);
     holds("data/PG_VERSION", "15\n");
     holds("data/last", "x");
