@@ -7,6 +7,9 @@
 # --build-arg DEBIAN=trixie --build-arg PG_MAJOR=17 makes them of Debian 13: PostgreSQL 17,
 # Pgpool-II 4.6, PgBouncer 1.24, libraft 0.22.
 #
+# --build-arg BASE=debian@sha256:DIGEST pins the base image, and `--target sbom --output DIRECTORY`
+# writes the images' bills of materials: docs/hardening.md.
+#
 # If the build's network has no name service, add --network host.
 
 ARG DEBIAN=bookworm
@@ -28,6 +31,9 @@ RUN set -eux; \
     mkdir /tmp/unpack; cd /tmp/unpack; \
     apt-get download "postgresql-server-dev-${PG_MAJOR}" "postgresql-client-${PG_MAJOR}"; \
     [ -n "$llhttp" ] || apt-get download node-llhttp; \
+    find . -name 'node-llhttp_*.deb' -exec dpkg-deb --show --showformat \
+        '${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}\n' {} ';' \
+        >/linked-packages; \
     for package in *.deb; do dpkg -x "$package" /; done; \
     rm -rf /tmp/unpack /var/lib/apt/lists/*
 
@@ -53,7 +59,8 @@ FROM ${BASE} AS database-packages
 ARG PG_MAJOR=15
 ENV DEBIAN_FRONTEND=noninteractive
 # The user has the number that it has in the official image, so that its volumes fit. So do the
-# locale and the directories.
+# locale and the directories; but the volume is root's and sticky, so that this user cannot move the
+# agent's state away. A tmpfs on /run/postgresql gets the mode of that directory, not its owner.
 RUN set -eux; \
     groupadd -r postgres --gid=999; \
     useradd -r -g postgres --uid=999 --home-dir=/var/lib/postgresql --shell=/bin/bash postgres; \
@@ -68,9 +75,12 @@ RUN set -eux; \
         "postgresql-${PG_MAJOR}" libcurl4 libjansson4 libuv1 $libraries tini xz-utils zstd; \
     localedef -i en_US -c -f UTF-8 -A /usr/share/locale/locale.alias en_US.UTF-8; \
     rm -rf /var/lib/apt/lists/* "/usr/lib/postgresql/${PG_MAJOR}/lib/bitcode"; \
+    install -d -o root -g postgres -m 1775 /var/lib/postgresql; \
+    install -d -o postgres -g postgres -m 3777 /run/postgresql; \
     install -d /docker-entrypoint-initdb.d
 
 FROM database-packages AS database
+ARG BASE
 ARG PG_MAJOR=15
 ARG VERSION=0.1.0
 ARG REVISION=unknown
@@ -78,6 +88,9 @@ COPY --from=build /out/usr/sbin/haagent /usr/sbin/
 COPY --from=build /out/usr/bin/hactl /usr/bin/
 COPY --from=build /out/usr/lib/hawser /usr/lib/hawser
 COPY --from=build /out/usr/share/postgresql /usr/share/postgresql
+COPY --from=build /src/tools/write-sbom /linked-packages /usr/share/hawser/
+RUN /usr/share/hawser/write-sbom hawser-database "$VERSION" "$REVISION" "$BASE" \
+    /usr/share/hawser/linked-packages >/usr/share/hawser/sbom.spdx.json
 ENV PATH=$PATH:/usr/lib/postgresql/${PG_MAJOR}/bin \
     LANG=en_US.utf8 \
     PG_MAJOR=${PG_MAJOR} \
@@ -112,10 +125,16 @@ RUN set -eux; \
     rm -rf /var/lib/apt/lists/*
 
 FROM pgpool-packages AS pgpool
+ARG BASE
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 COPY --from=build /out/usr/sbin/hapool /usr/sbin/
 COPY --from=build /out/usr/lib/hawser/pgpool_tls.so /usr/lib/hawser/
+COPY --from=build /src/tools/write-sbom /usr/share/hawser/
+RUN /usr/share/hawser/write-sbom hawser-pgpool "$VERSION" "$REVISION" "$BASE" \
+    >/usr/share/hawser/sbom.spdx.json
+# For pcp_node_info by `docker exec`; the home directory is read-only.
+ENV PCPPASSFILE=/run/hapool/pcppass
 EXPOSE 9999 9898
 STOPSIGNAL SIGTERM
 # Patient: each question logs in to every server, and a gateway that is killed answers nobody.
@@ -141,9 +160,13 @@ RUN set -eux; \
     rm -rf /var/lib/apt/lists/*
 
 FROM pgbouncer-packages AS pgbouncer
+ARG BASE
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 COPY --from=build /out/usr/sbin/hapool /usr/sbin/
+COPY --from=build /src/tools/write-sbom /usr/share/hawser/
+RUN /usr/share/hawser/write-sbom hawser-pgbouncer "$VERSION" "$REVISION" "$BASE" \
+    >/usr/share/hawser/sbom.spdx.json
 ENV HA_GATEWAY=pgbouncer
 EXPOSE 6432 6433
 STOPSIGNAL SIGTERM
@@ -158,3 +181,9 @@ LABEL org.opencontainers.image.title="hawser-pgbouncer" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
+
+# ---- sbom: the bills of materials, as files beside the images ----
+FROM scratch AS sbom
+COPY --from=database /usr/share/hawser/sbom.spdx.json /hawser-database.spdx.json
+COPY --from=pgpool /usr/share/hawser/sbom.spdx.json /hawser-pgpool.spdx.json
+COPY --from=pgbouncer /usr/share/hawser/sbom.spdx.json /hawser-pgbouncer.spdx.json

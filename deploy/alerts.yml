@@ -178,6 +178,12 @@ groups:
         annotations:
           summary: "{{ $labels.scope }} has been paused for an hour: nobody takes over"
 
+      - alert: HawserHttpCrowded
+        expr: rate(hawser_http_refused[5m]) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses or delays many HTTP clients: {{ $labels.reason }}"
+
       - alert: HawserLogLost
         expr: increase(hawser_log_lost[10m]) > 0
         labels: {severity: warning}

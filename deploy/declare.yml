@@ -19,6 +19,8 @@ services:
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:
       - {source: operator_secret, target: operator_secret, mode: 0400}
+    cap_drop: [ALL]
+    read_only: true
     healthcheck: {disable: true}
     deploy:
       mode: global-job

@@ -26,6 +26,7 @@ services:
     # PgBouncer itself has no capability.
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID, SYS_PTRACE]
+    read_only: true
     # The key and the login stay off the disk.
     volumes:
       - {type: tmpfs, target: /run/hapool, tmpfs: {size: 4194304}}

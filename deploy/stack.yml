@@ -84,6 +84,8 @@ services:
     # read the list here, and run agents with exactly these.
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID]
+    # Swarm ignores security_opt, so the programs set no-new-privileges themselves.
+    read_only: true
     # First those without a source, by target, then the volumes: the order in which `docker service
     # update` writes them. In another one the next deploy would restart every task.
     volumes:
@@ -91,6 +93,10 @@ services:
       - {type: tmpfs, target: /dev/shm, tmpfs: {size: 268435456}}
       # The lease page and the sockets: a renewal must not wait for a disk.
       - {type: tmpfs, target: /run/hawser, tmpfs: {size: 16777216}}
+      # Where psql looks for the socket.
+      - {type: tmpfs, target: /run/postgresql, tmpfs: {size: 1048576}}
+      # For init scripts and archive commands.
+      - {type: tmpfs, target: /tmp, tmpfs: {size: 268435456}}
       # Data and the agent's own state. Local volumes belong to a node, and that is what is wanted.
       - database:/var/lib/postgresql
     ports:
@@ -135,6 +141,12 @@ services:
     secrets:
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
       - {source: pcp_pass, target: pcp_pass, mode: 0400}
+    # hapool makes its directory and becomes postgres; tini signals it.
+    cap_drop: [ALL]
+    cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID]
+    read_only: true
+    volumes:
+      - {type: tmpfs, target: /run/hapool, tmpfs: {size: 16777216}}
     ports:
       - {target: "${PGPOOL_PORT:-9999}", published: "${PGPOOL_PORT:-9999}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
     # A server whose packets are dropped must not hold Pgpool up; see docs/gateway.md.

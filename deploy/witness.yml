@@ -41,10 +41,12 @@ services:
       - {source: operator_secret, target: operator_secret, mode: 0400}
       - {source: breakglass_secret, target: breakglass_secret, mode: 0400}
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
-    # Its volume belongs to PostgreSQL's user, and nothing else is to be done here.
+    # An older volume belongs to PostgreSQL's user, and nothing else is to be done here.
     cap_drop: [ALL]
     cap_add: [DAC_OVERRIDE]
+    read_only: true
     volumes:
+      - {type: tmpfs, target: /run/hawser, tmpfs: {size: 1048576}}
       - witness:/var/lib/postgresql
     ports:
       - {target: "${HA_PEER_PORT:-7420}", published: "${HA_PEER_PORT:-7420}", mode: host}

@@ -38,7 +38,8 @@ the same on every node.
 
 *--health*
 	Exit 0 if this node's agent answers: the container's health check. It does not
-	check PostgreSQL, whose recovery may take hours.
+	check PostgreSQL, whose recovery may take hours. It uses TLS and accepts only
+	the certificate that this agent has in force, whose fingerprint is in *HA_RUN_DIR*.
 
 *--version*, *--help*
 	Print the version, or the help.

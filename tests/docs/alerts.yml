@@ -298,3 +298,15 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               summary: "long transactions keep putting off a switchover or restart of a"
+
+  - interval: 1m
+    input_series:
+      - {series: 'hawser_http_refused{instance="a",reason="crowded"}', values: '0+6000x10'}
+      - {series: 'hawser_http_refused{instance="a",reason="slow"}', values: '0+6x10'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: HawserHttpCrowded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, reason: crowded}
+            exp_annotations:
+              summary: "a refuses or delays many HTTP clients: crowded"

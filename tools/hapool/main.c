@@ -51,6 +51,7 @@ drop_rights(struct hapool *h, struct err *err)
     if (mkdir(config->run_dir, 0700) != 0 && errno != EEXIST) {
         return err_set(err, HA_EIO, "HAPOOL_RUN_DIR=%s: %s", config->run_dir, strerror(errno));
     }
+    (void)chmod(config->run_dir, 0700); /* a tmpfs is mounted open to all */
     if (h->driver->prepare != NULL) {
         h->driver->prepare(config);
     }

@@ -20,7 +20,7 @@
 
 /* Between the signal to stop and Pgpool's end. */
 static struct {
-    pid_t pooler; /* 0 = it has been signalled */
+    pid_t pooler;  /* 0 = it has been signalled */
     int64_t until; /* 0 = no stop was asked for */
 } draining;
 
@@ -54,7 +54,8 @@ link_passfile(const struct hapool_config *config)
     char path[HAPOOL_PATH_MAX + 16];
     char to[HAPOOL_PATH_MAX + 16];
 
-    if (home == NULL || home[0] != '/' || strlen(home) >= HAPOOL_PATH_MAX) {
+    if (getenv("PCPPASSFILE") != NULL || home == NULL || home[0] != '/' ||
+        strlen(home) >= HAPOOL_PATH_MAX) {
         return;
     }
     (void)snprintf(path, sizeof path, "%s/.pcppass", home);
@@ -92,7 +93,18 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
     char pem[HAPOOL_PATH_MAX + 32];
     char preload[PRELOAD_MAX];
-    const char *const argv[] = {"env", preload, pem, config->program, "-n", "-f", files[0], "-F", files[1], "-a", files[2], NULL};
+    const char *const argv[] = {"env",
+                                preload,
+                                pem,
+                                config->program,
+                                "-n",
+                                "-f",
+                                files[0],
+                                "-F",
+                                files[1],
+                                "-a",
+                                files[2],
+                                NULL};
 
     for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
         (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
@@ -130,7 +142,8 @@ has_clients(const char *table, uint16_t port)
         unsigned local;
         unsigned state;
 
-        has = sscanf(line, "%*s %*[0-9A-F]:%x %*s %x", &local, &state) == 2 && local == port && state == TCP_ESTABLISHED;
+        has = sscanf(line, "%*s %*[0-9A-F]:%x %*s %x", &local, &state) == 2 && local == port &&
+              state == TCP_ESTABLISHED;
     }
     (void)fclose(f);
     return has;
@@ -140,7 +153,8 @@ has_clients(const char *table, uint16_t port)
 static struct hapool_wake
 drain(const struct hapool_config *config)
 {
-    const bool is_used = has_clients("/proc/net/tcp", config->port) || has_clients("/proc/net/tcp6", config->port);
+    const bool is_used =
+        has_clients("/proc/net/tcp", config->port) || has_clients("/proc/net/tcp6", config->port);
 
     if (draining.pooler != 0 && (!is_used || hapool_now_ms() >= draining.until)) {
         (void)kill(draining.pooler, SIGINT);
