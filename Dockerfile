@@ -182,7 +182,7 @@ LABEL org.opencontainers.image.title="hawser-pgbouncer" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
 
-# ---- sbom: the bills of materials, as files beside the images ----
+# ---- sbom: the bills of materials, as files next to the images ----
 FROM scratch AS sbom
 COPY --from=database /usr/share/hawser/sbom.spdx.json /hawser-database.spdx.json
 COPY --from=pgpool /usr/share/hawser/sbom.spdx.json /hawser-pgpool.spdx.json

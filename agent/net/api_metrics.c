@@ -243,9 +243,11 @@ put_hold(struct page *page, const struct hold *h)
 static void
 put_http(struct page *page, const struct http_server *server)
 {
-    struct http_figures figures;
+    struct http_figures figures = {0};
 
-    http_get_figures(server, &figures);
+    if (server != NULL) {
+        http_get_figures(server, &figures);
+    }
     gauge(page,
           "hawser_http_connections",
           "Open connections of the HTTP port.",
@@ -253,12 +255,12 @@ put_http(struct page *page, const struct http_server *server)
     put(page,
         "# HELP hawser_http_refused Clients of the HTTP port that were refused or delayed.\n"
         "# TYPE hawser_http_refused counter\n");
-    for (size_t i = 0; i < HA_COUNT_OF(figures.refusals); i++) {
+    for (size_t i = 0; i < HA_COUNT_OF(figures.n_refused); i++) {
         put(page,
             "hawser_http_refused{%s,reason=\"%s\"} %llu\n",
             page->labels,
-            figures.refusals[i].reason,
-            (unsigned long long)figures.refusals[i].n);
+            http_refusal_reason((enum http_refusal)i),
+            (unsigned long long)figures.n_refused[i]);
     }
 }
 
@@ -321,9 +323,7 @@ api_metrics_text(const struct picture *p)
     make_labels(&page, p->view->core->config.name);
     put_patroni(&page, p);
     put_hawser(&page, p);
-    if (p->view->http != NULL) {
-        put_http(&page, p->view->http);
-    }
+    put_http(&page, p->view->http);
     put_secrets(&page, p->view);
     put_hold(&page, &p->view->core->hold);
     put_certificates(&page, p->view);

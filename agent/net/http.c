@@ -296,7 +296,9 @@ http_open(const struct http_config *config, struct http_server **out, struct err
 void
 http_get_figures(const struct http_server *server, struct http_figures *out)
 {
-    http_log_get_figures(&server->log, out);
+    for (int kind = 0; kind < HTTP_REFUSAL_COUNT; kind++) {
+        out->n_refused[kind] = server->log.kinds[kind].n;
+    }
     out->n_connections = 0;
     for (const struct http_exchange *e = server->exchanges; e != NULL; e = e->next) {
         out->n_connections++;

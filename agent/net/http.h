@@ -103,11 +103,8 @@ enum http_refusal {
 };
 
 struct http_figures {
-    uint64_t n_connections; /* open now */
-    struct {
-        const char *reason; /* a constant: one word, for a metric's label */
-        uint64_t n;         /* since the start */
-    } refusals[HTTP_REFUSAL_COUNT];
+    uint64_t n_connections;                 /* open now */
+    uint64_t n_refused[HTTP_REFUSAL_COUNT]; /* since the start */
 };
 
 struct http_config {
@@ -141,6 +138,9 @@ int http_open(const struct http_config *config,
 
 /* Drops every connection; `closed` runs when the memory is freed. Tickets die with it. */
 void http_close(struct http_server *server, void (*closed)(void *data), void *data);
+
+/* One word, for a metric's label. */
+const char *http_refusal_reason(enum http_refusal kind);
 
 void http_get_figures(const struct http_server *server, struct http_figures *out);
 

@@ -48,11 +48,8 @@ http_log_refusal(struct http_log *log,
     log->config->on_log(log->config->data, KINDS[kind].level, KINDS[kind].event, text);
 }
 
-void
-http_log_get_figures(const struct http_log *log, struct http_figures *out)
+const char *
+http_refusal_reason(enum http_refusal kind)
 {
-    for (int kind = 0; kind < HTTP_REFUSAL_COUNT; kind++) {
-        out->refusals[kind].reason = KINDS[kind].reason;
-        out->refusals[kind].n = log->kinds[kind].n;
-    }
+    return KINDS[kind].reason;
 }

@@ -25,7 +25,4 @@ void http_log_refusal(struct http_log *log,
                       const char *address,
                       const char *why);
 
-/* Fills in `refusals`. */
-void http_log_get_figures(const struct http_log *log, struct http_figures *out);
-
 #endif

@@ -22,6 +22,7 @@ verify_and_go_on(X509_STORE_CTX *store, void *data)
 SSL_CTX *
 http_tls_context(void)
 {
+    char groups[] = "X25519:P-256:P-384";
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
 
     REQUIRE(context != NULL, "memory for TLS");
@@ -31,7 +32,7 @@ http_tls_context(void)
 
     ENSURE(is_set, "OpenSSL 3 has these");
     /* A stranger would choose ffdhe8192, which takes the loop for a tenth of a second. */
-    (void)SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384");
+    (void)SSL_CTX_set1_groups_list(context, groups);
     /* A resumed session would outlive the authority that its client was verified with. */
     (void)SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);

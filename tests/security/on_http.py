@@ -14,10 +14,14 @@ def present(run, company, name, usage="clientAuth", **more):
     return "--cert", f"{run.dir}/{name}.pem"
 
 
+def tls_file(n, name):
+    return f"/proc/{n.init.pid}/root{n.full_env()['HA_RUN_DIR']}/tls/{name}"
+
+
 def curl(n, *options, scheme="https"):
     """The body and the status of /primary, from a verified agent; or curl's complaint."""
     done = n.lab.client("curl", "-sS", "-w", " %{http_code}", "--cacert",
-                        f"/proc/{n.init.pid}/root/run/hawser/tls/ca.crt", *options,
+                        tls_file(n, "ca.crt"), *options,
                         f"{scheme}://{n.ip}:8008/primary", check=False, timeout=60)
     return done.stderr or done.stdout
 
@@ -36,7 +40,7 @@ def try_clients(run, n, ours, foreign, good):
             ("a future client certificate", present(run, ours, "early", life=(DAY, 2 * DAY))),
             ("a server's certificate as a client's", present(run, ours, "web", "serverAuth")),
             ("PostgreSQL's certificate as a client's",
-             ("--cert", f"/proc/{n.init.pid}/root/run/hawser/tls/server.pem"))):
+             ("--cert", tls_file(n, "server.pem")))):
         said = curl(n, *options)
         run.repelled(attack, said.endswith(" 403") and "HA_HTTP_CLIENT_CERT" in said, said)
     n.wait_logged("ev=http_bad_certificate")
