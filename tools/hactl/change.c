@@ -488,7 +488,10 @@ show_level(struct context *c)
     client_ask_all(&c->agents, "/hawser/status", &answers);
     picture = picture_best(&answers);
     if (picture == NULL) {
-        return hactl_unreachable(c, &answers);
+        const enum exit_status status = hactl_unreachable(c, &answers);
+
+        answers_free(&answers);
+        return status;
     }
     if (c->options.is_json) {
         (void)json_dumpf(json_object_get(picture, "level"), c->out, JSON_INDENT(2));

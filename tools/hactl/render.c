@@ -67,7 +67,7 @@ state_text(const json_t *m, char *out, size_t size)
                        size,
                        "%s %d%%",
                        picture_word(m, "state"),
-                       (int)(picture_int(m, "clone_done_bytes") * 100 / total));
+                       (int)((uint64_t)picture_int(m, "clone_done_bytes") * 100 / (uint64_t)total));
     } else {
         (void)snprintf(out, size, "%s", picture_word(m, "state"));
     }
@@ -334,9 +334,9 @@ render_members(const json_t *picture, FILE *to)
 /* ---- topology ---- */
 
 static void
-print_below(const json_t *members, const char *upstream, unsigned depth, FILE *to)
+print_below(const json_t *members, const char *upstream, unsigned depth, size_t *n_left, FILE *to)
 {
-    for (size_t i = 0; i < json_array_size(members) && depth < 9; i++) {
+    for (size_t i = 0; i < json_array_size(members) && depth < 9 && *n_left > 0; i++) {
         const json_t *m = json_array_get(members, i);
         const bool is_root = upstream[0] == 0;
         const bool is_primary = strcmp(picture_text(m, "role"), "primary") == 0;
@@ -353,7 +353,8 @@ print_below(const json_t *members, const char *upstream, unsigned depth, FILE *t
                       picture_word(m, "name"),
                       picture_word(m, "address"),
                       depth == 0 ? "primary" : "streaming");
-        print_below(members, picture_text(m, "address"), depth + 1, to);
+        --*n_left;
+        print_below(members, picture_text(m, "address"), depth + 1, n_left, to);
     }
 }
 
@@ -361,8 +362,9 @@ void
 render_topology(const json_t *picture, FILE *to)
 {
     const json_t *members = list_of(picture, "members");
+    size_t n_left = TABLE_ROWS_MAX; /* members that stream in a circle would multiply */
 
-    print_below(members, "", 0, to);
+    print_below(members, "", 0, &n_left, to);
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
 
