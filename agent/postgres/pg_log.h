@@ -30,8 +30,8 @@ struct pg_lines {
 void pg_log(struct postgres *pg, int level, const char *event, const char *fmt, ...)
     HA_PRINTF(4, 5);
 
-/* A line of a child of ours: kept for error texts, forwarded to the log. The limit does not apply to
- * FATAL and PANIC, to lines about connections, and to the guardian's. */
+/* A line of a child of ours: kept for error texts, forwarded to the log. The limit does not apply
+ * to FATAL and PANIC, to lines about connections, and to the guardian's. */
 void pg_log_forward(struct postgres *pg, const char *line);
 
 /* The lines that tell most, newest last, as one text. */

@@ -445,6 +445,9 @@ def rule_rules(tree):
     if not tree.has(RULE_TABLE):
         return
     core = "".join(tree.code(p) for p in sources if re.match(r"agent/core/(?!rules\.)", p))
+    # The core knows nothing of certificates and the audit: the shell logs their rules.
+    core += " ".join(call for p in sources if p.startswith("agent/shell/")
+                     for call in re.findall(r"log_write_rule\([^;]*", tree.code(p)))
     explained = set(re.findall(r"\w+_explain\([^;]*?\b(RULE_\w+)", core))
     seen = set()
     for match in RULE_ENTRY.finditer(tree.text(RULE_TABLE)):

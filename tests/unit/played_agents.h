@@ -2,8 +2,8 @@
  * played_agents.h - for tests of hactl: agents that are played by the real HTTP server on a thread,
  * and hactl in this process.
  *
- * They serve golden pages and check signatures, as agents of level 1 do: TLS and roles are tested on
- * real agents, in tests/security. Included by the test's own source, after cmocka.h.
+ * They serve golden pages and check signatures, as agents of level 1 do: TLS and roles are tested
+ * on real agents, in tests/security. Included by the test's own source, after cmocka.h.
  */
 #ifndef HA_TESTS_PLAYED_AGENTS_H
 #define HA_TESTS_PLAYED_AGENTS_H
