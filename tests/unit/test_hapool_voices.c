@@ -183,6 +183,21 @@ a_server_is_never_new_by_one_voice(void **state)
     assert_string_equal(fact.primary, "10.0.0.4");
 }
 
+static void
+an_expelled_member_has_no_voice_even_when_it_is_the_last(void **state)
+{
+    (void)state;
+    say_more(1, WELL, 2, "{\"expelled\":[\"10.0.0.3\"]}");
+    say_more(2, WELL, 2, "{\"expelled\":[\"10.0.0.3\"]}");
+    all_say(SILENT);
+    say(3, (struct said){8, 3, true});
+    assert_int_equal(fact.reign, 0);
+    all_say(WELL); /* readmitted */
+    all_say(SILENT);
+    say(3, WELL);
+    assert_int_equal(fact.reign, 7);
+}
+
 /* Each wants itself away. The fourth is not in the environment, like a witness. */
 static void
 who_leads_raft_says_who_is_away(void **state)
@@ -246,6 +261,7 @@ main(void)
         cmocka_unit_test_setup(the_first_to_answer_does_not_decide, begin),
         cmocka_unit_test_setup(a_holder_that_has_stopped_speaking_is_judged_by_the_others, begin),
         cmocka_unit_test_setup(a_server_is_never_new_by_one_voice, begin),
+        cmocka_unit_test_setup(an_expelled_member_has_no_voice_even_when_it_is_the_last, begin),
         cmocka_unit_test_setup(who_leads_raft_says_who_is_away, begin),
         cmocka_unit_test_setup(only_the_holder_begins_a_hold_and_takes_it_back, begin),
         cmocka_unit_test_setup(a_hold_lasts_until_the_next_reign_is_opened, begin),

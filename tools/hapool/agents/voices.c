@@ -102,6 +102,26 @@ names(const struct voice *voice, const char *address)
     return does;
 }
 
+/* Two have to say so, or a taken member would silence the others. */
+static bool
+is_expelled(const struct voices *voices, const char *address)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < VOICES_MAX; i++) {
+        const json_t *list = json_object_get(voices->at[i].picture, "expelled");
+        bool says = false;
+
+        for (size_t k = 0; k < json_array_size(list); k++) {
+            const char *text = json_string_value(json_array_get(list, k));
+
+            says |= text != NULL && strcmp(text, address) == 0;
+        }
+        n += says && voices->at[i].is_admitted;
+    }
+    return n >= 2;
+}
+
 static size_t
 n_agreeing(const struct claims *all, const struct claim *claim)
 {
@@ -185,6 +205,7 @@ admit_members(struct voices *voices, const struct claims *all, const struct voic
             n += names(all->at[i].voice, v->address);
         }
         v->is_admitted |= v->address[0] != 0 && n >= 2;
+        v->is_expelled &= n < 2; /* it is a member again */
         if (!v->is_admitted && !names(believed, v->address)) {
             forget(v);
         }
@@ -226,12 +247,14 @@ voices_weigh(struct voices *voices,
         enter(voices, config->nodes[i], true);
     }
     for (size_t i = 0; i < VOICES_MAX; i++) {
-        const struct voice *voice = &voices->at[i];
+        struct voice *voice = &voices->at[i];
         struct claim *claim = &all.at[all.n];
 
         claim->voice = voice;
         claim->holder = text_of(json_object_get(voice->picture, "reign"), "holder");
-        all.n += voice->is_admitted && hapool_fact_read(config, voice->picture, &claim->fact);
+        voice->is_expelled |= voice->is_admitted && is_expelled(voices, voice->address);
+        all.n += voice->is_admitted && !voice->is_expelled &&
+                 hapool_fact_read(config, voice->picture, &claim->fact);
     }
     memset(out, 0, sizeof *out);
     if ((best = choose(voices, &all, now)) == NULL) {

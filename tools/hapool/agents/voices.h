@@ -27,6 +27,7 @@
 struct voice {
     char address[HAPOOL_ADDRESS_MAX]; /* "" = this place is free */
     bool is_admitted;                 /* what it says counts; before, it is only asked */
+    bool is_expelled;                 /* it counts no longer */
     bool was_asked;                   /* it has answered, or failed to */
     json_t *picture;                  /* its /hawser/status; NULL = silent */
     int64_t heard_at;
