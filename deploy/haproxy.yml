@@ -15,6 +15,8 @@ services:
         target: /usr/local/etc/haproxy/haproxy.cfg
       - source: haproxy_ca
         target: /usr/local/etc/haproxy/ca.crt
+    cap_drop: [ALL]
+    read_only: true
     ports:
       - {target: 5000, published: "${HAPROXY_WRITE_PORT:-5000}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
       - {target: 5001, published: "${HAPROXY_READ_PORT:-5001}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}

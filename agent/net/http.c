@@ -188,7 +188,6 @@ make_room(struct http_server *server, struct http_exchange *newcomer)
         }
     }
     server->crowd.crowded_ms = uv_now(server->config.loop);
-    least->source->is_regular = false;
     http_conn_note(least, HTTP_REFUSAL_CROWDED, "too many connections; one is closed");
     http_conn_close(least);
 }

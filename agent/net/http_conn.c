@@ -55,6 +55,9 @@ http_conn_note(struct http_exchange *exchange, enum http_refusal kind, const cha
 {
     struct http_server *server = exchange->server;
 
+    if (kind != HTTP_REFUSAL_DELAYED) {
+        http_crowd_note_fault(exchange->source, server_now(server));
+    }
     http_log_refusal(&server->log, server_now(server), kind, exchange->source->address, why);
 }
 
@@ -412,7 +415,7 @@ work(struct http_exchange *exchange)
                       server_now(server));
 }
 
-/* Of those who wait and whose rank has time again: the oldest of the address that used least. */
+/* Of those who wait and whose rank has time again: the oldest of the address with the least load. */
 static struct http_exchange *
 find_next(const struct http_server *server)
 {
@@ -424,7 +427,7 @@ find_next(const struct http_server *server)
             (next == NULL ||
              (e->source == next->source
                   ? e->since_ms <= next->since_ms
-                  : http_crowd_used_us(e->source, now) <= http_crowd_used_us(next->source, now)))) {
+                  : http_crowd_load(e->source, now) <= http_crowd_load(next->source, now)))) {
             next = e;
         }
     }

@@ -92,7 +92,7 @@ void http_conn_send(struct http_exchange *exchange, const void *data, size_t len
 /* Ends what has taken too long, and goes on with what is paused. */
 void http_conn_sweep(struct http_exchange *exchange);
 
-/* Counts and logs; the exchange stays open. */
+/* Counts and logs; who is at fault is no regular client any more. The exchange stays open. */
 void http_conn_note(struct http_exchange *exchange, enum http_refusal kind, const char *why);
 
 void http_conn_close(struct http_exchange *exchange);

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #define US_PER_MS 1000
+#define CROWD_GONE_MS 1000 /* or the last requests of one flood would count for the next */
+#define FAULT_US 200000    /* more than a client without faults can have used lately */
 #define HALF_LIFE_MS 1000
 #define WAIT_PER_USE (US_PER_MS / HTTP_SHARE_US_PER_MS)
 
@@ -12,12 +14,27 @@ _Static_assert(HTTP_SOURCES_MAX > HTTP_CONNECTIONS_MAX +
                                       HTTP_STREAMS_MAX,
                "there is always a source without a connection");
 
-uint64_t
-http_crowd_used_us(const struct http_source *source, uint64_t now_ms)
+static uint64_t
+used_lately_us(const struct http_source *source, uint64_t now_ms)
 {
     const uint64_t halvings = now_ms / HALF_LIFE_MS - source->seen_ms / HALF_LIFE_MS;
 
     return halvings < 64 ? source->used_us >> halvings : 0;
+}
+
+uint64_t
+http_crowd_load(const struct http_source *source, uint64_t now_ms)
+{
+    return used_lately_us(source, now_ms) * source->n_places;
+}
+
+void
+http_crowd_note_fault(struct http_source *source, uint64_t now_ms)
+{
+    source->used_us = used_lately_us(source, now_ms) + FAULT_US;
+    source->seen_ms = now_ms;
+    source->is_regular = false;
+    source->calm_since_ms = 0;
 }
 
 enum http_rank
@@ -68,6 +85,9 @@ http_crowd_enter(struct http_crowd *crowd, const char *address, uint64_t now_ms)
 void
 http_crowd_note_request(const struct http_crowd *crowd, struct http_source *source, uint64_t now_ms)
 {
+    if (now_ms - crowd->crowded_ms < CROWD_GONE_MS) {
+        return;
+    }
     if (source->calm_since_ms <= crowd->crowded_ms) {
         source->calm_since_ms = now_ms;
     } else if (now_ms - source->calm_since_ms >= HTTP_REGULAR_AFTER_MS) {
@@ -91,12 +111,12 @@ http_crowd_charge(struct http_crowd *crowd,
     const uint64_t now_us = now_ms * US_PER_MS;
     uint64_t *paid_at_us = &crowd->paid_at_us[rank];
 
-    source->used_us = http_crowd_used_us(source, now_ms) + used_us;
+    source->used_us = used_lately_us(source, now_ms) + used_us;
     source->seen_ms = now_ms;
     /* One slow step of the agent itself must not close the port for ten times as long. */
     used_us = used_us < HTTP_BURST_US ? used_us : HTTP_BURST_US;
     *paid_at_us = (*paid_at_us > now_us ? *paid_at_us : now_us) + used_us * WAIT_PER_USE;
-    if (rank == HTTP_RANK_STRANGER && !http_crowd_has_time(crowd, rank, now_ms)) {
+    if (rank <= HTTP_RANK_REGULAR && !http_crowd_has_time(crowd, rank, now_ms)) {
         crowd->crowded_ms = now_ms;
     }
 }

@@ -47,7 +47,7 @@ struct http_crowd {
     struct http_source sources[HTTP_SOURCES_MAX];
     size_t n_sources;
     uint64_t paid_at_us[HTTP_RANK_COUNT]; /* when the rank's share covers all that it has used */
-    uint64_t crowded_ms;                  /* when a stranger last lacked time or a place */
+    uint64_t crowded_ms; /* when somebody without a key last lacked time or a place */
 };
 
 /* Counts one more place of an address. The source stays valid while n_places > 0. */
@@ -62,6 +62,9 @@ void http_crowd_note_request(const struct http_crowd *crowd,
                              struct http_source *source,
                              uint64_t now_ms);
 
+/* It was refused: it is no regular client any more, and goes behind the others for some seconds. */
+void http_crowd_note_fault(struct http_source *source, uint64_t now_ms);
+
 /* Processor time was used for a source. */
 void http_crowd_charge(struct http_crowd *crowd,
                        struct http_source *source,
@@ -72,7 +75,7 @@ void http_crowd_charge(struct http_crowd *crowd,
 /* False while the rank has used more than its share. */
 bool http_crowd_has_time(const struct http_crowd *crowd, enum http_rank rank, uint64_t now_ms);
 
-/* What a source has used lately. */
-uint64_t http_crowd_used_us(const struct http_source *source, uint64_t now_ms);
+/* What a source has used lately, times its connections. The least is served first. */
+uint64_t http_crowd_load(const struct http_source *source, uint64_t now_ms);
 
 #endif

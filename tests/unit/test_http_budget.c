@@ -44,8 +44,12 @@ a_rank_gets_its_share_and_no_others(void **state)
         assert_true(http_crowd_has_time(&crowd, HTTP_RANK_OWN, now));
     }
     assert_int_equal(used_us, 10000 * HTTP_SHARE_US_PER_MS + HTTP_BURST_US);
-    assert_true(http_crowd_used_us(greedy, T0 + 10000) > 0);
-    assert_int_equal(http_crowd_used_us(greedy, T0 + 100000), 0);
+    struct http_source *rude = http_crowd_enter(&crowd, "b", T0 + 10000);
+
+    assert_true(http_crowd_load(rude, T0 + 10000) < http_crowd_load(greedy, T0 + 10000));
+    http_crowd_note_fault(rude, T0 + 10000);
+    assert_true(http_crowd_load(rude, T0 + 10000) > http_crowd_load(greedy, T0 + 10000));
+    assert_int_equal(http_crowd_load(greedy, T0 + 100000), 0);
 }
 
 static void
