@@ -138,7 +138,7 @@ ENV PCPPASSFILE=/run/hapool/pcppass
 EXPOSE 9999 9898
 STOPSIGNAL SIGTERM
 # Patient: each question logs in to every server, and a gateway that is killed answers nobody.
-HEALTHCHECK --interval=15s --timeout=30s --start-period=60s --retries=8 \
+HEALTHCHECK --interval=15s --timeout=30s --start-period=1h --retries=8 \
     CMD ["/usr/sbin/hapool", "--health"]
 ENTRYPOINT ["/usr/bin/tini", "--"]
 CMD ["/usr/sbin/hapool"]

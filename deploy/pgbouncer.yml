@@ -13,6 +13,7 @@ services:
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       TZ: ${TZ:-Etc/UTC}
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
+      HA_GATEWAY_NAMES: pgbouncer,tasks.pgbouncer,${STACK:-hawser}_pgbouncer,${HA_GATEWAY_NAMES:-}
       HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
       HA_WAIT_MS: ${HA_WAIT_MS:-}
       PGBOUNCER_PORT: ${PGBOUNCER_PORT:-6432}

@@ -54,7 +54,7 @@ def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
     g = lab.gateways[0]
     g.start()
     labs.wait_for("hapool to wait", lambda: "wait: no agent answers" in g.log_text(), 20)
-    check("waits for a primary" in g.hapool("--health").stdout, "a gateway that waits is well")
+    check("waits for a primary" in g.hapool("--health").stdout, "it does not say that it waits")
     lab.start()
     lab.wait_healthy()
     lab.gateways[1].start()

@@ -41,14 +41,14 @@ ARROWS = {
               "agent/pcp/pcp_facts.h",
               "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
               "agent/net/address.h", "agent/net/http_access.h",
-              "agent/net/secrets.h"],
+              "agent/net/secrets.h", "agent/net/pooler_login.h"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 
 # Libraries and the folders or files that alone may see them.
 OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
-    r"libpq-fe\.h": ["agent/postgres/pg_query.c", "tests/"],
+    r"libpq-fe\.h": ["agent/postgres/pg_query.c", "tools/hapool/pgbouncer/", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "tests/"],
     r"openssl/": ["trust/", "agent/net/", "agent/postgres/pg_scram.c", "agent/pcp/", "tools/",

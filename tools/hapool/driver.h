@@ -36,7 +36,7 @@ struct hapool_driver {
                    const struct hapool_fact *fact,
                    struct err *err);
 
-    /* Secrets, certificates or nodes have changed: writes the files and has the pooler read them. */
+    /* Secrets, certificates or nodes have changed: the pooler is to get new files. */
     int (*reload)(const struct hapool_config *config, pid_t pooler, struct err *err);
 
     /* Brings the pooler in line with `fact`. */

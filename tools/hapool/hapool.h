@@ -112,7 +112,7 @@ hapool_reach(const struct json_t *gateways, const struct hapool_net *nets, size_
 /* child.c: runs a program to its end; its output without the last newline. < 0: it failed. */
 int hapool_capture(const char *const argv[], const char *passfile, char *out, size_t size);
 
-/* child.c: starts the pooler, which gets `death_signal` when hapool dies. Its process id, or < 0. */
+/* child.c: starts the pooler, which gets `death_signal` when hapool dies. Its pid, or < 0. */
 pid_t hapool_spawn(const char *const argv[], int death_signal, struct err *err) HA_MUST_CHECK;
 
 /* child.c: a line of the log. */

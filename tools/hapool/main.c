@@ -293,7 +293,8 @@ run(struct hapool *h)
     return stay(h);
 }
 
-/* A gateway that waits for a primary is well: a restart would not bring one. */
+/* A gateway that does not listen yet must get no clients, and replace no other. The images give it
+ * a long start period, because a restart would not bring a primary. */
 static int
 health(const struct hapool *h)
 {
@@ -303,7 +304,7 @@ health(const struct hapool *h)
     (void)snprintf(socket, sizeof socket, "%s/.s.PGSQL.%u", config->run_dir, config->port);
     if (access(socket, F_OK) != 0) { /* not started yet; when it ends, so does hapool */
         (void)printf("waits for a primary\n");
-        return 0;
+        return 1;
     }
     return h->driver->health(config);
 }

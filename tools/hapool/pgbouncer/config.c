@@ -66,6 +66,7 @@ pgbouncer_config_read(struct hapool_config *out, struct err *err)
 static int
 check_setting(const struct hapool_config *config, const struct setting *s, struct err *err)
 {
+    /* NOLINTNEXTLINE(android-cloexec-memfd-create): PgBouncer inherits it. */
     const int fd = memfd_create("pgbouncer.ini", 0);
     char path[32];
     char said[256];

@@ -4,7 +4,6 @@
 #include "tools/hapool/pgbouncer/ini.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #include "tools/hapool/out.h"
 
@@ -63,12 +62,6 @@ put_databases(FILE *f, const struct hapool_config *c, const char *hosts)
 static void
 put_tls(FILE *f, const struct hapool_config *c, const char *hosts)
 {
-    char ca[HAPOOL_PATH_MAX + 16];
-
-    (void)snprintf(ca, sizeof ca, "%s/ca.crt", c->run_dir);
-    if (access(ca, R_OK) != 0) {
-        return;
-    }
     (void)fprintf(f, "client_tls_sslmode = %s\n", c->is_tls_required ? "require" : "allow");
     (void)fprintf(f, "client_tls_cert_file = %s/gateway.crt\n", c->run_dir);
     (void)fprintf(f, "client_tls_key_file = %s/gateway.key\n", c->run_dir);
