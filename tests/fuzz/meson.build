@@ -27,6 +27,7 @@ fuzz_targets = {
   'pg_history': [pg_dep],
   'pooler_word': [api_dep],
   'peer_proof': [net_dep],
+  'pooler_settings': [hapool_dep],
   'pulse_page': [lease_dep],
   'raft_disk': [log_files_dep, raft_alone_dep],
   'raft_message': [raft_node_dep],

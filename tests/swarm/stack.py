@@ -38,6 +38,7 @@ class Stack:
         self.writers = []
         self.app_password = APP_PASSWORD
         self.builder = None
+        self.build_args = ()
         self.secrets = f"{lab.dir}/secrets"
         self.dir = lab.dir
         self.prefix = lab.prefix
@@ -88,9 +89,9 @@ class Stack:
                 "PGPOOL_PUBLISH_MODE": "host", "PGPOOL_DEPLOY_MODE": "global",
                 "PGPOOL_ENDPOINT_MODE": "dnsrr", **self.env, **more}
 
-    def build_and_load(self, folder, target):
+    def build_and_load(self, folder, target, args=()):
         """An image that only a test needs."""
-        self.builder.wait_build(self.builder.build(folder, target))
+        self.builder.wait_build(self.builder.build(folder, target, args))
         self.lab.load(self.builder.run_dir, f"hawser-{target}:test", name=target)
 
     def script(self, *words, check_status=True, seconds=400, **changes):

@@ -52,6 +52,7 @@ unit_tests = {
   'gateway': [core_dep],
   'gateway_plan': [gateway_plan_dep],
   'hapool': [hapool_dep, jansson],
+  'hapool_aim': [hapool_dep],
   'hapool_follow': [hapool_dep],
   'hapool_voices': [hapool_dep],
   'governor': [core_dep],

@@ -66,9 +66,12 @@ class Bouncer(labs.Node):
 
     def wait_right(self, seconds=60):
         """Until a client gets to the primary."""
-        labs.wait_for(f"{self.name} to lead to the primary",
-                      lambda: self.sql(SERVER, check=False) == self.lab.primary().ip, seconds,
-                      every=0.1, saw=lambda: self.log_text()[-600:])
+        def is_right():
+            if not (self.agent and self.agent.alive()):
+                raise labs.LabError(f"hapool of {self.name} has ended: {self.log_text()[-600:]}")
+            return self.sql(SERVER, check=False) == self.lab.primary().ip
+        labs.wait_for(f"{self.name} to lead to the primary", is_right, seconds, every=0.1,
+                      saw=lambda: self.log_text()[-600:])
 
     def load(self, clients=8, pause_ms=20):
         return Load(self.lab, self.ip, clients, pause_ms)
@@ -80,9 +83,9 @@ class Load:
     error. stop() sets `errors` (lines), `transactions` and `gaps`."""
     count = 0
 
-    def __init__(self, lab, host, clients, pause_ms, primary=None):
+    def __init__(self, lab, host, clients, pause_ms):
         Load.count += 1
-        self.primary = primary or lab.primary
+        self.primary = lab.primary
         self.table = f"hawser_load_{Load.count}"
         self.path = f"{lab.dir}/{self.table}"
         self.clients = clients
