@@ -68,8 +68,11 @@ static const char REPAIRS[] =
     " FROM ours, pins WHERE is_login AND NOT EXISTS (SELECT FROM pg_catalog.pg_db_role_setting"
     "  WHERE setrole" SQL_EQ "oid AND setdatabase" SQL_EQ "'0' AND setconfig" SQL_EQ "list)"
 
-    /* This works also where the role owns something and cannot be dropped. */
-    " UNION ALL SELECT 6, pg_catalog.format('ALTER ROLE %I NOLOGIN PASSWORD NULL;', rolname)"
+    /* This works also where the role owns something and cannot be dropped. Its sessions end first:
+     * an open transaction that changes the own password would hold back all these repairs. */
+    " UNION ALL SELECT 6, pg_catalog.format('SELECT pg_catalog.pg_terminate_backend(pid)"
+    " FROM pg_catalog.pg_stat_activity WHERE usename" SQL_EQ "%1$L;"
+    "ALTER ROLE %1$I NOLOGIN PASSWORD NULL;', rolname)"
     " FROM retired WHERE rolcanlogin)";
 
 static const char COLUMNS[] =

@@ -226,6 +226,11 @@ def rotate(run, node, login):
     node.kill_agent(signal.SIGHUP)
     wait_lookup(node, pooler_login.derive(secret))
     check(sql_as(node, login, "SELECT lo_create(0) > 0") == "t", "the old login ended too early")
+    locker = lab.client_popen(
+        f"{labs.BIN}/psql", f"host={node.ip} user={login[0]} password={login[1]} dbname=postgres",
+        "-c", "ALTER ROLE CURRENT_USER PASSWORD 'x'; SELECT pg_sleep(3600)")
+    labs.wait_for("its lock", lambda: node.sql(
+        "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), 60, every=0.1)
     lab.write_secret("pooler", secret)
     lab.write_secret("pooler", None, other=True)
     node.kill_agent(signal.SIGHUP)
@@ -233,6 +238,8 @@ def rotate(run, node, login):
     said = sql_as(node, login, "SELECT 1")
     run.repelled("an old gateway's role outlives a rotation by owning an object",
                  "authentication failed" in said, said)
+    run.repelled("an old gateway holds a rotation back by a lock on its own role",
+                 locker.wait(60) != 0, "its session was ended")
     node.sql(f"DROP OWNED BY {login[0]}")
     labs.wait_for("the old role to be dropped",
                   lambda: node.sql(f"SELECT to_regrole('{login[0]}')") == "", 60, every=0.2)
