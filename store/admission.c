@@ -91,6 +91,16 @@ admission_expel_fault(const struct state *state, const char *address)
                : "the others are no majority: cut it off, use hactl recover, then expel it";
 }
 
+void
+admission_readmit(struct state *state, const char *address)
+{
+    const size_t at = find_entry(state, address);
+
+    if (at < HA_EXPELLED_MAX) {
+        memset(state->expelled[at], 0, HA_ADDRESS_MAX);
+    }
+}
+
 static int
 apply_key(struct state *s, const struct command *c)
 {
@@ -117,12 +127,8 @@ admission_apply(struct state *state, const struct command *command)
     if (command->type == COMMAND_KEY) {
         return apply_key(state, command);
     }
-    const size_t at = find_entry(state, command->address);
-
     if (command->type == COMMAND_READMIT) {
-        if (at < HA_EXPELLED_MAX) {
-            memset(state->expelled[at], 0, HA_ADDRESS_MAX);
-        }
+        admission_readmit(state, command->address);
         return HA_OK;
     }
     if (admission_expel_fault(state, command->address) != NULL) {
@@ -130,7 +136,7 @@ admission_apply(struct state *state, const struct command *command)
     }
     const size_t spare = find_entry(state, "");
 
-    if (at == HA_EXPELLED_MAX && spare < HA_EXPELLED_MAX) {
+    if (!admission_is_expelled(state, command->address) && spare < HA_EXPELLED_MAX) {
         memcpy(state->expelled[spare], command->address, HA_ADDRESS_MAX);
     }
     return HA_OK;

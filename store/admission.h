@@ -20,6 +20,9 @@ bool admission_wants(const struct state *state, const char *address);
 /* Why that address cannot be expelled, or NULL. */
 const char *admission_expel_fault(const struct state *state, const char *address);
 
+/* Afterwards the address is not expelled. */
+void admission_readmit(struct state *state, const char *address);
+
 /* COMMAND_KEY, COMMAND_EXPEL or COMMAND_READMIT. HA_OK, or HA_EREFUSED with nothing changed. */
 int admission_apply(struct state *state, const struct command *command);
 

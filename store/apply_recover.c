@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/require.h"
+#include "store/admission.h"
 #include "store/apply_history.h"
 
 #define TIMELINE_MAX (UINT32_MAX / 2) /* later numbers must not wrap around */
@@ -71,6 +72,7 @@ apply_recover(struct state *s, const struct command *c)
                          !declaration_may_lead(&s->declaration, survivor->address)))) {
         return HA_EREFUSED;
     }
+    admission_readmit(s, survivor->address); /* nobody is left who could */
     s->era = c->recover.era;
     s->members_generation++;
     s->settled_generation = s->members_generation;

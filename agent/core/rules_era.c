@@ -48,13 +48,15 @@ is_possible(struct core *core, struct effect_list *fx, const char *from, uint64_
 }
 
 /* Whoever has the secret can take the address of a member that is off. Against a majority that
- * works, only that member's key counts. */
+ * works, only that member's key counts. Having just started is no sign of one, and the primary of
+ * two members renews its lease alone. */
 static bool
 is_outvoted(struct core *core, struct effect_list *fx, const struct event *event)
 {
     const struct member *m = state_member_at(&core->state, event->message.from);
+    const bool was_led = mono_before(core->started_at, core->led_at);
 
-    if (mono_sub(core->now, core->led_at) > LEADERLESS_MS || m == NULL ||
+    if (!was_led || mono_sub(core->now, core->led_at) > LEADERLESS_MS || m == NULL ||
         !member_key_is_set(&m->key) || member_key_equals(&m->key, &event->message.claim.key)) {
         return false;
     }

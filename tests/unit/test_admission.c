@@ -11,12 +11,14 @@
 #include <cmocka.h>
 
 #include "agent/core/rules_admission.h"
+#include "agent/core/rules_era.h"
 #include "store/admission.h"
 #include "store/apply.h"
 #include "store/snapshot.h"
 #include "tests/unit/governor_scenes.h"
 
 #define NEW_ID 77
+#define NEXT_ERA (1ULL << 48)
 
 static struct core core;
 
@@ -116,6 +118,46 @@ who_missed_a_readmission_hears_the_leader(void **unused)
     assert_true(is_n3_believed(n1->raft_leader, 4, CLAIM_THERE));
 }
 
+static void
+a_forced_recovery_readmits_its_survivor(void **unused)
+{
+    struct command c = {.type = COMMAND_RECOVER};
+
+    (void)unused;
+    c.recover.era = NEXT_ERA;
+    c.recover.survivor = core.state.members[N3].id;
+    assert_int_equal(say(COMMAND_EXPEL, SCENE_IPS[N3]), HA_OK);
+    assert_int_equal(apply_command(&core.state, &c), HA_OK);
+    assert_true(admission_wants(&core.state, SCENE_IPS[N3]));
+}
+
+/* A new life at n3's address reports a forced recovery, for half a second. */
+static bool
+is_recovery_believed(void)
+{
+    static struct effect_list effects;
+    const struct status status = {.era = NEXT_ERA, .id = NEW_ID};
+    const struct event e = {.message = {.from = SCENE_IPS[N3], .claim.key = {{4}}}};
+
+    effects.n = 0;
+    era_on_status(&core, &effects, &e, &status);
+    core.now = mono_add(core.now, 500);
+    era_on_status(&core, &effects, &e, &status);
+    return core.is_forgetting;
+}
+
+static void
+only_a_leader_that_was_seen_outvotes_a_recovery(void **unused)
+{
+    (void)unused;
+    core.durable.cluster_id = core.state.cluster_id;
+    core.led_at = core.now;
+    assert_false(is_recovery_believed());
+    core.raft.leader = 0;
+    core.started_at = core.led_at = core.now;
+    assert_true(is_recovery_believed());
+}
+
 int
 main(void)
 {
@@ -124,6 +166,8 @@ main(void)
         cmocka_unit_test_setup(a_new_life_must_answer_at_its_address, begin),
         cmocka_unit_test_setup(a_majority_is_never_expelled, begin),
         cmocka_unit_test_setup(who_missed_a_readmission_hears_the_leader, begin),
+        cmocka_unit_test_setup(a_forced_recovery_readmits_its_survivor, begin),
+        cmocka_unit_test_setup(only_a_leader_that_was_seen_outvotes_a_recovery, begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
