@@ -159,6 +159,35 @@ find_all(struct secrets *s, secrets_env_fn env, struct err *err)
 
 /* ---- reading and judging ---- */
 
+/* The file is usually absent, so whoever may create one in its directory could choose a secret. */
+static int
+check_owner_of_other(const struct secret *secret, const char *name, struct err *err)
+{
+    const char *path = secret->paths[SECRET_OTHER];
+    struct stat other;
+    struct stat used;
+
+    if (lstat(path, &other) != 0) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s_FILE=%s: %s; allowed: a file that can be read, or none",
+                       name,
+                       path,
+                       strerror(errno));
+    }
+    if (other.st_uid == 0 || other.st_uid == geteuid() ||
+        (stat(secret->paths[SECRET_USED], &used) == 0 && used.st_uid == other.st_uid)) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "%s_FILE=%s: it belongs to user id %u; allowed: root, or the owner of the first "
+                   "generation's file",
+                   name,
+                   path,
+                   (unsigned)other.st_uid);
+}
+
 /* Afterwards the generation is what was given, or empty. */
 static int
 load(struct secret *secret, unsigned p, unsigned g, struct err *err)
@@ -175,6 +204,9 @@ load(struct secret *secret, unsigned p, unsigned g, struct err *err)
         return HA_OK;
     }
     (void)snprintf(name, sizeof name, "%s%s", PURPOSES[p].variable, SUFFIXES[g]);
+    if (g == SECRET_OTHER && check_owner_of_other(secret, name, err) != HA_OK) {
+        return HA_EINVAL;
+    }
     return secret_text_read(name, NULL, path, &secret->generations[g], err);
 }
 

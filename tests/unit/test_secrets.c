@@ -111,6 +111,23 @@ one_bad_file_changes_nothing(void **state)
 }
 
 static void
+another_user_cannot_add_a_generation(void **state)
+{
+    const uid_t other = 4242;
+
+    (void)state;
+    put("key", ONE);
+    put("key.other", TWO);
+    if (chown("key.other", other, 0) != 0) {
+        skip(); /* only root can */
+    }
+    assert_int_equal(read_with("HA_CLUSTER_SECRET_FILE", "key", SECRETS_ALL), HA_EINVAL);
+    assert_non_null(strstr(err.text, "_OTHER_FILE=key.other: it belongs to user id 4242"));
+    assert_int_equal(chown("key", other, 0), 0);
+    assert_int_equal(read_with("HA_CLUSTER_SECRET_FILE", "key", SECRETS_ALL), HA_OK);
+}
+
+static void
 a_tool_reads_no_more_than_it_needs(void **state)
 {
     (void)state;
@@ -176,6 +193,7 @@ main(void)
         cmocka_unit_test_setup_teardown(
             derived_secrets_follow_both_generations_and_given_ones_do_not, clear, clear),
         cmocka_unit_test_teardown(one_bad_file_changes_nothing, clear),
+        cmocka_unit_test_teardown(another_user_cannot_add_a_generation, clear),
         cmocka_unit_test_teardown(a_tool_reads_no_more_than_it_needs, clear),
         cmocka_unit_test_teardown(the_secrets_of_level_1_are_used_or_accepted_on_demand, clear),
         cmocka_unit_test(length_alone_is_no_strength),
