@@ -134,6 +134,7 @@ services:
       HA_WAIT_MS: ${HA_WAIT_MS:-}
       PGPOOL_LOAD_BALANCE: ${PGPOOL_LOAD_BALANCE:-}
       PGPOOL_CONF: ${PGPOOL_CONF:-}
+      REPLICATION_USER: ${REPLICATION_USER:-repuser}
       PGPOOL_HBA: ${PGPOOL_HBA:-}
       PGPOOL_DRAIN_MS: ${PGPOOL_DRAIN_MS:-}
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret

@@ -76,6 +76,9 @@ def attack_as_client(run, g):
     run.repelled("Pgpool is to ask for a password without TLS", "asked" not in said, said)
     said = log_in("broken", *EVE)
     run.repelled("the same after a TLS handshake that failed", "asked" not in said, said)
+    said = log_in("tls", "replicator", "any")
+    run.repelled("the replication role borrows the address of Pgpool's node", "asked" not in said,
+                 said)
     user, password = pooler_login.derive(g.lab.secret("pooler"))
     said = log_in("tls", user, password[0])
     run.repelled("one byte of the password of Pgpool's own role, without an end",

@@ -50,6 +50,7 @@ struct hapool_config {
     char database[HAPOOL_NAME_MAX];
     char pcp_user[HAPOOL_NAME_MAX];
     bool is_balancing; /* reads are spread over the standbys */
+    char replication_user[HAPOOL_NAME_MAX];
     char hba[4096]; /* the user's lines of pool_hba.conf */
     /* Both */
     unsigned drain_ms; /* so long clients have to leave a gateway that stops */

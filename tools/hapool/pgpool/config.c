@@ -129,6 +129,11 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
         env_number("PGPOOL_DRAIN_MS", 5000, 60000, &out->drain_ms, err) != HA_OK ||
         env_name("POSTGRES_USER", "postgres", superuser, err) != HA_OK ||
         env_name("POSTGRES_DB", superuser, out->database, err) != HA_OK ||
+        env_text("REPLICATION_USER",
+                 "replicator",
+                 out->replication_user,
+                 sizeof out->replication_user,
+                 err) != HA_OK ||
         env_name("PCP_USER", superuser, out->pcp_user, err) != HA_OK ||
         env_text("HAPOOL_PGPOOL", "/usr/sbin/pgpool", out->program, sizeof out->program, err) !=
             HA_OK ||

@@ -165,6 +165,8 @@ render_access(const struct hapool_config *c, struct err *err)
         out_open(&o, c->run_dir, "pool_hba.conf", err) != HA_OK) {
         return err->code;
     }
+    /* To a server, the clients of a gateway on a member's node come from that member. */
+    (void)fprintf(o.f, "host all \"%s\" all reject\n", c->replication_user);
     (void)fprintf(o.f, "local all all password\n%shostssl all all all password\n", c->hba);
     return out_close(&o, err);
 }
