@@ -72,7 +72,7 @@ follow_files(struct trust_keeper *k, time_t now)
     trust_material_free(&found[FOR_POSTGRES]);
 }
 
-/* An own PKI takes the place of the derived CAs as soon as it has issued the agent's certificate. */
+/* An own PKI takes the place of the derived CAs once it has issued the agent's certificate. */
 static int
 add_cas(const struct trust_keeper *k, const struct trust_material *file, struct trust_material *out)
 {
