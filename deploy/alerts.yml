@@ -166,10 +166,10 @@ groups:
 
       - alert: HawserRotationUnfinished
         expr: hawser_secrets_rotating > 0
-        for: 1d
+        for: 2h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has accepted two generations of a secret for a day"
+          summary: "{{ $labels.instance }} has accepted two generations of a secret for two hours"
 
       - alert: HawserPaused
         expr: max by (scope) (patroni_is_paused) == 1

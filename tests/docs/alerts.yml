@@ -253,7 +253,7 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'hawser_secrets_refused{scope="s",instance="a"}', values: '0 1+0x10'}
-      - {series: 'hawser_secrets_rotating{scope="s",instance="a"}', values: '1+0x1500'}
+      - {series: 'hawser_secrets_rotating{scope="s",instance="a"}', values: '1+0x130'}
     alert_rule_test:
       - eval_time: 5m
         alertname: HawserSecretRefused
@@ -262,12 +262,12 @@ tests:
             exp_annotations:
               summary: "a refuses a secret's file, and would not start again with it"
       - {eval_time: 1h, alertname: HawserRotationUnfinished, exp_alerts: []}
-      - eval_time: 1450m
+      - eval_time: 125m
         alertname: HawserRotationUnfinished
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
-              summary: "a has accepted two generations of a secret for a day"
+              summary: "a has accepted two generations of a secret for two hours"
 
   - interval: 10s
     input_series:
