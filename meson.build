@@ -20,8 +20,16 @@ add_project_arguments(cc.get_supported_arguments(
   '-Wnull-dereference', '-Wdouble-promotion', '-Wlogical-op', '-Wduplicated-cond',
   '-Wduplicated-branches', '-fstack-protector-strong', '-fstack-clash-protection'),
   language: 'c')
+# The images are release builds.
+is_release = get_option('buildtype') == 'release'
+if is_release
+  add_project_arguments(
+    cc.get_supported_arguments('-fcf-protection=full', '-mbranch-protection=standard'),
+    language: 'c')
+endif
 if get_option('b_sanitize') == 'none' and get_option('buildtype') != 'debug'
-  add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
+  add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=' + (is_release ? '3' : '2'),
+    language: 'c')
 endif
 add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
 
