@@ -415,7 +415,7 @@ work(struct http_exchange *exchange)
                       server_now(server));
 }
 
-/* Of those who wait and whose rank has time again: the oldest of the address with the least load. */
+/* Of those who wait and whose rank has time again: the oldest of the lightest address. */
 static struct http_exchange *
 find_next(const struct http_server *server)
 {

@@ -1,5 +1,5 @@
 /*
- * http_log.h - whom the HTTP port refused: all are counted, and one of each kind a minute is logged.
+ * http_log.h - whom the HTTP port refused: all are counted, one of each kind a minute is logged.
  *
  * Clock:  passed in.
  * Memory: plain data, the caller's.

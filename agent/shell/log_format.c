@@ -52,7 +52,7 @@ utf8_length(const unsigned char *at)
     return n;
 }
 
-/* The code point if it is a C1 control, a line separator or changes the direction of text; else 0. */
+/* The code point of a C1 control, a line separator or a change of direction; else 0. */
 static unsigned
 wide_control(const unsigned char *at, size_t n)
 {
