@@ -42,6 +42,7 @@ def own(run, pause_ms=None, **more):
     lab = new_lab(run, gateways=0, lease_ms=LEASE_MS, **more)
     lab.env["HA_PAUSE_MS"] = pause_ms or str(min(30000, int(2500 * labs.stretch())))
     run.labs.append(lab)
+    run.note(f"HA_PAUSE_MS={lab.env['HA_PAUSE_MS']}")
     return lab
 
 
@@ -256,8 +257,7 @@ def a_frozen_gateway_delays_a_switchover_and_calls_none_off(run):
     switch_over(lab, new)
     end_loads(run, loads)
     check(metric(old, "holds_called_off") == 0, "silence called the switchover off")
-    run.note(f"held for {metric(old, 'hold_last_milliseconds')} ms; "
-             f"HA_PAUSE_MS={lab.env['HA_PAUSE_MS']}")
+    run.note(f"held for {metric(old, 'hold_last_milliseconds')} ms")
     wait_poolers(old, "ready")
     freeze(lab.bouncers[1], signal.SIGCONT)
     settle(lab)

@@ -195,6 +195,14 @@ another_by_failover(struct core *core)
 }
 
 static inline void
+there_is_no_way_back(struct core *core)
+{
+    another_by_failover(core);
+    core->state.declaration.failover = FAILOVER_DECLARED;
+    core->config.on_return = ON_RETURN_NEVER;
+}
+
+static inline void
 declared_is_no_member(struct core *core)
 {
     SCENE_TEXT(core->state.declaration.primary, "10.0.0.77");

@@ -65,6 +65,7 @@ static const struct row ROWS[] = {
     {"auto: another reigns after a failover", another_by_failover, 205, 0, 0, "10.0.0.1 is the primary after a failover"},
     {"auto: a new declaration moves it", n3_is_declared, 221, COMMAND_HANDOVER, N3, "10.0.0.3"},
     {"declared: another than the declared never stays", n3_is_declared_under_declared, 221, COMMAND_HANDOVER, N3, "10.0.0.3"},
+    {"declared: but for HA_RETURN=never", there_is_no_way_back, 206, 0, 0, "10.0.0.1 stays"},
     {"the declared is no member", declared_is_no_member, 209, 0, 0, "not a member"},
     {"the holder is no member", holder_is_no_member, 209, 0, 0, "not a member"},
     {"declared, but paused", n3_is_declared_and_paused, 220, 0, 0, "paused"},

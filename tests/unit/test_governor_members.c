@@ -559,6 +559,10 @@ a_leader_that_was_removed_hands_raft_to_a_member(void **state)
     scene_peer(&core, N1)->status.id++;
     governor_step(&core, &fx);
     assert_null(effect_of(EFFECT_RAFT_TRANSFER));
+    scene_peer(&core, N1)->status.id--; /* nor to one that is about to exit */
+    scene_peer(&core, N1)->status.is_leaving = true;
+    governor_step(&core, &fx);
+    assert_null(effect_of(EFFECT_RAFT_TRANSFER));
 }
 
 /* Another directory answers at its address, and the leader does not hear the holder. */
