@@ -1,6 +1,7 @@
 /*
  * A restart of PostgreSQL in place, because a person asked for it (hactl restart): checkpoint while
- * clients are served, gateways hold them, clean stop under a kept lease, start. It is no crash: nobody takes over.
+ * clients are served, gateways hold them, clean stop under a kept lease, start. It is no crash:
+ * nobody takes over.
  */
 #include "agent/core/rules_restart.h"
 
