@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "tools/hapool/agents/hold.h"
+#include "tools/hapool/pgbouncer/aim.h"
 
 #define LEAP 9000000000000000
 
@@ -253,6 +254,22 @@ nobody_extends_the_deadline_of_a_hold(void **state)
     }
 }
 
+static void
+a_standby_that_is_removed_loses_its_readers(void **state)
+{
+    const uint32_t third = aim_node(&CONFIG, "10.0.0.3");
+    struct aims aims = {.standbys = third};
+
+    (void)state;
+    all_say(WELL);
+    aim_update(&aims, &CONFIG, &fact, now);
+    assert_int_equal(aims.of[AIM_READ].hosts, third);
+    say_more(1, WELL, 2, "{}");
+    aim_update(&aims, &CONFIG, &fact, now);
+    assert_int_equal(aims.of[AIM_READ].hosts, aims.primary);
+    assert_int_equal(aims.of[AIM_READ].gone, third);
+}
+
 int
 main(void)
 {
@@ -266,6 +283,7 @@ main(void)
         cmocka_unit_test_setup(only_the_holder_begins_a_hold_and_takes_it_back, begin),
         cmocka_unit_test_setup(a_hold_lasts_until_the_next_reign_is_opened, begin),
         cmocka_unit_test_setup(nobody_extends_the_deadline_of_a_hold, begin),
+        cmocka_unit_test_setup(a_standby_that_is_removed_loses_its_readers, begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, begin);

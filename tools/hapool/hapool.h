@@ -83,6 +83,7 @@ struct hapool_fact {
     bool is_standby[HAPOOL_NODES_MAX]; /* streams from the primary, close enough */
     bool is_harmful[HAPOOL_NODES_MAX]; /* a primary that is none, or it hangs: never attached */
     bool is_away[HAPOOL_NODES_MAX];    /* who leads Raft wants it detached; it may be gone */
+    bool has_left[HAPOOL_NODES_MAX];   /* it is no member, so the agents say nothing of it */
     uint64_t led_term;                 /* of who leads Raft and said so; 0 = nobody did */
     uint8_t reach;                     /* enum hapool_reach, by its word */
     uint64_t authorities;              /* changes with the agents' CAs */

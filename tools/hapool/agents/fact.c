@@ -128,8 +128,10 @@ static void
 take_wish(const struct hapool_config *config, const json_t *m, struct hapool_fact *out)
 {
     for (unsigned i = 0; i < config->n_nodes; i++) {
-        out->is_away[i] |= strcmp(config->nodes[i], text_of(m, "address")) == 0 &&
-                           strcmp(text_of(m, "gateway"), "away") == 0;
+        if (strcmp(config->nodes[i], text_of(m, "address")) == 0) {
+            out->has_left[i] = false;
+            out->is_away[i] |= strcmp(text_of(m, "gateway"), "away") == 0;
+        }
     }
 }
 
@@ -149,6 +151,9 @@ hapool_fact_read(const struct hapool_config *config, const json_t *picture, stru
     out->authorities = (uint64_t)int_of(picture, "authorities");
     out->led_term = is_true(raft, "is_ready") ? (uint64_t)int_of(raft, "term") : 0;
     (void)snprintf(out->primary, sizeof out->primary, "%s", text_of(primary, "address"));
+    for (i = 0; i < config->n_nodes; i++) {
+        out->has_left[i] = true;
+    }
     json_array_foreach(json_object_get(picture, "members"), i, m)
     {
         take_wish(config, m, out);

@@ -50,7 +50,7 @@ take_nodes(struct aims *aims, const struct hapool_config *config, const struct h
     aims->unfit = 0;
     for (unsigned i = 0; i < config->n_nodes; i++) {
         aims->standbys |= fact->is_standby[i] ? 1U << i : 0;
-        aims->unfit |= fact->is_away[i] || fact->is_harmful[i] ? 1U << i : 0;
+        aims->unfit |= fact->is_away[i] || fact->is_harmful[i] || fact->has_left[i] ? 1U << i : 0;
     }
     aims->standbys &= ~(aims->unfit | aims->primary);
 }
