@@ -3,23 +3,25 @@ work, or have transactions ended."""
 import json
 
 import signing
-from clusters import labs
+from clusters import labs, wait_settled
 from harness import check, scenario
+from on_gateways import gateway_lab
 
 STREAMS_MAX = 32
 
 
 def listen(lab, node, name):
     target = f"/hawser/stream?gateway={name}"
-    return lab.client_popen("curl", "-sNk", "-o", f"{lab.dir}/{name}.lines", "-H",
+    return lab.client_popen("curl", "-sNk", "--cacert", labs.os.devnull, "-H",
                             signing.header(node, "pooler", "GET", target),
                             f"https://{node.ip}:8008{target}")
 
 
 @scenario
 def only_gateways_take_part_in_a_hold(run):
-    lab = run.cluster(nodes=1, lease_ms=10000)
-    node = lab.nodes[0]
+    lab, gateway = gateway_lab(run, 1)
+    lab.start()
+    node = wait_settled(lab)
 
     def wait_poolers(n):
         labs.wait_for(f"{n} poolers", lambda: len(node.status()["poolers"]) == n)
@@ -37,10 +39,16 @@ def only_gateways_take_part_in_a_hold(run):
     check(signing.request(node, "pooler", "POST", "/hawser/quiet", "[1]")[0] == 400, "no object")
     check(signing.request(node, "pooler", "POST", "/hawser/quiet", word)[0] == 200, "a stale word")
 
-    readers = [listen(lab, node, f"g{i}") for i in range(STREAMS_MAX)]
-    wait_poolers(STREAMS_MAX)
+    readers = []
+    for i in range(STREAMS_MAX):  # one at a time: a signature and a handshake have time limits
+        readers.append(listen(lab, node, f"g{i}"))
+        wait_poolers(i + 1)
     answer = signing.request(node, "pooler", "GET", "/hawser/stream")
     run.repelled("a gateway opens streams without end", answer[0] == 503, answer)
+    gateway.start()
+    gateway.wait_right()  # by polling
+    gateway.wait_logged("waits for this gateway: too many streams", seconds=90)
+    gateway.power_off()
     readers.append(listen(lab, node, "g0"))
     labs.wait_for("a stream to be replaced", lambda: readers[0].poll() is not None)
     wait_poolers(STREAMS_MAX)

@@ -113,6 +113,15 @@ hear(void *data, const json_t *picture)
 }
 
 static void
+say_trouble(struct line *line, const char *what, const struct call_result *result, int64_t now)
+{
+    if (now >= line->say_at && !line->agents->is_once) {
+        line->say_at = now + TROUBLE_SAID_MS;
+        hapool_say("agent", "%s: %s%s", line->voice->address, what, hapool_agents_trouble(result));
+    }
+}
+
+static void
 take_result(struct line *line, const struct call_result *result, int64_t now)
 {
     const bool is_picture = !line->is_stream && result->status == 200 && result->is_verified;
@@ -121,13 +130,15 @@ take_result(struct line *line, const struct call_result *result, int64_t now)
     if (line->is_stream && result->status != 0) {
         line->stream_at = now + (result->status == 401 ? AGAIN_MS : STREAM_AGAIN_MS);
         line->call_at = now;
+        if (result->status != 401) { /* as after each restart of the agent */
+            say_trouble(line, "no stream, so no switchover waits for this gateway: ", result, now);
+        }
         return;
     }
     if (line->voice->picture != NULL && line->is_stream) {
         line->call_at = now;
-    } else if (!is_picture && now >= line->say_at && !line->agents->is_once) {
-        line->say_at = now + TROUBLE_SAID_MS;
-        hapool_say("agent", "%s: %s", line->voice->address, hapool_agents_trouble(result));
+    } else if (!is_picture) {
+        say_trouble(line, "", result, now);
     }
     hear(line, is_picture ? result->json : NULL);
 }
