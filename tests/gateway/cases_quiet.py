@@ -91,9 +91,14 @@ def end_loads(run, loads):
 
 
 def declare(node):
-    answer = signing.request(node, "operator", "POST", "/hawser/declare",
-                             f'{{"primary": "{node.ip}", "anew": true}}')
-    check(answer[0] in (200, 504), f"the declaration: {answer}")
+    """Raft may be between two leaders."""
+    def is_taken():
+        answer = signing.request(node, "operator", "POST", "/hawser/declare",
+                                 f'{{"primary": "{node.ip}", "anew": true}}')
+        if answer[0] != 200:
+            raise labs.NoAnswer(str(answer))
+        return True
+    labs.wait_for("the declaration", is_taken, every=0.2)
 
 
 def switch_over(lab, node):
@@ -131,8 +136,9 @@ def switchovers_cost_no_error(run, lab):
         switch_over(lab, lab.nodes[lab.nodes.index(settle(lab)) - 1])
         go_on(loads)
     end_loads(run, loads)
-    done = lab.hactl("gateway")
-    check(done.stdout.count("holds its clients") == 3, done.stdout + done.stderr)
+    labs.wait_for("hactl to name the gateways",
+                  lambda: lab.hactl("gateway").stdout.count("holds its clients") == 3,
+                  saw=lambda: lab.hactl("gateway"))
 
 
 @sharing

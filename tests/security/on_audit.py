@@ -95,7 +95,8 @@ def break_the_file(node):
     labs.wait_for("the metric", lambda: any(
         line.startswith("hawser_audit_problem") and line.endswith(" 1")
         for line in node.http("/metrics")[1].splitlines()))
-    check("audit-operator" in hactl(node.lab, node.ip, "status").stdout, "the status is silent")
+    labs.wait_for("the status to tell",
+                  lambda: "audit-operator" in hactl(node.lab, node.ip, "status").stdout)
     os.rmdir(path)
     labs.wait_for("the problem to end", lambda: "audit_problem" not in node.status()["agent"])
 
@@ -138,8 +139,8 @@ def reinits_fences_and_forced_acts_are_on_record(run):
     both = f"{n1.ip},{n2.ip}"
     merged = json.loads(hactl(lab, both, "audit", "--json", secrets=["observer"]).stdout)
     check({r["agent"] for r in merged} == {n1.ip, n2.ip}, merged)
+    before = records(n1)[-1]["number"]  # the lease ends soon after n2
     n2.power_off()
-    before = records(n1)[-1]["number"]
     n1.kill_agent(signal.SIGSTOP)
     labs.let_pass(2 * lab.lease_ms / 1000)
     n1.kill_agent(signal.SIGCONT)

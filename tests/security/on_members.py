@@ -80,7 +80,8 @@ class Attacker:
             return next((x[x.find("ev="):] for x in to.log_text()[said:].splitlines() if sign in x),
                         None)
         with self.lying(to, *lie, **how) as printed:
-            found = labs.wait_for(f"the outcome of: {attack}", proof, 60, saw=printed)
+            # A log that has used up its lines is silent for the rest of a minute.
+            found = labs.wait_for(f"the outcome of: {attack}", proof, 120, saw=printed)
         self.run.repelled(attack, self.picture(to) == before, found)
 
     @staticmethod
@@ -128,6 +129,7 @@ def with_a_members_key(a, n1, witness):
     begun = labs.boottime_ns()
     a.tries("messages that cannot be read", n1, "heard", "rubbish")
     minutes = 1 + (labs.boottime_ns() - begun) // 60_000_000_000
+    n1.wait_logged("ev=bad_message")
     lines = n1.log_text().count("ev=bad_message")
     a.run.repelled("a log full of bad messages", lines <= 21 * minutes, f"{lines} lines")
 
@@ -189,7 +191,7 @@ def a_taken_member_is_bounded_and_expelled(run):
                    env={**os.environ, **lab.secrets_env("breakglass")})
     run.repelled("it readmits itself", "is expelled" in done.stderr, done.stderr)
     n2.power_off()
-    check("expelled" in lab.hactl("status").stdout, "hactl status does not tell")
+    labs.wait_for("hactl status to tell", lambda: "expelled" in lab.hactl("status").stdout)
     a.is_shut_out("an expelled member with its key", n1)
     a.is_shut_out("an expelled member as if it had lost its disk", n1, key="new", member="next")
     a.tries("an expelled member under another name", n1, "claim", "append", name=witness.ip,

@@ -76,11 +76,16 @@ def fill_places(run, n):
 
 def fill_server(run, n):
     n.sql("CREATE ROLE greedy LOGIN PASSWORD 'x'")
-    for _ in range(35):
-        n.lab.client_popen(labs.PSQL, f"host={n.ip} user=greedy password=x dbname=postgres", "-c",
-                           "SELECT pg_sleep(600)")
-    n.wait_logged("remaining connection slots are reserved", seconds=60)
-    taken = n.sql("SELECT count(*) FROM pg_stat_activity WHERE usename = 'greedy'")
+
+    def take_more():
+        """A few at a time: of many at once, some would run into authentication_timeout."""
+        is_full = "remaining connection slots are reserved" in n.log_text()
+        for _ in range(4):
+            n.lab.client_popen(labs.PSQL, f"host={n.ip} user=greedy password=x dbname=postgres",
+                               "-c", "SELECT pg_sleep(600)")
+        count = n.sql("SELECT count(*) FROM pg_stat_activity WHERE usename = 'greedy'")
+        return is_full and count
+    taken = labs.wait_for("the role to be refused", take_more)
     run.repelled("a role takes the agent's connections", int(taken) <= 32, f"it got {taken} of 40")
 
 

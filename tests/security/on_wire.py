@@ -44,8 +44,8 @@ def live(lab):
     lab.cut(n2, [n1])
     n2.sql(insert)
     n2.power_off()
-    lab.heal()
     switch_over(lab, n1).sql(insert)
+    lab.heal()  # not earlier: the kernel of n2 would still deliver the WAL that is to be rewound
     n2.start()
     n2.wait_logged("rewind: ok", seconds=120)
 
