@@ -210,6 +210,7 @@ def pgbouncer_takes_settings_and_refuses_wrong_ones_by_name(_run, lab):
         check(done.returncode == 1 and name in done.stderr and words in done.stderr,
               f"{name}={value}: {done.stdout}{done.stderr}")
     with restarted(b, PGBOUNCER_CONF=" default_pool_size = 2 |server_tls_sslmode=verify-full|"):
+        labs.wait_for("reads to go to a standby", lambda: lab.primary().ip not in b.hosts(READ_PORT))
         has = {row["key"]: row["value"] for row in b.console("SHOW CONFIG", READ_PORT)}
         check(has["default_pool_size"] == "2" and has["pool_mode"] == "transaction", f"{has}")
         labs.wait_for("a standby", lambda: lab.primary().ip not in b.hosts(READ_PORT), 60)
@@ -297,6 +298,7 @@ def pgbouncer_lets_writers_wait_through_a_failover(_run, lab):
     b = lab.bouncers[0]
     with restarted(b, PGBOUNCER_CONF="default_pool_size=1"):
         wait_reads(b, others(lab, lab.primary()))
+        wait_reads(b, others(lab, lab.primary()))  # none is added while there is no primary
         idle, inside = Session(b), Session(b)
         idle.ask(ROW)
         inside.ask(f"BEGIN; {ROW}")

@@ -65,11 +65,11 @@ class Bouncer(labs.Node):
         return bool(said) and said[-1].startswith("pause")
 
     def wait_right(self, seconds=60):
-        """Until a client gets to the primary."""
+        """Until a client gets to the primary, and the process of the readers listens too."""
         def is_right():
             if not (self.agent and self.agent.alive()):
                 raise labs.LabError(f"hapool of {self.name} has ended: {self.log_text()[-600:]}")
-            return self.sql(SERVER, check=False) == self.lab.primary().ip
+            return self.sql(SERVER, check=False) == self.lab.primary().ip and self.hosts(READ_PORT)
         labs.wait_for(f"{self.name} to lead to the primary", is_right, seconds, every=0.1,
                       saw=lambda: self.log_text()[-600:])
 
