@@ -18,9 +18,9 @@
 #define SQL_MATCHES SQL_OP("~")
 
 /*
- * Around the statements that would fire event triggers, in one transaction, so that no other session
- * sees a trigger disabled. Before PostgreSQL 17 no setting stops those that are enabled ALWAYS, and
- * their functions may belong to anybody.
+ * Around the statements that would fire event triggers, in one transaction, so that no other
+ * session sees a trigger disabled. Before PostgreSQL 17 no setting stops those that are enabled
+ * ALWAYS, and their functions may belong to anybody.
  */
 #define SQL_TRIGGERS_OFF                                                                           \
     "LOCK pg_catalog.pg_event_trigger IN SHARE ROW EXCLUSIVE MODE;"                                \

@@ -4,6 +4,8 @@
  * The agent has no session at rest. It looks at the catalogs when one of these numbers moves on the
  * pulse page. A count too many costs a look, so statements are judged roughly.
  */
+#include "fence/ha_fence/changes.h"
+
 #include "postgres.h"
 
 #include "access/xact.h"

@@ -11,6 +11,7 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 
+#include "fence/ha_fence/changes.h"
 #include "fence/ha_fence/ha_fence.h"
 
 PG_MODULE_MAGIC;

@@ -74,9 +74,6 @@ void fence_init_output(void);
 /* commit.c: before and after the commit record; commands. */
 void fence_init_commit(void);
 
-/* changes.c: counts changes of roles and databases, for the pulse page. */
-void fence_init_changes(void);
-
 /* owned.c: ALTER SYSTEM for what the agent manages. */
 void fence_init_owned(void);
 

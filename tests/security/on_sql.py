@@ -184,7 +184,8 @@ def attack_lookup(run, node, login):
         said = sql_as(node, eve, text, database="eves")
         run.repelled(f"the owner of a database {what} the lookup", "ERROR" in said, said)
     replicators = node.sql("SELECT rolname FROM pg_roles WHERE rolreplication AND NOT rolsuper")
-    said = [verifier(node, login, role) for role in (*replicators.split(), "hawser_agent", login[0])]
+    said = [verifier(node, login, role)
+            for role in (*replicators.split(), "hawser_agent", login[0])]
     run.repelled("a gateway asks for the verifiers of the cluster's roles", not any(said), "no row")
     for role, how in (("locked", "NOLOGIN"), ("expired", "LOGIN VALID UNTIL '2001-01-01'"),
                       ("limited", "LOGIN CONNECTION LIMIT 0")):

@@ -65,7 +65,7 @@ def memory(node):
 
 @scenario
 def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_full):
-    """Passwords are checked; reads of all servers, writes of one; the manual's PCP commands by hand."""
+    """Passwords; reads of all servers, writes of one; the manual's PCP commands by hand."""
     node = stack.members[1]
     ask = stack.gateway(node)
     # Its address tells no server from another: each task has one of its own node's bridge. And what

@@ -151,10 +151,11 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
     return HA_OK;
 }
 
-/* Pgpool has no option that only checks. `reload` reads the file, then ends for want of a process. */
+/* Pgpool has no option to check. `reload` reads the file, and then finds no process. */
 static int
 try_setting(const struct hapool_config *config, const struct setting *s, struct err *err)
 {
+    /* NOLINTNEXTLINE(android-cloexec-memfd-create): Pgpool inherits it */
     const int fd = memfd_create("pgpool.conf", 0);
     char path[32];
     char said[256];

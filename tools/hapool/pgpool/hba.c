@@ -25,7 +25,8 @@ split(const char *at, const char *end, char words[WORD_COUNT][WORD_MAX])
         size_t len = 0;
 
         for (; at < end && (is_quoted || !isblank((unsigned char)*at)); at++) {
-            if (len + 1 == WORD_MAX || iscntrl((unsigned char)*at) || (!is_quoted && (*at == '#' || *at == '@'))) {
+            if (len + 1 == WORD_MAX || iscntrl((unsigned char)*at) ||
+                (!is_quoted && (*at == '#' || *at == '@'))) {
                 return false;
             }
             is_quoted = is_quoted != (*at == '"');
@@ -67,7 +68,8 @@ fault_of(const char *line, size_t len)
     if (!split(line, line + len, words)) {
         return "TYPE DATABASE USER ADDRESS METHOD, with | between lines";
     }
-    if (strcmp(type, "host") != 0 && strcmp(type, "hostssl") != 0 && strcmp(type, "hostnossl") != 0) {
+    if (strcmp(type, "host") != 0 && strcmp(type, "hostssl") != 0 &&
+        strcmp(type, "hostnossl") != 0) {
         return "the types host, hostssl and hostnossl";
     }
     if (words[WORD_USER][0] == '+' || strstr(words[WORD_USER], ",+") != NULL) {
@@ -96,10 +98,17 @@ pgpool_hba_parse(const char *text, char *out, size_t size, struct err *err)
         const char *fault = fault_of(line, len);
 
         if (fault != NULL) {
-            return err_set(err, HA_EINVAL, "PGPOOL_HBA: line %u: %.*s; allowed: %s", n, len < 80 ? (int)len : 80, line, fault);
+            return err_set(err,
+                           HA_EINVAL,
+                           "PGPOOL_HBA: line %u: %.*s; allowed: %s",
+                           n,
+                           len < 80 ? (int)len : 80,
+                           line,
+                           fault);
         }
         if (len + 1 >= size - used) {
-            return err_set(err, HA_EINVAL, "PGPOOL_HBA: too long; allowed: less than %zu bytes", size);
+            return err_set(
+                err, HA_EINVAL, "PGPOOL_HBA: too long; allowed: less than %zu bytes", size);
         }
         used += (size_t)snprintf(out + used, size - used, "%.*s\n", (int)len, line);
         text = line + len;

@@ -58,7 +58,8 @@ hapool_pcp(const struct hapool_config *config,
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int rc;
 
-    pcp_session_init(session, config->pcp_user, secrets_used(&config->secrets, SECRET_PCP)->bytes, ops, n_ops);
+    pcp_session_init(
+        session, config->pcp_user, secrets_used(&config->secrets, SECRET_PCP)->bytes, ops, n_ops);
     if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof to) != 0) {
         rc = err_set(&session->err, HA_EUNREACHABLE, "Pgpool's PCP port is closed");
     } else {

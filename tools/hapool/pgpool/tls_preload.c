@@ -13,8 +13,8 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <stdlib.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -46,7 +46,8 @@ get_peer(int fd, char address[NI_MAXHOST])
     socklen_t len = sizeof peer;
 
     return getpeername(fd, (struct sockaddr *)&peer, &len) == 0 && peer.ss_family != AF_UNIX &&
-           getnameinfo((struct sockaddr *)&peer, len, address, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0;
+           getnameinfo(
+               (struct sockaddr *)&peer, len, address, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0;
 }
 
 EXPORTED ssize_t
@@ -56,7 +57,9 @@ write(int fd, const void *buf, size_t n)
 
     if (begins_startup_packet(buf, n) && get_peer(fd, address)) {
         (void)fprintf(stderr,
-            "hapool: tls: refused the server %s: it has no TLS, or no valid certificate for that address\n", address);
+                      "hapool: tls: refused the server %s: it has no TLS, or no valid certificate "
+                      "for that address\n",
+                      address);
         (void)shutdown(fd, SHUT_RDWR);
         errno = EPIPE;
         return -1;
