@@ -30,8 +30,8 @@ struct self_question {
 /*
  * Asks once, for two seconds at most. The index of the own address in *index, or HA_ENOTFOUND.
  * HA_EREFUSED: what leads here is not the kept one, is relayed by a listed machine, or is more
- * than one. HA_EBUSY: a port is in use here. While it asks, others that come to `port_http` are told `why`
- * with 503, and 200 on /liveness.
+ * than one. HA_EBUSY: a port is in use here. While it asks, others that come to `port_http` are
+ * told `why` with 503, and 200 on /liveness.
  */
 int self_ask(const struct self_question *question, size_t *index, struct err *err) HA_MUST_CHECK;
 

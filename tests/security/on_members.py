@@ -38,7 +38,8 @@ def metric(node, name):
 
 def wait_keys(nodes):
     labs.wait_for("all keys to be on record", lambda: all(
-        sum(m.get("has_key", False) for m in n.status()["members"]) == len(nodes) for n in nodes), 90)
+        sum(m.get("has_key", False) for m in n.status()["members"]) == len(nodes)
+        for n in nodes), 90)
 
 
 class Attacker:
@@ -123,7 +124,8 @@ def with_a_members_key(a, n1, witness):
                       ("snapshot-leap", "grown faster"), ("snapshot-era", "than its sender"),
                       ("append-rubbish", "no command"), ("append-force", "than its own")):
         a.tries(f"as a leader: {lie}", n1, sign, lie)
-    for lie, sign in (("propose-counter", "name of another"), ("propose-appoint", "only the leader"),
+    for lie, sign in (("propose-counter", "name of another"),
+                      ("propose-appoint", "only the leader"),
                       ("propose-vacate", "name of another"), ("propose-timeline", "timeline far")):
         a.tries(f"to the leader: {lie}", a.leader(), sign, lie, 1 << 62)
     begun = labs.boottime_ns()

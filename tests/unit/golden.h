@@ -85,9 +85,9 @@ golden_read_level(unsigned level, const char *name, void *out, size_t size)
     return len;
 }
 
-/* What the first program of a level wrote of a message: tests/golden/levels/LEVEL/NAME.bin. `bytes` are
- * this program's, and must be the same. --rewrite writes a file that is not there yet, and changes
- * none: a longer form gets a name of its own. */
+/* What the first program of a level wrote of a message. `bytes` are this program's, and must be the
+ * same. --rewrite writes a file that is not there yet, and changes none: a longer form gets a name
+ * of its own. */
 static inline void
 golden_check_level(unsigned level, const char *name, const void *bytes, size_t len)
 {

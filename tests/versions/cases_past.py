@@ -66,7 +66,7 @@ def build_previous():
 
 @scenario
 def the_previous_release_is_updated_and_rolled_back(run):
-    """With a failover and a switchover after each node."""
+    """With a failover and a switchover after each node. Then for good, up to this level."""
     previous = build_previous()
     lab, w = cluster(run, program=previous)
     lab.hactl_scheme = "http"
@@ -76,4 +76,12 @@ def the_previous_release_is_updated_and_rolled_back(run):
         fail_over(lab, w)
         switch_over(lab, n)
     update(lab, lab.nodes, previous)
+    update(lab, lab.nodes, lab.programs.old)
+    lab.hactl_scheme = "https"
+    hactl_does(lab, "level", "release")
+    wait_level(lab, 2)
+    labs.wait_for("each member's key to be recorded", lambda: all(
+        m.get("has_key") for m in lab.nodes[0].status()["members"]))
+    fail_over(lab, w)
+    mixed.lose_disk(lab, next(n for n in lab.nodes if n is not wait_whole(lab)))
     no_two_primaries_and_none_lost(w, lab)
