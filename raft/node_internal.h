@@ -293,6 +293,8 @@ void io_release_held(struct raft_node *node);
 bool sender_is_plausible(struct raft_node *node, struct raft_message *m, const char *from);
 /* "FROM sent WHY", once a minute at most, with the count of all that were refused. */
 void sender_complain(struct raft_node *node, const char *event, const char *from, const char *why);
+/* True when that id is heard from that address. */
+bool sender_is_known(const struct raft_node *node, uint64_t id, const char *from);
 /* Why that server may not propose this command to the leader, or NULL. */
 const char *sender_proposal_fault(const struct raft_node *node,
                                   uint64_t id,

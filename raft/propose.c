@@ -332,8 +332,8 @@ receive_propose(struct raft_node *node,
         sender_complain(node, "raft_nonsense", from, fault);
         send_proposed(node, &p, HA_EREFUSED, 0);
     } else if (command.level > state_level(&node->fsm.state) || !node_is_leader(node) ||
-               !queue_push(node, &p)) {
-        /* Of a level that is not in force as far as is known here: the proposer asks again. */
+               !sender_is_known(node, from_id, from) || !queue_push(node, &p)) {
+        /* Its level, or its sender, may only be unknown here so far: the proposer asks again. */
         send_proposed(node, &p, HA_ENOTLEADER, 0);
     }
 }

@@ -118,8 +118,8 @@ find_server(const struct raft_node *node, uint64_t id)
  * now, and its vote may be the one that the group needs. A member without any configuration has
  * nothing to compare.
  */
-static bool
-is_known(const struct raft_node *node, uint64_t id, const char *from)
+bool
+sender_is_known(const struct raft_node *node, uint64_t id, const char *from)
 {
     const struct raft *r = &node->raft;
     const struct raft_server *server = find_server(node, id);
@@ -250,9 +250,6 @@ sender_proposal_fault(const struct raft_node *node,
     const struct state *s = &node->fsm.state;
     const uint8_t type = command->type;
 
-    if (!is_known(node, id, from)) {
-        return "a proposal under an id that is not in the configuration";
-    }
     /* Who is forced leads, alone. Of a group that is well a recovery would leave one member. */
     if (type == COMMAND_RECOVER || type == COMMAND_APPOINT || type == COMMAND_LEVEL ||
         type == COMMAND_MEMBER_ADD || type == COMMAND_MEMBER_REMOVE ||
@@ -360,7 +357,7 @@ sender_is_plausible(struct raft_node *node, struct raft_message *m, const char *
     const char *nonsense;
     char why[WHY_MAX];
 
-    if (!is_known(node, m->server_id, from)) {
+    if (!sender_is_known(node, m->server_id, from)) {
         sender_complain(
             node, "raft_stranger", from, "a message under an id that is not in the configuration");
         return false;
