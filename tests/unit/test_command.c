@@ -222,7 +222,7 @@ assert_canonical(struct state *s, const uint8_t *bytes, size_t len)
 
     memcpy(&before, s, sizeof before);
     if (rc == HA_OK) {
-        assert_int_equal(command_encode(&c, LEVEL_LOWEST, again, sizeof again), len);
+        assert_int_equal(command_encode(&c, c.level, again, sizeof again), len);
         assert_memory_equal(again, bytes, len);
         (void)apply_bytes(s, bytes, len);
         memcpy(s, &before, sizeof before);
