@@ -227,7 +227,7 @@ def an_expelled_primary_is_replaced(run):
 @only_full
 def a_member_without_its_key_says_so(run):
     """A damaged file ends the start; without the file it is not heard. The advice helps."""
-    lab = run.cluster(nodes=1, witnesses=2)
+    lab = run.cluster(nodes=2, witnesses=1)
     n1, _, n3 = lab.nodes
     wait_keys(lab.nodes)
     n3.stop_agent()
