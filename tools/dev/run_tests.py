@@ -48,7 +48,7 @@ SUITES = [
     ("integration", "agents with real PostgreSQL and Pgpool-II", 1800),
     ("field", "ordinary events: each ends writable, and the next failover works", 1200),
     ("versions", "two versions next to each other: updates, and the way back", 900),
-    ("gateway", "Pgpool-II and HAProxy follow the fact", 900),
+    ("gateway", "PgBouncer, Pgpool-II and HAProxy follow the primary", 1500),
     ("security", "attacks on real agents, servers and gateways: each fails", 1200),
     ("swarm", "the stack on three real Docker engines, sentence by sentence", 1500),
     ("chaos", "seeded faults on real nodes; every attempt accounted for", 900),
