@@ -10,6 +10,7 @@
 #include "trust/authority.h"
 
 #define AFTER_LEADER_MS 300
+#define RESTART_MS 65000 /* it includes HA_PAUSE_MS; the agent itself gives up after a minute */
 #define CLOCK_WARN_S 30
 
 struct client {
@@ -276,11 +277,12 @@ client_post(
     const struct agents *agents, size_t i, const char *path, const json_t *body, struct answer *out)
 {
     char *text = body == NULL ? strdup("{}") : json_dumps(body, JSON_COMPACT);
+    const bool is_restart = strcmp(path, "/hawser/restart") == 0;
     const struct call_request request = {.url = agents->urls[i],
                                          .target = path,
                                          .body = text,
                                          .is_signed = true,
-                                         .timeout_ms = CLIENT_POST_MS};
+                                         .timeout_ms = is_restart ? RESTART_MS : CLIENT_POST_MS};
 
     REQUIRE(text != NULL, "there is memory");
     choose_keys(agents->client, http_access_role(path, true));
