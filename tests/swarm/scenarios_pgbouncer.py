@@ -1,5 +1,5 @@
 """PgBouncer as an application sees it: from a service on the stack's overlay network."""
-from harness import check, only_full
+from harness import check, scenario
 import stack as stacks
 from shared import other, task_ids, update, wait_update
 from stack import NAME, USER, labs
@@ -48,7 +48,7 @@ def wait_replaced(stack, service, count, old=()):
         400, 1)
 
 
-def work_as_planned(stack, primary):
+def switch_over(stack, primary):
     refused = stack.script("check", "--gateway", "both", check_status=False,
                            PGBOUNCER_CONF="pool_sise=3", **VARIABLES)
     check(refused.returncode == 1 and "pool_sise" in refused.stderr, refused.stderr)
@@ -60,6 +60,9 @@ def work_as_planned(stack, primary):
     check_all_commit(stack, CLIENTS, "at first")
     stack.deploy(other(stack, primary), **VARIABLES)
     check_all_commit(stack, CLIENTS, "after a switchover")
+
+
+def update_all(stack):
     old = task_ids(stack).values()
     update(stack, "--force")
     wait_replaced(stack, "database", len(old), old)
@@ -75,16 +78,18 @@ def work_as_planned(stack, primary):
     check_all_commit(stack, 1, "after an update of the gateways")
 
 
-@only_full
-def planned_work_costs_a_service_behind_pgbouncer_no_error(stack, note, _is_full):
-    """A role made by SQL; a switchover; an update of the databases, then one of the gateways."""
+@scenario
+def planned_work_costs_a_service_behind_pgbouncer_no_error(stack, note, is_full):
+    """A role made by SQL; a switchover; with --full, updates of databases and gateways."""
     stack.primary = stack.wait_ready()
     stack.build_and_load(stacks.ROOT, "pgbouncer", stack.build_args)
     stack.sql(stack.primary.ip, "DROP TABLE IF EXISTS pooled; DROP ROLE IF EXISTS pooled;"
               "CREATE ROLE pooled LOGIN PASSWORD 'only for this test';"
               "CREATE TABLE pooled (client int); GRANT ALL ON pooled TO pooled", check_status=True)
     try:
-        work_as_planned(stack, stack.primary)
+        switch_over(stack, stack.primary)
+        if is_full:
+            update_all(stack)
     except labs.LabError:
         for who, lines in stack.container_logs("pgbouncer").items():
             note("\n".join([f"--- pgbouncer {who}", *lines]))
