@@ -151,12 +151,28 @@ put_settings(struct codec_writer *w, const struct command *c)
 }
 
 static void
+put_admission(struct codec_writer *w, const struct command *c)
+{
+    if (c->type == COMMAND_KEY) {
+        codec_put_bytes(w, c->key.bytes, sizeof c->key.bytes);
+    } else {
+        codec_put_text(w, c->address);
+    }
+}
+
+static void
+put_found(struct codec_writer *w, const struct command *c)
+{
+    codec_put_u64(w, c->found.cluster_id);
+    declaration_put(w, &c->found.declaration);
+}
+
+static void
 put_body(struct codec_writer *w, const struct command *c)
 {
     switch ((enum command_type)c->type) {
     case COMMAND_FOUND:
-        codec_put_u64(w, c->found.cluster_id);
-        declaration_put(w, &c->found.declaration);
+        put_found(w, c);
         break;
     case COMMAND_REGISTER:
         put_register(w, c);
@@ -205,11 +221,9 @@ put_body(struct codec_writer *w, const struct command *c)
         put_recover(w, c);
         break;
     case COMMAND_KEY:
-        codec_put_bytes(w, c->key.bytes, sizeof c->key.bytes);
-        break;
     case COMMAND_EXPEL:
     case COMMAND_READMIT:
-        codec_put_text(w, c->address);
+        put_admission(w, c);
         break;
     case COMMAND_LEVEL:
         codec_put_u8(w, c->to_level);
@@ -309,12 +323,28 @@ get_settings(struct codec_reader *r, struct command *c)
 }
 
 static void
+get_admission(struct codec_reader *r, struct command *c)
+{
+    if (c->type == COMMAND_KEY) {
+        codec_get_bytes(r, c->key.bytes, sizeof c->key.bytes);
+    } else {
+        codec_get_text(r, c->address, sizeof c->address);
+    }
+}
+
+static void
+get_found(struct codec_reader *r, struct command *c)
+{
+    c->found.cluster_id = codec_get_u64(r);
+    declaration_get(r, &c->found.declaration);
+}
+
+static void
 get_body(struct codec_reader *r, struct command *c)
 {
     switch ((enum command_type)c->type) {
     case COMMAND_FOUND:
-        c->found.cluster_id = codec_get_u64(r);
-        declaration_get(r, &c->found.declaration);
+        get_found(r, c);
         break;
     case COMMAND_REGISTER:
         get_register(r, c);
@@ -363,11 +393,9 @@ get_body(struct codec_reader *r, struct command *c)
         get_recover(r, c);
         break;
     case COMMAND_KEY:
-        codec_get_bytes(r, c->key.bytes, sizeof c->key.bytes);
-        break;
     case COMMAND_EXPEL:
     case COMMAND_READMIT:
-        codec_get_text(r, c->address, sizeof c->address);
+        get_admission(r, c);
         break;
     case COMMAND_LEVEL:
         c->to_level = codec_get_u8(r);

@@ -34,7 +34,8 @@ ask_around(struct core *core, struct effect_list *fx)
 }
 
 /* Ids are never used again, so one answer is enough, if it knows newer members than this one joined
- * with. While Raft still counts on this member's vote it keeps its id; and one that has a leader has not asked. */
+ * with. While Raft still counts on this member's vote it keeps its id; and one that has a leader
+ * has not asked. */
 static bool
 says_removed(const struct core *core, const struct peer_view *p)
 {

@@ -5,7 +5,8 @@
  * The reader never holds more than one body and never more than
  * PEER_MESSAGE_MAX bytes of it, whatever the other side says.
  *
- * Clock:  none. Type 0 is the link's own sign of life; the body of the first one is a proof (peer_proof.h).
+ * Clock:  none. Type 0 is the link's own sign of life; the body of the first one is a proof
+ *         (peer_proof.h).
  * Memory: the reader owns one buffer; peer_frame_fini() frees it.
  */
 #ifndef HA_NET_PEER_FRAME_H

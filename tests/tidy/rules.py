@@ -14,7 +14,7 @@ C = (".c", ".h")
 # Libc that needs no operating system behind it: all that the pure parts may see.
 PURE_HEADERS = {"limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h", "stdlib.h",
                 "string.h", "inttypes.h"}
-PURE_STORE = {"apply", "apply_check", "apply_declare", "apply_history", "apply_level",
+PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_history", "apply_level",
               "apply_recover", "command", "declaration_codec", "durable_record", "snapshot",
               "state", "state_check", "sync"}
 
