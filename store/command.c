@@ -168,6 +168,13 @@ put_found(struct codec_writer *w, const struct command *c)
 }
 
 static void
+put_handover(struct codec_writer *w, const struct command *c)
+{
+    codec_put_u64(w, c->handover.reign);
+    codec_put_u64(w, c->handover.to);
+}
+
+static void
 put_body(struct codec_writer *w, const struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -196,8 +203,7 @@ put_body(struct codec_writer *w, const struct command *c)
         put_appoint(w, c);
         break;
     case COMMAND_HANDOVER:
-        codec_put_u64(w, c->handover.reign);
-        codec_put_u64(w, c->handover.to);
+        put_handover(w, c);
         break;
     case COMMAND_VACATE:
         put_vacate(w, c);
@@ -340,6 +346,13 @@ get_found(struct codec_reader *r, struct command *c)
 }
 
 static void
+get_handover(struct codec_reader *r, struct command *c)
+{
+    c->handover.reign = codec_get_u64(r);
+    c->handover.to = codec_get_u64(r);
+}
+
+static void
 get_body(struct codec_reader *r, struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -368,8 +381,7 @@ get_body(struct codec_reader *r, struct command *c)
         get_appoint(r, c);
         break;
     case COMMAND_HANDOVER:
-        c->handover.reign = codec_get_u64(r);
-        c->handover.to = codec_get_u64(r);
+        get_handover(r, c);
         break;
     case COMMAND_VACATE:
         get_vacate(r, c);
