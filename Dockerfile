@@ -152,7 +152,7 @@ LABEL org.opencontainers.image.title="hawser-pgpool" \
 FROM ${BASE} AS pgbouncer-packages
 ARG PG_MAJOR=15
 ENV DEBIAN_FRONTEND=noninteractive
-# psql is there for people who want to see the console.
+# psql is there for the admin console.
 RUN set -eux; \
     apt-get update; \
     apt-get install -y --no-install-recommends \

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "agent/core/rules.h"
+#include "agent/net/liveness.h"
 #include "agent/shell/clock.h"
-#include "agent/shell/liveness.h"
 #include "base/level.h"
 
 #define LOOK_MS 1000

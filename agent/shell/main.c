@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/net/liveness.h"
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_proc.h"
 #include "agent/shell/agent.h"
@@ -18,7 +19,6 @@
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/link.h"
-#include "agent/shell/liveness.h"
 #include "agent/shell/log.h"
 #include "agent/shell/place.h"
 #include "agent/shell/self.h"

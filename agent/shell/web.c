@@ -7,12 +7,12 @@
 #include "agent/net/api.h"
 #include "agent/net/api_answer.h"
 #include "agent/net/api_certificate.h"
+#include "agent/net/liveness.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
-#include "agent/shell/liveness.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
 

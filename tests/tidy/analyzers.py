@@ -65,7 +65,9 @@ def run_clang_tidy(root, paths, options):
     def run(some):
         # The commands are gcc's: of options that it alone has a build with -Werror makes errors.
         done = subprocess.run(["clang-tidy-14", "--quiet", "-p", "build",
-                               "--extra-arg=-Wno-unknown-warning-option"] + options + some,
+                               "--extra-arg=-Wno-unknown-warning-option",
+                               "--extra-arg=-enable-trivial-auto-var-init-zero-knowing-it-will-be-"
+                               "removed-from-clang"] + options + some,
                               cwd=root, check=False, text=True, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT)
         return done.returncode, done.stdout

@@ -23,7 +23,13 @@ an_empty_state_takes_nothing_but_its_founding(void **unused)
     for (int type = COMMAND_REGISTER; type < COMMAND_TYPE_COUNT; type++) {
         state_init(&s);
         c = command_of((enum command_type)type);
-        REFUSED(&s, c);
+        if (type < COMMAND_KEY) {
+            REFUSED(&s, c);
+        } else { /* of level 2: nobody can even write it down */
+            uint8_t bytes[1024];
+
+            assert_int_equal(command_encode(&c, state_level(&s), bytes, sizeof bytes), 0);
+        }
     }
     c = member_register(IP_A, 1);
     REFUSED(&s, c);

@@ -27,7 +27,7 @@
 #include <uv.h>
 
 #include "agent/net/http.h"
-#include "agent/shell/liveness.h"
+#include "agent/net/liveness.h"
 #include "tests/unit/http_anywhere.h"
 
 #define SERVER "127.0.0.1"

@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "agent/net/listen.h"
-#include "agent/shell/liveness.h"
+#include "agent/net/liveness.h"
 #include "agent/shell/self.h"
 
 static const char *const ADDRESSES[] = {"127.0.0.3", "127.0.0.2", "127.0.0.4"};

@@ -101,7 +101,7 @@ void hapool_config_wipe(struct hapool_config *config);
  * never means another server. How many there were. */
 unsigned hapool_config_add(struct hapool_config *config, const struct hapool_fact *fact);
 
-/* agents/agents.c: asks all agents once, and waits until a primary is known or all have answered. */
+/* agents/agents.c: asks all agents once, until a primary is known or all have answered. */
 void hapool_ask(const struct hapool_config *config, struct hapool_fact *out);
 
 /* reach.c: our own addresses without the loopback; how many. */

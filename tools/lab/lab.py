@@ -528,7 +528,8 @@ class Lab:
         return self.client(self.hactl_path, "--url", urls, *args, check=check,
                            timeout=seconds + 30,
                            env={**os.environ,
-                                **self.secrets_env("cluster", "observer", "operator", "breakglass")})
+                                **self.secrets_env("cluster", "observer", "operator",
+                                                   "breakglass")})
 
     def writable(self):
         """The nodes that take writes now: one, but for a moment."""

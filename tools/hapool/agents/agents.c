@@ -243,8 +243,8 @@ hapool_agents_open(const struct hapool_config *config)
     return a;
 }
 
-void
-hapool_agents_close(struct hapool_agents *agents)
+static void
+close_all(struct hapool_agents *agents)
 {
     for (size_t i = 0; i < VOICES_MAX; i++) {
         hang_up(&agents->lines[i].call);
@@ -313,5 +313,5 @@ hapool_ask(const struct hapool_config *config, struct hapool_fact *out)
         (void)hapool_agents_poll(a, NULL, 0, AGAIN_MS);
         hapool_agents_fact(a, out);
     } while (out->primary[0] == 0 && !voices_are_all_asked(&a->voices));
-    hapool_agents_close(a);
+    close_all(a);
 }

@@ -21,8 +21,6 @@ struct hapool_agents;
 /* With `config->can_hold` the primary's agent waits for this gateway before a planned stop. */
 struct hapool_agents *hapool_agents_open(const struct hapool_config *config);
 
-void hapool_agents_close(struct hapool_agents *agents);
-
 /* poll() for at most CALLER_FDS_MAX descriptors of the caller, during which the agents are served.
  * May return early. True when an agent has said something, or has fallen silent. */
 bool hapool_agents_poll(struct hapool_agents *agents, struct pollfd *fds, unsigned n, int ms);

@@ -1,7 +1,7 @@
 /*
  * voices.h - what a gateway believes, of what each agent has said last.
  *
- * TLS proves which agent speaks, not that it is right: it may be cut off, or in an attacker's hands.
+ * TLS proves which agent speaks, not that it is right: it may be cut off, or taken over.
  *
  *   A reign counts when two agents name it with the same holder; the highest of those is believed.
  *   One agent alone is believed only if no other sees a primary, no majority contradicts it, and
@@ -41,8 +41,8 @@ struct voices {
 /* Keeps a copy of the picture. NULL: the agent has fallen silent. */
 void voice_hear(struct voice *voice, const json_t *picture, int64_t now);
 
-/* Fills `out` except for its hold, and enters in `voices` who is to be asked. Returns the voice that
- * is believed, or NULL. */
+/* Fills `out` except for its hold, and enters in `voices` who is to be asked. Returns the voice
+ * that is believed, or NULL. */
 const struct voice *voices_weigh(struct voices *voices,
                                  const struct hapool_config *config,
                                  int64_t now,

@@ -7,8 +7,8 @@
  *
  * Blocks: the check for some seconds; the rest for a small file in HA_RUN_DIR.
  */
-#ifndef HA_SHELL_LIVENESS_H
-#define HA_SHELL_LIVENESS_H
+#ifndef HA_NET_LIVENESS_H
+#define HA_NET_LIVENESS_H
 
 #include <openssl/types.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "agent/shell/liveness.h"
+#include "agent/net/liveness.h"
 
 #include <errno.h>
 #include <fcntl.h>
