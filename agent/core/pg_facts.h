@@ -106,6 +106,7 @@ struct pg_facts {
     bool waits_for_wal;   /* a standby that is starting has replayed all, and that is not enough */
     bool is_held;         /* replay has paused: a setting is lower than the primary's was */
     uint8_t detours;      /* enum pg_detour, of the newest session that was tried */
+    bool fails_gateways;  /* their roles or their lookup cannot be put right */
     uint8_t logins;       /* enum pg_logins */
     uint64_t lingers_lsn; /* its shutdown checkpoint, while it does not end after it; else 0 */
     char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */

@@ -70,6 +70,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_SYNC_COMMIT_OFF,
         RULE_SUPERUSER_LOCKED_OUT,
         RULE_DATABASE_CLOSED,
+        RULE_GATEWAY_LOGINS_FAIL,
         RULE_SETTING_REFUSED,
         RULE_SICK,
         RULE_KILL_HANGS,

@@ -293,6 +293,8 @@ explain_serving(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_DATABASE_CLOSED);
     } else if (core->pg.refused[0] != 0) {
         core_explain(core, fx, RULE_SETTING_REFUSED, core->pg.refused);
+    } else if (core->pg.fails_gateways) {
+        core_explain(core, fx, RULE_GATEWAY_LOGINS_FAIL);
     } else if (core->handover.busy_generation != 0 &&
                core->handover.busy_generation == core->state.generation) {
         core_explain(core, fx, RULE_SWITCHOVER_PUT_OFF, core->hold.busy);

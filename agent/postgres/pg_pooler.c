@@ -12,11 +12,13 @@
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_pooler_sql.h"
 #include "agent/postgres/pg_postmaster.h"
+#include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
 #include "base/require.h"
 
 #define PAUSE_MS 500 /* between two rounds; doubles with each one that fails */
 #define DOUBLINGS_MAX 7
+#define FAILURES_TOLD 3   /* rounds in a row, before the status shows it */
 #define PROMOTED_MS 1000  /* clients come first: the last primary has left all in place */
 #define BLIND_MS 4000     /* between two rounds where no pulse page tells of changes */
 #define STILL_MS 400      /* without a change, before a round looks at one */
@@ -67,6 +69,7 @@ end_round(struct postgres *pg)
     p->entered = NULL;
     p->n_failures = p->has_failed ? p->n_failures + (p->n_failures < DOUBLINGS_MAX) : 0;
     p->free_at_ms = uv_now(pg->config.loop) + PAUSE_MS;
+    pg_report_gateways(pg, p->n_failures >= FAILURES_TOLD);
 }
 
 /* The first failure is not logged: databases are dropped, and servers stop. */

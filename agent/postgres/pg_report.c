@@ -166,6 +166,15 @@ pg_report_detours(struct postgres *pg, uint8_t detours)
 }
 
 void
+pg_report_gateways(struct postgres *pg, bool fails_gateways)
+{
+    if (pg->facts.fails_gateways != fails_gateways) {
+        pg->facts.fails_gateways = fails_gateways;
+        pg_report_tell(pg);
+    }
+}
+
+void
 pg_report_logins(struct postgres *pg, enum pg_logins logins)
 {
     if (pg->facts.logins != logins) {

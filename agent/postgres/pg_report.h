@@ -46,6 +46,9 @@ pg_report_progress(struct postgres *pg, uint64_t done_bytes, uint64_t total_byte
 void pg_report_work(struct postgres *pg, uint64_t work);
 void pg_report_misses_wal(struct postgres *pg);
 void pg_report_detours(struct postgres *pg, uint8_t detours);
+
+/* Whether the gateways' roles and lookup have resisted several repairs in a row. */
+void pg_report_gateways(struct postgres *pg, bool fails_gateways);
 void pg_report_logins(struct postgres *pg, enum pg_logins logins);
 void pg_report_waits_for_wal(struct postgres *pg, bool waits);
 void pg_report_recovery(struct postgres *pg, const char recovery[PG_PENDING_MAX]);

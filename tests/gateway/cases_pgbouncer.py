@@ -210,7 +210,8 @@ def pgbouncer_takes_settings_and_refuses_wrong_ones_by_name(_run, lab):
         check(done.returncode == 1 and name in done.stderr and words in done.stderr,
               f"{name}={value}: {done.stdout}{done.stderr}")
     with restarted(b, PGBOUNCER_CONF=" default_pool_size = 2 |server_tls_sslmode=verify-full|"):
-        labs.wait_for("reads to go to a standby", lambda: lab.primary().ip not in b.hosts(READ_PORT))
+        labs.wait_for("reads to go to a standby",
+                      lambda: lab.primary().ip not in b.hosts(READ_PORT))
         has = {row["key"]: row["value"] for row in b.console("SHOW CONFIG", READ_PORT)}
         check(has["default_pool_size"] == "2" and has["pool_mode"] == "transaction", f"{has}")
         labs.wait_for("a standby", lambda: lab.primary().ip not in b.hosts(READ_PORT), 60)
@@ -354,6 +355,11 @@ def pgbouncer_reloads_revives_and_drains(_run, lab):
         labs.wait_for("the reload", lambda: b.log_text().count("RELOAD command") > reloads + 1, 60)
         pooler(b, READ_PORT).kill()
         labs.wait_for("reads again", lambda: once(b, "SELECT 1", READ_PORT) == "1", 60, every=0.1)
+        b.agent.kill(signal.SIGSTOP)
+        labs.wait_for("a frozen hapool to fail its health check", lambda: b.exec(
+            "touch", "-d", "-1 min", "/run/hapool") and "stood" in b.hapool("--health").stdout)
+        b.agent.kill(signal.SIGCONT)
+        labs.wait_for("it to be well again", lambda: b.hapool("--health").returncode == 0)
         b.kill_agent(signal.SIGTERM)
         b.wait_logged("drain: clients have 60000")
         check(session.ask(f"COMMIT; {ROW}") == once(b, ROW) == p.ip, "a client was not served")

@@ -270,3 +270,25 @@ def the_lookup_serves_gateways_only_and_is_put_right(run):
     attack_roles(run, node, login)
     rotate(run, node, login)
     check_at_rest(node)
+
+
+@only_full
+def a_repair_of_the_gateways_roles_that_fails_is_in_the_status(run):
+    lab = run.cluster(nodes=1, lease_ms=20000)
+    node, login = lab.nodes[0], pooler_login.derive(lab.secret("pooler"))
+    secret, sleeper = os.urandom(24).hex(), "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    wait_lookup(node, login)
+    login = pooler_login.derive(secret)
+    lab.client_popen(f"{labs.BIN}/psql",
+                     f"host={node.ip} user={lab.user} passfile={lab.dir}/secrets/pgpass", "-c",
+                     f"CREATE ROLE {login[0]}; SELECT pg_sleep(3600)")
+    labs.wait_for("its lock", lambda: node.sql(f"SELECT pid {sleeper}"), 60, every=0.1)
+    lab.write_secret("pooler", secret)
+    node.kill_agent(signal.SIGHUP)
+
+    def is_told():
+        return "logins through gateways may fail" in lab.hactl("status").stdout
+    labs.wait_for("the status to tell", is_told, 60, every=0.3)
+    node.sql(f"SELECT pg_terminate_backend(pid) {sleeper}")
+    wait_lookup(node, login)
+    labs.wait_for("the status to be clear", lambda: not is_told(), 60, every=0.3)

@@ -2,6 +2,7 @@
  * hapool: environment -> files -> the pooler, and beside it for as long as it runs.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <poll.h>
 #include <pwd.h>
@@ -13,6 +14,7 @@
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "tools/hapool/env.h"
@@ -21,6 +23,7 @@
 #include "tools/hapool/tls_files.h"
 
 #define FILES_MS 1000      /* secrets and certificates are looked at so often */
+#define STANDSTILL_S 30    /* without a turn of the loop, the health check fails */
 #define WAIT_SAID_MS 15000 /* "still waiting" is said so often */
 
 struct hapool {
@@ -145,6 +148,7 @@ keep_files(struct hapool *h, bool is_new)
         }
         REQUIRE(seteuid(uid) == 0, "privileges can always be dropped");
         h->files_err = err;
+        (void)utimensat(AT_FDCWD, h->config.run_dir, NULL, 0); /* for health() */
     }
     if (tls_files_keep(&h->tls, &h->config, h->agents, &h->fact) || is_new) {
         render_again(h, "reloads its files");
@@ -300,10 +304,16 @@ health(const struct hapool *h)
 {
     const struct hapool_config *config = &h->config;
     char socket[HAPOOL_PATH_MAX + 32];
+    struct stat dir;
 
     (void)snprintf(socket, sizeof socket, "%s/.s.PGSQL.%u", config->run_dir, config->port);
     if (access(socket, F_OK) != 0) { /* not started yet; when it ends, so does hapool */
         (void)printf("waits for a primary\n");
+        return 1;
+    }
+    /* The pooler would serve on, but follow no primary and end no pause. */
+    if (stat(config->run_dir, &dir) == 0 && time(NULL) - dir.st_mtime > STANDSTILL_S) {
+        (void)printf("hapool has stood still for more than %d s\n", STANDSTILL_S);
         return 1;
     }
     return h->driver->health(config);
