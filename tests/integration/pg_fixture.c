@@ -402,7 +402,7 @@ node_login(const struct node *node, const char *user, const char *password, cons
                      "-U",
                      user,
                      "-d",
-                     "app",
+                     "postgres",
                      "-c",
                      sql,
                      (char *)NULL);

@@ -277,6 +277,7 @@ def a_repair_of_the_gateways_roles_that_fails_is_in_the_status(run):
     lab = run.cluster(nodes=1, lease_ms=20000)
     node, login = lab.nodes[0], pooler_login.derive(lab.secret("pooler"))
     secret, sleeper = os.urandom(24).hex(), "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    node.sql("CREATE ROLE eve LOGIN PASSWORD 'eve'")
     wait_lookup(node, login)
     login = pooler_login.derive(secret)
     lab.client_popen(f"{labs.BIN}/psql",
