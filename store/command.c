@@ -442,8 +442,11 @@ type_level(uint8_t type)
 uint8_t
 command_level(const struct command *command, const struct state *state)
 {
-    return command->type == COMMAND_FOUND && state->cluster_id == 0 ? level_of_founding()
-                                                                    : state_level(state);
+    if (command->type != COMMAND_FOUND || state->cluster_id != 0) {
+        return state_level(state);
+    }
+    return command->level != 0 && command->level < level_of_founding() ? command->level
+                                                                       : level_of_founding();
 }
 
 size_t

@@ -49,7 +49,7 @@ enum command_type {
 
 struct command {
     uint8_t type;     /* enum command_type */
-    uint8_t level;    /* of the bytes that it was decoded from; not used for encoding */
+    uint8_t level;    /* of the bytes that it was decoded from; a founder may ask for a lower one */
     uint64_t origin;  /* member id of the proposer: half of the idempotency key; 0 = none */
     uint64_t counter; /* the other half: grows with every proposal of that member, and goes round */
     union {

@@ -20,6 +20,7 @@
 #include "agent/core/max_lag.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_rebuild.h"
+#include "base/level.h"
 #include "base/require.h"
 
 #define FREEZE_PATIENCE_MS 5000 /* for a standby that answers but cannot disconnect */
@@ -443,11 +444,21 @@ move_leadership(struct core *core, struct effect_list *fx)
     }
 }
 
+/* At a level that the other founders speak: without them there may be no majority. */
 static void
 found_cluster(struct core *core, struct effect_list *fx)
 {
-    struct command c = {.type = COMMAND_FOUND};
+    struct command c = {.type = COMMAND_FOUND, .level = level_of_founding()};
 
+    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        const struct peer_view *p = &core->peers[i];
+        const uint8_t level = p->is_heard ? p->status.level_highest : p->probe.level_highest;
+
+        if (level_is_spoken(level) && level < c.level &&
+            declaration_lists(&core->config.declaration, p->address)) {
+            c.level = level;
+        }
+    }
     c.found.cluster_id = core->config.random;
     c.found.declaration = core->config.declaration;
     (void)effect_propose(core, fx, &c);

@@ -55,8 +55,8 @@ versions_on_proposal(struct sim *sim, const struct command *command)
 {
     if (command->type == COMMAND_LEVEL) {
         sim->level_proposed = command->to_level;
-    } else if (command->type == COMMAND_FOUND && sim->level_proposed < level_of_founding()) {
-        sim->level_proposed = level_of_founding();
+    } else if (command->type == COMMAND_FOUND && sim->level_proposed < command->level) {
+        sim->level_proposed = command->level;
     }
 }
 
