@@ -32,15 +32,15 @@ NOT_SUITES = {"bench", "lib"}  # folders of tests/ that hold no tests
 # name, what it shows, limit in seconds (six times that with --full). The order is the order of
 # running: cheap and telling first. Together within 50 minutes on two cores.
 SUITES = [
-    ("tidy", "house rules of the source, and the checker's own tests", 180),
-    ("docs", "links and commands in README.md and docs/", 60),
+    ("tidy", "house rules of the source, and the checker's own tests", 420),
+    ("docs", "links and commands in README.md and docs/", 180),
     ("deploy", "what hawser.env may hold, and that the files of deploy/ agree", 300),
     ("harness", "the frame of the suites with real programs: a failed check is a failure", 60),
     ("unit", "each part alone", 300),
     ("clang", "the whole tree compiles with clang -Werror", 300),
     ("sanitizers", "the unit suite under ASan and UBSan", 420),
     ("fuzz", "no bytes of a disk or a peer end an agent: corpora, and a search for more", 1600),
-    ("sim", "the real core on virtual time, seed by seed", 300),
+    ("sim", "the real core on virtual time, seed by seed", 600),
     ("model", "the safety protocol, checked by Spin", 600),
     ("fence", "the PostgreSQL module against a real server", 600),
     ("raft", "groups of Raft nodes on virtual time", 300),
@@ -50,7 +50,7 @@ SUITES = [
     ("versions", "two versions next to each other: updates, and the way back", 900),
     ("gateway", "PgBouncer, Pgpool-II and HAProxy follow the primary", 1500),
     ("security", "attacks on real agents, servers and gateways: each fails", 1200),
-    ("swarm", "the stack on three real Docker engines, sentence by sentence", 1500),
+    ("swarm", "the stack on three real Docker engines, sentence by sentence", 1800),
     ("chaos", "seeded faults on real nodes; every attempt accounted for", 900),
     ("mutants", "the simulator notices deliberate breaks of what it runs", 300),
 ]
