@@ -355,10 +355,10 @@ def pgbouncer_reloads_revives_and_drains(_run, lab):
         labs.wait_for("the reload", lambda: b.log_text().count("RELOAD command") > reloads + 1, 60)
         pooler(b, READ_PORT).kill()
         labs.wait_for("reads again", lambda: once(b, "SELECT 1", READ_PORT) == "1", 60, every=0.1)
-        b.agent.kill(signal.SIGSTOP)
+        b.kill_agent(signal.SIGSTOP)
         labs.wait_for("a frozen hapool to fail its health check", lambda: b.exec(
             "touch", "-d", "-1 min", "/run/hapool") and "stood" in b.hapool("--health").stdout)
-        b.agent.kill(signal.SIGCONT)
+        b.kill_agent(signal.SIGCONT)
         labs.wait_for("it to be well again", lambda: b.hapool("--health").returncode == 0)
         b.kill_agent(signal.SIGTERM)
         b.wait_logged("drain: clients have 60000")
