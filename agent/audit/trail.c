@@ -37,7 +37,7 @@ struct journal {
     /* Changed by the writer alone. */
     size_t n_written;
     size_t file_lines;
-    size_t file_bytes; /* 0: the file has to be written anew */
+    size_t file_bytes; /* 0: the file has to be rewritten */
     time_t due_s;
     struct err err;
 };

@@ -298,7 +298,7 @@ name_client(struct http_exchange *exchange, struct http_request *request)
     if (fault != NULL) {
         http_conn_note(exchange, HTTP_REFUSAL_CERTIFICATE, fault);
     }
-    /* The certificate expires, and its CA may be withdrawn: each request has it verified anew. */
+    /* The certificate expires, and its CA may be withdrawn: each request verifies it again. */
     if (request->client_name[0] != '\0') {
         exchange->is_keep_alive = false;
     }

@@ -23,7 +23,7 @@ claim_of(const struct peer_sender *from)
     if (from->key_there == NULL) {
         return claim;
     }
-    /* After a machine was set up anew, the connection to its last life lasts for a moment. */
+    /* After a machine was reinstalled, the connection to its last life lasts for a moment. */
     if (from->key != NULL && member_key_equals(from->key, from->key_there)) {
         claim.place = CLAIM_THERE;
     } else if (strcmp(from->source, from->address) != 0) {
