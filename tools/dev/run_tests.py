@@ -47,6 +47,7 @@ SUITES = [
     ("rejoin", "every member comes back by itself: rewind, copy, tablespaces", 900),
     ("integration", "agents with real PostgreSQL and Pgpool-II", 1800),
     ("field", "ordinary events: each ends writable, and the next failover works", 1200),
+    ("settings", "settings, access, roles and tags change while the cluster runs", 1200),
     ("versions", "two versions next to each other: updates, and the way back", 900),
     ("gateway", "PgBouncer, Pgpool-II and HAProxy follow the primary", 1500),
     ("security", "attacks on real agents, servers and gateways: each fails", 1200),
