@@ -6,20 +6,21 @@ services:
   pgbouncer:
     image: ${HAWSER_PGBOUNCER_IMAGE:-hawser-pgbouncer}
     environment:
+      # tools/dev/variables makes this from agent/shell/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
       PORT_DATABASE: ${PORT_DATABASE:-5432}
+      HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
+      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       TZ: ${TZ:-Etc/UTC}
-      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
       HA_GATEWAY_NAMES: pgbouncer,tasks.pgbouncer,${STACK:-hawser}_pgbouncer,${HA_GATEWAY_NAMES:-}
-      HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
       HA_WAIT_MS: ${HA_WAIT_MS:-}
       PGBOUNCER_PORT: ${PGBOUNCER_PORT:-6432}
       PGBOUNCER_READ_PORT: ${PGBOUNCER_READ_PORT:-6433}
-      PGBOUNCER_DRAIN_MS: ${PGBOUNCER_DRAIN_MS:-}
       PGBOUNCER_CONF: ${PGBOUNCER_CONF:-}
+      PGBOUNCER_DRAIN_MS: ${PGBOUNCER_DRAIN_MS:-}
     secrets:
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
     # hapool makes its directory and becomes postgres; tini signals it. Docker's seccomp profile

@@ -4,40 +4,31 @@
 # hand: the same variables in the environment, then `docker stack deploy -c deploy/stack.yml NAME`.
 version: "3.8"
 
-# The cluster's members, for agents and gateways. MEMBERS_PRIMARY_IP and MEMBERS_REPLICAS_IP are
-# PRIMARY_IP and REPLICAS_IP as they were when the set of members changed last: the primary moves by
-# the service `declare` (declare.yml), and that restarts no database. deploy/hawser keeps the two apart.
-x-members: &members
-  PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
-  REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
-  WITNESS_IPS: ${WITNESS_IPS:-}
-  PORT_DATABASE: ${PORT_DATABASE:-5432}
-  HA_PEER_PORT: ${HA_PEER_PORT:-7420}
-  HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
-  POSTGRES_USER: ${POSTGRES_USER:-postgres}
-  POSTGRES_DB: ${POSTGRES_DB:-}
-  TZ: ${TZ:-Etc/UTC}
-
+# MEMBERS_PRIMARY_IP and MEMBERS_REPLICAS_IP are PRIMARY_IP and REPLICAS_IP as they were when the set
+# of members changed last: the primary moves by the service `declare` (declare.yml), and that restarts
+# no database. deploy/hawser keeps the two apart.
 services:
   database:
     image: ${HAWSER_DATABASE_IMAGE:-hawser-database}
     hostname: "{{.Node.Hostname}}"
     environment:
-      <<: *members
+      # tools/dev/variables makes this from agent/shell/variables.def.
+      PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
+      REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
+      WITNESS_IPS: ${WITNESS_IPS:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
-      HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
-      HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
-      HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
-      HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
-      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
-      HA_LEGACY_SECRETS: ${HA_LEGACY_SECRETS:-}
-      PCP_PASSWORD_FILE: /run/secrets/pcp_pass
+      POSTGRES_USER: ${POSTGRES_USER:-postgres}
+      POSTGRES_DB: ${POSTGRES_DB:-}
+      POSTGRES_INITDB_ARGS: ${POSTGRES_INITDB_ARGS:-}
+      PGDATA: ${PGDATA:-/var/lib/postgresql/data}
+      PORT_DATABASE: ${PORT_DATABASE:-5432}
+      POSTGRESQL_CONF: ${POSTGRESQL_CONF:-}
       REPLICATION_USER: ${REPLICATION_USER:-repuser}
       REPLICATION_PASSWORD_FILE: /run/secrets/replication_pass
-      POSTGRES_INITDB_ARGS: ${POSTGRES_INITDB_ARGS:-}
-      POSTGRESQL_CONF: ${POSTGRESQL_CONF:-}
-      PGDATA: ${PGDATA:-/var/lib/postgresql/data}
+      HA_CLIENT_NETWORKS: ${HA_CLIENT_NETWORKS:-}
+      HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
+      HA_TLS_NAMES: ${HA_TLS_NAMES:-}
       HA_FAILOVER: ${HA_FAILOVER:-declared}
       HA_LEASE_MS: ${HA_LEASE_MS:-2000}
       HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
@@ -46,13 +37,6 @@ services:
       HA_PAUSE_MS: ${HA_PAUSE_MS:-}
       HA_PAUSE: ${HA_PAUSE:-}
       HA_RETURN: ${HA_RETURN:-}
-      HA_SYNC: ${HA_SYNC:-off}
-      HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
-      HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
-      HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
-      HA_HTTP_TLS: ${HA_HTTP_TLS:-}
-      HA_HTTP_CLIENT_CERT: ${HA_HTTP_CLIENT_CERT:-}
-      HA_HTTP_NETWORKS: ${HA_HTTP_NETWORKS:-}
       HA_LAPSE_MS: ${HA_LAPSE_MS:-}
       HA_SICK_MS: ${HA_SICK_MS:-}
       HA_START_TIMEOUT_MS: ${HA_START_TIMEOUT_MS:-}
@@ -62,13 +46,28 @@ services:
       HA_CLONE_RATE: ${HA_CLONE_RATE:-}
       HA_KEEP_OLD: ${HA_KEEP_OLD:-}
       HA_SLOT_TTL: ${HA_SLOT_TTL:-}
-      HA_CLIENT_NETWORKS: ${HA_CLIENT_NETWORKS:-}
-      HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
-      HA_TLS_NAMES: ${HA_TLS_NAMES:-}
+      HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
+      HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
+      HA_SYNC: ${HA_SYNC:-off}
+      HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
+      HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
+      HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
+      HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
+      HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
+      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
+      HA_LEGACY_SECRETS: ${HA_LEGACY_SECRETS:-}
+      HA_PEER_PORT: ${HA_PEER_PORT:-7420}
+      HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
+      HA_HTTP_TLS: ${HA_HTTP_TLS:-}
+      HA_HTTP_CLIENT_CERT: ${HA_HTTP_CLIENT_CERT:-}
+      HA_HTTP_NETWORKS: ${HA_HTTP_NETWORKS:-}
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
-      # Every task of the gateway, by the name that Swarm resolves.
+      TZ: ${TZ:-Etc/UTC}
       PGPOOL_HOSTS: ${PGPOOL_HOSTS:-tasks.pgpool}
+      PGPOOL_PCP_PORT: ${PGPOOL_PCP_PORT:-}
+      PCP_USER: ${PCP_USER:-}
+      PCP_PASSWORD_FILE: /run/secrets/pcp_pass
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:
       - {source: superadmin_pass, target: superadmin_pass, mode: 0400}
@@ -126,19 +125,29 @@ services:
   pgpool:
     image: ${HAWSER_PGPOOL_IMAGE:-hawser-pgpool}
     environment:
-      <<: *members
+      # tools/dev/variables makes this from agent/shell/variables.def.
+      PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
+      REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
+      WITNESS_IPS: ${WITNESS_IPS:-}
+      POSTGRES_USER: ${POSTGRES_USER:-postgres}
+      POSTGRES_DB: ${POSTGRES_DB:-}
+      PORT_DATABASE: ${PORT_DATABASE:-5432}
+      REPLICATION_USER: ${REPLICATION_USER:-repuser}
+      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
+      HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
+      TZ: ${TZ:-Etc/UTC}
+      PGPOOL_PCP_PORT: ${PGPOOL_PCP_PORT:-}
+      PCP_USER: ${PCP_USER:-}
+      PCP_PASSWORD_FILE: /run/secrets/pcp_pass
+      HA_GATEWAY_NAMES: pgpool,tasks.pgpool,${STACK:-hawser}_pgpool,${HA_GATEWAY_NAMES:-}
+      HA_WAIT_MS: ${HA_WAIT_MS:-}
       PGPOOL_PORT: ${PGPOOL_PORT:-9999}
       PGPOOL_NUM_INIT_CHILDREN: ${PGPOOL_NUM_INIT_CHILDREN:-32}
       PGPOOL_MAX_POOL: ${PGPOOL_MAX_POOL:-4}
-      HA_GATEWAY_NAMES: pgpool,tasks.pgpool,${STACK:-hawser}_pgpool,${HA_GATEWAY_NAMES:-}
-      HA_WAIT_MS: ${HA_WAIT_MS:-}
       PGPOOL_LOAD_BALANCE: ${PGPOOL_LOAD_BALANCE:-}
       PGPOOL_CONF: ${PGPOOL_CONF:-}
-      REPLICATION_USER: ${REPLICATION_USER:-repuser}
       PGPOOL_HBA: ${PGPOOL_HBA:-}
       PGPOOL_DRAIN_MS: ${PGPOOL_DRAIN_MS:-}
-      HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
-      PCP_PASSWORD_FILE: /run/secrets/pcp_pass
     secrets:
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
       - {source: pcp_pass, target: pcp_pass, mode: 0400}

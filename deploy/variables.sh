@@ -1,13 +1,12 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: which variables exist, and what is wrong in a file of them.
 #
-# The stack's own files are the list: a variable is what appears as ${NAME} in a compose file next to
-# this one. Whatever else a file of variables has would be used by nobody, so it is refused.
+# names.sh has the list. Whatever else a file of variables has would be used by nobody, so it is refused.
 # deploy/hawser has `die`, `say` and `contains`.
 
-# deploy/hawser works these out itself; nobody writes them down.
-WORKED_OUT='MEMBERS_PRIMARY_IP|MEMBERS_REPLICAS_IP|HAPROXY_CFG|HAPROXY_CFG_SUM|DECLARE_SUM'
-WORKED_OUT+='|HAPROXY_CA|GATEWAY_UPDATE_ORDER'
+# shellcheck source=deploy/names.sh
+. "$(dirname "${BASH_SOURCE[0]}")/names.sh"
+
 # These are read from an env.py; the rest of that file belongs to other programs.
 OF_ENV_PY=(POSTGRES_PRIMARY_NODE STACK PORT_DATABASE)
 
@@ -20,42 +19,17 @@ fault() {
 end_if_faulty() { [ "$n_faults" -eq 0 ] || die "nothing was changed; correct this first"; }
 
 # One name a line.
-variables() {
-    {
-        grep -ohE '\$\{[A-Z][A-Z0-9_]*' "$(dirname "${BASH_SOURCE[0]}")"/*.yml | cut -c 3-
-        printf '%s\n' STACK POSTGRES_PRIMARY_NODE REPLICAS_IP # read here, not there
-    } | grep -vxE "$WORKED_OUT" | sort -u
-}
+variables() { printf '%s\n' "${SETTABLE[@]}"; }
 
 # Why the stack does not take a variable that the agent or the gateway knows; nothing for others.
 why_not() {
+    local stem=${1%_FILE}
+    local why=${WHY_NOT[$1]:-${WHY_NOT[${stem:-$1}]:-}}
     case $1 in
-    HA_PRIORITY | HA_NOFAILOVER | HA_NOSYNC | HA_NOLOADBALANCE)
-        echo "it is for a single node, but a Swarm service has the same value on all nodes" ;;
-    POSTGRES_PASSWORD | POSTGRES_PASSWORD_FILE)
-        echo "the password is a Docker secret; allowed: its name in SUPERADMIN_PASS_SECRET" ;;
-    REPLICATION_PASSWORD | REPLICATION_PASSWORD_FILE)
-        echo "the password is a Docker secret; allowed: its name in REPLICATION_PASS_SECRET" ;;
-    HA_*_SECRET | HA_*_SECRET_FILE)
-        set -- "${1%_FILE}"
-        echo "it is a Docker secret; allowed: its name in ${1#HA_}" ;;
-    PCP_PASSWORD | PCP_PASSWORD_FILE)
-        echo "the password is a Docker secret; allowed: its name in PCP_PASS_SECRET" ;;
-    *_OTHER_FILE) echo "deploy/hawser rotate provides the second generation" ;;
-    HA_CORE_DUMPS) echo "a core dump would contain secrets" ;;
-    PGPOOL_USERS_FILE | GATEWAY_USERS)
-        echo "every role logs in through the gateway now; allowed: PGPOOL_HBA, to keep roles out" ;;
-    PCP_USER | PGPOOL_PCP_PORT)
-        echo "the stack's agents log in to the gateways under the superuser's name, on port 9898" ;;
-    POSTGRES_HOST_AUTH_METHOD) echo "clients always use SCRAM passwords" ;;
-    POSTGRES_INITDB_WALDIR) echo "the WAL is always in the data directory" ;;
-    HA_TLS_*_FILE) echo "allowed: HA_TLS_DIR, a directory with these files on each node" ;;
-    HA_FENCE) echo "the fence is always on: without it two primaries could accept writes" ;;
-    POSTGRES_*_FILE) echo "allowed: ${1%_FILE}, with the value itself" ;;
-    NODE_IP | MY_NODE_HOSTNAME) echo "each task detects it" ;;
-    HA_LISTEN | HA_STATE_DIR | HA_RUN_DIR | HA_LIB_DIR | HA_PG_BIN | HA_PG_USER | \
-        HA_INITDB_SCRIPTS | HA_GATEWAY | HAPOOL_*) echo "the image sets it" ;;
+    *_OTHER_FILE) why="deploy/hawser rotate provides the second generation" ;;
+    POSTGRES_*_FILE) why=${why:-"allowed: $stem, with the value itself"} ;;
     esac
+    [ -z "$why" ] || echo "$why"
 }
 
 # The name among $3... that is written most like $2: with $1 letters at most changed, added, left out.
@@ -89,8 +63,7 @@ about_unknown() {
         echo "$1: the stack does not support it; $why"
         return
     fi
-    # shellcheck disable=SC2046 # one word a name
-    like=$(nearest $((${#1} / 3)) "${1^^}" $(variables))
+    like=$(nearest $((${#1} / 3)) "${1^^}" "${SETTABLE[@]}")
     echo "$1: no such variable; ${like:+is $like meant? }allowed: those in the original hawser.env"
 }
 

@@ -8,27 +8,27 @@ services:
     image: ${HAWSER_DATABASE_IMAGE:-hawser-database}
     hostname: "{{.Node.Hostname}}"
     environment:
+      # tools/dev/variables makes this from agent/shell/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
-      WITNESS_IPS: ${WITNESS_IPS:?the address of this node, in hawser.env}
-      PORT_DATABASE: ${PORT_DATABASE:-5432}
-      HA_PEER_PORT: ${HA_PEER_PORT:-7420}
-      HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
+      WITNESS_IPS: ${WITNESS_IPS:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
+      PORT_DATABASE: ${PORT_DATABASE:-5432}
+      HA_FAILOVER: ${HA_FAILOVER:-declared}
+      HA_LEASE_MS: ${HA_LEASE_MS:-2000}
+      HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
+      HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
+      HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
+      HA_SYNC: ${HA_SYNC:-off}
+      HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
       HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
       HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
       HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
       HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
       HA_LEGACY_SECRETS: ${HA_LEGACY_SECRETS:-}
-      HA_FAILOVER: ${HA_FAILOVER:-declared}
-      HA_LEASE_MS: ${HA_LEASE_MS:-2000}
-      HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
-      # What a witness leaves out it declares to be the default, for the whole cluster.
-      HA_SYNC: ${HA_SYNC:-off}
-      HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
-      HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
-      HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
+      HA_PEER_PORT: ${HA_PEER_PORT:-7420}
+      HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       HA_HTTP_TLS: ${HA_HTTP_TLS:-}
       HA_HTTP_CLIENT_CERT: ${HA_HTTP_CLIENT_CERT:-}
       HA_HTTP_NETWORKS: ${HA_HTTP_NETWORKS:-}

@@ -365,8 +365,10 @@ config_from_env(struct config *out, config_self_fn ask, struct err *err)
     int rc;
 
     memset(out, 0, sizeof *out);
-    config_env_check_names(out);
-    rc = read_all(out, ask, err);
+    rc = config_env_check_names(err);
+    if (rc == HA_OK) {
+        rc = read_all(out, ask, err);
+    }
     config_env_clean();
     if (rc != HA_OK) {
         config_wipe(out);

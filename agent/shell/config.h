@@ -84,12 +84,34 @@ struct config {
     char warnings[CONFIG_WARNINGS_MAX][HA_ERR_TEXT_MAX];
 };
 
-/* One variable, as --help and docs/configuration.md show it. */
+/* Who gets a variable in the stack of deploy/; bits. */
+enum config_to {
+    TO_SCRIPT = 1, /* no container: deploy/hawser uses it */
+    TO_DATABASE = 2,
+    TO_WITNESS = 4,
+    TO_PGPOOL = 8,
+    TO_PGBOUNCER = 16,
+    /* What a witness lacks of the declaration, it declares to be the default for the cluster. */
+    TO_AGENTS = TO_DATABASE | TO_WITNESS,
+    TO_ALL = TO_AGENTS | TO_PGPOOL | TO_PGBOUNCER,
+};
+
+/* A row of variables.def. Texts that are not given are NULL. */
 struct config_variable {
     const char *name;
     const char *fallback; /* what holds when it is not set, in words */
     const char *help;
+    bool is_other;  /* the agent does not read it */
     bool is_secret; /* NAME_FILE is read as well; the value is never shown */
+
+    /* For tools/dev/variables: */
+    bool is_shown;       /* hawser.env has it without a # */
+    unsigned to;         /* enum config_to */
+    const char *preset;  /* what the stack gives where hawser.env does not set it */
+    const char *value;   /* what the stack gives instead of ${NAME:-preset} */
+    const char *why_not; /* why hawser.env may not set it */
+    const char *example; /* its value in hawser.env, instead of the default */
+    const char *hint;    /* what hawser.env says after the meaning */
 };
 
 /* The table of all variables. */

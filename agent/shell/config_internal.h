@@ -25,8 +25,8 @@ int config_text(const char *name, const char *fallback, char *out, size_t size, 
 int config_text_or_file(
     const char *name, const char *fallback, char *out, size_t size, struct err *err) HA_MUST_CHECK;
 
-/* Warns of variables that look like the agent's and are not. */
-void config_env_check_names(struct config *config);
+/* Refuses a variable that looks like the agent's and is not, and one that is set twice. */
+int config_env_check_names(struct err *err) HA_MUST_CHECK;
 
 /* Nothing that the agent starts inherits its secrets, or what people set for psql. */
 void config_env_clean(void);

@@ -46,6 +46,9 @@ usage(FILE *to)
             "       haagent --help\n\n"
             "Environment:\n");
     for (size_t i = 0; i < n; i++) {
+        if (v[i].is_other) {
+            continue;
+        }
         fprintf(to,
                 "  %s%s\n      %s (default: %s)\n",
                 v[i].name,

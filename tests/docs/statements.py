@@ -19,7 +19,7 @@ VARIABLE = re.compile(r"(?<![\w$])((?:HA|HAPOOL|HAWSER|POSTGRES|POSTGRESQL|PGPOO
 # Whatever reads variables: the agent, the gateway container, the deploy script, the images.
 READERS = ["agent/shell", "tools", "deploy", "tests/swarm", "tests/gateway", "Dockerfile", "demo"]
 # What a document quotes as a mistake.
-MISTAKES = {"HA_FAILOVR"}
+MISTAKES = {"HA_FAILOVR", "POSTGRESQL_CONFIG"}
 
 
 def read(path):
@@ -54,8 +54,7 @@ def known_variables():
 
 
 def check_variables(documents):
-    """A variable that a document names is one. That the tables of configuration.md lack none, and
-    have no other, is the unit test config_env's."""
+    """A variable that a document names is one."""
     known = known_variables() | MISTAKES
     for doc in documents:
         lines = read(doc).splitlines()

@@ -45,7 +45,7 @@ unit_tests = {
   'message': [core_dep, golden_dep],
   'members': [store_dep],
   # The tests of the configuration play the host themselves.
-  'config_env': [shell_dep, docs_dep, declare_dependency(link_args: ['-Wl,--wrap=getifaddrs',
+  'config_env': [shell_dep, declare_dependency(link_args: ['-Wl,--wrap=getifaddrs',
     '-Wl,--wrap=freeifaddrs', '-Wl,--wrap=getaddrinfo', '-Wl,--wrap=getpwnam'])],
   'secrets': [net_auth_dep],
   'found': [core_dep],

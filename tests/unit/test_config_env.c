@@ -473,13 +473,12 @@ a_witness_needs_no_password_of_the_superuser(void **state)
 /* ---- warnings ---- */
 
 static void
-an_unsafe_choice_and_a_mistyped_name_are_said_at_each_start(void **state)
+an_unsafe_choice_is_said_at_each_start(void **state)
 {
     (void)state;
-    MUST_READ(GOOD, "HA_FENCE=off", "HA_FAILOWER=auto", "HA_CLUSTER_SECRET_FILE=", "HA_URL=x");
-    assert_int_equal(config.n_warnings, 2);
-    assert_string_equal(config.warnings[0], "HA_FAILOWER: unknown variable, ignored");
-    assert_non_null(strstr(config.warnings[1], "HA_FENCE=off"));
+    MUST_READ(GOOD, "HA_FENCE=off", "HA_CLUSTER_SECRET_FILE=");
+    assert_int_equal(config.n_warnings, 1);
+    assert_non_null(strstr(config.warnings[0], "HA_FENCE=off"));
 }
 
 /* As Docker makes a secret that says nothing of a mode. */
@@ -567,6 +566,12 @@ static const struct {
     {{GOOD, "HA_PEER_PORT=5432"}, "PORT_DATABASE=5432, HA_PEER_PORT=5432, HA_HTTP_PORT=8008: two are equal;"},
     {{GOOD, "HA_HTTP_PORT=7420"}, "PORT_DATABASE=5432, HA_PEER_PORT=7420, HA_HTTP_PORT=7420: two are equal;"},
     {{GOOD, "HA_LISTEN=192.0.2.55"}, "HA_LISTEN=192.0.2.55: not an address of this host; allowed:"},
+    {{GOOD, "HA_FAILOVR=auto"}, "HA_FAILOVR: no such variable; is HA_FAILOVER meant? allowed:"},
+    {{GOOD, "HA_NOTHING_LIKE_IT=1"}, "HA_NOTHING_LIKE_IT: no such variable; allowed:"},
+    {{GOOD, "HA_SYNC_FILE=/x"}, "HA_SYNC_FILE: no such variable; is HA_SYNC meant?"},
+    {{GOOD, "POSTGRESQL_CONFIG=a=1"}, "POSTGRESQL_CONFIG: no such variable; is POSTGRESQL_CONF meant?"},
+    {{GOOD, "POSTGRES_PASWORD=" SECRET}, "POSTGRES_PASWORD: no such variable; is POSTGRES_PASSWORD meant?"},
+    {{GOOD, "REPLICA_IP=10.0.0.4"}, "REPLICA_IP: no such variable; is REPLICAS_IP meant?"},
     {{GOOD, "HA_FAILOVER=yes"}, "HA_FAILOVER=yes: unknown; allowed: declared, auto"},
     {{GOOD, "HA_LEASE_MS=499"}, "HA_LEASE_MS=499: out of bounds; allowed: 500 to 60000"},
     {{GOOD, "HA_LEASE_MS=99999999999999999999999"}, "HA_LEASE_MS=99999999999999999999999: out of bounds"},
@@ -643,42 +648,34 @@ a_bad_environment_is_refused_by_name_and_with_what_is_allowed(void **state)
     }
 }
 
-/* ---- the document ---- */
-
 static void
-the_document_has_every_variable_and_no_other(void **state)
+a_variable_that_is_set_twice_is_refused(void **state)
 {
-    static char text[64 * 1024];
-    FILE *file = fopen(DOCS_DIR "/configuration.md", "re");
-    size_t n_rows = 0;
-    size_t n;
-    const struct config_variable *v = config_variables(&n);
+    char first[] = "HA_SYNC=on";
+    char second[] = "HA_SYNC=off";
+    char *twice[] = {first, second, NULL};
+    char **before = environ;
 
     (void)state;
-    assert_non_null(file);
-    assert_true(fread(text, 1, sizeof text - 1, file) > 0);
-    assert_int_equal(fclose(file), 0);
-    for (size_t i = 0; i < n; i++) {
-        char row[512];
-        size_t len;
+    environ = twice;
+    const int rc = config_from_env(&config, NULL, &err);
+    environ = before;
+    assert_int_equal(rc, HA_EINVAL);
+    assert_string_equal(err.text, "HA_SYNC is set twice; allowed: once");
+}
 
-        len = (size_t)snprintf(row, sizeof row, "\n| `%s`", v[i].name);
-        if (v[i].is_secret) {
-            len += (size_t)snprintf(row + len, sizeof row - len, ", `%s_FILE`", v[i].name);
-        }
-        len += (size_t)snprintf(row + len, sizeof row - len, " | %s | ", v[i].fallback);
-        for (const char *at = v[i].help; *at != 0 && len + 3 < sizeof row; at++) {
-            len += (size_t)snprintf(row + len, sizeof row - len, *at == '|' ? "\\%c" : "%c", *at);
-        }
-        (void)snprintf(row + len, sizeof row - len, " |\n");
-        if (strstr(text, row) == NULL) {
-            fail_msg("docs/configuration.md lacks this row:%s", row);
-        }
-    }
-    for (const char *at = text; (at = strstr(at, "\n| `")) != NULL; at++) {
-        n_rows++;
-    }
-    assert_int_equal(n_rows, n);
+static void
+variables_of_other_programs_and_empty_ones_are_left_alone(void **state)
+{
+    (void)state;
+    MUST_READ(GOOD,
+              "HA_URL=x",
+              "HA_WAIT_MS=1",
+              "HA_OF_A_LATER_VERSION=",
+              "POSTGRES_MULTIPLE_DATABASES=a,b",
+              "POSTGRES_HOST=db",
+              "POSTGRES_DSN=x",
+              "APP_PASSWORD_FILE=/x");
 }
 
 static int
@@ -730,11 +727,12 @@ main(void)
         cmocka_unit_test(what_is_meant_for_psql_does_not_reach_the_agents_own_sessions),
         cmocka_unit_test(wiping_and_failing_leave_no_secret_behind),
         cmocka_unit_test(a_witness_needs_no_password_of_the_superuser),
-        cmocka_unit_test(an_unsafe_choice_and_a_mistyped_name_are_said_at_each_start),
+        cmocka_unit_test(an_unsafe_choice_is_said_at_each_start),
         cmocka_unit_test(a_secret_that_others_can_read_is_told),
         cmocka_unit_test(the_fence_is_on_where_the_module_is_found),
         cmocka_unit_test(a_bad_environment_is_refused_by_name_and_with_what_is_allowed),
-        cmocka_unit_test(the_document_has_every_variable_and_no_other),
+        cmocka_unit_test(a_variable_that_is_set_twice_is_refused),
+        cmocka_unit_test(variables_of_other_programs_and_empty_ones_are_left_alone),
     };
 
     /* The runner asks for its own format in the environment, which the tests empty. */

@@ -1,0 +1,156 @@
+# shellcheck shell=bash
+# Part of deploy/hawser. tools/dev/variables makes this from agent/shell/variables.def.
+# shellcheck disable=SC2034
+
+# What hawser.env may set.
+SETTABLE=(
+    STACK
+    PRIMARY_IP
+    REPLICAS_IP
+    WITNESS_IPS
+    POSTGRES_PRIMARY_NODE
+    HA_DECLARATION
+    POSTGRES_USER
+    POSTGRES_DB
+    POSTGRES_INITDB_ARGS
+    PGDATA
+    PORT_DATABASE
+    POSTGRESQL_CONF
+    REPLICATION_USER
+    HA_CLIENT_NETWORKS
+    HA_CLIENT_TLS
+    HA_TLS_NAMES
+    HA_TLS_DIR
+    HA_FAILOVER
+    HA_LEASE_MS
+    HA_MAX_LAG
+    HA_ON_CRASH
+    HA_ON_STOP
+    HA_PAUSE_MS
+    HA_PAUSE
+    HA_RETURN
+    HA_LAPSE_MS
+    HA_SICK_MS
+    HA_START_TIMEOUT_MS
+    HA_DISK_RESERVE
+    HA_REWIND
+    HA_CLONE_FROM
+    HA_CLONE_RATE
+    HA_KEEP_OLD
+    HA_SLOT_TTL
+    HA_BOOT_GRACE_MS
+    HA_LEVEL_PAUSE_MS
+    HA_SYNC
+    HA_SYNC_COUNT
+    HA_LEGACY_SECRETS
+    HA_PEER_PORT
+    HA_HTTP_PORT
+    HA_HTTP_TLS
+    HA_HTTP_CLIENT_CERT
+    HA_HTTP_NETWORKS
+    HA_LOG_LEVEL
+    HA_LOG_FORMAT
+    TZ
+    PGPOOL_HOSTS
+    PGPOOL_PCP_PORT
+    PCP_USER
+    HA_GATEWAY_NAMES
+    HA_WAIT_MS
+    PGPOOL_PORT
+    PGPOOL_NUM_INIT_CHILDREN
+    PGPOOL_MAX_POOL
+    PGPOOL_LOAD_BALANCE
+    PGPOOL_CONF
+    PGPOOL_HBA
+    PGPOOL_DRAIN_MS
+    PGPOOL_PUBLISH_MODE
+    PGPOOL_DEPLOY_MODE
+    PGPOOL_ENDPOINT_MODE
+    PGBOUNCER_PORT
+    PGBOUNCER_READ_PORT
+    PGBOUNCER_REPLICAS
+    PGBOUNCER_CONF
+    PGBOUNCER_DRAIN_MS
+    PGBOUNCER_PUBLISH_MODE
+    PGBOUNCER_ENDPOINT_MODE
+    HAPROXY_WRITE_PORT
+    HAPROXY_READ_PORT
+    HAWSER_DATABASE_IMAGE
+    HAWSER_PGPOOL_IMAGE
+    HAWSER_PGBOUNCER_IMAGE
+    HAWSER_HAPROXY_IMAGE
+    SUPERADMIN_PASS_SECRET
+    REPLICATION_PASS_SECRET
+    CLUSTER_SECRET
+    OBSERVER_SECRET
+    OPERATOR_SECRET
+    BREAKGLASS_SECRET
+    POOLER_SECRET
+    PCP_PASS_SECRET
+)
+
+# What the stack gives a variable that is not set.
+declare -A PRESET=(
+    [POSTGRES_USER]="postgres"
+    [PGDATA]="/var/lib/postgresql/data"
+    [PORT_DATABASE]="5432"
+    [REPLICATION_USER]="repuser"
+    [HA_FAILOVER]="declared"
+    [HA_LEASE_MS]="2000"
+    [HA_MAX_LAG]="16MB"
+    [HA_ON_CRASH]="default"
+    [HA_ON_STOP]="handover"
+    [HA_SYNC]="off"
+    [HA_PEER_PORT]="7420"
+    [HA_HTTP_PORT]="8008"
+    [HA_LOG_LEVEL]="info"
+    [HA_LOG_FORMAT]="plain"
+    [TZ]="Etc/UTC"
+    [PGPOOL_HOSTS]="tasks.pgpool"
+    [PGPOOL_PORT]="9999"
+    [PGPOOL_NUM_INIT_CHILDREN]="32"
+    [PGPOOL_MAX_POOL]="4"
+    [PGBOUNCER_PORT]="6432"
+    [PGBOUNCER_READ_PORT]="6433"
+)
+
+# Why hawser.env may not set the others.
+declare -A WHY_NOT=(
+    [NODE_IP]="each task detects it"
+    [MY_NODE_HOSTNAME]="each task detects it"
+    [POSTGRES_PASSWORD]="the password is a Docker secret; allowed: its name in SUPERADMIN_PASS_SECRET"
+    [POSTGRES_INITDB_WALDIR]="the WAL is always in the data directory"
+    [POSTGRES_HOST_AUTH_METHOD]="clients always use SCRAM passwords"
+    [REPLICATION_PASSWORD]="the password is a Docker secret; allowed: its name in REPLICATION_PASS_SECRET"
+    [HA_TLS_CA_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
+    [HA_TLS_CERT_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
+    [HA_TLS_KEY_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
+    [HA_TLS_POSTGRES_CERT_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
+    [HA_TLS_POSTGRES_KEY_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
+    [HA_INITDB_SCRIPTS]="the image sets it"
+    [HA_PG_BIN]="the image sets it"
+    [HA_PG_USER]="the image sets it"
+    [HA_NOFAILOVER]="it is for a single node, but a Swarm service has the same value on all nodes"
+    [HA_PRIORITY]="it is for a single node, but a Swarm service has the same value on all nodes"
+    [HA_NOSYNC]="it is for a single node, but a Swarm service has the same value on all nodes"
+    [HA_NOLOADBALANCE]="it is for a single node, but a Swarm service has the same value on all nodes"
+    [HA_FENCE]="the fence is always on: without it two primaries could accept writes"
+    [HA_CLUSTER_SECRET]="it is a Docker secret; allowed: its name in CLUSTER_SECRET"
+    [HA_OBSERVER_SECRET]="it is a Docker secret; allowed: its name in OBSERVER_SECRET"
+    [HA_OPERATOR_SECRET]="it is a Docker secret; allowed: its name in OPERATOR_SECRET"
+    [HA_BREAKGLASS_SECRET]="it is a Docker secret; allowed: its name in BREAKGLASS_SECRET"
+    [HA_POOLER_SECRET]="it is a Docker secret; allowed: its name in POOLER_SECRET"
+    [HA_CORE_DUMPS]="a core dump would contain secrets"
+    [HA_LISTEN]="the image sets it"
+    [HA_STATE_DIR]="the image sets it"
+    [HA_RUN_DIR]="the image sets it"
+    [HA_LIB_DIR]="the image sets it"
+    [HA_URL]="it is for hactl, which needs none inside a container"
+    [PCP_PASSWORD]="the password is a Docker secret; allowed: its name in PCP_PASS_SECRET"
+    [HA_GATEWAY]="the image sets it"
+    [HAPOOL_RUN_DIR]="the image sets it"
+    [HAPOOL_PGPOOL]="the image sets it"
+    [HAPOOL_PGBOUNCER]="the image sets it"
+    [PGPOOL_USERS_FILE]="every role logs in through the gateway now; allowed: PGPOOL_HBA, to keep roles out"
+    [GATEWAY_USERS]="every role logs in through the gateway now; allowed: PGPOOL_HBA, to keep roles out"
+)
