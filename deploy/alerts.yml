@@ -34,7 +34,7 @@ groups:
           summary: "{{ $labels.instance }} does not hear of {{ $value }} members"
 
       - alert: HawserStandbyDoesNotStream
-        expr: patroni_replica == 1 and patroni_postgres_streaming == 0
+        expr: patroni_replica == 1 and patroni_postgres_streaming == 0 unless hawser_rule == 662
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -42,11 +42,19 @@ groups:
           description: "hactl explain says what it is doing."
 
       - alert: HawserStandbyLags
-        expr: max by (scope) (patroni_xlog_location) - on (scope) group_right () patroni_xlog_replayed_location > 64 * 1024 * 1024 and on (instance) patroni_replica == 1
+        expr: max by (scope) (patroni_xlog_location) - on (scope) group_right () patroni_xlog_replayed_location > 64 * 1024 * 1024 and on (instance) patroni_replica == 1 unless on (instance) hawser_delay_seconds > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "the standby {{ $labels.instance }} is {{ $value | humanize1024 }}B behind"
+
+      - alert: HawserTagNotInForce
+        expr: hawser_rule == 661 or hawser_rule == 663
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the standby {{ $labels.instance }} does not use its upstream or its delay"
+          description: "hactl status says why."
 
       - alert: HawserNothingGuaranteed
         expr: hawser_sync_overridden == 1

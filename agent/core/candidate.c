@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/core/rejoin.h"
+#include "agent/core/tags.h"
 #include "base/require.h"
 #include "store/admission.h"
 
@@ -30,7 +31,7 @@ unfit(const struct core *core, const struct candidate *c)
         return "it does not answer";
     }
     if (c->status->is_nofailover) {
-        return "it is tagged nofailover";
+        return tags_why_no_failover(c->status);
     }
     if (c->status->is_leaving) {
         return "it is being stopped";
@@ -99,6 +100,17 @@ candidate_is_long_gone(const struct core *core, const struct candidate *c)
 
     return mono_sub(core->now, core->leader_since) >= LONG_MS &&
            (p == NULL || !p->is_heard || mono_sub(core->now, p->heard_at) >= LONG_MS);
+}
+
+bool
+candidate_can_send(const struct core *core, const struct candidate *c)
+{
+    const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;
+
+    return pg != NULL && pg->run == PG_RUN_UP && pg->is_in_recovery && !pg->lacks_snapshot &&
+           pg->sysid == core->state.sysid && pg->timeline == core->state.timeline &&
+           c->status->health <= HEALTH_WELL &&
+           rejoin_is_of_ledger(&core->state, pg->timeline, pg->lineage);
 }
 
 const char *

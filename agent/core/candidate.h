@@ -48,6 +48,9 @@ candidate_best_listed(const struct core *core, const struct candidate *list, siz
 /* True when `a` has more WAL than `b`: timeline first, then LSN. */
 bool candidate_has_more(const struct pg_facts *a, const struct pg_facts *b);
 
+/* A standby that answers, runs, and has WAL of the newest recorded timeline to send. */
+bool candidate_can_send(const struct core *core, const struct candidate *c);
+
 /* Why a standby would not replay the primary's next record at once; NULL = it would. */
 const char *candidate_why_held_up(const struct pg_facts *pg);
 

@@ -292,6 +292,19 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
 }
 
 static void
+on_config(struct core *core, const struct core_config *config)
+{
+    REQUIRE(strcmp(config->address, core->config.address) == 0 &&
+                config->kind == core->config.kind && config->lapse_ms == core->config.lapse_ms &&
+                declaration_equals(&config->declaration, &core->config.declaration),
+            "a member stays who it is while it runs");
+    if (config->sick_ms != core->config.sick_ms) {
+        health_excuse(&core->health, core->now); /* the canary went by the former time */
+    }
+    core->config = *config;
+}
+
+static void
 take_event(struct core *core, const struct event *event, struct effect_list *fx)
 {
     switch ((enum event_type)event->type) {
@@ -345,6 +358,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         break;
     case EVENT_STATE_DISK:
         state_disk_on_space(core, fx, event);
+        break;
+    case EVENT_CONFIG:
+        on_config(core, event->config);
         break;
     case EVENT_TICK:
     case EVENT_TYPE_COUNT:

@@ -37,6 +37,7 @@ enum effect_type {
     EFFECT_PG_BALLAST,  /* remove the file that keeps room on its disk */
     EFFECT_PG_ROLES,    /* see that the replication role can log in */
     EFFECT_PG_CUT_STOP, /* end what is left of it after its shutdown checkpoint */
+    EFFECT_PG_REPLAY,   /* how it replays as a standby */
     EFFECT_RAFT_START,  /* start Raft as this member, founding first or not */
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,
@@ -77,6 +78,10 @@ struct effect {
         } pg_watch;
         struct sync_names pg_sync;
         struct pg_slots pg_slots;
+        struct {
+            uint32_t delay_ms; /* recovery_min_apply_delay; 0 = as the settings say */
+            bool is_aside;     /* tagged delay or upstream: it is not kept ready for a promotion */
+        } pg_replay;
         struct {
             bool is_open;
         } pg_gate;

@@ -38,6 +38,7 @@ enum event_type {
     /* The free space of the state directory was measured. */
     EVENT_STATE_DISK,
     EVENT_POOLER, /* a gateway that can hold came, answered or went */
+    EVENT_CONFIG, /* this member's tags or settings changed */
     EVENT_TYPE_COUNT,
 };
 
@@ -57,6 +58,8 @@ enum request_type {
     REQUEST_TYPE_COUNT,
 };
 
+struct core_config;
+
 struct event {
     uint8_t type; /* enum event_type */
     struct mono now;
@@ -66,6 +69,8 @@ struct event {
             const struct state *state;
             uint64_t index;
         } state;
+        /* Who this member is and what its environment declares must be as at the start. */
+        const struct core_config *config;
         struct raft_facts raft;
         struct {
             const char *from;   /* the member that it says it is */

@@ -221,6 +221,29 @@ fetches(struct core *core,
     return true;
 }
 
+/* A delayed standby never takes over, but if it has received more than the successor, its data
+ * would have to be rewound, and with them would go what the delay keeps. So it is a source of WAL
+ * too, for a few seconds. */
+static const struct candidate *
+fullest(const struct core *core,
+        const struct candidate *list,
+        size_t n,
+        const struct candidate *best)
+{
+    const struct candidate *most = best;
+
+    if (mono_sub(core->now, core->governor.freeze_at) >= FREEZE_PATIENCE_MS) {
+        return best;
+    }
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (c->is_fresh && c->status->delay_ms != 0 && candidate_can_send(core, c) &&
+            candidate_has_more(&c->status->pg, &most->status->pg)) {
+            most = c;
+        }
+    }
+    return most;
+}
+
 /* HA_FAILOVER=declared appoints the declared primary and nobody else. One that has less WAL than
  * another standby fetches the difference first. */
 static void
@@ -268,7 +291,7 @@ choose_best(struct core *core,
             core, fx, RULE_LAGS_TOO_MUCH, best->member->address, (unsigned long long)lag);
         return;
     }
-    if (!fetches(core, fx, to, best)) {
+    if (!fetches(core, fx, to, fullest(core, list, n, best))) {
         appoint(core, fx, to, "the primary is gone; this one has the most WAL");
     }
 }
@@ -348,7 +371,7 @@ choose(struct core *core, struct effect_list *fx, const struct candidate *list, 
     if (s->sync_count != 0) {
         choose_synchronous(core, fx, list, n, d);
     } else if (s->declaration.failover == FAILOVER_DECLARED) {
-        choose_declared(core, fx, best, d);
+        choose_declared(core, fx, fullest(core, list, n, best), d);
     } else {
         choose_best(core, fx, list, n, best);
     }

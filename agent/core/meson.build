@@ -5,8 +5,10 @@ gateway_plan_dep = declare_dependency(link_with: gateway_plan_lib, dependencies:
 # What should happen next: pure, libc only.
 core_lib = static_library('core',
   'candidate.c',
+  'cascade.c',
   'check.c',
   'core.c',
+  'delay.c',
   'durable.c',
   'effects.c',
   'gateway_view.c',
@@ -62,6 +64,7 @@ core_lib = static_library('core',
   'status.c',
   'successor.c',
   'sync_wish.c',
+  'tags.c',
   'view.c',
   dependencies: [gateway_plan_dep, store_dep])
 core_dep = declare_dependency(link_with: core_lib, dependencies: [gateway_plan_dep, store_dep])

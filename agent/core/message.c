@@ -162,6 +162,9 @@ put_status(struct codec_writer *w, const struct status *s)
     codec_put_bool(w, s->is_quiet);
     codec_put_u64(w, s->vacated_lsn);
     codec_put_bool(w, s->is_state_disk_low);
+    codec_put_bool(w, s->is_clonefrom);
+    codec_put_bool(w, s->is_cascaded);
+    codec_put_u32(w, s->delay_ms);
 }
 
 static void
@@ -212,6 +215,9 @@ get_status(struct codec_reader *r, struct status *s)
     s->is_quiet = codec_has_more(r) && codec_get_bool(r);
     s->vacated_lsn = codec_has_more(r) ? codec_get_u64(r) : 0;
     s->is_state_disk_low = codec_has_more(r) && codec_get_bool(r);
+    s->is_clonefrom = codec_has_more(r) && codec_get_bool(r);
+    s->is_cascaded = codec_has_more(r) && codec_get_bool(r);
+    s->delay_ms = codec_has_more(r) ? codec_get_u32(r) : 0;
 }
 
 size_t

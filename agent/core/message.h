@@ -111,6 +111,11 @@ struct status {
      * to say so (docs/versions.md); not said: 0 = it has not. */
     uint64_t vacated_lsn;
     bool is_state_disk_low; /* rule 152; not said: false */
+    /* Its tags of these names; not said: it has none. With a delay or an upstream it also says
+     * is_nofailover and is_nosync, which versions that do not know these act by. */
+    bool is_clonefrom;
+    bool is_cascaded;
+    uint32_t delay_ms;
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */

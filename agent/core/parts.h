@@ -191,6 +191,22 @@ struct standby {
     char started_from[HA_ADDRESS_MAX]; /* and the member that it was to follow */
 };
 
+/* A standby with the tag `upstream`. */
+struct cascade {
+    char tried[HA_ADDRESS_MAX]; /* the upstream that the rest is about */
+    struct mono good_since;     /* that upstream could serve; 0 = it cannot */
+    struct mono cut_since;      /* it is followed, and nothing arrives; 0 = that is not so */
+    struct mono again_at;       /* the next try after such a failure */
+    uint32_t n_failures;        /* in a row */
+};
+
+/* A standby with the tag `delay`. */
+struct delay {
+    uint32_t told_ms; /* as PostgreSQL was configured last */
+    bool told_aside;
+    struct mono asked_since; /* an election may need its position; 0 = none does */
+};
+
 struct settings {
     struct mono held_since;      /* its replay is paused for want of a setting; 0 = it is not */
     struct mono unapplied_since; /* a promotion waits for the rule of commits; 0 = none does */
@@ -199,6 +215,7 @@ struct settings {
 struct slots {
     bool is_said;
     struct pg_slots sent;
+    struct mono stalled_since[HA_MEMBER_SLOTS]; /* a delayed member does not stream; 0 = it does */
     struct mono at;
 };
 

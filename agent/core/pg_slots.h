@@ -18,10 +18,12 @@
 struct pg_slots {
     bool is_nothing_to_copy;         /* the primary says that no user has a slot there */
     struct pg_unarchived unarchived; /* as the newest primary has said it: that WAL is kept too */
+    char primary[HA_ADDRESS_MAX];    /* whose users' slots a cascaded standby copies; else "" */
     uint32_t n;
     struct {
         char address[HA_ADDRESS_MAX];
         uint64_t lsn; /* it has the cluster's WAL up to here; 0 = not known to be up and heard of */
+        bool is_elsewhere; /* it is cascaded, and streams from another server than this one */
     } at[HA_MEMBERS_MAX];
     char expelled[HA_EXPELLED_MAX][HA_ADDRESS_MAX]; /* what streams to them is ended; "" = none */
 };

@@ -139,7 +139,8 @@ say_causes(const struct cluster *cl, struct readiness *out)
 
         if (!c->is_fresh) {
             say(out, "; %s does not answer", name_of(c));
-        } else if (is_standby && candidate_why_held_up(&c->status->pg) != NULL) {
+        } else if (is_standby && c->status->delay_ms == 0 &&
+                   candidate_why_held_up(&c->status->pg) != NULL) {
             say(out, "; %s: %s (rule %u)", name_of(c), c->status->why, c->status->rule);
         } else if (is_standby && c->unfit != NULL) {
             say(out, "; %s: %s", name_of(c), c->unfit);

@@ -64,8 +64,8 @@ refusal(const struct core *core, uint32_t timeline)
     if (timeline == 0) {
         return "this member has no data of this cluster that could be started";
     }
-    if (core->config.is_nofailover) {
-        return "this member has HA_NOFAILOVER: start it without that";
+    if (core->status.is_nofailover) {
+        return "its tags or HA_NOFAILOVER keep this member from taking over: see hactl tags";
     }
     if (core->server.op != PG_OP_NONE || core_is_stopping(core)) {
         return "an operation on its PostgreSQL is under way: try again in a moment";

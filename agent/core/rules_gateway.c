@@ -50,9 +50,11 @@ streams_from(const struct core *core, const struct candidate *c, const struct ca
 {
     const struct pg_facts *pg = &c->status->pg;
     const struct pg_facts *from = &holder->status->pg;
+    const bool has_source =
+        c->status->is_cascaded || strcmp(pg->upstream, holder->member->address) == 0;
 
     return pg->is_streaming && pg->timeline == from->timeline && pg->lineage == from->lineage &&
-           strcmp(pg->upstream, holder->member->address) == 0 && is_near(core, c, holder);
+           has_source && is_near(core, c, holder);
 }
 
 static bool

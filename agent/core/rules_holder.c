@@ -317,6 +317,7 @@ watch_followers(struct core *core, struct effect_list *fx)
 
         is_anybody_out = p->address[0] != 0 && peer_is_fresh(core, p) &&
                          p->status.pg.run != PG_RUN_UNKNOWN && !p->status.pg.is_streaming &&
+                         p->status.pg.replay != PG_REPLAY_DELAYED &&
                          p->status.pg.clone_total_bytes == 0 && !core_is_witness(core, p->address);
     }
     if (!is_anybody_out) {

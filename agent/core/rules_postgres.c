@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/cascade.h"
+#include "agent/core/delay.h"
 #include "agent/core/effects.h"
 #include "agent/core/rules_ending.h"
 #include "agent/core/rules_handover.h"
@@ -170,6 +172,8 @@ rules_postgres(struct core *core, struct effect_list *fx)
     }
     if (core->config.kind == MEMBER_DATABASE) {
         watch(core, fx);
+        cascade_watch(core);
+        delay_step(core, fx);
         slots_step(core, fx);
     }
     restart_step(core, fx);

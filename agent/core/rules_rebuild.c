@@ -234,13 +234,19 @@ rebuild_ask(struct core *core, struct effect_list *fx, uint8_t rung, const char 
 static bool
 may_copy_from(const struct core *core, const struct candidate *c)
 {
-    const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;
+    return c->member->id != core->durable.id && candidate_can_send(core, c) &&
+           c->status->pg.is_streaming && c->status->delay_ms == 0;
+}
 
-    return pg != NULL && c->member->id != core->durable.id && pg->run == PG_RUN_UP &&
-           pg->is_in_recovery && pg->is_streaming && !pg->lacks_snapshot &&
-           pg->sysid == core->state.sysid && pg->timeline == core->state.timeline &&
-           c->status->health <= HEALTH_WELL &&
-           rejoin_is_of_ledger(&core->state, pg->timeline, pg->lineage);
+static bool
+is_any_tagged(const struct core *core)
+{
+    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        if (peer_is_fresh(core, &core->peers[i]) && core->peers[i].status.is_clonefrom) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* A member of the recorded synchronous set is believed to have what was acknowledged because of it;
@@ -248,7 +254,7 @@ may_copy_from(const struct core *core, const struct candidate *c)
 static bool
 wants_a_replica(const struct core *core)
 {
-    return core->config.clone_from[0] != 0 &&
+    return (core->config.clone_from[0] != 0 || is_any_tagged(core)) &&
            (core->state.sync_set & sync_bit(&core->state, core->durable.id)) == 0;
 }
 
@@ -259,7 +265,8 @@ is_up_to_date(const struct core *core)
     return core->state_index >= core_peer(core, core->state.holder)->status.raft_applied;
 }
 
-/* Of HA_CLONE_FROM, if that one is fit to be copied; else the primary. */
+/* The one of HA_CLONE_FROM, or without that one that is tagged clonefrom, if it is fit to be
+ * copied; else the primary. */
 static const char *
 source(const struct core *core, const char *primary)
 {
@@ -270,7 +277,8 @@ source(const struct core *core, const char *primary)
 
     for (size_t i = 0; i < n; i++) {
         if (may_copy_from(core, &list[i]) &&
-            (is_any || strcmp(list[i].member->address, wanted) == 0)) {
+            (is_any || strcmp(list[i].member->address, wanted) == 0 ||
+             (wanted[0] == 0 && list[i].status->is_clonefrom))) {
             return list[i].member->address;
         }
     }

@@ -24,6 +24,32 @@ is_away_for_good(const struct core *core, const struct peer_view *p)
            mono_sub(core->now, seen) > (int64_t)core->config.slot_ttl_ms;
 }
 
+/* A delayed standby streams only when it has replayed what it has. With a long delay, or with its
+ * replay paused, it is heard all the time and takes no WAL all the same. */
+static bool
+is_stalled_for_good(struct core *core, size_t i, const struct peer_view *p)
+{
+    struct mono *since = &core->slots.stalled_since[i];
+
+    if (p == NULL || p->status.delay_ms == 0 || p->status.pg.is_streaming ||
+        p->status.id == core->state.holder) {
+        *since = (struct mono){0};
+        return false;
+    }
+    if (since->ms == 0) {
+        *since = core->now;
+    }
+    return core->config.slot_ttl_ms != 0 &&
+           mono_sub(core->now, *since) > (int64_t)core->config.slot_ttl_ms;
+}
+
+static bool
+streams_elsewhere(const struct core *core, const struct peer_view *p)
+{
+    return peer_is_fresh(core, p) && p->status.is_cascaded && p->status.pg.is_streaming &&
+           strcmp(p->status.pg.upstream, core->config.address) != 0;
+}
+
 /* How far that member has the cluster's WAL. */
 static uint64_t
 position(const struct core *core, const struct member *m, const struct peer_view *p)
@@ -55,11 +81,16 @@ slots_step(struct core *core, struct effect_list *fx)
         const struct peer_view *p = core_peer(core, m->id);
 
         if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id ||
-            is_away_for_good(core, p) || admission_is_expelled(&core->state, m->address)) {
+            is_stalled_for_good(core, i, p) || is_away_for_good(core, p) ||
+            admission_is_expelled(&core->state, m->address)) {
             continue;
         }
         (void)snprintf(wish.at[wish.n].address, sizeof wish.at[wish.n].address, "%s", m->address);
         wish.at[wish.n].lsn = p == NULL ? 0 : position(core, m, p);
+        wish.at[wish.n].is_elsewhere = streams_elsewhere(core, p);
+        if (m->id == core->state.holder && core->config.upstream[0] != 0) {
+            memcpy(wish.primary, m->address, sizeof wish.primary);
+        }
         wish.is_nothing_to_copy |= m->id == core->state.holder && wish.at[wish.n].lsn != 0 &&
                                    p != NULL && p->status.pg.has_only_member_slots;
         if (p != NULL && p->status.pg.unarchived.lsn != 0 &&
@@ -74,7 +105,8 @@ slots_step(struct core *core, struct effect_list *fx)
               wish.unarchived.timeline == core->slots.sent.unarchived.timeline &&
               wish.is_nothing_to_copy == core->slots.sent.is_nothing_to_copy;
     for (uint32_t i = 0; is_same && i < wish.n; i++) {
-        is_same = strcmp(wish.at[i].address, core->slots.sent.at[i].address) == 0;
+        is_same = strcmp(wish.at[i].address, core->slots.sent.at[i].address) == 0 &&
+                  wish.at[i].is_elsewhere == core->slots.sent.at[i].is_elsewhere;
     }
     if (is_same && !mono_reached(core->now, core->slots.at)) {
         return;

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/cascade.h"
+#include "agent/core/delay.h"
 #include "agent/core/durable.h"
 #include "agent/core/effects.h"
 #include "agent/core/rejoin.h"
@@ -24,6 +26,7 @@
 #define MISSING_MS 3000 /* the primary said that the WAL is gone, and that has not changed */
 #define STEADY_MS 2000
 #define REPLAYED_MS 500 /* some looks without a new position */
+#define DELAYED_MS 2000 /* that replay waits for its delay shows only after a second */
 
 /* The address to follow: of a holder whose reign is open. NULL while there is none. */
 static const char *
@@ -151,6 +154,12 @@ freeze(struct core *core, struct effect_list *fx, const struct status *d)
         (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
         return;
     }
+    if (core->pg.has_unread_wal) { /* INV-9: what it would report may be less than it confirmed */
+        if (!settings_standby_step(core, fx)) {
+            core_explain(core, fx, RULE_POSITION_UNKNOWN);
+        }
+        return;
+    }
     /* Where writes were acknowledged because of it, its disk must keep it from taking more of them
      * after a restart: the choice of a successor rests on what it reported. */
     if (core->state.sync_count != 0 && core->durable_saved.frozen_epoch < core->state.sync_epoch) {
@@ -170,9 +179,10 @@ streams_steadily(const struct core *core)
 }
 
 /* The primary serves, this one does not stream: something is in the way for good. But PostgreSQL
- * asks for WAL only when it has replayed what it has: until then nothing is wrong with its data. */
+ * asks for WAL only when it has replayed what it has: until then nothing is wrong with its data.
+ * Nor is it when another standby does not send: the primary is tried then. */
 static void
-note_unstreamed(struct core *core, struct effect_list *fx)
+note_unstreamed(struct core *core, struct effect_list *fx, bool follows_primary)
 {
     REQUIRE(!rejoin_has_diverged(&core->state, &core->pg),
             "INV-10: only data of the cluster's history wait for a stream");
@@ -180,7 +190,9 @@ note_unstreamed(struct core *core, struct effect_list *fx)
         core->standby.replay_lsn = core->pg.replay_lsn;
         core->standby.had_wal_at = core->now;
     }
-    const bool wants_wal = mono_sub(core->now, core->standby.had_wal_at) >= REPLAYED_MS;
+    const int64_t replayed_ms = core->config.delay_ms != 0 ? DELAYED_MS : REPLAYED_MS;
+    const bool wants_wal =
+        follows_primary && mono_sub(core->now, core->standby.had_wal_at) >= replayed_ms;
 
     if (!core->pg.is_streaming) {
         core->standby.streamed_since = (struct mono){0};
@@ -209,16 +221,38 @@ is_on_unopened(const struct core *core)
            strcmp(core->pg.upstream, m->address) == 0;
 }
 
+/* Nothing is wrong with it. */
 static void
-explain_following(struct core *core, struct effect_list *fx)
+explain_streaming(struct core *core, struct effect_list *fx, bool follows_primary)
 {
+    if (delay_why_not(core) != NULL) {
+        core_explain(core, fx, RULE_DELAY_SUSPENDED, delay_why_not(core));
+    } else if (cascade_why_not(core) != NULL) {
+        core_explain(core, fx, RULE_CASCADE_FALLS_BACK, cascade_why_not(core));
+    } else if (core->config.delay_ms != 0) {
+        core_explain(core, fx, RULE_DELAYING, core->config.delay_ms / 1000);
+    } else if (!follows_primary) {
+        core_explain(core, fx, RULE_CASCADING, core->pg.upstream);
+    } else {
+        core_explain(core, fx, RULE_STREAMING);
+    }
+}
+
+/* After a start or a failover a delayed standby streams only when it has replayed what it has. */
+static void
+explain_following(struct core *core, struct effect_list *fx, bool follows_primary)
+{
+    const bool is_waiting_out =
+        core->config.delay_ms != 0 && core->rebuild.machine.state == REBUILD_IDLE;
+
     if (core->pg.replay == PG_REPLAY_PAUSED) {
         core_explain(core, fx, RULE_REPLAY_PAUSED);
-    } else if (core->pg.replay == PG_REPLAY_DELAYED && !core->config.is_nofailover) {
+    } else if (core->pg.replay == PG_REPLAY_DELAYED && !core->config.is_nofailover &&
+               core->config.delay_ms == 0) {
         core_explain(core, fx, RULE_REPLAY_DELAYED);
     } else if (core->pg.replay == PG_REPLAY_BLOCKED) {
         core_explain(core, fx, RULE_REPLAY_BLOCKED);
-    } else if (!core->pg.is_streaming) {
+    } else if (!core->pg.is_streaming && !is_waiting_out) {
         core_explain(core, fx, RULE_NOT_STREAMING);
     } else if (core->pg.lacks_snapshot) {
         core_explain(core, fx, RULE_STANDBY_LACKS_SNAPSHOT);
@@ -227,7 +261,7 @@ explain_following(struct core *core, struct effect_list *fx)
     } else if (core->pg.pending[0] != 0) {
         core_explain(core, fx, RULE_STANDBY_NEEDS_RESTART, core->pg.pending);
     } else {
-        core_explain(core, fx, RULE_STREAMING);
+        explain_streaming(core, fx, follows_primary);
     }
 }
 
@@ -257,12 +291,14 @@ follow(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_NO_PRIMARY);
         return;
     }
-    if (strcmp(core->pg.upstream, from) != 0) {
-        core_explain(core, fx, RULE_FOLLOWING, from);
-        (void)effect_pg(core, fx, PG_OP_FOLLOW, from);
+    const char *source = cascade_source(core, from);
+
+    if (strcmp(core->pg.upstream, source) != 0) {
+        core_explain(core, fx, RULE_FOLLOWING, source);
+        (void)effect_pg(core, fx, PG_OP_FOLLOW, source);
         return;
     }
-    note_unstreamed(core, fx);
+    note_unstreamed(core, fx, source == from);
     if (streams_steadily(core)) {
         if (core->rebuild.machine.state == REBUILD_DUE) {
             rebuild_put_off(core, fx); /* it could not be replaced, and need not be */
@@ -273,7 +309,7 @@ follow(struct core *core, struct effect_list *fx)
         survey_explain_obstacle(core, fx);
         return;
     }
-    explain_following(core, fx);
+    explain_following(core, fx, source == from);
 }
 
 /* Its data must be replaced: it goes on reading until the log allows that. */

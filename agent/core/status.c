@@ -9,6 +9,7 @@
 
 #include "agent/core/effects.h"
 #include "agent/core/promise.h"
+#include "agent/core/tags.h"
 #include "base/next_level.h"
 #include "base/require.h"
 
@@ -92,10 +93,7 @@ fill(const struct core *core, struct status *st)
     st->fetch_from = core->governor.fetch_from;
     st->fetch_lsn = core->governor.fetch_lsn;
     st->declared = declaration_digest(&core->config.declaration);
-    st->is_nofailover = core->config.is_nofailover;
-    st->is_nosync = core->config.is_nosync;
-    st->is_noloadbalance = core->config.is_noloadbalance;
-    st->priority = core->config.priority;
+    tags_say(&core->config, st);
     st->sync = core->sync.phase;
     st->n_sync = core->sync.n_streaming;
     st->is_closed = core->sync.is_closed;
@@ -126,7 +124,8 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->frozen_epoch != st->frozen_epoch || old->raft_role != st->raft_role ||
            old->freeze_reign != st->freeze_reign || old->fetch_member != st->fetch_member ||
            old->fetch_from != st->fetch_from || old->fetch_lsn != st->fetch_lsn ||
-           old->vacated_lsn != st->vacated_lsn ||
+           old->vacated_lsn != st->vacated_lsn || old->is_nofailover != st->is_nofailover ||
+           old->is_nosync != st->is_nosync ||
            (old->lease_left_ms == 0) != (st->lease_left_ms == 0) || old->pg.run != st->pg.run ||
            old->pg.data != st->pg.data || old->pg.is_in_recovery != st->pg.is_in_recovery ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/core/rules_sync.h"
+#include "agent/core/tags.h"
 #include "base/require.h"
 #include "store/admission.h"
 #include "store/sync.h"
@@ -77,11 +78,8 @@ sync_weakest(const struct core *core)
 static bool
 is_eligible(const struct core *core, const struct member *m)
 {
-    const struct peer_view *p = core_peer(core, m->id);
-
     return member_is_current(m) && m->kind == MEMBER_DATABASE && m->id != core->durable.id &&
-           admission_wants(&core->state, m->address) &&
-           !(p != NULL && p->is_heard && p->status.id == m->id && p->status.is_nosync);
+           admission_wants(&core->state, m->address) && !tags_forbid_sync(core, m);
 }
 
 static uint64_t

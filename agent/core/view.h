@@ -70,8 +70,13 @@ struct core_config {
     bool is_nosync;        /* HA_NOSYNC: no commit waits for this member */
     bool is_noloadbalance; /* HA_NOLOADBALANCE: no gateway sends reads here */
     uint16_t priority;     /* HA_PRIORITY: of two with the same WAL the higher takes over */
-    uint32_t slot_ttl_ms;  /* HA_SLOT_TTL: who is away for longer has no slot; 0 = no bound */
-    bool is_rewind_off;    /* HA_REWIND=off: always a copy */
+    bool is_clonefrom;     /* base backups are taken from this standby rather than the primary */
+    uint32_t delay_ms;     /* as a standby it replays each commit so much later */
+    char upstream[HA_ADDRESS_MAX]; /* the standby that it streams from; "" = the primary */
+    /* Members whose declared tags keep commits from waiting for them, heard or not; "" = none. */
+    char nosync[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
+    uint32_t slot_ttl_ms; /* HA_SLOT_TTL: who is away for longer has no slot; 0 = no bound */
+    bool is_rewind_off;   /* HA_REWIND=off: always a copy */
     char clone_from[HA_ADDRESS_MAX]; /* HA_CLONE_FROM: "" = the primary, "replica" = any */
     uint64_t random;                 /* for the id of a cluster that this member founds; never 0 */
 };
@@ -145,6 +150,8 @@ struct core {
     struct hold hold;
     struct restart restart;
     struct standby standby;
+    struct cascade cascade;
+    struct delay delay;
     struct settings settings;
     struct rebuild rebuild;
     struct survey survey;

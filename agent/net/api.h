@@ -20,6 +20,7 @@
 #include "agent/core/plan.h"
 #include "agent/core/readiness.h"
 #include "agent/core/rules.h"
+#include "agent/core/tags.h"
 #include "agent/net/http.h"
 #include "base/mono.h"
 

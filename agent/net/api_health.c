@@ -64,6 +64,15 @@ tags_pass(const struct picture *p, const char *query)
 }
 
 static bool
+is_kept_from_readers(const struct picture *p)
+{
+    struct status own;
+
+    tags_say(&p->view->core->config, &own);
+    return own.is_noloadbalance;
+}
+
+static bool
 is_replica(const struct picture *p, const char *query)
 {
     const struct pg_facts *pg = &p->view->core->pg;
@@ -71,7 +80,7 @@ is_replica(const struct picture *p, const char *query)
     uint64_t limit;
 
     if (pg->run != PG_RUN_UP || !pg->is_in_recovery || pg->lacks_snapshot || !tags_pass(p, query) ||
-        p->view->core->config.is_noloadbalance || !health_serves(p->view->core->sick.verdict)) {
+        is_kept_from_readers(p) || !health_serves(p->view->core->sick.verdict)) {
         return false;
     }
     if (http_query_get(query, "replication_state", value, sizeof value) &&

@@ -174,6 +174,7 @@ put_hawser(struct page *page, const struct picture *p)
           core->raft.role == RAFT_ROLE_LEADER);
     metric(page, "hawser_raft_applied", "counter", "Newest entry applied.", core->state_index);
     gauge(page, "hawser_rule", "Rule that this member follows now.", core->rule);
+    gauge(page, "hawser_delay_seconds", "This node's tag delay.", core->config.delay_ms / 1000);
     if (p->self != NULL && p->self->has_lag) {
         gauge(page, "hawser_lag_bytes", "WAL that this standby has not received.", p->self->lag);
     }

@@ -81,6 +81,9 @@ state_of(const struct picture_member *m, const struct state *s)
     if (pg->is_streaming) {
         return "streaming";
     }
+    if (m->status.rule == RULE_DELAYING) {
+        return "delayed";
+    }
     return s->reign != 0 && m->status.frozen_reign == s->reign ? "frozen" : "not streaming";
 }
 
@@ -105,10 +108,7 @@ own_status(const struct picture *p)
     st.raft_role = core->raft.role;
     st.raft_applied = core->state_index;
     st.declared = declaration_digest(&core->config.declaration);
-    st.is_nofailover = core->config.is_nofailover;
-    st.is_nosync = core->config.is_nosync;
-    st.is_noloadbalance = core->config.is_noloadbalance;
-    st.priority = core->config.priority;
+    tags_say(&core->config, &st);
     st.sync = core->sync.phase;
     st.n_sync = core->sync.n_streaming;
     st.is_closed = core->sync.is_closed;

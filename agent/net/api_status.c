@@ -264,6 +264,9 @@ member_json(const struct picture *p, const struct picture_member *m)
     put_bool(o, "is_nosync", st->is_nosync);
     put_bool(o, "is_noloadbalance", st->is_noloadbalance);
     put_int(o, "priority", st->priority);
+    if (st->is_cascaded) {
+        put_bool(o, "is_cascaded", true);
+    }
     const struct member *recorded = state_member(&p->view->core->state, m->id);
 
     if (recorded != NULL && member_key_is_set(&recorded->key)) {
@@ -332,7 +335,7 @@ is_amiss(uint16_t rule)
         RULE_REPLAYING_AT_START,      RULE_LOGINS_LOCKED,         RULE_SUPERUSER_LOCKED_OUT,
         RULE_DATABASE_CLOSED,         RULE_GATEWAY_LOGINS_FAIL,   RULE_REPLAY_PAUSED,
         RULE_REPLAY_DELAYED,          RULE_REPLAY_BLOCKED,        RULE_STANDBY_LACKS_SNAPSHOT,
-        RULE_SWITCHOVER_PUT_OFF};
+        RULE_SWITCHOVER_PUT_OFF,      RULE_CASCADE_FALLS_BACK,    RULE_DELAY_SUSPENDED};
     bool is_found = false;
 
     for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {

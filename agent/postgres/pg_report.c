@@ -95,6 +95,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.logins = PG_LOGINS_ANSWERED;
     pg->facts.unarchived.lsn = 0;
     pg->facts.is_held = false;
+    pg->facts.has_unread_wal = is_standby && pg->settings.delay_ms != 0;
     pg->facts.replay = PG_REPLAY_RUNS;
     pg->facts.lacks_snapshot = false;
     pg_report_run(pg, PG_RUN_STARTING);
@@ -112,6 +113,7 @@ pg_report_upstream(struct postgres *pg, const char upstream[HA_ADDRESS_MAX])
 {
     memcpy(pg->facts.upstream, upstream, sizeof pg->facts.upstream);
     pg->facts.is_streaming = false; /* of the new one, until a look says so */
+    pg->facts.misses_wal = false;   /* what one server has removed, another may have */
     pg_report_tell(pg);
 }
 

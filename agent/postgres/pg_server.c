@@ -311,7 +311,8 @@ pg_server_follow(struct postgres *pg, struct err *err)
 
 /*
  * Disconnected is: no WAL receiver in a look that was asked after the passfile was gone (one that
- * starts later cannot log in), and nothing on disk whose position is not known yet.
+ * starts later cannot log in), and nothing on disk whose position is not known yet. A delayed
+ * standby would need its whole delay for that: its facts say has_unread_wal instead.
  */
 void
 pg_server_followed(struct postgres *pg)
@@ -326,7 +327,7 @@ pg_server_followed(struct postgres *pg)
         }
         return;
     }
-    if (look->received_lsn != 0 || look->is_local_wal_replayed) {
+    if (look->received_lsn != 0 || look->is_local_wal_replayed || pg->facts.has_unread_wal) {
         pg_op_finish(pg, HA_OK, "%s", "");
     }
 }
@@ -383,7 +384,8 @@ pg_server_started_primary(struct postgres *pg)
 void
 pg_server_started_standby(struct postgres *pg)
 {
-    if (pg->settings.follow[0] != '\0' || pg->look.is_local_wal_replayed || pg->facts.is_held) {
+    if (pg->settings.follow[0] != '\0' || pg->look.is_local_wal_replayed || pg->facts.is_held ||
+        pg->facts.has_unread_wal) {
         pg_op_finish(pg, HA_OK, "%s", "");
     }
 }

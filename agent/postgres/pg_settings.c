@@ -37,6 +37,13 @@ pg_settings_follow(struct postgres *pg, const char *upstream)
     (void)snprintf(pg->settings.follow, sizeof pg->settings.follow, "%s", upstream);
 }
 
+void
+pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside)
+{
+    pg->settings.delay_ms = delay_ms;
+    pg->settings.is_aside = is_aside;
+}
+
 /* What an absent member may hold back: half of what is free when the agent starts. */
 static unsigned
 slot_keep_mb(struct postgres *pg)
@@ -86,6 +93,21 @@ add_connection_defaults(const struct postgres *pg, struct pg_text *text)
     }
 }
 
+/* Feedback of a delayed standby would keep the primary from vacuuming for as long as the delay.
+ * Failover slots are of use only on a standby that may be promoted. */
+static void
+add_tags(const struct postgres *pg, struct pg_text *text)
+{
+    if (pg->settings.delay_ms != 0) {
+        pg_text_add(text,
+                    "recovery_min_apply_delay = %ums\nhot_standby_feedback = off\n",
+                    (unsigned)pg->settings.delay_ms);
+    }
+    if (pg->settings.is_aside && pg->facts.version >= FAILOVER_SLOTS_SINCE) {
+        pg_text_add(text, "sync_replication_slots = off\n");
+    }
+}
+
 /* Defaults of ours that POSTGRESQL_CONF may override, then its settings, then what we own. */
 int
 pg_settings_write(struct postgres *pg, struct err *err)
@@ -122,6 +144,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "wal_receiver_status_interval = 1s\n");
     add_owned_names(pg, &text);
     pg_parts_add_settings(pg, &text);
+    add_tags(pg, &text);
     if (pg->settings.follow[0] == '\0') {
         /* A WAL receiver that starts after this with the old conninfo finds no password. */
         (void)unlink(pg->paths.follow_passfile);

@@ -185,7 +185,7 @@ on_care(void *data, const struct pg_answer *answer)
 
 /* The slots also hold the WAL that is not archived yet, whoever the primary is by then. */
 static void
-add_wish(const struct postgres *pg, struct pg_text *values)
+add_wish(const struct postgres *pg, bool is_only_elsewhere, struct pg_text *values)
 {
     const struct pg_slots *wish = &pg->slots->wish;
     const uint64_t kept = pg_archive_kept_lsn(pg);
@@ -194,11 +194,33 @@ add_wish(const struct postgres *pg, struct pg_text *values)
 
     pg_text_add(values, SLOTS_VALUES);
     for (uint32_t i = 0; i < wish->n; i++) {
+        if (is_only_elsewhere && !wish->at[i].is_elsewhere) {
+            continue;
+        }
         pg_slot_name(wish->at[i].address, name);
         lsn_format(kept < wish->at[i].lsn ? kept : wish->at[i].lsn, lsn);
         pg_text_add(values, ",('%s','%s')", name, lsn);
     }
     pg_text_add(values, ") v(n, l)");
+}
+
+static bool
+is_any_elsewhere(const struct pg_slots *wish)
+{
+    for (uint32_t i = 0; i < wish->n; i++) {
+        if (wish->at[i].is_elsewhere) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* How far the slots that nobody streams through can be moved. */
+static uint64_t
+movable_lsn(const struct postgres *pg)
+{
+    return !pg->facts.is_in_recovery && is_any_elsewhere(&pg->slots->wish) ? pg->facts.lsn
+                                                                           : pg->facts.replay_lsn;
 }
 
 /* A session costs an idle server more than all else that it does. */
@@ -208,7 +230,7 @@ may_rest(const struct postgres *pg, uint64_t now)
     const struct pg_slots_control *s = pg->slots;
 
     return pg->facts.has_only_member_slots && pg->look.n_member_slots == s->wish.n &&
-           now < s->rests_until_ms && pg->facts.replay_lsn < s->rests_until_lsn;
+           now < s->rests_until_ms && movable_lsn(pg) < s->rests_until_lsn;
 }
 
 /* pg_hba.conf keeps out new sessions only. */
@@ -232,6 +254,7 @@ members_care(struct postgres *pg)
     struct pg_slots_control *s = pg->slots;
     const uint64_t now = uv_now(pg->config.loop);
     struct pg_text values = {0};
+    struct pg_text elsewhere = {0};
     struct pg_text sql = {0};
 
     if (!s->is_told || now < s->care_at_ms || pg_session_is_busy(s->own) || may_rest(pg, now)) {
@@ -239,17 +262,24 @@ members_care(struct postgres *pg)
     }
     s->care_at_ms = now + CARE_MS;
     s->rests_until_ms = now + REST_MS;
-    s->rests_until_lsn = pg->facts.replay_lsn + REST_BYTES;
-    add_wish(pg, &values);
+    s->rests_until_lsn = movable_lsn(pg) + REST_BYTES;
+    add_wish(pg, false, &values);
+    add_wish(pg, true, &elsewhere);
     add_expelled(&s->wish, &sql);
+    if (is_any_elsewhere(&s->wish)) {
+        pg_text_add(&sql, SLOTS_DROP_WITH_XMIN, elsewhere.data);
+    }
     pg_text_add(&sql, SLOTS_DROP_LOST SLOTS_CREATE, values.data, values.data);
     if (pg->facts.is_in_recovery) {
         pg_text_add(&sql, SLOTS_ADVANCE, values.data);
+    } else if (is_any_elsewhere(&s->wish)) {
+        pg_text_add(&sql, SLOTS_ADVANCE_ON_PRIMARY, elsewhere.data);
     }
     pg_text_add(&sql, SLOTS_DROP_OTHER_MEMBERS, values.data);
-    if (!values.has_failed && !sql.has_failed) {
+    if (!values.has_failed && !elsewhere.has_failed && !sql.has_failed) {
         (void)pg_session_ask(s->own, sql.data, TIMEOUT_MS, on_care, pg);
     }
+    pg_text_free(&elsewhere);
     pg_text_free(&values);
     pg_text_free(&sql);
 }
@@ -414,14 +444,15 @@ on_upstream_users(void *data, const struct pg_answer *answer)
     pg_session_reset(s->upstream);
 }
 
-/* A session with whom this standby follows, as the role that it follows with. */
+/* A session with the primary, as the role that it follows with. */
 static bool
 upstream_open(struct postgres *pg)
 {
     struct pg_slots_control *s = pg->slots;
+    const char *primary = s->wish.primary[0] != '\0' ? s->wish.primary : pg->settings.follow;
     const struct pg_session_config config = {
         .loop = pg->config.loop,
-        .host = pg->settings.follow,
+        .host = primary,
         .port = pg->config.port,
         .user = pg->config.replication_user,
         .database = PG_ANY_DATABASE,
@@ -432,12 +463,12 @@ upstream_open(struct postgres *pg)
         .connect_ms = CONNECT_MS,
     };
 
-    if (s->upstream != NULL && strcmp(s->upstream_of, pg->settings.follow) == 0) {
+    if (s->upstream != NULL && strcmp(s->upstream_of, primary) == 0) {
         return true;
     }
     pg_session_close(s->upstream);
     s->upstream = NULL;
-    memcpy(s->upstream_of, pg->settings.follow, sizeof s->upstream_of);
+    memcpy(s->upstream_of, primary, sizeof s->upstream_of);
     return pg_session_open(&config, &s->upstream, NULL) == HA_OK;
 }
 
@@ -498,7 +529,8 @@ pg_slots_set(struct postgres *pg, const struct pg_slots *wish)
     bool is_same = s->is_told && s->wish.n == wish->n;
 
     for (uint32_t i = 0; is_same && i < wish->n; i++) {
-        is_same = strcmp(s->wish.at[i].address, wish->at[i].address) == 0;
+        is_same = strcmp(s->wish.at[i].address, wish->at[i].address) == 0 &&
+                  s->wish.at[i].is_elsewhere == wish->at[i].is_elsewhere;
     }
     s->wish = *wish;
     s->is_told = true;

@@ -39,6 +39,17 @@
     " WHERE slot_name" SQL_EQ "n AND NOT active AND " SLOT_IS_PHYSICAL \
     " AND restart_lsn" SQL_LT "least(l, pg_catalog.pg_last_wal_replay_lsn());"
 
+/* The same on a primary, which moves no slot beyond what it has flushed. */
+#define SLOTS_ADVANCE_ON_PRIMARY \
+    "SELECT pg_catalog.pg_replication_slot_advance(n, l) FROM pg_catalog.pg_replication_slots, %s" \
+    " WHERE slot_name" SQL_EQ "n AND NOT active AND " SLOT_IS_PHYSICAL \
+    " AND restart_lsn" SQL_LT "l;"
+
+/* The xmin of a standby's last feedback stays in its slot until that is dropped. */
+#define SLOTS_DROP_WITH_XMIN \
+    SLOTS_DROP "(xmin IS NOT NULL OR catalog_xmin IS NOT NULL)" \
+    " AND slot_name" SQL_EQ "ANY (SELECT n FROM %s);"
+
 /* The first row tells whether this is a standby. */
 #define SLOTS_OF_USERS \
     "SELECT pg_catalog.pg_is_in_recovery(), '', '', NULL::pg_catalog.pg_lsn UNION ALL" \

@@ -45,6 +45,7 @@ struct pg_watch {
     bool is_running;
     bool is_fast;
     bool is_lost;           /* the last look failed and the log has it */
+    bool is_end_known;      /* since its start the server has shown where its WAL ends */
     uint64_t judged_lsn;    /* up to where the timeline of the WAL was looked at */
     uint64_t replayed_ms;   /* when replay last went on, or had nothing to do */
     uint64_t consistent_ms; /* since when a standby could be promoted; 0 = it could not yet */
@@ -142,6 +143,9 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     f->replay = replay_of(pg, p);
     f->replay_lsn = p->replayed_lsn;
     f->lsn = p->received_lsn > p->replayed_lsn ? p->received_lsn : p->replayed_lsn;
+    pg->watch->is_end_known |= p->received_lsn != 0 || p->replay == PULSE_REPLAY_AT_END;
+    f->has_unread_wal =
+        !pg->watch->is_end_known && (f->has_unread_wal || pg->settings.delay_ms != 0);
     /* What was received once counts for as long as the server runs: the receiver may be gone. */
     is_new = newest > f->timeline;
     f->timeline = max_of(f->timeline, newest);
@@ -164,6 +168,7 @@ facts_of_primary(const struct postgres *pg, const struct pulse *p, struct pg_fac
     f->is_streaming = false;
     f->has_receiver = false;
     f->replay = PG_REPLAY_RUNS;
+    f->has_unread_wal = false;
     f->replay_lsn = 0;
     memset(f->upstream, 0, sizeof f->upstream);
     f->lsn = p->flushed_lsn;
@@ -452,6 +457,7 @@ void
 pg_watch_start(struct postgres *pg)
 {
     pg->watch->is_running = true;
+    pg->watch->is_end_known = false;
     pg->watch->judged_lsn = 0;
     pg->watch->consistent_ms = 0;
     pg->look.beats = 0;

@@ -17,10 +17,12 @@
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_logical.h"
 #include "agent/postgres/pg_operation.h"
+#include "agent/postgres/pg_owned.h"
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_passfile.h"
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_pooler.h"
+#include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_probe_host.h"
 #include "agent/postgres/pg_recovery.h"
 #include "agent/postgres/pg_refused.h"
@@ -28,6 +30,7 @@
 #include "agent/postgres/pg_rewind.h"
 #include "agent/postgres/pg_roles.h"
 #include "agent/postgres/pg_server.h"
+#include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_slots.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_stop.h"
@@ -318,6 +321,15 @@ void
 postgres_set_sync(struct postgres *pg, const struct sync_names *names)
 {
     pg_sync_set(pg, names);
+}
+
+void
+postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside)
+{
+    pg_settings_replay(pg, delay_ms, is_aside);
+    if (pg_postmaster_is_real(pg)) {
+        pg_owned_put_back(pg);
+    }
 }
 
 void

@@ -310,3 +310,25 @@ tests:
           - exp_labels: {severity: warning, instance: a, reason: crowded}
             exp_annotations:
               summary: "a refuses or delays many HTTP clients: crowded"
+
+  - name: b is delayed and does not stream for now; c streams from the primary instead of its upstream
+    interval: 15s
+    input_series:
+      - {series: 'patroni_xlog_location{scope="s",instance="a"}', values: '900000000+0x40'}
+      - {series: 'patroni_xlog_replayed_location{scope="s",instance="b"}', values: '0+0x40'}
+      - {series: 'patroni_replica{scope="s",instance="b"}', values: '1+0x40'}
+      - {series: 'patroni_postgres_streaming{scope="s",instance="b"}', values: '0+0x40'}
+      - {series: 'hawser_delay_seconds{scope="s",instance="b"}', values: '3600+0x40'}
+      - {series: 'hawser_rule{scope="s",instance="b"}', values: '662+0x40'}
+      - {series: 'hawser_rule{scope="s",instance="c"}', values: '661+0x40'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: HawserStandbyDoesNotStream}
+      - {eval_time: 9m, alertname: HawserStandbyLags}
+      - {eval_time: 4m, alertname: HawserTagNotInForce}
+      - eval_time: 6m
+        alertname: HawserTagNotInForce
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: c}
+            exp_annotations:
+              summary: "the standby c does not use its upstream or its delay"
+              description: "hactl status says why."

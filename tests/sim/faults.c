@@ -39,6 +39,7 @@ static const char *const TEXTS[FAULT_KIND_COUNT] = {
     [FAULT_STREAM_CUT] = "its PostgreSQL reaches no other",
     [FAULT_GONE] = "is lost, perhaps with others",
     [FAULT_SUCCESSOR_GONE] = "the next primary is lost before anybody follows it",
+    [FAULT_TAGS] = "is tagged with a delay or an upstream",
 };
 
 const char *

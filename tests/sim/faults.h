@@ -35,6 +35,12 @@ void lasting_end(struct sim *sim, const struct sim_fault *f);
 /* The machines that are gone come back, with their old disks. False if there are none. */
 bool lasting_bring_back(struct sim *sim);
 
+/* ---- tags.c: cascaded and delayed standbys ---- */
+
+void tags_plan(struct sim *sim, int64_t from, int64_t to);
+void tags_begin(struct sim *sim, const struct sim_fault *f);
+void tags_end(struct sim *sim, const struct sim_fault *f);
+
 /* ---- operator.c ---- */
 
 struct standing {

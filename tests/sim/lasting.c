@@ -10,7 +10,7 @@ lasting_plan(struct sim *sim, int64_t from, int64_t to)
     for (unsigned n = 1 + sim_below(sim, 4); n > 0 && sim->n_plan < SIM_PLAN_MAX; n--) {
         struct sim_fault *f = &sim->plan[sim->n_plan];
 
-        f->kind = (uint8_t)sim_between(sim, FAULT_START_BROKEN, FAULT_KIND_COUNT);
+        f->kind = (uint8_t)sim_between(sim, FAULT_START_BROKEN, FAULT_TAGS);
         f->at = sim_between(sim, from, to);
         f->node = (uint8_t)sim_below(sim, sim->n);
         f->other = (uint8_t)sim_below(sim, sim->n);
@@ -100,6 +100,8 @@ lasting_begin(struct sim *sim, const struct sim_fault *f)
         n->is_kill_stuck = true;
     } else if (f->kind == FAULT_STREAM_CUT) {
         n->is_stream_cut = true;
+    } else if (f->kind == FAULT_TAGS) {
+        tags_begin(sim, f);
     } else if (f->kind == FAULT_GONE && sim->acked_reign != 0) {
         lose(n);
         lose(&sim->nodes[f->other]);
@@ -129,5 +131,7 @@ lasting_end(struct sim *sim, const struct sim_fault *f)
         n->is_kill_stuck = false;
     } else if (f->kind == FAULT_STREAM_CUT) {
         n->is_stream_cut = false;
+    } else if (f->kind == FAULT_TAGS) {
+        tags_end(sim, f);
     }
 }

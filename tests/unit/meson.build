@@ -18,6 +18,7 @@ unit_tests = {
   'command': [store_dep, golden_dep],
   'core_accept': [corelab_dep],
   'core_lapse': [corelab_dep],
+  'core_tags': [corelab_dep],
   'core_cluster': [corelab_dep],
   'core_promote': [corelab_dep],
   'core_hold': [corelab_dep],

@@ -35,7 +35,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_3",
+    [MESSAGE_STATUS] = "message_status_4",
 };
 
 /* As the program before the made-up level, in a build that has it. */
@@ -90,7 +90,10 @@ a_status(void)
                        .level = 1,
                        .is_quiet = true,
                        .vacated_lsn = 27,
-                       .is_state_disk_low = true};
+                       .is_state_disk_low = true,
+                       .is_clonefrom = true,
+                       .is_cascaded = true,
+                       .delay_ms = 28};
 
     s.pg = (struct pg_facts){.run = PG_RUN_STARTING,
                              .data = PG_DATA_STANDBY,
@@ -201,6 +204,8 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.is_quiet = false;
             m.status.vacated_lsn = 0;
             m.status.is_state_disk_low = false;
+            m.status.is_clonefrom = m.status.is_cascaded = false;
+            m.status.delay_ms = 0;
         }
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);

@@ -85,7 +85,10 @@ color_of(const json_t *m)
         strcmp(state, "damaged") == 0) {
         return RED;
     }
-    return strcmp(state, "streaming") == 0 || strcmp(state, "voting") == 0 ? NULL : YELLOW;
+    return strcmp(state, "streaming") == 0 || strcmp(state, "voting") == 0 ||
+                   strcmp(state, "delayed") == 0
+               ? NULL
+               : YELLOW;
 }
 
 static void

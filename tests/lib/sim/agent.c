@@ -149,6 +149,9 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_PG_GATE:
         n->pg.sync.is_closed = !e->pg_gate.is_open;
         break;
+    case EFFECT_PG_REPLAY:
+        n->pg.delay_ms = e->pg_replay.delay_ms;
+        break;
     case EFFECT_PG_SLOTS:
         break;
     case EFFECT_PG_DISCARD:
@@ -224,6 +227,16 @@ agent_give(struct sim_node *n, struct event *event)
         run_effect(n, &sim->effects.at[i]);
     }
     arm_timer(n);
+}
+
+void
+agent_give_tags(struct sim_node *n)
+{
+    struct core_config config = n->config;
+    struct event e = {.type = EVENT_CONFIG, .config = &config};
+
+    config.declaration = n->core.config.declaration; /* a deploy may be waiting for its restart */
+    agent_give(n, &e);
 }
 
 static void
@@ -536,6 +549,7 @@ agent_boot(struct sim_node *n)
     n->agent_frozen_until = 0;
     n->max_reign = 0;
     n->pg.sync.is_closed = false;
+    n->pg.delay_ms = 0;
     memcpy(n->config.key.bytes, &durable.nonce, sizeof durable.nonce);
     n->config.random = sim_random(n->sim) | 1;
     postgres_set_page(n, 0, 0);

@@ -186,11 +186,13 @@ check_clone(struct sim_node *n, const char *from)
     struct sim *sim = n->sim;
     const struct state *s = &n->core.state;
     const struct member *holder = state_member(s, s->holder);
+    const struct sim_node *source = sim_node_at(sim, from);
 
     if (n->pg.data == PG_DATA_EMPTY) {
         return;
     }
-    if (!s->is_opened || s->is_vacant || holder == NULL || strcmp(holder->address, from) != 0 ||
+    if (!s->is_opened || s->is_vacant || holder == NULL ||
+        (strcmp(holder->address, from) != 0 && (source == NULL || !source->config.is_clonefrom)) ||
         s->holder == n->core.durable.id || s->reign >= SIM_REIGNS_MAX ||
         !sim->has_served[s->reign] || n->pg.run != PG_RUN_STOPPED || n->pg.sysid != s->sysid) {
         sim_violation(sim, n, "data are copied over without the conditions of the interlock");

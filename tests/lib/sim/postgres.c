@@ -9,6 +9,7 @@
 
 #define WRITE_US (40 * SIM_MS)
 #define PULL_US (25 * SIM_MS)
+#define UNREAD_BYTES 0x8000U
 #define FIRST_LSN 0x3000000U
 
 static struct sim_branch *
@@ -107,8 +108,9 @@ postgres_lose_data(struct sim_node *n)
     const bool is_pulling = n->pg.is_pulling;
     const bool is_writing = n->pg.is_writing;
     const uint64_t op_life = n->pg.op_life;
+    const uint32_t delay_ms = n->pg.delay_ms;
 
-    n->pg = (struct sim_pg){.run = PG_RUN_STOPPED, .data = PG_DATA_EMPTY};
+    n->pg = (struct sim_pg){.run = PG_RUN_STOPPED, .data = PG_DATA_EMPTY, .delay_ms = delay_ms};
     n->pg.is_pulling = is_pulling;
     n->pg.is_writing = is_writing;
     n->pg.op_life = op_life + 1;
@@ -169,6 +171,13 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->misses_wal = pg->misses_wal;
     f->is_held = pg->is_held;
     f->replay = pg->is_paused ? PG_REPLAY_PAUSED : PG_REPLAY_RUNS;
+    if (pg->delay_ms != 0 && pg->is_in_recovery && !pg->is_paused) {
+        f->replay = PG_REPLAY_DELAYED;
+    }
+    if (pg->has_unread_wal && pg->run == PG_RUN_UP && pg->is_in_recovery) {
+        f->has_unread_wal = true;
+        f->lsn = f->replay_lsn = pg->lsn - UNREAD_BYTES;
+    }
     note_fork(n->sim, pg->branch, f);
     f->lineage = lineage_of(n->sim, pg->branch);
     f->was_primary = pg->data == PG_DATA_PRIMARY && !pg->is_in_recovery;
@@ -537,11 +546,14 @@ end_op(struct sim_node *n)
         pg->is_fresh_copy = false;
         pg->is_shut_down = false;
         pg->is_held = pg->is_paused = pg->is_hung = false;
+        pg->has_unread_wal = pg->delay_ms != 0;
+        pg->delayed_at = sim->now;
         memcpy(pg->upstream, pg->op_from, sizeof pg->upstream);
         start_wheels(n);
         sync_on_start(n);
         break;
     case PG_OP_FOLLOW:
+        pg->delayed_at = pg->is_streaming ? sim->now : pg->delayed_at;
         memcpy(pg->upstream, pg->op_from, sizeof pg->upstream);
         pg->is_streaming = false;
         sync_on_leave(n);
@@ -613,6 +625,14 @@ pull_once(struct sim_node *n)
     const uint64_t sysid = pg->sysid;
 
     if (pg->run != PG_RUN_UP || !pg->is_in_recovery) {
+        return;
+    }
+    if (!was_streaming && sim->now < pg->delayed_at + (int64_t)pg->delay_ms * SIM_MS) {
+        return;
+    }
+    if (pg->has_unread_wal) {
+        pg->has_unread_wal = false;
+        tell_facts(n);
         return;
     }
     pg->is_streaming =

@@ -127,6 +127,9 @@ struct sim_pg {
     bool misses_wal;     /* and that its upstream has removed that WAL */
     bool is_paused;      /* by a user */
     bool is_hung;        /* it answers no canary, until it is started again */
+    uint32_t delay_ms;   /* recovery_min_apply_delay */
+    int64_t delayed_at;  /* it lost its stream: with a delay it asks for none for so long */
+    bool has_unread_wal; /* and after a start it shows less WAL than it has */
     uint64_t unreplayed; /* of the WAL that a standby has */
 };
 
@@ -229,6 +232,7 @@ enum sim_fault_kind {
     FAULT_STREAM_CUT,
     FAULT_GONE,
     FAULT_SUCCESSOR_GONE,
+    FAULT_TAGS, /* tests/sim/tags.c; not drawn with the others */
     FAULT_KIND_COUNT,
 };
 
@@ -365,6 +369,8 @@ void agent_boot(struct sim_node *n);
 /* The process dies; with its machine when the power goes. */
 void agent_die(struct sim_node *n, bool with_power);
 void agent_give(struct sim_node *n, struct event *event);
+/* A running agent takes the tags of n->config. */
+void agent_give_tags(struct sim_node *n);
 void agent_on_event(struct sim_node *n, const struct sim_event *e);
 void agent_push(struct sim_node *n, uint8_t kind, int64_t after, int rc);
 

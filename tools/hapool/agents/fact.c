@@ -87,14 +87,16 @@ is_useful(const json_t *m)
     return is_it;
 }
 
-/* Streams from the primary, on its timeline, and is close enough: `max_lag` in bytes, 0 = any. */
+/* Streams from the primary unless it is tagged otherwise, is on its timeline, and is close enough:
+ * `max_lag` in bytes, 0 = any. */
 static bool
 is_close(const json_t *m, const json_t *primary, const json_t *max_lag)
 {
     const json_t *lag = json_object_get(m, "replay_lag");
 
     return is_true(m, "is_streaming") && text_of(m, "upstream")[0] != 0 &&
-           strcmp(text_of(m, "upstream"), text_of(primary, "address")) == 0 &&
+           (is_true(m, "is_cascaded") ||
+            strcmp(text_of(m, "upstream"), text_of(primary, "address")) == 0) &&
            int_of(m, "timeline") > 0 && int_of(m, "timeline") == int_of(primary, "timeline") &&
            text_of(m, "lineage")[0] != 0 &&
            strcmp(text_of(m, "lineage"), text_of(primary, "lineage")) == 0 &&

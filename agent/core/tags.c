@@ -1,0 +1,46 @@
+#include "agent/core/tags.h"
+
+#include <string.h>
+
+bool
+tags_stand_aside(const struct core_config *config)
+{
+    return config->delay_ms != 0 || config->upstream[0] != 0;
+}
+
+void
+tags_say(const struct core_config *config, struct status *status)
+{
+    status->is_nofailover = config->is_nofailover || tags_stand_aside(config);
+    status->is_nosync = config->is_nosync || tags_stand_aside(config);
+    status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0;
+    status->is_clonefrom = config->is_clonefrom;
+    status->is_cascaded = config->upstream[0] != 0;
+    status->delay_ms = config->delay_ms;
+    status->priority = config->priority;
+}
+
+const char *
+tags_why_no_failover(const struct status *status)
+{
+    if (!status->is_nofailover) {
+        return NULL;
+    }
+    if (status->delay_ms != 0) {
+        return "it is tagged delay";
+    }
+    return status->is_cascaded ? "it is tagged upstream" : "it is tagged nofailover";
+}
+
+bool
+tags_forbid_sync(const struct core *core, const struct member *member)
+{
+    const struct peer_view *p = core_peer(core, member->id);
+
+    for (size_t i = 0; i < HA_MEMBERS_MAX && core->config.nosync[i][0] != 0; i++) {
+        if (strcmp(core->config.nosync[i], member->address) == 0) {
+            return true;
+        }
+    }
+    return p != NULL && p->is_heard && p->status.id == member->id && p->status.is_nosync;
+}
