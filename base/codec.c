@@ -10,21 +10,22 @@ codec_reader_init(struct codec_reader *r, const void *base, size_t len)
     r->failed = false;
 }
 
-static uint64_t
+/* Spelled out, here and in put_le(), so that compilers make one load or store of it. */
+static inline uint64_t
 get_le(struct codec_reader *r, size_t width)
 {
-    uint64_t v = 0;
+    uint8_t b[8] = {0};
 
     if (r->failed || r->left < width) {
         r->failed = true;
         return 0;
     }
-    for (size_t i = 0; i < width; i++) {
-        v |= (uint64_t)r->at[i] << (8 * i);
-    }
+    memcpy(b, r->at, width);
     r->at += width;
     r->left -= width;
-    return v;
+    return (uint64_t)b[0] | (uint64_t)b[1] << 8 | (uint64_t)b[2] << 16 | (uint64_t)b[3] << 24 |
+           (uint64_t)b[4] << 32 | (uint64_t)b[5] << 40 | (uint64_t)b[6] << 48 |
+           (uint64_t)b[7] << 56;
 }
 
 uint8_t
@@ -138,17 +139,25 @@ codec_writer_init(struct codec_writer *w, void *base, size_t size)
     w->failed = false;
 }
 
-static void
+static inline void
 put_le(struct codec_writer *w, uint64_t v, size_t width)
 {
     if (w->failed || w->size - w->len < width) {
         w->failed = true;
         return;
     }
-    for (size_t i = 0; i < width; i++) {
-        w->base[w->len + i] = (uint8_t)(v >> (8 * i));
-    }
+    const uint8_t b[8] = {(uint8_t)v,
+                          (uint8_t)(v >> 8),
+                          (uint8_t)(v >> 16),
+                          (uint8_t)(v >> 24),
+                          (uint8_t)(v >> 32),
+                          (uint8_t)(v >> 40),
+                          (uint8_t)(v >> 48),
+                          (uint8_t)(v >> 56)};
+    uint8_t *const at = w->base + w->len;
+
     w->len += width;
+    memcpy(at, b, width);
 }
 
 void

@@ -5,5 +5,6 @@ base_lib = static_library('base',
   'level.c',
   'lsn.c',
   'require.c',
+  'text.c',
   include_directories: root_inc)
 base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc)

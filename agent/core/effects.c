@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/require.h"
+#include "base/text.h"
 
 struct effect *
 effect_push(struct effect_list *fx, uint8_t type)
@@ -23,7 +24,7 @@ effect_send(struct effect_list *fx, const char *to, const struct message *messag
 {
     struct effect *e = effect_push(fx, EFFECT_SEND);
 
-    (void)snprintf(e->send.to, sizeof e->send.to, "%s", to);
+    (void)text_copy(e->send.to, sizeof e->send.to, to);
     e->send.message = *message;
 }
 
@@ -77,7 +78,7 @@ explain(uint16_t *rule, char why[HA_WHY_MAX], uint16_t new_rule, const char *fmt
     char text[HA_WHY_MAX];
     bool is_news = *rule != new_rule;
 
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    text_vformat(text, sizeof text, fmt, args);
     *rule = new_rule;
     memcpy(why, text, sizeof text);
     return is_news;

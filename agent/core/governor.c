@@ -473,7 +473,7 @@ found_cluster(struct core *core, struct effect_list *fx)
 {
     struct command c = {.type = COMMAND_FOUND, .level = level_of_founding()};
 
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
         const uint8_t level = p->is_heard ? p->status.level_highest : p->probe.level_highest;
 

@@ -96,7 +96,7 @@ ask_who_is_there(struct core *core, struct effect_list *fx, const struct peer_vi
 static bool
 asks_at(const struct core *core, const char *address)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         if (strcmp(core->peers[i].address, address) == 0) {
             return asks(core, &core->peers[i]) && is_there(core, &core->peers[i]);
         }
@@ -146,7 +146,7 @@ has_server_voice(const struct core *core, uint32_t server)
 {
     const uint64_t id = core->raft.servers[server].id;
 
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (strcmp(p->address, core->raft.servers[server].address) == 0 && peer_is_fresh(core, p) &&
@@ -225,7 +225,7 @@ is_somebody_joining(const struct core *core)
         if (!member_is_current(m) || is_voter(core, m->id)) {
             continue;
         }
-        for (size_t k = 0; k < CORE_PEERS_MAX; k++) {
+        for (size_t k = 0; k < core->n_peers; k++) {
             if (strcmp(core->peers[k].address, m->address) == 0 &&
                 (asks(core, &core->peers[k]) || peer_is_fresh(core, &core->peers[k]))) {
                 return true;
@@ -354,7 +354,7 @@ governor_members(struct core *core, struct effect_list *fx)
     const struct state *s = &core->state;
 
     REQUIRE(core->raft.is_ready, "INV-8: members are changed by a leader that has the whole log");
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         if (asks(core, &core->peers[i]) && is_there(core, &core->peers[i])) {
             let_in(core, fx, &core->peers[i]);
         } else if (asks(core, &core->peers[i])) {

@@ -56,7 +56,7 @@ governor_needs_no_word(const struct core *core)
     const struct state *s = &core->state;
     uint64_t here = 0;
 
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (p->address[0] != 0 && peer_is_fresh(core, p) && p->status.pg.run == PG_RUN_UP &&

@@ -130,11 +130,11 @@ lease_answered(const struct lease *lease, const struct state *state, bool is_ope
 {
     const struct lease_question *best = NULL;
 
-    for (unsigned i = 0; i < LEASE_QUESTIONS_MAX; i++) {
-        const struct lease_question *q = &lease->questions[i];
+    for (unsigned age = 1; best == NULL && age <= LEASE_QUESTIONS_MAX; age++) {
+        const struct lease_question *q =
+            &lease->questions[(lease->next + LEASE_QUESTIONS_MAX - age) % LEASE_QUESTIONS_MAX];
 
-        if (q->seq != 0 && is_enough(q, state, is_opening) &&
-            (best == NULL || q->seq > best->seq)) {
+        if (q->seq != 0 && is_enough(q, state, is_opening)) {
             best = q;
         }
     }

@@ -5,6 +5,7 @@
 
 #include "agent/core/view.h"
 #include "base/require.h"
+#include "base/text.h"
 
 #define FORGET_MS 60000
 
@@ -28,15 +29,13 @@ core_peer_at(struct core *core, const char *address)
 {
     struct peer_view *spare = NULL;
 
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
-        struct peer_view *p = &core->peers[i];
-
-        if (strcmp(p->address, address) == 0) {
-            return p;
+    for (size_t i = 0; i < core->n_peers; i++) {
+        if (strcmp(core->peers[i].address, address) == 0) {
+            return &core->peers[i];
         }
-        if (spare == NULL && p->address[0] == 0) {
-            spare = p;
-        }
+    }
+    if (core->n_peers < CORE_PEERS_MAX) {
+        spare = &core->peers[core->n_peers++];
     }
     for (size_t i = 0; spare == NULL && i < CORE_PEERS_MAX; i++) {
         spare = is_spare(core, &core->peers[i]) ? &core->peers[i] : NULL;
@@ -119,7 +118,7 @@ peer_note_member(struct core *core, const char *address, uint64_t nonce, const c
     REQUIRE(nonce != 0, "a member is recognized by its state directory");
     p->nonce = nonce;
     p->spoke_at = core->now;
-    (void)snprintf(p->source, sizeof p->source, "%s", source);
+    (void)text_copy(p->source, sizeof p->source, source);
 }
 
 void

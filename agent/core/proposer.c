@@ -220,12 +220,14 @@ proposer_on_request(struct core *core, struct effect_list *fx, const struct even
 bool
 proposer_send_request(struct core *core, struct effect_list *fx)
 {
-    struct command c = core->proposer.request.command;
+    struct command c;
 
-    if (core->proposer.request.is_set) {
-        core->proposer.refused[c.type].digest = 0; /* a person is not kept waiting */
+    if (!core->proposer.request.is_set) {
+        return false;
     }
-    if (!core->proposer.request.is_set || !effect_propose(core, fx, &c)) {
+    c = core->proposer.request.command;
+    core->proposer.refused[c.type].digest = 0; /* a person is not kept waiting */
+    if (!effect_propose(core, fx, &c)) {
         return false;
     }
     core->proposer.request.is_set = false;

@@ -49,7 +49,7 @@ core_shuns(const struct core *core, const char *address)
 {
     bool is_shunned = admission_is_expelled(&core->state, address);
 
-    for (size_t i = 0; is_shunned && i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; is_shunned && i < core->n_peers; i++) {
         is_shunned = !is_led_from(core, &core->peers[i], address);
     }
     return is_shunned;

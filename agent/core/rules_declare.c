@@ -16,8 +16,6 @@
 static void
 propose_registration(struct core *core, struct effect_list *fx, const struct member *self)
 {
-    struct command c = {.type = COMMAND_REGISTER};
-
     if (self->nonce == core->durable.nonce && self->level == level_highest() &&
         strcmp(self->name, core->config.name) == 0) {
         return;
@@ -25,6 +23,8 @@ propose_registration(struct core *core, struct effect_list *fx, const struct mem
     if (self->nonce != 0 && self->nonce != core->durable.nonce) {
         return; /* the governor replaces this member */
     }
+    struct command c = {.type = COMMAND_REGISTER};
+
     memcpy(c.member_register.address, core->config.address, sizeof c.member_register.address);
     memcpy(c.member_register.name, core->config.name, sizeof c.member_register.name);
     c.member_register.nonce = core->durable.nonce;
@@ -32,16 +32,29 @@ propose_registration(struct core *core, struct effect_list *fx, const struct mem
     (void)effect_propose(core, fx, &c);
 }
 
+uint64_t
+declare_digest(struct core *core)
+{
+    const struct declaration *d = &core->config.declaration;
+
+    /* Padding that differs costs one more digest. NOLINTNEXTLINE(*-memory-comparison) */
+    if (memcmp(&core->environment.of, d, sizeof *d) != 0) {
+        memcpy(&core->environment.of, d, sizeof *d);
+        core->environment.digest = declaration_digest(d);
+    }
+    return core->environment.digest;
+}
+
 /* Only what differs from what this member declared last is news: a node that comes back with an
  * old environment that it spoke before changes nothing. */
 static void
 propose_declaration(struct core *core, struct effect_list *fx, const struct member *self)
 {
-    struct command c = {.type = COMMAND_DECLARE};
-
-    if (self->declared == declaration_digest(&core->config.declaration)) {
+    if (self->declared == declare_digest(core)) {
         return;
     }
+    struct command c = {.type = COMMAND_DECLARE};
+
     memcpy(c.declare.declarer, core->config.address, sizeof c.declare.declarer);
     c.declare.declaration = core->config.declaration;
     if (effect_propose(core, fx, &c)) {

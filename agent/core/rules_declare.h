@@ -8,4 +8,7 @@
 
 void rules_declare(struct core *core, struct effect_list *fx);
 
+/* The digest of the declaration in this member's environment. */
+uint64_t declare_digest(struct core *core);
+
 #endif

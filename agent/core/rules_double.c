@@ -88,7 +88,7 @@ report_double(struct core *core, struct effect_list *fx, const struct peer_view 
 bool
 core_hears(const struct core *core, const char *from, const char *source)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (strcmp(p->address, from) == 0) {

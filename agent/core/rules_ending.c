@@ -36,7 +36,7 @@ is_overdue(const struct core *core)
 static bool
 is_last_record_delivered(const struct core *core)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
         const bool is_owed = core->state.handover != 0
                                  ? p->status.id == core->state.handover

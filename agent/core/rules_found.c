@@ -101,7 +101,7 @@ found_has_answered(const struct core *core, const struct peer_view *p)
 static bool
 is_too_old(struct core *core, struct effect_list *fx)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (found_has_answered(core, p) && p->answer.level > level_highest()) {
@@ -117,7 +117,7 @@ is_too_old(struct core *core, struct effect_list *fx)
 static bool
 join_if_registered(struct core *core, struct effect_list *fx)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (found_has_answered(core, p) && p->answer.cluster_id != 0 &&
@@ -194,7 +194,7 @@ found_if_majority(struct core *core, struct effect_list *fx)
         return;
     }
     founded.n_founders = 0;
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (!found_has_answered(core, p) || !declaration_lists(d, p->address)) {

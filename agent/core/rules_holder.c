@@ -312,7 +312,7 @@ watch_followers(struct core *core, struct effect_list *fx)
 {
     bool is_anybody_out = false;
 
-    for (size_t i = 0; i < CORE_PEERS_MAX && !is_anybody_out; i++) {
+    for (size_t i = 0; i < core->n_peers && !is_anybody_out; i++) {
         const struct peer_view *p = &core->peers[i];
 
         is_anybody_out = p->address[0] != 0 && peer_is_fresh(core, p) &&

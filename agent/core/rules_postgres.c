@@ -137,7 +137,7 @@ watch(struct core *core, struct effect_list *fx)
 {
     bool is_on = core->governor.freeze_reign != 0 || core->handover.machine.state != HANDOVER_NONE;
 
-    for (size_t i = 0; !is_on && i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; !is_on && i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         is_on = peer_is_fresh(core, p) && p->status.freeze_reign == core->state.reign &&

@@ -241,7 +241,7 @@ may_copy_from(const struct core *core, const struct candidate *c)
 static bool
 is_any_tagged(const struct core *core)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         if (peer_is_fresh(core, &core->peers[i]) && core->peers[i].status.is_clonefrom) {
             return true;
         }
@@ -491,14 +491,15 @@ rebuild_expire(struct core *core, struct effect_list *fx)
             "INV-7: only the leader takes the rebuild of another member off the record");
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         const struct member *m = &core->state.members[i];
-        const struct peer_view *p = core_peer(core, m->id);
-        struct command c = {.type = COMMAND_REBUILD};
+        const struct peer_view *p = m->rebuild == 0 ? NULL : core_peer(core, m->id);
 
         if (m->id == 0 || m->id == core->durable.id || m->rebuild == 0 ||
             mono_sub(core->now, core->leader_since) < SILENCE_MS ||
             (p != NULL && p->is_heard && mono_sub(core->now, p->heard_at) < SILENCE_MS)) {
             continue;
         }
+        struct command c = {.type = COMMAND_REBUILD};
+
         c.rebuild.member = m->id;
         if (effect_propose(core, fx, &c)) {
             effect_log_rule(

@@ -92,7 +92,7 @@ rules_removed(struct core *core, struct effect_list *fx)
         return;
     }
     ask_around(core, fx);
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (says_removed(core, p)) {

@@ -26,7 +26,7 @@ is_anothers_turn(const struct core *core)
     if (!rebuild_sees_primary(core) || for_ms > TURNS_MS) {
         return false;
     }
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
         const struct member *m = state_member(&core->state, p->status.id);
 

@@ -5,7 +5,6 @@
  */
 #include "agent/core/rules_slots.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/effects.h"
@@ -78,14 +77,17 @@ slots_step(struct core *core, struct effect_list *fx)
     }
     for (size_t i = 0; i < HA_MEMBER_SLOTS && wish.n < HA_MEMBERS_MAX; i++) {
         const struct member *m = &core->state.members[i];
+
+        if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id) {
+            continue;
+        }
         const struct peer_view *p = core_peer(core, m->id);
 
-        if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id ||
-            is_stalled_for_good(core, i, p) || is_away_for_good(core, p) ||
+        if (is_stalled_for_good(core, i, p) || is_away_for_good(core, p) ||
             admission_is_expelled(&core->state, m->address)) {
             continue;
         }
-        (void)snprintf(wish.at[wish.n].address, sizeof wish.at[wish.n].address, "%s", m->address);
+        memcpy(wish.at[wish.n].address, m->address, HA_ADDRESS_MAX);
         wish.at[wish.n].lsn = p == NULL ? 0 : position(core, m, p);
         wish.at[wish.n].is_elsewhere = streams_elsewhere(core, p);
         if (m->id == core->state.holder && core->config.upstream[0] != 0) {
@@ -99,7 +101,6 @@ slots_step(struct core *core, struct effect_list *fx)
         }
         wish.n++;
     }
-    memcpy(wish.expelled, core->state.expelled, sizeof wish.expelled);
     is_same = core->slots.is_said && wish.n == core->slots.sent.n &&
               wish.unarchived.lsn == core->slots.sent.unarchived.lsn &&
               wish.unarchived.timeline == core->slots.sent.unarchived.timeline &&
@@ -111,6 +112,7 @@ slots_step(struct core *core, struct effect_list *fx)
     if (is_same && !mono_reached(core->now, core->slots.at)) {
         return;
     }
+    memcpy(wish.expelled, core->state.expelled, sizeof wish.expelled);
     core->slots.is_said = true;
     core->slots.at = mono_add(core->now, SLOTS_MS);
     core->slots.sent = wish;

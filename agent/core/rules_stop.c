@@ -187,7 +187,7 @@ await_successor(struct core *core, struct effect_list *fx)
 static const char *
 newer_version(const struct core *core)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         if (core->peers[i].is_heard && core->peers[i].status.level_highest > level_highest()) {
             return core->peers[i].status.version;
         }

@@ -365,7 +365,7 @@ thaw_standbys(struct core *core, struct effect_list *fx)
 {
     const struct state *s = &core->state;
 
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
         const struct member *m = state_member(s, p->status.id);
 

@@ -107,7 +107,6 @@ void
 rules_vacate(struct core *core, struct effect_list *fx)
 {
     const struct state *s = &core->state;
-    struct command c = {.type = COMMAND_VACATE};
 
     if (core->durable.id == 0 || s->reign == 0 || s->holder != core->durable.id || s->is_vacant ||
         core->durable_saved.released_reign < s->reign) {
@@ -121,6 +120,8 @@ rules_vacate(struct core *core, struct effect_list *fx)
         send_release(core, fx);
         move(core, fx, VACATE_LOG);
     }
+    struct command c = {.type = COMMAND_VACATE};
+
     c.vacate.reign = s->reign;
     c.vacate.holder = core->durable.id;
     c.vacate.final_lsn = core->vacate.final_lsn;

@@ -4,14 +4,15 @@
  */
 #include "agent/core/status.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/effects.h"
 #include "agent/core/promise.h"
+#include "agent/core/rules_declare.h"
 #include "agent/core/tags.h"
 #include "base/next_level.h"
 #include "base/require.h"
+#include "base/text.h"
 
 static int32_t
 lease_left_ms(const struct core *core)
@@ -69,13 +70,11 @@ fill(const struct core *core, struct status *st)
 {
     const struct state *s = &core->state;
 
-    memset(st, 0, sizeof *st);
     st->cluster_id = core->durable.cluster_id;
     st->era = core->durable.era;
     st->id = core->durable.id;
     st->nonce = core->durable.nonce;
     st->uptime_ms = (uint64_t)mono_sub(core->now, core->started_at);
-    (void)snprintf(st->name, sizeof st->name, "%s", core->config.name);
     st->generation = s->generation;
     st->members_generation = s->members_generation;
     st->reign = s->reign;
@@ -92,7 +91,6 @@ fill(const struct core *core, struct status *st)
     st->fetch_member = core->governor.fetch_member;
     st->fetch_from = core->governor.fetch_from;
     st->fetch_lsn = core->governor.fetch_lsn;
-    st->declared = declaration_digest(&core->config.declaration);
     tags_say(&core->config, st);
     st->sync = core->sync.phase;
     st->n_sync = core->sync.n_streaming;
@@ -104,14 +102,22 @@ fill(const struct core *core, struct status *st)
     st->disk_free = core->health.host.free_bytes;
     st->is_state_disk_low = core->state_disk.is_low;
     st->rule = core->rule;
-    (void)snprintf(st->why, sizeof st->why, "%s", core->why);
     st->pg = core->pg;
-    (void)snprintf(st->version, sizeof st->version, "%s", HAWSER_VERSION);
     st->level_lowest = LEVEL_LOWEST;
     st->level_highest = level_highest();
     st->level = s->level;
     st->is_quiet = mono_before(core->now, core->promise.quiet_until);
     st->vacated_lsn = vacated_lsn(core);
+}
+
+/* What is never news, and so is needed only in a status that is sent. */
+static void
+fill_rest(struct core *core, struct status *st)
+{
+    (void)text_copy(st->name, sizeof st->name, core->config.name);
+    (void)text_copy(st->why, sizeof st->why, core->why);
+    (void)text_copy(st->version, sizeof st->version, HAWSER_VERSION);
+    st->declared = declare_digest(core);
 }
 
 /* True when somebody may be waiting for the difference. */
@@ -149,13 +155,14 @@ send_next_kind(const struct core *core, struct effect_list *fx)
 void
 rules_status(struct core *core, struct effect_list *fx)
 {
-    struct message m = {.type = MESSAGE_STATUS};
+    struct message m = {.type = MESSAGE_STATUS, .status = {0}};
 
     fill(core, &m.status);
     if (core->status_at.ms != 0 && mono_sub(core->now, core->status_at) < STATUS_EVERY_MS &&
         !is_news(core, &core->status, &m.status)) {
         return;
     }
+    fill_rest(core, &m.status);
     core->status = m.status;
     core->status_at = core->now;
     effect_send(fx, "", &m);

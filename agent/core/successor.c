@@ -16,7 +16,7 @@ is_eligible(const struct core *core, const struct peer_view *p)
 bool
 core_may_get_successor(const struct core *core)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         if (is_eligible(core, &core->peers[i])) {
             return true;
         }
@@ -28,7 +28,7 @@ core_may_get_successor(const struct core *core)
 bool
 core_has_successor(const struct core *core)
 {
-    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+    for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
         const struct pg_facts *pg = &p->status.pg;
 

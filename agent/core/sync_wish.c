@@ -20,7 +20,7 @@ bit_at(const struct state *s, const char *address)
 {
     const struct member *m = state_member_at(s, address);
 
-    return m == NULL ? 0 : sync_bit(s, m->id);
+    return m == NULL ? 0 : 1ULL << (m - s->members);
 }
 
 static bool
@@ -160,17 +160,17 @@ struct sync_rule
 sync_wish(const struct core *core)
 {
     const uint8_t mode = core->state.declaration.sync;
-    const uint32_t wanted = sync_count_wanted(&core->state);
-    const uint64_t told = sync_told(core, &core->sync.told).set;
-    const uint64_t all = eligible(core);
     struct sync_rule rule = {0};
 
     if (mode == SYNC_OFF) {
         return rule;
     }
-    rule.set = mode == SYNC_QUORUM ? all : present(core, told);
+    const uint32_t wanted = sync_count_wanted(&core->state);
+    const uint64_t told = sync_told(core, &core->sync.told).set;
+
+    rule.set = mode == SYNC_QUORUM ? eligible(core) : present(core, told);
     if (mode == SYNC_STRICT) {
-        rule.set = fill_up(rule.set, told, all, wanted);
+        rule.set = fill_up(rule.set, told, eligible(core), wanted);
     }
     rule.count = least(wanted, sync_size(rule.set));
     if (rule.count == 0 && mode != SYNC_ON) {

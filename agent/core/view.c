@@ -14,10 +14,20 @@ const struct peer_view *
 core_peer(const struct core *core, uint64_t id)
 {
     const struct member *m = state_member(&core->state, id);
+    const struct peer_view *const end = core->peers + core->n_peers;
 
-    for (size_t i = 0; m != NULL && i < CORE_PEERS_MAX; i++) {
-        if (strcmp(core->peers[i].address, m->address) == 0) {
-            return &core->peers[i];
+    if (m == NULL) {
+        return NULL;
+    }
+    /* Asked many times in each step. Most peers have named their id, which is cheap to compare. */
+    for (const struct peer_view *p = core->peers; p < end; p++) {
+        if (p->status.id == id && strcmp(p->address, m->address) == 0) {
+            return p;
+        }
+    }
+    for (const struct peer_view *p = core->peers; p < end; p++) {
+        if (strcmp(p->address, m->address) == 0) {
+            return p;
         }
     }
     return NULL;

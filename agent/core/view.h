@@ -95,6 +95,7 @@ struct core {
     struct mono vacant_seen_at; /* when it was first seen here that the newest reign is vacant */
     struct mono reign_seen_at;  /* when the newest reign was first seen here */
     struct peer_view peers[CORE_PEERS_MAX]; /* peer_view.c */
+    size_t n_peers;                         /* the first so many of them are in use: peer_view.c */
 
     struct raft_facts raft;   /* proposer.c */
     struct mono leader_since; /* this member has led Raft since then: proposer.c */
@@ -128,6 +129,12 @@ struct core {
         char address[HA_ADDRESS_MAX]; /* in whose name the last one came, */
         char source[HA_ADDRESS_MAX];  /* and from where */
     } impostor;
+
+    /* The digest of config.declaration as it was last, not made in each step: rules_declare.c. */
+    struct {
+        struct declaration of;
+        uint64_t digest;
+    } environment;
 
     struct mono level_since; /* all members speak a later level since then: governor_level.c */
 

@@ -487,7 +487,7 @@ event_run(struct sim *sim, const struct sim_event *e)
 bool
 sim_run(struct sim *sim, int64_t until, bool (*is_done)(struct sim *sim))
 {
-    while (sim->events.n > 0 && sim->events.heap[0].at <= until) {
+    while (sim_events_is_due(&sim->events, until)) {
         struct sim_event e = sim_events_pop(&sim->events);
         sim->now = e.at;
         event_run(sim, &e);

@@ -1,31 +1,41 @@
 #include "tests/lib/sim_events.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "base/require.h"
 
-static bool
-is_before(const struct sim_event *a, const struct sim_event *b)
+static void
+grow(struct sim_events *events)
 {
-    return a->at != b->at ? a->at < b->at : a->order < b->order;
+    events->size = events->size == 0 ? 256 : events->size * 2;
+    events->slots = realloc(events->slots, events->size * sizeof *events->slots);
+    events->turns = realloc(events->turns, events->size * sizeof *events->turns);
+    REQUIRE(events->slots != NULL && events->turns != NULL, "there is memory for a test");
+    for (size_t i = events->n; i < events->size; i++) {
+        events->turns[i].slot = i;
+    }
 }
 
 void
 sim_events_push_again(struct sim_events *events, struct sim_event event)
 {
+    if (events->n == events->size) {
+        grow(events);
+    }
+    struct sim_turn *const turns = events->turns;
     size_t i = events->n++;
+    const size_t slot = turns[i].slot;
 
-    if (events->n > events->size) {
-        events->size = events->size == 0 ? 1024 : events->size * 2;
-        events->heap = realloc(events->heap, events->size * sizeof *events->heap);
-        REQUIRE(events->heap != NULL, "there is memory for a test");
+    for (; i > 0 && turns[i - 1].at < event.at; i--) {
+        turns[i] = turns[i - 1];
     }
-    while (i > 0 && is_before(&event, &events->heap[(i - 1) / 2])) {
-        events->heap[i] = events->heap[(i - 1) / 2];
-        i = (i - 1) / 2;
+    for (; i > 0 && turns[i - 1].at == event.at &&
+           events->slots[turns[i - 1].slot].order < event.order;
+         i--) {
+        turns[i] = turns[i - 1];
     }
-    events->heap[i] = event;
+    turns[i] = (struct sim_turn){.at = event.at, .slot = slot};
+    events->slots[slot] = event;
 }
 
 void
@@ -35,38 +45,24 @@ sim_events_push(struct sim_events *events, struct sim_event event)
     sim_events_push_again(events, event);
 }
 
+bool
+sim_events_is_due(const struct sim_events *events, int64_t until)
+{
+    return events->n > 0 && events->turns[events->n - 1].at <= until;
+}
+
 struct sim_event
 sim_events_pop(struct sim_events *events)
 {
-    struct sim_event *heap = events->heap;
-    const struct sim_event first = heap[0];
-    const struct sim_event last = heap[--events->n];
-    size_t i = 0;
-
-    for (;;) {
-        size_t child = 2 * i + 1;
-
-        if (child >= events->n) {
-            break;
-        }
-        if (child + 1 < events->n && is_before(&heap[child + 1], &heap[child])) {
-            child++;
-        }
-        if (is_before(&last, &heap[child])) {
-            break;
-        }
-        heap[i] = heap[child];
-        i = child;
-    }
-    heap[i] = last;
-    return first;
+    return events->slots[events->turns[--events->n].slot];
 }
 
 void
 sim_events_free(struct sim_events *events)
 {
     for (size_t i = 0; i < events->n; i++) {
-        free(events->heap[i].body);
+        free(events->slots[events->turns[i].slot].body);
     }
-    free(events->heap);
+    free(events->slots);
+    free(events->turns);
 }

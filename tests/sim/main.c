@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -24,6 +25,7 @@
 #define FAULTS_MS 30000
 #define SETTLE_US (62000LL * SIM_MS)
 #define HELPS_MAX 6
+#define CPU_S_MAX 120 /* of one history; not by the clock, for the machine may be busy */
 
 struct options {
     uint64_t from;
@@ -179,7 +181,7 @@ run_apart(const struct options *o, uint64_t seed, struct result *r)
 
             (void)dup2(null, STDERR_FILENO);
         }
-        (void)alarm(120);
+        (void)setrlimit(RLIMIT_CPU, &(struct rlimit){CPU_S_MAX, CPU_S_MAX});
         run_one(o, seed, r);
         (void)fflush(NULL);
         _exit(0);

@@ -167,9 +167,9 @@ scene_healthy(struct core *core, unsigned self)
         core->lease.reign = 2;
         core->lease.deadline = mono_ms(SCENE_NOW_MS + 1800);
     }
-    for (unsigned i = 0, n = 0; i < 4; i++) {
+    for (unsigned i = 0; i < 4; i++) {
         if (i != self) {
-            struct peer_view *p = &core->peers[n++];
+            struct peer_view *p = &core->peers[core->n_peers++];
 
             SCENE_TEXT(p->address, SCENE_IPS[i]);
             p->is_heard = true;

@@ -15,6 +15,7 @@ unit_tests = {
   'apply': [store_dep],
   'audit': [audit_dep, fs_mem_dep],
   'codec': [base_dep],
+  'text': [base_dep],
   'command': [store_dep, golden_dep],
   'core_accept': [corelab_dep],
   'core_lapse': [corelab_dep],

@@ -342,8 +342,6 @@ on_done(struct sim_node *n, const struct sim_event *e)
 void
 agent_on_event(struct sim_node *n, const struct sim_event *e)
 {
-    struct event event = {0};
-
     switch ((enum sim_event_kind)e->kind) {
     case SIM_MESSAGE:
         give_message(n, e);
@@ -352,10 +350,9 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
         on_timer(n, e);
         break;
     case SIM_PROPOSED:
-        event.type = EVENT_PROPOSED;
-        event.proposed.counter = n->core.proposer.command.counter;
-        event.proposed.rc = e->rc;
-        agent_give(n, &event);
+        agent_give(n,
+                   &(struct event){.type = EVENT_PROPOSED,
+                                   .proposed = {n->core.proposer.command.counter, e->rc}});
         break;
     case SIM_PERSIST:
         finish_persist(n);
@@ -375,8 +372,7 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
         on_done(n, e);
         break;
     case SIM_STOP:
-        event.type = EVENT_STOP;
-        agent_give(n, &event);
+        agent_give(n, &(struct event){.type = EVENT_STOP});
         break;
     case SIM_EXIT:
         n->exit_status = e->rc;

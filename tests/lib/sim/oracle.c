@@ -44,7 +44,11 @@ hash(const void *bytes, size_t len)
     for (size_t i = 0; i < len; i += sizeof h) {
         uint64_t word = 0;
 
-        memcpy(&word, at + i, len - i < sizeof word ? len - i : sizeof word);
+        if (len - i >= sizeof word) {
+            memcpy(&word, at + i, sizeof word);
+        } else {
+            memcpy(&word, at + i, len - i);
+        }
         h = (h ^ word) * 0x100000001b3u;
         h ^= h >> 32;
     }
@@ -354,9 +358,9 @@ oracle_on_promoted(struct sim_node *n)
 static void
 check_bare(struct sim *sim, struct sim_node *n)
 {
-    const bool is_bare = n->pg.run == PG_RUN_UP && !n->pg.is_in_recovery && n->is_on &&
-                         n->agent_frozen_until <= sim->now && n->node_frozen_until <= sim->now &&
-                         !n->is_kill_stuck && !postgres_is_live(n) &&
+    const bool is_bare = n->is_on && n->agent_frozen_until <= sim->now &&
+                         n->node_frozen_until <= sim->now && !n->is_kill_stuck &&
+                         !postgres_is_live(n) &&
                          (sim_local_ms(n) >= n->pg.page_deadline_ms + n->config.lapse_ms ||
                           n->pg.page_reign != n->core.state.reign);
 
@@ -375,6 +379,10 @@ oracle_after_event(struct sim *sim)
     int live = -1;
 
     for (unsigned i = 0; i < sim->n; i++) {
+        if (sim->nodes[i].pg.run != PG_RUN_UP || sim->nodes[i].pg.is_in_recovery) {
+            sim->nodes[i].bare_since = 0;
+            continue;
+        }
         check_bare(sim, &sim->nodes[i]);
         if (!postgres_is_live(&sim->nodes[i]) || is_left_out(&sim->nodes[i])) {
             continue;

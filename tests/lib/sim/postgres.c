@@ -620,7 +620,6 @@ pull_once(struct sim_node *n)
 {
     struct sim *sim = n->sim;
     struct sim_pg *pg = &n->pg;
-    struct sim_node *up = sim_node_at(sim, pg->upstream);
     const bool was_streaming = pg->is_streaming;
     const uint64_t sysid = pg->sysid;
 
@@ -635,6 +634,8 @@ pull_once(struct sim_node *n)
         tell_facts(n);
         return;
     }
+    struct sim_node *up = sim_node_at(sim, pg->upstream);
+
     pg->is_streaming =
         up != NULL && up != n && !n->is_stream_cut && !is_in_lapse(up) &&
         sim_is_linked(sim, n->self, up->self) && sim_is_linked(sim, up->self, n->self) &&

@@ -34,12 +34,10 @@ sim_is_linked(const struct sim *sim, unsigned from, unsigned to)
 struct sim_node *
 sim_node_at(struct sim *sim, const char *address)
 {
-    for (unsigned i = 0; i < sim->n; i++) {
-        if (strcmp(sim->nodes[i].address, address) == 0) {
-            return &sim->nodes[i];
-        }
-    }
-    return NULL;
+    const size_t len = strlen(address);
+    const unsigned i = len == 0 ? sim->n : (unsigned)(address[len - 1] - '1'); /* its last digit */
+
+    return i < sim->n && strcmp(sim->nodes[i].address, address) == 0 ? &sim->nodes[i] : NULL;
 }
 
 static void say(const struct sim *sim, const struct sim_node *n, const char *fmt, va_list args)
@@ -207,7 +205,7 @@ frozen_until(const struct sim *sim, const struct sim_event *e)
 bool
 sim_run(struct sim *sim, int64_t until)
 {
-    while (sim->events.n > 0 && sim->events.heap[0].at <= until && !sim->is_broken) {
+    while (sim_events_is_due(&sim->events, until) && !sim->is_broken) {
         struct sim_event e = sim_events_pop(&sim->events);
         const int64_t thaw = frozen_until(sim, &e);
 

@@ -126,12 +126,14 @@ confirmed(const struct sim_sync *s, unsigned count)
     for (unsigned k = 0; k < SIM_NODES_MAX; k++) {
         unsigned n = 0;
 
+        if (!s->senders[k].is_on || !s->senders[k].is_named || s->senders[k].flush <= best) {
+            continue;
+        }
         for (unsigned j = 0; j < SIM_NODES_MAX; j++) {
             n += s->senders[j].is_on && s->senders[j].is_named &&
                  s->senders[j].flush >= s->senders[k].flush;
         }
-        if (s->senders[k].is_on && s->senders[k].is_named && n >= count &&
-            s->senders[k].flush > best) {
+        if (n >= count) {
             best = s->senders[k].flush;
         }
     }
@@ -151,11 +153,12 @@ sync_on_flush(struct sim_node *n, unsigned standby, uint64_t lsn)
         pick_up(n, standby);
     }
     w->flush = lsn;
-    if (n->pg.run != PG_RUN_UP || n->pg.is_in_recovery || !w->is_named || w->count == 0) {
+    if (n->pg.run != PG_RUN_UP || n->pg.is_in_recovery || !w->is_named || w->count == 0 ||
+        s->waiting_lsn == 0) {
         return;
     }
     up_to = confirmed(s, w->count);
-    if (s->waiting_lsn == 0 || up_to < s->first_waiting_lsn) {
+    if (up_to < s->first_waiting_lsn) {
         return;
     }
     if (postgres_is_live(n)) {

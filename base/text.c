@@ -1,0 +1,50 @@
+#include "base/text.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+static size_t
+copy_part(char *out, size_t size, const char *text, size_t len)
+{
+    len = len < size ? len : size - 1;
+    memcpy(out, text, len);
+    out[len] = '\0';
+    return len;
+}
+
+size_t
+text_copy(char *out, size_t size, const char *text)
+{
+    return copy_part(out, size, text, strlen(text));
+}
+
+static bool
+has_only_texts(const char *fmt)
+{
+    const char *at = strchr(fmt, '%');
+
+    while (at != NULL && at[1] == 's') {
+        at = strchr(at + 2, '%');
+    }
+    return at == NULL;
+}
+
+void
+text_vformat(char *out, size_t size, const char *fmt, va_list args)
+{
+    size_t len = 0;
+
+    if (!has_only_texts(fmt)) {
+        (void)vsnprintf(out, size, fmt, args);
+        return;
+    }
+    for (const char *at = strchr(fmt, '%'); at != NULL; at = strchr(fmt, '%')) {
+        const char *text = va_arg(args, const char *);
+
+        len += copy_part(out + len, size - len, fmt, (size_t)(at - fmt));
+        len += text_copy(out + len, size - len, text != NULL ? text : "(null)");
+        fmt = at + 2;
+    }
+    (void)text_copy(out + len, size - len, fmt);
+}

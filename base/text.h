@@ -1,0 +1,21 @@
+/*
+ * text.h - bounded texts, for code that runs in every step: snprintf() costs ten times as much.
+ *
+ * Memory: `out` is the caller's and has `size` bytes, at least one. It must not overlap the rest.
+ * Errors: none. What does not fit is cut off, and `out` always ends with a NUL.
+ */
+#ifndef HA_BASE_TEXT_H
+#define HA_BASE_TEXT_H
+
+#include <stdarg.h>
+#include <stddef.h>
+
+#include "base/require.h"
+
+/* Returns the length of what is in `out` now. */
+size_t text_copy(char *out, size_t size, const char *text);
+
+/* Writes what vsnprintf() writes, and is fast where `fmt` has no conversion other than %s. */
+void text_vformat(char *out, size_t size, const char *fmt, va_list args) HA_PRINTF(3, 0);
+
+#endif
