@@ -2,6 +2,7 @@
 
 #define TIMEOUT_MS_MIN 300
 #define TIMEOUT_MS_MAX 1000
+#define HEARTBEAT_MS_MIN 50
 
 unsigned
 election_timeout_ms(unsigned lease_ms)
@@ -9,4 +10,12 @@ election_timeout_ms(unsigned lease_ms)
     const unsigned half = lease_ms / 2;
 
     return half < TIMEOUT_MS_MIN ? TIMEOUT_MS_MIN : half > TIMEOUT_MS_MAX ? TIMEOUT_MS_MAX : half;
+}
+
+unsigned
+election_heartbeat_ms(unsigned lease_ms)
+{
+    const unsigned tenth = election_timeout_ms(lease_ms) / 10;
+
+    return tenth < HEARTBEAT_MS_MIN ? HEARTBEAT_MS_MIN : tenth;
 }

@@ -9,8 +9,9 @@
 #ifndef HA_RAFT_ELECTION_H
 #define HA_RAFT_ELECTION_H
 
-#define ELECTION_HEARTBEAT_MS 50
-
 unsigned election_timeout_ms(unsigned lease_ms);
+
+/* A tenth of that, and at least 50 ms. Heartbeats are most of what an idle agent does. */
+unsigned election_heartbeat_ms(unsigned lease_ms);
 
 #endif

@@ -218,6 +218,22 @@ admit(struct http_server *server, struct http_exchange *exchange)
     make_room(server, exchange);
 }
 
+/* It runs only while there are connections: an idle agent is not woken for it. */
+static void
+sweep(uv_timer_t *timer)
+{
+    struct http_server *server = timer->data;
+    struct http_exchange *next = NULL;
+
+    for (struct http_exchange *e = server->exchanges; e != NULL; e = next) {
+        next = e->next;
+        http_conn_sweep(e);
+    }
+    if (server->exchanges == NULL) {
+        (void)uv_timer_stop(timer);
+    }
+}
+
 static void
 after_knock(uv_stream_t *stream, int status)
 {
@@ -239,6 +255,9 @@ after_knock(uv_stream_t *stream, int status)
         http_conn_close(exchange);
         return;
     }
+    if (!uv_is_active((uv_handle_t *)&server->sweep_timer)) {
+        (void)uv_timer_start(&server->sweep_timer, sweep, SWEEP_MS, SWEEP_MS);
+    }
     admit(server, exchange);
     if (exchange->state == EXCHANGE_READING) {
         (void)uv_tcp_nodelay(&exchange->tcp, 1);
@@ -247,18 +266,6 @@ after_knock(uv_stream_t *stream, int status)
 }
 
 /* ---- the server ---- */
-
-static void
-sweep(uv_timer_t *timer)
-{
-    struct http_server *server = timer->data;
-    struct http_exchange *next = NULL;
-
-    for (struct http_exchange *e = server->exchanges; e != NULL; e = next) {
-        next = e->next;
-        http_conn_sweep(e);
-    }
-}
 
 int
 http_open(const struct http_config *config, struct http_server **out, struct err *err)
@@ -286,8 +293,6 @@ http_open(const struct http_config *config, struct http_server **out, struct err
     ENSURE(rc == 0, "a timer cannot fail");
     rc = uv_timer_init(config->loop, &server->sweep_timer);
     ENSURE(rc == 0, "a timer cannot fail");
-    rc = uv_timer_start(&server->sweep_timer, sweep, SWEEP_MS, SWEEP_MS);
-    ENSURE(rc == 0, "a timer that is not closing starts");
     *out = server;
     return HA_OK;
 }

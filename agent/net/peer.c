@@ -18,7 +18,8 @@
 
 #define PEERS_MAX (2 * HA_MEMBERS_MAX)
 #define SWEEP_MS 50
-#define ALIVE_MS 3000 /* a dialled one says that it is there when nothing else was said */
+#define SWEEP_CALM_MS 250 /* while every member is connected */
+#define ALIVE_MS 3000     /* a dialled one says that it is there when nothing else was said */
 #define RETRY_MIN_MS 100
 #define RETRY_MAX_MS 1000
 #define STEADY_MS 2000 /* up for so long: the next retry is quick again */
@@ -108,6 +109,16 @@ release_handle(struct peer_link *link)
     }
 }
 
+/* Somebody is to be dialled soon. */
+static void
+hurry(struct peer_link *link)
+{
+    if (uv_timer_get_repeat(&link->timer) == SWEEP_CALM_MS && !link->is_closing) {
+        uv_timer_set_repeat(&link->timer, SWEEP_MS);
+        (void)uv_timer_again(&link->timer);
+    }
+}
+
 static void
 on_closing(void *data, struct peer_conn *conn)
 {
@@ -126,6 +137,7 @@ on_closing(void *data, struct peer_conn *conn)
     if (conn->was_up && link_now(link) - conn->opened_ms >= STEADY_MS) {
         peer->retry_ms = RETRY_MIN_MS;
     }
+    hurry(link);
     peer->retry_at_ms = link_now(link) + peer->retry_ms;
     peer->retry_ms = 2 * peer->retry_ms < RETRY_MAX_MS ? 2 * peer->retry_ms : RETRY_MAX_MS;
 }
@@ -246,9 +258,12 @@ dial(struct peer_link *link, struct peer *peer)
     peer_conn_dial(peer->conn, link->self, link->port);
 }
 
-static void
+/* True when all members are connected. */
+static bool
 sweep_outgoing(struct peer_link *link, uint64_t now)
 {
+    bool are_all_up = true;
+
     for (size_t i = 0; i < link->n_peers; i++) {
         struct peer *peer = &link->peers[i];
         struct peer_conn *conn = peer->conn;
@@ -263,7 +278,9 @@ sweep_outgoing(struct peer_link *link, uint64_t now)
         } else if (now - conn->opened_ms >= PEER_HANDSHAKE_MS) {
             peer_conn_close(conn, PEER_EVENT_DIAL_FAILED, "the handshake timed out");
         }
+        are_all_up = are_all_up && peer->conn != NULL && peer->conn->state == PEER_CONN_UP;
     }
+    return are_all_up;
 }
 
 static uint64_t
@@ -343,7 +360,7 @@ sweep(uv_timer_t *timer)
         link->n_full = 0;
     }
     peer_calls_sweep(&link->calls, now);
-    sweep_outgoing(link, now);
+    uv_timer_set_repeat(timer, sweep_outgoing(link, now) ? SWEEP_CALM_MS : SWEEP_MS);
     tell_deaf(link, now);
     peer_log_sweep(&link->log, now);
 }
@@ -515,6 +532,7 @@ peer_set_members(struct peer_link *link, const char *const addresses[], size_t n
         memset(peer, 0, sizeof *peer);
         (void)snprintf(peer->address, sizeof peer->address, "%s", address);
         peer->retry_ms = RETRY_MIN_MS;
+        hurry(link);
     }
 }
 

@@ -231,7 +231,7 @@ open_raft(struct agent *agent, const struct effect *e, struct err *err)
                                             .era = e->raft_start.era,
                                             .address = agent->config.core.address,
                                             .election_ms = election_timeout_ms(lease_ms),
-                                            .heartbeat_ms = ELECTION_HEARTBEAT_MS,
+                                            .heartbeat_ms = election_heartbeat_ms(lease_ms),
                                             .callbacks = agent_consensus_callbacks(agent)};
     int rc = consensus_open(&config, &agent->consensus, err);
 

@@ -29,7 +29,7 @@ timeout_is_half_a_lease_within_bounds(void **unused)
     (void)unused;
     for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
         assert_int_equal(election_timeout_ms(rows[i].lease_ms), rows[i].timeout_ms);
-        assert_true(rows[i].timeout_ms > ELECTION_HEARTBEAT_MS);
+        assert_in_range(election_heartbeat_ms(rows[i].lease_ms), 50, rows[i].timeout_ms / 6);
     }
 }
 

@@ -262,7 +262,7 @@ open_and_start(struct sim_node *n, const struct effect *e, struct err *err)
         .era = e->raft_start.era,
         .address = n->address,
         .election_ms = election_timeout_ms(n->config.declaration.lease_ms),
-        .heartbeat_ms = ELECTION_HEARTBEAT_MS,
+        .heartbeat_ms = election_heartbeat_ms(n->config.declaration.lease_ms),
         .snapshot_threshold = 24,
         .snapshot_trailing = 8,
         .callbacks = {.data = n,
