@@ -108,6 +108,7 @@ struct vacate {
     struct machine machine;
     uint64_t reign; /* 0 = none */
     uint64_t final_lsn;
+    struct mono planned_at; /* when a reign was last given back after a clean stop; 0 = never */
     char why[HA_WHY_MAX];
 };
 

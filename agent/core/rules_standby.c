@@ -25,6 +25,7 @@
 #define WAL_REMOVED "the primary has removed the WAL that it needs"
 #define MISSING_MS 3000 /* the primary said that the WAL is gone, and that has not changed */
 #define STEADY_MS 2000
+#define SUCCESSOR_FIRST_MS 1000
 #define REPLAYED_MS 500 /* some looks without a new position */
 #define DELAYED_MS 2000 /* that replay waits for its delay shows only after a second */
 
@@ -62,6 +63,26 @@ start(struct core *core, struct effect_list *fx, const char *from)
     }
 }
 
+/*
+ * Clients wait during a handover, and a start holds up the agent's loop with the vacancy behind it.
+ * So the old primary starts when it has a primary to follow. If commits will wait for it, it starts
+ * as soon as the vacancy is recorded.
+ */
+static bool
+yields_to_successor(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    if (core->vacate.planned_at.ms == 0 ||
+        mono_sub(core->now, core->vacate.planned_at) >= SUCCESSOR_FIRST_MS) {
+        return false;
+    }
+    if (s->sync_count != 0) {
+        return s->holder == core->durable.id && !s->is_vacant;
+    }
+    return upstream(core) == NULL;
+}
+
 /* Data that are a prefix of the cluster's history stream on. Data that went beyond are rewound or
  * copied. Those of another cluster, and unreadable ones, are left to an operator. */
 static void
@@ -70,6 +91,9 @@ standby_stopped(struct core *core, struct effect_list *fx)
     const char *from = upstream(core);
     const char *why = "";
 
+    if (yields_to_successor(core)) {
+        return;
+    }
     if (core->pg.data == PG_DATA_EMPTY) {
         rebuild_step(core, fx, REBUILD_COPY, from, "the data directory is empty");
         return;

@@ -272,8 +272,9 @@ take_found(struct http_parser *parser, const struct found *found)
         return 400;
     }
     const char *connection = http_request_header(request, "Connection");
-    request->is_keep_alive = request->method == HTTP_METHOD_GET && connection != NULL &&
-                             strcasecmp(connection, "keep-alive") == 0;
+    request->is_keep_alive =
+        (request->method == HTTP_METHOD_GET || request->method == HTTP_METHOD_POST) &&
+        connection != NULL && strcasecmp(connection, "keep-alive") == 0;
     return prepare_body(parser, state);
 }
 

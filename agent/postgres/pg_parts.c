@@ -3,6 +3,8 @@
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 
+#define CLIENTS_FIRST_MS 1000
+
 int
 pg_parts_open(struct postgres *pg, struct err *err)
 {
@@ -27,8 +29,13 @@ pg_parts_start(struct postgres *pg)
 void
 pg_parts_on_look(struct postgres *pg)
 {
+    const bool are_clients_first =
+        pg->look.promoted_ms != 0 &&
+        uv_now(pg->config.loop) - pg->look.promoted_ms < CLIENTS_FIRST_MS;
+
     for (size_t i = 0; i < pg->n_parts; i++) {
-        if (pg->parts[i].on_look != NULL) {
+        if (pg->parts[i].on_look != NULL &&
+            !(are_clients_first && pg->parts[i].yields_to_clients)) {
             pg->parts[i].on_look(pg);
         }
     }

@@ -22,6 +22,9 @@ struct pg_part {
     void (*start)(struct postgres *pg);
     /* With each answered look at it: see struct pg_look. */
     void (*on_look)(struct postgres *pg);
+    /* Its sessions can wait: after a promotion it is told of no look for a second, while clients
+     * that have waited log in. */
+    bool yields_to_clients;
     /* It ends, or is gone. May come again. */
     void (*stop)(struct postgres *pg);
     /* Closes sessions and handles; after that nothing runs. */

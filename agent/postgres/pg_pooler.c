@@ -19,7 +19,6 @@
 #define PAUSE_MS 500 /* between two rounds; doubles with each one that fails */
 #define DOUBLINGS_MAX 7
 #define FAILURES_TOLD 3   /* rounds in a row, before the status shows it */
-#define PROMOTED_MS 1000  /* clients come first: the last primary has left all in place */
 #define BLIND_MS 4000     /* between two rounds where no pulse page tells of changes */
 #define STILL_MS 400      /* without a change, before a round looks at one */
 #define STILL_MAX_MS 2000 /* so long at most that is waited for */
@@ -288,7 +287,7 @@ is_due(const struct postgres *pg, uint64_t now_ms)
     const struct pg_pooler *p = pg->pooler;
 
     if (p->n_logins == 0 || p->session != NULL || now_ms < p->free_at_ms ||
-        pg->facts.run != PG_RUN_UP || pg->look.is_refused) {
+        pg->facts.run != PG_RUN_UP || pg->facts.is_in_recovery || pg->look.is_refused) {
         return false;
     }
     return !p->is_current || has_settled_change(p, now_ms) ||
@@ -303,9 +302,6 @@ pg_pooler_on_look(struct postgres *pg)
     const uint64_t now_ms = uv_now(pg->config.loop);
     struct pg_text sql = {0};
 
-    if (pg->facts.is_in_recovery) {
-        p->free_at_ms = now_ms + PROMOTED_MS;
-    }
     if (differ(p->newest, pg->look.changes)) {
         p->first_change_ms = differ(p->changes, p->newest) ? p->first_change_ms : now_ms;
         p->last_change_ms = now_ms;

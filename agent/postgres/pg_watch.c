@@ -219,6 +219,9 @@ look_take(struct postgres *pg, const struct pulse *p)
     last->senders = p->tells_senders != 0 ? p->senders : NULL;
     last->sync_commit = weak_commit(p->synchronous_commit);
     last->has_left_recovery = pg->facts.is_in_recovery && !f.is_in_recovery && last->n > 0;
+    if (last->has_left_recovery) {
+        last->promoted_ms = uv_now(pg->config.loop);
+    }
     pg_report_take(pg, &f);
     pg_least_on_look(pg, p->replay == PULSE_REPLAY_PAUSED, p->least);
 }
@@ -464,6 +467,7 @@ pg_watch_start(struct postgres *pg)
     pg->watch->heard_ns = uv_hrtime();
     pg->watch->asked_ns = 0;
     pg->look.n = 0;
+    pg->look.promoted_ms = 0;
     look_later(pg);
 }
 

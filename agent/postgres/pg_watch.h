@@ -33,6 +33,7 @@ struct pg_look {
     uint64_t streams_since_ms;  /* its WAL receiver, with no look that says otherwise; 0 = not */
     bool is_refused;            /* it answered that it has no lease, and nothing else */
     bool has_left_recovery;     /* since the look before */
+    uint64_t promoted_ms;       /* when this server did; 0 = it has not */
     char lease_file[PG_PATH_MAX];
     uint32_t checkpoint_timeline;
     uint32_t n_member_slots;

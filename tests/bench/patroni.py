@@ -11,7 +11,7 @@ import urllib.request
 import lab as labs
 
 HOSTS = [f"127.79.0.{n}" for n in (1, 2, 3)]
-TIMINGS = {"default": {}, "fast": {"ttl": 20, "loop_wait": 2, "retry_timeout": 3}}  # 20 is the least
+TIMINGS = {"default": {}, "fast": {"ttl": 20, "loop_wait": 1, "retry_timeout": 3}}  # its least
 PACKAGES = "patroni etcd-server python3-etcd"
 
 

@@ -15,6 +15,7 @@
 
 #include "agent/core/machines.h"
 #include "agent/core/rules_handover.h"
+#include "agent/core/rules_standby.h"
 #include "base/err.h"
 #include "tests/unit/governor_scenes.h"
 
@@ -74,6 +75,51 @@ the_word_of_the_successor_is_waited_for(void **state)
     begin(); /* a position of another timeline proves nothing */
     to->pg.timeline++;
     assert_false(is_given_back());
+}
+
+static bool
+is_started(void)
+{
+    standby_step(&core, &fx);
+    return core.server.op == PG_OP_START_STANDBY;
+}
+
+/* The reign is given back, and n1's data are those of a primary that stopped cleanly. */
+static void
+hand_over(void)
+{
+    begin();
+    core.pg.data = PG_DATA_PRIMARY;
+    core.pg.control_timeline = core.state.timeline;
+    assert_true(is_given_back());
+}
+
+static void
+appoint_successor(void)
+{
+    core.state.reign++;
+    core.state.holder = core.state.members[N2].id;
+    core.state.is_opened = false;
+}
+
+static void
+the_old_primary_starts_when_the_new_one_is_open_or_late(void **state)
+{
+    (void)state;
+    hand_over();
+    assert_false(is_started());
+    appoint_successor();
+    assert_false(is_started());
+    core.state.is_opened = true;
+    assert_true(is_started());
+    hand_over(); /* the successor does not come */
+    core.now = mono_add(core.now, 1000);
+    assert_true(is_started());
+    hand_over(); /* the successor's commits will wait for it */
+    core.state.sync_count = 1;
+    assert_false(is_started());
+    appoint_successor();
+    assert_true(is_started());
 }
 
 static void
@@ -189,6 +235,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_word_of_the_successor_is_waited_for),
+        cmocka_unit_test(the_old_primary_starts_when_the_new_one_is_open_or_late),
         cmocka_unit_test(nobody_elses_word_counts),
         cmocka_unit_test(a_stop_that_was_not_clean_gives_nothing_back),
         cmocka_unit_test(without_the_word_it_serves_again),

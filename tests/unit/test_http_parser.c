@@ -249,7 +249,7 @@ an_offer_to_upgrade_is_passed_over(void **state)
 }
 
 static void
-only_a_get_is_kept_alive_and_only_when_asked(void **state)
+only_a_get_or_a_post_is_kept_alive_and_only_when_asked(void **state)
 {
     (void)state;
     assert_int_equal(answer_to("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 1);
@@ -257,6 +257,8 @@ only_a_get_is_kept_alive_and_only_when_asked(void **state)
     assert_int_equal(answer_to("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"), 1);
     assert_false(parser.request.is_keep_alive);
     assert_int_equal(answer_to("POST / HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\n\r\n"), 1);
+    assert_true(parser.request.is_keep_alive);
+    assert_int_equal(answer_to("HEAD / HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\n\r\n"), 1);
     assert_false(parser.request.is_keep_alive);
     assert_int_equal(answer_to("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"), 1);
     assert_true(parser.request.is_keep_alive);
@@ -309,7 +311,7 @@ main(void)
         cmocka_unit_test_setup_teardown(heads_and_bodies_are_bounded, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_offer_to_upgrade_is_passed_over, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
-            only_a_get_is_kept_alive_and_only_when_asked, set_up, tear_down),
+            only_a_get_or_a_post_is_kept_alive_and_only_when_asked, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_query_is_decoded_or_refused, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -286,7 +286,6 @@ set_request(struct call *call)
         call->headers = curl_slist_append(call->headers, "Expect:");
         (void)curl_easy_setopt(call->curl, CURLOPT_POSTFIELDS, call->body);
     }
-    (void)curl_easy_setopt(call->curl, CURLOPT_HTTPHEADER, call->headers);
 }
 
 static void
@@ -309,6 +308,11 @@ begin(struct call *call, enum step step)
         http_auth_nonce(call->nonce);
         greeting_target(&call->caller->config->keys, call->nonce, greeting);
     }
+    /* A handshake costs far more than a request, and during a switchover clients wait for it. */
+    if (step == STEP_GREET || (step == STEP_REQUEST && call->request.is_followed)) {
+        call->headers = curl_slist_append(call->headers, "Connection: keep-alive");
+    }
+    (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, call->headers);
     (void)snprintf(
         url, sizeof url, "%s%s", call->url, step == STEP_REQUEST ? call->target : greeting);
     (void)curl_easy_setopt(curl, CURLOPT_URL, url);

@@ -39,7 +39,8 @@ struct call_request {
     const char *target; /* path and query; NULL: only /hawser/ca, verified and proven */
     const char *body;   /* NULL: GET; else POST */
     bool is_signed;
-    long timeout_ms; /* of the whole call; with on_line, of the silence between two lines */
+    bool is_followed; /* by another one soon: the connection is kept for it */
+    long timeout_ms;  /* of the whole call; with on_line, of the silence between two lines */
     /* For an answer that stays open: each line of JSON, borrowed. May be NULL. */
     void (*on_line)(void *data, const json_t *line);
     void *data;

@@ -249,6 +249,7 @@ ask_all(const struct agents *agents, const char *path, struct answers *out)
                                              .target =
                                                  strcmp(path, "/hawser/ca") == 0 ? NULL : path,
                                              .is_signed = needed != HTTP_ROLE_ANYONE,
+                                             .is_followed = true,
                                              .timeout_ms = CLIENT_ASK_MS};
 
         calls[i] = call_start(agents->client->caller, &request);

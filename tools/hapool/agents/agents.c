@@ -78,13 +78,17 @@ start(struct hapool_agents *a, const char *address, struct call_request request)
 }
 
 static struct call *
-post(struct hapool_agents *a, const struct voice *to, const char *target, json_t *take_body)
+post(struct hapool_agents *a,
+     const struct voice *to,
+     struct call_request request,
+     json_t *take_body)
 {
     char *body = json_dumps(take_body, JSON_COMPACT);
     struct call *call;
 
     REQUIRE(body != NULL, "there is memory for a request");
-    call = start(a, to->address, (struct call_request){.target = target, .body = body});
+    request.body = body;
+    call = start(a, to->address, request);
     free(body);
     json_decref(take_body);
     return call;
@@ -186,16 +190,17 @@ keep_word(struct hapool_agents *a, int64_t now)
     if (w->is_due && w->call == NULL && now >= w->call_at && a->hold.asker != NULL &&
         a->hold.id == w->hold_id) {
         w->is_due = false;
-        w->call = post(a,
-                       a->hold.asker,
-                       "/hawser/quiet",
-                       json_pack("{s:s,s:I,s:b}",
-                                 "gateway",
-                                 a->name,
-                                 "id",
-                                 (json_int_t)w->hold_id,
-                                 "is_quiet",
-                                 w->is_quiet));
+        w->call =
+            post(a,
+                 a->hold.asker,
+                 (struct call_request){.target = "/hawser/quiet", .is_followed = !w->is_quiet},
+                 json_pack("{s:s,s:I,s:b}",
+                           "gateway",
+                           a->name,
+                           "id",
+                           (json_int_t)w->hold_id,
+                           "is_quiet",
+                           w->is_quiet));
     }
 }
 
@@ -294,7 +299,7 @@ struct call *
 hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *take_body)
 {
     REQUIRE(agents->believed != NULL, "the last fact has a reign");
-    return post(agents, agents->believed, target, take_body);
+    return post(agents, agents->believed, (struct call_request){.target = target}, take_body);
 }
 
 const char *
