@@ -104,9 +104,8 @@ codec_get_enum(struct codec_reader *r, uint8_t count, uint8_t unknown)
 }
 
 struct codec_reader
-codec_get_block(struct codec_reader *r)
+codec_get_span(struct codec_reader *r, size_t len)
 {
-    const size_t len = codec_get_u16(r);
     struct codec_reader block = {.at = r->at, .left = len};
 
     if (r->failed || r->left < len) {

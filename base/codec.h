@@ -42,11 +42,19 @@ void codec_get_bytes(struct codec_reader *r, void *out, size_t len);
 void codec_get_text(struct codec_reader *r, char *out, size_t size);
 /* The same, and `unknown` for a value of a later version: from `count` on. */
 uint8_t codec_get_enum(struct codec_reader *r, uint8_t count, uint8_t unknown);
+/* The next `len` bytes as a reader of their own, which has failed if they are not there. */
+struct codec_reader codec_get_span(struct codec_reader *r, size_t len);
+
 /*
  * What codec_begin_block() and codec_end_block() wrote, as a reader. The outer reader goes on
  * behind it, whatever is read of it: a later version may have written more.
  */
-struct codec_reader codec_get_block(struct codec_reader *r);
+static inline struct codec_reader
+codec_get_block(struct codec_reader *r)
+{
+    return codec_get_span(r, codec_get_u16(r));
+}
+
 /* True when more is there: a field that a later version added, or none of its. */
 bool codec_has_more(const struct codec_reader *r);
 /* True when nothing failed and nothing is left over. */

@@ -1,5 +1,7 @@
 #include "raft/fsm.h"
 
+#include <string.h>
+
 #include "base/require.h"
 #include "store/apply.h"
 #include "store/form.h"
@@ -34,6 +36,16 @@ leave_unread(struct fsm *fsm)
     return 0;
 }
 
+static void
+take_document(struct fsm *fsm, const struct raft_buffer *buf)
+{
+    struct command command;
+    const int rc = command_decode(&command, buf->base, buf->len);
+
+    REQUIRE(rc == HA_OK, "what was applied can be read");
+    document_store_advance(&fsm->document, &command);
+}
+
 static int
 fsm_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
 {
@@ -48,6 +60,9 @@ fsm_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
         refuse_command(buf, &fsm->err);
         return leave_unread(fsm);
     }
+    if (fsm->state.document_version != fsm->document.current.version) {
+        take_document(fsm, buf);
+    }
     fsm->is_changed = true;
     if (fsm->on_apply != NULL) {
         fsm->on_apply(fsm->data, buf->base, buf->len, fsm->answer);
@@ -59,6 +74,7 @@ static int
 fsm_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct fsm *fsm = raft->data;
+    const size_t size = SNAPSHOT_BYTES_MAX + fsm->document.current.len + fsm->document.history_len;
     struct raft_buffer *buf;
 
     if (fsm->err.code != HA_OK) {
@@ -68,13 +84,13 @@ fsm_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned *n_bufs
     if (buf == NULL) {
         return RAFT_NOMEM;
     }
-    buf->base = raft_malloc(SNAPSHOT_BYTES_MAX);
+    buf->base = raft_malloc(size);
     if (buf->base == NULL) {
         raft_free(buf);
         return RAFT_NOMEM;
     }
-    buf->len = snapshot_encode(&fsm->state, buf->base, SNAPSHOT_BYTES_MAX);
-    ENSURE(buf->len > 0, "SNAPSHOT_BYTES_MAX is always enough");
+    buf->len = snapshot_encode_whole(&fsm->state, &fsm->document, buf->base, size);
+    ENSURE(buf->len > 0, "SNAPSHOT_BYTES_MAX is always enough for all but the document");
     *bufs = buf;
     *n_bufs = 1;
     return 0;
@@ -83,7 +99,7 @@ fsm_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned *n_bufs
 int
 fsm_read_snapshot(struct state *state, const void *bytes, size_t len, struct err *err)
 {
-    const int rc = snapshot_decode(state, bytes, len);
+    const int rc = snapshot_decode_whole(state, NULL, bytes, len);
     const char *fault = rc == HA_OK ? state_fault(state) : NULL;
 
     if (rc == HA_EVERSION) {
@@ -109,7 +125,9 @@ fsm_restore(struct raft_fsm *raft, struct raft_buffer *buf)
     if (fsm_read_snapshot(&restored, buf->base, buf->len, &fsm->err) != HA_OK) {
         return RAFT_CORRUPT;
     }
-    fsm->state = restored;
+    const int rc = snapshot_decode_whole(&fsm->state, &fsm->document, buf->base, buf->len);
+
+    ENSURE(rc == HA_OK, "what was read once can be read again");
     fsm->is_changed = true;
     raft_free(buf->base);
     return 0;
@@ -118,7 +136,7 @@ fsm_restore(struct raft_fsm *raft, struct raft_buffer *buf)
 void
 fsm_init(struct fsm *fsm)
 {
-    *fsm = (struct fsm){0};
+    memset(fsm, 0, sizeof *fsm);
     state_init(&fsm->state);
     fsm->raft.version = 1;
     fsm->raft.data = fsm;

@@ -14,15 +14,17 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "store/document_history.h"
 #include "store/state.h"
 
 struct fsm {
     struct raft_fsm raft; /* what raft_init() gets */
     struct state state;
-    int answer;        /* of the last command; raft_apply's result points here */
-    bool is_changed;   /* since the owner last cleared it */
-    struct err err;    /* a command or a snapshot could not be read */
-    uint64_t n_unread; /* commands from that one on, which libraft counts as applied */
+    struct document_store document; /* of state.document_version */
+    int answer;                     /* of the last command; raft_apply's result points here */
+    bool is_changed;                /* since the owner last cleared it */
+    struct err err;                 /* a command or a snapshot could not be read */
+    uint64_t n_unread;              /* commands from that one on, which libraft counts as applied */
     void *data;
     /* May be NULL. */
     void (*on_apply)(void *data, const void *bytes, size_t len, int rc);
@@ -31,7 +33,8 @@ struct fsm {
 void fsm_init(struct fsm *fsm);
 
 /* What is asserted of the state after each command must hold of the one that they begin with:
- * HA_ECORRUPT. HA_EVERSION: of a level that this program does not speak. */
+ * HA_ECORRUPT. HA_EVERSION: of a level that this program does not speak.
+ * Its document is checked, but not kept. */
 int fsm_read_snapshot(struct state *state, const void *bytes, size_t len, struct err *err)
     HA_MUST_CHECK;
 

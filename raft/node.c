@@ -227,6 +227,10 @@ tell(struct raft_node *node)
     raft_node_get_view(node, &view);
     if (node->fsm.is_changed && !node->is_failed) {
         node->fsm.is_changed = false;
+        if (node->callbacks.on_document != NULL) {
+            node->callbacks.on_document(
+                node->callbacks.data, &node->fsm.state, &node->fsm.document);
+        }
         if (node->callbacks.on_state != NULL) {
             node->callbacks.on_state(
                 node->callbacks.data, &node->fsm.state, node->raft.last_applied);
@@ -280,6 +284,7 @@ close_step(struct raft_node *node)
     node->io_closed(&node->io);
     ENSURE(node->is_closed, "libraft released the node");
     propose_step(node);
+    propose_free(node);
     log_close(node->log);
     free(node->out);
     free(node);

@@ -118,7 +118,7 @@ struct proposal {
     uint64_t request;
     int64_t deadline_ms;
     size_t len;
-    uint8_t bytes[COMMAND_BYTES_MAX];
+    uint8_t *bytes; /* from malloc() */
 };
 
 struct proposals {
@@ -151,7 +151,7 @@ struct local {
     void (*done)(void *data, int rc);
     void *data;
     size_t len;
-    uint8_t bytes[COMMAND_BYTES_MAX];
+    uint8_t *bytes; /* from malloc(); they stay until the next one */
 };
 
 enum change_kind { CHANGE_NONE, CHANGE_ADD, CHANGE_PROMOTE, CHANGE_REMOVE };
@@ -308,6 +308,7 @@ void io_load_init(struct raft_node *node);
 void propose_receive(
     struct raft_node *node, const char *from, uint8_t type, const void *body, size_t len);
 void propose_step(struct raft_node *node);
+void propose_free(struct raft_node *node);
 
 /* change.c */
 void change_step(struct raft_node *node);

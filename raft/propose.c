@@ -7,6 +7,7 @@
  * in libraft at a time: it reports several badly. Nothing is retransmitted; whoever hears
  * HA_EUNKNOWN repeats the command with its idempotency key.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/peer.h"
@@ -15,7 +16,6 @@
 #include "base/require.h"
 #include "raft/node_internal.h"
 
-#define PROPOSE_BYTES_MAX (64 + COMMAND_BYTES_MAX)
 #define PROPOSED_BYTES_MAX 64
 
 /* Long enough for one election, short enough to be repeated within two. */
@@ -40,17 +40,16 @@ put_header(struct codec_writer *w, const struct raft_node *node, uint64_t to, ui
 static bool
 send_propose(struct raft_node *node, uint64_t to, const char *address)
 {
-    uint8_t out[PROPOSE_BYTES_MAX];
     struct codec_writer w;
 
-    codec_writer_init(&w, out, sizeof out);
+    codec_writer_init(&w, node->out, MESSAGE_BYTES_MAX);
     const size_t begin = put_header(&w, node, to, node->local.request);
     next_level_put(&w);
     codec_end_block(&w, begin);
     codec_put_u32(&w, (uint32_t)node->local.len);
     codec_put_bytes(&w, node->local.bytes, node->local.len);
     ENSURE(!w.failed, "a command is bounded");
-    return node->env->send(node->env, address, (uint8_t)PEER_PROPOSE, out, w.len);
+    return node->env->send(node->env, address, (uint8_t)PEER_PROPOSE, node->out, w.len);
 }
 
 static void
@@ -101,6 +100,7 @@ raft_node_propose(struct raft_node *node,
                   void (*done)(void *data, int rc),
                   void *data)
 {
+    const size_t size = command_bytes_max(command);
     struct local *local = &node->local;
 
     if (local->phase != LOCAL_FREE) {
@@ -109,8 +109,13 @@ raft_node_propose(struct raft_node *node,
     if (!node->is_started || node->is_failed || node->is_closing) {
         return HA_EFAILED;
     }
-    local->len = command_encode(
-        command, command_level(command, &node->fsm.state), local->bytes, sizeof local->bytes);
+    free(local->bytes);
+    local->bytes = malloc(size);
+    if (local->bytes == NULL) {
+        return HA_ENOMEM;
+    }
+    local->len =
+        command_encode(command, command_level(command, &node->fsm.state), local->bytes, size);
     if (local->len == 0) {
         return HA_EINVAL;
     }
@@ -124,24 +129,30 @@ raft_node_propose(struct raft_node *node,
     return HA_OK;
 }
 
-/* The leader's queue: takes a proposal in. False when it is full. */
+/* The leader's queue: takes a proposal in, with a copy of its bytes. False when it is full. */
 static bool
-queue_push(struct raft_node *node, const struct proposal *p)
+queue_push(struct raft_node *node, const struct proposal *p, const uint8_t *bytes)
 {
     struct proposals *q = &node->proposals;
+    uint32_t i = q->is_submitted ? 1 : 0;
 
     /* A member has one at a time: a newer one means that it gave the older one up. */
-    for (uint32_t i = q->is_submitted ? 1 : 0; i < q->n; i++) {
-        if (q->queue[i].from_id == p->from_id && q->queue[i].is_local == p->is_local) {
-            q->queue[i] = *p;
-            return true;
-        }
+    while (i < q->n && (q->queue[i].from_id != p->from_id || q->queue[i].is_local != p->is_local)) {
+        i++;
     }
-    if (q->n == PROPOSALS_MAX) {
+    uint8_t *const copy = i < PROPOSALS_MAX ? malloc(p->len) : NULL;
+
+    if (copy == NULL) {
         return false;
     }
-    q->queue[q->n++] = *p;
-    node->env->wake(node->env);
+    if (i < q->n) {
+        free(q->queue[i].bytes);
+    } else {
+        q->n++;
+        node->env->wake(node->env);
+    }
+    q->queue[i] = *p;
+    q->queue[i].bytes = memcpy(copy, bytes, p->len);
     return true;
 }
 
@@ -150,6 +161,7 @@ queue_remove(struct raft_node *node, uint32_t i)
 {
     struct proposals *q = &node->proposals;
 
+    free(q->queue[i].bytes);
     memmove(&q->queue[i], &q->queue[i + 1], (q->n - i - 1) * sizeof q->queue[0]);
     q->n--;
 }
@@ -243,9 +255,8 @@ local_start(struct raft_node *node, const struct raft_view *view)
                              .request = local->request,
                              .deadline_ms = local->deadline_ms,
                              .len = local->len};
-        memcpy(p.bytes, local->bytes, local->len);
         local->phase = LOCAL_QUEUED;
-        if (!queue_push(node, &p)) {
+        if (!queue_push(node, &p, local->bytes)) {
             local_answer(node, HA_ENOTLEADER, 0);
         }
         return;
@@ -306,6 +317,15 @@ propose_step(struct raft_node *node)
     local_step(node);
 }
 
+void
+propose_free(struct raft_node *node)
+{
+    while (node->proposals.n > 0) {
+        queue_remove(node, 0);
+    }
+    free(node->local.bytes);
+}
+
 static void
 receive_propose(struct raft_node *node,
                 const char *from,
@@ -318,13 +338,15 @@ receive_propose(struct raft_node *node,
     const char *fault;
 
     p.len = codec_get_u32(r);
-    if (p.len == 0 || p.len > sizeof p.bytes || p.len % 8 != 0 || p.len > r->left) {
+    if (p.len == 0 || p.len > COMMAND_BYTES_MAX + DOCUMENT_BYTES_MAX || p.len % 8 != 0 ||
+        p.len > r->left) {
         sender_complain(node, "raft_bad_message", from, "a proposal that cannot be read");
         return;
     }
-    codec_get_bytes(r, p.bytes, p.len);
+    const uint8_t *const bytes = r->at;
+
     (void)strncpy(p.from, from, sizeof p.from - 1);
-    if (command_decode(&command, p.bytes, p.len) != HA_OK) {
+    if (command_decode(&command, bytes, p.len) != HA_OK) {
         sender_complain(node, "raft_bad_message", from, "a command that cannot be decoded");
         send_proposed(node, &p, HA_EREFUSED, 0);
     } else if (node_is_leader(node) &&
@@ -332,7 +354,7 @@ receive_propose(struct raft_node *node,
         sender_complain(node, "raft_nonsense", from, fault);
         send_proposed(node, &p, HA_EREFUSED, 0);
     } else if (command.level > state_level(&node->fsm.state) || !node_is_leader(node) ||
-               !sender_is_known(node, from_id, from) || !queue_push(node, &p)) {
+               !sender_is_known(node, from_id, from) || !queue_push(node, &p, bytes)) {
         /* Its level, or its sender, may only be unknown here so far: the proposer asks again. */
         send_proposed(node, &p, HA_ENOTLEADER, 0);
     }

@@ -177,7 +177,7 @@ snapshot_fault(const struct raft_node *node, const struct raft_install_snapshot 
     if (args->last_index > node->last_index + ENTRIES_MISSED_MAX) {
         return "it is of impossibly many entries";
     }
-    if (snapshot_decode(&state, args->data.base, args->data.len) != HA_OK) {
+    if (snapshot_decode_whole(&state, NULL, args->data.base, args->data.len) != HA_OK) {
         return "it is damaged, or of a newer version";
     }
     if (state.era > node->era) {

@@ -37,11 +37,15 @@ struct raft_view {
     struct raft_server_view servers[RAFT_SERVERS_MAX]; /* the newest configuration it holds */
 };
 
+struct document_store;
+
 struct consensus_callbacks {
     void *data;
     /* The replicated state changed (commands applied, snapshot restored). Borrowed for the call.
      * Several commands that were applied together are told of once. */
     void (*on_state)(void *data, const struct state *state, uint64_t index);
+    /* Just before on_state, with the document of that state, changed or not. May be NULL. */
+    void (*on_document)(void *data, const struct state *state, const struct document_store *store);
     /* Role, term, leader, readiness or configuration changed. */
     void (*on_view)(void *data, const struct raft_view *view);
     /* It cannot go on: the agent must stop. Once. HA_EVERSION: the log or a snapshot is above the

@@ -10,6 +10,7 @@
 #include "store/apply_history.h"
 #include "store/apply_level.h"
 #include "store/apply_recover.h"
+#include "store/document.h"
 #include "store/state_check.h"
 #include "store/sync.h"
 
@@ -397,6 +398,20 @@ apply_pause(struct state *s, const struct command *c)
     return HA_OK;
 }
 
+/* Who applies it takes the document itself into its own store: document_store_advance(). */
+static int
+apply_document(struct state *s, const struct command *c)
+{
+    if (s->level < LEVEL_DOCUMENT || c->document.replaces != s->document_version ||
+        !document_bytes_are_valid(c->document.bytes, c->document.len) ||
+        !document_text_is_printable(c->document.who) ||
+        !document_text_is_printable(c->document.note)) {
+        return HA_EREFUSED;
+    }
+    s->document_version++;
+    return HA_OK;
+}
+
 static int
 apply_one(struct state *s, const struct command *c)
 {
@@ -440,6 +455,8 @@ apply_one(struct state *s, const struct command *c)
     case COMMAND_EXPEL:
     case COMMAND_READMIT:
         return admission_apply(s, c);
+    case COMMAND_DOCUMENT:
+        return apply_document(s, c);
     case COMMAND_LEVEL:
         return apply_level(s, c);
     case COMMAND_LEVEL_WISH:

@@ -289,6 +289,8 @@ check_generations(const struct state *before, uint32_t type, const struct state 
     ENSURE((type & BIT(COMMAND_LEVEL)) != 0 ? after->level >= before->level
                                             : after->level == before->level,
            "INV-11: a level is never lowered, and raised by its own command alone");
+    ENSURE(after->document_version == before->document_version + (type == BIT(COMMAND_DOCUMENT)),
+           "the document changes by its own command alone, one version at a time");
     ENSURE(after->declaration.number >= before->declaration.number,
            "a declaration with a lower number has no effect");
 }
@@ -302,7 +304,8 @@ is_unmoved(const struct state *before, const struct state *after)
            after->generation == before->generation && after->sync_epoch == before->sync_epoch &&
            after->opened_reign == before->opened_reign && after->is_vacant == before->is_vacant &&
            after->handover == before->handover && after->is_paused == before->is_paused &&
-           after->era == before->era && after->level == before->level;
+           after->era == before->era && after->level == before->level &&
+           after->document_version == before->document_version;
 }
 
 void

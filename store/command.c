@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/require.h"
 #include "store/declaration_codec.h"
+#include "store/document.h"
 
 static void
 put_sync(struct codec_writer *w, const struct command *c)
@@ -175,6 +176,26 @@ put_handover(struct codec_writer *w, const struct command *c)
 }
 
 static void
+put_document(struct codec_writer *w, const struct command *c)
+{
+    codec_put_u64(w, c->document.replaces);
+    codec_put_u64(w, c->document.wall_ms);
+    codec_put_text(w, c->document.who);
+    codec_put_text(w, c->document.note);
+    codec_put_u32(w, (uint32_t)c->document.len);
+    if (c->document.len > 0) {
+        codec_put_bytes(w, c->document.bytes, c->document.len);
+    }
+}
+
+static void
+put_settle(struct codec_writer *w, const struct command *c)
+{
+    codec_put_u64(w, c->settle.generation);
+    codec_put_u64(w, c->settle.holder);
+}
+
+static void
 put_body(struct codec_writer *w, const struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -196,8 +217,7 @@ put_body(struct codec_writer *w, const struct command *c)
         put_rebuild(w, c);
         break;
     case COMMAND_SETTLE:
-        codec_put_u64(w, c->settle.generation);
-        codec_put_u64(w, c->settle.holder);
+        put_settle(w, c);
         break;
     case COMMAND_APPOINT:
         put_appoint(w, c);
@@ -220,6 +240,9 @@ put_body(struct codec_writer *w, const struct command *c)
     case COMMAND_ACCEPT:
         put_accept(w, c);
         break;
+    case COMMAND_DOCUMENT:
+        put_document(w, c);
+        break;
     case COMMAND_PAUSE:
     case COMMAND_RESUME:
         break;
@@ -232,10 +255,8 @@ put_body(struct codec_writer *w, const struct command *c)
         put_admission(w, c);
         break;
     case COMMAND_LEVEL:
-        codec_put_u8(w, c->to_level);
-        break;
     case COMMAND_LEVEL_WISH:
-        codec_put_u8(w, c->level_wish);
+        codec_put_u8(w, c->type == COMMAND_LEVEL ? c->to_level : c->level_wish);
         break;
 #ifdef HA_TEST_NEXT_LEVEL
     case COMMAND_NEXT:
@@ -353,6 +374,27 @@ get_handover(struct codec_reader *r, struct command *c)
 }
 
 static void
+get_document(struct codec_reader *r, struct command *c)
+{
+    c->document.replaces = codec_get_u64(r);
+    c->document.wall_ms = codec_get_u64(r);
+    codec_get_text(r, c->document.who, sizeof c->document.who);
+    codec_get_text(r, c->document.note, sizeof c->document.note);
+    const struct codec_reader bytes = codec_get_span(r, codec_get_u32(r));
+
+    r->failed = r->failed || bytes.left > DOCUMENT_BYTES_MAX;
+    c->document.bytes = bytes.left > 0 ? (const char *)bytes.at : NULL;
+    c->document.len = bytes.left;
+}
+
+static void
+get_settle(struct codec_reader *r, struct command *c)
+{
+    c->settle.generation = codec_get_u64(r);
+    c->settle.holder = codec_get_u64(r);
+}
+
+static void
 get_body(struct codec_reader *r, struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -374,8 +416,7 @@ get_body(struct codec_reader *r, struct command *c)
         get_rebuild(r, c);
         break;
     case COMMAND_SETTLE:
-        c->settle.generation = codec_get_u64(r);
-        c->settle.holder = codec_get_u64(r);
+        get_settle(r, c);
         break;
     case COMMAND_APPOINT:
         get_appoint(r, c);
@@ -398,6 +439,9 @@ get_body(struct codec_reader *r, struct command *c)
     case COMMAND_ACCEPT:
         get_accept(r, c);
         break;
+    case COMMAND_DOCUMENT:
+        get_document(r, c);
+        break;
     case COMMAND_PAUSE:
     case COMMAND_RESUME:
         break;
@@ -410,10 +454,8 @@ get_body(struct codec_reader *r, struct command *c)
         get_admission(r, c);
         break;
     case COMMAND_LEVEL:
-        c->to_level = codec_get_u8(r);
-        break;
     case COMMAND_LEVEL_WISH:
-        c->level_wish = codec_get_u8(r);
+        *(c->type == COMMAND_LEVEL ? &c->to_level : &c->level_wish) = codec_get_u8(r);
         break;
 #ifdef HA_TEST_NEXT_LEVEL
     case COMMAND_NEXT:
@@ -436,6 +478,9 @@ type_level(uint8_t type)
         return LEVEL_HIGHEST;
     }
 #endif
+    if (type >= COMMAND_DOCUMENT) {
+        return LEVEL_DOCUMENT;
+    }
     return type >= COMMAND_KEY ? LEVEL_VERIFIED : LEVEL_LOWEST;
 }
 
@@ -447,6 +492,12 @@ command_level(const struct command *command, const struct state *state)
     }
     return command->level != 0 && command->level < level_of_founding() ? command->level
                                                                        : level_of_founding();
+}
+
+size_t
+command_bytes_max(const struct command *command)
+{
+    return COMMAND_BYTES_MAX + (command->type == COMMAND_DOCUMENT ? command->document.len : 0);
 }
 
 size_t
@@ -526,6 +577,7 @@ command_type_text(uint8_t type)
         [COMMAND_KEY] = "key",
         [COMMAND_EXPEL] = "expel",
         [COMMAND_READMIT] = "readmit",
+        [COMMAND_DOCUMENT] = "document",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

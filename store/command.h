@@ -7,7 +7,8 @@
  *
  * Bytes: little-endian, in the form of a level (base/level.h), padded to a
  *        multiple of 8 (libraft 0.15 corrupts its log on any other length).
- * Memory: plain data.
+ * Memory: plain data, but for the document of COMMAND_DOCUMENT, which is borrowed: after
+ *         command_decode() from its bytes.
  */
 #ifndef HA_STORE_COMMAND_H
 #define HA_STORE_COMMAND_H
@@ -15,7 +16,8 @@
 #include "base/err.h"
 #include "store/state.h"
 
-#define COMMAND_BYTES_MAX 1024
+#define COMMAND_BYTES_MAX 1024 /* COMMAND_DOCUMENT takes the bytes of its document more */
+#define COMMAND_WHO_MAX 128
 
 enum command_type {
     COMMAND_FOUND = 1,      /* the first entry of a cluster: its id and its first declaration */
@@ -41,6 +43,7 @@ enum command_type {
     COMMAND_KEY,     /* level 2: the proposer's own key */
     COMMAND_EXPEL,   /* level 2: nobody at that address is heard, or let in, */
     COMMAND_READMIT, /* until this */
+    COMMAND_DOCUMENT, /* level 3: the next version of the document */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -141,6 +144,14 @@ struct command {
             uint32_t timeline;
             bool is_forced; /* by an operator, who also gives up synchronous commits */
         } accept;
+        struct {
+            uint64_t replaces; /* = document_version */
+            uint64_t wall_ms;
+            const char *bytes; /* all of the new one, as in struct document */
+            size_t len;
+            char who[COMMAND_WHO_MAX];
+            char note[HA_WHY_MAX];
+        } document;
         struct member_key key;
         char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
         uint8_t to_level;
@@ -151,6 +162,9 @@ struct command {
 
 /* The level in whose form it is proposed: the one in force, or the one that it founds with. */
 uint8_t command_level(const struct command *command, const struct state *state);
+
+/* Room that is enough for command_encode(). */
+size_t command_bytes_max(const struct command *command);
 
 /*
  * Bytes of a command in the form of `level`, see command_level(), or 0 when it does

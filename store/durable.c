@@ -4,6 +4,7 @@
 
 #include "base/codec.h"
 #include "base/level.h"
+#include "store/document_file.h"
 #include "store/fs_replace.h"
 #include "store/log_internal.h"
 #include "store/slots.h"
@@ -164,7 +165,8 @@ durable_load(struct fs *fs, const char *dir, struct durable *out, struct err *er
 int
 durable_discard_rest(struct fs *fs, const char *dir, const struct durable *record, struct err *err)
 {
-    static const char *const NAMES[] = {LOG_FILE_NAME, LOG_SNAPSHOT_NAME, LOG_VOTE_NAME, "state"};
+    static const char *const NAMES[] = {
+        LOG_FILE_NAME, LOG_SNAPSHOT_NAME, LOG_VOTE_NAME, "state", DOCUMENT_FILE_NAME};
     char path[FS_PATH_MAX];
     int rc = HA_OK;
 

@@ -9,6 +9,9 @@ store_lib = static_library('store',
   'apply_recover.c',
   'command.c',
   'declaration_codec.c',
+  'document.c',
+  'document_history.c',
+  'document_mask.c',
   'snapshot.c',
   'state.c',
   'state_check.c',
@@ -18,6 +21,7 @@ store_dep = declare_dependency(link_with: store_lib, dependencies: base_dep)
 
 # What a member must not forget: files, through the table of fs.h.
 store_disk_lib = static_library('store_disk',
+  'document_file.c',
   'durable.c',
   'form.c',
   'fs_posix.c',

@@ -142,9 +142,26 @@ get_scalars(struct codec_reader *r, struct state *s)
     s->lineage = codec_get_u64(r);
 }
 
+/* A u32 length, which is 0 where there is no document or it is left out. */
+static void
+put_document(struct codec_writer *w, const struct document_store *document)
+{
+    const size_t begin = w->len;
+    struct codec_writer length;
+
+    codec_put_u32(w, 0);
+    if (document != NULL && document->current.version != 0 && !w->failed) {
+        document_store_put(w, document);
+        codec_writer_init(&length, w->base + begin, 4);
+        codec_put_u32(&length, (uint32_t)(w->len - begin - 4));
+    }
+}
+
 /* What later levels brought, in their order. */
 static void
-put_later_levels(struct codec_writer *w, const struct state *s)
+put_later_levels(struct codec_writer *w,
+                 const struct state *s,
+                 const struct document_store *document)
 {
     if (s->level >= LEVEL_VERIFIED) {
         for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
@@ -153,6 +170,10 @@ put_later_levels(struct codec_writer *w, const struct state *s)
         for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
             codec_put_text(w, s->expelled[i]);
         }
+    }
+    if (s->level >= LEVEL_DOCUMENT) {
+        codec_put_u64(w, s->document_version);
+        put_document(w, document);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
@@ -163,7 +184,7 @@ put_later_levels(struct codec_writer *w, const struct state *s)
 }
 
 static void
-get_later_levels(struct codec_reader *r, struct state *s)
+get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *document)
 {
     if (s->level >= LEVEL_VERIFIED) {
         for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
@@ -172,6 +193,10 @@ get_later_levels(struct codec_reader *r, struct state *s)
         for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
             codec_get_text(r, s->expelled[i], HA_ADDRESS_MAX);
         }
+    }
+    if (s->level >= LEVEL_DOCUMENT) {
+        s->document_version = codec_get_u64(r);
+        *document = codec_get_span(r, codec_get_u32(r));
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
@@ -183,6 +208,15 @@ get_later_levels(struct codec_reader *r, struct state *s)
 
 size_t
 snapshot_encode(const struct state *state, void *out, size_t size)
+{
+    return snapshot_encode_whole(state, NULL, out, size);
+}
+
+size_t
+snapshot_encode_whole(const struct state *state,
+                      const struct document_store *document,
+                      void *out,
+                      size_t size)
 {
     struct codec_writer w;
 
@@ -197,7 +231,7 @@ snapshot_encode(const struct state *state, void *out, size_t size)
     for (size_t i = 0; i < state->n_history; i++) {
         put_row(&w, &state->history[i]);
     }
-    put_later_levels(&w, state);
+    put_later_levels(&w, state, document);
     while (!w.failed && w.len % 8 != 4) { /* so that with its CRC it is a multiple of 8 */
         codec_put_u8(&w, 0);
     }
@@ -220,8 +254,9 @@ crc_is_good(const uint8_t *bytes, size_t len)
     return codec_get_u32(&r) == crc32c(0, bytes, len - 4);
 }
 
-int
-snapshot_decode(struct state *state, const void *bytes, size_t len)
+/* Leaves the bytes of the document unread in *document. */
+static int
+decode_state(struct state *state, struct codec_reader *document, const void *bytes, size_t len)
 {
     struct state s;
     struct codec_reader r;
@@ -253,7 +288,7 @@ snapshot_decode(struct state *state, const void *bytes, size_t len)
     for (size_t i = 0; i < s.n_history; i++) {
         get_row(&r, &s.history[i]);
     }
-    get_later_levels(&r, &s);
+    get_later_levels(&r, &s, document);
     if (r.left >= 8) {
         return HA_ECORRUPT;
     }
@@ -262,6 +297,38 @@ snapshot_decode(struct state *state, const void *bytes, size_t len)
     }
     if (r.failed) {
         return HA_ECORRUPT;
+    }
+    *state = s;
+    return HA_OK;
+}
+
+int
+snapshot_decode(struct state *state, const void *bytes, size_t len)
+{
+    struct codec_reader document;
+
+    return decode_state(state, &document, bytes, len);
+}
+
+int
+snapshot_decode_whole(struct state *state,
+                      struct document_store *document,
+                      const void *bytes,
+                      size_t len)
+{
+    struct codec_reader part = {0};
+    struct state s;
+    const int rc = decode_state(&s, &part, bytes, len);
+
+    if (rc != HA_OK) {
+        return rc;
+    }
+    if (s.document_version == 0 ? part.left != 0
+                                : document_store_get(part, NULL) != s.document_version) {
+        return HA_ECORRUPT;
+    }
+    if (document != NULL && document_store_get(part, document) == 0) {
+        memset(document, 0, sizeof *document);
     }
     *state = s;
     return HA_OK;

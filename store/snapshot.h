@@ -6,6 +6,7 @@
 #define HA_STORE_SNAPSHOT_H
 
 #include "base/err.h"
+#include "store/document_history.h"
 #include "store/state.h"
 
 #define SNAPSHOT_BYTES_MAX 65536
@@ -18,6 +19,20 @@ size_t snapshot_encode(const struct state *state, void *out, size_t size);
  * as it was.
  */
 int snapshot_decode(struct state *state, const void *bytes, size_t len) HA_MUST_CHECK;
+
+/*
+ * The same with the document, which the two above leave out: Raft's snapshots. Together with
+ * DOCUMENT_STORE_BYTES_MAX, SNAPSHOT_BYTES_MAX is enough. One that lacks its document is
+ * HA_ECORRUPT; it is only checked where `document` is NULL.
+ */
+size_t snapshot_encode_whole(const struct state *state,
+                             const struct document_store *document,
+                             void *out,
+                             size_t size);
+int snapshot_decode_whole(struct state *state,
+                          struct document_store *document,
+                          const void *bytes,
+                          size_t len) HA_MUST_CHECK;
 
 /* The level of one that snapshot_decode() refused with HA_EVERSION. */
 uint8_t snapshot_level(const void *bytes, size_t len);

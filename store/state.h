@@ -170,6 +170,8 @@ struct state {
 
     char expelled[HA_EXPELLED_MAX][HA_ADDRESS_MAX]; /* "" = free entry; see admission.h */
 
+    uint64_t document_version; /* of the document, which lies beside the state: document.h */
+
 #ifdef HA_TEST_NEXT_LEVEL
     uint64_t next_said;  /* the newest reign that a COMMAND_NEXT named */
     uint64_t next_count; /* registrations at that level: one command with another meaning */

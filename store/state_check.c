@@ -297,7 +297,7 @@ const char *
 state_fault(const struct state *s)
 {
     if (s->reign > COUNTER_MAX || s->generation > COUNTER_MAX || s->sync_epoch > COUNTER_MAX ||
-        s->members_generation > COUNTER_MAX) {
+        s->members_generation > COUNTER_MAX || s->document_version > COUNTER_MAX) {
         return "a counter is near its end";
     }
     return broken_row(s);
@@ -315,13 +315,15 @@ state_succession_fault(const struct state *state, const struct state *later, uin
     }
     if (later->era < state->era || later->level < state->level || later->reign < state->reign ||
         later->generation < state->generation || later->sync_epoch < state->sync_epoch ||
-        later->members_generation < state->members_generation) {
+        later->members_generation < state->members_generation ||
+        later->document_version < state->document_version) {
         return "it is older than the state here";
     }
     /* A force and an accept skip reigns, by less than 2^32 each. */
     if (later->generation - state->generation > n_entries ||
         later->sync_epoch - state->sync_epoch > n_entries ||
         later->members_generation - state->members_generation > n_entries ||
+        later->document_version - state->document_version > n_entries ||
         (later->reign != state->reign &&
          (later->reign - state->reign) >> 32 >= later->sync_epoch - state->sync_epoch)) {
         return "a counter has grown faster than the log";

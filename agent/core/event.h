@@ -17,6 +17,7 @@
 #include "agent/core/pg_sync.h"
 #include "agent/core/raft_facts.h"
 #include "base/mono.h"
+#include "store/command.h"
 #include "store/durable_record.h"
 #include "store/state.h"
 
@@ -55,6 +56,7 @@ enum request_type {
     REQUEST_ACCEPT, /* this member's data are to be the cluster's */
     REQUEST_EXPEL,
     REQUEST_READMIT,
+    REQUEST_DOCUMENT, /* the next version of the document, judged already */
     REQUEST_TYPE_COUNT,
 };
 
@@ -105,6 +107,7 @@ struct event {
             bool is_failover;             /* RECOVER: the one that is asked shall be the primary */
             uint32_t n_dead;              /* RECOVER: whom the operator names */
             char dead[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
+            const struct command *command; /* DOCUMENT: borrowed until EFFECT_REPLY */
         } request;
         struct gateway_list gateways;
         struct gateway_facts gateway;

@@ -190,6 +190,8 @@ proposer_command(const struct event *event, struct command *out)
     } else if (event->request.type == REQUEST_EXPEL || event->request.type == REQUEST_READMIT) {
         out->type = event->request.type == REQUEST_EXPEL ? COMMAND_EXPEL : COMMAND_READMIT;
         memcpy(out->address, event->request.address, HA_ADDRESS_MAX);
+    } else if (event->request.type == REQUEST_DOCUMENT) {
+        *out = *event->request.command;
     } else {
         REQUIRE(event->request.type == REQUEST_PAUSE || event->request.type == REQUEST_RESUME,
                 "each request for the log has its command");

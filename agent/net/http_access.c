@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#define DOCUMENT_PAGES "/hawser/document" /* an observer reads them, an operator changes them */
+
 /* For every method. */
 static const struct {
     const char *path;
@@ -28,7 +30,11 @@ http_access_role(const char *target, bool is_change)
             return ROLES[i].role;
         }
     }
-    return is_change ? HTTP_ROLE_OPERATOR : HTTP_ROLE_ANYONE;
+    if (is_change) {
+        return HTTP_ROLE_OPERATOR;
+    }
+    return strncmp(target, DOCUMENT_PAGES, strlen(DOCUMENT_PAGES)) == 0 ? HTTP_ROLE_OBSERVER
+                                                                        : HTTP_ROLE_ANYONE;
 }
 
 enum secret_purpose

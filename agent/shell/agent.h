@@ -29,7 +29,8 @@
 #include "raft/consensus.h"
 
 #define AGENT_REPLIES_MAX 16
-#define AGENT_TOKEN_SIGNAL (AGENT_REPLIES_MAX + 1) /* who waits for the answer is the log */
+#define AGENT_TOKEN_SIGNAL (AGENT_REPLIES_MAX + 1)   /* who waits for the answer is the log */
+#define AGENT_TOKEN_DOCUMENT (AGENT_REPLIES_MAX + 2) /* agent->edit waits */
 #define AGENT_SIGNALS_MAX 64
 
 /* What this member keeps, or what the cluster says, is of a level that this program does not speak:
@@ -91,6 +92,8 @@ struct agent {
     struct consensus *consensus;
     struct effect raft_again; /* how it is started when the one before is closed */
     struct postgres *postgres;
+    struct agent_document *document; /* document.c */
+    struct agent_edit *edit;         /* document_edit.c; NULL = none is under way */
     struct api_cache pages;
     struct gateways *gateways; /* NULL without PGPOOL_HOSTS */
     struct http_server *http;

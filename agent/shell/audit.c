@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/net/api_answer.h"
+#include "agent/net/api_document.h"
 #include "agent/shell/clock.h"
 
 #define CLOSE_PATIENCE_S 1
@@ -148,8 +149,10 @@ audit_identify(struct agent *agent,
     }
     (void)snprintf(r->certificate, sizeof r->certificate, "%.64s", request->client_name);
     (void)snprintf(r->address, sizeof r->address, "%s", request->remote);
-    /* A stranger's body is not worth parsing. */
-    audit_record_set_request(r, request->method_text, request->path, is_valid ? request->body : "");
+    /* A stranger's body is not worth parsing, and one for the document may have secrets. */
+    const bool is_shown = is_valid && strstr(request->path, API_DOCUMENT_PATH) == NULL;
+
+    audit_record_set_request(r, request->method_text, request->path, is_shown ? request->body : "");
 }
 
 void

@@ -6,6 +6,7 @@
 
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
+#include "agent/shell/document_edit.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
 #include "raft/election.h"
@@ -325,6 +326,8 @@ run_reply(struct agent *agent, const struct effect *e)
 {
     if (e->reply.token == AGENT_TOKEN_SIGNAL) {
         agent_signal_reply(e->reply.rc, e->reply.text);
+    } else if (e->reply.token == AGENT_TOKEN_DOCUMENT) {
+        document_on_reply(agent, e->reply.rc, e->reply.text);
     } else {
         agent_web_reply(agent, e->reply.token, e->reply.rc, e->reply.text);
     }

@@ -6,6 +6,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
+#include "agent/shell/document.h"
 #include "agent/shell/log.h"
 #include "raft/node.h"
 #include "store/admission.h"
@@ -120,6 +121,7 @@ on_state(void *data, const struct state *state, uint64_t index)
     agent_certificates_follow_level(agent, state); /* before the step connects to anybody */
     agent_event(agent, &e);
     agent_remember_state(agent, state, index);
+    agent_document_follow(agent);
     agent->n_shunned = admission_count_expelled(state) > 0 ? SIZE_MAX : 0; /* to be counted */
     agent_follow_members(agent);
 }
@@ -164,6 +166,7 @@ agent_consensus_callbacks(struct agent *agent)
 {
     return (struct consensus_callbacks){.data = agent,
                                         .on_state = on_state,
+                                        .on_document = agent_document_take,
                                         .on_view = on_view,
                                         .on_fatal = on_fatal,
                                         .on_log = on_log};

@@ -18,6 +18,7 @@
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/document_consumers.h"
 #include "agent/shell/link.h"
 #include "agent/shell/log.h"
 #include "agent/shell/place.h"
@@ -205,7 +206,7 @@ start_core(struct agent *agent, struct err *err)
               rc == HA_OK ? &remembered : NULL,
               index,
               clock_mono());
-    return HA_OK;
+    return agent_document_open(agent, DOCUMENT_CONSUMERS, err);
 }
 
 /* What the environment says of PostgreSQL; judged alike by a start and by --check. */
@@ -282,6 +283,7 @@ open_world(struct agent *agent, struct err *err)
     }
     if (rc == HA_OK) {
         agent_follow_members(agent);
+        agent_document_follow(agent);
         agent_watch_space(agent);
         rc = agent_certificates_watch(agent, err);
     }

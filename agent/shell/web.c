@@ -13,6 +13,7 @@
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/document_edit.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
 
@@ -115,7 +116,8 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     if (!meets_demands(agent, request, exchange)) {
         return;
     }
-    if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange)) {
+    if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange) ||
+        document_on_request(agent, request, exchange)) {
         return;
     }
     if (strcmp(request->path, "/hawser/certificate") == 0) {

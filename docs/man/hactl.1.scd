@@ -87,6 +87,19 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	show what that would do. Changes nothing. Exit 1 if the change would wait, with
 	the reason.
 
+*settings* *set* _NAME_=_VALUE_..., *settings* *unset* _NAME_...
+	Change the declared settings of PostgreSQL, all of them or none: for all members,
+	or as *--on* or *--role* say. A database member checks the change first.
+
+*settings* *show* [_VERSION_], *settings* *edit*, *settings* *apply* _FILE_
+	Print everything that is declared; change it in an editor; or take it from a file
+	(*-* is standard input). The differences are checked and shown, and made after a
+	question, or at once with *--force*. A text that was not accepted is kept.
+
+*settings* *history*, *settings* *revert* _VERSION_
+	List who changed what, and when; make a new version with the entries of an earlier
+	one.
+
 *restart* _NODE_, *reload* _NODE_
 	Restart the PostgreSQL of _NODE_ in place, or make it reload its settings. No
 	standby takes over meanwhile.
@@ -174,6 +187,12 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 *--libpq* _MAJOR_
 	uri: the version of the client's libpq, if it is not that of the servers.
 
+*--dry-run*
+	settings: check the change and show it, but do not make it.
+
+*--on* _NODE_, *--role* _ROLE_
+	settings: for this member only; for the _primary_ only, or for each _standby_.
+
 *--color* _WHEN_
 	auto, always or never.
 
@@ -187,7 +206,8 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 
 *HA_OBSERVER_SECRET_FILE*, *HA_OPERATOR_SECRET_FILE*, *HA_BREAKGLASS_SECRET_FILE*
 	The secrets that sign requests, as the agents have them. An observer may use
-	*audit* and *plan*; an operator may also change the cluster; *failover*, *recover*,
+	*audit* and *plan* and read the settings; an operator may also change the cluster;
+	*failover*, *recover*,
 	*accept*, *expel* and *readmit* need breakglass. The weakest that is enough is used.
 
 *HA_CLUSTER_SECRET_FILE*, *POSTGRES_PASSWORD_FILE*
@@ -206,7 +226,7 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	_hactl_, and the one that starts a node again (its address follows). Only the
 	printed advice uses them.
 
-*NO_COLOR*, *TERM*
+*NO_COLOR*, *TERM*, *VISUAL*, *EDITOR*, *TMPDIR*
 	As usual.
 
 # EXIT STATUS

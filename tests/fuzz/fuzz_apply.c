@@ -34,7 +34,7 @@ catch_up(void)
 static int
 apply(const uint8_t *bytes, size_t len, unsigned fields, unsigned pick)
 {
-    uint8_t said[COMMAND_BYTES_MAX];
+    static uint8_t said[COMMAND_BYTES_MAX + DOCUMENT_BYTES_MAX];
     struct command c;
     int rc = command_decode(&c, bytes, len);
 

@@ -22,6 +22,9 @@ ROUTES = {
     **{f"POST /hawser/{path}": {"pooler"} for path in ("quiet", "certificate")},
     "GET /hawser/stream?gateway=%21": {"pooler"},
     "GET /hawser/audit": {"observer", *OPERATORS},
+    "GET /hawser/document": {"observer", *OPERATORS},
+    "GET /hawser/document/history": {"observer", *OPERATORS},
+    "POST /hawser/document": OPERATORS,
     "POST /hawser/plan": {"observer", *OPERATORS},
 }
 RELOAD = ("POST", "/hawser/reload")
@@ -41,7 +44,7 @@ def try_every_role_on_every_route(run, node):
             answer = (signing.request(node, role, *request, secret=secret) if role
                       else signing.send(node, *request))
             if role in allowed:
-                check(answer[0] in (200, 400, 404), f"{role} is kept from {route}: {answer}")
+                check(answer[0] in (200, 400, 404, 422), f"{role} is kept from {route}: {answer}")
             else:
                 refusals[route] = answer[0]
         run.repelled(f"{role or 'a stranger'} asks for all that is not for that role",

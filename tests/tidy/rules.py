@@ -15,8 +15,8 @@ C = (".c", ".h")
 PURE_HEADERS = {"limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h", "stdlib.h",
                 "string.h", "inttypes.h"}
 PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_history", "apply_level",
-              "apply_recover", "command", "declaration_codec", "durable_record", "snapshot",
-              "state", "state_check", "sync"}
+              "apply_recover", "command", "declaration_codec", "document", "document_history",
+              "document_mask", "durable_record", "snapshot", "state", "state_check", "sync"}
 
 # Who may include whose headers, by folder; the longest prefix counts. A name that ends in "/" is
 # a folder, else a file. Nothing points upward.

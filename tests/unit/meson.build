@@ -26,6 +26,7 @@ unit_tests = {
   'core_stop': [corelab_dep],
   'core_restored': [corelab_dep],
   'declare': [store_dep],
+  'document': [store_disk_dep, fs_mem_dep, golden_dep],
   'health': [core_dep],
   'core_sick': [corelab_dep],
   'core_kill': [corelab_dep],

@@ -107,6 +107,11 @@ sample(enum command_type type)
         memset(c.key.bytes, 40, sizeof c.key.bytes);
     } else if (type == COMMAND_EXPEL || type == COMMAND_READMIT) {
         SET_TEXT(c.address, LONGEST_ADDRESS);
+    } else if (type == COMMAND_DOCUMENT) { /* test_document has those with entries */
+        c.document.replaces = 41;
+        c.document.wall_ms = 42;
+        fill(c.document.who, sizeof c.document.who, 'w');
+        fill(c.document.note, sizeof c.document.note, 'n');
     } else if (type == COMMAND_SETTINGS) {
         c.settings.lease_ms = 25;
         c.settings.max_lag = 26;
@@ -389,8 +394,8 @@ static void
 the_commands_of_each_level_are_read_for_ever(void **unused)
 {
     (void)unused;
-    for (int type = 1; type <= COMMAND_READMIT; type++) {
-        const uint8_t level = type < COMMAND_KEY ? 1 : 2;
+    for (int type = 1; type <= COMMAND_DOCUMENT; type++) {
+        const uint8_t level = type < COMMAND_KEY ? 1 : type < COMMAND_DOCUMENT ? 2 : 3;
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX];
         const size_t len = command_encode(&c, level, bytes, sizeof bytes);

@@ -342,7 +342,7 @@ the_next_level_is_written_when_it_is_in_force(void **unused)
         assert_int_equal(fs_mem_bytes(disk, path_of(FILES[i].name), &len)[FORM_KIND_BYTES],
                          LEVEL_HIGHEST);
         assert_int_equal(read_file(disk, FILES[i].name, &err), HA_EVERSION);
-        assert_non_null(strstr(err.text, "is of level 3"));
+        assert_non_null(strstr(err.text, "is of level 4"));
     }
     level_pretend(LEVEL_HIGHEST);
     fs_mem_free(disk);

@@ -10,6 +10,7 @@
 
 #include "tools/hactl/ca.h"
 #include "tools/hactl/expel.h"
+#include "tools/hactl/settings.h"
 #include "tools/hactl/verbs.h"
 
 static const struct verb VERBS[] = {
@@ -26,6 +27,7 @@ static const struct verb VERBS[] = {
     {"recover", "[NODE]", "continue with NODE without the members that --dead names; a primary on NODE stays", "hactl recover n1 --dead n2", 0, 1, verb_recover},
     {"accept", "NODE", "show what is lost by continuing from the data of NODE; with --force, do it", "hactl accept n3", 1, 1, verb_accept},
     {"plan", "PRIMARY", "show what a switchover to PRIMARY (or pause, resume) would do; change nothing", "hactl plan n2", 1, 1, verb_plan},
+    {"settings", "[COMMAND]", "list PostgreSQL's settings; or set NAME=VALUE..., unset NAME..., edit, show, apply FILE, history, revert VERSION", "hactl settings set work_mem=8MB", 0, HACTL_WORDS_MAX, verb_settings},
     {"restart", "NODE", "restart the PostgreSQL of NODE in place", "hactl restart n2", 1, 1, verb_restart},
     {"reload", "NODE", "make the PostgreSQL of NODE reload its settings", "hactl reload n2", 1, 1, verb_reload},
     {"reinit", "NODE", "replace the data of the standby NODE with a base backup", "hactl reinit n3", 1, 1, verb_reinit},
@@ -58,6 +60,9 @@ enum option_key {
     KEY_READ_ONLY,
     KEY_FORCE,
     KEY_DEAD,
+    KEY_DRY_RUN,
+    KEY_ON,
+    KEY_ROLE,
     KEY_FORMAT,
     KEY_USER,
     KEY_DATABASE,
@@ -86,8 +91,11 @@ static const struct {
     {"ca-file", "PATH", KEY_CA_FILE, "uri: where the client has the output of hactl ca"},
     {"sslmode", "MODE", KEY_SSLMODE, "uri: as in libpq (default: verify-full with --ca-file, else require)"},
     {"libpq", "MAJOR", KEY_LIBPQ, "uri: the version of the client's libpq (default: that of the servers)"},
-    {"force", NULL, KEY_FORCE, "failover, accept: required, because writes may be lost"},
+    {"force", NULL, KEY_FORCE, "failover, accept: required, because writes may be lost; settings edit, apply: do not ask"},
     {"dead", "NODE[,NODE]", KEY_DEAD, "failover, recover: the members that are permanently lost"},
+    {"dry-run", NULL, KEY_DRY_RUN, "settings: check the change and show it, but do not make it"},
+    {"on", "NODE", KEY_ON, "settings: for this member only"},
+    {"role", "ROLE", KEY_ROLE, "settings: for the primary only, or for each standby"},
     {"color", "WHEN", KEY_COLOR, "auto, always or never"},
     {"help", NULL, KEY_HELP, "print this text, or the help of a verb"},
     {"version", NULL, KEY_VERSION, "print the version of hactl"},
@@ -216,6 +224,15 @@ take_option(int key, struct options *out, struct err *err)
     case KEY_DEAD:
         out->dead = optarg;
         return HA_OK;
+    case KEY_DRY_RUN:
+        out->is_dry_run = true;
+        return HA_OK;
+    case KEY_ON:
+        out->on = optarg;
+        return HA_OK;
+    case KEY_ROLE:
+        out->role = optarg;
+        return HA_OK;
     case KEY_FORMAT:
         out->uri.format = optarg;
         return HA_OK;
@@ -287,6 +304,13 @@ args_parse(int argc, char **argv, struct options *out, struct err *err)
     verb = args_verb(out->verb);
     if (verb == NULL) {
         (void)err_set(err, HA_EINVAL, "%s: unknown verb; see hactl --help", out->verb);
+        return EXIT_USAGE;
+    }
+    /* The verbs that change the document are those that take a list of words. Any other would do
+     * what a dry run must not. */
+    if ((out->is_dry_run || out->on != NULL || out->role != NULL) &&
+        verb->words_max != HACTL_WORDS_MAX) {
+        (void)err_set(err, HA_EINVAL, "hactl %s takes no --dry-run, --on or --role", verb->name);
         return EXIT_USAGE;
     }
     for (; optind < argc && out->n_words < HACTL_WORDS_MAX; optind++) {

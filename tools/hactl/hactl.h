@@ -19,7 +19,7 @@
 
 #define HACTL_AGENTS_MAX 18
 #define HACTL_URL_MAX 96
-#define HACTL_WORDS_MAX 2
+#define HACTL_WORDS_MAX 256
 
 enum exit_status {
     EXIT_YES = 0,
@@ -53,6 +53,9 @@ struct options {
     bool is_read_only;
     bool is_forced;
     const char *dead; /* --dead, or NULL */
+    bool is_dry_run;
+    const char *on;   /* --on, or NULL */
+    const char *role; /* --role, or NULL */
     bool wants_help;
     uint8_t color;      /* enum color_choice */
     int64_t timeout_ms; /* 0 = the verb's own */

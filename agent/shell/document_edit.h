@@ -1,0 +1,18 @@
+/*
+ * document_edit.h - a request to change the document: read, judged by each consumer, proposed, and
+ * answered. An agent works on one at a time.
+ */
+#ifndef HA_SHELL_DOCUMENT_EDIT_H
+#define HA_SHELL_DOCUMENT_EDIT_H
+
+#include "agent/shell/agent.h"
+
+/* True when the request, which has been admitted, is about the document: it gets its answer. */
+bool document_on_request(struct agent *agent,
+                         const struct http_request *request,
+                         struct http_exchange *exchange);
+
+/* What became of the proposal: EFFECT_REPLY with AGENT_TOKEN_DOCUMENT. */
+void document_on_reply(struct agent *agent, int rc, const char *text);
+
+#endif

@@ -1,0 +1,140 @@
+/*
+ * document.h - what the operator has declared about PostgreSQL, access, roles, tags and the agent.
+ *
+ * The document is one list of entries with a version. Raft replicates it next to struct state,
+ * which has only its version: the core never copies or reads it. See docs/settings.md.
+ *
+ * In most sections an entry is identified by its name and scope, and entries are sorted by them.
+ * The sections hba and ident are lists of lines: their names are empty, and their order is the
+ * operator's. Every text is UTF-8 without control characters. Values are stored without quoting.
+ *
+ * Memory: plain data of some 48 kB, so keep it off the stack. A zeroed struct is the empty
+ *         document. Entries point into the document and are valid until it changes.
+ */
+#ifndef HA_STORE_DOCUMENT_H
+#define HA_STORE_DOCUMENT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+#define DOCUMENT_BYTES_MAX 49152 /* an entry takes its three texts and four bytes */
+#define DOCUMENT_ENTRIES_MAX 512
+#define DOCUMENT_NAME_MAX 128   /* with its NUL */
+#define DOCUMENT_VALUE_MAX 2048 /* with its NUL */
+
+/* A scope is one of these words, or the address of a member. */
+#define DOCUMENT_SCOPE_ALL "all"
+#define DOCUMENT_SCOPE_PRIMARY "primary"
+#define DOCUMENT_SCOPE_STANDBY "standby"
+
+enum document_section {
+    DOCUMENT_POSTGRES = 0, /* names are in lower case */
+    DOCUMENT_HBA,
+    DOCUMENT_IDENT,
+    DOCUMENT_ROLE,
+    DOCUMENT_DATABASE,
+    DOCUMENT_TAG,
+    DOCUMENT_AGENT,
+    DOCUMENT_SECTION_COUNT,
+};
+
+struct document_entry {
+    uint8_t section; /* enum document_section */
+    const char *scope;
+    const char *name;
+    const char *value;
+};
+
+struct document {
+    uint64_t version; /* grows by one with every change; 0 = nothing was ever declared */
+    size_t len;
+    /* For each entry its section in one byte, then scope, name and value, each with a NUL. */
+    char bytes[DOCUMENT_BYTES_MAX];
+};
+
+/* A member, as far as scopes are concerned. */
+struct document_place {
+    const char *address;
+    bool is_primary;
+};
+
+/* ---- reading ---- */
+
+/* "postgres", "hba", ... */
+const char *document_section_name(uint8_t section);
+
+/* The section of that name, or DOCUMENT_SECTION_COUNT. */
+uint8_t document_section_of(const char *name);
+
+/* True for hba and ident. */
+bool document_section_is_ordered(uint8_t section);
+
+/*
+ * Walks over all entries: `for (size_t at = 0; document_next(doc, &at, &entry);)`. False at the
+ * end.
+ */
+bool document_next(const struct document *doc, size_t *at, struct document_entry *out);
+
+/*
+ * The same over the entries of one section that hold at `place`. Of several entries with one name
+ * only the most specific holds: a member's before a role's, and that before the one for all. Lines
+ * come in their order.
+ */
+bool document_next_at(const struct document *doc,
+                      uint8_t section,
+                      struct document_place place,
+                      size_t *at,
+                      struct document_entry *out);
+
+/* The value of that name that holds at `place`, or NULL. */
+const char *document_value(const struct document *doc,
+                           uint8_t section,
+                           struct document_place place,
+                           const char *name);
+
+/* True when the entries of that section are not the same in both. */
+bool document_section_differs(const struct document *a, const struct document *b, uint8_t section);
+
+/* ---- changing a candidate; the version stays, and after an error everything does ---- */
+
+/*
+ * Adds the entry or replaces its value; not for lines. HA_EINVAL or HA_ETOOBIG with a text that
+ * never shows the value. The entry must not point into `doc`.
+ */
+int document_set(struct document *doc,
+                 const struct document_entry *entry,
+                 struct err *err) HA_MUST_CHECK;
+
+/* Removes the entry with that section, scope and name. False when there is none. */
+bool document_unset(struct document *doc, const struct document_entry *entry);
+
+/* Adds a line as the `number`th of its section, from 1; 0 = the last. Errors as above. */
+int document_add_line(struct document *doc,
+                      const struct document_entry *entry,
+                      size_t number,
+                      struct err *err) HA_MUST_CHECK;
+
+/* False when the section has no such line. */
+bool document_remove_line(struct document *doc, uint8_t section, size_t number);
+
+/* ---- bytes from elsewhere ---- */
+
+/* Reads one entry from any bytes. Returns its length, or 0 when there is no whole one. */
+size_t document_entry_read(const char *bytes, size_t len, struct document_entry *out);
+
+/* The order of a document, as strcmp() says it. All lines of one section are equal in it. */
+int document_entry_compare(const struct document_entry *a, const struct document_entry *b);
+
+/* HA_OK when a document may have this entry, else HA_EINVAL. `err` may be NULL. */
+int document_entry_check(const struct document_entry *entry, struct err *err);
+
+/* True for bytes that the functions above can have made: equal entries are equal bytes. */
+bool document_bytes_are_valid(const char *bytes, size_t len);
+
+/* True for UTF-8 without control characters. */
+bool document_text_is_printable(const char *text);
+
+#endif

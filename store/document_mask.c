@@ -1,0 +1,142 @@
+#include "store/document_mask.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define MD5_DIGITS 32
+
+/* Bytes of a text: a secret of `len` begins after `skip`. */
+struct secret {
+    size_t skip;
+    size_t len;
+};
+
+static bool
+ends_with_word(const char *text, size_t len, const char *word)
+{
+    const size_t n = strlen(word);
+
+    for (size_t i = 0; i < n && n <= len; i++) {
+        const char c = text[len - n + i];
+
+        if ((c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c) != word[i]) {
+            return false;
+        }
+    }
+    return n <= len;
+}
+
+static bool
+names_a_secret(const char *text, size_t len)
+{
+    static const char *const ENDS[] = {
+        "password", "passwd", "passphrase", "secret", "secrets", "token", "_key"};
+
+    for (size_t i = 0; i < HA_COUNT_OF(ENDS); i++) {
+        if (ends_with_word(text, len, ENDS[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Up to the first space outside quotes. In doubt it is too long rather than too short. */
+static size_t
+word_length(const char *text, char quote)
+{
+    size_t n = 0;
+
+    for (; text[n] != 0 && (quote != 0 || text[n] != ' '); n++) {
+        if (text[n] == '\\' && text[n + 1] != 0) {
+            n++;
+        } else if (quote == 0 && (text[n] == '"' || text[n] == '\'')) {
+            quote = text[n];
+        } else if (text[n] == quote) {
+            quote = 0;
+        }
+    }
+    return n;
+}
+
+/* The value after the '=' at text[at], if the word before names a secret. */
+static struct secret
+secret_of_option(const char *text, size_t at)
+{
+    const size_t skip = 1 + strspn(text + at + 1, " ");
+    size_t name_end = at;
+    char quote = 0;
+
+    while (name_end > 0 && text[name_end - 1] == ' ') {
+        name_end--;
+    }
+    if (!names_a_secret(text, name_end)) {
+        return (struct secret){0, 0};
+    }
+    /* pg_hba.conf lets quotes begin before the name: "ldapbindpasswd=a b". */
+    for (size_t i = 0; i < at; i++) {
+        quote = text[i] != '"' ? quote : quote == 0 ? '"' : 0;
+    }
+    return (struct secret){skip, word_length(text + at + skip, quote)};
+}
+
+/* The password of "://user:password@host". */
+static struct secret
+secret_of_uri(const char *c)
+{
+    const size_t colon = 3 + strcspn(c + 3, ":@ ");
+    size_t end = colon + strcspn(c + colon, " ");
+
+    while (end > colon && c[end] != '@') {
+        end--;
+    }
+    return c[colon] == ':' && end > colon ? (struct secret){colon + 1, end - colon - 1}
+                                          : (struct secret){0, 0};
+}
+
+static struct secret
+secret_at(const char *text, size_t at)
+{
+    const char *c = text + at;
+
+    if (strncmp(c, "SCRAM-SHA-256$", 14) == 0) {
+        return (struct secret){0, strcspn(c, " \"',")};
+    }
+    if (strncmp(c, "md5", 3) == 0 && strspn(c + 3, "0123456789abcdef") == MD5_DIGITS) {
+        return (struct secret){0, 3 + MD5_DIGITS};
+    }
+    if (strncmp(c, "://", 3) == 0) {
+        return secret_of_uri(c);
+    }
+    return c[0] == '=' ? secret_of_option(text, at) : (struct secret){0, 0};
+}
+
+void
+document_mask_text(const char *text, char *out, size_t size)
+{
+    size_t len = 0;
+
+    for (size_t at = 0; text[at] != 0;) {
+        const struct secret secret = secret_at(text, at);
+        const size_t n_shown = secret.len > 0 ? secret.skip : 1;
+        const size_t n_masked = secret.len > 0 ? sizeof DOCUMENT_MASK - 1 : 0;
+
+        if (len + n_shown + n_masked >= size) {
+            break;
+        }
+        memcpy(out + len, text + at, n_shown);
+        memcpy(out + len + n_shown, DOCUMENT_MASK, n_masked);
+        len += n_shown + n_masked;
+        at += n_shown + secret.len;
+    }
+    out[len] = 0;
+}
+
+void
+document_mask_value(const struct document_entry *entry, char out[DOCUMENT_SHOWN_MAX])
+{
+    if (entry->value[0] != 0 && names_a_secret(entry->name, strlen(entry->name))) {
+        (void)snprintf(out, DOCUMENT_SHOWN_MAX, DOCUMENT_MASK);
+    } else {
+        document_mask_text(entry->value, out, DOCUMENT_SHOWN_MAX);
+    }
+}
