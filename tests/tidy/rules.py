@@ -365,6 +365,8 @@ def members(tree, folder, whole, rest):
 
 def writes(code, pointer, member):
     """Where code changes the member: by assignment, or by a function that fills memory."""
+    if f"{pointer}->{member}" not in code and f"{pointer}.{member}" not in code:
+        return []  # most files: the expression below is slow
     target = rf"\b{pointer}(?:->|\.){member}\b"
     path = r"(?:(?:\.|->)\w+|\[[^\]]*\])*"
     return re.finditer(rf"{target}{path}\s*(?:(?:[-+*/%&|^]|<<|>>)?=(?!=)|\+\+|--)"
@@ -388,7 +390,7 @@ def rule_writers(tree):
                 if path == writer or writer == "":
                     continue
                 found = list(writes(code, pointer, member))
-                if struct and path != home:
+                if struct and path != home and f"struct {struct} *" in code:
                     found += re.finditer(rf"(?<!const )\bstruct {struct} \*", code)
                 for match in found:
                     yield path, line_of(code, match.start()), \

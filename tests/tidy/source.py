@@ -1,5 +1,6 @@
 """Files of a tree, and C source in the shapes that the rules look at."""
 
+import functools
 import os
 import re
 import subprocess
@@ -13,6 +14,7 @@ class Tree:
     def __init__(self, root):
         self.root = root
         self.paths = self._list()
+        self._known = set(self.paths)
         self._text = {}
         self._code = {}
 
@@ -31,7 +33,7 @@ class Tree:
         return [p for p in self.paths if p.endswith(suffixes)]
 
     def has(self, path):
-        return path in self.paths
+        return path in self._known
 
     def text(self, path):
         if path not in self._text:
@@ -130,6 +132,7 @@ class Function:
 HEAD = re.compile(r"^([a-z_]\w*)\(", re.M | re.I)
 
 
+@functools.cache
 def functions(tree, path):
     """Definitions, found by the house style: the name begins a line, so do its braces."""
     code = tree.code(path)
