@@ -106,6 +106,22 @@ groups:
           summary: "a certificate of {{ $labels.instance }} cannot be used, or expires soon"
           description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
 
+      - alert: HawserAccessLinesRefused
+        expr: hawser_access_problem == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "lines of pg_hba or pg_ident are not in force on {{ $labels.instance }}"
+          description: "hactl status names the line. Correct it (rule 620)."
+
+      - alert: HawserNotAsDeclared
+        expr: hawser_catalog_problem == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot make a role or database as it is declared"
+          description: "hactl status says why (rule 621)."
+
       - alert: HawserAuditNotWritten
         expr: hawser_audit_problem == 1
         for: 1m

@@ -19,6 +19,10 @@ SETTABLE=(
     REPLICATION_USER
     HA_CLIENT_NETWORKS
     HA_CLIENT_TLS
+    HA_HBA_FILE
+    HA_IDENT_FILE
+    CLIENT_CA_FILE
+    ROLE_SECRETS
     HA_TLS_NAMES
     HA_TLS_DIR
     HA_FAILOVER
@@ -122,6 +126,7 @@ declare -A WHY_NOT=(
     [POSTGRES_INITDB_WALDIR]="the WAL is always in the data directory"
     [POSTGRES_HOST_AUTH_METHOD]="clients always use SCRAM passwords"
     [REPLICATION_PASSWORD]="the password is a Docker secret; allowed: its name in REPLICATION_PASS_SECRET"
+    [HA_ROLE_SECRETS_DIR]="allowed: ROLE_SECRETS, the names of Docker secrets"
     [HA_TLS_CA_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
     [HA_TLS_CERT_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
     [HA_TLS_KEY_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"

@@ -87,7 +87,7 @@ struct pulse_sender {
 
 /* Committed transactions that may have changed what gateways log in with; they wrap around. */
 struct pulse_changes {
-    uint32_t n_access; /* roles, databases, or who may connect */
+    uint32_t n_access; /* roles, databases, extensions, or who may connect */
     uint32_t n_lookup; /* the function that looks roles up, in any database */
 };
 

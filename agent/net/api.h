@@ -24,6 +24,17 @@
 #include "agent/net/http.h"
 #include "base/mono.h"
 
+struct document;
+
+/* What has become of the declared access, roles and databases on this member. */
+struct api_declared {
+    /* The version of the document that the problems are about; 0 while that is not known. */
+    uint64_t access_version;
+    uint64_t catalog_version;
+    const char *access_problem;              /* NULL = none */
+    const struct document *catalog_problems; /* their values are the reasons; may be NULL */
+};
+
 /* What is rendered, at one moment. */
 struct api_view {
     const struct core *core;
@@ -40,6 +51,7 @@ struct api_view {
     uint64_t certificate_expiry_s;   /* wall clock; 0 = there is none */
     const char *audit_problem;       /* NULL = none */
     const char *certificate_problem; /* NULL = none */
+    struct api_declared declared;
 };
 
 struct api_answer {

@@ -3,6 +3,7 @@
  * dashboards work; ours begin with hawser_.
  */
 #include "agent/net/api_metrics.h"
+#include "agent/net/api_declared.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -204,6 +205,14 @@ put_hawser(struct page *page, const struct picture *p)
           "hawser_audit_problem",
           "1 if the audit cannot be written.",
           p->view->audit_problem != NULL);
+    gauge(page,
+          "hawser_access_problem",
+          "1 if lines of pg_hba or pg_ident were refused.",
+          p->view->declared.access_problem != NULL);
+    gauge(page,
+          "hawser_catalog_problem",
+          "1 if a role or database is not as declared.",
+          api_declared_has_catalog_problem(&p->view->declared));
     metric(page, "hawser_log_lost", "counter", "Log lines that were dropped.", p->view->log_lost);
 }
 

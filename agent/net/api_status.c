@@ -2,6 +2,7 @@
  * Our own pictures: /hawser/status, /hawser/history, /hawser/explain.
  */
 #include "agent/net/api_status.h"
+#include "agent/net/api_declared.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -71,6 +72,7 @@ agent_json(const struct picture *p)
     if (p->view->certificate_problem != NULL) {
         put_text(o, "certificate_problem", p->view->certificate_problem);
     }
+    api_declared_put(o, &p->view->declared);
     return o;
 }
 

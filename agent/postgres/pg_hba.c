@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/net/pooler_login.h"
+#include "agent/postgres/access/access_outside.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_postmaster.h"
@@ -82,6 +84,51 @@ add_clients(const struct postgres *pg, struct pg_text *text)
     }
 }
 
+static void
+add_outside(const struct postgres *pg, struct pg_text *text)
+{
+    struct pg_text networks = {0};
+    const char *address;
+
+    pg_text_add(&networks, "%s", pg->config.client_networks);
+    for (size_t i = 0; (address = near_address(pg, i)) != NULL; i++) {
+        pg_text_add(&networks, ",%s", address);
+    }
+    text->has_failed |= networks.has_failed;
+    if (!networks.has_failed) {
+        pg_text_add(text, "# Outside HA_CLIENT_NETWORKS:\n");
+        access_outside_reject(networks.data, text);
+    }
+    pg_text_free(&networks);
+}
+
+/* The first line that matches decides. So whatever the operator's lines must not change is decided
+ * before them: for Hawser's roles, and for the clients that the environment keeps out. */
+static void
+add_own(const struct postgres *pg, struct pg_text *text)
+{
+    const char *const roles[] = {pg->config.replication_user, PG_SPARE_ROLE};
+    const char *networks = pg->config.client_networks;
+
+    for (size_t i = 0; i < HA_COUNT_OF(roles); i++) {
+        pg_text_add(text, "host replication ");
+        pg_text_add_name(text, roles[i]);
+        pg_text_add(text, " all reject\nlocal replication ");
+        pg_text_add_name(text, roles[i]);
+        pg_text_add(text, " reject\n");
+    }
+    if (pg->config.is_client_tls_required) {
+        pg_text_add(text, "# HA_CLIENT_TLS=required:\nhostnossl all,replication all all reject\n");
+    }
+    if (networks[strspn(networks, ", ")] != '\0') {
+        add_outside(pg, text);
+    }
+    pg_text_add(text,
+                "# Gateways:\nhost all +" POOLER_GROUP " all scram-sha-256\n"
+                "local all +" POOLER_GROUP " scram-sha-256\n%s# The default:\n",
+                pg->hba.own_hba.data);
+}
+
 int
 pg_hba_write(struct postgres *pg, struct err *err)
 {
@@ -95,6 +142,9 @@ pg_hba_write(struct postgres *pg, struct err *err)
                 " peer map=hawser\nlocal all " PG_SPARE_ROLE
                 " peer map=hawser\nhost all " PG_SPARE_ROLE " all reject\n");
     add_replication(pg, pg->config.replication_user, &hba);
+    if (!pg->hba.is_closed && pg->hba.own_hba.len > 0) {
+        add_own(pg, &hba);
+    }
     if (!pg->hba.is_closed) {
         add_clients(pg, &hba);
     }
@@ -108,6 +158,9 @@ pg_hba_write(struct postgres *pg, struct err *err)
     pg_text_add(&ident, "\nhawser root " PG_SPARE_ROLE "\nhawser ");
     pg_text_add_name(&ident, pg->paths.os_user);
     pg_text_add(&ident, " " PG_SPARE_ROLE "\n");
+    if (pg->hba.own_ident.len > 0) {
+        pg_text_add(&ident, "%s", pg->hba.own_ident.data);
+    }
 
     rc = pg_file_put(pg, pg->paths.ident, &ident, err);
     if (rc != HA_OK) {
@@ -156,4 +209,36 @@ pg_hba_set_members(struct postgres *pg, const char *const addresses[], size_t n)
         pg->hba.n_members = n;
         pg_hba_put_in_force(pg);
     }
+}
+
+static bool
+replace_text(struct pg_text *have, struct pg_text *take_text)
+{
+    const bool is_same =
+        have->len == take_text->len && (have->len == 0 || strcmp(have->data, take_text->data) == 0);
+
+    REQUIRE(!take_text->has_failed, "there is memory");
+    pg_text_free(have);
+    *have = *take_text;
+    *take_text = (struct pg_text){0};
+    return !is_same;
+}
+
+bool
+pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *take_ident)
+{
+    const bool is_hba_new = replace_text(&pg->hba.own_hba, take_hba);
+    const bool is_new = replace_text(&pg->hba.own_ident, take_ident) || is_hba_new;
+
+    if (is_new) {
+        pg_hba_put_in_force(pg);
+    }
+    return is_new;
+}
+
+void
+pg_hba_free(struct postgres *pg)
+{
+    pg_text_free(&pg->hba.own_hba);
+    pg_text_free(&pg->hba.own_ident);
 }

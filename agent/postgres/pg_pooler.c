@@ -13,15 +13,11 @@
 #include "agent/postgres/pg_pooler_sql.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_rounds.h"
 #include "agent/postgres/pg_state.h"
 #include "base/require.h"
 
-#define PAUSE_MS 500 /* between two rounds; doubles with each one that fails */
-#define DOUBLINGS_MAX 7
-#define FAILURES_TOLD 3   /* rounds in a row, before the status shows it */
-#define BLIND_MS 4000     /* between two rounds where no pulse page tells of changes */
-#define STILL_MS 400      /* without a change, before a round looks at one */
-#define STILL_MAX_MS 2000 /* so long at most that is waited for */
+#define FAILURES_TOLD 3 /* rounds in a row, before the status shows it */
 #define TIMEOUT_MS 10000
 #define NAME_BYTES (4 * 63 + 1) /* a name of PostgreSQL, converted to UTF-8 */
 
@@ -35,18 +31,11 @@ struct database {
 struct pg_pooler {
     struct pooler_login logins[POOLER_LOGINS_MAX];
     size_t n_logins;
-    struct pg_session *session;   /* NULL = no round is under way */
-    struct pulse_changes changes; /* when the last round began */
-    struct pulse_changes newest;
-    uint64_t first_change_ms; /* since the last round began */
-    uint64_t last_change_ms;
+    struct pg_session *session; /* NULL = no round is under way */
+    struct pg_rounds rounds;
     struct database *databases; /* by OID */
     size_t n_databases;
     struct database *entered; /* NULL = the round has not come so far */
-    bool is_current;          /* a round has begun for this server and these logins */
-    bool has_failed;          /* a step of the last round */
-    unsigned n_failures;      /* rounds in a row */
-    uint64_t free_at_ms;      /* no round begins earlier */
     char unusable[256];       /* as it was logged last */
 };
 
@@ -66,9 +55,8 @@ end_round(struct postgres *pg)
 
     leave(p);
     p->entered = NULL;
-    p->n_failures = p->has_failed ? p->n_failures + (p->n_failures < DOUBLINGS_MAX) : 0;
-    p->free_at_ms = uv_now(pg->config.loop) + PAUSE_MS;
-    pg_report_gateways(pg, p->n_failures >= FAILURES_TOLD);
+    pg_rounds_end(&p->rounds, pg);
+    pg_report_gateways(pg, p->rounds.n_failures >= FAILURES_TOLD);
 }
 
 /* The first failure is not logged: databases are dropped, and servers stop. */
@@ -77,7 +65,7 @@ has_worked(struct postgres *pg, const struct pg_answer *answer)
 {
     struct pg_pooler *p = pg->pooler;
 
-    if (answer->rc != HA_OK && p->n_failures > 0 && !p->has_failed) {
+    if (answer->rc != HA_OK && p->rounds.n_failures > 0 && !p->rounds.has_failed) {
         pg_log(pg,
                LOG_LEVEL_WARN,
                "pooler_access",
@@ -86,7 +74,7 @@ has_worked(struct postgres *pg, const struct pg_answer *answer)
                p->entered != NULL ? p->entered->name : "",
                answer->text);
     }
-    p->has_failed |= answer->rc != HA_OK;
+    p->rounds.has_failed |= answer->rc != HA_OK;
     return answer->rc == HA_OK;
 }
 
@@ -102,7 +90,7 @@ ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
         (p->session == NULL &&
          pg_postmaster_session(pg, pg->config.run_dir, database, &p->session, &err) != HA_OK) ||
         pg_session_ask(p->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
-        p->has_failed = true;
+        p->rounds.has_failed = true;
         end_round(pg);
     }
     pg_text_free(sql);
@@ -178,7 +166,7 @@ on_databases(void *data, const struct pg_answer *answer)
     size_t known = 0;
 
     if (list == NULL) {
-        p->has_failed = true;
+        p->rounds.has_failed = true;
         end_round(pg);
         return;
     }
@@ -251,7 +239,7 @@ on_roles_seen(void *data, const struct pg_answer *answer)
     const struct pg_pooler *p = pg->pooler;
     struct pg_text sql = {0};
 
-    if (!has_worked(pg, answer) || !p->is_current) {
+    if (!has_worked(pg, answer) || !p->rounds.is_current) {
         end_round(pg);
         return;
     }
@@ -266,56 +254,20 @@ on_roles_seen(void *data, const struct pg_answer *answer)
 
 /* --- rounds --- */
 
-static bool
-differ(struct pulse_changes a, struct pulse_changes b)
-{
-    return a.n_access != b.n_access || a.n_lookup != b.n_lookup;
-}
-
-/* A script that sets a database up is left to finish: of two GRANTs at the same moment, one fails
- * with "tuple concurrently updated". */
-static bool
-has_settled_change(const struct pg_pooler *p, uint64_t now_ms)
-{
-    return differ(p->changes, p->newest) &&
-           (now_ms - p->last_change_ms >= STILL_MS || now_ms - p->first_change_ms >= STILL_MAX_MS);
-}
-
-static bool
-is_due(const struct postgres *pg, uint64_t now_ms)
-{
-    const struct pg_pooler *p = pg->pooler;
-
-    if (p->n_logins == 0 || p->session != NULL || now_ms < p->free_at_ms ||
-        pg->facts.run != PG_RUN_UP || pg->facts.is_in_recovery || pg->look.is_refused) {
-        return false;
-    }
-    return !p->is_current || has_settled_change(p, now_ms) ||
-           (p->has_failed && now_ms - p->free_at_ms >= (uint64_t)PAUSE_MS << p->n_failures) ||
-           (pg->look.beats == 0 && now_ms - p->free_at_ms >= BLIND_MS);
-}
-
 void
 pg_pooler_on_look(struct postgres *pg)
 {
     struct pg_pooler *p = pg->pooler;
-    const uint64_t now_ms = uv_now(pg->config.loop);
     struct pg_text sql = {0};
 
-    if (differ(p->newest, pg->look.changes)) {
-        p->first_change_ms = differ(p->changes, p->newest) ? p->first_change_ms : now_ms;
-        p->last_change_ms = now_ms;
-        p->newest = pg->look.changes;
-    }
-    if (!is_due(pg, now_ms)) {
+    pg_rounds_on_look(&p->rounds, pg);
+    if (p->n_logins == 0 || p->session != NULL || !pg_rounds_is_due(&p->rounds, pg)) {
         return;
     }
-    if (p->changes.n_lookup != pg->look.changes.n_lookup) {
+    if (p->rounds.changes.n_lookup != pg->look.changes.n_lookup) {
         p->n_databases = 0;
     }
-    p->changes = pg->look.changes;
-    p->is_current = true;
-    p->has_failed = false;
+    pg_rounds_begin(&p->rounds, pg);
     pg_pooler_sql_roles(&sql, p->logins, p->n_logins);
     ask(pg, &sql, on_roles_seen);
 }
@@ -329,7 +281,7 @@ pg_pooler_set(struct postgres *pg, const struct pooler_login *logins, size_t n)
     explicit_bzero(p->logins, sizeof p->logins);
     memcpy(p->logins, logins, n * sizeof *logins);
     p->n_logins = n;
-    p->is_current = false;
+    p->rounds.is_current = false;
 }
 
 void
@@ -340,8 +292,8 @@ pg_pooler_stop(struct postgres *pg)
     leave(p);
     p->entered = NULL;
     p->n_databases = 0;
-    p->n_failures = 0;
-    p->is_current = false;
+    p->rounds.n_failures = 0;
+    p->rounds.is_current = false;
 }
 
 void

@@ -19,6 +19,7 @@
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_tool.h"
 #include "base/require.h"
+#include "store/document_mask.h"
 
 #define CONNECT_MS 2000
 
@@ -96,7 +97,13 @@ static void
 on_line(void *data, const char *line)
 {
     struct postgres *pg = data;
+    char masked[PG_LINE_MAX];
 
+    /* After a failed login PostgreSQL quotes the line of pg_hba.conf, with its passwords. */
+    if (strstr(line, "ldapbindpasswd=") != NULL || strstr(line, "radiussecrets=") != NULL) {
+        document_mask_text(line, masked, sizeof masked);
+        line = masked;
+    }
     if (!pg->facts.misses_wal && pg->facts.is_in_recovery && says_wal_is_gone(line)) {
         pg_report_misses_wal(pg);
     }

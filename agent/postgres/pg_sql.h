@@ -28,8 +28,9 @@
     "evtname, evtenabled)::pg_catalog.text, '{}'), true) FROM pg_catalog.pg_event_trigger;"        \
     "UPDATE pg_catalog.pg_event_trigger SET evtenabled = 'D';"
 #define SQL_TRIGGERS_BACK                                                                          \
-    ";UPDATE pg_catalog.pg_event_trigger SET evtenabled = pg_catalog.json_extract_path_text("      \
+    ";UPDATE pg_catalog.pg_event_trigger SET evtenabled = coalesce("                               \
+    "pg_catalog.json_extract_path_text("                                                           \
     "pg_catalog.current_setting('hawser.triggers')::pg_catalog.json, evtname)"                     \
-    "::pg_catalog.\"char\""
+    "::pg_catalog.\"char\", evtenabled)"
 
 #endif

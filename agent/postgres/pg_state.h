@@ -70,6 +70,8 @@ struct postgres {
     struct pg_passfile *passfile;       /* pg_passfile.c */
     struct pg_roles *roles;             /* pg_roles.c */
     struct pg_pooler *pooler;           /* pg_pooler.c */
+    struct pg_access *access;           /* access/pg_access.c */
+    struct pg_catalog *catalog;         /* catalog/pg_catalog.c */
     struct pg_slots_control *slots;     /* pg_slots.c */
     struct pg_sync_control *sync;       /* pg_sync.c */
     struct pg_logical_control *logical; /* pg_logical.c */

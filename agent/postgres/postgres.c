@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/access/pg_access.h"
+#include "agent/postgres/catalog/pg_catalog.h"
 #include "agent/postgres/pg_archive.h"
 #include "agent/postgres/pg_canary.h"
 #include "agent/postgres/pg_child.h"
@@ -77,6 +79,8 @@ static const struct pg_part PARTS[] = {
     {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
+    {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
+    {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop, .close = pg_catalog_close, .free = pg_catalog_free},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close, .free = pg_upkeep_free},
     {.open = pg_sync_open, .start = pg_sync_start, .on_look = pg_sync_on_look, .stop = pg_sync_stop, .close = pg_sync_close, .free = pg_sync_free,
      .add_settings = pg_sync_add_settings, .on_foreign_names = pg_sync_on_foreign_names},
@@ -110,23 +114,13 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
 {
     struct postgres_config *c = &pg->config;
     const char **const texts[] = {
-        &c->bin_dir,
-        &c->pgdata,
-        &c->run_dir,
-        &c->state_dir,
-        &c->self,
-        &c->listen,
-        &c->superuser,
-        &c->database,
-        &c->replication_user,
-        &c->initdb_args,
-        &c->extra_conf,
-        &c->init_scripts,
-        &c->client_networks,
-        &c->fence_library,
-        &c->lease_path,
-        &c->pulse_path,
-        &c->guardian,
+        &c->bin_dir,          &c->pgdata,        &c->run_dir,
+        &c->state_dir,        &c->self,          &c->listen,
+        &c->superuser,        &c->database,      &c->replication_user,
+        &c->initdb_args,      &c->extra_conf,    &c->init_scripts,
+        &c->client_networks,  &c->hba_file,      &c->ident_file,
+        &c->role_secrets_dir, &c->fence_library, &c->lease_path,
+        &c->pulse_path,       &c->guardian,
     };
     size_t size = 0;
     char *at;
@@ -195,8 +189,11 @@ postgres_check(const struct postgres_config *config, struct err *err)
     if (pg == NULL) {
         return err->code;
     }
+    /* Not in make(): a start goes on with the lines that were accepted before. */
+    const int rc = pg_access_check(pg, err);
+
     pg_close_free(pg);
-    return HA_OK;
+    return rc;
 }
 
 int

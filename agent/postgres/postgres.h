@@ -63,8 +63,10 @@ struct postgres_config {
     const char *init_scripts;    /* /docker-entrypoint-initdb.d, or "" */
     const char *client_networks; /* CIDRs of clients, comma between; "" = all (scram) */
     bool is_client_tls_required;
-    const char *fence_library; /* path of ha_fence.so, "" = none */
-    bool is_fence_off;         /* the module only writes the pulse page */
+    const char *hba_file, *ident_file; /* the operator's lines; "" = none */
+    const char *role_secrets_dir;      /* with the password files of declared roles */
+    const char *fence_library;         /* path of ha_fence.so, "" = none */
+    bool is_fence_off;                 /* the module only writes the pulse page */
     const char *lease_path;
     /* Of the pulse page, in a directory of the agent alone; "" = the server is asked over SQL. */
     const char *pulse_path;

@@ -105,6 +105,8 @@ struct agent {
     struct log_limit bad_message;
     struct agent_streams streams;
 
+    void (*access_verdict)(struct agent *agent, int rc, const char *text); /* declared.c */
+
     struct trust_keeper trust; /* certificates.c */
     struct err trust_err;      /* why PostgreSQL has not got them */
     uv_timer_t trust_timer;

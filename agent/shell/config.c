@@ -311,6 +311,10 @@ read_database(struct config *out, struct err *err)
                               out->client_networks,
                               CONFIG_TEXT_MAX,
                               err) != HA_OK ||
+        config_text("HA_HBA_FILE", "", out->hba_file, CONFIG_PATH_MAX, err) != HA_OK ||
+        config_text("HA_IDENT_FILE", "", out->ident_file, CONFIG_PATH_MAX, err) != HA_OK ||
+        read_path("HA_ROLE_SECRETS_DIR", "/run/secrets/roles", out->role_secrets_dir, err) !=
+            HA_OK ||
         read_path("PGDATA", "/var/lib/postgresql/data", out->pgdata, err) != HA_OK ||
         read_path("HA_STATE_DIR", "/var/lib/hawser", out->state_dir, err) != HA_OK ||
         read_path("HA_RUN_DIR", RUN_DIR_DEFAULT, out->run_dir, err) != HA_OK) {

@@ -47,6 +47,9 @@ struct config {
     char initdb_args[CONFIG_TEXT_MAX];
     char extra_conf[CONFIG_TEXT_MAX];      /* POSTGRESQL_CONF */
     char client_networks[CONFIG_TEXT_MAX]; /* CIDRs with a comma between; "" = all */
+    char hba_file[CONFIG_PATH_MAX];        /* "" = none */
+    char ident_file[CONFIG_PATH_MAX];
+    char role_secrets_dir[CONFIG_PATH_MAX];
     char superuser[CONFIG_USER_MAX];
     char database[CONFIG_USER_MAX];
     char replication_user[CONFIG_USER_MAX];

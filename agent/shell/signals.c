@@ -7,6 +7,7 @@
 
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
+#include "agent/shell/declared.h"
 #include "agent/shell/log.h"
 
 enum meaning {
@@ -76,6 +77,7 @@ on_signal(uv_signal_t *handle, int number)
     case MEANS_RELOAD:
         audit_act(agent, "process", "signal", "reload", "received");
         agent_read_secrets(agent);
+        agent_declared_reload(agent);
         reload(agent);
         break;
     case MEANS_STRAY:

@@ -13,6 +13,7 @@
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/declared.h"
 #include "agent/shell/document_edit.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
@@ -37,6 +38,7 @@ view_now(const struct agent *agent)
                              .secrets_fault =
                                  agent->rotation.fault[0] == 0 ? NULL : agent->rotation.fault,
                              .audit_problem = agent->audit_problem,
+                             .declared = agent_declared_view(agent),
                              .log_queued = figures.n_queued,
                              .log_lost = figures.n_lost};
 }

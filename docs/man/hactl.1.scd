@@ -133,6 +133,25 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	*--read-only* to a standby. For clients without a gateway: libpq tries the
 	servers in turn until one accepts writes.
 
+*hba* [*add* _LINE_ | *insert* _N_ _LINE_ | *remove* _N_ | *load* _FILE_]
+	List or change the declared lines of pg_hba.conf; *load* replaces all of them.
+	PostgreSQL judges a change first, and a wrong line is refused with its number. Exit 1
+	if a node has lines that are not in force.
+
+*ident* [...]
+	The same for pg_ident.conf.
+
+*roles* [*set* _NAME_ [_OPTION_...] | *unset* _NAME_]
+	List the declared roles with their state, or declare one. The primary's agent creates
+	it and keeps it so; *unset* drops nothing. Options: *login*, *superuser*, *createdb*,
+	*createrole*, *replication*, *bypassrls*, *inherit*, each also with *no* before it;
+	*connection_limit=*_N_, *member_of=*_ROLE_, *password_file=*_NAME_ (a file in the agents'
+	HA_ROLE_SECRETS_DIR), *verifier_file=*_PATH_. Exit 1 if a role is not as declared.
+
+*databases* [*set* _NAME_ [_OPTION_...] | *unset* _NAME_]
+	The same for databases. Options: *owner=*_ROLE_, *connection_limit=*_N_,
+	*encoding=*_NAME_, *locale=*_NAME_, *extension=*_NAME_, *extension_schema=*_NAME_.
+
 *audit* [_NODE_]
 	List who asked for what, and every forced act, fence and reinit, of all agents or
 	of that of _NODE_. Exit 1 if an agent's records are missing.

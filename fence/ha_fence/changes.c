@@ -1,5 +1,6 @@
 /*
- * changes.c - counts the transactions that may have changed what gateways log in with.
+ * changes.c - counts the transactions that may have changed what gateways log in with, or a
+ * declared role, database or extension.
  *
  * The agent has no session at rest. It looks at the catalogs when one of these numbers moves on the
  * pulse page. A count too many costs a look, so statements are judged roughly.
@@ -30,9 +31,17 @@ changes_access(const Node *node)
     case T_DropOwnedStmt:
     case T_CreatedbStmt:
     case T_AlterDatabaseStmt:
+    case T_DropdbStmt:
+    case T_ReassignOwnedStmt:
         return true;
     case T_RenameStmt:
-        return ((const RenameStmt *)node)->renameType == OBJECT_ROLE;
+        return ((const RenameStmt *)node)->renameType == OBJECT_ROLE ||
+               ((const RenameStmt *)node)->renameType == OBJECT_DATABASE;
+    case T_AlterOwnerStmt:
+        return ((const AlterOwnerStmt *)node)->objectType == OBJECT_DATABASE;
+    case T_DropStmt: /* an extension also goes with its schema */
+        return ((const DropStmt *)node)->removeType == OBJECT_EXTENSION ||
+               ((const DropStmt *)node)->removeType == OBJECT_SCHEMA;
     case T_GrantStmt:
         return ((const GrantStmt *)node)->objtype == OBJECT_DATABASE;
     default:

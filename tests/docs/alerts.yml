@@ -45,6 +45,28 @@ tests:
               summary: "a certificate of a cannot be used, or expires soon"
               description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
 
+  - name: a line of pg_hba is refused, and a declared database cannot be made
+    interval: 15s
+    input_series:
+      - {series: 'hawser_access_problem{scope="s",instance="a"}', values: '0 1+0x30'}
+      - {series: 'hawser_catalog_problem{scope="s",instance="b"}', values: '0 1+0x30'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HawserNotAsDeclared}
+      - eval_time: 2m
+        alertname: HawserAccessLinesRefused
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "lines of pg_hba or pg_ident are not in force on a"
+              description: "hactl status names the line. Correct it (rule 620)."
+      - eval_time: 6m
+        alertname: HawserNotAsDeclared
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: b}
+            exp_annotations:
+              summary: "b cannot make a role or database as it is declared"
+              description: "hactl status says why (rule 621)."
+
   - name: one member cannot write its audit
     interval: 15s
     input_series:

@@ -7,6 +7,7 @@ log_files_lib = static_library('log_files', 'log_files.c',
 log_files_dep = declare_dependency(link_with: log_files_lib,
   dependencies: [raft_node_dep, fs_mem_dep])
 fuzz_targets = {
+  'access': [pg_dep],
   'agent_message': [core_dep],
   'api_request': [api_dep, audit_dep, corelab_dep],
   'apply': [store_dep],

@@ -11,6 +11,7 @@ unit_tests = {
   'hactl': [hactl_dep, net_dep, threads, golden_dep],
   'hactl_level': [hactl_dep, net_dep, golden_dep],
   'hactl_versions': [hactl_dep, net_dep, threads, golden_dep],
+  'access': [pg_dep],
   'admission': [core_dep],
   'apply': [store_dep],
   'audit': [audit_dep, fs_mem_dep],

@@ -8,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/access.h"
 #include "tools/hactl/ca.h"
+#include "tools/hactl/catalog.h"
 #include "tools/hactl/expel.h"
 #include "tools/hactl/settings.h"
 #include "tools/hactl/verbs.h"
@@ -33,6 +35,10 @@ static const struct verb VERBS[] = {
     {"reinit", "NODE", "replace the data of the standby NODE with a base backup", "hactl reinit n3", 1, 1, verb_reinit},
     {"expel", "NODE", "shut out a member that is in other hands, and remove it", "hactl expel n3", 1, 1, verb_expel},
     {"readmit", "ADDRESS", "let an agent at an expelled address join again", "hactl readmit 10.0.0.13", 1, 1, verb_readmit},
+    {"hba", "[COMMAND]", "list your own lines of pg_hba.conf; or add LINE, insert N LINE, remove N, load FILE", "hactl hba add 'host all intern all reject'", 0, HACTL_WORDS_MAX, verb_access},
+    {"ident", "[COMMAND]", "the same for pg_ident.conf", "hactl ident add 'staff lena@example.org lena'", 0, HACTL_WORDS_MAX, verb_access},
+    {"roles", "[COMMAND]", "list the declared roles and their state; or set NAME OPTION..., unset NAME", "hactl roles set app login connection_limit=50 member_of=readers password_file=app", 0, HACTL_WORDS_MAX, verb_roles},
+    {"databases", "[COMMAND]", "the same for databases and their extensions", "hactl databases set shop owner=app locale=C.UTF-8 extension=citext", 0, HACTL_WORDS_MAX, verb_databases},
     {"guarantee", "", "show what is guaranteed about acknowledged writes now", "hactl guarantee", 0, 0, verb_guarantee},
     {"pause", "", "no failover or switchover until resume", "hactl pause", 0, 0, verb_pause},
     {"resume", "", "end a pause", "hactl resume", 0, 0, verb_resume},

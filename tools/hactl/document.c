@@ -75,6 +75,32 @@ document_fetch(struct change *ch, const char *path, json_t **out)
     return status;
 }
 
+enum exit_status
+document_section(
+    struct change *ch, struct context *c, const char *section, json_t **entries, int64_t *version)
+{
+    json_t *page = NULL;
+
+    if (c->options.on != NULL || c->options.role != NULL) {
+        (void)fprintf(c->err, "hactl: hactl %s takes no --on or --role\n", c->options.verb);
+        return EXIT_USAGE;
+    }
+    enum exit_status status = change_init(ch, c);
+
+    status = status == EXIT_YES ? document_fetch(ch, PATH, &page) : status;
+    const json_t *all = json_object_get(page, "entries");
+
+    *version = picture_int(page, "version");
+    *entries = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        if (strcmp(picture_text(json_array_get(all, i), "section"), section) == 0) {
+            (void)json_array_append(*entries, json_array_get(all, i));
+        }
+    }
+    json_decref(page);
+    return status;
+}
+
 static enum exit_status
 resolve_node(struct change *ch, const char *who, char out[64])
 {

@@ -17,6 +17,13 @@
  */
 enum exit_status document_fetch(struct change *ch, const char *path, json_t **out);
 
+/*
+ * change_init() and document_fetch() for a verb whose entries hold for all members: the entries of
+ * one section, to be released, and the version that they are of.
+ */
+enum exit_status document_section(
+    struct change *ch, struct context *c, const char *section, json_t **entries, int64_t *version);
+
 /* The scope that `--on NODE` or `--role` name; "all" without them. */
 enum exit_status document_scope(struct change *ch, char out[64]);
 

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/access.h"
 #include "tools/hactl/advice.h"
+#include "tools/hactl/catalog.h"
 #include "tools/hactl/environment.h"
 #include "tools/hactl/render.h"
 #include "tools/hactl/stranger.h"
@@ -223,6 +225,8 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
             render(best, c->out);
             render_certificates(&answers, c->out);
             render_audit_problems(&answers, c->out);
+            (void)access_print_problems(&answers, c->out);
+            catalog_print_problems(&answers, c->out);
             tell_secrets(c, &answers);
             tell_waiting(c, &answers);
         }

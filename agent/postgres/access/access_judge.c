@@ -1,0 +1,164 @@
+#include "agent/postgres/access/access_judge.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/postgres/pg_file.h"
+#include "agent/postgres/pg_judge.h"
+#include "agent/postgres/pg_state.h"
+
+#define SAID_MAX 8192
+#define PATH_BYTES (PG_PATH_MAX + 64)
+#define MARK "verdict "
+
+/* $0 is the directory, $1 that of PostgreSQL's programs. PostgreSQL's user owns the data, and could
+ * make a program wait for ever there. */
+#define IN_DIRECTORY "cd \"$0\" && exec timeout -s KILL 60 "
+static const char MAKE[] =
+    IN_DIRECTORY "\"$1/initdb\" -D data -U judge --no-sync --locale=C -A reject --wal-segsize=1";
+static const char ASK[] =
+    IN_DIRECTORY "\"$1/postgres\" --single -D data --hba_file=\"$0/lines\" "
+                 "--ident_file=\"$0/lines\" --ssl=on --fsync=off --shared_buffers=1MB "
+                 "--huge_pages=off --log_checkpoints=off template1 <question";
+
+/* The first wrong line, or 0. For some faults PostgreSQL has no text, only an empty row. */
+static int
+write_question(const struct postgres *pg, const char *dir, enum access_kind kind, struct err *err)
+{
+    char path[PATH_BYTES];
+    struct pg_text sql = {0};
+
+    pg_text_add(&sql,
+                "SELECT '" MARK "' || coalesce((SELECT line_number || ' ' || coalesce(error,"
+                " 'an option has a wrong value') FROM %s IS NULL OR error IS NOT NULL"
+                " ORDER BY line_number LIMIT 1), '0 ')\n",
+                kind == ACCESS_HBA ? "pg_hba_file_rules WHERE type"
+                                   : "pg_ident_file_mappings WHERE map_name");
+    (void)snprintf(path, sizeof path, "%s/question", dir);
+    return pg_file_put(pg, path, &sql, err);
+}
+
+static int
+run(const struct postgres *pg, const char *dir, const char *script, char said[SAID_MAX])
+{
+    const char *const argv[] = {"/bin/sh", "-c", script, dir, pg->paths.bin_dir, NULL};
+
+    return pg_judge_ask(pg, argv, said, SAID_MAX);
+}
+
+/* What follows MARK in the answer, or NULL. */
+static char *
+ask(const struct postgres *pg, const char *dir, char said[SAID_MAX])
+{
+    char *answer = run(pg, dir, ASK, said) == 0 ? strstr(said, "= \"" MARK) : NULL;
+    char *end = answer == NULL ? NULL : strstr(answer, "\"\t(typeid");
+
+    if (end == NULL) {
+        return NULL;
+    }
+    *end = '\0';
+    return answer + strlen("= \"" MARK);
+}
+
+/* Also replaces one that a crash has damaged, or that another major version has made. */
+static bool
+make_data(const struct postgres *pg, const char *dir, char said[SAID_MAX])
+{
+    char path[PATH_BYTES];
+
+    (void)snprintf(path, sizeof path, "%s/data", dir);
+    pg_file_remove_tree(path);
+    if (mkdir(path, 0700) != 0 ||
+        (geteuid() == 0 && lchown(path, pg->config.uid, pg->config.gid) != 0)) {
+        (void)snprintf(said, SAID_MAX, "%s", strerror(errno));
+        return false;
+    }
+    return run(pg, dir, MAKE, said) == 0;
+}
+
+/* The text goes to the status, which must be valid UTF-8 and on one line. */
+static const char *
+plain(char *text)
+{
+    for (char *c = text; *c != '\0'; c++) {
+        if (*c < ' ' || *c > '~') {
+            *c = *c == '\n' ? ' ' : '?';
+        }
+    }
+    return text;
+}
+
+static bool
+may_hold_secret(const char *lines, unsigned long number)
+{
+    for (; number > 1 && strchr(lines, '\n') != NULL; number--) {
+        lines = strchr(lines, '\n') + 1;
+    }
+    const size_t len = strcspn(lines, "\n");
+
+    return memmem(lines, len, "passw", 5) != NULL || memmem(lines, len, "secret", 6) != NULL;
+}
+
+static int
+take_verdict(char *answer, const char *lines, struct err *err)
+{
+    char *why;
+    const unsigned long number = strtoul(answer, &why, 10);
+
+    if (number == 0) {
+        return HA_OK;
+    }
+    /* PostgreSQL quotes what it has not understood, which can be a part of a password. */
+    if (may_hold_secret(lines, number) && strstr(why, " requires argument ") == NULL) {
+        why[strcspn(why, ":\"")] = '\0';
+    }
+    return err_set(err, HA_EINVAL, "line %lu:%.300s", number, plain(why));
+}
+
+int
+access_judge(const struct postgres *pg,
+             const char *dir,
+             enum access_kind kind,
+             const char *text,
+             struct pg_text *out,
+             struct err *err)
+{
+    char path[PATH_BYTES];
+    char said[SAID_MAX];
+    struct pg_text lines = {0};
+    char *answer;
+    const int rc = access_lines_read(kind, text, pg->facts.version, out, err);
+
+    if (rc != HA_OK || out->len == 0 ||
+        (kind == ACCESS_IDENT && pg->facts.version < ACCESS_IDENT_VIEW_SINCE)) {
+        return rc;
+    }
+    (void)mkdir(dir, 0755);
+    (void)chmod(dir, 0755);
+    (void)snprintf(path, sizeof path, "%s/lines", dir);
+    pg_text_add(&lines, "%s", out->data);
+    if (pg_file_put(pg, path, &lines, err) != HA_OK ||
+        write_question(pg, dir, kind, err) != HA_OK) {
+        err->code = HA_EBUSY;
+        return err_prefix(err, "the lines cannot be checked");
+    }
+    answer = ask(pg, dir, said);
+    if (answer == NULL && make_data(pg, dir, said)) {
+        answer = ask(pg, dir, said);
+    }
+    (void)unlink(path);
+    if (answer == NULL) {
+        const size_t len = strlen(said);
+
+        return err_set(err,
+                       HA_EBUSY,
+                       "the lines cannot be checked in %.100s: %s",
+                       dir,
+                       plain(said + (len > 250 ? len - 250 : 0)));
+    }
+    return take_verdict(answer, out->data, err);
+}

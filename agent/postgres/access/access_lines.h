@@ -1,0 +1,33 @@
+/*
+ * access_lines.h - what Hawser demands of an operator's lines of pg_hba.conf and pg_ident.conf.
+ *
+ * Their syntax is judged by PostgreSQL (access_judge.h). This refuses what PostgreSQL would accept
+ * but Hawser must not: lines whose meaning can change after they were judged, the agent's own user
+ * name map, and `trust` without the comment that confirms it.
+ *
+ * Pure. Memory: the caller's.
+ */
+#ifndef HA_POSTGRES_ACCESS_LINES_H
+#define HA_POSTGRES_ACCESS_LINES_H
+
+#include "agent/postgres/pg_text.h"
+#include "base/err.h"
+
+#define ACCESS_TEXT_MAX 65536 /* bytes of one file */
+#define ACCESS_TRUST_COMMENT "without password"
+#define ACCESS_IDENT_VIEW_SINCE 15 /* major version that has pg_ident_file_mappings */
+
+enum access_kind { ACCESS_HBA = 0, ACCESS_IDENT, ACCESS_KIND_COUNT };
+
+/*
+ * Adds the lines of `text` to `out` as PostgreSQL `major` gets them: without comments, and with
+ * continued lines joined. Every line keeps its number. Nothing is added if all are comments.
+ * HA_EINVAL with "line N: ...", which never quotes the line.
+ */
+int access_lines_read(enum access_kind kind,
+                      const char *text,
+                      unsigned major,
+                      struct pg_text *out,
+                      struct err *err) HA_MUST_CHECK;
+
+#endif

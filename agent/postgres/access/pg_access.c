@@ -1,0 +1,424 @@
+#include "agent/postgres/access/pg_access.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/postgres/access/access_judge.h"
+#include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_file.h"
+#include "agent/postgres/pg_hba.h"
+#include "agent/postgres/pg_log.h"
+#include "agent/postgres/pg_state.h"
+#include "store/document.h"
+
+/* In the order in which they are written. The first two are indexed by their kind. */
+static const struct source {
+    enum access_kind kind;
+    bool is_file;
+    const char *name; /* in messages */
+    const char *copy; /* in the state directory */
+} SOURCES[] = {
+    {ACCESS_HBA, false, "the declared pg_hba", "accepted.declared.hba"},
+    {ACCESS_IDENT, false, "the declared pg_ident", "accepted.declared.ident"},
+    {ACCESS_HBA, true, "HA_HBA_FILE", "accepted.file.hba"},
+    {ACCESS_IDENT, true, "HA_IDENT_FILE", "accepted.file.ident"},
+};
+
+/* What became of one source. */
+struct outcome {
+    bool is_known;           /* it was looked at since the agent started */
+    struct pg_text accepted; /* as the operator wrote it */
+    struct pg_text lines;    /* the same as the server gets it */
+    struct err err;          /* why the newest text is not that one */
+};
+
+struct pg_access {
+    struct pg_text declared[ACCESS_KIND_COUNT];
+    struct pg_text candidate[ACCESS_KIND_COUNT];
+    pg_access_verdict_fn verdict; /* NULL = no candidate waits */
+    void (*on_problem)(const char *text);
+    bool is_due;
+    bool is_busy;
+    bool is_judging; /* the job is for the candidate */
+    bool is_holding; /* the memory of a closed `pg`, until the job has ended */
+    char problem[HA_ERR_TEXT_MAX];
+    char dir[PG_PATH_MAX];
+
+    /* While is_busy, these belong to the thread pool. */
+    uv_work_t work;
+    struct pg_text texts[ACCESS_KIND_COUNT];
+    struct outcome outcomes[HA_COUNT_OF(SOURCES)];
+    struct err err; /* of the candidate */
+};
+
+static const char *
+text_of(const struct pg_text *text)
+{
+    return text->data != NULL ? text->data : "";
+}
+
+static void
+replace(struct pg_text *text, const char *with)
+{
+    pg_text_free(text);
+    pg_text_add(text, "%s", with);
+    REQUIRE(!text->has_failed, "there is memory");
+}
+
+/* --- what blocks --- */
+
+/* `*out` is malloc'ed, or NULL where the variable is not set. */
+static int
+read_file(const struct postgres *pg, enum access_kind kind, char **out, struct err *err)
+{
+    const char *path = kind == ACCESS_HBA ? pg->config.hba_file : pg->config.ident_file;
+    struct stat st;
+
+    *out = NULL;
+    if (path[0] == '\0') {
+        return HA_OK;
+    }
+    if (pg_file_read(path, out, err) != HA_OK) {
+        return err->code;
+    }
+    if (stat(path, &st) != 0 || (size_t)st.st_size != strlen(*out)) {
+        return err_set(err, HA_EINVAL, "%s has a NUL byte, or changed while it was read", path);
+    }
+    return HA_OK;
+}
+
+static void
+path_of_copy(const struct postgres *pg, const struct source *source, char path[PG_PATH_MAX])
+{
+    (void)snprintf(path, PG_PATH_MAX, "%s/%s", pg->config.state_dir, source->copy);
+}
+
+static int
+keep_copy(const struct postgres *pg, const struct source *source, const char *text, struct err *err)
+{
+    char path[PG_PATH_MAX];
+    struct pg_text copy = {0};
+
+    path_of_copy(pg, source, path);
+    if (text[0] == '\0') {
+        return unlink(path) == 0 || errno == ENOENT ? HA_OK : pg_file_fail(err, path);
+    }
+    pg_text_add(&copy, "%s", text);
+    return pg_file_write(pg, path, &copy, err);
+}
+
+/* The copy is judged again, because this may be another PostgreSQL than the one that accepted it.
+ * Where none can be asked, the earlier verdict holds. */
+static void
+fall_back(const struct postgres *pg, const struct source *source, struct outcome *o)
+{
+    char path[PG_PATH_MAX];
+    struct err err = {0};
+    char *copy;
+
+    path_of_copy(pg, source, path);
+    if (pg_file_read(path, &copy, NULL) != HA_OK) {
+        return;
+    }
+    const int rc = access_judge(pg, pg->access->dir, source->kind, copy, &o->lines, &err);
+
+    if (rc == HA_OK || rc == HA_EBUSY) {
+        replace(&o->accepted, copy);
+    } else {
+        pg_text_free(&o->lines);
+    }
+    free(copy);
+}
+
+static void
+take(const struct postgres *pg, const struct source *source, const char *text, struct outcome *o)
+{
+    struct pg_text lines = {0};
+
+    if (o->is_known && strcmp(text, text_of(&o->accepted)) == 0) {
+        return;
+    }
+    if (access_judge(pg, pg->access->dir, source->kind, text, &lines, &o->err) == HA_OK &&
+        keep_copy(pg, source, text, &o->err) == HA_OK) {
+        replace(&o->accepted, text);
+        replace(&o->lines, text_of(&lines));
+    }
+    pg_text_free(&lines);
+}
+
+static void
+take_all(uv_work_t *work)
+{
+    const struct postgres *pg = work->data;
+    struct pg_access *a = pg->access;
+
+    for (size_t i = 0; i < HA_COUNT_OF(SOURCES); i++) {
+        const struct source *source = &SOURCES[i];
+        struct outcome *o = &a->outcomes[i];
+        char *file = NULL;
+
+        o->err = (struct err){0};
+        if (!source->is_file) {
+            take(pg, source, text_of(&a->texts[source->kind]), o);
+        } else if (read_file(pg, source->kind, &file, &o->err) == HA_OK) {
+            take(pg, source, file != NULL ? file : "", o);
+        }
+        free(file);
+        if (o->err.code != HA_OK && !o->is_known) {
+            fall_back(pg, source, o);
+        }
+        o->is_known = true;
+    }
+}
+
+static void
+judge_candidate(uv_work_t *work)
+{
+    const struct postgres *pg = work->data;
+    struct pg_access *a = pg->access;
+
+    a->err = (struct err){0};
+    for (size_t i = 0; i < ACCESS_KIND_COUNT && a->err.code == HA_OK; i++) {
+        const char *text = text_of(&a->texts[i]);
+        struct pg_text lines = {0};
+
+        if (strcmp(text, text_of(&a->outcomes[i].accepted)) != 0 &&
+            access_judge(pg, a->dir, SOURCES[i].kind, text, &lines, &a->err) != HA_OK) {
+            (void)err_prefix(&a->err, "%s", i == ACCESS_HBA ? "pg_hba" : "pg_ident");
+        }
+        pg_text_free(&lines);
+    }
+}
+
+int
+pg_access_check(const struct postgres *pg, struct err *err)
+{
+    char dir[] = "/tmp/hawser-check-XXXXXX";
+    int rc = HA_OK;
+
+    if (pg->config.hba_file[0] == '\0' && pg->config.ident_file[0] == '\0') {
+        return HA_OK;
+    }
+    if (mkdtemp(dir) == NULL) {
+        return pg_file_fail(err, "a directory in /tmp, to check HA_HBA_FILE and HA_IDENT_FILE");
+    }
+    for (size_t i = ACCESS_KIND_COUNT; rc == HA_OK && i < HA_COUNT_OF(SOURCES); i++) {
+        struct pg_text lines = {0};
+        char *file;
+
+        rc = read_file(pg, SOURCES[i].kind, &file, err);
+        if (rc == HA_OK && file != NULL) {
+            rc = access_judge(pg, dir, SOURCES[i].kind, file, &lines, err);
+        }
+        rc = rc == HA_OK ? rc : err_prefix(err, "%s", SOURCES[i].name);
+        pg_text_free(&lines);
+        free(file);
+    }
+    pg_file_remove_tree(dir);
+    return rc;
+}
+
+/* --- on the loop --- */
+
+static void
+put_in_force(struct postgres *pg)
+{
+    struct pg_access *a = pg->access;
+    struct pg_text own[ACCESS_KIND_COUNT] = {{0}};
+    struct pg_text problem = {0};
+
+    for (size_t i = 0; i < HA_COUNT_OF(SOURCES); i++) {
+        const struct outcome *o = &a->outcomes[i];
+
+        if (o->lines.len > 0) {
+            pg_text_add(&own[SOURCES[i].kind], "# From %s:\n%s", SOURCES[i].name, o->lines.data);
+        }
+        if (o->err.code != HA_OK) {
+            pg_text_add(&problem,
+                        "%s%s: %s; %s in force",
+                        problem.len > 0 ? "; " : "",
+                        SOURCES[i].name,
+                        o->err.text,
+                        o->lines.len > 0 ? "its previous lines stay" : "none of its lines is");
+        }
+    }
+    if (pg_hba_set_own(pg, &own[ACCESS_HBA], &own[ACCESS_IDENT])) {
+        pg_log(pg, LOG_LEVEL_INFO, "own_lines", "new pg_hba and pg_ident lines are in force");
+    }
+    if (strncmp(a->problem, text_of(&problem), sizeof a->problem - 1) != 0) {
+        (void)snprintf(a->problem, sizeof a->problem, "%s", text_of(&problem));
+        if (problem.len > 0) {
+            a->on_problem(a->problem);
+        }
+    }
+    pg_text_free(&problem);
+}
+
+static void
+hand_over(struct pg_access *a, const struct pg_text texts[ACCESS_KIND_COUNT])
+{
+    for (size_t i = 0; i < ACCESS_KIND_COUNT; i++) {
+        replace(&a->texts[i], text_of(&texts[i]));
+    }
+}
+
+static void go_on(struct postgres *pg);
+
+static void
+on_done(uv_work_t *work, int status)
+{
+    struct postgres *pg = work->data;
+    struct pg_access *a = pg->access;
+    const pg_access_verdict_fn verdict = a->verdict;
+
+    (void)status;
+    a->is_busy = false;
+    if (!pg->closing.is_begun && a->is_judging) {
+        a->verdict = NULL;
+        verdict(pg->config.callbacks.data, a->err.code, a->err.text);
+    } else if (!pg->closing.is_begun) {
+        put_in_force(pg);
+    }
+    go_on(pg);
+    if (a->is_holding) {
+        pg_close_release(pg);
+    }
+}
+
+static void
+go_on(struct postgres *pg)
+{
+    struct pg_access *a = pg->access;
+
+    if (a->is_busy || pg->closing.is_begun || (!a->is_due && a->verdict == NULL)) {
+        return;
+    }
+    a->is_judging = !a->is_due;
+    a->is_due = false;
+    a->is_busy = true;
+    hand_over(a, a->is_judging ? a->candidate : a->declared);
+    const uv_work_cb job = a->is_judging ? judge_candidate : take_all;
+
+    REQUIRE(uv_queue_work(pg->config.loop, &a->work, job, on_done) == 0, "work can be queued");
+}
+
+static void
+copy_lines(const struct document *doc, struct pg_text out[ACCESS_KIND_COUNT])
+{
+    struct document_entry e;
+
+    replace(&out[ACCESS_HBA], "");
+    replace(&out[ACCESS_IDENT], "");
+    for (size_t at = 0; document_next(doc, &at, &e);) {
+        if (e.section == DOCUMENT_HBA || e.section == DOCUMENT_IDENT) {
+            /* The blank keeps a backslash from continuing a line: each entry is one. */
+            pg_text_add(
+                &out[e.section == DOCUMENT_HBA ? ACCESS_HBA : ACCESS_IDENT], "%s \n", e.value);
+        }
+    }
+    REQUIRE(!out[ACCESS_HBA].has_failed && !out[ACCESS_IDENT].has_failed, "there is memory");
+}
+
+void
+pg_access_follow(struct postgres *pg,
+                 const struct document *doc,
+                 void (*on_problem)(const char *text))
+{
+    struct pg_access *a = pg->access;
+    const bool is_first = a->on_problem == NULL;
+    struct pg_text lines[ACCESS_KIND_COUNT] = {{0}};
+
+    a->on_problem = on_problem;
+    copy_lines(doc, lines);
+    for (size_t i = 0; i < ACCESS_KIND_COUNT; i++) {
+        a->is_due |= strcmp(lines[i].data, text_of(&a->declared[i])) != 0;
+        pg_text_free(&a->declared[i]);
+        a->declared[i] = lines[i];
+    }
+    if (is_first) {
+        REQUIRE(!a->is_busy, "nothing is judged before the first document");
+        a->is_due = false;
+        hand_over(a, a->declared);
+        take_all(&a->work);
+        uv_update_time(pg->config.loop);
+        put_in_force(pg);
+    }
+    go_on(pg);
+}
+
+void
+pg_access_reload(struct postgres *pg)
+{
+    pg->access->is_due = pg->access->on_problem != NULL;
+    go_on(pg);
+}
+
+void
+pg_access_judge(struct postgres *pg, const struct document *doc, pg_access_verdict_fn verdict)
+{
+    struct pg_access *a = pg->access;
+
+    if (a->verdict != NULL) {
+        verdict(pg->config.callbacks.data, HA_EBUSY, "an earlier change is still being checked");
+        return;
+    }
+    copy_lines(doc, a->candidate);
+    a->verdict = verdict;
+    go_on(pg);
+}
+
+const char *
+pg_access_problem(const struct postgres *pg)
+{
+    return pg->access->problem[0] != '\0' ? pg->access->problem : NULL;
+}
+
+bool
+pg_access_is_settled(const struct postgres *pg)
+{
+    return !pg->access->is_due && (!pg->access->is_busy || pg->access->is_judging);
+}
+
+int
+pg_access_open(struct postgres *pg, struct err *err)
+{
+    pg->access = calloc(1, sizeof *pg->access);
+    if (pg->access == NULL) {
+        return err_set(err, HA_ENOMEM, "access: %s", err_code_text(HA_ENOMEM));
+    }
+    pg->access->work.data = pg;
+    (void)snprintf(pg->access->dir, PG_PATH_MAX, "%s/access-check", pg->config.state_dir);
+    return HA_OK;
+}
+
+void
+pg_access_close(struct postgres *pg)
+{
+    if (pg->access->is_busy) {
+        pg->access->is_holding = true;
+        pg_close_hold(pg);
+    }
+}
+
+void
+pg_access_free(struct postgres *pg)
+{
+    struct pg_access *a = pg->access;
+
+    for (size_t i = 0; a != NULL && i < ACCESS_KIND_COUNT; i++) {
+        pg_text_free(&a->declared[i]);
+        pg_text_free(&a->candidate[i]);
+        pg_text_free(&a->texts[i]);
+    }
+    for (size_t i = 0; a != NULL && i < HA_COUNT_OF(SOURCES); i++) {
+        pg_text_free(&a->outcomes[i].accepted);
+        pg_text_free(&a->outcomes[i].lines);
+    }
+    pg_hba_free(pg);
+    free(a);
+    pg->access = NULL;
+}

@@ -1,0 +1,73 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: files on this manager that the databases get as Docker configs, and the
+# Docker secrets with the passwords of declared roles.
+#
+# A config cannot change, so its name has the sum of its content. Swarm restarts the tasks when a
+# service gets another one.
+# shellcheck disable=SC2154
+
+# The variable that names the file; its name in /run/configs; its mode; whether the agent reads that
+# variable as well.
+CONFIG_TABLE='HA_HBA_FILE pg_hba.conf 0400 yes
+HA_IDENT_FILE pg_ident.conf 0400 yes
+CLIENT_CA_FILE client-ca.crt 0444 no'
+config_args=() # for `docker run`: where the files are in the container of the check
+
+is_config_variable() { grep -q "^$1 " <<<"$CONFIG_TABLE"; }
+
+# Copies the files, so that what is deployed is what was checked. A relative path begins at the
+# directory of the file of variables.
+collect_configs() {
+    local variable file is_read path
+    mkdir -p "$scratch/configs"
+    while read -r variable file _ is_read; do
+        path=${!variable:-}
+        [ -n "$path" ] || continue
+        [[ $path = /* ]] || path=$(dirname "$env_file")/$path
+        if [ ! -f "$path" ] || [ ! -r "$path" ] || [ ! -s "$path" ]; then
+            fault "$variable=${!variable}: $path is empty or cannot be read; allowed: a file on this machine"
+            continue
+        fi
+        cat "$path" >"$scratch/configs/$file"
+        chmod 0644 "$scratch/configs/$file"
+        [ "$is_read" = no ] || config_args+=(-e "$variable=/tmp/configs/$file")
+    done <<<"$CONFIG_TABLE"
+    # The engine may be on another machine, so the check gets them on its standard input.
+    tar -c -f "$scratch/configs.tar" -C "$scratch" configs
+    [[ ${ROLE_SECRETS:-} =~ ^([A-Za-z0-9][A-Za-z0-9_.-]{0,62}([,\ ]+|$))*$ ]] ||
+        fault "ROLE_SECRETS=$ROLE_SECRETS: allowed: names of Docker secrets, separated by commas"
+}
+
+role_secrets() { tr -s ', ' '\n' <<<"${ROLE_SECRETS:-}" | sort -u; }
+
+check_role_secrets() {
+    local name
+    for name in $(role_secrets); do
+        has_secret "$name" ||
+            fault "ROLE_SECRETS: no such secret: $name; create it: docker secret create $name FILE"
+    done
+}
+
+# For files(): a compose file for each config and each secret.
+files_of_configs() {
+    local variable file mode is_read name
+    while read -r variable file mode is_read; do
+        [ -f "$scratch/configs/$file" ] || continue
+        name=${STACK}_${file}_$(sha256sum <"$scratch/configs/$file" | cut -c 1-12)
+        {
+            printf 'version: "3.8"\nservices:\n  database:\n'
+            echo "    configs: [{source: $file, target: /run/configs/$file, mode: $mode}]"
+            [ "$is_read" = no ] || echo "    environment: {$variable: /run/configs/$file}"
+            echo "configs: {$file: {name: $name, file: \"$scratch/configs/$file\"}}"
+        } >"$scratch/config-$file.yml"
+        echo "-c $scratch/config-$file.yml"
+    done <<<"$CONFIG_TABLE"
+    for name in $(role_secrets); do
+        {
+            printf 'version: "3.8"\nservices:\n'
+            echo "  database: {secrets: [{source: role_$name, target: roles/$name, mode: 0400}]}"
+            echo "secrets: {role_$name: {external: true, name: \"$name\"}}"
+        } >"$scratch/role-$name.yml"
+        echo "-c $scratch/role-$name.yml"
+    done
+}
