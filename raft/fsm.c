@@ -46,6 +46,29 @@ take_document(struct fsm *fsm, const struct raft_buffer *buf)
     document_store_advance(&fsm->document, &command);
 }
 
+/* A proposal whose answer was lost is made again, and is refused if the first one has replaced that
+ * version. Whoever heard of that refusal would make the change a second time. */
+static bool
+is_document_made(const struct fsm *fsm, const struct raft_buffer *buf)
+{
+    struct document_revision revision;
+    struct document *made;
+    struct command c;
+    bool is_same;
+
+    if (command_decode(&c, buf->base, buf->len) != HA_OK || c.type != COMMAND_DOCUMENT ||
+        !document_store_revision(&fsm->document, c.document.replaces + 1, &revision) ||
+        revision.wall_ms != c.document.wall_ms || strcmp(revision.who, c.document.who) != 0 ||
+        strcmp(revision.note, c.document.note) != 0) {
+        return false;
+    }
+    made = raft_malloc(sizeof *made);
+    is_same = made != NULL && document_store_at(&fsm->document, c.document.replaces + 1, made) &&
+              made->len == c.document.len && memcmp(made->bytes, c.document.bytes, made->len) == 0;
+    raft_free(made);
+    return is_same;
+}
+
 static int
 fsm_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
 {
@@ -62,6 +85,8 @@ fsm_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
     }
     if (fsm->state.document_version != fsm->document.current.version) {
         take_document(fsm, buf);
+    } else if (fsm->answer == HA_EREFUSED && is_document_made(fsm, buf)) {
+        fsm->answer = HA_OK;
     }
     fsm->is_changed = true;
     if (fsm->on_apply != NULL) {

@@ -93,6 +93,12 @@ draw_rest(struct sim *sim, int64_t from)
     if (strchr("2369", '0' + (int)(sim->seed % 10)) != NULL) {
         draw_poolers(sim);
     }
+    if (strchr("239", '0' + (int)(sim->seed % 10)) != NULL) {
+        settings_plan(sim, from, sim->faults_end);
+    }
+    if (strchr("269", '0' + (int)(sim->seed % 10)) != NULL) {
+        ailments_plan(sim, from, sim->faults_end);
+    }
     if (strchr("36", '0' + (int)(sim->seed % 10)) != NULL) {
         tags_plan(sim, from, sim->faults_end);
     }

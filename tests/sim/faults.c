@@ -40,6 +40,10 @@ static const char *const TEXTS[FAULT_KIND_COUNT] = {
     [FAULT_GONE] = "is lost, perhaps with others",
     [FAULT_SUCCESSOR_GONE] = "the next primary is lost before anybody follows it",
     [FAULT_TAGS] = "is tagged with a delay or an upstream",
+    [FAULT_AILMENT] = "something ails its PostgreSQL",
+    [FAULT_SETTING] = "a person changes a hot-standby setting",
+    [FAULT_APPLY] = "a person restarts its PostgreSQL",
+    [FAULT_LEADER_DIES] = "the agent that leads Raft dies",
 };
 
 const char *
@@ -100,6 +104,22 @@ faults_plan(struct sim *sim, int64_t from, int64_t to)
         sim->n_plan++;
         at += sim_between(sim, pace / 4, pace * 2);
     }
+}
+
+void
+faults_add(struct sim *sim, uint8_t kind, unsigned node, int64_t at, int64_t length)
+{
+    struct sim_fault *f = &sim->plan[sim->n_plan];
+
+    if (sim->n_plan == SIM_PLAN_MAX) {
+        return;
+    }
+    *f = (struct sim_fault){.at = at, .length = length, .kind = kind, .node = (uint8_t)node};
+    f->other = (uint8_t)sim_below(sim, sim->n);
+    f->number = sim_below(sim, 1000000);
+    sim_events_push(
+        &sim->events,
+        (struct sim_event){.at = at, .kind = SIM_FAULT, .type = (uint8_t)sim->n_plan++});
 }
 
 static void
@@ -182,6 +202,7 @@ lose_disk(struct sim *sim, const struct sim_fault *f)
     fs_mem_free(n->disk);
     n->disk = fs_mem_new(sim_random(sim));
     n->has_saved = false;
+    document_forget(n);
     if (n->n_disk_bad != 0) { /* the new one has the same fault */
         n->is_disk_hurt = true;
     }
@@ -191,8 +212,8 @@ lose_disk(struct sim *sim, const struct sim_fault *f)
     sim->n_disks_lost++;
 }
 
-static void
-request(struct sim_node *n, uint8_t type, const char *primary)
+void
+faults_request(struct sim_node *n, uint8_t type, const char *primary)
 {
     struct event e = {.type = EVENT_REQUEST};
 
@@ -337,6 +358,13 @@ redeploy(struct sim *sim, const struct sim_fault *f)
         f->number % 3 != 0) {
         memcpy(d->primary, sim->nodes[f->other].address, HA_ADDRESS_MAX);
     }
+    faults_restart_all(sim, f);
+}
+
+void
+faults_restart_all(struct sim *sim, const struct sim_fault *f)
+{
+    sim->is_redeploying = true;
     for (unsigned i = 0; i < sim->n; i++) {
         sim_events_push(&sim->events,
                         (struct sim_event){.at = sim->now + (i + 1) * (f->number % 3000) * SIM_MS,
@@ -443,11 +471,11 @@ begin(struct sim *sim, const struct sim_fault *f)
         break;
     case FAULT_DECLARE:
         if (n->config.kind == MEMBER_DATABASE) {
-            request(&sim->nodes[f->other], REQUEST_DECLARE, n->address);
+            faults_request(&sim->nodes[f->other], REQUEST_DECLARE, n->address);
         }
         break;
     case FAULT_PAUSE:
-        request(n, REQUEST_PAUSE, NULL);
+        faults_request(n, REQUEST_PAUSE, NULL);
         break;
     case FAULT_REDEPLOY:
     case FAULT_MEMBERS:
@@ -457,14 +485,22 @@ begin(struct sim *sim, const struct sim_fault *f)
         faults_stop_softly(n);
         break;
     case FAULT_PG_RESTART:
-        request(n,
-                f->number % 4 == 0   ? REQUEST_RELOAD
-                : f->number % 4 == 1 ? REQUEST_REINIT
-                                     : REQUEST_RESTART,
-                NULL);
+        faults_request(n,
+                       f->number % 4 == 0   ? REQUEST_RELOAD
+                       : f->number % 4 == 1 ? REQUEST_REINIT
+                                            : REQUEST_RESTART,
+                       NULL);
         break;
     case FAULT_PG_HANG:
         postgres_hang(n);
+        break;
+    case FAULT_AILMENT:
+        ailments_begin(sim, f);
+        break;
+    case FAULT_SETTING:
+    case FAULT_APPLY:
+    case FAULT_LEADER_DIES:
+        settings_begin(sim, f);
         break;
     default:
         lasting_begin(sim, f);
@@ -483,7 +519,9 @@ end(struct sim *sim, const struct sim_fault *f)
                f->kind == FAULT_DISK_ERROR) {
         disk(sim, f, false);
     } else if (f->kind == FAULT_PAUSE) {
-        request(&sim->nodes[f->node], REQUEST_RESUME, NULL);
+        faults_request(&sim->nodes[f->node], REQUEST_RESUME, NULL);
+    } else if (f->kind == FAULT_AILMENT) {
+        ailments_end(sim, f);
     } else {
         lasting_end(sim, f);
     }

@@ -15,8 +15,14 @@ struct sim *sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed);
 /* ---- faults.c ---- */
 
 void faults_plan(struct sim *sim, int64_t from, int64_t to);
+/* One more for the plan, if there is room; the rest of it is drawn. */
+void faults_add(struct sim *sim, uint8_t kind, unsigned node, int64_t at, int64_t length);
 void faults_on_event(struct sim *sim, const struct sim_event *e);
 void faults_end(struct sim *sim);
+/* A person asks that agent for something; one that is frozen does not hear it. */
+void faults_request(struct sim_node *n, uint8_t type, const char *primary);
+/* A deploy: the agents are stopped and started one after the other, whether or not all are well. */
+void faults_restart_all(struct sim *sim, const struct sim_fault *f);
 /* SIGTERM; the agent is started again. */
 void faults_stop_softly(struct sim_node *n);
 /* One primary that all follow, and no change of members under way: one may go and not come back. */
@@ -40,6 +46,20 @@ bool lasting_bring_back(struct sim *sim);
 void tags_plan(struct sim *sim, int64_t from, int64_t to);
 void tags_begin(struct sim *sim, const struct sim_fault *f);
 void tags_end(struct sim *sim, const struct sim_fault *f);
+
+/* ---- ailments.c ---- */
+
+void ailments_plan(struct sim *sim, int64_t from, int64_t to);
+void ailments_begin(struct sim *sim, const struct sim_fault *f);
+void ailments_end(struct sim *sim, const struct sim_fault *f);
+
+/* ---- settings.c ---- */
+
+void settings_plan(struct sim *sim, int64_t from, int64_t to);
+void settings_begin(struct sim *sim, const struct sim_fault *f);
+/* Of a whole cluster: true when each server runs with what is configured, or a standby with what
+ * its primary demands. Else `why` names one, and it is restarted: the primary first. */
+bool settings_put_in_force(struct sim *sim, char why[160]);
 
 /* ---- operator.c ---- */
 

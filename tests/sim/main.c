@@ -25,6 +25,7 @@
 #define FAULTS_MS 30000
 #define SETTLE_US (62000LL * SIM_MS)
 #define HELPS_MAX 6
+#define FEW 5         /* a rule that fires no more often may not fire after the next change */
 #define CPU_S_MAX 120 /* of one history; not by the clock, for the machine may be busy */
 
 struct options {
@@ -67,7 +68,8 @@ is_whole(struct sim *sim, char why[160])
         faults_update(sim);
         return false;
     }
-    return true;
+    return !sim->has_settings ||
+           (document_is_everywhere(sim, why) && settings_put_in_force(sim, why));
 }
 
 /* Where nobody helps, a history may end at a rule that asks for a person, if there is a reason. */
@@ -210,7 +212,7 @@ seconds(void)
 struct reach {
     unsigned n_helped;
     unsigned n_waiting;
-    bool has_fired[SIM_RULES_MAX];
+    unsigned n_fired[SIM_RULES_MAX]; /* in so many of them */
 };
 
 static void
@@ -219,7 +221,7 @@ reach_add(struct reach *reach, const struct result *r)
     reach->n_helped += r->is_helped;
     reach->n_waiting += r->is_waiting;
     for (size_t i = 0; i < SIM_RULES_MAX; i++) {
-        reach->has_fired[i] |= r->has_fired[i];
+        reach->n_fired[i] += r->has_fired[i];
     }
 }
 
@@ -230,8 +232,14 @@ reach_print(const struct reach *reach)
            reach->n_helped,
            reach->n_waiting);
     for (int i = 1; i < SIM_RULES_MAX; i++) {
-        if (rule_is_known(i) && !reach->has_fired[i]) {
+        if (rule_is_known(i) && reach->n_fired[i] == 0) {
             printf(" %d", i);
+        }
+    }
+    printf("\nrules that fired in few histories:");
+    for (int i = 1; i < SIM_RULES_MAX; i++) {
+        if (reach->n_fired[i] != 0 && reach->n_fired[i] <= FEW) {
+            printf(" %d (%u)", i, reach->n_fired[i]);
         }
     }
     puts("");

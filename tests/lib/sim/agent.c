@@ -181,6 +181,9 @@ run_effect(struct sim_node *n, const struct effect *e)
         break;
     case EFFECT_REPLY:
         sim_trace(n->sim, n, "answers: %s", e->reply.text);
+        if (e->reply.token == SIM_TOKEN_DOCUMENT) {
+            document_on_reply(n, e->reply.rc);
+        }
         n->n_replies++;
         n->last_reply_rc = e->reply.rc;
         break;
@@ -305,8 +308,19 @@ give_probes(struct sim_node *n)
         .kind = PG_PROBE_SERVER, .is_answered = !n->pg.is_hung, .is_done = !n->pg.is_hung};
     agent_give(n, &e);
     e.pg_probe = (struct pg_probe){.kind = PG_PROBE_HOST,
+                                   .is_data_gone = n->ails[AIL_UNREADABLE],
                                    .total_bytes = UINT32_MAX,
                                    .free_bytes = n->is_disk_low ? 0 : UINT32_MAX};
+    agent_give(n, &e);
+}
+
+static void
+give_state_disk(struct sim_node *n)
+{
+    struct event e = {.type = EVENT_STATE_DISK};
+
+    e.state_disk.total_bytes = UINT32_MAX;
+    e.state_disk.free_bytes = n->ails[AIL_STATE_DISK_LOW] ? 0 : UINT32_MAX;
     agent_give(n, &e);
 }
 
@@ -323,6 +337,9 @@ on_look(struct sim_node *n)
     }
     if (n->has_canary && n->pg.run == PG_RUN_UP && n->sim->now - n->probed_at >= 1000 * SIM_MS) {
         give_probes(n);
+    }
+    if (n->has_canary && n->ails[AIL_STATE_DISK_LOW] != n->core.state_disk.is_low) {
+        give_state_disk(n);
     }
     agent_push(n, SIM_LOOK, (n->is_watched ? 5 : 100) * SIM_MS, 0);
 }
@@ -540,6 +557,7 @@ agent_boot(struct sim_node *n)
         return;
     }
     n->is_on = true;
+    n->deployed = n->sim->deployed;
     n->exit_status = -1;
     n->is_restarting = false;
     n->agent_frozen_until = 0;

@@ -266,6 +266,7 @@ open_and_start(struct sim_node *n, const struct effect *e, struct err *err)
         .snapshot_threshold = 24,
         .snapshot_trailing = 8,
         .callbacks = {.data = n,
+                      .on_document = document_on_applied,
                       .on_state = on_state,
                       .on_view = on_view,
                       .on_fatal = on_fatal,

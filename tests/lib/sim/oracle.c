@@ -28,6 +28,8 @@ oracle_on_force(struct sim_node *n)
     memset(sim->holder_of, 0, sizeof sim->holder_of);
     memset(sim->last_ack, 0, sizeof sim->last_ack);
     memset(&sim->record, 0, sizeof sim->record);
+    memset(sim->versions, 0, sizeof sim->versions);
+    sim->acked_version = 0;
     sim->sync_ack.lsn = 0;
     sim->acked_reign = 0;
     n->max_reign = 0;
@@ -483,7 +485,7 @@ oracle_healthy(struct sim *sim, char why[160])
         }
         if ((int)i != p && n->config.kind == MEMBER_DATABASE &&
             (!n->pg.is_streaming || strcmp(n->pg.upstream, sim->nodes[p].address) != 0 ||
-             n->pg.run != PG_RUN_UP)) {
+             n->pg.run != PG_RUN_UP || n->pg.is_held || n->pg.settings.short_since != 0)) {
             (void)snprintf(why,
                            160,
                            "node%u does not follow node%d: %u %s",

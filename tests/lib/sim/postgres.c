@@ -72,6 +72,16 @@ write_wal(struct sim_node *n, uint64_t bytes)
     b->end = n->pg.lsn;
 }
 
+/* A server that begins to write says with which settings, if they are news. */
+static void
+announce_settings(struct sim_node *n)
+{
+    if (!settings_equal(n->pg.settings.running, &n->pg.settings.control)) {
+        write_wal(n, SIM_RECORD_BYTES);
+        settings_note_record(n);
+    }
+}
+
 static void
 tell_facts(struct sim_node *n)
 {
@@ -187,6 +197,8 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->control_timeline = branch_of(n)->timeline;
     f->checkpoint_lsn = pg->checkpoint_lsn;
     f->min_recovery_lsn = pg->data == PG_DATA_STANDBY ? pg->lsn : 0;
+    settings_facts(n, f);
+    ailments_facts(n, f);
 }
 
 bool
@@ -256,6 +268,16 @@ postgres_hang(struct sim_node *n)
     }
 }
 
+/* Where two copies do not fit, the old one goes first. */
+static void
+make_room(struct sim_node *n)
+{
+    if (n->ails[AIL_NO_ROOM] && n->pg.data != PG_DATA_EMPTY) {
+        n->pg.data = PG_DATA_EMPTY;
+        n->pg.has_old = false;
+    }
+}
+
 void
 postgres_begin_op(struct sim_node *n, uint8_t op, const char *from)
 {
@@ -295,6 +317,8 @@ postgres_begin_op(struct sim_node *n, uint8_t op, const char *from)
         }
     } else if (op == PG_OP_STOP_FAST) {
         pg->run = PG_RUN_STOPPING;
+    } else if (op == PG_OP_CLONE) {
+        make_room(n);
     }
     if (op == PG_OP_PROMOTE && pg->is_held) {
         sim_violation(n->sim, n, "promotes a server whose replay is held: it would end");
@@ -384,6 +408,8 @@ take_data(struct sim_pg *pg, const struct sim_node *from)
     pg->is_in_recovery = true;
     pg->is_streaming = false;
     pg->is_fresh_copy = true;
+    pg->settings.control = from->pg.settings.control;
+    pg->settings.n_replayed = from->pg.settings.n_replayed;
     memset(pg->upstream, 0, sizeof pg->upstream);
 }
 
@@ -396,9 +422,10 @@ end_clone(struct sim_node *n)
 
     if (from == NULL || !sim_is_linked(sim, n->self, from->self) ||
         !sim_is_linked(sim, from->self, n->self) || from->pg.run != PG_RUN_UP ||
-        sim_below(sim, 20) == 0) {
+        sim_below(sim, 20) == 0 || n->ails[AIL_COPIES_FAIL] || ailments_refuse_senders(from)) {
         return HA_EFAILED;
     }
+    n->ails[AIL_WAL_REMOVED] = false;
     pg->has_old = pg->data != PG_DATA_EMPTY;
     take_data(pg, from);
     return HA_OK;
@@ -414,7 +441,7 @@ end_rewind(struct sim_node *n)
 
     if (from == NULL || !sim_is_linked(sim, n->self, from->self) ||
         !sim_is_linked(sim, from->self, n->self) || from->pg.run != PG_RUN_UP ||
-        from->pg.is_in_recovery || sim_below(sim, 5) == 0) {
+        from->pg.is_in_recovery || sim_below(sim, 5) == 0 || n->ails[AIL_COPIES_FAIL]) {
         if (sim_below(sim, 2) == 0) {
             pg->data = PG_DATA_TORN;
         }
@@ -450,8 +477,10 @@ end_promote(struct sim_node *n)
     pg->data = PG_DATA_PRIMARY;
     pg->checkpoint_lsn = pg->lsn;
     pg->is_shut_down = false;
+    n->ails[AIL_WAL_REMOVED] = false;
     sync_on_leave(n);
     oracle_on_promoted(n);
+    announce_settings(n);
 }
 
 /* It does not end as a primary; mostly the server ends as well, before its data begin the new
@@ -506,8 +535,25 @@ end_stop(struct sim_node *n)
 static bool
 is_broken_start(const struct sim_node *n)
 {
-    return n->is_start_broken && (n->pg.op == PG_OP_INITDB || n->pg.op == PG_OP_START_PRIMARY ||
-                                  n->pg.op == PG_OP_START_STANDBY);
+    const bool is_start = n->pg.op == PG_OP_START_PRIMARY || n->pg.op == PG_OP_START_STANDBY;
+
+    return is_start ? n->is_start_broken || n->ails[AIL_UNREADABLE]
+                    : n->is_start_broken && n->pg.op == PG_OP_INITDB;
+}
+
+/* It replays all that it has first. */
+static int
+try_promote(struct sim_node *n)
+{
+    if (!settings_replay(n)) {
+        postgres_stop_dirty(n, 1, true);
+        return HA_EFAILED;
+    }
+    if (!n->sim->is_calm && sim_below(n->sim, 20) == 0) {
+        return fail_promote(n);
+    }
+    end_promote(n);
+    return HA_OK;
 }
 
 static int
@@ -549,21 +595,25 @@ end_op(struct sim_node *n)
         pg->has_unread_wal = pg->delay_ms != 0;
         pg->delayed_at = sim->now;
         memcpy(pg->upstream, pg->op_from, sizeof pg->upstream);
+        n->ails[AIL_SWEPT] = false;
         start_wheels(n);
         sync_on_start(n);
+        settings_on_start(n);
+        if (pg->is_in_recovery) {
+            (void)settings_replay(n);
+        } else {
+            announce_settings(n);
+        }
         break;
     case PG_OP_FOLLOW:
         pg->delayed_at = pg->is_streaming ? sim->now : pg->delayed_at;
         memcpy(pg->upstream, pg->op_from, sizeof pg->upstream);
         pg->is_streaming = false;
+        n->ails[AIL_WAL_REMOVED] = false; /* another upstream may have it */
         sync_on_leave(n);
         break;
     case PG_OP_PROMOTE:
-        if (!sim->is_calm && sim_below(sim, 20) == 0) {
-            return fail_promote(n);
-        }
-        end_promote(n);
-        break;
+        return try_promote(n);
     case PG_OP_STOP_FAST:
         end_stop(n);
         break;
@@ -638,6 +688,7 @@ pull_once(struct sim_node *n)
 
     pg->is_streaming =
         up != NULL && up != n && !n->is_stream_cut && !is_in_lapse(up) &&
+        !n->ails[AIL_WAL_REMOVED] && !ailments_refuse_senders(up) &&
         sim_is_linked(sim, n->self, up->self) && sim_is_linked(sim, up->self, n->self) &&
         up->pg.sysid == sysid && up->node_frozen_until <= sim->now &&
         (up->pg.run == PG_RUN_UP || up->pg.run == PG_RUN_STOPPING) &&
@@ -656,6 +707,9 @@ pull_once(struct sim_node *n)
         sync_on_flush(up, n->self, pg->lsn);
     } else {
         sync_on_leave(n);
+    }
+    if (!pg->is_paused) {
+        (void)settings_replay(n);
     }
     if (was_streaming != pg->is_streaming) {
         tell_facts(n);

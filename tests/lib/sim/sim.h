@@ -18,6 +18,7 @@
 
 #include "agent/core/core.h"
 #include "raft/node.h"
+#include "store/document_history.h"
 #include "tests/lib/fs_mem.h"
 #include "tests/lib/sim_events.h"
 
@@ -28,7 +29,12 @@
 #define SIM_TERMS_MAX 65536
 #define SIM_INDEX_MAX 65536
 #define SIM_POOLERS_MAX 3
-#define SIM_PLAN_MAX 48
+#define SIM_PLAN_MAX 96
+#define SIM_VERSIONS_MAX (SIM_PLAN_MAX + 2)
+#define SIM_TOKEN_DOCUMENT 0xd0c
+#define SIM_LEAST_COUNT 5
+#define SIM_RECORDS_MAX 1024
+#define SIM_RECORD_BYTES 0x38
 #define SIM_RULES_MAX 1000
 #define SIM_MS 1000 /* virtual time is in microseconds */
 
@@ -95,6 +101,48 @@ struct sim_sync {
     bool is_closed;
 };
 
+/* Values of the five hot-standby settings; 0 = not set. */
+struct sim_least {
+    uint32_t at[SIM_LEAST_COUNT];
+};
+
+/* The WAL record by which a primary announces them; it ends at that position. */
+struct sim_record {
+    int branch;
+    uint64_t lsn;
+    struct sim_least values;
+};
+
+struct sim_settings {
+    struct sim_least control; /* of pg_control */
+    struct sim_least running;
+    unsigned n_replayed; /* of sim->records: those of other histories count as replayed */
+    int64_t short_since; /* replay has paused at the last of them; 0 = it has not */
+    char pending[PG_PENDING_MAX];
+};
+
+/* tests/sim/ailments.c says what each one is. */
+enum sim_ailment {
+    AIL_LOGINS_LOCKED = 0,
+    AIL_SWEPT,
+    AIL_SUPERUSER,
+    AIL_DATABASE,
+    AIL_GATEWAY_ROLES,
+    AIL_SETTING_REFUSED,
+    AIL_SYNC_NAMES,
+    AIL_SYNC_COMMIT,
+    AIL_NO_SNAPSHOT,
+    AIL_REPLAY_BLOCKED,
+    AIL_DELAYED,
+    AIL_WAL_REMOVED,
+    AIL_MUCH_TO_REPLAY,
+    AIL_UNREADABLE,
+    AIL_COPIES_FAIL,
+    AIL_NO_ROOM,
+    AIL_STATE_DISK_LOW,
+    AIL_COUNT,
+};
+
 struct sim_pg {
     uint8_t run;  /* enum pg_run */
     uint8_t data; /* enum pg_data: EMPTY, PRIMARY, STANDBY, TORN */
@@ -120,6 +168,7 @@ struct sim_pg {
     int64_t page_deadline_ms; /* on the node's clock, 0 = revoked */
     uint64_t page_reign;
     struct sim_sync sync;
+    struct sim_settings settings;
     bool is_pulling; /* the two wheels turn */
     bool is_writing;
     bool is_held;        /* replay has paused: a setting is lower than the primary's was */
@@ -131,6 +180,22 @@ struct sim_pg {
     int64_t delayed_at;  /* it lost its stream: with a delay it asks for none for so long */
     bool has_unread_wal; /* and after a start it shows less WAL than it has */
     uint64_t unreplayed; /* of the WAL that a standby has */
+};
+
+struct sim_document {
+    uint64_t era;
+    uint64_t asked_life; /* of the agent that owes a person an answer; 0 = none does */
+    uint64_t asked_era;
+    unsigned change; /* the number of that one, from 1 */
+    struct command command;
+    struct document known; /* the newest that it has applied */
+    struct document candidate;
+};
+
+/* A version of the document, and the change that made it; 0 = nobody has applied it. */
+struct sim_version {
+    unsigned change;
+    uint32_t crc;
 };
 
 #define SIM_EXIT_LEVEL 3 /* as agent/shell's */
@@ -192,6 +257,11 @@ struct sim_node {
     bool is_disk_low;     /* of its PostgreSQL */
     bool has_canary;      /* else a test says what is observed of its server */
     bool is_gone;         /* off until the cluster has a primary without it */
+    bool ails[AIL_COUNT];
+    struct sim_least deployed; /* as its environment says, */
+    struct sim_least declared; /* the document that it knows, */
+    struct sim_least altered;  /* and ALTER SYSTEM */
+    struct sim_document document;
     int64_t probed_at;
     int64_t bare_since; /* its primary runs without a lease, and the agent could end it; 0 = no */
     int64_t link_at[SIM_NODES_MAX]; /* when the newest ordered message to each arrives */
@@ -232,7 +302,12 @@ enum sim_fault_kind {
     FAULT_STREAM_CUT,
     FAULT_GONE,
     FAULT_SUCCESSOR_GONE,
-    FAULT_TAGS, /* tests/sim/tags.c; not drawn with the others */
+    FAULT_TAGS,    /* tests/sim/tags.c; not drawn with the others */
+    FAULT_AILMENT, /* tests/sim/ailments.c */
+    /* tests/sim/settings.c */
+    FAULT_SETTING,
+    FAULT_APPLY,
+    FAULT_LEADER_DIES,
     FAULT_KIND_COUNT,
 };
 
@@ -310,6 +385,11 @@ struct sim {
     struct sim_branch branches[SIM_BRANCHES_MAX];
     uint64_t sysids;
 
+    bool has_settings;         /* they are changed in this world */
+    struct sim_least deployed; /* that the next start of each agent finds */
+    unsigned n_records;
+    struct sim_record records[SIM_RECORDS_MAX];
+
     struct effect_list effects;
 
     /* What the oracle knows. */
@@ -321,6 +401,10 @@ struct sim {
     uint64_t state_at[SIM_INDEX_MAX]; /* behind that entry */
     uint8_t level;                    /* in force, as far as anybody has applied */
     uint8_t level_proposed;           /* an old program may be the first to meet that command */
+    struct sim_version versions[SIM_VERSIONS_MAX];
+    uint64_t acked_version; /* the newest of which a person was told that it is in force */
+    unsigned n_changes;
+    bool is_refused_change[SIM_PLAN_MAX + 1];
     uint64_t leader_of[SIM_TERMS_MAX];
     uint64_t holder_of[SIM_REIGNS_MAX];
     bool has_served[SIM_REIGNS_MAX];
@@ -417,6 +501,39 @@ void postgres_facts(const struct sim_node *n, struct pg_facts *facts);
 bool postgres_is_live(const struct sim_node *n);
 /* True when position (b, l) lies in the history that ends at (of, end). */
 bool postgres_is_prefix(const struct sim *sim, int of, uint64_t end, int b, uint64_t l);
+
+/* ---- settings.c: the hot-standby settings ---- */
+
+extern const char *const SIM_LEAST_NAMES[SIM_LEAST_COUNT];
+
+/* What its next start as a primary would use. */
+struct sim_least settings_configured(const struct sim_node *n);
+struct sim_least settings_greater(struct sim_least a, const struct sim_least *b);
+bool settings_equal(struct sim_least a, const struct sim_least *b);
+void settings_on_start(struct sim_node *n);
+/* The WAL that this primary has just written announces the values that it runs with. */
+void settings_note_record(struct sim_node *n);
+/* A standby replays the WAL that it has. False when it pauses, or has paused, for a setting. */
+bool settings_replay(struct sim_node *n);
+void settings_facts(const struct sim_node *n, struct pg_facts *facts);
+
+/* ---- document.c ---- */
+
+/* A person sets that setting through this agent: for all members, or `only` for one. */
+void
+document_change(struct sim_node *n, const struct sim_node *only, size_t setting, uint32_t value);
+void document_on_reply(struct sim_node *n, int rc);
+void document_on_applied(void *node, const struct state *state, const struct document_store *store);
+/* Its state directory is lost. */
+void document_forget(struct sim_node *n);
+/* Of a cluster with a primary: all members have the same, with every acknowledged change. */
+bool document_is_everywhere(const struct sim *sim, char why[160]);
+
+/* ---- ailments.c ---- */
+
+void ailments_facts(const struct sim_node *n, struct pg_facts *facts);
+/* Nobody can stream or copy from it. */
+bool ailments_refuse_senders(const struct sim_node *n);
 
 /* ---- poolers.c ---- */
 

@@ -108,6 +108,10 @@ sync_facts(struct sim_node *n, struct pg_sync *out)
         s->applied_version = s->told.version;
     }
     out->version = s->applied_version;
+    if (s->told.count != 0 && (n->ails[AIL_SYNC_NAMES] || n->ails[AIL_SYNC_COMMIT])) {
+        /* Only what the agent sees: commits wait all the same. */
+        out->override = n->ails[AIL_SYNC_NAMES] ? SYNC_OVERRIDE_NAMES : SYNC_OVERRIDE_COMMIT;
+    }
     out->lsn = n->pg.is_in_recovery ? 0 : n->pg.lsn;
     for (unsigned k = 0; k < n->sim->n; k++) {
         if (s->senders[k].is_on) {
