@@ -15,6 +15,7 @@ note_server(struct health *h, const struct pg_probe *p, struct mono now)
 {
     h->server = *p;
     if (p->is_done) {
+        h->has_committed = true;
         h->done_at = now;
     }
     if (p->is_new_session && p->is_answered) {
@@ -41,6 +42,9 @@ note_host(struct health *h, const struct pg_probe *p, uint64_t reserve, struct m
 void
 health_note(struct health *h, const struct pg_probe *probe, uint64_t reserve, struct mono now)
 {
+    if (h->done_at.ms == 0) {
+        h->done_at = h->session_at = h->running_at = now;
+    }
     if (probe->kind == PG_PROBE_SERVER) {
         note_server(h, probe, now);
     } else if (probe->kind == PG_PROBE_HOST) {
@@ -82,7 +86,7 @@ is_closed(const struct health *h, int64_t limit_ms, struct mono now)
 enum health_verdict
 health_judge(const struct health *h, int64_t limit_ms, struct mono now)
 {
-    if (h->done_at.ms == 0) {
+    if (!h->has_committed && !is_silent(h->done_at, limit_ms, now)) {
         return HEALTH_UNKNOWN;
     }
     if (h->n_gone >= LOOKS_IN_A_ROW) {

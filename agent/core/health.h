@@ -3,8 +3,9 @@
  *
  * agent/postgres gathers (struct pg_probe): a canary commits once a second, new sessions
  * are tried, the file system and the server's processes are looked at. Here is decided what
- * that means. A judgement needs silence for a whole limit, from one that was heard before:
- * a server that is slow because the machine is busy answers late, but answers.
+ * that means. A judgement needs silence for a whole limit: a server that is slow because the
+ * machine is busy answers late, but answers. Until its first answer, the limit counts from the
+ * first observation of any kind.
  *
  * Clock:  passed in.
  * Memory: plain data.
@@ -22,7 +23,7 @@
 #include "base/mono.h"
 
 enum health_verdict {
-    HEALTH_UNKNOWN = 0, /* nothing was observed since the server came up */
+    HEALTH_UNKNOWN = 0, /* it has not committed since it came up, a moment ago */
     HEALTH_WELL,
     HEALTH_DATA_GONE,   /* the data directory is another one, or none */
     HEALTH_READ_ONLY,   /* its file system takes no writes */
@@ -34,7 +35,8 @@ enum health_verdict {
 };
 
 struct health {
-    struct mono done_at;      /* {0} = never since the start; so all that follow */
+    bool has_committed;
+    struct mono done_at;      /* {0} = nothing was observed yet; so all that follow */
     struct mono session_at;   /* a new session was answered */
     struct mono running_at;   /* the postmaster was not stopped */
     struct mono host_at;      /* the file system answered */

@@ -180,6 +180,17 @@ def postmaster_stopped(case):
     yield
 
 
+def hung_right_after_its_start(case):
+    """The whole server stands still before the agent has seen it commit once."""
+    case.hactl("restart", case.primary.ip)
+    server = case.primary.postmaster()
+    server.kill(signal.SIGSTOP)  # first, so that it forks no more
+    for pid in labs.descendants(server.pid):
+        labs.Process(pid).kill(signal.SIGSTOP)
+    labs.wait_for("the agent to end it", lambda: not server.alive(), 30)
+    yield
+
+
 def stopped_and_unguarded(case):
     """The postmaster is stopped, then its guardian killed: nobody but the agent can end it."""
     with frame.ending(case.primary):
@@ -254,6 +265,7 @@ row(promoted_by_hand, 0)
 row(container_paused, 6)
 row(standby_paused, 4, full=True)
 row(postmaster_stopped, 10, full=True)
+row(hung_right_after_its_start, 12, full=True)
 row(stopped_and_unguarded, 6)
 row(all_lose_power, 30)
 row(standbys_lose_power, 8, full=True)

@@ -55,15 +55,27 @@ judge(int64_t at)
 }
 
 static void
-nothing_is_judged_before_the_first_answer(void **state)
+a_server_has_the_whole_limit_for_its_first_answer_and_no_more(void **state)
 {
     (void)state;
     begin();
     assert_int_equal(judge(1000000), HEALTH_UNKNOWN);
     answer(1000, false, true, false);
-    assert_int_equal(judge(1000000), HEALTH_UNKNOWN);
+    assert_int_equal(judge(1000 + LIMIT), HEALTH_UNKNOWN);
+    assert_int_equal(judge(1001 + LIMIT), HEALTH_HUNG);
     answer(1000000, true, true, true);
     assert_int_equal(judge(1000000), HEALTH_WELL);
+}
+
+static void
+a_server_that_never_began_a_session_is_hung(void **state)
+{
+    (void)state;
+    begin();
+    answer(1000, true, true, false);
+    answer(1000 + LIMIT, true, true, false);
+    assert_int_equal(judge(1000 + LIMIT), HEALTH_WELL);
+    assert_int_equal(judge(1001 + LIMIT), HEALTH_HUNG);
 }
 
 static void
@@ -267,7 +279,8 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_is_judged_before_the_first_answer),
+        cmocka_unit_test(a_server_has_the_whole_limit_for_its_first_answer_and_no_more),
+        cmocka_unit_test(a_server_that_never_began_a_session_is_hung),
         cmocka_unit_test(silence_of_the_whole_limit_is_an_illness_and_not_a_moment_less),
         cmocka_unit_test(a_slow_server_is_never_sick),
         cmocka_unit_test(one_stuck_session_is_no_illness_while_a_new_one_commits),
