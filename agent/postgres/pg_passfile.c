@@ -33,10 +33,21 @@ pg_passfile_write(struct postgres *pg, const char *path, struct err *err)
     return pg_file_put(pg, path, &text, err);
 }
 
-const struct pg_spare *
-pg_passfile_spare(const struct postgres *pg)
+struct pg_session_config
+pg_passfile_session(const struct postgres *pg, const char *host, unsigned connect_ms)
 {
-    return &pg->passfile->spare;
+    return (struct pg_session_config){
+        .loop = pg->config.loop,
+        .host = host,
+        .port = pg->config.port,
+        .user = pg->config.replication_user,
+        .database = PG_ANY_DATABASE,
+        .passfile = pg->paths.follow_passfile,
+        .ca_file = pg->tls.verify_with,
+        .spare = &pg->passfile->spare,
+        .major = pg->facts.version,
+        .connect_ms = connect_ms,
+    };
 }
 
 /* A file that is gone stays gone: that is how a standby is kept from its former primary. */
@@ -85,19 +96,9 @@ static void
 try_upstream(struct postgres *pg)
 {
     struct pg_passfile *p = pg->passfile;
-    const struct pg_session_config config = {
-        .loop = pg->config.loop,
-        .host = pg->settings.follow,
-        .port = pg->config.port,
-        .user = pg->config.replication_user,
-        .database = PG_ANY_DATABASE,
-        .passfile = pg->paths.follow_passfile,
-        .ca_file = pg->tls.verify_with,
-        .spare = &p->spare,
-        .is_replication = true,
-        .connect_ms = TRY_MS,
-    };
+    struct pg_session_config config = pg_passfile_session(pg, pg->settings.follow, TRY_MS);
 
+    config.is_replication = true;
     if (pg_session_open(&config, &p->session, NULL) == HA_OK &&
         pg_session_ask(p->session, "IDENTIFY_SYSTEM", TRY_MS, on_tried, p) != HA_OK) {
         on_tried(p, NULL);

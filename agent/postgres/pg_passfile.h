@@ -8,15 +8,17 @@
 #ifndef HA_POSTGRES_PG_PASSFILE_H
 #define HA_POSTGRES_PG_PASSFILE_H
 
+#include "agent/postgres/pg_query.h"
 #include "base/err.h"
 
-struct pg_spare;
 struct postgres;
 
 int pg_passfile_write(struct postgres *pg, const char *path, struct err *err) HA_MUST_CHECK;
 
-/* For the configuration of a session that names one of the files. */
-const struct pg_spare *pg_passfile_spare(const struct postgres *pg);
+/* The configuration of a session of the replication role with the member at `host`, by the file
+ * that this standby follows with. It borrows from `pg` and `host`. */
+struct pg_session_config
+pg_passfile_session(const struct postgres *pg, const char *host, unsigned connect_ms);
 
 /* The passwords of the configuration have changed. */
 void pg_passfile_renew(struct postgres *pg);

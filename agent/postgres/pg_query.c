@@ -18,6 +18,7 @@ enum session_phase {
 };
 
 #define WRONG_PASSWORD_SIGN ":  28P01: "
+#define UNKNOWN_SETTING_SIGN ":  42704: "
 
 struct pg_session {
     struct pg_session_config config; /* texts are in `memory` */
@@ -267,6 +268,12 @@ connect_failed(struct pg_session *s)
     if (!s->is_spare_tried && s->spare[0] != '\0' && strstr(said, WRONG_PASSWORD_SIGN) != NULL) {
         session_drop(s);
         s->is_spare_tried = true;
+        connect_begin(s);
+        return;
+    }
+    if (s->config.major != 0 && strstr(said, UNKNOWN_SETTING_SIGN) != NULL) {
+        session_drop(s);
+        s->config.major = 0; /* an older server: it shall get as far as saying so */
         connect_begin(s);
         return;
     }

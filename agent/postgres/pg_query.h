@@ -42,7 +42,7 @@ struct pg_session_config {
     const char *ca_file;
     bool is_replication; /* a walsender that takes replication commands */
     bool is_superuser;   /* the user is one: more settings are pinned, see pg_pins.h */
-    unsigned major;      /* of the server; 0 = not known */
+    unsigned major;      /* that the server is expected to have; 0 = not known */
     unsigned connect_ms;
     const struct pg_spare *spare; /* NULL = none; it outlives the session */
 };

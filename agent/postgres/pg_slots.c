@@ -450,18 +450,7 @@ upstream_open(struct postgres *pg)
 {
     struct pg_slots_control *s = pg->slots;
     const char *primary = s->wish.primary[0] != '\0' ? s->wish.primary : pg->settings.follow;
-    const struct pg_session_config config = {
-        .loop = pg->config.loop,
-        .host = primary,
-        .port = pg->config.port,
-        .user = pg->config.replication_user,
-        .database = PG_ANY_DATABASE,
-        .passfile = pg->paths.follow_passfile,
-        .ca_file = pg->tls.verify_with,
-        .spare = pg_passfile_spare(pg),
-        .major = pg->facts.version, /* WAL streams between equals only */
-        .connect_ms = CONNECT_MS,
-    };
+    const struct pg_session_config config = pg_passfile_session(pg, primary, CONNECT_MS);
 
     if (s->upstream != NULL && strcmp(s->upstream_of, primary) == 0) {
         return true;

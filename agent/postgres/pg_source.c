@@ -22,21 +22,13 @@ int
 pg_source_ask(
     struct postgres *pg, bool is_replication, const char *sql, pg_answer_fn done, struct err *err)
 {
-    const struct pg_session_config config = {
-        .loop = pg->config.loop,
-        .host = pg->op.from,
-        .port = pg->config.port,
-        .user = pg->config.replication_user,
-        .database = PG_ANY_DATABASE,
-        .passfile = pg->paths.clone_passfile,
-        .ca_file = pg->tls.verify_with,
-        .spare = pg_passfile_spare(pg),
-        .is_replication = is_replication,
-        .connect_ms = CONNECT_MS,
-    };
+    struct pg_session_config config = pg_passfile_session(pg, pg->op.from, CONNECT_MS);
     struct pg_session *session = NULL;
-    const int rc = pg_session_open(&config, &session, err);
+    int rc;
 
+    config.passfile = pg->paths.clone_passfile;
+    config.is_replication = is_replication;
+    rc = pg_session_open(&config, &session, err);
     pg_op_use_session(pg, session);
     return rc == HA_OK ? pg_session_ask(session, sql, QUESTION_MS, done, pg) : rc;
 }

@@ -191,17 +191,7 @@ pg_survey_begin(struct postgres *pg,
                 struct pg_survey **out,
                 struct err *err)
 {
-    const struct pg_session_config config = {
-        .loop = pg->config.loop,
-        .host = from,
-        .port = pg->config.port,
-        .user = pg->config.replication_user,
-        .database = PG_ANY_DATABASE,
-        .passfile = pg->paths.follow_passfile,
-        .ca_file = pg->tls.verify_with,
-        .spare = pg_passfile_spare(pg),
-        .connect_ms = CONNECT_MS,
-    };
+    const struct pg_session_config config = pg_passfile_session(pg, from, CONNECT_MS);
     struct pg_survey *s = calloc(1, sizeof *s);
     int rc;
 

@@ -15,6 +15,7 @@
 
 #include <cmocka.h>
 
+#include "agent/postgres/pg_query.h"
 #include "tests/integration/pg_fixture.h"
 
 #define A "127.0.0.11"
@@ -46,7 +47,7 @@ static const char *const SETTINGS[] = {
     "statement_timeout = '1ms'",
     "lock_timeout = '1ms'",
     "idle_in_transaction_session_timeout = '1ms'",
-    "idle_session_timeout = '20ms'",
+    "idle_session_timeout = '1ms'",
     "standard_conforming_strings = off",
     "log_statement = 'all'",
     "log_min_duration_statement = 0",
@@ -166,6 +167,38 @@ nor_a_standby_and_what_it_asks_the_primary(void **state)
     expect_no_trap_was_run();
 }
 
+static void
+on_answer(void *data, const struct pg_answer *answer)
+{
+    struct node *node = data;
+
+    node->is_done = true;
+    node->rc = answer->rc;
+}
+
+/* It does not know all settings that are pinned for a later version. */
+static void
+a_server_that_is_older_than_expected_answers(void **state)
+{
+    const struct pg_session_config config = {.loop = &loop,
+                                             .host = a.run_dir,
+                                             .port = FIXTURE_PORT,
+                                             .user = a.config.superuser,
+                                             .database = "template1",
+                                             .passfile = "",
+                                             .major = 99,
+                                             .connect_ms = 60000};
+    struct pg_session *session = NULL;
+
+    (void)state;
+    assert_int_equal(pg_session_open(&config, &session, NULL), HA_OK);
+    a.is_done = false;
+    assert_int_equal(pg_session_ask(session, "SELECT 1", 60000, on_answer, &a), HA_OK);
+    node_wait(&a, node_is_done, "its answer");
+    pg_session_close(session);
+    assert_int_equal(a.rc, HA_OK);
+}
+
 static bool
 commits_wait_for_nobody(struct node *node)
 {
@@ -259,6 +292,7 @@ main(void)
         cmocka_unit_test(nobody_becomes_superuser_through_the_agents_questions),
         cmocka_unit_test(no_setting_of_a_database_reaches_the_agent),
         cmocka_unit_test(nor_a_standby_and_what_it_asks_the_primary),
+        cmocka_unit_test(a_server_that_is_older_than_expected_answers),
         cmocka_unit_test(what_alter_system_makes_of_the_agents_settings_is_put_back),
         cmocka_unit_test(a_line_behind_the_agents_settings_is_put_back_too),
     };
