@@ -283,14 +283,9 @@ map_add(struct postgres *pg, const char *location, uint32_t tag, struct err *err
 static int
 place_wal(struct postgres *pg, uint32_t tag, struct err *err)
 {
-    char data[PG_PATH_MAX];
     char link[PG_PATH_MAX];
 
-    pg_side_effective(pg, data);
-    if (!pg_tblspc_wal_link(data, link) || link[0] != '/') {
-        return HA_OK;
-    }
-    return pg_tblspc_side(pg, link, tag, pg->clone->wal, err);
+    return pg_swap_wal_place(pg, link) ? pg_tblspc_side(pg, link, tag, pg->clone->wal, err) : HA_OK;
 }
 
 /* One row for each tablespace, and a first one for the slot. */

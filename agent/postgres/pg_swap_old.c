@@ -19,7 +19,8 @@
 #include "agent/postgres/pg_tblspc.h"
 #include "base/require.h"
 
-#define OLDS_MAX 9 /* HA_KEEP_OLD */
+#define OLDS_MAX 9            /* HA_KEEP_OLD */
+#define WAL_PLACE "wal_place" /* in a side directory: where pg_wal of its removed data led */
 
 struct removal {
     uv_work_t work;
@@ -287,6 +288,43 @@ makes_room(const struct removal *r, const char *data)
     return false;
 }
 
+/* The copy for which they are removed may fail, and the next one must know it too. */
+static void
+note_wal_place(const struct removal *r, unsigned i, const char *data)
+{
+    char side[PG_PATH_MAX + 64];
+    char note[PG_PATH_MAX + 96];
+    char target[PG_PATH_MAX];
+
+    if (numbered(r, i, side) && pg_tblspc_wal_link(data, target)) {
+        (void)snprintf(note, sizeof note, "%s/" WAL_PLACE, side);
+        (void)!symlink(target, note);
+    }
+}
+
+bool
+pg_swap_wal_place(const struct postgres *pg, char out[PG_PATH_MAX])
+{
+    struct removal r = {0};
+    char side[PG_PATH_MAX + 64];
+    char note[PG_PATH_MAX + 96];
+    ssize_t len = 0;
+
+    pg_side_effective(pg, side);
+    if (pg_tblspc_wal_link(side, out) || !pg_side_is_empty(pg->config.pgdata)) {
+        return out[0] == '/';
+    }
+    pg_side_paths(pg, &r.paths);
+    for (unsigned i = 0; i <= OLDS_MAX && len <= 0; i++) {
+        if (numbered(&r, i, side)) {
+            (void)snprintf(note, sizeof note, "%s/" WAL_PLACE, side);
+            len = readlink(note, out, PG_PATH_MAX - 1);
+        }
+    }
+    out[len > 0 ? len : 0] = '\0';
+    return out[0] == '/';
+}
+
 /* The markers stay: the new data do not stream yet. What makes room is this thread's until
  * it is done. */
 static void
@@ -298,6 +336,7 @@ olds_work(uv_work_t *work)
     r->pg->removal.is_useless = !would_fit(r);
     for (unsigned i = OLDS_MAX + 1; i-- > 0 && !r->pg->removal.is_useless;) {
         if (numbered_data(r, i, path) && makes_room(r, path)) {
+            note_wal_place(r, i, path);
             release_tablespaces(r, path);
             pg_file_remove_tree(path);
         }

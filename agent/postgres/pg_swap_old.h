@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 
+#include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_room.h"
 #include "base/err.h"
 
@@ -47,5 +48,9 @@ int pg_swap_make_room(struct postgres *pg,
                       void (*instead)(struct postgres *pg),
                       void (*done)(struct postgres *pg),
                       struct err *err) HA_MUST_CHECK;
+
+/* The absolute path that pg_wal is a link to, also if the data were removed to make room. False
+ * where it is no such link. */
+bool pg_swap_wal_place(const struct postgres *pg, char out[PG_PATH_MAX]);
 
 #endif

@@ -245,13 +245,45 @@ remove_contents(const char *target, const char *version)
     }
 }
 
+static bool
+is_of_wal(const char *name)
+{
+    const size_t digits = strspn(name, "0123456789ABCDEF");
+
+    return digits == SEGMENT_DIGITS || (digits > 0 && strcmp(name + digits, ".history") == 0) ||
+           strcmp(name, "archive_status") == 0 || strcmp(name, "summaries") == 0 ||
+           strcmp(name, "hawser.ballast") == 0;
+}
+
+/* What release_wal() would free. */
+static uint64_t
+wal_used(const char *data, dev_t dev)
+{
+    char path[PG_PATH_MAX + 300];
+    char target[PG_PATH_MAX];
+    const struct dirent *entry;
+    uint64_t bytes = 0;
+    DIR *dir = pg_tblspc_wal_link(data, target) && target[0] == '/' ? opendir(target) : NULL;
+
+    while (dir != NULL && (entry = readdir(dir)) != NULL) {
+        if (is_of_wal(entry->d_name)) {
+            (void)snprintf(path, sizeof path, "%s/%s", target, entry->d_name);
+            bytes += pg_room_of_tree(path, dev);
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    return bytes;
+}
+
 uint64_t
 pg_tblspc_used(const struct postgres *pg, const char *data, dev_t dev)
 {
     char path[PG_PATH_MAX + 64];
     char target[PG_PATH_MAX];
     char version[VERSION_DIR_MAX];
-    uint64_t bytes = pg_room_of_tree(data, dev);
+    uint64_t bytes = pg_room_of_tree(data, dev) + wal_used(data, dev);
     const struct dirent *entry;
     DIR *dir;
 
@@ -347,16 +379,6 @@ pg_tblspc_wal_link(const char *data, char out[PG_PATH_MAX])
     len = readlink(path, out, PG_PATH_MAX - 1);
     out[len > 0 ? len : 0] = '\0';
     return len > 0;
-}
-
-static bool
-is_of_wal(const char *name)
-{
-    const size_t digits = strspn(name, "0123456789ABCDEF");
-
-    return digits == SEGMENT_DIGITS || (digits > 0 && strcmp(name + digits, ".history") == 0) ||
-           strcmp(name, "archive_status") == 0 || strcmp(name, "summaries") == 0 ||
-           strcmp(name, "hawser.ballast") == 0;
 }
 
 static bool

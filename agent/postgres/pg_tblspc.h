@@ -41,7 +41,7 @@ void pg_tblspc_forget(const char *side);
 /* Where pg_wal of that data directory leads; false and "" when it is no link. */
 bool pg_tblspc_wal_link(const char *data, char out[PG_PATH_MAX]);
 
-/* What of that data directory, with its tablespaces, lies on a device: in bytes. */
+/* What of that data directory, with its tablespaces and its WAL, lies on a device: in bytes. */
 uint64_t pg_tblspc_used(const struct postgres *pg, const char *data, dev_t dev);
 
 /* Refuses a rewind of PGDATA that would take along, or remove, what is not of its tablespaces. */

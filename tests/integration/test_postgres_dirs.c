@@ -234,6 +234,34 @@ wal_stays_on_its_own_disk(void **state)
     in_volume(&b, "test data/pg_wal -ef wal/hawser.*");
 }
 
+static bool
+copies_without_data(struct node *node)
+{
+    return node->is_done ||
+           (node->facts.data == PG_DATA_EMPTY && node_log_has(node, "copying from"));
+}
+
+/* Only the disk of the WAL is too small for two, and the first copy is cut short. */
+static void
+wal_makes_room_on_its_own_disk_and_returns_there(void **state)
+{
+    (void)state;
+    in_volume(&b, "mkdir wal && mount -t tmpfs -o size=100m,mode=700 tmpfs wal");
+    in_volume(&b, "mv data/pg_wal/* wal && rmdir data/pg_wal && ln -s $PWD/wal data/pg_wal");
+    in_volume(&b, "fallocate -l 50MiB wal/000000010000000F00000000 && chown -R postgres wal");
+    b.log_len = 0;
+    b.log[0] = '\0';
+    node_begin(&b, PG_OP_CLONE, A);
+    node_wait(&b, copies_without_data, "the copy to begin");
+    assert_false(b.is_done);
+    postgres_kill(b.pg, "test");
+    node_wait(&b, node_is_done, "the copy to be ended");
+    in_volume(&b, "test ! -e data/PG_VERSION");
+    node_run_ok(&b, PG_OP_CLONE, A);
+    in_volume(&b, "test data/pg_wal -ef wal/hawser.*");
+    streams(&b);
+}
+
 /* As Docker mounts a config: before there are any data. */
 static void
 a_mounted_postgresql_conf_stays_and_counts(void **state)
@@ -330,6 +358,7 @@ main(int argc, char **argv)
         CASE(a_tablespace_that_cannot_be_written_is_named),
         CASE(directories_in_the_way_are_named_beforehand),
         CASE(wal_stays_on_its_own_disk),
+        CASE(wal_makes_room_on_its_own_disk_and_returns_there),
         CASE(a_mounted_postgresql_conf_stays_and_counts),
         CASE(settings_from_before_the_agent_are_kept),
         CASE(leftovers_are_removed_or_named),
