@@ -31,10 +31,11 @@
 #else
 #define LEASE_PAGE_VERSION 2
 #endif
-#define LEASE_PAGE_SIZE 192      /* that this program writes */
+#define LEASE_PAGE_SIZE 384      /* that this program writes */
 #define LEASE_PAGE_SIZE_MIN 192  /* that any program wrote */
 #define LEASE_PAGE_SIZE_MAX 4096 /* that any program will write: one page of memory */
 #define LEASE_WRITER_MAX 24
+#define LEASE_STANDBYS_MAX 23
 #define LEASE_BOOT_ID_MAX 40 /* 36 characters and zeros */
 
 struct lease_layout {
@@ -55,6 +56,10 @@ struct lease_layout {
     uint64_t is_synchronous; /* 1: no commit is acknowledged that standbys have not confirmed */
     uint64_t lapse_ms;       /* a server is not ended for so long after its lease expired */
     uint8_t unused_hot[16];
+
+    /* While is_synchronous: so many of these standbys must have confirmed; 0 = any one. */
+    uint64_t n_must_confirm;
+    uint64_t standbys[LEASE_STANDBYS_MAX]; /* lease_slot_digest() of each; 0 = a free place */
 };
 
 _Static_assert(sizeof(struct lease_layout) == LEASE_PAGE_SIZE, "size of the lease page");
@@ -63,6 +68,19 @@ _Static_assert(LEASE_PAGE_SIZE >= LEASE_PAGE_SIZE_MIN && LEASE_PAGE_SIZE <= LEAS
 _Static_assert(offsetof(struct lease_layout, reign) == 64, "place of the reign");
 _Static_assert(offsetof(struct lease_layout, valid_until_boot_ns) == 128,
                "place of the hot fields");
+
+/* Stands for the name of a replication slot in one word, which can be changed atomically. FNV-1a;
+ * never 0. */
+static inline uint64_t
+lease_slot_digest(const char *name)
+{
+    uint64_t digest = UINT64_C(0xcbf29ce484222325);
+
+    for (; *name != '\0'; name++) {
+        digest = (digest ^ (unsigned char)*name) * UINT64_C(0x100000001b3);
+    }
+    return digest | 1;
+}
 
 /* Makes a process of a server with ha_fence close its client's connection before it executes
  * anything else. It kills a process without the module. */

@@ -133,6 +133,47 @@ lease_page_set_synchronous(struct lease_page *page, bool is_synchronous)
     word_store(&page->at->is_synchronous, is_synchronous);
 }
 
+/* The index of `digest`, or `n`. */
+static size_t
+place_of(const uint64_t *digests, size_t n, uint64_t digest)
+{
+    size_t i = 0;
+
+    while (i < n && digests[i] != digest) {
+        i++;
+    }
+    return i;
+}
+
+/* A standby that stays keeps its place, so that a commit which is checked meanwhile finds it. */
+void
+lease_page_set_standbys(struct lease_page *page,
+                        uint32_t count,
+                        const char *const slots[],
+                        size_t n)
+{
+    uint64_t wanted[LEASE_STANDBYS_MAX] = {0};
+    uint64_t *named;
+
+    REQUIRE(page->at != NULL, "the page was created");
+    REQUIRE(n <= LEASE_STANDBYS_MAX, "the page has a place for each standby");
+    named = page->at->standbys;
+    for (size_t i = 0; i < n; i++) {
+        wanted[i] = lease_slot_digest(slots[i]);
+    }
+    for (size_t i = 0; i < LEASE_STANDBYS_MAX; i++) {
+        if (place_of(wanted, n, named[i]) == n) {
+            word_store(&named[i], 0);
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (place_of(named, LEASE_STANDBYS_MAX, wanted[i]) == LEASE_STANDBYS_MAX) {
+            word_store(&named[place_of(named, LEASE_STANDBYS_MAX, 0)], wanted[i]);
+        }
+    }
+    word_store(&page->at->n_must_confirm, count);
+}
+
 void
 lease_page_set_lapse(struct lease_page *page, uint32_t ms)
 {

@@ -19,6 +19,7 @@
 #define HA_FENCE_LEASE_PAGE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -49,6 +50,13 @@ void lease_page_set(struct lease_page *page, struct mono deadline, struct mono s
 /* While it is set, the fence acknowledges no commit that asks for standbys and that none has
  * confirmed, whatever synchronous_standby_names says. A new page has it unset. */
 void lease_page_set_synchronous(struct lease_page *page, bool is_synchronous);
+
+/* Names the standbys whose confirmation counts then, by the `n` slots that they stream through, and
+ * how many of them must confirm. With `count` 0 any standby is enough, as on a new page. */
+void lease_page_set_standbys(struct lease_page *page,
+                             uint32_t count,
+                             const char *const slots[],
+                             size_t n);
 
 /* For so long after the lease has expired, the guardian and ha_fence only cut the server's clients
  * and do not end it. A revoked lease ends it at once. A new page has 0. */

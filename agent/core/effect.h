@@ -26,7 +26,7 @@ enum effect_type {
     EFFECT_PERSIST,     /* write and sync the durable record */
     EFFECT_PROPOSE,     /* a command for the log */
     EFFECT_LEASE,       /* the lease page: PostgreSQL may acknowledge until `deadline` */
-    EFFECT_GUARANTEE,   /* the lease page: only what standbys have confirmed is acknowledged */
+    EFFECT_GUARANTEE,   /* the lease page: whose confirmation a commit needs, from core->sync */
     EFFECT_PG,          /* begin an operation on PostgreSQL */
     EFFECT_PG_KILL,     /* immediate end of PostgreSQL, whatever it does */
     EFFECT_PG_WATCH,    /* look at it often, or at leisure */
@@ -85,9 +85,6 @@ struct effect {
         struct {
             bool is_open;
         } pg_gate;
-        struct {
-            bool is_on;
-        } guarantee;
         struct {
             uint64_t id;
             uint64_t era;

@@ -50,6 +50,7 @@ struct hold {
     uint64_t reign;
     struct mono since;
     struct mono until;
+    bool is_drain;              /* of a standby: readers are moved away, and nobody waits */
     bool is_judged;             /* nobody is waited for any more */
     char busy[POOLER_NAME_MAX]; /* for whose transactions the last call-off was */
     uint32_t n_poolers;
@@ -72,6 +73,7 @@ enum restart_state {
 
 struct restart {
     struct machine machine;
+    bool is_of_standby;
     uint64_t token;        /* of the operator who waits */
     uint64_t reload_token; /* the same, of a reload */
 };
@@ -253,10 +255,12 @@ struct sync_part {
     uint64_t closed_lsn;  /* up to here; 0 = not known yet */
     uint8_t phase;        /* enum sync_phase */
     uint8_t n_streaming;
-    bool is_guaranteed; /* as the fence knows it */
-    uint8_t override;   /* enum sync_override, until standbys have what it let through */
-    uint8_t n_own;      /* looks at a server that goes by the own rule again */
-    uint64_t owed_lsn;  /* what they must have; 0 = not known yet */
+    bool is_guaranteed;  /* as the fence knows it, */
+    uint64_t fence_from; /* and the versions of the rules whose standbys it knows */
+    uint64_t fence_to;
+    uint8_t override;  /* enum sync_override, until standbys have what it let through */
+    uint8_t n_own;     /* looks at a server that goes by the own rule again */
+    uint64_t owed_lsn; /* what they must have; 0 = not known yet */
 };
 
 /* What the log refused, until something else of that kind is said. */

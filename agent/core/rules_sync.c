@@ -99,16 +99,27 @@ is_same(const struct sync_rule *a, const struct sync_rule *b)
     return a->set == b->set && a->count == b->count && a->n_strangers == b->n_strangers;
 }
 
-/* The fence keeps the record true by itself while every rule in use waits for a standby. */
+const struct sync_names *
+sync_oldest_rule(const struct core *core)
+{
+    return sync_is_applied(core) ? &core->sync.told : &core->sync.before;
+}
+
+/* The fence keeps the record true by itself while every rule in use waits for a standby. It forgets
+ * the standbys of an older rule before the record does: see shrink_record(). */
 static void
 tell_fence(struct core *core, struct effect_list *fx)
 {
-    const bool is_on = core->state.sync_count != 0 && core->sync.told.count != 0 &&
-                       (sync_is_applied(core) || core->sync.before.count != 0);
+    struct sync_part *s = &core->sync;
+    const struct sync_names *oldest = sync_oldest_rule(core);
+    const bool is_on = core->state.sync_count != 0 && s->told.count != 0 && oldest->count != 0;
 
-    if (is_on != core->sync.is_guaranteed) {
-        core->sync.is_guaranteed = is_on;
-        effect_push(fx, EFFECT_GUARANTEE)->guarantee.is_on = is_on;
+    if (is_on != s->is_guaranteed ||
+        (is_on && (s->fence_from != oldest->version || s->fence_to != s->told.version))) {
+        s->is_guaranteed = is_on;
+        s->fence_from = oldest->version;
+        s->fence_to = s->told.version;
+        (void)effect_push(fx, EFFECT_GUARANTEE);
     }
 }
 

@@ -10,6 +10,10 @@ void rules_sync(struct core *core, struct effect_list *fx);
 
 void sync_on_facts(struct core *core, const struct pg_sync *seen);
 
+/* The oldest rule of commits that a process of the server may still use; core->sync.told is the
+ * newest, and there is none between them. */
+const struct sync_names *sync_oldest_rule(const struct core *core);
+
 /* May this PostgreSQL become a primary? Not before its rule rests on the newest record, which no
  * older proposal of its own can change any more. Asks the log for what it lacks. */
 bool sync_is_ready(struct core *core, struct effect_list *fx);

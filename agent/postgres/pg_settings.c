@@ -76,6 +76,17 @@ add_owned_names(const struct postgres *pg, struct pg_text *text)
     pg_text_add(text, "'\n");
 }
 
+/* The module keeps this role from all SQL that copying a server does not need. */
+static void
+add_replication_role(const struct postgres *pg, struct pg_text *text)
+{
+    if (pg->config.fence_library[0] != '\0') {
+        pg_text_add(text, "ha_fence.replication_role = ");
+        pg_text_add_conf(text, pg->config.replication_user);
+        pg_text_add(text, "\n");
+    }
+}
+
 /*
  * Whoever has not logged in yet takes a connection as well, and so gets little time. The agent's
  * sessions are a superuser's; those of a member that rewinds are the replication role's.
@@ -143,6 +154,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "wal_receiver_timeout = 5s\n"
                 "wal_receiver_status_interval = 1s\n");
     add_owned_names(pg, &text);
+    add_replication_role(pg, &text);
     pg_parts_add_settings(pg, &text);
     add_tags(pg, &text);
     if (pg->settings.follow[0] == '\0') {

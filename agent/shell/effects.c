@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/rules_sync.h"
+#include "agent/postgres/pg_slot_name.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/document_edit.h"
@@ -58,6 +60,27 @@ run_propose(struct agent *agent, const struct effect *e)
     }
 }
 
+/* While the rule of commits changes, the standbys of both count, and the lower number is enough. */
+static void
+write_guarantee(struct agent *agent)
+{
+    const struct sync_names *const rules[] = {sync_oldest_rule(&agent->core),
+                                              &agent->core.sync.told};
+    const uint32_t count = rules[0]->count < rules[1]->count ? rules[0]->count : rules[1]->count;
+    char names[HA_COUNT_OF(rules) * HA_MEMBERS_MAX][PG_SLOT_NAME_MAX];
+    const char *slots[HA_COUNT_OF(names)];
+    size_t n = 0;
+
+    for (size_t r = 0; r < HA_COUNT_OF(rules); r++) {
+        for (uint32_t i = 0; i < rules[r]->n; i++, n++) {
+            pg_slot_name(rules[r]->address[i], names[n]);
+            slots[n] = names[n];
+        }
+    }
+    lease_page_set_standbys(&agent->page, count, slots, n);
+    lease_page_set_synchronous(&agent->page, agent->core.sync.is_guaranteed);
+}
+
 /* One page serves one reign; it begins revoked. */
 static void
 run_lease(struct agent *agent, const struct effect *e)
@@ -78,7 +101,7 @@ run_lease(struct agent *agent, const struct effect *e)
         }
         agent->page_reign = e->lease.reign;
         lease_page_set_lapse(&agent->page, agent->core.config.lapse_ms);
-        lease_page_set_synchronous(&agent->page, agent->core.sync.is_guaranteed);
+        write_guarantee(agent);
     }
     lease_page_set(&agent->page, e->lease.deadline, e->lease.sent_at);
 }
@@ -86,8 +109,9 @@ run_lease(struct agent *agent, const struct effect *e)
 static void
 run_guarantee(struct agent *agent, const struct effect *e)
 {
+    (void)e;
     if (agent->page.at != NULL) {
-        lease_page_set_synchronous(&agent->page, e->guarantee.is_on);
+        write_guarantee(agent);
     }
 }
 

@@ -71,6 +71,14 @@ sync_wait_was_cancelled(XLogRecPtr end, bool is_commit)
     return confirmed < end;
 }
 
+/* A session that asks for less than a standby's disk is promised nothing. */
+static bool
+was_confirmed_by_others(XLogRecPtr end)
+{
+    return SyncRepRequested() && synchronous_commit >= SYNCHRONOUS_COMMIT_REMOTE_FLUSH &&
+           standbys_are_promised() && !fence_standbys_have(fence_page(), end);
+}
+
 /* The record is written: from here on nothing may fail, only stay silent. */
 static void
 after_commit(XLogRecPtr end, bool is_commit)
@@ -86,6 +94,8 @@ after_commit(XLogRecPtr end, bool is_commit)
         fence_cut(lease_fault_text(fault));
     } else if (end != InvalidXLogRecPtr && sync_wait_was_cancelled(end, is_commit)) {
         fence_cut("the wait for synchronous replication was cancelled");
+    } else if (end != InvalidXLogRecPtr && was_confirmed_by_others(end)) {
+        fence_cut("the standbys that the cluster relies on have not confirmed the commit");
     }
 }
 

@@ -117,10 +117,12 @@ _PG_init(void)
         /* By LOAD or CREATE FUNCTION: too late for anything but the error of the function. */
         return;
     }
-    fence_init_owned(); /* its setting, before the prefix is reserved */
+    fence_init_owned(); /* these two have settings, which come before the prefix is reserved */
+    fence_init_replicator();
     define_settings();
     fence_init_gate();
     fence_init_changes();
+    fence_init_logins(); /* before the output: it is out of the way again when that begins */
     if (!fence_is_off) {
         fence_init_commit();
         fence_init_output();

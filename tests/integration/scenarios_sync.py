@@ -1,6 +1,7 @@
 """Synchronous replication: nothing acknowledged is lost; nothing is shown before it could be."""
 import os
 import signal
+import subprocess
 
 from clusters import labs, no_two_primaries_and_none_lost, sync_of, wait_commits
 from harness import check, only_full, scenario
@@ -223,3 +224,36 @@ def a_changed_rule_of_commits_is_put_back_and_the_guarantee_withdrawn(run):
     check("hawser_sync_overridden" in n1.http("/metrics")[1], "nor do the metrics")
     alter_system(lab, n1, "RESET synchronous_commit")
     wait_commits(lab, "held")
+
+
+@scenario
+def foreign_standby_names_cost_no_promised_write(run):
+    """Commits wait for two, and the agent cannot put the setting back: fewer, then a stranger."""
+    lab = run.cluster(lease_ms=30000, env={"HA_SYNC": "on", "HA_SYNC_COUNT": "2", "HA_SICK_MS": "0",
+                                           "POSTGRESQL_CONF": "wal_sender_timeout=0"})
+    n1, n2, n3 = lab.nodes
+    wait_commits(lab, "held")
+    n1.sql("CREATE TABLE t (i int)")
+    receiver = subprocess.Popen(
+        [*n2.enter(), f"{labs.BIN}/pg_receivewal", "--synchronous", "-h", n1.ip, "-U", "replicator",
+         "-D", "/run"], env={**os.environ, "PGPASSWORD": lab.secret("replication")},
+        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    lab.popen.append(receiver)
+    labs.wait_for("the stranger to stream", lambda: n1.sql(
+        "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "3")
+    n1.kill_agent(signal.SIGSTOP)
+    for absent, names in (n3, "ANY 1 (*)"), (n2, "pg_receivewal"):
+        absent.process("walreceiver").kill(signal.SIGSTOP)
+        with open(f"{n1.pgdata}/postgresql.auto.conf", "a", encoding="utf-8") as f:
+            f.write(f"synchronous_standby_names = '{names}'\n")
+        n1.kill_postmaster(signal.SIGHUP)
+        labs.wait_for("the foreign value",
+                      lambda names=names: n1.sql("SHOW synchronous_standby_names") == names)
+        check(n1.sql("INSERT INTO t VALUES (1) RETURNING i", check=False) is None,
+              f"with '{names}' a commit was acknowledged that {absent.name} does not have")
+    n1.kill_agent(signal.SIGCONT)
+    n1.wait_logged("the standbys that the cluster relies on have not confirmed")
+    for n in n2, n3:
+        n.process("walreceiver").kill(signal.SIGCONT)
+    labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (2) RETURNING i", check=False),
+                  60)

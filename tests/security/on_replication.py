@@ -53,6 +53,31 @@ def stolen_password(run, lab):
                  "too many connections for role" in done.stderr, done.stderr.partition("FATAL:")[2])
 
 
+def sql_of_the_role(run, lab):
+    """From a member, where it may log in; PUBLIC has all the rights that it would need."""
+    n1, n2 = lab.nodes
+    n1.sql("CREATE TABLE open (i int)", "GRANT ALL ON open TO PUBLIC",
+           "CREATE FUNCTION mighty() RETURNS int SECURITY DEFINER IMMUTABLE LANGUAGE plpgsql "
+           "AS 'BEGIN RETURN 1; END'")
+    for attack, more, text in (
+            ("writes to a table", "", "INSERT INTO open VALUES (1)"),
+            ("writes in a WITH", "", "WITH w AS (DELETE FROM open RETURNING i) TABLE w"),
+            ("reads a table", "", "TABLE open"),
+            ("reads a table through a function", "", "SELECT table_to_xml('open', true, true, '')"),
+            ("calls a user's function", "", "SELECT mighty()"),
+            ("makes a large object", "dbname=template1", "SELECT lo_from_bytea(0, 'x')"),
+            ("makes a temporary table", "", "CREATE TEMPORARY TABLE t AS SELECT 1"),
+            ("holds an advisory lock", "", "SELECT pg_advisory_lock(1)"),
+            ("changes its password", "", "ALTER ROLE CURRENT_USER PASSWORD 'mine'"),
+            ("ends the standbys' senders", "",
+             "SELECT pg_terminate_backend(pid) FROM pg_stat_replication"),
+            ("runs a block of code", "replication=database", "DO 'BEGIN END'")):
+        done = psql(n2.exec, lab.secret("replication"),
+                    f"host={n1.ip} user=replicator dbname=postgres {more}", text)
+        run.repelled(f"the replication role {attack}",
+                     "the replication role may not use" in done.stderr, done.stderr + done.stdout)
+
+
 def clients(run, lab):
     n1, n2 = lab.nodes
     to = f"hostaddr={n1.ip} user=postgres"
@@ -134,6 +159,7 @@ def replication_is_for_verified_members(run):
                       env={"HA_CLIENT_TLS": "required", "HA_TLS_NAMES": "db.example.org"})
     n1, n2 = lab.nodes
     stolen_password(run, lab)
+    sql_of_the_role(run, lab)
     clients(run, lab)
     tricks = disguises(run, lab)
     n1.exec("nft", "-f", "-", input=DIVERSION % (n2.ip, FALSE_PORT))

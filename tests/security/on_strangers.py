@@ -129,6 +129,43 @@ def switch_over(lab):
     return took_ms(lambda: lab.hactl("declare", new.ip, "--wait", check=True))
 
 
+@contextlib.contextmanager
+def half_logins(n, count, **more):
+    """Each waits until it is asked for its password, or is refused, and gives none."""
+    with contextlib.ExitStack() as held:
+        for i in range(count):
+            s = held.enter_context(
+                strangers.connect(n, 5432, strangers.SOURCES[i % len(strangers.SOURCES)]))
+            s.sendall(strangers.startup_packet(**more))
+            with contextlib.suppress(ConnectionError):
+                s.recv(1)
+        yield
+
+
+@scenario
+def strangers_who_begin_logins_leave_room(run):
+    """More than max_connections and max_wal_senders, and no timeout ends them."""
+    lab = run.cluster(nodes=2, lease_ms=LONG_LEASE_MS, env={
+        "POSTGRESQL_CONF": "max_connections=40|max_wal_senders=10|authentication_timeout=600"})
+    n1, n2 = lab.nodes
+    strangers.add_sources(lab)
+    n1.sql("CREATE ROLE app LOGIN PASSWORD $p$" + labs.PASSWORD + "$p$")
+    with contextlib.ExitStack() as crowd:
+        for n in n1, n2:
+            crowd.enter_context(half_logins(n, 50))
+            crowd.enter_context(half_logins(n, 15, replication="database"))
+        run.repelled("unfinished logins take the applications' connections",
+                     n1.sql("SELECT 1", user="app", check=False, seconds=60) == "1", "one logs in")
+        run.repelled("unfinished logins against the health check",
+                     n1.exec(n1.haagent, "--health", env=n1.full_env()).returncode == 0, "healthy")
+        n1.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        lab.wait_healthy(60)
+        run.repelled("unfinished logins take the standby's WAL sender", True, "it streams again")
+        switch_over(lab)
+        run.repelled("unfinished logins against a switchover", lab.wait_healthy(60) is n2,
+                     "the former primary streams from the new one")
+
+
 @alone
 def two_hundred_strangers_on_each_port(run):
     lab = run.cluster(nodes=2, lease_ms=LONG_LEASE_MS)

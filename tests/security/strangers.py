@@ -28,6 +28,13 @@ def client_hello():
     return out.read()
 
 
+def startup_packet(**more):
+    """The beginning of a login to PostgreSQL, which asks for a password then."""
+    words = {"user": "postgres", "database": "postgres", **more}
+    body = b"\0\3\0\0" + "".join(f"{k}\0{v}\0" for k, v in words.items()).encode() + b"\0"
+    return (len(body) + 4).to_bytes(4, "big") + body
+
+
 def add_sources(lab):
     lab.client("ip", "-batch", "-", input="".join(f"addr add {a}/24 dev br0\n" for a in SOURCES))
 
