@@ -4,6 +4,7 @@ if cmocka.found()
   subdir('integration')
   subdir('raft')
 endif
+subdir('bench')
 subdir('fence')
 subdir('gateway')
 subdir('chaos')

@@ -1,0 +1,2 @@
+# What TLS costs a lease request and its grant; the other benchmarks are scripts.
+executable('lease_tls', 'lease_tls.c', dependencies: [base_dep, core_dep, net_dep])
