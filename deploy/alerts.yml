@@ -98,6 +98,13 @@ groups:
           summary: "the server of {{ $labels.instance }} needs an operator: rule {{ $value }}"
           description: "Data, disk, start or copy: hactl explain says which, docs/rules.md what to do."
 
+      - alert: HawserArchiveHole
+        expr: hawser_rule == 690
+        labels: {severity: critical}
+        annotations:
+          summary: "the WAL archive of {{ $labels.instance }} has a hole"
+          description: "No recovery from an older backup gets past it. Take a new base backup (rule 690)."
+
       - alert: HawserCertificateProblem
         expr: hawser_certificate_problem == 1
         for: 2m

@@ -113,6 +113,8 @@ struct pg_facts {
     char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
 
+    bool has_archive_hole; /* of a primary: WAL that nobody has archived is lost. Not sent. */
+
     /* While it starts: rate and rest of its replay, for people; "" = not known. Not sent. */
     char recovery[PG_PENDING_MAX];
 

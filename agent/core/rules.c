@@ -69,6 +69,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_PRIMARY_DOES_NOT_START,
         RULE_SYNC_COMMIT_OFF,
         RULE_SUPERUSER_LOCKED_OUT,
+        RULE_ARCHIVE_HOLE,
         RULE_DATABASE_CLOSED,
         RULE_GATEWAY_LOGINS_FAIL,
         RULE_SETTING_REFUSED,

@@ -298,6 +298,8 @@ explain_serving(struct core *core, struct effect_list *fx)
     } else if (core->handover.busy_generation != 0 &&
                core->handover.busy_generation == core->state.generation) {
         core_explain(core, fx, RULE_SWITCHOVER_PUT_OFF, core->hold.busy);
+    } else if (core->pg.has_archive_hole) {
+        core_explain(core, fx, RULE_ARCHIVE_HOLE);
     } else if (core->pg.pending[0] != 0) {
         core_explain(core, fx, RULE_PRIMARY_NEEDS_RESTART, core->pg.pending);
     } else {

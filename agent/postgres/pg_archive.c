@@ -40,7 +40,8 @@ struct pg_archive {
     struct pg_archive_job job;
     bool is_job_running;
     bool is_job_primarys;
-    uint64_t at_ms; /* of the next job */
+    bool is_hole_new; /* found before the promotion, and not noted yet */
+    uint64_t at_ms;   /* of the next job */
     struct pg_unarchived heard;
     char refused[PG_ARCHIVE_NAME_MAX]; /* for the next job */
 };
@@ -99,6 +100,8 @@ job_done(uv_work_t *work, int status)
     if (status != 0 || !a->is_job_primarys || pg->facts.run != PG_RUN_UP) {
         return;
     }
+    a->is_hole_new = a->is_hole_new && !a->job.has_hole;
+    pg_report_archive_hole(pg, a->is_hole_new || a->job.has_hole);
     pg_report_unarchived(pg, &a->job.unarchived);
     if (a->job.is_given_up) {
         pg_log(pg,
@@ -137,6 +140,7 @@ pg_archive_on_look(struct postgres *pg)
     a->job = job_of(pg);
     memcpy(a->job.refused, a->refused, sizeof a->refused);
     a->refused[0] = '\0';
+    a->job.has_hole = a->is_hole_new;
     a->is_job_primarys = is_primary;
     a->is_job_running = uv_queue_work(pg->config.loop, &a->work, job_run, job_done) == 0;
 }
@@ -169,6 +173,7 @@ pg_archive_inherit(struct postgres *pg)
     }
     pg->archive->at_ms = 0;
     pg_archive_marks_follow(&job);
+    pg->archive->is_hole_new = job.has_hole;
     if (job.has_hole) {
         lsn_format(job.unarchived.lsn, lsn);
         pg_log(pg,

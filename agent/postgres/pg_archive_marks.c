@@ -14,6 +14,7 @@
 #define SEGMENT_DIGITS 24
 #define TIMELINE_DIGITS 8
 #define TIMELINES_AHEAD 64
+#define HOLE "hole"
 #define MARK_MAX (PG_ARCHIVE_NAME_MAX + 16)
 
 struct mark {
@@ -155,6 +156,7 @@ pg_archive_marks_follow(struct pg_archive_job *job)
     if (dir == NULL) {
         return;
     }
+    (void)unlinkat(dirfd(dir), HOLE, 0); /* pg_rewind brings the primary's */
     job->has_hole = job->unarchived.lsn + job->segment_bytes < job->lsn;
     while (next_mark(dir, job, &m)) {
         const bool is_archived =
@@ -228,6 +230,23 @@ offer_again(DIR *dir, struct pg_archive_job *job)
     }
 }
 
+/* It belongs to PostgreSQL's user, as all that pg_rewind reads must. */
+static void
+note_hole(DIR *dir)
+{
+    const int fd = openat(dirfd(dir), HOLE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    struct stat owner;
+
+    if (fd < 0) {
+        return;
+    }
+    if (fstat(dirfd(dir), &owner) == 0) {
+        (void)!fchown(fd, owner.st_uid, owner.st_gid);
+    }
+    (void)close(fd);
+    (void)fsync(dirfd(dir));
+}
+
 void
 pg_archive_marks_lead(struct pg_archive_job *job)
 {
@@ -240,6 +259,10 @@ pg_archive_marks_lead(struct pg_archive_job *job)
     if (dir == NULL) {
         return;
     }
+    if (job->has_hole) {
+        note_hole(dir);
+    }
+    job->has_hole = faccessat(dirfd(dir), HOLE, F_OK, 0) == 0;
     if (job->refused[0] != '\0') {
         take_refusal(dir, job);
     }

@@ -3,6 +3,7 @@
  *
  * PostgreSQL knows NAME.ready and NAME.done, and reads over the agent's two: NAME.refused stands
  * back until the archive has taken another file, NAME.retried is being offered the second time.
+ * A file named `hole` there says that the archive lacks WAL for good, until an operator removes it.
  *
  * Threads: any; a job shares nothing. Blocks for some readings of the directory.
  * Errors:  what cannot be renamed is tried by the next job.
@@ -25,7 +26,9 @@ struct pg_archive_job {
     struct pg_unarchived unarchived;   /* given to a standby, found on a primary */
     char refused[PG_ARCHIVE_NAME_MAX]; /* given to a primary: its archiver fails at this one */
 
-    bool has_hole;      /* standby: the first segment that the archive lacks is not here */
+    /* Standby: the first segment that the archive lacks is not here. Primary: given, to be noted;
+     * and found, if it is noted. */
+    bool has_hole;
     bool has_inherited; /* primary: a file of an earlier timeline is .ready */
     bool is_changed;    /* primary: the archiver has another file to begin with */
     bool is_given_up;   /* primary: `refused` counts as archived now */

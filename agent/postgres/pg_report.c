@@ -94,6 +94,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.waits_for_wal = false;
     pg->facts.logins = PG_LOGINS_ANSWERED;
     pg->facts.unarchived.lsn = 0;
+    pg->facts.has_archive_hole = false;
     pg->facts.is_held = false;
     pg->facts.has_unread_wal = is_standby && pg->settings.delay_ms != 0;
     pg->facts.replay = PG_REPLAY_RUNS;
@@ -190,6 +191,15 @@ pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn)
 {
     pg->facts.lingers_lsn = shutdown_lsn;
     pg_report_tell(pg);
+}
+
+void
+pg_report_archive_hole(struct postgres *pg, bool has_hole)
+{
+    if (pg->facts.has_archive_hole != has_hole) {
+        pg->facts.has_archive_hole = has_hole;
+        pg_report_tell(pg);
+    }
 }
 
 void

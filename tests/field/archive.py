@@ -114,6 +114,25 @@ def archive_after_power_failure(case):
     case.reset("archive_command")
 
 
+def archive_with_a_hole(case):
+    """A standby is copied after the archiver has stopped, and takes over: rule 690."""
+    said, n = "the WAL archive has a hole", case.standbys[0]
+    Archive(case).hang(case.primary)
+    old = n.postmaster()
+    case.hactl("reinit", n.ip)
+    labs.wait_for("the copy to stream", lambda: not old.alive() and n.is_streaming(), 90)
+    switch_over(case, n)
+    case.says(said)
+    frame.wait_whole(case)
+    case.hactl("restart", n.ip)
+    labs.wait_for("it to be said after a restart too", lambda: re.search(
+        r"^hawser_rule\S* 690$", n.http("/metrics")[1], re.M), 30)
+    frame.type_in_container(n, *frame.printed_for(690))
+    case.says_no_more(said)
+    yield
+    case.reset("archive_command")
+
+
 def archive_away_for_two_primaries(case):
     """The archive takes nothing from one primary, nor from the next: the third one stores all."""
     archive = Archive(case)
@@ -126,6 +145,7 @@ def archive_away_for_two_primaries(case):
     case.reset("archive_command")
 
 
+row(archive_with_a_hole, 4, full=True)
 row(archive_after_switchovers, 4, full=True)
 row(archive_is_slow, 4, full=True)
 row(archive_after_power_failure, 0, full=True)

@@ -150,11 +150,29 @@ class Case:
         check(done.returncode == 0, f"hactl {' '.join(words)}: {done.stdout}{done.stderr}")
         return done.stdout
 
+    def says_no_more(self, text):
+        labs.wait_for(f"hactl status to stop saying: {text}",
+                      lambda: text not in self.lab.hactl("status").stdout, 40)
+
     def says(self, text, seconds=15):
         """Until `hactl status` names what is wrong."""
         labs.wait_for(f"hactl status to say: {text}",
                       lambda: re.search(text, self.lab.hactl("status").stdout), seconds,
                       saw=lambda: self.lab.hactl("status").stdout)
+
+
+def printed_for(rule):
+    """The commands that docs/rules.md prints for a rule, in their order."""
+    with open(f"{labs.ROOT}/docs/rules.md", encoding="utf-8") as f:
+        entry = re.search(rf"^- \*\*{rule}\*\*.*?<br>(.*?)(?=^- |^#|\Z)", f.read(), re.S | re.M)
+    return [code for code in " ".join(entry[1].split()).split("`")[1::2] if " " in code]
+
+
+def type_in_container(node, line, typed=""):
+    """As after `docker exec`: root's shell with the task's environment; `typed` is its input."""
+    env = [f"{k}={v}" for k, v in node.full_env().items()]
+    done = node.exec("env", "-i", *env, "sh", "-c", line, input=typed, timeout=60)
+    check(not done.stderr, f"{line}: {done.stderr}")
 
 
 @contextlib.contextmanager

@@ -98,9 +98,8 @@ def query_in_the_way(case):
     case.reset("max_standby_streaming_delay", "max_standby_archive_delay")
 
 
-def too_many_subtransactions(case):
-    """A transaction with 100 subtransactions is open while both standbys restart: they cannot let
-    anybody in."""
+def restart_without_snapshot(case, standbys):
+    """They restart while a transaction with 100 subtransactions is open, and let nobody in."""
     p = case.primary
     inner = "; ".join("BEGIN INSERT INTO sub VALUES (1); EXCEPTION WHEN division_by_zero THEN END"
                       for _ in range(100))
@@ -109,17 +108,52 @@ def too_many_subtransactions(case):
     wait_session(case, p, "pg_sleep(600)")
     case.ask(p, "CHECKPOINT")
     lsn = case.ask(p, "SELECT pg_current_wal_flush_lsn()")
-    for n in case.standbys:
+    for n in standbys:
         labs.wait_for("the checkpoint to be replayed", lambda n=n: case.ask(
             n, f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t")
         n.stop_agent()
         n.start()
         case.says(f"{n.name}: streaming; no clients", 30)
+
+
+def too_many_subtransactions(case):
+    """Both standbys restart during a transaction with 100 subtransactions."""
+    restart_without_snapshot(case, case.standbys)
     yield
     case.ask(case.latest(), "DROP TABLE sub")
 
 
+def newest_wal_behind_closed_doors(case):
+    """The standby with the newest WAL lets nobody in, and the other is declared: rule 236."""
+    closed, behind = case.standbys
+    restart_without_snapshot(case, [closed])
+    case.lab.cut(behind, [case.primary])
+    case.writers.wait_acks(labs.boottime_ns())
+    case.primary.power_off()
+    case.lab.heal()
+    labs.wait_for("the declaration", lambda: case.lab.hactl("declare", behind.ip).returncode == 0)
+    case.says(rf"^.*{closed.ip} has the newest WAL and cannot pass it on", 40)
+    yield
+    case.ask(case.latest(), "DROP TABLE sub")
+
+
+def restore_command_hangs(case):
+    """restore_command never ends, as with an archive whose server is gone."""
+    case.alter("restore_command = 'sleep 1000'")
+    yield
+    case.reset("restore_command")
+
+
 # ---- what a stop waits for ----
+
+def backup_begun_by_sql(case):
+    """A backup script has begun a backup and not ended it; a switchover."""
+    begin = "pg_backup_start('x', true)" if labs.PG_MAJOR >= 15 else "pg_start_backup('x', true)"
+    session(case, case.primary, f"SELECT {begin}", "SELECT pg_sleep(600)")
+    wait_session(case, case.primary, "pg_sleep(600)")
+    switch_over(case)
+    yield
+
 
 def idle_transaction(case):
     """A session holds a lock and does nothing; a switchover."""
@@ -261,6 +295,9 @@ row(replay_delayed_a_little, 0, not_ready="replay is delayed", full=True)
 row(replay_paused_over_a_cut, 1, full=True)
 row(query_in_the_way, 0, not_ready="waits for a query")
 row(too_many_subtransactions, 4)
+row(newest_wal_behind_closed_doors, 20, command=True, full=True, failover="declared")
+row(restore_command_hangs, 0, full=True)
+row(backup_begun_by_sql, 3, full=True)
 row(idle_transaction, 3, full=True)
 row(prepared_transaction, 3, full=True)
 row(archiver_hangs, 4, full=True)

@@ -98,6 +98,13 @@ def database_closed(case):
     case.ask(case.latest(), "ALTER DATABASE template1 WITH ALLOW_CONNECTIONS true")
 
 
+def database_limited(case):
+    """ALTER DATABASE postgres CONNECTION LIMIT 0, which binds all but superusers."""
+    case.ask(case.primary, "ALTER DATABASE postgres CONNECTION LIMIT 0")
+    yield
+    case.ask(case.latest(), "ALTER DATABASE postgres CONNECTION LIMIT -1")
+
+
 def rights_revoked(case):
     """A hardening script takes from PUBLIC what it can do without."""
     case.ask(case.primary, "REVOKE ALL ON DATABASE postgres, template1 FROM PUBLIC",
@@ -151,6 +158,17 @@ def superuser_demoted(case):
                             "VALID UNTIL 'infinity'")
 
 
+def superuser_put_right_as_printed(case):
+    """NOLOGIN and NOSUPERUSER, and an operator types what rule 337 prints."""
+    case.ask(case.primary, "ALTER ROLE postgres NOLOGIN NOSUPERUSER",
+             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'postgres'")
+    case.says("POSTGRES_USER cannot log in")
+    psql, statement = frame.printed_for(337)
+    frame.type_in_container(case.primary, psql, statement)
+    case.says_no_more("POSTGRES_USER cannot log in")
+    yield
+
+
 def superuser_renamed(case):
     """ALTER ROLE postgres RENAME TO boss."""
     case.ask(case.primary, "ALTER ROLE postgres RENAME TO boss",
@@ -198,6 +216,13 @@ def replicator_limited(case):
     yield
 
 
+def replicator_with_settings(case):
+    """ALTER ROLE replicator SET a library that is not there, which only a superuser can undo."""
+    replication_role(case, "ALTER ROLE replicator SET session_preload_libraries = 'nosuch'")
+    yield
+    case.ask(case.latest(), "ALTER ROLE replicator RESET session_preload_libraries")
+
+
 def replicator_dropped(case):
     """DROP ROLE replicator."""
     replication_role(case, "DROP OWNED BY replicator; DROP ROLE replicator")
@@ -232,16 +257,19 @@ row(functions_in_the_way, 0, full=True)
 row(everything_is_logged, 0, full=True)
 row(database_renamed, 0, full=True)
 row(database_closed, 0, full=True)
+row(database_limited, 0, full=True)
 row(rights_revoked, 0, by_hand=True, full=True)
 row(changes_forbidden, 0)
 row(logins_locked, 0, full=True)
 row(superuser_demoted, 0)
+row(superuser_put_right_as_printed, 0, full=True)
 row(superuser_renamed, 0, full=True)
 row(replicator_may_not_replicate, 4, full=True)
 row(replicator_without_login, 4, full=True)
 row(replicator_with_another_password, 4)
 row(replicator_expired, 4)
 row(replicator_limited, 4, full=True)
+row(replicator_with_settings, 4, full=True)
 row(replicator_dropped, 4)
 row(full_of_superusers, 0, full=True)
 row(everybody_terminated, 2, full=True)
