@@ -47,6 +47,13 @@ serves(const struct core *core)
            core->server.op != PG_OP_STOP_FAST && !core->sync.is_closed;
 }
 
+static bool
+serves_readers(const struct core *core)
+{
+    return !core_is_holder(core) && core->pg.run == PG_RUN_UP && core->pg.is_in_recovery &&
+           !core->server.is_killing && core->server.op != PG_OP_STOP_FAST;
+}
+
 /* Differs from that of other holders and of earlier lives, and is exact as a number of JSON. */
 static uint64_t
 next_id(const struct core *core)
@@ -60,7 +67,8 @@ hold_begin(struct core *core, struct effect_list *fx)
 {
     struct hold *h = &core->hold;
 
-    if (h->id != 0 || h->n_poolers == 0 || core->config.pause_ms == 0 || !serves(core)) {
+    if (h->id != 0 || h->n_poolers == 0 || core->config.pause_ms == 0 ||
+        !(serves(core) || serves_readers(core))) {
         return;
     }
     h->id = next_id(core);
@@ -68,8 +76,13 @@ hold_begin(struct core *core, struct effect_list *fx)
     h->since = core->now;
     h->until = mono_add(core->now, (int64_t)core->config.pause_ms + HOLD_WORK_MS);
     h->is_judged = false;
+    h->is_drain = core->pg.is_in_recovery;
     h->n_begun++;
-    core_explain(core, fx, RULE_GATEWAYS_HOLD);
+    if (h->is_drain) {
+        core_explain(core, fx, RULE_READERS_MOVE);
+    } else {
+        core_explain(core, fx, RULE_GATEWAYS_HOLD);
+    }
 }
 
 static bool
@@ -129,6 +142,9 @@ is_over(const struct core *core)
                            core->restart.machine.state >= RESTART_QUIET ||
                            core->stop.machine.state >= STOP_QUIET;
 
+    if (core->hold.is_drain) {
+        return !is_needed;
+    }
     if (core->state.reign != core->hold.reign) {
         return core->state.is_opened;
     }
@@ -144,10 +160,13 @@ rules_hold(struct core *core, struct effect_list *fx)
         return;
     }
     h->id = 0;
-    h->last_ms = (uint64_t)mono_sub(core->now, h->since);
     for (uint32_t i = 0; i < h->n_poolers; i++) {
         h->poolers[i].says = POOLER_HERE;
     }
+    if (h->is_drain) {
+        return;
+    }
+    h->last_ms = (uint64_t)mono_sub(core->now, h->since);
     effect_log(fx,
                is_over(core) ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
                0,

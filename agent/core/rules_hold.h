@@ -3,6 +3,7 @@
  *
  * A switchover, a restart and the agent's stop each begin a hold and wait for its verdict. None of
  * them ends it: rules_hold() does, from what is the case, so no way out of theirs can forget it.
+ * Before a standby is stopped so, the same exchange is a drain: its readers go elsewhere.
  * Safety does not depend on any of this. docs/decisions/0021-a-quiet-switchover.md
  */
 #ifndef HA_CORE_RULES_HOLD_H
@@ -21,13 +22,15 @@ enum hold_verdict {
 
 void hold_on_word(struct core *core, struct effect_list *fx, const struct pooler_word *word);
 
-/* Asks the gateways to hold, unless they are asked already, none is here, or nobody is served. */
+/* Asks the gateways to hold, or to drain a standby; unless they are asked already, none is here, or
+ * nobody is served. */
 void hold_begin(struct core *core, struct effect_list *fx);
 
 /* HOLD_GO at once without a hold. HOLD_CALL_OFF only if `may_call_off`. */
 enum hold_verdict hold_judge(struct core *core, struct effect_list *fx, bool may_call_off);
 
-/* Ends the hold when a primary serves again, here or elsewhere, or when its time is over. */
+/* Ends the hold when a primary serves again, here or elsewhere; a drain when the stop is
+ * over; and both when their time is over. */
 void rules_hold(struct core *core, struct effect_list *fx);
 
 #endif

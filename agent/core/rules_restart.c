@@ -1,7 +1,7 @@
 /*
  * A restart of PostgreSQL in place, because a person asked for it (hactl restart): checkpoint while
  * clients are served, gateways hold them, clean stop under a kept lease, start. It is no crash:
- * nobody takes over.
+ * nobody takes over. A standby needs no checkpoint, and gateways move its readers away first.
  */
 #include "agent/core/rules_restart.h"
 
@@ -20,7 +20,7 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
 /* clang-format off */
 static const struct machine_row ROWS[] = {
-    [RESTART_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RESTART_CHECKPOINT) | MACHINE_BIT(RESTART_STOP)),
+    [RESTART_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RESTART_CHECKPOINT) | MACHINE_BIT(RESTART_QUIET)),
     [RESTART_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(RESTART_QUIET) | OVER,
                                          WAITS_FOR_OPERATION, 120000, RESTART_NONE),
     [RESTART_QUIET] = MACHINE_WAITS("quiet", MACHINE_BIT(RESTART_STOP) | OVER,
@@ -121,12 +121,25 @@ stop_when_quiet(struct core *core, struct effect_list *fx)
         finish(core, fx, HA_ECANCELED, "PostgreSQL ended before it was stopped");
         return;
     }
+    if (core->restart.is_of_standby != core->pg.is_in_recovery ||
+        (core->restart.is_of_standby && core->state.handover == core->durable.id)) {
+        finish(core, fx, HA_ECANCELED, "it becomes the primary; nothing was stopped");
+        return;
+    }
     verdict = hold_judge(core, fx, core->config.on_busy == ON_BUSY_CALL_OFF);
     if (verdict == HOLD_CALL_OFF) {
         finish(core, fx, HA_EREFUSED, "a transaction outlasts HA_PAUSE_MS; nothing was stopped");
     } else if (verdict == HOLD_GO) {
         stop(core, fx);
     }
+}
+
+static void
+begin_quiet(struct core *core, struct effect_list *fx)
+{
+    move(core, fx, RESTART_QUIET);
+    hold_begin(core, fx);
+    stop_when_quiet(core, fx);
 }
 
 void
@@ -145,8 +158,9 @@ restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bo
         return;
     }
     core->restart.token = token;
-    if (core->pg.is_in_recovery) {
-        stop(core, fx);
+    core->restart.is_of_standby = core->pg.is_in_recovery;
+    if (core->restart.is_of_standby) {
+        begin_quiet(core, fx);
         return;
     }
     move(core, fx, RESTART_CHECKPOINT);
@@ -163,9 +177,7 @@ restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
         core->restart.reload_token = 0;
     } else if (op == PG_OP_CHECKPOINT && core->restart.machine.state == RESTART_CHECKPOINT) {
         if (server_may_stop_after(core, rc)) {
-            move(core, fx, RESTART_QUIET);
-            hold_begin(core, fx);
-            stop_when_quiet(core, fx);
+            begin_quiet(core, fx);
         } else {
             finish(core, fx, rc, "the checkpoint failed; nothing was stopped");
         }

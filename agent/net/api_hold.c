@@ -37,6 +37,10 @@ api_hold_put(json_t *status, const struct api_view *view)
         put_text(o, "state", state_text(h, &h->poolers[i]));
         (void)json_array_append_new(poolers, o);
     }
+    if (h->is_drain && json_is_object(hold)) {
+        (void)json_object_set_new(status, "drain", hold);
+        hold = json_null();
+    }
     (void)json_object_set_new(status, "hold", hold);
     (void)json_object_set_new(status, "poolers", poolers);
 }

@@ -3,6 +3,7 @@
 Most scenarios share three databases and one gateway. Nobody is promoted unless a scenario declares
 it, so "while there is no primary" lasts for as long as a slow machine needs.
 """
+import concurrent.futures
 import contextlib
 import os
 import resource
@@ -255,6 +256,78 @@ def pgbouncer_reads_own_writes_and_stale_ones_only_on_request(_run, lab):
     wait_reads(b, standbys)
     for session in lab.writers:
         session.kill()
+
+
+def reader_on(b, node):
+    """A session of the read port, in a transaction on that standby."""
+    def found():
+        session = Session(b, READ_PORT)
+        return session if session.ask(f"BEGIN; {SERVER}") == node.ip else elsewhere.append(session)
+    elsewhere = []
+    reader = labs.wait_for(f"a transaction on {node.name}", found, 60)
+    for session in elsewhere:
+        session.ask("COMMIT")
+        session.kill()
+    return reader
+
+
+@sharing
+def pgbouncer_moves_readers_before_their_standby_stops(_run, lab):
+    """hactl restart, then SIGTERM: the stop waits for a transaction, the next runs elsewhere."""
+    b = lab.bouncers[0]
+    n, other = standbys = others(lab, lab.primary())
+    said = len(n.log_text())
+    for stop in (lambda: lab.hactl("restart", n.ip, check=True)), n.stop_agent:
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            wait_reads(b, standbys)
+            reader, server = reader_on(b, n), n.postmaster()
+            stopping = pool.submit(stop)
+            labs.wait_for("the read port to leave it", lambda: b.hosts(READ_PORT) == {other.ip}
+                          or not server.alive(), 60, every=0.1)
+            expect(reader.ask(f"{SERVER}; COMMIT"), n.ip)
+            expect(reader.ask(SERVER), other.ip)
+            stopping.result()
+            expect(reader.ask("SELECT 'still here'"), "still here")
+            reader.kill()
+    check("ev=hold_" not in n.log_text()[said:], "the stop has waited for HA_PAUSE_MS")
+    n.start()
+    wait_reads(b, standbys)
+
+
+@only_full
+@sharing
+def pgbouncer_leaves_a_standby_that_it_cannot_reach(_run, lab):
+    """The agents find it well. A reader that hangs there gets an error, the others read on."""
+    b = lab.bouncers[0]
+    far, near = standbys = others(lab, lab.primary())
+    wait_reads(b, standbys)
+    reader = reader_on(b, far)
+    lab.cut(far, [b])
+    reader.send(SERVER)
+    wait_reads(b, [near])
+    expect(reader.answer(), "connection to server was lost")
+    expect(once(b, SERVER, READ_PORT), near.ip)
+    lab.heal()
+    wait_reads(b, standbys)
+
+
+@only_full
+@sharing
+def pgbouncer_readers_see_no_error_in_a_rolling_restart(run, lab):
+    """Busy readers, while each standby is restarted by hactl and by its agent's end."""
+    b = lab.bouncers[0]
+    standbys = others(lab, lab.primary())
+    wait_reads(b, standbys)
+    load = b.load(8, is_reading=True)
+    for n in standbys:
+        lab.hactl("restart", n.ip, check=True)
+        wait_reads(b, standbys)
+        n.stop_agent()
+        n.start()
+        wait_reads(b, standbys)
+    load.stop()
+    check(load.transactions > 0 and not load.errors, f"{load.errors[:3]}")
+    run.note(f"{load.transactions} transactions, no error; longest stall {load.stall_ms():.0f} ms")
 
 
 @only_full

@@ -126,6 +126,40 @@ a_restart_follows_the_policy(void **state)
 }
 
 static void
+a_standby_is_drained_before_its_restart_and_no_writer_waits(void **state)
+{
+    const struct core *standby = &lab.nodes[1].core;
+
+    (void)state;
+    begin(ON_BUSY_GO, MOOD_BUSY);
+    lab_request(&lab, 1, REQUEST_RESTART);
+    lab_run(&lab, PAUSE_MS - 1000);
+    assert_int_equal(standby->rule, RULE_READERS_MOVE);
+    assert_int_equal(standby->pg.run, PG_RUN_UP);
+    assert_int_equal(lab.sim->poolers[0].until, 0);
+    lab_run(&lab, 4000);
+    assert_int_equal(lab.nodes[1].n_replies, 1);
+    assert_int_equal(lab.nodes[1].last_reply_rc, HA_OK);
+    assert_int_equal(standby->hold.id, 0);
+    end();
+}
+
+static void
+a_standby_that_becomes_the_primary_meanwhile_is_not_stopped(void **state)
+{
+    (void)state;
+    begin_with(&(struct core_config){.pause_ms = PAUSE_MS_MAX}, FAILOVER_DECLARED, MOOD_BUSY);
+    lab_request(&lab, 1, REQUEST_RESTART);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 4000);
+    lab_request_declare(&lab, 2, 1);
+    assert_true(lab_run_until_healthy(&lab, 1, 15000));
+    assert_int_equal(lab.nodes[1].n_replies, 1);
+    assert_int_equal(lab.nodes[1].last_reply_rc, HA_ECANCELED);
+    assert_int_equal(lab.violations, 0);
+}
+
+static void
 a_silent_gateway_costs_the_whole_wait_once(void **state)
 {
     (void)state;
@@ -223,6 +257,8 @@ main(void)
         cmocka_unit_test(a_call_off_releases_and_is_tried_again),
         cmocka_unit_test(a_switchover_that_is_withdrawn_releases_at_once),
         cmocka_unit_test(a_restart_follows_the_policy),
+        cmocka_unit_test(a_standby_is_drained_before_its_restart_and_no_writer_waits),
+        cmocka_unit_test(a_standby_that_becomes_the_primary_meanwhile_is_not_stopped),
         cmocka_unit_test(a_silent_gateway_costs_the_whole_wait_once),
         cmocka_unit_test(an_answer_to_another_hold_does_not_count),
         cmocka_unit_test(an_agent_that_must_end_calls_nothing_off),

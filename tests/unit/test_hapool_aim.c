@@ -63,6 +63,27 @@ a_hold_ends_at_its_deadline_when_everybody_is_silent(void **state)
 }
 
 static void
+readers_finish_on_a_drained_standby_and_not_on_an_unheard_one(void **state)
+{
+    struct hapool_fact fact = healthy;
+    struct aims aims = {0};
+    const struct aim *reads = &aims.of[AIM_READ];
+
+    (void)state;
+    fact.drain_id[1] = 7;
+    aim_update(&aims, &config, &fact, 1000);
+    assert_int_equal(reads->hosts, N3);
+    assert_int_equal(reads->gone, 0);
+    fact.is_unheard[0] = fact.is_unheard[2] = true;
+    aim_update(&aims, &config, &fact, 2000);
+    assert_int_equal(reads->hosts, N1);
+    assert_int_equal(reads->gone, N3);
+    assert_false(reads->is_paused);
+    aim_update(&aims, &config, &healthy, 3000);
+    assert_int_equal(reads->hosts, N2 | N3);
+}
+
+static void
 readers_without_a_standby_are_held_with_the_writers(void **state)
 {
     struct hapool_fact fact = healthy;
@@ -88,6 +109,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(writers_wait_until_the_successor_has_opened),
         cmocka_unit_test(a_hold_ends_at_its_deadline_when_everybody_is_silent),
+        cmocka_unit_test(readers_finish_on_a_drained_standby_and_not_on_an_unheard_one),
         cmocka_unit_test(readers_without_a_standby_are_held_with_the_writers),
     };
 

@@ -15,6 +15,7 @@ struct hapool_wake {
     int fd;           /* or when this is readable; -1 = none */
     uint64_t hold_id; /* the hold that it obeys; 0 = none */
     bool is_quiet;    /* under that hold no transaction runs */
+    uint32_t drained; /* a bit for each node that asks for a drain and has no reader any more */
 };
 
 struct hapool_driver {

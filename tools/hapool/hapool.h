@@ -75,19 +75,21 @@ struct hapool_net {
 
 /* What the agents say. */
 struct hapool_fact {
-    uint64_t reign;                    /* 0 = nothing is known */
-    char primary[HAPOOL_ADDRESS_MAX];  /* "" = nobody may write */
-    bool is_opened;                    /* the primary lets clients in */
-    uint64_t hold_id;                  /* 0 = no hold is asked for */
-    int64_t hold_until;                /* hapool_now_ms() */
-    bool is_standby[HAPOOL_NODES_MAX]; /* streams from the primary, close enough */
-    bool is_harmful[HAPOOL_NODES_MAX]; /* a primary that is none, or it hangs: never attached */
-    bool is_away[HAPOOL_NODES_MAX];    /* who leads Raft wants it detached; it may be gone */
-    bool has_left[HAPOOL_NODES_MAX];   /* it is no member, so the agents say nothing of it */
-    uint64_t led_term;                 /* of who leads Raft and said so; 0 = nobody did */
-    uint8_t reach;                     /* enum hapool_reach, by its word */
-    uint64_t authorities;              /* changes with the agents' CAs */
-    unsigned n_new;                    /* database members that the configuration lacks */
+    uint64_t reign;                      /* 0 = nothing is known */
+    char primary[HAPOOL_ADDRESS_MAX];    /* "" = nobody may write */
+    bool is_opened;                      /* the primary lets clients in */
+    uint64_t hold_id;                    /* 0 = no hold is asked for */
+    int64_t hold_until;                  /* hapool_now_ms() */
+    bool is_standby[HAPOOL_NODES_MAX];   /* streams from the primary, close enough */
+    bool is_harmful[HAPOOL_NODES_MAX];   /* a primary that is none, or it hangs: never attached */
+    bool is_away[HAPOOL_NODES_MAX];      /* who leads Raft wants it detached; it may be gone */
+    bool has_left[HAPOOL_NODES_MAX];     /* it is no member, so the agents say nothing of it */
+    bool is_unheard[HAPOOL_NODES_MAX];   /* this gateway has not reached its agent for some time */
+    uint64_t drain_id[HAPOOL_NODES_MAX]; /* its agent asks for its readers to leave; 0 = no */
+    uint64_t led_term;                   /* of who leads Raft and said so; 0 = nobody did */
+    uint8_t reach;                       /* enum hapool_reach, by its word */
+    uint64_t authorities;                /* changes with the agents' CAs */
+    unsigned n_new;                      /* database members that the configuration lacks */
     char added[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
 };
 

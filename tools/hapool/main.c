@@ -260,6 +260,7 @@ stay(struct hapool *h)
         if (hapool_now_ms() >= h->wake.at) {
             h->wake = h->driver->follow(&h->config, &h->fact);
             hapool_agents_say_quiet(h->agents, h->wake.hold_id, h->wake.is_quiet);
+            hapool_agents_say_drained(h->agents, &h->fact, h->wake.drained);
         }
         keep_files(h, number == SIGHUP);
     }

@@ -73,18 +73,20 @@ class Bouncer(labs.Node):
         labs.wait_for(f"{self.name} to lead to the primary", is_right, seconds, every=0.1,
                       saw=lambda: self.log_text()[-600:])
 
-    def load(self, clients=8, pause_ms=20):
-        return Load(self.lab, self.ip, clients, pause_ms)
+    def load(self, clients=8, pause_ms=20, is_reading=False):
+        return Load(self.lab, self.ip, clients, pause_ms, is_reading)
 
 
 class Load:
     """pgbench: clients that keep their connection, and a probe that opens one for each transaction.
-    Each transaction adds a row. None has a timeout and none tries again: a client ends at its first
-    error. stop() sets `errors` (lines), `transactions` and `gaps`."""
+    Each transaction adds a row, or reads at the read port. None has a timeout and none tries again:
+    a client ends at its first error.
+    stop() sets `errors` (lines), `transactions` and `gaps`."""
     count = 0
 
-    def __init__(self, lab, host, clients, pause_ms):
+    def __init__(self, lab, host, clients, pause_ms, is_reading=False):
         Load.count += 1
+        self.is_reading = is_reading
         self.primary = lab.primary
         self.table = f"hawser_load_{Load.count}"
         self.path = f"{lab.dir}/{self.table}"
@@ -96,13 +98,14 @@ class Load:
         lab.writers.append(self)
 
     def pgbench(self, lab, host, name, client, pause_ms, option):
+        work, port = ("SELECT pg_sleep(0.01)", READ_PORT) if self.is_reading else (
+            f"INSERT INTO {self.table} VALUES ({client})", PORT)
         with open(f"{self.path}.{name}.sql", "w", encoding="ascii") as f:
-            f.write(f"\\sleep {pause_ms} ms\n"
-                    f"BEGIN;\nINSERT INTO {self.table} VALUES ({client});\nCOMMIT;\n")
+            f.write(f"\\sleep {pause_ms} ms\nBEGIN;\n{work};\nCOMMIT;\n")
         with open(f"{self.path}.err", "ab") as said:
             return subprocess.Popen(
                 ["ip", "netns", "exec", f"{lab.prefix}-sw", f"{labs.BIN}/pgbench", "-n", "-h", host,
-                 "-p", str(PORT), "-U", lab.user, option, "-T", "86400", "-f", f.name, "-l",
+                 "-p", str(port), "-U", lab.user, option, "-T", "86400", "-f", f.name, "-l",
                  f"--log-prefix={self.path}.log", lab.database],
                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=said,
                 env={**os.environ, "PGPASSFILE": f"{lab.dir}/secrets/pgpass"},

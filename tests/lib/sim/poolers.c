@@ -55,13 +55,28 @@ begin(struct sim_pooler *p, struct sim_node *n)
     }
 }
 
+/* Readers are moved at once, unless a transaction runs or the gateway is frozen. */
+static void
+drain(const struct sim_pooler *p, struct sim_node *n)
+{
+    struct event e = {.type = EVENT_POOLER, .pooler.hold_id = n->core.hold.id};
+
+    e.pooler.says = p->mood == MOOD_BUSY ? POOLER_BUSY : POOLER_QUIET;
+    (void)snprintf(e.pooler.name, sizeof e.pooler.name, "gateway%d", (int)(p - n->sim->poolers));
+    if (p->mood != MOOD_SILENT && !n->core.hold.is_judged) {
+        agent_give(n, &e);
+    }
+}
+
 static void
 read_agent(struct sim_pooler *p, struct sim_node *n)
 {
     const struct core *core = &n->core;
     const bool is_asker = p->until != 0 && p->asker == n->self;
 
-    if (core->hold.id != 0 && core->hold.id != p->hold_id && core->hold.reign >= p->reign) {
+    if (core->hold.id != 0 && core->hold.is_drain) {
+        drain(p, n);
+    } else if (core->hold.id != 0 && core->hold.id != p->hold_id && core->hold.reign >= p->reign) {
         begin(p, n);
     } else if (core->state.reign > p->reign
                    ? core->state.is_opened
@@ -139,7 +154,7 @@ poolers_check(struct sim_node *n)
         sim_violation(n->sim, n, "gateways are to hold past their deadline");
     } else if (is_up && waits && for_ms > core->config.pause_ms) {
         sim_violation(n->sim, n, "it waits for gateways longer than HA_PAUSE_MS");
-    } else if (is_up && waits && !is_anybody_busy(n)) {
+    } else if (is_up && waits && !core->hold.is_drain && !is_anybody_busy(n)) {
         sim_violation(n->sim, n, "it waits for a gateway that is quiet, or gone");
     } else if (is_up && !waits && !core_is_stopping(core) && core->state.is_opened &&
                !core->pg.is_in_recovery && !core->sync.is_closed &&

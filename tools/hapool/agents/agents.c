@@ -15,6 +15,15 @@
 #define TROUBLE_SAID_MS 60000
 #define NAME_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
 
+/* This gateway's answer to an agent's hold or drain. */
+struct word {
+    uint64_t hold_id;
+    bool is_quiet;
+    bool is_due;
+    int64_t call_at;
+    struct call *call;
+};
+
 /* The connection to the agent of one voice. */
 struct line {
     struct hapool_agents *agents;
@@ -24,15 +33,7 @@ struct line {
     int64_t call_at;
     int64_t stream_at;
     int64_t say_at; /* the next trouble is logged */
-};
-
-/* This gateway's answer to the hold. */
-struct word {
-    uint64_t hold_id;
-    bool is_quiet;
-    bool is_due;
-    int64_t call_at;
-    struct call *call;
+    struct word word;
 };
 
 struct hapool_agents {
@@ -47,7 +48,6 @@ struct hapool_agents {
     const struct voice *believed;
     struct line lines[VOICES_MAX];
     struct hold hold;
-    struct word word;
 };
 
 static struct call *
@@ -111,7 +111,7 @@ hear(void *data, const json_t *picture)
     const bool was_silent = line->voice->picture == NULL;
 
     /* An agent forgets the answer of a gateway whose stream has ended. */
-    a->word.is_due |= was_silent && picture != NULL && line->voice == a->hold.asker;
+    line->word.is_due |= was_silent && picture != NULL;
     a->has_news |= picture != NULL || !was_silent || !line->voice->was_asked;
     voice_hear(line->voice, picture, hapool_now_ms());
 }
@@ -175,10 +175,21 @@ keep_line(struct line *line, int64_t now)
     line->call = start(a, line->voice->address, request);
 }
 
-static void
-keep_word(struct hapool_agents *a, int64_t now)
+static bool
+is_awaited(const struct line *line)
 {
-    struct word *w = &a->word;
+    const struct hold *hold = &line->agents->hold;
+    const uint64_t id = line->word.hold_id;
+
+    return id != 0 &&
+           ((hold->asker == line->voice && hold->id == id) || voice_drain_id(line->voice) == id);
+}
+
+static void
+keep_word(struct line *line, int64_t now)
+{
+    struct hapool_agents *a = line->agents;
+    struct word *w = &line->word;
 
     if (w->call != NULL && call_result(w->call) != NULL) {
         if (call_result(w->call)->status != 200) {
@@ -187,12 +198,11 @@ keep_word(struct hapool_agents *a, int64_t now)
         }
         hang_up(&w->call);
     }
-    if (w->is_due && w->call == NULL && now >= w->call_at && a->hold.asker != NULL &&
-        a->hold.id == w->hold_id) {
+    if (w->is_due && w->call == NULL && now >= w->call_at && is_awaited(line)) {
         w->is_due = false;
         w->call =
             post(a,
-                 a->hold.asker,
+                 line->voice,
                  (struct call_request){.target = "/hawser/quiet", .is_followed = !w->is_quiet},
                  json_pack("{s:s,s:I,s:b}",
                            "gateway",
@@ -211,8 +221,8 @@ keep_calls(struct hapool_agents *a)
 
     for (size_t i = 0; i < VOICES_MAX; i++) {
         keep_line(&a->lines[i], now);
+        keep_word(&a->lines[i], now);
     }
-    keep_word(a, now);
 }
 
 /* The run directory's copy of a file that the variable names, which may be root's alone. */
@@ -253,8 +263,8 @@ close_all(struct hapool_agents *agents)
 {
     for (size_t i = 0; i < VOICES_MAX; i++) {
         hang_up(&agents->lines[i].call);
+        hang_up(&agents->lines[i].word.call);
     }
-    hang_up(&agents->word.call);
     caller_close(agents->caller);
     voices_free(&agents->voices);
     key_wipe(agents, sizeof *agents);
@@ -285,14 +295,34 @@ hapool_agents_fact(struct hapool_agents *agents, struct hapool_fact *out)
     }
 }
 
-void
-hapool_agents_say_quiet(struct hapool_agents *agents, uint64_t hold_id, bool is_quiet)
+static void
+say(struct word *w, uint64_t hold_id, bool is_quiet)
 {
-    struct word *w = &agents->word;
-
     w->is_due |= hold_id != w->hold_id || is_quiet != w->is_quiet;
     w->hold_id = hold_id;
     w->is_quiet = is_quiet;
+}
+
+void
+hapool_agents_say_quiet(struct hapool_agents *agents, uint64_t hold_id, bool is_quiet)
+{
+    if (agents->hold.asker != NULL) {
+        say(&agents->lines[agents->hold.asker - agents->voices.at].word, hold_id, is_quiet);
+    }
+}
+
+void
+hapool_agents_say_drained(struct hapool_agents *agents,
+                          const struct hapool_fact *fact,
+                          uint32_t drained)
+{
+    for (unsigned i = 0; i < agents->config->n_nodes; i++) {
+        for (size_t k = 0; k < VOICES_MAX && fact->drain_id[i] != 0; k++) {
+            if (strcmp(agents->voices.at[k].address, agents->config->nodes[i]) == 0) {
+                say(&agents->lines[k].word, fact->drain_id[i], (drained >> i & 1) != 0);
+            }
+        }
+    }
 }
 
 struct call *

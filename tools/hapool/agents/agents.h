@@ -31,6 +31,11 @@ void hapool_agents_fact(struct hapool_agents *agents, struct hapool_fact *out);
 /* Answers the hold of that id: whether transactions still run. It is sent until it arrives. */
 void hapool_agents_say_quiet(struct hapool_agents *agents, uint64_t hold_id, bool is_quiet);
 
+/* Answers the drains that `fact` has; `drained` has a bit for each node that no reader uses. */
+void hapool_agents_say_drained(struct hapool_agents *agents,
+                               const struct hapool_fact *fact,
+                               uint32_t drained);
+
 /* A signed request to the agent that the last fact came from, which must have a reign. Takes the
  * reference; the caller ends the call. */
 struct call *

@@ -23,10 +23,18 @@ struct claims {
 void
 voice_hear(struct voice *voice, const json_t *picture, int64_t now)
 {
+    if (picture != NULL || voice->picture != NULL || !voice->was_asked) {
+        voice->heard_at = now;
+    }
     json_decref(voice->picture);
     voice->picture = json_deep_copy(picture);
-    voice->heard_at = now;
     voice->was_asked = true;
+}
+
+uint64_t
+voice_drain_id(const struct voice *voice)
+{
+    return (uint64_t)int_of(json_object_get(voice->picture, "drain"), "id");
 }
 
 static void
@@ -234,6 +242,24 @@ take_wishes(const struct claims *all, struct hapool_fact *out)
     }
 }
 
+/* What only this gateway can know of a node, and what a node may say of itself alone. */
+static void
+take_own_voices(struct voices *voices,
+                const struct hapool_config *config,
+                int64_t now,
+                struct hapool_fact *out)
+{
+    for (unsigned i = 0; i < config->n_nodes; i++) {
+        const struct voice *voice = find(voices, config->nodes[i]);
+
+        if (voice != NULL) {
+            out->drain_id[i] = voice_drain_id(voice);
+            out->is_unheard[i] = voice->was_asked && voice->picture == NULL &&
+                                 now - voice->heard_at >= VOICES_UNHEARD_MS;
+        }
+    }
+}
+
 const struct voice *
 voices_weigh(struct voices *voices,
              const struct hapool_config *config,
@@ -276,5 +302,6 @@ voices_weigh(struct voices *voices,
         }
     }
     take_wishes(&all, out);
+    take_own_voices(voices, config, now, out);
     return best->voice;
 }

@@ -23,6 +23,7 @@
 #define VOICES_MAX (2 * HAPOOL_NODES_MAX)
 #define VOICES_LEAP_MAX (1 << 16) /* of the reign; more than many forced recoveries add */
 #define VOICES_RECENT_MS 1500     /* an agent speaks each second */
+#define VOICES_UNHEARD_MS 2000    /* from when it fell silent; longer than a new connection takes */
 
 struct voice {
     char address[HAPOOL_ADDRESS_MAX]; /* "" = this place is free */
@@ -30,7 +31,7 @@ struct voice {
     bool is_expelled;                 /* it counts no longer */
     bool was_asked;                   /* it has answered, or failed to */
     json_t *picture;                  /* its /hawser/status; NULL = silent */
-    int64_t heard_at;
+    int64_t heard_at;                 /* while it is silent: since when */
 };
 
 struct voices {
@@ -40,6 +41,9 @@ struct voices {
 
 /* Keeps a copy of the picture. NULL: the agent has fallen silent. */
 void voice_hear(struct voice *voice, const json_t *picture, int64_t now);
+
+/* The id under which that agent asks for its own server's readers to leave; 0 = it does not. */
+uint64_t voice_drain_id(const struct voice *voice);
 
 /* Fills `out` except for its hold, and enters in `voices` who is to be asked. Returns the voice
  * that is believed, or NULL. */

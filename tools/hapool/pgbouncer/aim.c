@@ -42,17 +42,22 @@ aim_list(const struct hapool_config *config, uint32_t nodes, char out[AIM_LIST_M
 }
 
 /* A standby joins when it is fit, and stays until the agents want it away: they have patience with
- * a burst of writes, and with the moment in which it changes to a new primary. */
+ * a burst of writes, and with the moment in which it changes to a new primary. They do not know
+ * whether this gateway reaches it. */
 static void
 take_nodes(struct aims *aims, const struct hapool_config *config, const struct hapool_fact *fact)
 {
     aims->primary = fact->is_opened ? aim_node(config, fact->primary) : 0;
-    aims->unfit = 0;
+    aims->unfit = aims->draining = 0;
     for (unsigned i = 0; i < config->n_nodes; i++) {
+        const bool is_unfit =
+            fact->is_away[i] || fact->is_harmful[i] || fact->has_left[i] || fact->is_unheard[i];
+
         aims->standbys |= fact->is_standby[i] ? 1U << i : 0;
-        aims->unfit |= fact->is_away[i] || fact->is_harmful[i] || fact->has_left[i] ? 1U << i : 0;
+        aims->unfit |= is_unfit ? 1U << i : 0;
+        aims->draining |= fact->drain_id[i] != 0 ? 1U << i : 0;
     }
-    aims->standbys &= ~(aims->unfit | aims->primary);
+    aims->standbys &= ~(aims->unfit | aims->draining | aims->primary);
 }
 
 /* The time of a hold does not count against HA_WAIT_MS. PgBouncer has one limit for all clients, so

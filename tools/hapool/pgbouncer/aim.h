@@ -24,6 +24,7 @@ struct aims {
     uint32_t primary; /* as last heard */
     uint32_t standbys;
     uint32_t unfit;
+    uint32_t draining;   /* their readers finish their transactions, and begin none */
     unsigned hold_ms;    /* what holds add to the time that a client may wait */
     int64_t released_at; /* when the last hold ended */
 };

@@ -115,6 +115,16 @@ drain(const struct hapool_config *config)
     }
 }
 
+/* The standbys that ask for a drain and have no reader any more. */
+static uint32_t
+drained_standbys(const struct hapool_config *config)
+{
+    struct pool *pool = &gateway.pools[AIM_READ];
+    const uint32_t nodes = gateway.aims.draining;
+
+    return is_running(pool) ? pool_has_left(pool, config, nodes) : nodes;
+}
+
 static struct hapool_wake
 follow(const struct hapool_config *config, const struct hapool_fact *fact)
 {
@@ -142,7 +152,9 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
             wake.fd = PQsocket(pool->pauser.conn);
         }
     }
-    wake.at = hapool_now_ms() + ms;
+    wake.drained = drained_standbys(config);
+    wake.at =
+        hapool_now_ms() + (wake.drained == gateway.aims.draining ? ms : MIN(ms, DRAIN_LOOK_MS));
     wake.hold_id = gateway.aims.hold_id;
     if (wake.hold_id != 0) {
         wake.at = MIN(wake.at, fact->hold_until);

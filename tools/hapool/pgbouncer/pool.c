@@ -227,3 +227,22 @@ pool_steer(struct pool *pool, const struct hapool_config *config, const struct a
     }
     return RETRY_MS;
 }
+
+uint32_t
+pool_has_left(struct pool *pool, const struct hapool_config *config, uint32_t nodes)
+{
+    struct err err = {0};
+    PGresult *rows = NULL;
+
+    if (!pool->is_quiet) {
+        nodes &= ~pool->is.hosts;
+    }
+    if (nodes == 0 || console_run(&pool->console, "SHOW SERVERS", &rows, &err) != HA_OK) {
+        return 0;
+    }
+    for (int i = 0; i < PQntuples(rows); i++) {
+        nodes &= ~aim_node(config, console_field(rows, i, "addr"));
+    }
+    PQclear(rows);
+    return nodes;
+}

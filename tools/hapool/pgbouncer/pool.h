@@ -34,4 +34,7 @@ int pool_start(struct pool *pool,
 /* Ms until it is to be called again, unless the aim changes or `pauser` gets its answer. */
 int64_t pool_steer(struct pool *pool, const struct hapool_config *config, const struct aim *aim);
 
+/* Those of `nodes` to which it has no connection, and makes no new one; none if it cannot tell. */
+uint32_t pool_has_left(struct pool *pool, const struct hapool_config *config, uint32_t nodes);
+
 #endif
