@@ -73,7 +73,6 @@ enum restart_state {
 
 struct restart {
     struct machine machine;
-    bool is_of_standby;
     uint64_t token;        /* of the operator who waits */
     uint64_t reload_token; /* the same, of a reload */
 };

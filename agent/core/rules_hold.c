@@ -47,10 +47,23 @@ serves(const struct core *core)
            core->server.op != PG_OP_STOP_FAST && !core->sync.is_closed;
 }
 
+/* It is to report to an election, or to take over. */
+static bool
+is_wanted(const struct core *core)
+{
+    return core->is_watched || core_is_holder(core);
+}
+
+bool
+hold_is_in_the_way(const struct core *core)
+{
+    return core->hold.id != 0 && core->hold.is_drain && is_wanted(core);
+}
+
 static bool
 serves_readers(const struct core *core)
 {
-    return !core_is_holder(core) && core->pg.run == PG_RUN_UP && core->pg.is_in_recovery &&
+    return !is_wanted(core) && core->pg.run == PG_RUN_UP && core->pg.is_in_recovery &&
            !core->server.is_killing && core->server.op != PG_OP_STOP_FAST;
 }
 
@@ -108,7 +121,7 @@ hold_judge(struct core *core, struct effect_list *fx, bool may_call_off)
     const struct pooler *busy = NULL;
     const struct pooler *silent = NULL;
 
-    if (h->id == 0 || h->is_judged) {
+    if (h->id == 0 || h->is_judged || hold_is_in_the_way(core)) {
         return HOLD_GO;
     }
     if (is_anybody_awaited(core)) {

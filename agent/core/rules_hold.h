@@ -26,7 +26,10 @@ void hold_on_word(struct core *core, struct effect_list *fx, const struct pooler
  * nobody is served. */
 void hold_begin(struct core *core, struct effect_list *fx);
 
-/* HOLD_GO at once without a hold. HOLD_CALL_OFF only if `may_call_off`. */
+/* True for a drain that would keep this standby from an election or a promotion. */
+bool hold_is_in_the_way(const struct core *core);
+
+/* HOLD_GO at once without a hold, or if it is in the way. HOLD_CALL_OFF only if `may_call_off`. */
 enum hold_verdict hold_judge(struct core *core, struct effect_list *fx, bool may_call_off);
 
 /* Ends the hold when a primary serves again, here or elsewhere; a drain when the stop is

@@ -121,9 +121,8 @@ stop_when_quiet(struct core *core, struct effect_list *fx)
         finish(core, fx, HA_ECANCELED, "PostgreSQL ended before it was stopped");
         return;
     }
-    if (core->restart.is_of_standby != core->pg.is_in_recovery ||
-        (core->restart.is_of_standby && core->state.handover == core->durable.id)) {
-        finish(core, fx, HA_ECANCELED, "it becomes the primary; nothing was stopped");
+    if (hold_is_in_the_way(core)) {
+        finish(core, fx, HA_ECANCELED, "the primary is changing; nothing was stopped");
         return;
     }
     verdict = hold_judge(core, fx, core->config.on_busy == ON_BUSY_CALL_OFF);
@@ -158,8 +157,7 @@ restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bo
         return;
     }
     core->restart.token = token;
-    core->restart.is_of_standby = core->pg.is_in_recovery;
-    if (core->restart.is_of_standby) {
+    if (core->pg.is_in_recovery) {
         begin_quiet(core, fx);
         return;
     }

@@ -47,6 +47,21 @@ on_upkeep(void *data, const struct pg_answer *answer)
     pg_session_reset(u->session);
 }
 
+/* What only a superuser can pin, as this session has it: a library that is not there would end each
+ * session of the role, and a login trigger would run with its rights. */
+static void
+add_pins(const struct postgres *pg, struct pg_text *sql)
+{
+    pg_text_add(sql, "; ALTER ROLE ");
+    pg_text_add_name(sql, pg->config.replication_user);
+    pg_text_add(sql, " SET session_preload_libraries FROM CURRENT");
+    if (pg->facts.version >= LOGIN_TRIGGERS_SINCE) {
+        pg_text_add(sql, "; ALTER ROLE ");
+        pg_text_add_name(sql, pg->config.replication_user);
+        pg_text_add(sql, " SET event_triggers = off");
+    }
+}
+
 /* The functions that pg_rewind's manual names, for the role that may copy all of it anyway. Not
  * waiting for a standby: none may be there. */
 static void
@@ -72,12 +87,8 @@ ask_grants(struct postgres *pg)
                 pg->facts.version >= PG_RESERVED_FOR_ROLES_SINCE ? ", pg_use_reserved_connections"
                                                                  : "");
     pg_text_add_name(&sql, pg->config.replication_user);
-    /* A login trigger would run with these rights, and only a superuser can pin this setting. */
-    if (pg->facts.version >= LOGIN_TRIGGERS_SINCE &&
-        strcmp(pg->config.replication_user, pg->config.superuser) != 0) {
-        pg_text_add(&sql, "; ALTER ROLE ");
-        pg_text_add_name(&sql, pg->config.replication_user);
-        pg_text_add(&sql, " SET event_triggers = off");
+    if (strcmp(pg->config.replication_user, pg->config.superuser) != 0) {
+        add_pins(pg, &sql);
     }
     if (!sql.has_failed) {
         (void)pg_session_ask(pg->upkeep->session, sql.data, TIMEOUT_MS, on_upkeep, pg);

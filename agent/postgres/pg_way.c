@@ -15,6 +15,7 @@ static const struct {
     /* The role's CONNECTION LIMIT has the state of a full server; who reports it tells them
      * apart. */
     {"InitializeSessionUserId", PG_DETOUR_ROLE},
+    {"CheckMyDatabase", PG_DETOUR_DATABASE}, /* the same for the database's */
 };
 
 uint8_t

@@ -220,7 +220,6 @@ def replicator_with_settings(case):
     """ALTER ROLE replicator SET a library that is not there, which only a superuser can undo."""
     replication_role(case, "ALTER ROLE replicator SET session_preload_libraries = 'nosuch'")
     yield
-    case.ask(case.latest(), "ALTER ROLE replicator RESET session_preload_libraries")
 
 
 def replicator_dropped(case):

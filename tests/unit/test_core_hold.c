@@ -128,19 +128,17 @@ a_restart_follows_the_policy(void **state)
 static void
 a_standby_is_drained_before_its_restart_and_no_writer_waits(void **state)
 {
-    const struct core *standby = &lab.nodes[1].core;
-
     (void)state;
     begin(ON_BUSY_GO, MOOD_BUSY);
     lab_request(&lab, 1, REQUEST_RESTART);
     lab_run(&lab, PAUSE_MS - 1000);
-    assert_int_equal(standby->rule, RULE_READERS_MOVE);
-    assert_int_equal(standby->pg.run, PG_RUN_UP);
+    assert_int_equal(lab.nodes[1].core.rule, RULE_READERS_MOVE);
+    assert_int_equal(lab.nodes[1].core.pg.run, PG_RUN_UP);
     assert_int_equal(lab.sim->poolers[0].until, 0);
     lab_run(&lab, 4000);
     assert_int_equal(lab.nodes[1].n_replies, 1);
     assert_int_equal(lab.nodes[1].last_reply_rc, HA_OK);
-    assert_int_equal(standby->hold.id, 0);
+    assert_int_equal(lab.nodes[1].core.hold.id, 0);
     end();
 }
 
