@@ -50,8 +50,9 @@ enum pulse_replay {
     PULSE_REPLAY_BUSY = 0,
     PULSE_REPLAY_AT_END, /* for WAL that is not there: it has replayed all that is */
     PULSE_REPLAY_PAUSED,
-    PULSE_REPLAY_DELAYED, /* for the end of recovery_min_apply_delay */
-    PULSE_REPLAY_BLOCKED, /* for a query that still needs what the next record removes */
+    PULSE_REPLAY_DELAYED,   /* for the end of recovery_min_apply_delay */
+    PULSE_REPLAY_BLOCKED,   /* for a query that still needs what the next record removes */
+    PULSE_REPLAY_RESTORING, /* for restore_command; PostgreSQL tells it from 15 on */
 };
 
 /* May a primary acknowledge? */

@@ -291,8 +291,9 @@ check_generations(const struct state *before, uint32_t type, const struct state 
            "INV-11: a level is never lowered, and raised by its own command alone");
     ENSURE(after->document_version == before->document_version + (type == BIT(COMMAND_DOCUMENT)),
            "the document changes by its own command alone, one version at a time");
-    ENSURE(after->declaration.number >= before->declaration.number,
-           "a declaration with a lower number has no effect");
+    ENSURE(after->declaration.number >= before->declaration.number ||
+               (type & BIT(COMMAND_DECLARE)) != 0,
+           "only a declaration lowers the number");
 }
 
 static bool

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/level.h"
 
 /* The bytes behind the text are zeroed too: equal states are equal byte by byte. */
 static void
@@ -38,7 +39,7 @@ is_old_news(const struct state *s, const struct declaration *d, bool is_first)
  * The one rule of declarations: only what differs from what the same declarer said last is
  * news. Old news is noted as said, but does not win. A person at the keyboard may say it anew, and
  * that is no word of the job: its task on a node that was off repeats what it said before, and
- * moves nobody.
+ * moves nobody. What a person says anew is never old: the way back from a number that leapt.
  */
 int
 apply_declare(struct state *s, const struct command *c)
@@ -76,7 +77,7 @@ apply_declare(struct state *s, const struct command *c)
     if (!is_anew) {
         *said = digest;
     }
-    if (is_old_news(s, &d, is_first)) {
+    if (is_old_news(s, &d, is_first) && !(is_anew && s->level >= LEVEL_DOCUMENT)) {
         return HA_OK;
     }
     if (d.number == 0) {

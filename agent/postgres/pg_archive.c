@@ -101,8 +101,7 @@ job_done(uv_work_t *work, int status)
         return;
     }
     a->is_hole_new = a->is_hole_new && !a->job.has_hole;
-    pg_report_archive_hole(pg, a->is_hole_new || a->job.has_hole);
-    pg_report_unarchived(pg, &a->job.unarchived);
+    pg_report_unarchived(pg, &a->job.unarchived, a->is_hole_new || a->job.has_hole);
     if (a->job.is_given_up) {
         pg_log(pg,
                LOG_LEVEL_WARN,
@@ -196,7 +195,7 @@ pg_archive_stop(struct postgres *pg)
         struct pg_archive_job job = job_of(pg);
 
         pg_archive_marks_lead(&job);
-        pg_report_unarchived(pg, &job.unarchived);
+        pg_report_unarchived(pg, &job.unarchived, pg->facts.has_archive_hole);
     }
 }
 

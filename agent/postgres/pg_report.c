@@ -194,19 +194,11 @@ pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn)
 }
 
 void
-pg_report_archive_hole(struct postgres *pg, bool has_hole)
-{
-    if (pg->facts.has_archive_hole != has_hole) {
-        pg->facts.has_archive_hole = has_hole;
-        pg_report_tell(pg);
-    }
-}
-
-void
-pg_report_unarchived(struct postgres *pg, const struct pg_unarchived *unarchived)
+pg_report_unarchived(struct postgres *pg, const struct pg_unarchived *unarchived, bool has_hole)
 {
     pg->facts.unarchived.lsn = unarchived->lsn;
     pg->facts.unarchived.timeline = unarchived->timeline;
+    pg->facts.has_archive_hole = has_hole;
     pg_report_tell(pg);
 }
 

@@ -53,8 +53,8 @@ void pg_report_logins(struct postgres *pg, enum pg_logins logins);
 void pg_report_waits_for_wal(struct postgres *pg, bool waits);
 void pg_report_recovery(struct postgres *pg, const char recovery[PG_PENDING_MAX]);
 void pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn);
-void pg_report_archive_hole(struct postgres *pg, bool has_hole);
-void pg_report_unarchived(struct postgres *pg, const struct pg_unarchived *unarchived);
+void
+pg_report_unarchived(struct postgres *pg, const struct pg_unarchived *unarchived, bool has_hole);
 void pg_report_refused(struct postgres *pg, const char refused[PG_PENDING_MAX]);
 void pg_report_held(struct postgres *pg);
 void pg_report_pending(struct postgres *pg, const char pending[PG_PENDING_MAX]);

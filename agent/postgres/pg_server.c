@@ -29,6 +29,7 @@
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_refused.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_restore.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
@@ -168,6 +169,9 @@ spawn(struct postgres *pg, struct err *err)
         (void)snprintf(set[n_set++], sizeof set[0], "ha_fence.pulse_file=%s", c->pulse_path);
         (void)snprintf(
             set[n_set++], sizeof set[0], "ha_fence.reads=%.8s", reads == NULL ? "off" : reads);
+    }
+    if (pg_restore_is_left_out(pg)) {
+        argv[n++] = "--restore_command=";
     }
     n += pg_tls_args(pg, &argv[n]);
     n_set += pg_least_args(pg, &set[n_set]);

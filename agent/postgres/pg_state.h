@@ -18,6 +18,7 @@
 #include "agent/postgres/pg_owned.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_restore.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_source.h"
 #include "agent/postgres/pg_swap_old.h"
@@ -55,9 +56,10 @@ struct postgres {
     struct pg_least least;           /* pg_least.c */
     struct pg_look look;             /* pg_watch.c */
     struct pg_removal removal;       /* pg_swap_old.c */
-    struct pg_progress progress;     /* pg_source.c */
-    struct pg_closing closing;       /* pg_close.c */
-    int common_socket_lock;          /* -1 = not opened: pg_server.c */
+    struct pg_restore restore;
+    struct pg_progress progress; /* pg_source.c */
+    struct pg_closing closing;   /* pg_close.c */
+    int common_socket_lock;      /* -1 = not opened: pg_server.c */
 
     /* Parts (pg_parts.h) and operations: each struct is known to its file alone. */
     struct pg_watch *watch;             /* pg_watch.c */

@@ -21,6 +21,7 @@
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_restore.h"
 #include "agent/postgres/pg_state.h"
 #include "fence/pulse_page.h"
 
@@ -387,6 +388,7 @@ look_at_page(struct postgres *pg)
         pg->look.replayed = (struct pg_replayed){
             p.replayed_lsn, p.timeline, p.segment_bytes, p.replay == PULSE_REPLAY_AT_END};
         w->heard_ns = uv_hrtime();
+        pg_restore_on_beat(pg, &p);
     }
     if (w->asked_ns != 0 && p.began_ns >= w->asked_ns) {
         w->asked_ns = 0;

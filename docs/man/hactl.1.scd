@@ -185,7 +185,8 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 
 *--number* _N_
 	declare: the deployment counter (*HA_DECLARATION*). A lower number than the
-	recorded one has no effect.
+	recorded one has no effect, except with *--force*: then it becomes the
+	recorded one. That is the way back from a number that is too high.
 
 *--watch*
 	status: repeat every second.

@@ -15,6 +15,7 @@
 #include "tcop/utility.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/standbys.h"
 
 static ExecutorStart_hook_type prev_executor_start = NULL;
 static ProcessUtility_hook_type prev_process_utility = NULL;

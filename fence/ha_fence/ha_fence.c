@@ -13,6 +13,8 @@
 
 #include "fence/ha_fence/changes.h"
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/logins.h"
+#include "fence/ha_fence/replicator.h"
 
 PG_MODULE_MAGIC;
 

@@ -74,16 +74,6 @@ void fence_init_output(void);
 /* commit.c: before and after the commit record; commands. */
 void fence_init_commit(void);
 
-/* standbys.c: true if as many of the page's standbys as it demands have flushed WAL up to the
- * LSN `end`. Never raises an error. */
-bool fence_standbys_have(const struct lease_layout *page, uint64_t end);
-
-/* logins.c: clients that begin a login and do not end it leave room for others. */
-void fence_init_logins(void);
-
-/* replicator.c: the replication role runs no SQL but what copying a server needs. */
-void fence_init_replicator(void);
-
 /* owned.c: ALTER SYSTEM for what the agent manages. */
 void fence_init_owned(void);
 

@@ -8,6 +8,8 @@
  *
  * PostgreSQL has no hook before the password; its request for it is seen on the way out.
  */
+#include "fence/ha_fence/logins.h"
+
 #include "postgres.h"
 
 #include <netinet/in.h>

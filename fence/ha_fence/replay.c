@@ -49,6 +49,10 @@ replay_of(uint32 wait)
     case WAIT_EVENT_RECOVERY_CONFLICT_SNAPSHOT:
     case WAIT_EVENT_RECOVERY_CONFLICT_TABLESPACE:
         return PULSE_REPLAY_BLOCKED;
+#if PG_VERSION_NUM >= 150000
+    case WAIT_EVENT_RESTORE_COMMAND:
+        return PULSE_REPLAY_RESTORING;
+#endif
     default:
         return kind == PG_WAIT_LOCK || kind == WAIT_CLASS_PIN ? PULSE_REPLAY_BLOCKED
                                                               : PULSE_REPLAY_BUSY;

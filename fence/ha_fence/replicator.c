@@ -7,6 +7,8 @@
  * Here its sessions may only read the system catalogs, and call built-in functions that change
  * nothing. The hooks are set at its login, so other sessions do not pay for them.
  */
+#include "fence/ha_fence/replicator.h"
+
 #include "postgres.h"
 
 #include "access/transam.h"
@@ -21,8 +23,6 @@
 #include "tcop/utility.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
-
-#include "fence/ha_fence/ha_fence.h"
 
 /* What pg_rewind, the agent and the worker that copies failover slots call. */
 static const char *const VOLATILE_FUNCTIONS[] = {

@@ -5,14 +5,14 @@
  * servers, or to fewer. The next election relies on the ones in the lease page, so those are
  * counted here once more. A standby is known by its replication slot.
  */
+#include "fence/ha_fence/standbys.h"
+
 #include "postgres.h"
 
 #include "replication/slot.h"
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/spin.h"
-
-#include "fence/ha_fence/ha_fence.h"
 
 static bool
 is_named(const struct lease_layout *page, const char *slot)

@@ -6,6 +6,7 @@ import tempfile
 
 import frame
 from frame import DBA, labs, row
+from processes import title
 
 
 def session(case, node, *texts, user=DBA):
@@ -138,10 +139,18 @@ def newest_wal_behind_closed_doors(case):
 
 
 def restore_command_hangs(case):
-    """restore_command never ends, as with an archive whose server is gone."""
-    case.alter("restore_command = 'sleep 1000'")
+    """restore_command never ends, as with an archive whose server is gone; the primary dies."""
+    case.alter("restore_command = 'sleep 1000'", nodes=case.standbys)
+    case.primary.power_off()
+    case.writers.wait_acks(labs.boottime_ns(), seconds=60)
+    case.latest().wait_logged("ev=restore_hangs")
+    case.reset("restore_command", nodes=case.standbys)
+    frame.start_all(case.lab)
+    frame.wait_whole(case)
     yield
-    case.reset("restore_command")
+    for n in case.lab.nodes:  # the next case may want to set it
+        if "--restore_command" in title(n.postmaster().pid):
+            case.hactl("restart", n.ip)
 
 
 # ---- what a stop waits for ----
@@ -296,7 +305,7 @@ row(replay_paused_over_a_cut, 1, full=True)
 row(query_in_the_way, 0, not_ready="waits for a query")
 row(too_many_subtransactions, 4)
 row(newest_wal_behind_closed_doors, 20, command=True, full=True, failover="declared")
-row(restore_command_hangs, 0, full=True)
+row(restore_command_hangs, 30, full=True)
 row(backup_begun_by_sql, 3, full=True)
 row(idle_transaction, 3, full=True)
 row(prepared_transaction, 3, full=True)

@@ -79,7 +79,7 @@ def a_node_that_was_away_changes_nothing(run):
 
 @scenario
 def an_older_deploy_counter_never_wins(run):
-    """HA_DECLARATION counts deployments: words of a lower one are noted, and move nothing."""
+    """HA_DECLARATION counts deployments: a lower one moves nothing; a leap can be taken back."""
     lab = run.cluster(env={"HA_DECLARATION": "5"})
     n1, n2, n3 = lab.nodes
     n3.stop_agent()
@@ -97,6 +97,12 @@ def an_older_deploy_counter_never_wins(run):
     declaration = n2.status()["declaration"]
     check((declaration["number"], declaration["primary"]) == (6, n2.ip),
           f"an older deploy counter is on record: {declaration}")
+    lab.hactl("declare", n2.ip, "--number", str(2 ** 63 - 1), check=True)
+    said = labs.wait_for("hactl to name the way back", lambda: lab.hactl(
+        "declare", n2.ip, "--number", "7").stdout.partition("type: hactl ")[2])
+    lab.hactl(*said.split(), check=True)
+    lab.hactl("declare", n3.ip, "--number", "8", check=True)
+    lab.wait_primary(n3)
 
 
 @scenario

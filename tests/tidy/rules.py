@@ -71,6 +71,7 @@ EXCEPTIONS = {
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/changes.c"): "the same hook",
     ("parameters", "fence/ha_fence/owned.c"): "the same hook",
+    ("parameters", "fence/ha_fence/replicator.c"): "the same hook",
     ("parameters", "raft/io_load.c"): "libraft's raft_io.load has seven",
     ("contract", "fence/ha_fence/ha_fence.c"): "PostgreSQL wants its postgres.h first",
 }

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "base/level.h"
 #include "tests/unit/cluster_state.h"
 
 static struct declaration
@@ -209,6 +210,26 @@ a_lower_number_never_wins(void **unused)
     SAID(&s, declare_by_job(IP_A, 7));
     IS_DECLARED(&s, IP_A, 4);
     assert_int_equal(s.declaration.number, 7);
+}
+
+static void
+a_person_takes_a_leap_back_from_level_three_on(void **unused)
+{
+    struct command back = declare_by_job(IP_B, 6);
+    struct state s;
+
+    (void)unused;
+    back.declare.is_anew = true;
+    cluster_reigned(&s);
+    SAID(&s, declare(IP_A, numbered(wish(IP_B), INT64_MAX)));
+    s.level = LEVEL_VERIFIED;
+    CHANGES_NOTHING(&s, back);
+    s.level = LEVEL_DOCUMENT;
+    SAID(&s, back);
+    assert_int_equal(s.declaration.number, 6);
+    CHANGES_NOTHING(&s, declare(IP_A, numbered(wish(IP_B), INT64_MAX)));
+    SAID(&s, declare(IP_B, numbered(wish(IP_C), 7)));
+    assert_string_equal(s.declaration.primary, IP_C);
 }
 
 static void
@@ -432,6 +453,7 @@ main(void)
         cmocka_unit_test(the_deploy_job_speaks_for_itself_and_of_the_primary_alone),
         cmocka_unit_test(what_a_person_says_is_no_word_of_the_job),
         cmocka_unit_test(a_lower_number_never_wins),
+        cmocka_unit_test(a_person_takes_a_leap_back_from_level_three_on),
         cmocka_unit_test(who_gives_no_number_leaves_the_one_on_record),
         cmocka_unit_test(a_new_member_with_a_higher_number_is_heard_at_once),
         cmocka_unit_test(every_setting_is_part_of_the_words),

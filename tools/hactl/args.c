@@ -97,7 +97,7 @@ static const struct {
     {"ca-file", "PATH", KEY_CA_FILE, "uri: where the client has the output of hactl ca"},
     {"sslmode", "MODE", KEY_SSLMODE, "uri: as in libpq (default: verify-full with --ca-file, else require)"},
     {"libpq", "MAJOR", KEY_LIBPQ, "uri: the version of the client's libpq (default: that of the servers)"},
-    {"force", NULL, KEY_FORCE, "failover, accept: required, because writes may be lost; settings edit, apply: do not ask"},
+    {"force", NULL, KEY_FORCE, "failover, accept: required, because writes may be lost; settings edit, apply: do not ask; declare: record a lower --number"},
     {"dead", "NODE[,NODE]", KEY_DEAD, "failover, recover: the members that are permanently lost"},
     {"dry-run", NULL, KEY_DRY_RUN, "settings: check the change and show it, but do not make it"},
     {"on", "NODE", KEY_ON, "settings: for this member only"},

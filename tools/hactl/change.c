@@ -102,7 +102,7 @@ post_declaration(struct change *ch, const char *primary, bool is_anew)
     if (is_anew) {
         (void)json_object_set_new(body, "anew", json_true());
     }
-    if (o->has_number) {
+    if (o->has_number && (!is_anew || o->is_forced)) {
         (void)json_object_set_new(body, "number", json_integer((json_int_t)o->number));
     }
     status = change_post(ch, "/hawser/declare", body);
@@ -228,6 +228,32 @@ change_resolve(const json_t *picture, const char *who, char out[64])
     (void)snprintf(out, 64, "%s", m == NULL ? who : picture_text(m, "address"));
 }
 
+/* A number that leapt, by a typing error or on purpose, outranks every later deployment. */
+static void
+add_way_back(const struct options *o, const json_t *picture, const char *to, char *out, size_t size)
+{
+    const int64_t recorded = picture_int(picture, "declaration.number");
+    const size_t len = strlen(out);
+
+    if (!o->has_number || o->number == 0 || o->number >= (uint64_t)recorded) {
+        return;
+    }
+    if (o->is_forced) {
+        (void)snprintf(out + len,
+                       size - len,
+                       "\nthe number is still %lld: lowering it needs level 3 (hactl level)",
+                       (long long)recorded);
+    } else {
+        (void)snprintf(out + len,
+                       size - len,
+                       "\nif the recorded number, %lld, is wrong, type: hactl declare %s --number "
+                       "%llu --force",
+                       (long long)recorded,
+                       to,
+                       (unsigned long long)o->number);
+    }
+}
+
 /* What is in force after our words, as a sentence. False when they were no news. */
 static bool
 tell_declaration(struct change *ch, const char *wanted, int64_t generation, char *out, size_t size)
@@ -257,6 +283,7 @@ tell_declaration(struct change *ch, const char *wanted, int64_t generation, char
                        wanted,
                        is_news ? "" : ", as before");
     }
+    add_way_back(&ch->context->options, best, wanted, out, size);
     answers_free(&answers);
     return is_news;
 }
@@ -268,7 +295,7 @@ verb_declare(struct context *c)
     struct answers answers;
     const json_t *best;
     char primary[64];
-    char done[320] = "";
+    char done[512] = "";
     int64_t generation;
     enum exit_status status = change_init(&ch, c);
 
@@ -282,8 +309,9 @@ verb_declare(struct context *c)
     change_resolve(best, c->options.words[0], primary);
     generation = picture_int(best, "declaration.generation");
     answers_free(&answers);
-    while ((status = post_declaration(&ch, primary, false)) != EXIT_YES && c->options.is_waiting &&
-           has_time(&ch) && (status == EXIT_UNREACHABLE || is_young(&ch))) {
+    while ((status = post_declaration(&ch, primary, c->options.is_forced)) != EXIT_YES &&
+           c->options.is_waiting && has_time(&ch) &&
+           (status == EXIT_UNREACHABLE || is_young(&ch))) {
         client_sleep_ms(10 * LOOK_AGAIN_MS);
     }
     if (status == EXIT_YES) {

@@ -1,0 +1,9 @@
+/*
+ * logins.h - clients that begin a login and do not end it leave room for others.
+ */
+#ifndef HA_FENCE_LOGINS_H
+#define HA_FENCE_LOGINS_H
+
+void fence_init_logins(void);
+
+#endif

@@ -1,0 +1,9 @@
+/*
+ * replicator.h - the replication role runs no SQL but what copying a server needs.
+ */
+#ifndef HA_FENCE_REPLICATOR_H
+#define HA_FENCE_REPLICATOR_H
+
+void fence_init_replicator(void);
+
+#endif
