@@ -67,6 +67,20 @@ tests:
               summary: "b cannot make a role or database as it is declared"
               description: "hactl status says why (rule 621)."
 
+  - name: the archive of the primary has a hole
+    interval: 15s
+    input_series:
+      - {series: 'hawser_rule{scope="s",instance="a"}', values: '331 690+0x10'}
+      - {series: 'hawser_rule{scope="s",instance="b"}', values: '364+0x11'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HawserArchiveHole
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "the WAL archive of a has a hole"
+              description: "No recovery from an older backup gets past it. Take a new base backup (rule 690)."
+
   - name: one member cannot write its audit
     interval: 15s
     input_series:
