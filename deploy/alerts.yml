@@ -202,6 +202,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has accepted two generations of a secret for two hours"
 
+      - alert: HawserSettingsBehind
+        expr: hawser_document_version < on (scope) group_left max by (scope) (hawser_document_version)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has an older version of the declared settings"
+
       - alert: HawserPaused
         expr: max by (scope) (patroni_is_paused) == 1
         for: 1h

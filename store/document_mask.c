@@ -89,7 +89,7 @@ secret_of_uri(const char *c)
     while (end > colon && c[end] != '@') {
         end--;
     }
-    return c[colon] == ':' && end > colon ? (struct secret){colon + 1, end - colon - 1}
+    return end > colon && c[colon] == ':' ? (struct secret){colon + 1, end - colon - 1}
                                           : (struct secret){0, 0};
 }
 

@@ -162,6 +162,8 @@ put_hawser(struct page *page, const struct picture *p)
            "counter",
            "Generation of the declaration.",
            s->generation);
+    gauge(
+        page, "hawser_document_version", "Version of the declared settings.", s->document_version);
     gauge(page,
           "hawser_lease_left_milliseconds",
           "Remaining time of this node's lease, 0 without one.",

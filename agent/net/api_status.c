@@ -478,6 +478,7 @@ api_status_json(const struct picture *p)
     put_int(o, "lease_left_ms", p->leader == NULL ? 0 : p->leader->status.lease_left_ms);
     put_bool(o, "is_paused", s->is_paused);
     (void)json_object_set_new(o, "level", level_json(core));
+    put_u64(o, "document_version", s->document_version);
     put_u64(o, "members_generation", s->members_generation);
     put_u64(o, "settled_generation", s->settled_generation);
     (void)json_object_set_new(o, "raft", raft_json(p));

@@ -87,6 +87,11 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	show what that would do. Changes nothing. Exit 1 if the change would wait, with
 	the reason.
 
+*settings* [*list* [_NAME_...]]
+	List the settings that the servers run with, where each comes from, and what waits
+	for a restart. Members that differ get separate rows. Exit 1 if a member's settings
+	are missing or not in force.
+
 *settings* *set* _NAME_=_VALUE_..., *settings* *unset* _NAME_...
 	Change the declared settings of PostgreSQL, all of them or none: for all members,
 	or as *--on* or *--role* say. A database member checks the change first.

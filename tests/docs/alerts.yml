@@ -2,6 +2,20 @@
 rule_files: [../../deploy/alerts.yml]
 evaluation_interval: 15s
 tests:
+  - name: b misses a change of the declared settings
+    interval: 15s
+    input_series:
+      - {series: 'hawser_document_version{scope="s",instance="a"}', values: '7+0x40'}
+      - {series: 'hawser_document_version{scope="s",instance="b"}', values: '6+0x40'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HawserSettingsBehind}
+      - eval_time: 6m
+        alertname: HawserSettingsBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: b}
+            exp_annotations:
+              summary: "b has an older version of the declared settings"
+
   - name: a cluster that is well says nothing; a lag that is small does not either
     interval: 15s
     input_series:

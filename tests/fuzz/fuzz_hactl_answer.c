@@ -139,7 +139,10 @@ run(unsigned choice)
                                   {"audit"},
                                   {"ca"},
                                   {"plan", "n2"},
-                                  {"reload", "n2"}};
+                                  {"reload", "n2"},
+                                  {"settings"},
+                                  {"settings", "show"},
+                                  {"settings", "history"}};
     const size_t i = choice % HA_COUNT_OF(verbs);
     char *argv[] = {name, verbs[i][0], verbs[i][1], NULL};
     char *text = NULL;

@@ -13,6 +13,8 @@ fuzz_targets = {
   'apply': [store_dep],
   'certificate': [trust_dep],
   'core': [corelab_dep],
+  'document': [store_dep],
+  'document_edit': [api_dep, hactl_dep],
   'durable': [store_disk_dep, fs_mem_dep],
   'hapool_voices': [hapool_dep],
   'hactl_answer': [hactl_dep],

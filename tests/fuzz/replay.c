@@ -80,9 +80,12 @@ replay_directory(const char *path)
     const struct dirent *entry;
     int n = 0;
 
+    if (dir == NULL && errno == ENOENT) {
+        return 0;
+    }
     if (dir == NULL) {
         perror(path);
-        return errno == ENOENT ? 0 : -1;
+        return -1;
     }
     while (n >= 0 && (entry = readdir(dir)) != NULL) {
         if (entry->d_name[0] != '.') {

@@ -28,6 +28,7 @@ unit_tests = {
   'core_restored': [corelab_dep],
   'declare': [store_dep],
   'document': [store_disk_dep, fs_mem_dep, golden_dep],
+  'document_edit': [api_dep, hactl_dep, raft_node_dep],
   'health': [core_dep],
   'core_sick': [corelab_dep],
   'core_kill': [corelab_dep],

@@ -134,6 +134,40 @@ add_doubles(json_t *best, const struct answers *answers)
     }
 }
 
+/* Each agent says which version of the declared settings it has, also one that is cut off. */
+static void
+add_document_versions(json_t *best, const struct answers *answers)
+{
+    const json_t *members = json_object_get(best, "members");
+    long long newest = 0;
+
+    for (size_t i = 0; i < answers->n; i++) {
+        const long long version = picture_int(answers->at[i].json, "document_version");
+
+        newest = version > newest ? version : newest;
+    }
+    for (size_t i = 0; newest > 0 && i < answers->n * json_array_size(members); i++) {
+        const json_t *said = answers->at[i % answers->n].json;
+        const long long version = picture_int(said, "document_version");
+        json_t *m = json_array_get(members, i / answers->n);
+
+        if (!is_picture(&answers->at[i % answers->n]) ||
+            json_object_get(m, "document_version") != NULL ||
+            strcmp(picture_text(said, "agent.address"), picture_text(m, "address")) != 0) {
+            continue;
+        }
+        (void)json_object_set_new(m, "document_version", json_integer(version));
+        if (version < newest) {
+            /* clang-format off */
+            (void)json_array_append_new(json_object_get(best, "drift"), json_pack("{s:s, s:s, s:o}",
+                "address", picture_text(m, "address"), "name", picture_text(m, "name"), "what",
+                json_sprintf("it has version %lld of the declared settings, not %lld", version,
+                             newest)));
+            /* clang-format on */
+        }
+    }
+}
+
 const json_t *
 picture_best(const struct answers *answers)
 {
@@ -147,6 +181,7 @@ picture_best(const struct answers *answers)
         }
     }
     add_doubles(best, answers);
+    add_document_versions(best, answers);
     return best;
 }
 

@@ -8,6 +8,7 @@
 #include "tools/hactl/document_text.h"
 #include "tools/hactl/render.h"
 #include "tools/hactl/settings_edit.h"
+#include "tools/hactl/settings_list.h"
 
 static enum exit_status
 usage(const struct change *ch, const char *text)
@@ -160,6 +161,7 @@ static const struct {
     bool has_scope; /* --on and --role mean something to it */
     enum exit_status (*run)(struct change *ch);
 } COMMANDS[] = {
+    {"list", "[NAME...]", 0, HACTL_WORDS_MAX, false, settings_list},
     {"show", "[VERSION]", 0, 1, false, show},
     {"set", "NAME=VALUE...", 1, HACTL_WORDS_MAX, true, set_or_unset},
     {"unset", "NAME...", 1, HACTL_WORDS_MAX, true, set_or_unset},

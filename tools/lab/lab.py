@@ -523,10 +523,10 @@ class Lab:
         for n in self.nodes:
             n.start()
 
-    def hactl(self, *args, check=False, seconds=60):
+    def hactl(self, *args, check=False, seconds=60, **more):
         urls = ",".join(f"{self.hactl_scheme}://{n.ip}:8008" for n in self.nodes)
         return self.client(self.hactl_path, "--url", urls, *args, check=check,
-                           timeout=seconds + 30,
+                           timeout=seconds + 30, **more,
                            env={**os.environ,
                                 **self.secrets_env("cluster", "observer", "operator",
                                                    "breakglass")})
