@@ -112,6 +112,17 @@ REFUSED = [
 ]
 
 
+def let_the_verifiers_statement_fail(lab, primary):
+    """It fails for as long as somebody holds the role's row."""
+    holder = lab.client_popen(labs.PSQL, "-h", primary.ip, "-U", "postgres", "-c",
+                              f"ALTER ROLE {quoted(ODD)} PASSWORD 'x'", "-c",
+                              f"ALTER ROLE {quoted(ODD)} PASSWORD 'y'; SELECT pg_sleep(600)")
+    wait_for("the lock to be reported", lambda: "lock timeout" in lab.hactl("roles").stdout)
+    holder.kill()
+    primary.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                " WHERE wait_event = 'PgSleep'")
+
+
 @scenario
 def what_cannot_be_made_is_said_and_costs_no_fitness(run):
     lab = run.shared()
@@ -129,14 +140,8 @@ def what_cannot_be_made_is_said_and_costs_no_fitness(run):
     said += run.hactl("roles", "set", ODD, "login", f"verifier_file={run.dir}/verifier")
     wait_let_in(primary, ODD, "by verifier")
 
-    # The statement with the verifier fails for as long as somebody holds the role's row.
-    holder = lab.client_popen(labs.PSQL, "-h", primary.ip, "-U", "postgres", "-c",
-                              f"ALTER ROLE {quoted(ODD)} PASSWORD 'x'", "-c",
-                              f"ALTER ROLE {quoted(ODD)} PASSWORD 'y'; SELECT pg_sleep(600)")
-    wait_for("the lock to be reported", lambda: "lock timeout" in lab.hactl("roles").stdout)
-    holder.kill()
-    primary.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-                " WHERE wait_event = 'PgSleep'")
+    if run.is_wanted:
+        let_the_verifiers_statement_fail(lab, primary)
 
     said += run.hactl("roles", "set", "lost", "password_file=absent", status=1)
     check(f"{SECRETS}/absent: No such file" in said, said)
