@@ -4,33 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/rules.h"
 #include "tools/hactl/document.h"
 #include "tools/hactl/render.h"
 
 #define LOOK_AGAIN_MS 50
 #define FILE_BYTES_MAX 65536
-
-size_t
-access_print_problems(const struct answers *answers, FILE *to)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < answers->n; i++) {
-        const json_t *page = answers->at[i].json;
-        const char *problem = picture_text(page, "agent.access_problem");
-
-        if (problem[0] != 0) {
-            (void)fprintf(to,
-                          "Access: %s: %s (rule %d)\n",
-                          picture_word(page, "agent.node"),
-                          problem,
-                          RULE_ACCESS_REFUSED);
-            n++;
-        }
-    }
-    return n;
-}
 
 /* The name of a database node that answers and has not judged that version yet, or NULL. */
 static const char *
@@ -64,7 +42,7 @@ await_nodes(const struct change *ch, int64_t version)
         answers_free(&answers);
         client_sleep_ms(LOOK_AGAIN_MS);
     }
-    const bool is_done = access_print_problems(&answers, ch->context->err) == 0 && late == NULL;
+    const bool is_done = render_access_problems(&answers, ch->context->err) == 0 && late == NULL;
 
     if (late != NULL) {
         (void)fprintf(ch->context->err, "hactl: %s does not have the new lines yet\n", late);

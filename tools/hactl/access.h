@@ -4,12 +4,9 @@
 #ifndef HA_TOOLS_HACTL_ACCESS_H
 #define HA_TOOLS_HACTL_ACCESS_H
 
-#include "tools/hactl/client.h"
+#include "tools/hactl/hactl.h"
 
 /* Both verbs: the verb's name is that of the section. */
 enum exit_status verb_access(struct context *context);
-
-/* A line for each agent that has refused lines. Returns how many. */
-size_t access_print_problems(const struct answers *answers, FILE *to);
 
 #endif

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/rules.h"
 #include "agent/net/secrets.h"
 #include "tools/hactl/document.h"
 #include "tools/hactl/render.h"
@@ -13,38 +12,7 @@
 #define VERIFIER_FILE "verifier_file="
 #define AS_DECLARED "as declared"
 
-/* What the primary's agent says of itself, or NULL. */
-static json_t *
-find_primary(const struct answers *answers)
-{
-    const char *leader = picture_leader(picture_best(answers));
-
-    for (size_t i = 0; i < answers->n && leader[0] != 0; i++) {
-        if (strcmp(picture_text(answers->at[i].json, "agent.address"), leader) == 0) {
-            return json_object_get(answers->at[i].json, "agent");
-        }
-    }
-    return NULL;
-}
-
-void
-catalog_print_problems(const struct answers *answers, FILE *to)
-{
-    const json_t *problems = json_object_get(find_primary(answers), "catalog_problems");
-
-    for (size_t i = 0; i < json_array_size(problems); i++) {
-        const json_t *p = json_array_get(problems, i);
-
-        (void)fprintf(to,
-                      "Not as declared: %s \"%s\": %s (rule %d)\n",
-                      picture_word(p, "section"),
-                      picture_word(p, "name"),
-                      picture_word(p, "why"),
-                      RULE_NOT_AS_DECLARED);
-    }
-}
-
-/* find_primary() once it has dealt with that version, to be released; NULL if not in time. */
+/* What the primary says of itself once it has dealt with that version, to be released; or NULL. */
 static json_t *
 await_primary(const struct change *ch, int64_t version, int64_t until_ms)
 {
@@ -52,7 +20,7 @@ await_primary(const struct change *ch, int64_t version, int64_t until_ms)
         struct answers answers;
 
         client_ask_all(&ch->context->agents, "/hawser/status", &answers);
-        json_t *agent = find_primary(&answers);
+        json_t *agent = picture_primary_agent(&answers);
 
         agent = picture_int(agent, "catalog_version") >= version ? json_incref(agent) : NULL;
         answers_free(&answers);

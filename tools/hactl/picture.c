@@ -325,3 +325,16 @@ picture_successor(const json_t *picture)
     }
     return best;
 }
+
+json_t *
+picture_primary_agent(const struct answers *answers)
+{
+    const char *leader = picture_leader(picture_best(answers));
+
+    for (size_t i = 0; i < answers->n && leader[0] != 0; i++) {
+        if (strcmp(picture_text(answers->at[i].json, "agent.address"), leader) == 0) {
+            return json_object_get(answers->at[i].json, "agent");
+        }
+    }
+    return NULL;
+}

@@ -9,6 +9,12 @@
 void render_json(const json_t *json, FILE *to);
 void render_audit(const json_t *records, FILE *to); /* render_audit.c */
 void render_audit_problems(const struct answers *answers, FILE *to);
+
+/* A line for each agent that has refused lines of pg_hba or pg_ident. Returns how many. */
+size_t render_access_problems(const struct answers *answers, FILE *to);
+
+/* A line for each role or database that the primary has not been able to make as declared. */
+void render_catalog_problems(const struct answers *answers, FILE *to);
 void render_status(const json_t *picture, bool has_color, FILE *to);
 /* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */
 void render_level(const json_t *picture, bool is_whole, FILE *to); /* level.c */

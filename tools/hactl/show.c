@@ -4,9 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/hactl/access.h"
 #include "tools/hactl/advice.h"
-#include "tools/hactl/catalog.h"
 #include "tools/hactl/environment.h"
 #include "tools/hactl/render.h"
 #include "tools/hactl/stranger.h"
@@ -225,8 +223,8 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
             render(best, c->out);
             render_certificates(&answers, c->out);
             render_audit_problems(&answers, c->out);
-            (void)access_print_problems(&answers, c->out);
-            catalog_print_problems(&answers, c->out);
+            (void)render_access_problems(&answers, c->out);
+            render_catalog_problems(&answers, c->out);
             tell_secrets(c, &answers);
             tell_waiting(c, &answers);
         }
