@@ -4,6 +4,7 @@ base_lib = static_library('base',
   'err.c',
   'level.c',
   'lsn.c',
+  'names.c',
   'require.c',
   'text.c',
   include_directories: root_inc)

@@ -137,6 +137,14 @@ groups:
           summary: "the audit of {{ $labels.instance }} is only in memory"
           description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
 
+      - alert: HawserArchiverFails
+        expr: hawser_archiver_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "WAL archiving fails or hangs on {{ $labels.instance }}"
+          description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
+
       - alert: HawserStateDiskLow
         expr: hawser_state_disk_low == 1
         for: 30s

@@ -25,6 +25,12 @@ SETTABLE=(
     ROLE_SECRETS
     HA_TLS_NAMES
     HA_TLS_DIR
+    HA_INITDB_SCRIPTS
+    HA_INITDB_ENV
+    HA_SERVER_ENV
+    HAWSER_SECRETS
+    HA_LOCAL_AUTH
+    HA_POSTGRES_LOG
     HA_FAILOVER
     HA_LEASE_MS
     HA_MAX_LAG
@@ -93,6 +99,9 @@ SETTABLE=(
     PCP_PASS_SECRET
 )
 
+# What the server always gets.
+SERVER_ENV="WALG_* AWS_* PGBACKREST_* http_proxy https_proxy no_proxy HTTP_PROXY HTTPS_PROXY NO_PROXY"
+
 # What the stack gives a variable that is not set.
 declare -A PRESET=(
     [POSTGRES_USER]="postgres"
@@ -132,7 +141,7 @@ declare -A WHY_NOT=(
     [HA_TLS_KEY_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
     [HA_TLS_POSTGRES_CERT_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
     [HA_TLS_POSTGRES_KEY_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
-    [HA_INITDB_SCRIPTS]="the image sets it"
+    [HA_ENV_DIR]="allowed: HAWSER_SECRETS, which fills such a directory from Docker secrets"
     [HA_PG_BIN]="the image sets it"
     [HA_PG_USER]="the image sets it"
     [HA_NOFAILOVER]="it is for a single node, but a Swarm service has the same value on all nodes"

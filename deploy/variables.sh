@@ -64,7 +64,8 @@ about_unknown() {
         return
     fi
     like=$(nearest $((${#1} / 3)) "${1^^}" "${SETTABLE[@]}")
-    echo "$1: no such variable; ${like:+is $like meant? }allowed: those in the original hawser.env"
+    echo "$1: no such variable; ${like:+is $like meant? }allowed: those in the original hawser.env," \
+        "and those that HA_SERVER_ENV or HA_INITDB_ENV name"
 }
 
 # Lines of NAME=value. A file is read, never run. What the caller's environment has comes first.
@@ -89,7 +90,15 @@ read_env() {
         if [ -n "${line_of[$name]:-}" ]; then
             fault "$1 line $n: $name is already set in line ${line_of[$name]}; allowed: once"
         elif ! grep -Fqx "$name" <<<"$known"; then
-            fault "$1 line $n: $(about_unknown "$name")"
+            # shellcheck disable=SC2154 # deploy/hawser has it
+            if ! is_extra "$name" "$env_file"; then
+                fault "$1 line $n: $(about_unknown "$name")"
+            elif [[ $value =~ ^\"[^\"]*\"$ || $value =~ ^\'[^\']*\'$ ]]; then
+                fault "$1 line $n: $name: the quotes would be part of the value; allowed: none"
+            else
+                # shellcheck disable=SC2034 # extras.sh has it
+                extra["$name"]=$value
+            fi
         elif [[ $value =~ ^\"[^\"]*\"$ || $value =~ ^\'[^\']*\'$ ]]; then
             fault "$1 line $n: $name=$value: the quotes would be part of the value; allowed: none"
         elif [[ $value =~ (^|[[:space:]])# && ! $name =~ ^POSTGRES(QL_CONF|_INITDB_ARGS)$ ]]; then

@@ -45,6 +45,7 @@
 #include "base/require.h"
 #include "fence/lease_view.h"
 #include "fence/proc_tree.h"
+#include "fence/stderr_nowait.h"
 
 #define LOOK_EVERY_MS 100
 #define LAPSE_LOOK_MS 10 /* a lease that is renewed late may be short */
@@ -469,6 +470,7 @@ main(int argc, char **argv)
         say("cannot start: %s", strerror(errno));
         return 1;
     }
+    stderr_nowait(); /* only now: the server must not inherit that */
     guard_run(&g);
     return guard_finish(&g);
 }

@@ -115,6 +115,10 @@ struct pg_facts {
 
     bool has_archive_hole; /* of a primary: WAL that nobody has archived is lost. Not sent. */
 
+    /* Of its archiver, not sent: the files that wait; the first, if it fails or hangs. */
+    uint32_t archiver_waiting;
+    char archiver_fails_at[PG_PENDING_MAX];
+
     /* While it starts: rate and rest of its replay, for people; "" = not known. Not sent. */
     char recovery[PG_PENDING_MAX];
 

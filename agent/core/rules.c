@@ -73,6 +73,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_DATABASE_CLOSED,
         RULE_GATEWAY_LOGINS_FAIL,
         RULE_SETTING_REFUSED,
+        RULE_ARCHIVER_FAILS,
         RULE_SICK,
         RULE_KILL_HANGS,
         RULE_STANDBY_DATA_UNREADABLE,

@@ -204,6 +204,14 @@ put_hawser(struct page *page, const struct picture *p)
            "Messages of other agents that only their later version knows: ignored.",
            n_unknown);
     gauge(page,
+          "hawser_archiver_failing",
+          "1 if WAL archiving fails, or a file has waited for five minutes.",
+          core->pg.archiver_fails_at[0] != 0);
+    gauge(page,
+          "hawser_archiver_waiting",
+          "Files that wait for this server's archiver.",
+          core->pg.archiver_waiting);
+    gauge(page,
           "hawser_audit_problem",
           "1 if the audit cannot be written.",
           p->view->audit_problem != NULL);

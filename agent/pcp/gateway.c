@@ -186,25 +186,47 @@ read_names(struct gateways *g, const char *hosts, struct err *err)
     return HA_OK;
 }
 
-int
-gateways_open(const struct gateways_config *config, struct gateways **out, struct err *err)
+/* The configuration, found right; NULL when it is not. */
+static struct gateways *
+make(const struct gateways_config *config, struct err *err)
 {
-    struct gateways *g = calloc(1, sizeof *g);
-    int rc;
+    struct gateways *g;
 
-    if (g == NULL) {
-        return err_set(err, HA_ENOMEM, "no memory for the gateways");
-    }
     if (strlen(config->user) >= PCP_USER_MAX || strlen(config->password) >= PCP_PASSWORD_MAX) {
-        free(g);
-        return err_set(err, HA_ETOOBIG, "PCP_USER or its password is too long");
+        (void)err_set(err, HA_ETOOBIG, "PCP_USER or its password is too long");
+        return NULL;
+    }
+    g = calloc(1, sizeof *g);
+    if (g == NULL) {
+        (void)err_set(err, HA_ENOMEM, "no memory for the gateways");
+        return NULL;
     }
     g->config = *config;
     memcpy(g->user, config->user, strlen(config->user));
-    rc = read_names(g, config->hosts, err);
-    if (rc != HA_OK) {
+    if (read_names(g, config->hosts, err) != HA_OK) {
         free(g);
-        return rc;
+        return NULL;
+    }
+    return g;
+}
+
+int
+gateways_check(const struct gateways_config *config, struct err *err)
+{
+    struct gateways *g = make(config, err);
+    const int rc = g == NULL ? err->code : HA_OK;
+
+    free(g);
+    return rc;
+}
+
+int
+gateways_open(const struct gateways_config *config, struct gateways **out, struct err *err)
+{
+    struct gateways *g = make(config, err);
+
+    if (g == NULL) {
+        return err->code;
     }
     REQUIRE(uv_timer_init(config->loop, &g->timer) == 0, "a timer can be made");
     g->timer.data = g;

@@ -36,6 +36,9 @@ struct gateways_config {
     void (*on_log)(void *data, int level, const char *event, const char *text);
 };
 
+/* Refuses what gateways_open() would; needs no loop. */
+int gateways_check(const struct gateways_config *config, struct err *err) HA_MUST_CHECK;
+
 int gateways_open(const struct gateways_config *config,
                   struct gateways **out,
                   struct err *err) HA_MUST_CHECK;

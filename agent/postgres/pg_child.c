@@ -15,7 +15,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/postgres/log/pg_reader.h"
 #include "agent/postgres/pg_proc.h"
+#include "base/names.h"
 
 #define ESCALATE_MS 200         /* from the quit signal to the kill */
 #define ESCALATE_GUARDED_MS 400 /* the guardian does the same, after 100 ms, and reaps */
@@ -40,64 +42,35 @@ struct pg_child {
     bool is_life_ended;
     uv_signal_t on_sigchld;
     uv_timer_t timer;
-    uv_pipe_t output;
     uv_pipe_t life;
     int n_open_handles;
-    char read_buffer[4096];
     char life_buffer[8];
-    char line[PG_LINE_MAX];
-    size_t line_len;
+    struct pg_reader output;
 };
 
 /* --- environment --- */
 
-static bool
-starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
+/* What every child gets, and what none gets whatever is asked for. The values of secrets have left
+ * our environment already, as have libpq's variables; this keeps the paths of their files out. */
+#define PLAIN "PATH LANG LANGUAGE LC_* TZ PGTZ"
+#define HIDDEN "HA_* POSTGRES_PASSWORD* REPLICATION_PASSWORD* PCP_PASSWORD*"
 
 static bool
-is_plain_variable(const char *entry)
+is_passed(const char *entry, const char *const *extra, const char *wanted)
 {
-    static const char *const PLAIN[] = {"PATH=", "LANG=", "LANGUAGE=", "LC_", "TZ=", "PGTZ="};
-
-    for (size_t i = 0; i < HA_COUNT_OF(PLAIN); i++) {
-        if (starts_with(entry, PLAIN[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* What an init script may see: its user's own variables, but no secret's value. */
-static bool
-is_script_variable(const char *entry)
-{
-    static const char *const SECRET[] = {"PASSWORD=", "PASS=", "SECRET=", "TOKEN=", "KEY="};
-    char name[256];
     const size_t len = strcspn(entry, "=") + 1;
 
-    if (len >= sizeof name || starts_with(entry, "PG") || starts_with(entry, "HOME=")) {
-        return false;
-    }
-    for (size_t i = 0; i < len; i++) {
-        name[i] = (char)(entry[i] >= 'a' && entry[i] <= 'z' ? entry[i] - 'a' + 'A' : entry[i]);
-    }
-    name[len] = '\0';
-    for (size_t i = 0; i < HA_COUNT_OF(SECRET); i++) {
-        const size_t n = strlen(SECRET[i]);
-
-        if (len >= n && strcmp(name + len - n, SECRET[i]) == 0) {
+    for (; extra != NULL && *extra != NULL; extra++) {
+        if (strncmp(*extra, entry, len) == 0) {
             return false;
         }
     }
-    return true;
+    return names_contain(PLAIN, entry) ||
+           (names_contain(wanted, entry) && !names_contain(HIDDEN, entry));
 }
 
-/* Later entries win in no libc: the first of a name counts, so `extra` goes first. */
 static size_t
-env_fill(const char *const *extra, bool is_script, char **slots, char *bytes, size_t *n_bytes)
+env_fill(const char *const *extra, const char *wanted, char **slots, char *bytes, size_t *n_bytes)
 {
     size_t n = 0;
     size_t used = 0;
@@ -108,7 +81,7 @@ env_fill(const char *const *extra, bool is_script, char **slots, char *bytes, si
              at++) {
             const size_t len = strlen(*at) + 1;
 
-            if (pass == 1 && !is_plain_variable(*at) && !(is_script && is_script_variable(*at))) {
+            if (pass == 1 && !is_passed(*at, extra, wanted)) {
                 continue;
             }
             if (slots != NULL) {
@@ -122,20 +95,36 @@ env_fill(const char *const *extra, bool is_script, char **slots, char *bytes, si
     return n;
 }
 
-char **
-pg_child_env(const char *const *extra, bool is_script, struct err *err)
+static char **
+env_make(const char *const *extra, const char *wanted, struct err *err)
 {
     size_t n_bytes;
-    const size_t n = env_fill(extra, is_script, NULL, NULL, &n_bytes);
+    const size_t n = env_fill(extra, wanted, NULL, NULL, &n_bytes);
     char **block = malloc((n + 1) * sizeof *block + n_bytes);
 
     if (block == NULL) {
         (void)err_set(err, HA_ENOMEM, "environment of a child: %s", err_code_text(HA_ENOMEM));
         return NULL;
     }
-    (void)env_fill(extra, is_script, block, (char *)(block + n + 1), &n_bytes);
+    (void)env_fill(extra, wanted, block, (char *)(block + n + 1), &n_bytes);
     block[n] = NULL;
     return block;
+}
+
+char **
+pg_child_env(const char *const *extra, bool is_script, struct err *err)
+{
+    return env_make(extra, is_script ? "*" : "", err);
+}
+
+char **
+pg_child_server_env(const char *wanted, const char *home, struct err *err)
+{
+    char entry[PATH_MAX];
+    const char *const extra[] = {names_contain(wanted, "HOME") ? NULL : entry, NULL};
+
+    (void)snprintf(entry, sizeof entry, "HOME=%s", home);
+    return env_make(extra, wanted, err);
 }
 
 /* --- the child's side, between fork and exec: async-signal-safe calls only --- */
@@ -264,7 +253,7 @@ close_all(struct pg_child *child)
 {
     uv_close((uv_handle_t *)&child->on_sigchld, on_handle_closed);
     uv_close((uv_handle_t *)&child->timer, on_handle_closed);
-    uv_close((uv_handle_t *)&child->output, on_handle_closed);
+    pg_reader_close(&child->output, on_handle_closed, child);
     uv_close((uv_handle_t *)&child->life, on_handle_closed);
 }
 
@@ -277,13 +266,30 @@ check_gone(struct pg_child *child)
 }
 
 static void
-line_flush(struct pg_child *child)
+on_line(void *data, const char *line)
 {
-    if (child->line_len > 0) {
-        child->line[child->line_len] = '\0';
-        child->line_len = 0;
-        child->spec.on_line(child->spec.data, child->line);
-    }
+    const struct pg_child *child = data;
+
+    child->spec.on_line(child->spec.data, line);
+}
+
+/* Nothing may delay the proof that a child is gone; what it leaves is no more than a pipe holds. */
+static bool
+has_room(void *data)
+{
+    const struct pg_child *child = data;
+
+    return child->has_exited || child->is_killed || child->spec.has_room == NULL ||
+           child->spec.has_room(child->spec.data);
+}
+
+static void
+on_output_end(void *data)
+{
+    struct pg_child *child = data;
+
+    child->is_output_ended = true;
+    check_gone(child);
 }
 
 static void
@@ -292,31 +298,7 @@ on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     struct pg_child *child = handle->data;
 
     (void)suggested;
-    *buf = handle == (uv_handle_t *)&child->output
-               ? uv_buf_init(child->read_buffer, sizeof child->read_buffer)
-               : uv_buf_init(child->life_buffer, sizeof child->life_buffer);
-}
-
-static void
-on_output(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
-{
-    struct pg_child *child = stream->data;
-
-    for (ssize_t i = 0; i < n; i++) {
-        const char c = buf->base[i];
-
-        if (c == '\n' || (c == '\r' && !child->spec.quotes_clients)) {
-            line_flush(child);
-        } else if (child->line_len < sizeof child->line - 1) {
-            child->line[child->line_len++] = c;
-        }
-    }
-    if (n < 0) {
-        line_flush(child);
-        (void)uv_read_stop(stream);
-        child->is_output_ended = true;
-        check_gone(child);
-    }
+    *buf = uv_buf_init(child->life_buffer, sizeof child->life_buffer);
 }
 
 static void
@@ -396,6 +378,12 @@ on_sigchld(uv_signal_t *handle, int signum)
 static int
 init_handles(struct pg_child *child, int output_fd, int life_fd)
 {
+    const struct pg_reader_spec output = {
+        .line_end = child->spec.quotes_clients ? PG_LINE_END_NEWLINE : PG_LINE_END_ANY,
+        .data = child,
+        .on_line = on_line,
+        .has_room = has_room,
+        .on_end = on_output_end};
     uv_loop_t *loop = child->spec.loop;
     struct stat st;
 
@@ -405,19 +393,15 @@ init_handles(struct pg_child *child, int output_fd, int life_fd)
     child->life_inode = st.st_ino;
     (void)uv_signal_init(loop, &child->on_sigchld);
     (void)uv_timer_init(loop, &child->timer);
-    (void)uv_pipe_init(loop, &child->output, 0);
     (void)uv_pipe_init(loop, &child->life, 0);
-    child->n_open_handles = 4;
-    child->on_sigchld.data = child->timer.data = child->output.data = child->life.data = child;
+    child->n_open_handles = 3 + PG_READER_HANDLES;
+    child->on_sigchld.data = child->timer.data = child->life.data = child;
     int rc = uv_signal_start(&child->on_sigchld, on_sigchld, SIGCHLD);
     if (rc == 0) {
-        rc = uv_pipe_open(&child->output, output_fd);
+        rc = pg_reader_open(&child->output, loop, output_fd, &output);
     }
     if (rc == 0) {
         rc = uv_pipe_open(&child->life, life_fd);
-    }
-    if (rc == 0) {
-        rc = uv_read_start((uv_stream_t *)&child->output, on_alloc, on_output);
     }
     if (rc == 0) {
         rc = uv_read_start((uv_stream_t *)&child->life, on_alloc, on_life);
@@ -452,12 +436,15 @@ pg_child_start(const struct pg_child_spec *spec, struct pg_child **out, struct e
         (void)err_set(err, HA_EFAILED, "%s: pipe: %s", spec->argv[0], strerror(errno));
         goto fail;
     }
+    /* So that the child can open it again, to write: as /dev/stderr, and for stderr_nowait(). */
+    (void)!fchown(output[1], (uid_t)-1, spec->gid);
+    (void)fchmod(output[1], 0620);
     child->spec = *spec;
     plan.output_fd = output[1];
     plan.life_fd = life[1];
     plan_groups(&plan);
     /* Both pipes' other ends must be watched before the first byte can come; a loop that cannot
-     * take four handles is out of memory or descriptors, and nothing was started yet. */
+     * take their handles is out of memory or descriptors, and nothing was started yet. */
     const int rc = init_handles(child, output[0], life[0]);
     ENSURE(rc == 0, "the loop takes the handles of a child");
     child->pid = fork();

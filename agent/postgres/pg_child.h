@@ -20,8 +20,6 @@
 
 #include "base/err.h"
 
-#define PG_LINE_MAX 2048 /* longer lines are cut */
-
 struct pg_child;
 
 struct pg_child_spec {
@@ -38,6 +36,8 @@ struct pg_child_spec {
     void *data;
     /* A line of its standard output or error, without the line's end. */
     void (*on_line)(void *data, const char *line);
+    /* While this is false its output is not read, and it waits when it writes. NULL = always. */
+    bool (*has_room)(void *data);
     /* It ended: exit code, or -signal. Descendants may be alive still. May be NULL. */
     void (*on_exit)(void *data, int status);
     /* It and all its descendants are gone and all output was handed over. */
@@ -47,9 +47,13 @@ struct pg_child_spec {
 /*
  * The environment of a child: PATH, LANG, LC_*, TZ and the like of our own, and `extra`
  * ("NAME=value", NULL at the end, may be NULL). One block; free() it. With `is_script` all of our
- * own environment but secrets and libpq's variables is passed on.
+ * own environment but the cluster's secrets and the variables HA_* is passed on.
  */
 char **pg_child_env(const char *const *extra, bool is_script, struct err *err) HA_MUST_CHECK;
+
+/* The same for a server: with the variables that `wanted` lists (base/names.h), and with `home` as
+ * HOME unless that is among them. */
+char **pg_child_server_env(const char *wanted, const char *home, struct err *err) HA_MUST_CHECK;
 
 int pg_child_start(const struct pg_child_spec *spec,
                    struct pg_child **out,

@@ -13,6 +13,7 @@
 #include "agent/postgres/pg_judge.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_scripts.h"
 #include "agent/postgres/pg_side.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_user_conf.h"
@@ -51,6 +52,7 @@ check_user(struct postgres *pg, struct err *err)
                        (unsigned)pg->config.uid);
     }
     (void)snprintf(pg->paths.os_user, sizeof pg->paths.os_user, "%s", pw->pw_name);
+    (void)snprintf(pg->paths.os_home, sizeof pg->paths.os_home, "%s", pw->pw_dir);
     return HA_OK;
 }
 
@@ -114,7 +116,7 @@ check_paths(struct postgres *pg, struct err *err)
     const char *const names[] = {"PGDATA", "the run directory", "the state directory"};
 
     for (size_t i = 0; i < HA_COUNT_OF(paths); i++) {
-        const size_t max = i == 1 ? PG_SOCKET_PATH_MAX : PG_PATH_MAX - 64;
+        const size_t max = i == 1 ? PG_SOCKET_PATH_MAX - strlen("/initdb") : PG_PATH_MAX - 64;
 
         if (paths[i][0] != '/' || strlen(paths[i]) >= max || strpbrk(paths[i], "\r\n,'") != NULL) {
             return err_set(err,
@@ -341,6 +343,10 @@ pg_find_all(struct postgres *pg, struct err *err)
     }
     if (rc == HA_OK) {
         rc = pg_judge_conf(pg, err);
+    }
+    /* With data no script will run, and none must keep them from being served. */
+    if (rc == HA_OK && pg_side_is_empty(pg->config.pgdata)) {
+        rc = pg_scripts_judge(pg, err);
     }
     return rc == HA_OK ? pg_judge_initdb(pg, err) : rc;
 }

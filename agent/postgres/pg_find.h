@@ -13,6 +13,7 @@ struct postgres;
 struct pg_paths {
     char bin_dir[PG_PATH_MAX];
     char os_user[64]; /* name of config.uid */
+    char os_home[PG_PATH_MAX];
     char settings[PG_PATH_MAX];
     char hba[PG_PATH_MAX];
     char ident[PG_PATH_MAX];

@@ -8,10 +8,8 @@
  */
 #include "agent/postgres/pg_initdb.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +28,7 @@
 #include "agent/postgres/pg_owned.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
+#include "agent/postgres/pg_scripts.h"
 #include "agent/postgres/pg_side.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_swap.h"
@@ -48,17 +47,14 @@ struct pg_initdb {
     char socket_dir[PG_PATH_MAX];
     char pwfile[PG_PATH_MAX + 32];
     char hba[PG_PATH_MAX + 32];
-    char ident[PG_PATH_MAX + 32];
     char *args_memory; /* POSTGRES_INITDB_ARGS, cut into words */
-    struct dirent **scripts;
-    int n_scripts;
-    int next_script;
-    int fail_rc; /* why it fails, while its server is on its way out */
+    char script[256];  /* the name of the init script that began last */
+    int server_status; /* of a temporary server that ended while the scripts ran */
+    int fail_rc;       /* why it fails, while its server is on its way out */
     char fail_text[PG_TEXT_MAX];
 };
 
 static void server_connect(struct postgres *pg);
-static void script_next(struct postgres *pg);
 
 void
 pg_initdb_end(struct postgres *pg)
@@ -69,10 +65,6 @@ pg_initdb_end(struct postgres *pg)
         return;
     }
     (void)unlink(in->pwfile);
-    for (int i = 0; i < in->n_scripts; i++) {
-        free(in->scripts[i]);
-    }
-    free(in->scripts);
     free(in->args_memory);
     free(in);
     pg->initdb = NULL;
@@ -140,142 +132,61 @@ fail_with_server(struct postgres *pg, int rc, const char *text)
 
 /* --- init scripts --- */
 
-static bool
-ends_with(const char *text, const char *end)
+static void
+on_script_line(struct postgres *pg, const char *line)
 {
-    const size_t a = strlen(text);
-    const size_t b = strlen(end);
+    const char *name = pg_scripts_name_in(line);
 
-    return a > b && strcmp(text + a - b, end) == 0;
+    if (name != NULL) {
+        (void)snprintf(pg->initdb->script, sizeof pg->initdb->script, "%s", name);
+        pg_log_forget_tail(pg);
+    }
+    pg_log_forward(pg, line);
 }
 
+/* Their shell stops the server when all have run, and PostgreSQL then removes its PID file. */
 static void
-on_script_done(struct postgres *pg, int status)
+on_scripts_done(struct postgres *pg, int status)
 {
-    const char *const name = pg->initdb->scripts[pg->initdb->next_script - 1]->d_name;
+    const struct pg_initdb *in = pg->initdb;
+    char path[PG_PATH_MAX + 32];
     char tail[PG_TEXT_MAX / 2];
     char text[PG_TEXT_MAX];
 
-    if (status != 0) {
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", in->data);
+    if (status != 0 || access(path, F_OK) == 0) {
         pg_log_tail(pg, tail, sizeof tail);
-        (void)snprintf(text, sizeof text, "init script %s ended with %d: %s", name, status, tail);
+        (void)snprintf(text,
+                       sizeof text,
+                       "init script %s ended with %d: %s",
+                       in->script,
+                       status,
+                       status != 0 ? tail : "it is sourced, and must not exit; make it executable");
         fail_with_server(pg, HA_EFAILED, text);
-        return;
-    }
-    script_next(pg);
-}
-
-/* The shell line that runs a script, with $1 its path and $2 psql; NULL = not one of ours. */
-static const char *
-script_line(const char *path)
-{
-    static const char SQL[] = "exec \"$2\" -v ON_ERROR_STOP=1 -X -w -f \"$1\"";
-
-    if (ends_with(path, ".sh")) {
-        return access(path, X_OK) == 0 ? "exec \"$1\"" : ". \"$1\"";
-    }
-    if (ends_with(path, ".sql")) {
-        return SQL;
-    }
-    if (ends_with(path, ".sql.gz")) {
-        return "gunzip -c \"$1\" | \"$2\" -v ON_ERROR_STOP=1 -X -w -f -";
-    }
-    if (ends_with(path, ".sql.xz")) {
-        return "xzcat \"$1\" | \"$2\" -v ON_ERROR_STOP=1 -X -w -f -";
-    }
-    if (ends_with(path, ".sql.zst")) {
-        return "zstd -dc \"$1\" | \"$2\" -v ON_ERROR_STOP=1 -X -w -f -";
-    }
-    return NULL;
-}
-
-/* The variables that scripts of the official image rely on. No password: the socket needs none. */
-static int
-script_run(struct postgres *pg, const char *path, const char *line, struct err *err)
-{
-    const struct postgres_config *c = &pg->config;
-    const struct passwd *pw = getpwuid(c->uid);
-    const char *const shell = access("/bin/bash", X_OK) == 0 ? "/bin/bash" : "/bin/sh";
-    char psql[PG_PATH_MAX + 16];
-    char env[9][PG_PATH_MAX + 96];
-    const char *extra[HA_COUNT_OF(env) + 1] = {NULL};
-    const char *const argv[] = {shell, "-c", line, path, path, psql, NULL};
-    size_t n = 0;
-
-    (void)snprintf(psql, sizeof psql, "%s/psql", pg->paths.bin_dir);
-    (void)snprintf(env[n++], sizeof env[0], "PGHOST=%s", pg->initdb->socket_dir);
-    (void)snprintf(env[n++], sizeof env[0], "PGPORT=%u", (unsigned)c->port);
-    (void)snprintf(env[n++], sizeof env[0], "PGUSER=%s", c->superuser);
-    (void)snprintf(env[n++], sizeof env[0], "PGDATABASE=%s", c->database);
-    (void)snprintf(env[n++], sizeof env[0], "PGDATA=%s", pg->initdb->data);
-    (void)snprintf(env[n++], sizeof env[0], "POSTGRES_USER=%s", c->superuser);
-    (void)snprintf(env[n++], sizeof env[0], "POSTGRES_DB=%s", c->database);
-    (void)snprintf(env[n++], sizeof env[0], "HOME=%s", pw == NULL ? "/" : pw->pw_dir);
-    (void)snprintf(env[n++],
-                   sizeof env[0],
-                   "PATH=%s:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-                   pg->paths.bin_dir);
-    for (size_t i = 0; i < n; i++) {
-        extra[i] = env[i];
-    }
-    return pg_tool_script(pg, argv, extra, on_script_done, err);
-}
-
-static void
-script_next(struct postgres *pg)
-{
-    struct pg_initdb *in = pg->initdb;
-    char path[PG_PATH_MAX + 300];
-    const char *line = NULL;
-    struct err err = {0};
-
-    while (line == NULL && in->next_script < in->n_scripts) {
-        const char *const name = in->scripts[in->next_script++]->d_name;
-
-        (void)snprintf(path, sizeof path, "%s/%s", pg->config.init_scripts, name);
-        line = name[0] == '.' ? NULL : script_line(path);
-        if (name[0] != '.') {
-            pg_log(pg,
-                   LOG_LEVEL_INFO,
-                   "init_script",
-                   "%s %s",
-                   line == NULL ? "ignoring" : "running",
-                   path);
-        }
-    }
-    if (pg->postmaster.child == NULL) {
-        pg_op_finish(pg, HA_EFAILED, "the temporary server ended before the scripts did");
-        return;
-    }
-    if (line == NULL) {
+    } else if (pg->postmaster.child == NULL) {
+        on_server_stopped(pg, in->server_status);
+    } else {
         pg_postmaster_on_gone(pg, on_server_stopped);
-        pg_child_signal(pg->postmaster.child, SIGINT);
-        return;
-    }
-    if (script_run(pg, path, line, &err) != HA_OK) {
-        fail_with_server(pg, err.code, err.text);
     }
 }
 
 static void
 scripts_begin(struct postgres *pg)
 {
-    struct pg_initdb *in = pg->initdb;
+    struct err err = {0};
 
     pg_op_use_session(pg, NULL);
-    if (pg->config.init_scripts[0] != '\0') {
-        in->n_scripts = scandir(pg->config.init_scripts, &in->scripts, NULL, alphasort);
-        if (in->n_scripts < 0) {
-            in->n_scripts = 0;
-            pg_log(pg,
-                   LOG_LEVEL_INFO,
-                   "init_scripts",
-                   "%s: %s",
-                   pg->config.init_scripts,
-                   strerror(errno));
-        }
+    if (pg->postmaster.child == NULL) {
+        pg_op_finish(pg, HA_EFAILED, "the temporary server ended before the scripts began");
+    } else if (!pg_scripts_exist(pg)) {
+        pg_postmaster_on_gone(pg, on_server_stopped);
+        pg_child_signal(pg->postmaster.child, SIGINT);
+    } else if (pg_scripts_run(
+                   pg, pg->initdb->data, pg->initdb->socket_dir, on_scripts_done, &err) == HA_OK) {
+        pg_tool_listen(pg, on_script_line);
+    } else {
+        fail_with_server(pg, err.code, err.text);
     }
-    script_next(pg);
 }
 
 /* --- roles and database --- */
@@ -370,9 +281,12 @@ on_server_died(struct postgres *pg, int status)
 {
     char tail[PG_TEXT_MAX - 128];
 
+    /* The end of the scripts ends the operation. One of them may have restarted the server. */
     if (pg->tool.child != NULL) {
-        pg_child_kill(
-            pg->tool.child); /* the script ends in a failure, and that ends the operation */
+        pg->initdb->server_status = status;
+        if (status != 0) {
+            pg_child_kill(pg->tool.child);
+        }
         return;
     }
     pg_log_tail(pg, tail, sizeof tail);
@@ -381,28 +295,14 @@ on_server_died(struct postgres *pg, int status)
 
 /* --- the temporary server --- */
 
+/* As in the official image a script may log in as any role. Nobody else reaches the socket. */
 static int
 write_server_files(struct postgres *pg, struct err *err)
 {
-    struct pg_initdb *in = pg->initdb;
     struct pg_text hba = {0};
-    struct pg_text ident = {0};
-    int rc;
 
-    pg_text_add(&hba, "local all all peer map=hawser\n");
-    pg_text_add(&ident, "hawser root ");
-    pg_text_add_name(&ident, pg->config.superuser);
-    pg_text_add(&ident, "\nhawser ");
-    pg_text_add_name(&ident, pg->paths.os_user);
-    pg_text_add(&ident, " ");
-    pg_text_add_name(&ident, pg->config.superuser);
-    pg_text_add(&ident, "\n");
-    rc = pg_file_write(pg, in->hba, &hba, err);
-    if (rc != HA_OK) {
-        pg_text_free(&ident);
-        return rc;
-    }
-    return pg_file_write(pg, in->ident, &ident, err);
+    pg_text_add(&hba, "local all all trust\nlocal replication all trust\n");
+    return pg_file_write(pg, pg->initdb->hba, &hba, err);
 }
 
 /* POSTGRESQL_CONF counts here too: an init script may need a library that it loads. */
@@ -422,7 +322,6 @@ server_spawn(struct postgres *pg, struct err *err)
     (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "listen_addresses=");
     (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "port=%u", (unsigned)pg->config.port);
     (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "hba_file=%s", in->hba);
-    (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "ident_file=%s", in->ident);
     (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "unix_socket_directories=%s", in->socket_dir);
     (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "password_encryption=scram-sha-256");
     for (size_t i = 0; i < n_fixed; i++) {
@@ -563,7 +462,6 @@ on_tidied(struct postgres *pg)
     (void)snprintf(in->socket_dir, sizeof in->socket_dir, "%.900s/initdb", pg->config.run_dir);
     (void)snprintf(in->pwfile, sizeof in->pwfile, "%s/pwfile", side);
     (void)snprintf(in->hba, sizeof in->hba, "%s/hba", side);
-    (void)snprintf(in->ident, sizeof in->ident, "%s/ident", side);
     if (rc == HA_OK) {
         rc = make_socket_dir(pg, &err);
     }

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/postgres/log/pg_reader.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_state.h"
-
-#define LINES_A_SECOND 100
+#include "store/document_mask.h"
 
 void
 pg_log(struct postgres *pg, int level, const char *event, const char *fmt, ...)
@@ -81,76 +81,60 @@ void
 pg_log_forget_tail(struct postgres *pg)
 {
     pg->lines.n = 0;
+    pg->lines.severity = PG_SEVERITY_NONE;
 }
 
-/* The message of a line with that severity, or NULL. Only the first severity in a line counts, and
- * none in a continued line: clients choose what follows. */
-static const char *
-message_of(const char *line, const char *severity)
+static void
+forward(struct postgres *pg, const char *record, const char *line)
 {
-    const char *end = strstr(line, ":  ");
-    const size_t len = strlen(severity);
+    static const int LEVELS[] = {[PG_SEVERITY_NONE] = LOG_LEVEL_INFO,
+                                 [PG_SEVERITY_DEBUG] = LOG_LEVEL_DEBUG,
+                                 [PG_SEVERITY_LOG] = LOG_LEVEL_INFO,
+                                 [PG_SEVERITY_WARNING] = LOG_LEVEL_WARN,
+                                 [PG_SEVERITY_ERROR] = LOG_LEVEL_ERROR,
+                                 [PG_SEVERITY_FATAL] = LOG_LEVEL_ERROR};
+    const enum pg_severity severity = pg_record_severity(
+        line, line == record && pg_user_conf_get(&pg->user_conf, "log_line_prefix") != NULL);
+    const size_t len = strnlen(line, PG_TAIL_LINE_MAX - 1);
+    struct pg_lines *l = &pg->lines;
+    char *kept = l->tail[l->n++ % PG_TAIL_LINES];
 
-    if (line[0] == '\t' || end == NULL || (size_t)(end - line) < len ||
-        strncmp(end - len, severity, len) != 0) {
-        return NULL;
+    memcpy(kept, line, len);
+    kept[len] = '\0';
+    if (severity != PG_SEVERITY_CONTINUED) {
+        l->severity = severity;
     }
-    return end + strlen(":  ");
+    pg->config.callbacks.on_log(pg->config.callbacks.data,
+                                LEVELS[l->severity],
+                                l->severity == PG_SEVERITY_FATAL ? "postgres_fatal"
+                                                                 : "postgres_log",
+                                record);
 }
 
-static bool
-begins_with(const char *text, const char *start)
+/* After a failed login PostgreSQL quotes the line of pg_hba.conf, with its passwords. */
+void
+pg_log_forward_record(struct postgres *pg, const char *record, const char *line)
 {
-    return text != NULL && strncmp(text, start, strlen(start)) == 0;
-}
+    static char masked[PG_LINE_MAX];
 
-static bool
-is_unlimited(const struct postgres *pg, const char *line)
-{
-    static const char *const STARTS[] = {
-        "connection ", "disconnection: ", "replication connection ", "AUDIT: "};
-    const char *message = message_of(line, "LOG");
-
-    if (begins_with(message, "00000: ")) { /* log_error_verbosity = verbose */
-        message += strlen("00000: ");
+    if (strstr(record, "ldapbindpasswd=") == NULL && strstr(record, "radiussecrets=") == NULL) {
+        forward(pg, record, line);
+        return;
     }
-    for (size_t i = 0; i < HA_COUNT_OF(STARTS); i++) {
-        if (begins_with(message, STARTS[i])) {
-            return true;
-        }
-    }
-    /* With %u or %d in the prefix, a client can put a false severity before the real one. */
-    return begins_with(line, "haguard: ") ||
-           (strstr(line, "FATAL:  ") != NULL &&
-            pg_user_conf_get(&pg->user_conf, "log_line_prefix") != NULL);
+    document_mask_text(record, masked, sizeof masked);
+    forward(pg, masked, line == record ? masked : line);
 }
 
 void
 pg_log_forward(struct postgres *pg, const char *line)
 {
-    const uint64_t second = uv_now(pg->config.loop) / 1000;
-    const bool is_debug = message_of(line, "DEBUG") != NULL;
-    struct pg_lines *l = &pg->lines;
+    pg_log_forward_record(pg, line, line);
+}
 
-    (void)snprintf(l->tail[l->n % PG_TAIL_LINES], PG_TAIL_LINE_MAX, "%s", line);
-    l->n++;
-    if (l->second != second) {
-        if (l->n_dropped > 0) {
-            pg_log(pg, LOG_LEVEL_WARN, "postgres_log", "%u lines left out", l->n_dropped);
-        }
-        l->second = second;
-        l->n_second = l->n_dropped = 0;
-    }
-    l->is_after_fatal = message_of(line, "FATAL") != NULL || message_of(line, "PANIC") != NULL ||
-                        (l->is_after_fatal && message_of(line, "DETAIL") != NULL);
-    if (l->is_after_fatal || is_unlimited(pg, line)) {
-        pg_log(
-            pg, LOG_LEVEL_INFO, l->is_after_fatal ? "postgres_fatal" : "postgres_log", "%s", line);
-        return;
-    }
-    if (l->n_second++ >= LINES_A_SECOND) {
-        l->n_dropped++;
-        return;
-    }
-    pg_log(pg, is_debug ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "postgres_log", "%s", line);
+bool
+pg_log_has_room(void *postgres)
+{
+    const struct postgres *pg = postgres;
+
+    return pg->config.callbacks.has_log_room == NULL || pg->config.callbacks.has_log_room();
 }

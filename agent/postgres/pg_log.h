@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
 
+#include "agent/postgres/log/pg_record.h"
 #include "base/err.h"
 #include "base/log_level.h"
 
@@ -19,20 +19,21 @@ struct postgres;
 /* What children of ours wrote. */
 struct pg_lines {
     char tail[PG_TAIL_LINES][PG_TAIL_LINE_MAX];
-    size_t n; /* ever written */
-    /* Forwarded to the log, so many in a second at most. */
-    uint64_t second;
-    unsigned n_second;
-    unsigned n_dropped;
-    bool is_after_fatal;
+    size_t n;                  /* ever written */
+    enum pg_severity severity; /* of the message that further lines continue */
 };
 
 void pg_log(struct postgres *pg, int level, const char *event, const char *fmt, ...)
     HA_PRINTF(4, 5);
 
-/* A line of a child of ours: kept for error texts, forwarded to the log. The limit does not apply
- * to FATAL and PANIC, to lines about connections, and to the guardian's. */
+/* A child's line: kept for error texts, and forwarded whole, at the level of its severity. */
 void pg_log_forward(struct postgres *pg, const char *line);
+
+/* The same for a record of any form; `line` says what it would be in the plain one. */
+void pg_log_forward_record(struct postgres *pg, const char *record, const char *line);
+
+/* Whether more lines should be read now. Takes a struct postgres, as a child's callback. */
+bool pg_log_has_room(void *postgres);
 
 /* The lines that tell most, newest last, as one text. */
 void pg_log_tail(const struct postgres *pg, char *out, size_t size);

@@ -19,7 +19,6 @@
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_tool.h"
 #include "base/require.h"
-#include "store/document_mask.h"
 
 #define CONNECT_MS 2000
 
@@ -93,21 +92,20 @@ says_wal_is_gone(const char *line)
            strstr(fatal, "has already been removed") != NULL;
 }
 
+void
+pg_postmaster_read_line(struct postgres *pg, const char *line)
+{
+    if (pg->postmaster.child != NULL && !pg->facts.misses_wal && pg->facts.is_in_recovery &&
+        says_wal_is_gone(line)) {
+        pg_report_misses_wal(pg);
+    }
+}
+
 static void
 on_line(void *data, const char *line)
 {
-    struct postgres *pg = data;
-    char masked[PG_LINE_MAX];
-
-    /* After a failed login PostgreSQL quotes the line of pg_hba.conf, with its passwords. */
-    if (strstr(line, "ldapbindpasswd=") != NULL || strstr(line, "radiussecrets=") != NULL) {
-        document_mask_text(line, masked, sizeof masked);
-        line = masked;
-    }
-    if (!pg->facts.misses_wal && pg->facts.is_in_recovery && says_wal_is_gone(line)) {
-        pg_report_misses_wal(pg);
-    }
-    pg_log_forward(pg, line);
+    pg_postmaster_read_line(data, line);
+    pg_log_forward(data, line);
 }
 
 int
@@ -129,10 +127,11 @@ pg_postmaster_start(struct postgres *pg,
         .data = pg,
         .quotes_clients = true,
         .on_line = on_line,
+        .has_room = pg_log_has_room,
         .on_exit = on_exit_of_it,
         .on_gone = on_gone,
     };
-    char **env = pg_child_env(NULL, false, err);
+    char **env = pg_child_server_env(pg->config.server_env, pg->paths.os_home, err);
     int rc;
 
     REQUIRE(pg->postmaster.child == NULL, "one server at a time");

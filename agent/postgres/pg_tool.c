@@ -42,6 +42,15 @@ on_child_line(void *data, const char *line)
     }
 }
 
+/* Nobody who looks at the data waits for the reader of the log. */
+static bool
+has_room(void *data)
+{
+    const struct postgres *pg = data;
+
+    return pg->tool.is_output_kept || pg_log_has_room(data);
+}
+
 static void
 on_gone(void *data, int status)
 {
@@ -113,6 +122,7 @@ tool_start(struct postgres *pg,
         .data = pg,
         .n_keep_fds = pg->config.n_inherit_fds,
         .on_line = on_child_line,
+        .has_room = has_room,
         .on_gone = on_gone,
     };
     int rc;

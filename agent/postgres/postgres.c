@@ -7,7 +7,9 @@
 
 #include "agent/postgres/access/pg_access.h"
 #include "agent/postgres/catalog/pg_catalog.h"
+#include "agent/postgres/log/pg_collector.h"
 #include "agent/postgres/pg_archive.h"
+#include "agent/postgres/pg_archiver.h"
 #include "agent/postgres/pg_canary.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_clone.h"
@@ -72,6 +74,9 @@ static const struct pg_part PARTS[] = {
     {.open = pg_canary_open, .start = pg_canary_start, .stop = pg_canary_stop, .close = pg_canary_close, .free = pg_canary_free},
     {.open = pg_recovery_open, .start = pg_recovery_start, .close = pg_recovery_close, .free = pg_recovery_free},
     {.open = pg_archive_open, .on_look = pg_archive_on_look, .stop = pg_archive_stop, .close = pg_archive_close, .free = pg_archive_free},
+    {.open = pg_archiver_open, .on_look = pg_archiver_on_look, .yields_to_clients = true, .stop = pg_archiver_stop, .close = pg_archiver_close, .free = pg_archiver_free},
+    {.open = pg_collector_open, .start = pg_collector_start, .close = pg_collector_close, .free = pg_collector_free,
+     .add_defaults = pg_collector_add_defaults},
     {.open = pg_slots_open, .on_look = pg_slots_on_look, .yields_to_clients = true, .stop = pg_slots_stop, .close = pg_slots_close, .free = pg_slots_free},
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close, .free = pg_logical_free,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
@@ -120,7 +125,7 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         &c->initdb_args,      &c->extra_conf,    &c->init_scripts,
         &c->client_networks,  &c->hba_file,      &c->ident_file,
         &c->role_secrets_dir, &c->fence_library, &c->lease_path,
-        &c->pulse_path,       &c->guardian,
+        &c->pulse_path,       &c->guardian,      &c->server_env,
     };
     size_t size = 0;
     char *at;

@@ -35,6 +35,8 @@ struct postgres_callbacks {
     /* The operation ended; `text` says why it failed (or ""). */
     void (*on_done)(void *data, enum pg_op op, int rc, const char *text);
     void (*on_log)(void *data, int level, const char *event, const char *text);
+    /* False while the log should get no more lines of children: they wait then. May be NULL. */
+    bool (*has_log_room)(void);
     /* An observation of how the server fares, about one of each kind a second. May be NULL. */
     void (*on_probe)(void *data, const struct pg_probe *probe);
     /* Whom the running server waits for, and who streams from it; many a second. May be NULL. */
@@ -62,7 +64,10 @@ struct postgres_config {
     const char *extra_conf;      /* POSTGRESQL_CONF: name=value|name=value */
     const char *init_scripts;    /* /docker-entrypoint-initdb.d, or "" */
     const char *client_networks; /* CIDRs of clients, comma between; "" = all (scram) */
+    const char *server_env;      /* the variables of our own that the server gets: base/names.h */
     bool is_client_tls_required;
+    bool is_local_trusted;             /* clients on the socket need no password */
+    bool logs_to_files;                /* by the logging collector, into state_dir/postgresql-log */
     const char *hba_file, *ident_file; /* the operator's lines; "" = none */
     const char *role_secrets_dir;      /* with the password files of declared roles */
     const char *fence_library;         /* path of ha_fence.so, "" = none */

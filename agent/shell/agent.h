@@ -205,6 +205,8 @@ void agent_signal_reply(int rc, const char *text);
 /* ---- gateways.c ---- */
 
 int agent_gateways_open(struct agent *agent, struct err *err) HA_MUST_CHECK;
+/* Refuses what agent_gateways_open() would, and opens nothing. */
+int agent_gateways_check(const struct config *c, struct err *err) HA_MUST_CHECK;
 void agent_gateway_run(struct agent *agent, const struct effect *e);
 
 /* ---- end.c ---- */

@@ -330,6 +330,22 @@ read_database(struct config *out, struct err *err)
 }
 
 static int
+read_server(struct config *out, struct err *err)
+{
+    static const char *const logs[] = {"agent", "stdout", "file", NULL};
+    static const char *const auths[] = {"password", "trust", NULL};
+    uint8_t is_trusted;
+
+    if (read_choice("HA_POSTGRES_LOG", POSTGRES_LOG_AGENT, logs, &out->postgres_log, err) !=
+            HA_OK ||
+        read_choice("HA_LOCAL_AUTH", 0, auths, &is_trusted, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    out->is_local_trusted = is_trusted != 0;
+    return config_read_passed(out, err);
+}
+
+static int
 read_gateways(struct config *out, struct err *err)
 {
     if (config_text("PGPOOL_HOSTS", "", out->gateway_hosts, CONFIG_HOSTS_MAX, err) != HA_OK ||
@@ -354,7 +370,7 @@ read_all(struct config *out, config_self_fn ask, struct err *err)
         (rc = config_read_http(out, err)) != HA_OK ||
         (rc = config_read_members(out, ask, err)) != HA_OK ||
         (rc = config_read_listen(out, err)) != HA_OK ||
-        (rc = config_read_secrets(out, err)) != HA_OK ||
+        (rc = config_read_secrets(out, err)) != HA_OK || (rc = read_server(out, err)) != HA_OK ||
         (rc = config_read_host(out, err)) != HA_OK || (rc = config_read_tls(out, err)) != HA_OK ||
         (rc = check_sync(&out->core.declaration, err)) != HA_OK) {
         return rc;

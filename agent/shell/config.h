@@ -33,6 +33,17 @@ enum log_format {
     LOG_FORMAT_COUNT,
 };
 
+/* HA_POSTGRES_LOG */
+enum postgres_log {
+    POSTGRES_LOG_AGENT = 0,
+    POSTGRES_LOG_STDOUT,
+    POSTGRES_LOG_FILE,
+};
+
+/* What archiving tools and their proxies need; HA_SERVER_ENV adds to it. */
+#define CONFIG_SERVER_ENV                                                                          \
+    "WALG_* AWS_* PGBACKREST_* http_proxy https_proxy no_proxy HTTP_PROXY HTTPS_PROXY NO_PROXY"
+
 struct config {
     /* For core_init(). `random` is left 0: making it is the shell's work. */
     struct core_config core;
@@ -50,6 +61,9 @@ struct config {
     char hba_file[CONFIG_PATH_MAX];        /* "" = none */
     char ident_file[CONFIG_PATH_MAX];
     char role_secrets_dir[CONFIG_PATH_MAX];
+    char server_env[CONFIG_TEXT_MAX]; /* base/names.h */
+    uint8_t postgres_log;             /* enum postgres_log */
+    bool is_local_trusted;
     char superuser[CONFIG_USER_MAX];
     char database[CONFIG_USER_MAX];
     char replication_user[CONFIG_USER_MAX];

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/net/key.h"
+#include "base/names.h"
 
 #define NAME_WITH_FILE_MAX 64
 #define LONG_NAME 14 /* from here on two wrong letters count as a mistake, not only one */
@@ -146,6 +147,16 @@ find_stem(const char *name, size_t *len)
     return v;
 }
 
+static bool
+is_declared(const char *name)
+{
+    const char *of_server = get("HA_SERVER_ENV");
+    const char *of_scripts = get("HA_INITDB_ENV");
+
+    return (of_server != NULL && names_contain(of_server, name)) ||
+           (of_scripts != NULL && names_contain(of_scripts, name));
+}
+
 /* Every name with HA_ is Hawser's. The other prefixes are shared with init scripts and other
  * programs, so there only a name that is nearly one of the agent's is taken for a mistake. */
 static int
@@ -158,7 +169,8 @@ check_name(const char *name, size_t len, struct err *err)
     const char *like = NULL;
     size_t best = is_ours ? stem / 3 + 1 : 0;
 
-    if (v != NULL && (stem == len || v->is_secret || !is_ours)) {
+    if ((v != NULL && (stem == len || v->is_secret || !is_ours)) ||
+        (!is_ours && is_declared(name))) {
         return HA_OK;
     }
     for (size_t i = 0; i < HA_COUNT_OF(SHARED); i++) {
@@ -179,12 +191,13 @@ check_name(const char *name, size_t len, struct err *err)
     }
     return err_set(err,
                    HA_EINVAL,
-                   "%.*s: no such variable; %s%s%sallowed: those that haagent --help lists",
+                   "%.*s: no such variable; %s%s%sallowed: those that haagent --help lists%s",
                    (int)(len < NAME_WITH_FILE_MAX ? len : NAME_WITH_FILE_MAX),
                    name,
                    like == NULL ? "" : "is ",
                    like == NULL ? "" : like,
-                   like == NULL ? "" : " meant? ");
+                   like == NULL ? "" : " meant? ",
+                   is_ours ? "" : ", or that HA_INITDB_ENV names");
 }
 
 int
@@ -210,11 +223,32 @@ config_env_check_names(struct err *err)
     return HA_OK;
 }
 
-/*
- * What people set for psql in the container is not meant for the agent: libpq would take a password
- * or options from there wherever the agent gives none. A variable of ours that begins like libpq's
- * is in the table, PGTZ is for PostgreSQL itself.
- */
+/* A variable of ours that begins like libpq's is in the table. PGTZ is for PostgreSQL itself, and
+ * PG_MAJOR for init scripts. */
+static bool
+is_libpqs(const char *name, size_t len)
+{
+    return strncmp(name, "PG", 2) == 0 && find_variable(name, len) == NULL &&
+           !names_contain("PGTZ PG_* PGBACKREST_*", name);
+}
+
+bool
+config_env_is_reserved(const char *name, size_t len)
+{
+    size_t stem = len;
+
+    return strncmp(name, "HA_", 3) == 0 || is_libpqs(name, len) || find_stem(name, &stem) != NULL;
+}
+
+/* An agent that starts itself again finds what it has added before. */
+bool
+config_env_add(const char *name, const char *value)
+{
+    return get(name) != NULL ? strcmp(get(name), value) == 0 : setenv(name, value, 1) == 0;
+}
+
+/* What people set for psql in the container is not meant for the agent: libpq would take a password
+ * or options from there wherever the agent gives none. */
 static void
 forget_libpq(void)
 {
@@ -223,8 +257,7 @@ forget_libpq(void)
     for (char **at = environ; at != NULL && *at != NULL;) {
         const size_t len = strcspn(*at, "=");
 
-        if (strncmp(*at, "PG", 2) != 0 || (*at)[len] != '=' || len >= sizeof name ||
-            find_variable(*at, len) != NULL || strncmp(*at, "PGTZ=", 5) == 0) {
+        if ((*at)[len] != '=' || len >= sizeof name || !is_libpqs(*at, len)) {
             at++;
             continue;
         }

@@ -272,6 +272,7 @@ static int
 read_scripts(struct config *out, struct err *err)
 {
     const char *fallback = "/docker-entrypoint-initdb.d";
+    char inside[CONFIG_PATH_MAX + 2];
 
     if (config_text("HA_INITDB_SCRIPTS",
                     access(fallback, F_OK) == 0 ? fallback : "",
@@ -280,7 +281,14 @@ read_scripts(struct config *out, struct err *err)
                     err) != HA_OK) {
         return HA_EINVAL;
     }
-    if (out->initdb_scripts[0] != 0 && access(out->initdb_scripts, R_OK | X_OK) != 0) {
+    if (out->initdb_scripts[0] != 0 && out->initdb_scripts[0] != '/') {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_INITDB_SCRIPTS=%s: not absolute; allowed: a path from /",
+                       out->initdb_scripts);
+    }
+    (void)snprintf(inside, sizeof inside, "%s/.", out->initdb_scripts);
+    if (out->initdb_scripts[0] != 0 && access(inside, R_OK | X_OK) != 0) {
         return err_set(err,
                        HA_EINVAL,
                        "HA_INITDB_SCRIPTS=%s: %s; allowed: a readable directory",

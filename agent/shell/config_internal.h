@@ -28,6 +28,12 @@ int config_text_or_file(
 /* Refuses a variable that looks like the agent's and is not, and one that is set twice. */
 int config_env_check_names(struct err *err) HA_MUST_CHECK;
 
+/* Whether the first `len` bytes of `name` name a variable of Hawser or of libpq. */
+bool config_env_is_reserved(const char *name, size_t len);
+
+/* Sets a variable for children. False if it has another value already. */
+bool config_env_add(const char *name, const char *value);
+
 /* Nothing that the agent starts inherits its secrets, or what people set for psql. */
 void config_env_clean(void);
 
@@ -41,6 +47,9 @@ int config_read_listen(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_http.c: HA_HTTP_TLS, HA_HTTP_CLIENT_CERT, HA_HTTP_NETWORKS. */
 int config_read_http(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_passed.c: HA_SERVER_ENV, HA_INITDB_ENV, HA_ENV_DIR; needs the secrets. */
+int config_read_passed(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_rebuild.c: how data that must be replaced are. */
 int config_read_rebuild(struct config *out, struct err *err) HA_MUST_CHECK;

@@ -222,7 +222,9 @@ on_sync(void *data, const struct pg_sync *seen)
 static void
 on_postgres_log(void *data, int level, const char *event, const char *text)
 {
-    on_log(data, level, event, text);
+    const struct agent *agent = data;
+
+    log_write_whole((uint8_t)level, event, text, agent->config.postgres_log == POSTGRES_LOG_STDOUT);
     audit_postgres_line(data, event, text);
 }
 
@@ -233,6 +235,7 @@ agent_postgres_callbacks(struct agent *agent)
                                        .on_facts = on_facts,
                                        .on_done = on_done,
                                        .on_log = on_postgres_log,
+                                       .has_log_room = log_has_room,
                                        .on_probe = on_probe,
                                        .on_sync = on_sync};
 }

@@ -30,23 +30,36 @@ on_log(void *data, int level, const char *event, const char *text)
     log_write((uint8_t)level, event, "%s", text);
 }
 
+static struct gateways_config
+gateways_config_of(const struct config *c)
+{
+    return (struct gateways_config){.hosts = c->gateway_hosts,
+                                    .pcp_port = c->port_pcp,
+                                    .user = c->pcp_user,
+                                    .password = secrets_used(&c->secrets, SECRET_PCP)->bytes,
+                                    .password_other =
+                                        c->secrets.of[SECRET_PCP].generations[SECRET_OTHER].bytes,
+                                    .on_list = on_list,
+                                    .on_facts = on_facts,
+                                    .on_log = on_log};
+}
+
+int
+agent_gateways_check(const struct config *c, struct err *err)
+{
+    const struct gateways_config config = gateways_config_of(c);
+
+    return c->gateway_hosts[0] == 0 ? HA_OK : gateways_check(&config, err);
+}
+
 int
 agent_gateways_open(struct agent *agent, struct err *err)
 {
-    const struct config *c = &agent->config;
-    const struct gateways_config config = {
-        .loop = &agent->loop,
-        .hosts = c->gateway_hosts,
-        .pcp_port = c->port_pcp,
-        .user = c->pcp_user,
-        .password = secrets_used(&c->secrets, SECRET_PCP)->bytes,
-        .password_other = c->secrets.of[SECRET_PCP].generations[SECRET_OTHER].bytes,
-        .data = agent,
-        .on_list = on_list,
-        .on_facts = on_facts,
-        .on_log = on_log};
+    struct gateways_config config = gateways_config_of(&agent->config);
 
-    return c->gateway_hosts[0] == 0 ? HA_OK : gateways_open(&config, &agent->gateways, err);
+    config.loop = &agent->loop;
+    config.data = agent;
+    return config.hosts[0] == 0 ? HA_OK : gateways_open(&config, &agent->gateways, err);
 }
 
 void

@@ -14,19 +14,25 @@
 #include "agent/core/effect.h"
 
 #define SHARE_SLOTS 4096
+#define CROWDED_SLOTS 2048 /* of a share of PostgreSQL, which has SHARE_SLOTS above them */
+#define CROWDED_BYTES ((size_t)4 << 20) /* of long texts */
+#define LONG_BYTES_MAX (4 * CROWDED_BYTES)
+#define BATCH_BYTES 16384                                 /* of one write */
+#define WHOLE_LINE_MAX (LOG_LINE_MAX + 6 * LOG_WHOLE_MAX) /* in its worst escaping */
 
 static const struct share {
     const char *event; /* NULL: all others */
     size_t slots;
     bool ignores_level;
+    bool is_postgres;
 } SHARES[] = {
-    {LOG_EVENT_AUDIT, SHARE_SLOTS, true},
-    {"postgres_fatal", SHARE_SLOTS, true},
-    {"postgres_log", SHARE_SLOTS, false},
-    {NULL, LOG_SLOTS, false},
+    {"postgres_log", CROWDED_SLOTS + SHARE_SLOTS, false, true},
+    {"postgres_fatal", CROWDED_SLOTS + SHARE_SLOTS, true, true},
+    {LOG_EVENT_AUDIT, SHARE_SLOTS, true, false},
+    {NULL, LOG_SLOTS, false, false},
 };
 
-#define RING_SLOTS (LOG_SLOTS + (HA_COUNT_OF(SHARES) - 1) * SHARE_SLOTS)
+#define RING_SLOTS (LOG_SLOTS + SHARE_SLOTS + 2 * (CROWDED_SLOTS + SHARE_SLOTS))
 
 /* One writer and its ring. Whoever leaves last frees it: a writer can be stuck for ever. */
 struct ring {
@@ -44,7 +50,10 @@ struct ring {
     uint64_t n_lost;
     uint64_t n_lost_told;
     size_t n_of_share[HA_COUNT_OF(SHARES)];
+    size_t long_bytes;
+    _Atomic int64_t writing_since_ms; /* 0 = the writer is not in a write */
     struct log_line lines[RING_SLOTS];
+    char batch[BATCH_BYTES + WHOLE_LINE_MAX]; /* the writer's */
 };
 
 static struct ring *ring;
@@ -84,13 +93,24 @@ write_all(int fd, const char *bytes, size_t len)
     return true;
 }
 
-static void
-write_line(struct ring *r, const struct log_line *line)
+static int64_t
+now_ms(void)
 {
-    char bytes[LOG_LINE_MAX];
-    const size_t len = log_format_line(line, r->format, r->name, bytes, sizeof bytes);
+    struct timespec t = {0};
 
-    (void)write_all(r->fd, bytes, len);
+    (void)clock_gettime(CLOCK_MONOTONIC, &t);
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000 + 1;
+}
+
+/* In pieces, so that a reader that is slow is not taken for one that has stalled. */
+static void
+write_batch(struct ring *r, size_t len)
+{
+    for (size_t at = 0; at < len; at += BATCH_BYTES) {
+        r->writing_since_ms = now_ms();
+        (void)write_all(r->fd, r->batch + at, len - at < BATCH_BYTES ? len - at : BATCH_BYTES);
+    }
+    r->writing_since_ms = 0;
 }
 
 static void
@@ -99,26 +119,30 @@ fill(struct log_line *line, uint8_t level, uint16_t rule, const char *event)
     (void)clock_gettime(CLOCK_REALTIME, &line->at);
     line->level = level;
     line->rule = rule;
+    line->long_text = NULL;
+    line->is_verbatim = false;
     (void)snprintf(line->event, sizeof line->event, "%s", event);
 }
 
-/* The next thing to write; false when all is written and the end has come. Waits. */
+/* The next thing to write. With `waits`, false when all is written and the end has come; else when
+ * no line is queued. */
 static bool
-take(struct ring *r, struct log_line *line)
+take(struct ring *r, struct log_line *line, bool waits)
 {
     bool is_some = true;
 
     (void)pthread_mutex_lock(&r->mutex);
-    while (r->n == 0 && r->n_lost == r->n_lost_told && !r->is_stopping) {
+    while (waits && r->n == 0 && r->n_lost == r->n_lost_told && !r->is_stopping) {
         (void)pthread_cond_wait(&r->is_news, &r->mutex);
     }
     if (r->n > 0) {
         *line = r->lines[r->first];
         r->n--;
+        r->long_bytes -= line->long_text == NULL ? 0 : strlen(line->long_text);
         r->n_of_share[share_of(line->event)]--;
         /* An empty ring begins at its front again, so most of its pages are never touched. */
         r->first = r->n == 0 ? 0 : (r->first + 1) % RING_SLOTS;
-    } else if (r->n_lost != r->n_lost_told) {
+    } else if (waits && r->n_lost != r->n_lost_told) {
         fill(line, LOG_LEVEL_WARN, 0, "log_lost");
         (void)snprintf(line->text,
                        sizeof line->text,
@@ -148,8 +172,14 @@ writer_main(void *data)
     struct log_line line;
     bool is_abandoned;
 
-    while (take(r, &line)) {
-        write_line(r, &line);
+    while (take(r, &line, true)) {
+        size_t len = 0;
+
+        do {
+            len += log_format_line(&line, r->format, r->name, r->batch + len, WHOLE_LINE_MAX);
+            free(line.long_text);
+        } while (len < BATCH_BYTES && take(r, &line, false));
+        write_batch(r, len);
     }
     (void)pthread_mutex_lock(&r->mutex);
     r->is_ended = true;
@@ -219,16 +249,21 @@ log_start(uint8_t level, uint8_t format, const char *name)
     log_start_on(STDOUT_FILENO, level, format, name);
 }
 
+/* Takes line->long_text over. */
 static void
 push(const struct log_line *line)
 {
     struct ring *r = ring;
     const size_t share = share_of(line->event);
+    const size_t long_len = line->long_text == NULL ? 0 : strlen(line->long_text);
 
     (void)pthread_mutex_lock(&r->mutex);
-    if (r->n_of_share[share] == SHARES[share].slots) {
+    if (r->n_of_share[share] == SHARES[share].slots ||
+        (SHARES[share].is_postgres && long_len > 0 && r->long_bytes > LONG_BYTES_MAX)) {
         r->n_lost++;
+        free(line->long_text);
     } else {
+        r->long_bytes += long_len;
         r->lines[(r->first + r->n) % RING_SLOTS] = *line;
         r->n_of_share[share]++;
         r->n++;
@@ -280,6 +315,51 @@ log_write_rule(uint8_t level, uint16_t rule, const char *event, const char *fmt,
     va_start(args, fmt);
     write_args(level, rule, event, fmt, args);
     va_end(args);
+}
+
+void
+log_write_whole(uint8_t level, const char *event, const char *text, bool is_verbatim)
+{
+    const struct share *share = &SHARES[share_of(event)];
+    const size_t len = strnlen(text, LOG_WHOLE_MAX - 1);
+    const size_t short_len = len < LOG_LINE_TEXT_MAX ? len : LOG_LINE_TEXT_MAX - 1;
+    struct log_line line;
+
+    is_verbatim = is_verbatim && share->is_postgres;
+    if (level > level_max && !share->ignores_level && !is_verbatim) {
+        return;
+    }
+    fill(&line, level, 0, event);
+    line.is_verbatim = is_verbatim;
+    memcpy(line.text, text, short_len);
+    line.text[short_len] = '\0';
+    if (ring == NULL) {
+        write_directly(&line);
+        return;
+    }
+    /* Without memory for all of it, its beginning is written. */
+    line.long_text = len > short_len ? strndup(text, len) : NULL;
+    push(&line);
+}
+
+bool
+log_has_room(void)
+{
+    struct ring *r = ring;
+    bool is_crowded;
+
+    if (r == NULL) {
+        return true;
+    }
+    (void)pthread_mutex_lock(&r->mutex);
+    is_crowded = r->long_bytes >= CROWDED_BYTES;
+    for (size_t i = 0; i < HA_COUNT_OF(SHARES); i++) {
+        is_crowded |= SHARES[i].is_postgres && r->n_of_share[i] >= CROWDED_SLOTS;
+    }
+    (void)pthread_mutex_unlock(&r->mutex);
+    const int64_t since = r->writing_since_ms;
+
+    return !is_crowded || (since != 0 && now_ms() - since > LOG_STALL_MS);
 }
 
 bool

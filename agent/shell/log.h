@@ -8,6 +8,10 @@
  * The audit, PostgreSQL's FATAL lines and its other lines each have a share of their own on top of
  * that, so a flood of one kind loses none of another. No log level hides the first two.
  *
+ * PostgreSQL's lines are not lost to a reader that is only slow: whoever forwards them asks
+ * log_has_room(), and lets PostgreSQL wait. A reader that takes nothing for LOG_STALL_MS is not
+ * waited for, or it would stop the database.
+ *
  * One line each, whatever the text holds: control characters are escaped.
  *
  * Clock:   the wall clock, for people.
@@ -30,6 +34,8 @@
 #define LOG_LINE_TEXT_MAX 512
 #define LOG_LINE_MAX 4096 /* of a line in its worst escaping */
 #define LOG_FLUSH_MS 1000
+#define LOG_STALL_MS 2000
+#define LOG_WHOLE_MAX 65536 /* of a text of log_write_whole(), with its NUL */
 
 struct log_line {
     struct timespec at; /* wall clock */
@@ -37,6 +43,8 @@ struct log_line {
     uint16_t rule;      /* 0 = none */
     char event[LOG_EVENT_MAX];
     char text[LOG_LINE_TEXT_MAX];
+    char *long_text;  /* on the heap, instead of `text`; NULL = none */
+    bool is_verbatim; /* nothing before the text, and nothing escaped */
 };
 
 struct log_figures {
@@ -59,6 +67,15 @@ void log_write(uint8_t level, const char *event, const char *fmt, ...) HA_PRINTF
 /* The same for a decision of the core, with the number of its rule. */
 void log_write_rule(uint8_t level, uint16_t rule, const char *event, const char *fmt, ...)
     HA_PRINTF(4, 5);
+
+/*
+ * One line whose text is not cut at LOG_LINE_TEXT_MAX. With `is_verbatim`, a line of PostgreSQL
+ * (postgres_log, postgres_fatal) is written as it is, whatever the level. Never blocks.
+ */
+void log_write_whole(uint8_t level, const char *event, const char *text, bool is_verbatim);
+
+/* False while many lines of PostgreSQL wait for a reader that still reads. More do fit. */
+bool log_has_room(void);
 
 /*
  * Of lines that somebody else can cause as often as he likes: true for the first LOG_LIMIT_LINES of

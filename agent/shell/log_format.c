@@ -67,13 +67,27 @@ wide_control(const unsigned char *at, size_t n)
     return is_control ? c : 0;
 }
 
+/* Copies the characters that never need an escape, as far as they fit; returns their number. */
+static size_t
+put_plain(struct writer *w, const unsigned char *at)
+{
+    const size_t room = w->len + 4 < w->size ? w->size - w->len - 4 : 0;
+    size_t n = 0;
+
+    while (at[n] >= 0x20 && at[n] < 0x7f && at[n] != '"' && at[n] != '\\') {
+        n++;
+    }
+    put(w, (const char *)at, n < room ? n : room);
+    return n;
+}
+
 /* A reader takes one line for one event: nothing in a text may look like another line. */
 static void
 put_escaped(struct writer *w, const char *text, bool is_json)
 {
     const unsigned char *at = (const unsigned char *)text;
 
-    while (*at != 0) {
+    while (*(at += put_plain(w, at)) != 0) {
         const size_t n = utf8_length(at);
         char escape[8];
 
@@ -108,11 +122,17 @@ log_format_line(
 {
     struct writer w = {out, size, 0};
     const bool is_json = format == LOG_FORMAT_JSON;
+    const char *text = line->long_text != NULL ? line->long_text : line->text;
     char head[160];
     char when[40];
     struct tm tm;
 
     REQUIRE(size >= sizeof head, "the head of a line fits");
+    if (line->is_verbatim) {
+        put_text(&w, text);
+        out[w.len] = '\n';
+        return w.len + 1;
+    }
     if (gmtime_r(&line->at.tv_sec, &tm) == NULL ||
         strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%S", &tm) == 0) {
         when[0] = 0;
@@ -136,7 +156,7 @@ log_format_line(
         put_text(&w, head);
     }
     put_text(&w, is_json ? ",\"msg\":\"" : " ");
-    put_escaped(&w, line->text, is_json);
+    put_escaped(&w, text, is_json);
     memcpy(out + w.len, is_json ? "\"}\n" : "\n", is_json ? 3 : 1);
     return w.len + (is_json ? 3 : 1);
 }

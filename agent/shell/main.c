@@ -234,6 +234,9 @@ postgres_config_of(const struct config *c)
         .extra_conf = c->extra_conf,
         .init_scripts = c->initdb_scripts,
         .client_networks = c->client_networks,
+        .server_env = c->server_env,
+        .is_local_trusted = c->is_local_trusted,
+        .logs_to_files = c->postgres_log == POSTGRES_LOG_FILE,
         .is_client_tls_required = c->is_client_tls_required,
         .hba_file = c->hba_file,
         .ident_file = c->ident_file,
@@ -389,6 +392,21 @@ health(void)
     return 0;
 }
 
+/* Reads what a start would read of the state directory, and writes nothing. */
+static int
+check_state(const struct config *config, struct err *err)
+{
+    static struct state remembered;
+    struct durable durable;
+    uint64_t index;
+    int rc = durable_load(fs_posix(), config->state_dir, &durable, err);
+
+    if (rc == HA_OK || rc == HA_ENOTFOUND) {
+        rc = state_cache_load(fs_posix(), config->state_dir, &remembered, &index, err);
+    }
+    return rc == HA_ENOTFOUND ? HA_OK : rc;
+}
+
 /* `memory`: of the machines that it is for, where the check runs elsewhere; 0 = of this one. */
 static int
 check(uint64_t memory)
@@ -402,6 +420,15 @@ check(uint64_t memory)
     if (rc == HA_OK) {
         rc = agent_certificates_load(&config, &trust, &err);
         trust_keeper_close(&trust);
+    }
+    if (rc == HA_OK) {
+        rc = place_foresee(&config, &err);
+    }
+    if (rc == HA_OK) {
+        rc = check_state(&config, &err);
+    }
+    if (rc == HA_OK) {
+        rc = agent_gateways_check(&config, &err);
     }
     if (rc == HA_OK && config.core.kind == MEMBER_DATABASE) {
         postgres = postgres_config_of(&config);
@@ -433,7 +460,13 @@ main(int argc, char **argv)
     (void)signal(SIGPIPE, SIG_IGN);
     if (argc > 1) {
         if ((argc == 2 || argc == 3) && strcmp(argv[1], "--check") == 0) {
-            return check(argc == 3 ? strtoull(argv[2], NULL, 10) : 0);
+            const char *bytes = argc == 3 ? argv[2] : "";
+
+            if (bytes[strspn(bytes, "0123456789")] != '\0') {
+                fprintf(stderr, "haagent: --check %s: allowed: a number of bytes\n", bytes);
+                return 2;
+            }
+            return check(strtoull(bytes, NULL, 10));
         }
         if (argc == 3 && strcmp(argv[1], "--secret") == 0) {
             return config_print_secret(argv[2]);

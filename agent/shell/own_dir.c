@@ -119,6 +119,23 @@ is_empty(const char *path)
 }
 
 int
+own_dir_check(const char *path, struct err *err)
+{
+    struct stat st;
+
+    if (stat(path, &st) == 0 && st.st_uid != 0 && !is_empty(path)) {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "%s belongs to user id %u, who may have changed its files; allowed: root. "
+                       "If a chown of yours did that, run: chown -R root %s; else empty it",
+                       path,
+                       st.st_uid,
+                       path);
+    }
+    return HA_OK;
+}
+
+int
 own_dir_secure(const char *path, uid_t uid, gid_t gid, struct err *err)
 {
     char real[PATH_MAX];
@@ -131,14 +148,8 @@ own_dir_secure(const char *path, uid_t uid, gid_t gid, struct err *err)
     if (realpath(path, real) == NULL || stat(real, &st) != 0) {
         return fail(path, err);
     }
-    if (st.st_uid != 0 && !is_empty(real)) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "%s belongs to user id %u, who may have changed its files; allowed: root. "
-                       "If a chown of yours did that, run: chown -R root %s; else empty it",
-                       real,
-                       st.st_uid,
-                       real);
+    if (own_dir_check(real, err) != HA_OK) {
+        return HA_EREFUSED;
     }
     if (strcmp(real, path) != 0) {
         rc = secure_way(real, uid, gid, err);

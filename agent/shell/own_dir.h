@@ -21,4 +21,7 @@
  */
 int own_dir_secure(const char *path, uid_t uid, gid_t gid, struct err *err) HA_MUST_CHECK;
 
+/* Only the first of these refusals; changes nothing. The directory need not exist. */
+int own_dir_check(const char *path, struct err *err) HA_MUST_CHECK;
+
 #endif

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -84,6 +85,49 @@ place_check(const struct config *config, struct err *err)
     }
     warn_of_disk(config->run_dir);
     return check_rights(err);
+}
+
+/* The directory, or the nearest one above it that exists, must take new files. */
+static int
+foresee_directory(const char *variable, const char *path, struct err *err)
+{
+    char part[CONFIG_PATH_MAX];
+    struct stat st = {0};
+    char *slash;
+
+    (void)snprintf(part, sizeof part, "%s", path);
+    while (stat(part, &st) != 0 && part[1] != '\0' && (slash = strrchr(part, '/')) != NULL) {
+        slash[slash == part] = '\0';
+    }
+    errno = ENOTDIR;
+    if (S_ISDIR(st.st_mode) && access(part, W_OK | X_OK) == 0) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EIO,
+                   "%s=%.80s: %.80s: %s; allowed: a directory that can be written, or made",
+                   variable,
+                   path,
+                   part,
+                   strerror(errno));
+}
+
+int
+place_foresee(const struct config *config, struct err *err)
+{
+    int rc = foresee_directory("HA_RUN_DIR", config->run_dir, err);
+
+    if (rc == HA_OK) {
+        rc = foresee_directory("HA_STATE_DIR", config->state_dir, err);
+    }
+    if (rc != HA_OK || config->core.kind != MEMBER_DATABASE) {
+        return rc;
+    }
+    rc = foresee_directory("PGDATA", config->pgdata, err);
+    if (rc == HA_OK && geteuid() == 0 && own_dir_check(config->state_dir, err) != HA_OK) {
+        return err_prefix(err, "HA_STATE_DIR");
+    }
+    return rc == HA_OK ? check_rights(err) : rc;
 }
 
 /* The program does it itself: `docker stack deploy` ignores security_opt, and `docker run` gives

@@ -14,6 +14,10 @@ struct config;
  * page would lie on a disk: HA_RUN_DIR must be there. */
 int place_check(const struct config *config, struct err *err) HA_MUST_CHECK;
 
+/* For --check: refuses what place_check(), place_secure() and the making of the directories would,
+ * as far as can be seen without changing anything. */
+int place_foresee(const struct config *config, struct err *err) HA_MUST_CHECK;
+
 /* Gives up all capabilities that the agent does not use, and the gaining of privileges by setuid
  * programs, for its children as well. Before any thread is started. */
 void place_drop_privileges(void);

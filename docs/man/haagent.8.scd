@@ -29,6 +29,7 @@ the same on every node.
 *--check* [_BYTES_]
 	Check the environment, and start nothing. This is the same check as at a start:
 	PostgreSQL's own programs check *POSTGRESQL_CONF* and *POSTGRES_INITDB_ARGS*.
+	Secrets, certificates, init scripts, directories and the state are checked too.
 	_BYTES_ is the memory of the machines that the environment is for, if the check
 	runs on a different machine.
 
@@ -64,6 +65,12 @@ Others
 _/var/lib/hawser_
 	The agent's durable state (*HA_STATE_DIR*). A member that loses it rejoins as a
 	new member.
+
+_/var/lib/hawser/postgresql-log_
+	PostgreSQL's log, with *HA_POSTGRES_LOG*=file.
+
+_/docker-entrypoint-initdb.d_
+	Scripts that run once, as in the official postgres image (*HA_INITDB_SCRIPTS*).
 
 _/run/hawser_
 	Sockets and the lease page (*HA_RUN_DIR*).

@@ -18,6 +18,7 @@
 #endif
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/stderr_nowait.h"
 
 uint64_t
 fence_now_ns(void)
@@ -33,6 +34,7 @@ fence_now_ns(void)
 void
 fence_process_begin(void)
 {
+    stderr_nowait();
     pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
     pqsignal(SIGHUP, SignalHandlerForConfigReload);
     BackgroundWorkerUnblockSignals();

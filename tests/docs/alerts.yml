@@ -145,6 +145,20 @@ tests:
               summary: "the disk of HA_STATE_DIR of a is nearly full"
               description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
 
+  - name: one archiver fails, another one only for a moment
+    interval: 15s
+    input_series:
+      - {series: 'hawser_archiver_failing{scope="s",instance="a"}', values: '0 1+0x10'}
+      - {series: 'hawser_archiver_failing{scope="s",instance="b"}', values: '0+0x6 1 1 0+0x2'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HawserArchiverFails
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "WAL archiving fails or hangs on a"
+              description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
+
   - name: nobody takes writes, an agent is silent, the others miss it
     interval: 15s
     input_series:

@@ -28,6 +28,7 @@ fuzz_targets = {
   'pg_conf': [pg_dep],
   'pg_control': [pg_dep],
   'pg_history': [pg_dep],
+  'pg_record': [pg_dep],
   'pooler_word': [api_dep],
   'peer_proof': [net_dep],
   'pooler_settings': [hapool_dep],

@@ -78,10 +78,12 @@ initdb_makes_a_primary_with_odd_passwords_args_and_scripts(void **state)
                  "psql -v ON_ERROR_STOP=1 --username \"$POSTGRES_USER\" --dbname \"$POSTGRES_DB\""
                  " -c \"INSERT INTO steps VALUES (20, '$FIXTURE_PLAIN:$FIXTURE_PASSWORD')\"\n",
                  0755);
-    write_script("30-sourced.sh", "psql -c \"INSERT INTO steps VALUES (30, 'sourced')\"\n", 0644);
+    write_script("30-sourced.sh",
+                 "docker_process_sql -c \"INSERT INTO steps VALUES (30, 'sourced')\"\n",
+                 0644);
     write_script("40.txt", "not a script", 0644);
     (void)setenv("FIXTURE_PLAIN", "plain", 1);
-    (void)setenv("FIXTURE_PASSWORD", "hidden", 1);
+    (void)setenv("FIXTURE_PASSWORD", "visible", 1);
     a.config.init_scripts = scripts;
     a.config.initdb_args = "--wal-segsize=4 '--locale=C.UTF-8'";
     node_open(&a);
@@ -116,7 +118,7 @@ start_primary_ends_when_sql_is_answered(void **state)
              sizeof out);
     assert_string_equal(out, "on on 4MB 30 off");
     node_sql(&a, "SELECT string_agg(n || who, ',' ORDER BY n) FROM steps", out, sizeof out);
-    assert_string_equal(out, "20plain:,30sourced");
+    assert_string_equal(out, "20plain:visible,30sourced");
 }
 
 static void

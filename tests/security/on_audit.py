@@ -81,8 +81,9 @@ def hide_logins(run, node):
         run.repelled(f"a flood of PostgreSQL's log hides a failed login of {user}", True, said)
     labs.wait_for("both logins to be logged",
                   lambda: node.log_text().count("application_name=witness") == 2)
-    noise = node.log_text().count("LOG:  noise")
-    run.repelled("a message poses as FATAL to escape the limit", noise < 6000, f"{noise} of 6000")
+    posing = [line for line in node.log_text().splitlines()
+              if "ev=postgres_fatal" in line and "LOG:  noise" in line]
+    run.repelled("a message poses as FATAL to displace failed logins", not posing, len(posing))
     fences = [r for r in records(node) if r["what"] == "haguard: ends the server"]
     run.repelled("a message poses as the guardian's", not fences, f"{len(fences)} records")
 

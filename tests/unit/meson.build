@@ -73,6 +73,7 @@ unit_tests = {
   'pg_archive_marks': [pg_dep],
   'pg_control': [pg_dep],
   'pg_initdb_args': [pg_dep],
+  'pg_record': [pg_dep],
   'pg_owned': [pg_dep],
   'pg_pins': [pg_dep],
   'pg_place': [pg_dep],

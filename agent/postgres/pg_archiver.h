@@ -1,0 +1,23 @@
+/*
+ * pg_archiver.h - does the archiver of this server get rid of its files?
+ *
+ * It looks at pg_wal/archive_status in the thread pool, and opens a session only when the same file
+ * has waited at two looks. Then pg_stat_archiver says whether the last attempt failed. A command
+ * that hangs never fails, so a file that has waited for five minutes counts as well.
+ *
+ * Functions of a part: see pg_parts.h.
+ */
+#ifndef HA_POSTGRES_PG_ARCHIVER_H
+#define HA_POSTGRES_PG_ARCHIVER_H
+
+#include "base/err.h"
+
+struct postgres;
+
+int pg_archiver_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_archiver_on_look(struct postgres *pg);
+void pg_archiver_stop(struct postgres *pg);
+void pg_archiver_close(struct postgres *pg);
+void pg_archiver_free(struct postgres *pg);
+
+#endif

@@ -1,0 +1,38 @@
+/*
+ * pg_scripts.h - the init scripts, run as the entry point of the official postgres image runs them.
+ *
+ * One bash runs them all, because a script that is sourced leaves its variables and functions to
+ * the later ones. That shell also stops the server at its end: a script may have restarted it.
+ */
+#ifndef HA_POSTGRES_PG_SCRIPTS_H
+#define HA_POSTGRES_PG_SCRIPTS_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+
+struct postgres;
+
+/* Whether the directory of the scripts has anything in it. */
+bool pg_scripts_exist(const struct postgres *pg);
+
+/*
+ * Refuses what would fail for certain: a script that PostgreSQL's user cannot read, wrong shell
+ * syntax, a missing decompressor. Runs none of them. Blocks; only before the loop runs.
+ */
+int pg_scripts_judge(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/*
+ * Runs them as the tool (pg_tool.h), on the server of the directory `data` whose socket is in
+ * `socket_dir`. `done` gets the status of the first one that failed, or 0.
+ */
+int pg_scripts_run(struct postgres *pg,
+                   const char *data,
+                   const char *socket_dir,
+                   void (*done)(struct postgres *pg, int status),
+                   struct err *err) HA_MUST_CHECK;
+
+/* The name of the script that begins with this line of their output, or NULL. */
+const char *pg_scripts_name_in(const char *line);
+
+#endif

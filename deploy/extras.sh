@@ -1,0 +1,145 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: what the databases get for other programs than the agent. These are init scripts,
+# and variables and secrets for them and for the server's commands (docs/first-start.md).
+#
+# Such variables are never exported here: http_proxy or HOME must not reach the docker of this manager, nor
+# the operator's own AWS_* the databases.
+# shellcheck disable=SC2154
+
+CONFIG_BYTES_MAX=$((500 * 1024)) # Docker's limit
+ENV_DIR=/run/secrets/env
+declare -A extra=() # name -> value
+
+is_reserved() {
+    [[ $1 = HA_* || ($1 = PG* && $1 != PG_* && $1 != PGBACKREST_* && $1 != PGTZ) ]] ||
+        contains "$1" "${SETTABLE[@]}" || [ -n "$(why_not "$1")" ]
+}
+
+# Whether the name $1 is in one of the lists $2...: names, or their beginnings with a *.
+is_listed() {
+    local item items lists="${*:2}"
+    read -r -a items <<<"${lists//,/ }"
+    for item in "${items[@]}"; do
+        [[ $1 != "$item" && ($item != *\* || $1 != "${item%\*}"*) ]] || return 0
+    done
+    return 1
+}
+
+# Whether the file $2 may set the variable $1 for another program. The lists may stand further down.
+is_extra() {
+    local lists
+    lists=$(sed -nE 's/^HA_(SERVER|INITDB)_ENV=//p' "$2" | tr '\r\n' '  ')
+    ! is_reserved "$1" && is_listed "$1" "$SERVER_ENV" "$lists" "${HA_SERVER_ENV:-}" "${HA_INITDB_ENV:-}"
+}
+
+# A text in a compose file, which replaces $NAME even between single quotes.
+yaml_text() {
+    local text=${1//\'/\'\'}
+    printf "'%s'" "${text//\$/\$\$}"
+}
+
+# Whether $1 is a generation of one of the cluster's Docker secrets.
+is_secret_of_cluster() {
+    local first
+    for first in "${first_name_of[@]}"; do [[ ! $1 =~ ^"$first"(\.[0-9]+)?$ ]] || return 0; done
+    return 1
+}
+
+# HAWSER_SECRETS. Each becomes a line in the files $scratch/extra-secrets-*.
+find_extra_secrets() {
+    local item items name secret mount n=0
+    local -A seen=()
+    read -r -a items <<<"${HAWSER_SECRETS//,/ }"
+    for item in "${items[@]}"; do
+        name=${item%%=*} secret=${item#*=} n=$((n + 1))
+        if ! [[ $item =~ ^[A-Za-z_][A-Za-z0-9_]*=[A-Za-z0-9][A-Za-z0-9_.-]*$ ]]; then
+            fault "HAWSER_SECRETS: item $n: allowed: VARIABLE=name_of_a_docker_secret"
+        elif ! is_extra "$name" "$env_file"; then
+            fault "HAWSER_SECRETS: $name: nothing would use it; allowed: a variable that HA_SERVER_ENV or" \
+                "HA_INITDB_ENV names, or one of: $SERVER_ENV"
+        elif [ -n "${extra[$name]+set}${seen[$name]:-}" ]; then
+            fault "HAWSER_SECRETS: $name is set twice; allowed: once"
+        elif is_secret_of_cluster "$secret"; then
+            fault "HAWSER_SECRETS: $name: $secret is a secret of the cluster; allowed: a separate one"
+        elif ! has_secret "$secret"; then
+            fault "HAWSER_SECRETS: $name: no such secret; create it: docker secret create NAME FILE"
+        else
+            seen[$name]=1
+            if [[ $name = *_FILE ]]; then
+                extra[$name]=/run/secrets/$name
+                mount="target: $name, uid: \"999\""
+            else
+                extra[HA_ENV_DIR]=$ENV_DIR
+                mount="target: $ENV_DIR/$name"
+            fi
+            echo "      - {source: extra_$name, $mount, mode: 0400}" >>"$scratch/extra-secrets-used"
+            echo "  extra_$name: {external: true, name: \"$secret\"}" >>"$scratch/extra-secrets-named"
+        fi
+    done
+}
+
+# HA_INITDB_SCRIPTS. Each file is copied to $scratch/initdb, with the mode that it gets in a task, and
+# becomes a line in the files $scratch/extra-configs-*. A config cannot change: its name has its sum.
+find_init_scripts() {
+    local dir=$HA_INITDB_SCRIPTS path name mode sum
+    [[ $dir = /* ]] || dir=$(dirname "$env_file")/$dir
+    if [ ! -d "$dir" ] || [ ! -r "$dir" ]; then
+        fault "HA_INITDB_SCRIPTS=$HA_INITDB_SCRIPTS: $dir is no readable directory on this manager"
+        return
+    fi
+    mkdir -m 0755 "$scratch/initdb"
+    for path in "$dir"/*; do
+        name=${path##*/} mode=0444
+        [ -e "$path" ] || [ -L "$path" ] || continue
+        if [ ! -f "$path" ] || [ ! -r "$path" ] || [[ ! $name =~ ^[A-Za-z0-9_.+-]+$ ]]; then
+            fault "HA_INITDB_SCRIPTS: $path: allowed: readable files, named with letters, digits and _.+-"
+        elif [ "$(wc -c <"$path")" -ge "$CONFIG_BYTES_MAX" ]; then
+            fault "HA_INITDB_SCRIPTS: $path: too large for a Docker config; allowed: less than 500 kB." \
+                "Compress it, or copy it into an image"
+        elif [ -s "$path" ]; then # Docker takes no empty config
+            [ ! -x "$path" ] || mode=0555
+            install -m "$mode" "$path" "$scratch/initdb/$name"
+            sum=$({ echo "$name"; cat "$path"; } | sha256sum | cut -c 1-12)
+            echo "      - {source: init_$sum, target: /docker-entrypoint-initdb.d/$name, mode: $mode}" \
+                >>"$scratch/extra-configs-used"
+            echo "  init_$sum: {name: ${STACK}_init_$sum, file: \"$scratch/initdb/$name\"}" \
+                >>"$scratch/extra-configs-named"
+        fi
+    done
+}
+
+find_extras() {
+    [ -z "${HAWSER_SECRETS:-}" ] || find_extra_secrets
+    [ -z "${HA_INITDB_SCRIPTS:-}" ] || find_init_scripts
+    end_if_faulty
+}
+
+# Prints $1, and then the file $scratch/extra-$2, if there is one.
+extra_section() { [ ! -e "$scratch/extra-$2" ] || { echo "$1"; cat "$scratch/extra-$2"; }; }
+
+# For files().
+file_of_extras() {
+    local name
+    [ ${#extra[@]} -gt 0 ] || [ -e "$scratch/extra-configs-used" ] || return 0
+    {
+        printf 'version: "3.8"\nservices:\n  database:\n'
+        [ ${#extra[@]} -eq 0 ] || echo "    environment:"
+        for name in "${!extra[@]}"; do echo "      \"$name\": $(yaml_text "${extra[$name]}")"; done
+        extra_section "    secrets:" secrets-used
+        extra_section "    configs:" configs-used
+        extra_section "secrets:" secrets-named
+        extra_section "configs:" configs-named
+    } >"$scratch/extras.yml"
+    echo "-c $scratch/extras.yml"
+}
+
+# The agent judges the scripts, in its image. They get there by standard input: the engine may be remote.
+check_init_scripts() {
+    [ -e "$scratch/extra-configs-used" ] || return 0
+    tar -C "$scratch/initdb" -cf "$scratch/initdb.tar" .
+    # shellcheck disable=SC2016 # for the shell in the container
+    docker run --rm --network none -i -e PRIMARY_IP -e "NODE_IP=$PRIMARY_IP" \
+        -e POSTGRES_PASSWORD=only-for-the-check -e HA_INITDB_SCRIPTS=/docker-entrypoint-initdb.d \
+        "$HAWSER_DATABASE_IMAGE" sh -c 'tar -C "$HA_INITDB_SCRIPTS" -x && exec "$@"' sh \
+        /usr/sbin/haagent --check <"$scratch/initdb.tar" >/dev/null || fault "the init scripts would fail"
+}
