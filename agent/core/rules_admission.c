@@ -89,6 +89,15 @@ is_due(const struct core *core, struct mono told_at)
     return told_at.ms == 0 || mono_sub(core->now, told_at) >= TELL_EVERY_MS;
 }
 
+/* A member was rolled back to a program without a key before it had learned that level 2 is in
+ * force. Nobody hears it, so it never gets the entry that would end it: only the others can tell. */
+static bool
+is_rolled_back(const struct core *core, const struct message *m)
+{
+    return m->type == MESSAGE_STATUS && m->status.level_highest == LEVEL_LOWEST &&
+           state_member(&core->state, m->status.id) != NULL;
+}
+
 bool
 admission_refuses(struct core *core, struct effect_list *fx, const struct event *event)
 {
@@ -97,7 +106,8 @@ admission_refuses(struct core *core, struct effect_list *fx, const struct event 
     const enum verdict verdict = judge(core, from, &event->message.claim);
     const struct peer_view *p;
 
-    if (verdict != FALSE_CLAIM) {
+    if (verdict == BELIEVED ||
+        (verdict == UNPROVEN && !is_rolled_back(core, event->message.message))) {
         /* Anybody may ask: that is how a program without a key learns that it is too old. */
         return verdict == UNPROVEN && event->message.message->type != MESSAGE_PROBE;
     }

@@ -123,10 +123,8 @@ help_cluster(struct sim_node *governor, uint16_t rule)
 
 /* False for a rule that waits for something else than this member. */
 static bool
-help_member(struct sim_node *n, bool may_act)
+help_member(struct sim_node *n, uint16_t rule, bool may_act)
 {
-    const uint16_t rule = n->core.rule;
-
     if (rule == RULE_TOO_OLD) {
         if (may_act && versions_refuse(n)) {
             faults_stop_softly(n);
@@ -143,6 +141,19 @@ help_member(struct sim_node *n, bool may_act)
     return false;
 }
 
+/* Of a program that nobody hears, the others say it (rule 160): "start the current image there". */
+static uint16_t
+rule_of(const struct sim_node *n, const struct sim_node *governor)
+{
+    const struct core *g = governor == NULL ? NULL : &governor->core;
+
+    if (n->is_on && g != NULL && n->level < g->state.level &&
+        strcmp(g->impostor.address, n->address) == 0) {
+        return RULE_TOO_OLD;
+    }
+    return n->is_on ? n->core.rule : 0;
+}
+
 uint16_t
 operator_look(struct sim *sim, struct person *person, bool may_act)
 {
@@ -152,10 +163,11 @@ operator_look(struct sim *sim, struct person *person, bool may_act)
                                                            : governor->core.governor_rule;
 
     for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
-        if (is_due(sim, &person->of_node[n->self], n->is_on ? n->core.rule : 0) &&
-            help_member(n, may_act)) {
+        const uint16_t own = rule_of(n, governor);
+
+        if (is_due(sim, &person->of_node[n->self], own) && help_member(n, own, may_act)) {
             person->of_cluster.since = sim->now;
-            return n->core.rule;
+            return own;
         }
     }
     if (!is_due(sim, &person->of_cluster, rule)) {
