@@ -203,6 +203,13 @@ put_hawser(struct page *page, const struct picture *p)
            "counter",
            "Messages of other agents that only their later version knows: ignored.",
            n_unknown);
+}
+
+static void
+put_problems(struct page *page, const struct picture *p)
+{
+    const struct core *core = p->view->core;
+
     gauge(page,
           "hawser_archiver_failing",
           "1 if WAL archiving fails, or a file has waited for five minutes.",
@@ -343,6 +350,7 @@ api_metrics_text(const struct picture *p)
     make_labels(&page, p->view->core->config.name);
     put_patroni(&page, p);
     put_hawser(&page, p);
+    put_problems(&page, p);
     put_http(&page, p->view->http);
     put_secrets(&page, p->view);
     put_hold(&page, &p->view->core->hold);
