@@ -1,4 +1,5 @@
 """What happens to processes: killed by the kernel, stopped by a person, frozen by Docker."""
+import concurrent.futures
 import signal
 
 import frame
@@ -181,12 +182,15 @@ def postmaster_stopped(case):
 
 
 def hung_right_after_its_start(case):
-    """The whole server stands still before the agent has seen it commit once."""
-    case.hactl("restart", case.primary.ip)
-    server = case.primary.postmaster()
-    server.kill(signal.SIGSTOP)  # first, so that it forks no more
-    for pid in labs.descendants(server.pid):
-        labs.Process(pid).kill(signal.SIGSTOP)
+    """The postmaster stands still before the agent has seen it run, or begin a session."""
+    p = case.primary
+    with open(p.log, encoding="utf-8", errors="replace") as log, \
+            concurrent.futures.ThreadPoolExecutor() as pool:
+        log.read()
+        pool.submit(case.hactl, "restart", p.ip)
+        labs.wait_for("its start", lambda: "PostgreSQL is back" in log.read(), 60, every=0.002)
+        server = p.postmaster()
+        server.kill(signal.SIGSTOP)
     labs.wait_for("the agent to end it", lambda: not server.alive(), 30)
     yield
 
