@@ -56,6 +56,14 @@ groups:
           summary: "the standby {{ $labels.instance }} does not use its upstream or its delay"
           description: "hactl status says why."
 
+      - alert: HawserAgentSettingsRefused
+        expr: hawser_agent_settings_refused == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the agent of {{ $labels.instance }} keeps its former settings"
+          description: "hactl status says why."
+
       - alert: HawserNothingGuaranteed
         expr: hawser_sync_overridden == 1
         for: 10s

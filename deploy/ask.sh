@@ -30,7 +30,7 @@ ask_agents() {
         say "HA_HTTP_CLIENT_CERT=required: no member runs on this node now; allowed: a manager that runs one" >&2
         return 3
     fi
-    docker exec -e "$as" "${id%%$'\n'*}" "$@"
+    docker exec -e "$as" ${HA_NODE_LABELS:+-e HA_NODE_LABELS} "${id%%$'\n'*}" "$@"
 }
 
 # In the place of the job. The container may not have started yet, or be replaced meanwhile.

@@ -440,6 +440,8 @@ apply_one(struct state *s, const struct command *c)
         return apply_opened(s, c);
     case COMMAND_SYNC:
         return apply_sync(s, c);
+    case COMMAND_PINS:
+        return apply_pins(s, c);
     case COMMAND_SETTINGS:
         return apply_settings(s, c);
     case COMMAND_PAUSE:

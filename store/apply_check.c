@@ -24,13 +24,14 @@ is_same_wish(const struct declaration *a, const struct declaration *b)
 static void
 check_wish_is_untouched(const struct state *a, uint32_t type, const struct state *b)
 {
-    const uint32_t of_wish = BIT(COMMAND_DECLARE) | BIT(COMMAND_SETTINGS) | OF_FORCE;
+    const uint32_t of_settings = BIT(COMMAND_SETTINGS) | BIT(COMMAND_PINS);
+    const uint32_t of_wish = BIT(COMMAND_DECLARE) | of_settings | OF_FORCE;
 
     ENSURE((type & of_wish) != 0 || b->generation == a->generation,
            "only a declaration, a setting or a force counts as a declaration");
     ENSURE((type & of_wish) != 0 || is_same_wish(&a->declaration, &b->declaration),
            "nothing else changes what is wished");
-    ENSURE((type & (BIT(COMMAND_APPOINT) | BIT(COMMAND_SETTINGS))) != 0 ||
+    ENSURE((type & (BIT(COMMAND_APPOINT) | of_settings)) != 0 ||
                b->acted_generation == a->acted_generation,
            "a declaration is acted upon by an appointment");
     ENSURE((type & BIT(COMMAND_DECLARE)) != 0 || b->job_declared == a->job_declared,

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/level.h"
+#include "store/pins.h"
 
 /* The bytes behind the text are zeroed too: equal states are equal byte by byte. */
 static void
@@ -56,7 +57,7 @@ apply_declare(struct state *s, const struct command *c)
     }
     is_first = !is_job && *said == 0;
     if (is_job) {
-        struct declaration whole = s->declaration;
+        struct declaration whole = pins_deployed(s);
 
         memcpy(whole.primary, d.primary, sizeof whole.primary);
         whole.number = d.number;
@@ -83,6 +84,7 @@ apply_declare(struct state *s, const struct command *c)
     if (d.number == 0) {
         d.number = s->declaration.number;
     }
+    pins_hold(s, &d);
     /* Declared again by a person it counts as new: a failover may have moved the primary away. */
     if (!declaration_equals(&d, &s->declaration) || is_anew) {
         s->generation++;
@@ -90,6 +92,18 @@ apply_declare(struct state *s, const struct command *c)
     }
     s->declaration = d;
     return HA_OK;
+}
+
+static void
+take_settings(struct state *s, const struct declaration *d)
+{
+    if (!declaration_equals(d, &s->declaration)) {
+        /* A setting is no word about the primary: what was acted upon stays acted upon. */
+        s->acted_generation += s->acted_generation == s->generation;
+        s->generation++;
+        note_declarer(s, "hactl settings");
+    }
+    s->declaration = *d;
 }
 
 int
@@ -109,12 +123,20 @@ apply_settings(struct state *s, const struct command *c)
     if (s->cluster_id == 0 || declaration_fault(&d) != NULL) {
         return HA_EREFUSED;
     }
-    if (!declaration_equals(&d, &s->declaration)) {
-        /* A setting is no word about the primary: what was acted upon stays acted upon. */
-        s->acted_generation += s->acted_generation == s->generation;
-        s->generation++;
-        note_declarer(s, "hactl settings");
+    take_settings(s, &d);
+    return HA_OK;
+}
+
+int
+apply_pins(struct state *s, const struct command *c)
+{
+    struct declaration d = pins_deployed(s);
+
+    if (s->cluster_id == 0 || declaration_fault(&d) != NULL) {
+        return HA_EREFUSED;
     }
-    s->declaration = d;
+    s->pins = c->pins;
+    pins_hold(s, &d);
+    take_settings(s, &d);
     return HA_OK;
 }

@@ -13,4 +13,7 @@ int apply_declare(struct state *state, const struct command *command);
 /* Changes single settings of the declaration in force. */
 int apply_settings(struct state *state, const struct command *command);
 
+/* COMMAND_PINS: all pins are replaced. */
+int apply_pins(struct state *s, const struct command *c);
+
 #endif

@@ -5,8 +5,8 @@
 #include "base/codec.h"
 #include "base/level.h"
 #include "base/require.h"
+#include "store/command_settings.h"
 #include "store/declaration_codec.h"
-#include "store/document.h"
 
 static void
 put_sync(struct codec_writer *w, const struct command *c)
@@ -144,14 +144,6 @@ put_accept(struct codec_writer *w, const struct command *c)
 }
 
 static void
-put_settings(struct codec_writer *w, const struct command *c)
-{
-    codec_put_u32(w, c->settings.lease_ms);
-    codec_put_u64(w, c->settings.max_lag);
-    codec_put_u8(w, c->settings.failover);
-}
-
-static void
 put_admission(struct codec_writer *w, const struct command *c)
 {
     if (c->type == COMMAND_KEY) {
@@ -173,19 +165,6 @@ put_handover(struct codec_writer *w, const struct command *c)
 {
     codec_put_u64(w, c->handover.reign);
     codec_put_u64(w, c->handover.to);
-}
-
-static void
-put_document(struct codec_writer *w, const struct command *c)
-{
-    codec_put_u64(w, c->document.replaces);
-    codec_put_u64(w, c->document.wall_ms);
-    codec_put_text(w, c->document.who);
-    codec_put_text(w, c->document.note);
-    codec_put_u32(w, (uint32_t)c->document.len);
-    if (c->document.len > 0) {
-        codec_put_bytes(w, c->document.bytes, c->document.len);
-    }
 }
 
 static void
@@ -235,13 +214,12 @@ put_body(struct codec_writer *w, const struct command *c)
         put_sync(w, c);
         break;
     case COMMAND_SETTINGS:
-        put_settings(w, c);
+    case COMMAND_DOCUMENT:
+    case COMMAND_PINS:
+        command_settings_put(w, c);
         break;
     case COMMAND_ACCEPT:
         put_accept(w, c);
-        break;
-    case COMMAND_DOCUMENT:
-        put_document(w, c);
         break;
     case COMMAND_PAUSE:
     case COMMAND_RESUME:
@@ -342,14 +320,6 @@ get_accept(struct codec_reader *r, struct command *c)
 }
 
 static void
-get_settings(struct codec_reader *r, struct command *c)
-{
-    c->settings.lease_ms = codec_get_u32(r);
-    c->settings.max_lag = codec_get_u64(r);
-    c->settings.failover = codec_get_u8(r);
-}
-
-static void
 get_admission(struct codec_reader *r, struct command *c)
 {
     if (c->type == COMMAND_KEY) {
@@ -371,20 +341,6 @@ get_handover(struct codec_reader *r, struct command *c)
 {
     c->handover.reign = codec_get_u64(r);
     c->handover.to = codec_get_u64(r);
-}
-
-static void
-get_document(struct codec_reader *r, struct command *c)
-{
-    c->document.replaces = codec_get_u64(r);
-    c->document.wall_ms = codec_get_u64(r);
-    codec_get_text(r, c->document.who, sizeof c->document.who);
-    codec_get_text(r, c->document.note, sizeof c->document.note);
-    const struct codec_reader bytes = codec_get_span(r, codec_get_u32(r));
-
-    r->failed = r->failed || bytes.left > DOCUMENT_BYTES_MAX;
-    c->document.bytes = bytes.left > 0 ? (const char *)bytes.at : NULL;
-    c->document.len = bytes.left;
 }
 
 static void
@@ -434,13 +390,12 @@ get_body(struct codec_reader *r, struct command *c)
         get_sync(r, c);
         break;
     case COMMAND_SETTINGS:
-        get_settings(r, c);
+    case COMMAND_DOCUMENT:
+    case COMMAND_PINS:
+        command_settings_get(r, c);
         break;
     case COMMAND_ACCEPT:
         get_accept(r, c);
-        break;
-    case COMMAND_DOCUMENT:
-        get_document(r, c);
         break;
     case COMMAND_PAUSE:
     case COMMAND_RESUME:
@@ -578,6 +533,7 @@ command_type_text(uint8_t type)
         [COMMAND_EXPEL] = "expel",
         [COMMAND_READMIT] = "readmit",
         [COMMAND_DOCUMENT] = "document",
+        [COMMAND_PINS] = "pins",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

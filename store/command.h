@@ -32,7 +32,7 @@ enum command_type {
     COMMAND_VACATE,         /* the holder's PostgreSQL stopped and its lease is given back */
     COMMAND_OPENED,         /* the holder's timeline is on record */
     COMMAND_SYNC,
-    COMMAND_SETTINGS, /* the declaration's, changed while it runs; no verb proposes it yet */
+    COMMAND_SETTINGS, /* the declaration's, until the next deploy; see COMMAND_PINS */
     COMMAND_PAUSE,
     COMMAND_RESUME,
     COMMAND_RECOVER, /* an operator's force: one member goes on without all the others */
@@ -44,6 +44,7 @@ enum command_type {
     COMMAND_EXPEL,   /* level 2: nobody at that address is heard, or let in, */
     COMMAND_READMIT, /* until this */
     COMMAND_DOCUMENT, /* level 3: the next version of the document */
+    COMMAND_PINS,     /* level 3: the settings of the declaration that the document sets */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -152,6 +153,7 @@ struct command {
             char who[COMMAND_WHO_MAX];
             char note[HA_WHY_MAX];
         } document;
+        struct pins pins;
         struct member_key key;
         char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
         uint8_t to_level;

@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/level.h"
 #include "store/declaration_codec.h"
+#include "store/pins.h"
 
 #define SNAPSHOT_MAGIC 0x3150414e53574148ULL /* "HAWSNAP1" */
 
@@ -172,6 +173,8 @@ put_later_levels(struct codec_writer *w,
         }
     }
     if (s->level >= LEVEL_DOCUMENT) {
+        pins_put(w, &s->pins);
+        pins_put(w, &s->deployed);
         codec_put_u64(w, s->document_version);
         put_document(w, document);
     }
@@ -195,6 +198,8 @@ get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *d
         }
     }
     if (s->level >= LEVEL_DOCUMENT) {
+        pins_get(r, &s->pins);
+        pins_get(r, &s->deployed);
         s->document_version = codec_get_u64(r);
         *document = codec_get_span(r, codec_get_u32(r));
     }

@@ -83,6 +83,20 @@ struct declaration {
     struct member_spec members[HA_MEMBERS_MAX]; /* sorted by address, see declaration_sort() */
 };
 
+/* The settings of a declaration that an operator can pin: see pins.h. */
+enum pin { PIN_LEASE = 0, PIN_MAX_LAG, PIN_FAILOVER, PIN_SYNC, PIN_SYNC_COUNT, PIN_COUNT };
+#define PIN_BIT(pin) ((uint8_t)(1U << (pin)))
+
+/* Values as in struct declaration; those that `mask` does not name are 0. */
+struct pins {
+    uint64_t max_lag;
+    uint32_t lease_ms;
+    uint8_t failover;
+    uint8_t sync;
+    uint8_t sync_count;
+    uint8_t mask; /* PIN_BIT()s */
+};
+
 /* The public half of a member's own key (Ed25519); all zero = none. */
 struct member_key {
     uint8_t bytes[HA_KEY_BYTES];
@@ -171,6 +185,8 @@ struct state {
     char expelled[HA_EXPELLED_MAX][HA_ADDRESS_MAX]; /* "" = free entry; see admission.h */
 
     uint64_t document_version; /* of the document, which lies beside the state: document.h */
+    struct pins pins;
+    struct pins deployed; /* while any is pinned: all five, as an environment declared them last */
 
 #ifdef HA_TEST_NEXT_LEVEL
     uint64_t next_said;  /* the newest reign that a COMMAND_NEXT named */

@@ -291,8 +291,8 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
     proposer_on_request(core, fx, event);
 }
 
-static void
-on_config(struct core *core, const struct core_config *config)
+void
+core_configure(struct core *core, const struct core_config *config)
 {
     REQUIRE(strcmp(config->address, core->config.address) == 0 &&
                 config->kind == core->config.kind && config->lapse_ms == core->config.lapse_ms &&
@@ -360,7 +360,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         state_disk_on_space(core, fx, event);
         break;
     case EVENT_CONFIG:
-        on_config(core, event->config);
+        core_configure(core, event->config);
         break;
     case EVENT_TICK:
     case EVENT_TYPE_COUNT:

@@ -31,4 +31,7 @@ void decide_step(struct core *core, const struct event *event, struct effect_lis
  * later than the last step, so that a loop which only waits for it does not spin. */
 struct mono core_wakeup_at(const struct core *core);
 
+/* What EVENT_CONFIG does, for the time before the first step. */
+void core_configure(struct core *core, const struct core_config *config);
+
 #endif

@@ -10,6 +10,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/proposer.h"
 #include "base/level.h"
+#include "store/pins.h"
 
 /* Fixes which state directory speaks for this address. Another one means that the disk was lost,
  * and then the member is replaced. */
@@ -62,6 +63,18 @@ propose_declaration(struct core *core, struct effect_list *fx, const struct memb
     }
 }
 
+/* The leader has the newest document, and brings the declaration in line with it. */
+static void
+propose_pins(struct core *core, struct effect_list *fx)
+{
+    if (core->config.has_pins && core->raft.is_ready && core->state.level >= LEVEL_DOCUMENT &&
+        !pins_equal(&core->config.pins, &core->state.pins)) {
+        struct command c = {.type = COMMAND_PINS, .pins = core->config.pins};
+
+        (void)effect_propose(core, fx, &c);
+    }
+}
+
 void
 rules_declare(struct core *core, struct effect_list *fx)
 {
@@ -75,4 +88,5 @@ rules_declare(struct core *core, struct effect_list *fx)
     }
     propose_registration(core, fx, self);
     propose_declaration(core, fx, self);
+    propose_pins(core, fx);
 }

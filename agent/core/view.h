@@ -75,6 +75,8 @@ struct core_config {
     char upstream[HA_ADDRESS_MAX]; /* the standby that it streams from; "" = the primary */
     /* Members whose declared tags keep commits from waiting for them, heard or not; "" = none. */
     char nosync[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
+    struct pins pins;     /* as the document has them, */
+    bool has_pins;        /* if that is known */
     uint32_t slot_ttl_ms; /* HA_SLOT_TTL: who is away for longer has no slot; 0 = no bound */
     bool is_rewind_off;   /* HA_REWIND=off: always a copy */
     char clone_from[HA_ADDRESS_MAX]; /* HA_CLONE_FROM: "" = the primary, "replica" = any */

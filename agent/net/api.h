@@ -52,6 +52,8 @@ struct api_view {
     const char *audit_problem;       /* NULL = none */
     const char *certificate_problem; /* NULL = none */
     struct api_declared declared;
+    const char *settings_problem; /* why the agent keeps its former settings; NULL = it does not */
+    const struct document *document; /* for the tags; may be NULL */
 };
 
 struct api_answer {

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "agent/net/api_picture.h"
+#include "agent/net/api_tags.h"
 #include "store/sync.h"
 
 #define LOOP_STALL_MS 5000
@@ -42,27 +43,6 @@ own_lag(const struct picture *p, bool is_received)
     return m == NULL || !m->has_lag ? 0 : is_received ? m->lag : m->replay_lag;
 }
 
-/* Every tag that is asked for must be there. A tag of ours that is not set counts as missing. */
-static bool
-tags_pass(const struct picture *p, const char *query)
-{
-    const char *at = query;
-
-    while ((at = strstr(at, "tag_")) != NULL) {
-        if (at == query || at[-1] == '&') {
-            char value[16] = "";
-
-            if (strncmp(at, "tag_nofailover=", 15) != 0 || !p->view->core->config.is_nofailover ||
-                !http_query_get(query, "tag_nofailover", value, sizeof value) ||
-                strcmp(value, "true") != 0) {
-                return false;
-            }
-        }
-        at += 4;
-    }
-    return true;
-}
-
 static bool
 is_kept_from_readers(const struct picture *p)
 {
@@ -79,8 +59,9 @@ is_replica(const struct picture *p, const char *query)
     char value[32];
     uint64_t limit;
 
-    if (pg->run != PG_RUN_UP || !pg->is_in_recovery || pg->lacks_snapshot || !tags_pass(p, query) ||
-        is_kept_from_readers(p) || !health_serves(p->view->core->sick.verdict)) {
+    if (pg->run != PG_RUN_UP || !pg->is_in_recovery || pg->lacks_snapshot ||
+        !api_tags_pass(p, query) || is_kept_from_readers(p) ||
+        !health_serves(p->view->core->sick.verdict)) {
         return false;
     }
     if (http_query_get(query, "replication_state", value, sizeof value) &&

@@ -219,6 +219,10 @@ put_problems(struct page *page, const struct picture *p)
           "Files that wait for this server's archiver.",
           core->pg.archiver_waiting);
     gauge(page,
+          "hawser_agent_settings_refused",
+          "1 if the agent keeps its former settings, because the new ones are wrong here.",
+          p->view->settings_problem != NULL);
+    gauge(page,
           "hawser_audit_problem",
           "1 if the audit cannot be written.",
           p->view->audit_problem != NULL);

@@ -8,6 +8,7 @@
 
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
+#include "agent/net/api_tags.h"
 #include "store/sync.h"
 
 #define PATRONI_LEVEL "4.1.0" /* whose API this is; monitors compare it as a number */
@@ -72,26 +73,6 @@ replication_json(const struct picture *p)
 }
 
 static void
-put_tags(json_t *object, const struct status *st)
-{
-    json_t *tags = json_object();
-
-    if (st->is_nofailover) {
-        put_bool(tags, "nofailover", true);
-    }
-    if (st->is_noloadbalance) {
-        put_bool(tags, "noloadbalance", true);
-    }
-    if (st->is_nosync) {
-        put_bool(tags, "nosync", true);
-    }
-    if (json_object_size(tags) != 0) {
-        (void)json_object_set(object, "tags", tags);
-    }
-    json_decref(tags);
-}
-
-static void
 put_database(json_t *object, const struct picture *p)
 {
     const struct core *core = p->view->core;
@@ -139,7 +120,9 @@ api_patroni_json(const struct picture *p)
     }
     /* Our store is the group of agents itself: seen while it has a leader. */
     put_u64(object, "dcs_last_seen", core->raft.leader != 0 ? p->view->wall_ms / 1000 : 0);
-    put_tags(object, &core->status);
+    if (p->self != NULL) {
+        api_tags_put(object, p, p->self, false);
+    }
     if (p->view->log_queued > 0) {
         put_u64(object, "logger_queue_size", p->view->log_queued);
     }
@@ -208,9 +191,7 @@ cluster_member_json(const struct picture *p, const struct picture_member *m)
     if (m->is_fresh && pg->run == PG_RUN_UP) {
         put_int(object, "timeline", pg->timeline);
     }
-    if (m->is_known) {
-        put_tags(object, &m->status);
-    }
+    api_tags_put(object, p, m, false);
     if (!m->is_leader) {
         put_lag(object, m);
     }

@@ -17,8 +17,10 @@
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
 #include "agent/net/api_sync.h"
+#include "agent/net/api_tags.h"
 #include "agent/net/secrets.h"
 #include "store/admission.h"
+#include "store/pins.h"
 #include "store/sync.h"
 
 static const char *
@@ -69,6 +71,9 @@ agent_json(const struct picture *p)
     if (p->view->audit_problem != NULL) {
         put_text(o, "audit_problem", p->view->audit_problem);
     }
+    if (p->view->settings_problem != NULL) {
+        put_text(o, "settings_problem", p->view->settings_problem);
+    }
     if (p->view->certificate_problem != NULL) {
         put_text(o, "certificate_problem", p->view->certificate_problem);
     }
@@ -83,6 +88,7 @@ declaration_json(const struct picture *p)
     const struct declaration *d = &s->declaration;
     json_t *o = json_object();
     json_t *members = json_array();
+    json_t *pinned = json_array();
 
     put_u64(o, "generation", s->generation);
     put_u64(o, "acted_generation", s->acted_generation);
@@ -94,6 +100,15 @@ declaration_json(const struct picture *p)
     put_u64(o, "max_lag", d->max_lag);
     put_text(o, "sync", sync_mode_text(d->sync));
     put_int(o, "sync_count", d->sync_count);
+    for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
+        if ((s->pins.mask & PIN_BIT(pin)) != 0) {
+            (void)json_array_append_new(pinned, json_string(pin_variable(pin)));
+        }
+    }
+    if (s->pins.mask != 0) {
+        (void)json_object_set(o, "pinned", pinned);
+    }
+    json_decref(pinned);
     for (size_t i = 0; i < d->n_members && i < HA_MEMBERS_MAX; i++) {
         json_t *m = json_object();
 
@@ -238,6 +253,7 @@ member_json(const struct picture *p, const struct picture_member *m)
                  "gateway",
                  picture_want_text(gateways_want_now(&p->view->core->gateways, m->address)));
     }
+    api_tags_put(o, p, m, true);
     if (!m->is_known) {
         return o;
     }
@@ -376,7 +392,8 @@ static json_t *
 drift_json(const struct picture *p)
 {
     const struct state *s = &p->view->core->state;
-    const uint64_t digest = declaration_digest(&s->declaration);
+    const struct declaration deployed = pins_deployed(s); /* a pin is no drift */
+    const uint64_t digest = declaration_digest(&deployed);
     uint64_t generation = s->generation;
     json_t *list = json_array();
 
@@ -394,8 +411,7 @@ drift_json(const struct picture *p)
         if (!m->is_fresh) {
             continue;
         }
-        if (m->status.declared != digest &&
-            !names_another_primary(&s->declaration, m->status.declared)) {
+        if (m->status.declared != digest && !names_another_primary(&deployed, m->status.declared)) {
             add_drift(
                 list, m, "its environment (HA_*, members) differs from the declaration", 0, 0);
         }

@@ -76,6 +76,7 @@ api_lib = static_library('api',
   'api_request.c',
   'api_status.c',
   'api_sync.c',
+  'api_tags.c',
   include_directories: root_inc,
   dependencies: [core_dep, net_dep, jansson])
 api_dep = declare_dependency(link_with: api_lib, include_directories: root_inc,

@@ -34,6 +34,7 @@ struct postgres {
     struct postgres_config config; /* postgres.c; its texts are in `memory` */
     char real_pgdata[PG_PATH_MAX]; /* postgres.c; config.pgdata where that was a link */
     char *memory;                  /* postgres.c */
+    char networks[4096];           /* config.client_networks, once it has changed: postgres.c */
     const struct pg_part *parts;   /* postgres.c */
     size_t n_parts;                /* postgres.c */
 

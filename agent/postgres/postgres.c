@@ -294,6 +294,19 @@ postgres_set_pooler(struct postgres *pg, const struct pooler_login *logins, size
 }
 
 void
+postgres_tune(struct postgres *pg, const struct postgres_config *config)
+{
+    pg->config.sick_ms = config->sick_ms;
+    pg->config.keep_old = config->keep_old;
+    pg->config.clone_rate = config->clone_rate;
+    if (strcmp(pg->config.client_networks, config->client_networks) != 0) {
+        (void)snprintf(pg->networks, sizeof pg->networks, "%s", config->client_networks);
+        pg->config.client_networks = pg->networks;
+        pg_hba_put_in_force(pg);
+    }
+}
+
+void
 postgres_set_gate(struct postgres *pg, bool is_open)
 {
     pg_hba_set_gate(pg, is_open);

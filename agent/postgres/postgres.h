@@ -156,6 +156,10 @@ void postgres_set_slots(struct postgres *pg, const struct pg_slots *wish);
 /* How it replays as a standby: at once in a running server, and at each start. */
 void postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 
+/* Takes client_networks, sick_ms, keep_old and clone_rate of `config`, and nothing else. A base
+ * backup that runs keeps its rate. */
+void postgres_tune(struct postgres *pg, const struct postgres_config *config);
+
 /* The data stream: what they replaced is not needed any more. */
 void postgres_discard(struct postgres *pg);
 

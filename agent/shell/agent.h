@@ -63,6 +63,18 @@ struct agent_rotation {
     struct err err;
 };
 
+/* tuning.c. While it is busy, `file`, `rc` and `err` belong to the thread pool. */
+struct agent_tuning {
+    uv_work_t work;
+    bool is_busy;
+    bool is_due;
+    struct config_file file;
+    int rc;
+    struct err err;
+    char problem[HA_ERR_TEXT_MAX];      /* why the declared settings are not in force, */
+    char file_problem[HA_ERR_TEXT_MAX]; /* and why those of the file are not; "" = they are */
+};
+
 struct agent;
 
 struct agent_stream {
@@ -83,6 +95,7 @@ struct agent {
     uv_loop_t loop;
     struct config config;
     struct agent_rotation rotation;
+    struct agent_tuning tuning;
     struct core core;
     struct effect_list effects;
     /* What carries them out: most of it ends as another event, so step.c must not know it. */

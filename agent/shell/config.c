@@ -293,8 +293,6 @@ check_names(const struct config *out, struct err *err)
 static int
 read_database(struct config *out, struct err *err)
 {
-    const char *networks = config_env("HA_CLIENT_NETWORKS");
-
     if (read_refused(err) != HA_OK ||
         config_text_or_file("POSTGRES_USER", "postgres", out->superuser, CONFIG_USER_MAX, err) !=
             HA_OK ||
@@ -306,11 +304,6 @@ read_database(struct config *out, struct err *err)
         config_text_or_file("POSTGRES_INITDB_ARGS", "", out->initdb_args, CONFIG_TEXT_MAX, err) !=
             HA_OK ||
         config_text("POSTGRESQL_CONF", "", out->extra_conf, CONFIG_TEXT_MAX, err) != HA_OK ||
-        config_parse_networks("HA_CLIENT_NETWORKS",
-                              networks == NULL ? "" : networks,
-                              out->client_networks,
-                              CONFIG_TEXT_MAX,
-                              err) != HA_OK ||
         config_text("HA_HBA_FILE", "", out->hba_file, CONFIG_PATH_MAX, err) != HA_OK ||
         config_text("HA_IDENT_FILE", "", out->ident_file, CONFIG_PATH_MAX, err) != HA_OK ||
         read_path("HA_ROLE_SECRETS_DIR", "/run/secrets/roles", out->role_secrets_dir, err) !=
@@ -355,19 +348,34 @@ read_gateways(struct config *out, struct err *err)
     return read_port("PGPOOL_PCP_PORT", 9898, &out->port_pcp, err);
 }
 
+int
+config_read_changeable(struct config *out, struct err *err)
+{
+    static const char *const levels[] = {"error", "warn", "info", "debug", NULL};
+    const char *networks = config_env("HA_CLIENT_NETWORKS");
+
+    if (read_choice("HA_LOG_LEVEL", LOG_LEVEL_INFO, levels, &out->log_level, err) != HA_OK ||
+        read_policy(out, err) != HA_OK || config_read_http(out, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    return config_parse_networks("HA_CLIENT_NETWORKS",
+                                 networks == NULL ? "" : networks,
+                                 out->client_networks,
+                                 CONFIG_TEXT_MAX,
+                                 err);
+}
+
 static int
 read_all(struct config *out, config_self_fn ask, struct err *err)
 {
-    static const char *const levels[] = {"error", "warn", "info", "debug", NULL};
     static const char *const formats[] = {"plain", "json", NULL};
     int rc;
 
-    if ((rc = read_choice("HA_LOG_LEVEL", LOG_LEVEL_INFO, levels, &out->log_level, err)) != HA_OK ||
+    if ((rc = config_read_changeable(out, err)) != HA_OK ||
         (rc = read_choice("HA_LOG_FORMAT", LOG_FORMAT_PLAIN, formats, &out->log_format, err)) !=
             HA_OK ||
-        (rc = read_ports(out, err)) != HA_OK || (rc = read_policy(out, err)) != HA_OK ||
-        (rc = read_database(out, err)) != HA_OK || (rc = read_gateways(out, err)) != HA_OK ||
-        (rc = config_read_http(out, err)) != HA_OK ||
+        (rc = read_ports(out, err)) != HA_OK || (rc = read_database(out, err)) != HA_OK ||
+        (rc = read_gateways(out, err)) != HA_OK ||
         (rc = config_read_members(out, ask, err)) != HA_OK ||
         (rc = config_read_listen(out, err)) != HA_OK ||
         (rc = config_read_secrets(out, err)) != HA_OK || (rc = read_server(out, err)) != HA_OK ||

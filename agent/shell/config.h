@@ -44,11 +44,17 @@ enum postgres_log {
 #define CONFIG_SERVER_ENV                                                                          \
     "WALG_* AWS_* PGBACKREST_* http_proxy https_proxy no_proxy HTTP_PROXY HTTPS_PROXY NO_PROXY"
 
+/* The text of HA_SETTINGS_FILE, with a NUL in the place of each newline. */
+struct config_file {
+    size_t len;
+    char lines[2 * CONFIG_TEXT_MAX];
+};
+
 struct config {
     /* For core_init(). `random` is left 0: making it is the shell's work. */
     struct core_config core;
 
-    /* The only part that changes while the agent runs: rotation.c. */
+    /* They change while the agent runs (rotation.c), like what config_live.h is about. */
     struct secrets secrets;
 
     /* For postgres_open(); a witness has none of it. */
@@ -91,6 +97,9 @@ struct config {
     struct trust_config trust;
     bool is_client_tls_required;
 
+    char settings_path[CONFIG_PATH_MAX]; /* HA_SETTINGS_FILE; "" = none */
+    struct config_file file;
+
     char state_dir[CONFIG_PATH_MAX];
     char run_dir[CONFIG_PATH_MAX];
     uint8_t log_level;  /* enum log_level */
@@ -113,6 +122,14 @@ enum config_to {
     TO_ALL = TO_AGENTS | TO_PGPOOL | TO_PGBOUNCER,
 };
 
+/* How a variable can change while the agent runs. */
+enum config_live {
+    LIVE_NEVER = 0,
+    LIVE_NODE,    /* by hactl settings, also for one member or role, and by HA_SETTINGS_FILE */
+    LIVE_CLUSTER, /* by hactl settings, for all: it is part of the declaration */
+    LIVE_TAG,     /* by hactl tags, and by HA_SETTINGS_FILE */
+};
+
 /* A row of variables.def. Texts that are not given are NULL. */
 struct config_variable {
     const char *name;
@@ -120,6 +137,7 @@ struct config_variable {
     const char *help;
     bool is_other;  /* the agent does not read it */
     bool is_secret; /* NAME_FILE is read as well; the value is never shown */
+    uint8_t live;   /* enum config_live */
 
     /* For tools/dev/variables: */
     bool is_shown;       /* hawser.env has it without a # */

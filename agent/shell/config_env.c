@@ -48,13 +48,25 @@ get(const char *name)
     return value == NULL || value[0] == 0 ? NULL : value;
 }
 
+static config_overlay_fn overlay;
+static const void *overlay_data;
+
+void
+config_env_overlay(config_overlay_fn look_up, const void *data)
+{
+    overlay = look_up;
+    overlay_data = data;
+}
+
 const char *
 config_env(const char *name)
 {
     const struct config_variable *v = find_variable(name, strlen(name));
 
     REQUIRE(v != NULL && !v->is_other, "every variable is in the table");
-    return get(name);
+    const char *value = overlay == NULL ? NULL : overlay(overlay_data, v);
+
+    return value == NULL ? get(name) : value[0] == 0 ? NULL : value;
 }
 
 int

@@ -12,6 +12,11 @@
 /* The value of a variable, or NULL when it is not set or empty. REQUIREs that the table has it. */
 const char *config_env(const char *name);
 
+/* Until it is called with NULL, config_env() asks `look_up` first. NULL from there: the environment
+ * counts; "": the variable is not set. */
+typedef const char *(*config_overlay_fn)(const void *data, const struct config_variable *v);
+void config_env_overlay(config_overlay_fn look_up, const void *data);
+
 /* secrets_read() from this environment. */
 int config_env_secrets(struct secrets *out, unsigned wanted, struct err *err) HA_MUST_CHECK;
 
@@ -36,6 +41,11 @@ bool config_env_add(const char *name, const char *value);
 
 /* Nothing that the agent starts inherits its secrets, or what people set for psql. */
 void config_env_clean(void);
+
+/* ---- config.c ---- */
+
+/* Reads the variables that can change while the agent runs, and some that stand with them. */
+int config_read_changeable(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* ---- what config.c puts together ---- */
 

@@ -1,6 +1,7 @@
 #include "agent/shell/document_consumers.h"
 
 #include "agent/shell/declared.h"
+#include "agent/shell/tuning.h"
 
 const struct document_consumer DOCUMENT_CONSUMERS[] = {
     /* postgres */
@@ -16,6 +17,7 @@ const struct document_consumer DOCUMENT_CONSUMERS[] = {
      agent_catalog_follow},
 
     /* tag, agent */
+    {DOCUMENT_BIT(DOCUMENT_TAG) | DOCUMENT_BIT(DOCUMENT_AGENT), tuning_judge, tuning_follow},
 
     {0, NULL, NULL},
 };

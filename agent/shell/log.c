@@ -57,7 +57,7 @@ struct ring {
 };
 
 static struct ring *ring;
-static uint8_t level_max = LOG_LEVEL_INFO;
+static _Atomic uint8_t level_max = LOG_LEVEL_INFO;
 
 static size_t
 share_of(const char *event)
@@ -241,6 +241,12 @@ log_start_on(int fd, uint8_t level, uint8_t format, const char *name)
         return;
     }
     ring = r;
+}
+
+void
+log_write_up_to(uint8_t level)
+{
+    level_max = level;
 }
 
 void

@@ -61,6 +61,9 @@ void log_start(uint8_t level, uint8_t format, const char *name);
 /* The same on another descriptor, which stays the caller's. */
 void log_start_on(int fd, uint8_t level, uint8_t format, const char *name);
 
+/* Lines above this level are left out from now on. */
+void log_write_up_to(uint8_t level);
+
 /* One line. `event` is a constant snake_case word. Never blocks. */
 void log_write(uint8_t level, const char *event, const char *fmt, ...) HA_PRINTF(3, 4);
 

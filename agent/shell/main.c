@@ -18,6 +18,7 @@
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/config_live.h"
 #include "agent/shell/document_consumers.h"
 #include "agent/shell/link.h"
 #include "agent/shell/log.h"
@@ -51,11 +52,12 @@ usage(FILE *to)
             continue;
         }
         fprintf(to,
-                "  %s%s\n      %s (default: %s)\n",
+                "  %s%s\n      %s (default: %s%s)\n",
                 v[i].name,
                 v[i].is_secret ? ", or _FILE" : "",
                 v[i].help,
-                v[i].fallback);
+                v[i].fallback,
+                v[i].live != LIVE_NEVER ? "; changeable" : "");
     }
 }
 
@@ -418,6 +420,9 @@ check(uint64_t memory)
     int rc = config_from_env(&config, self_search_now, &err);
 
     if (rc == HA_OK) {
+        rc = config_live_begin(&config, &err);
+    }
+    if (rc == HA_OK) {
         rc = agent_certificates_load(&config, &trust, &err);
         trust_keeper_close(&trust);
     }
@@ -487,7 +492,8 @@ main(int argc, char **argv)
     }
     agent_signals_ignore();
     place_drop_privileges();
-    if (config_from_env(&agent.config, self_search_patiently, &err) != HA_OK) {
+    if (config_from_env(&agent.config, self_search_patiently, &err) != HA_OK ||
+        config_live_begin(&agent.config, &err) != HA_OK) {
         fprintf(stderr, "haagent: %s\n", err.text);
         return 1;
     }

@@ -9,6 +9,7 @@
 #include "agent/shell/audit.h"
 #include "agent/shell/declared.h"
 #include "agent/shell/log.h"
+#include "agent/shell/tuning.h"
 
 enum meaning {
     MEANS_STRAY = 0, /* caught, and told */
@@ -78,6 +79,7 @@ on_signal(uv_signal_t *handle, int number)
         audit_act(agent, "process", "signal", "reload", "received");
         agent_read_secrets(agent);
         agent_declared_reload(agent);
+        tuning_read_file(agent);
         reload(agent);
         break;
     case MEANS_STRAY:
@@ -100,7 +102,7 @@ agent_signal_reply(int rc, const char *text)
     if (rc == HA_OK) {
         log_write(LOG_LEVEL_INFO,
                   "reload",
-                  "SIGHUP: PostgreSQL reloads its settings; the agent reads its variables "
+                  "SIGHUP: PostgreSQL reloads its settings; the agent reads its environment "
                   "only at its start");
     } else {
         log_write(LOG_LEVEL_WARN, "reload", "SIGHUP: nothing was reloaded: %s", text);

@@ -14,6 +14,7 @@
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/declared.h"
+#include "agent/shell/document.h"
 #include "agent/shell/document_edit.h"
 #include "agent/shell/log.h"
 #include "agent/shell/stream.h"
@@ -22,6 +23,8 @@ static struct api_view
 view_now(const struct agent *agent)
 {
     const char *problem = agent_certificates_problem(agent);
+    const struct agent_tuning *tuning = &agent->tuning;
+    const char *untuned = tuning->problem[0] != '\0' ? tuning->problem : tuning->file_problem;
     struct log_figures figures;
 
     log_get_figures(&figures);
@@ -39,6 +42,8 @@ view_now(const struct agent *agent)
                                  agent->rotation.fault[0] == 0 ? NULL : agent->rotation.fault,
                              .audit_problem = agent->audit_problem,
                              .declared = agent_declared_view(agent),
+                             .document = agent_document(agent),
+                             .settings_problem = untuned[0] != '\0' ? untuned : NULL,
                              .log_queued = figures.n_queued,
                              .log_lost = figures.n_lost};
 }

@@ -53,8 +53,9 @@ the same on every node.
 *SIGHUP*
 	Make PostgreSQL reload its settings, as *hactl reload* does. The result is in
 	the log (_ev=reload_). The agent reads the files of its secrets again
-	(_ev=secrets_), and keeps all as they were if it refuses one. It reads its
-	environment only at its start.
+	(_ev=secrets_), and keeps all as they were if it refuses one. The same goes for
+	*HA_SETTINGS_FILE* (_ev=agent_settings_). It reads its environment only at its
+	start.
 
 Others
 	Ignored and logged (_ev=signal_), including *SIGQUIT*: PostgreSQL ends with the

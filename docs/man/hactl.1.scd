@@ -94,7 +94,8 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 
 *settings* *set* _NAME_=_VALUE_..., *settings* *unset* _NAME_...
 	Change the declared settings of PostgreSQL, all of them or none: for all members,
-	or as *--on* or *--role* say. A database member checks the change first.
+	or as *--on* or *--role* say. A database member checks the change first. Names
+	that begin with HA\_ are settings of the agent itself.
 
 *settings* *show* [_VERSION_], *settings* *edit*, *settings* *apply* _FILE_
 	Print everything that is declared; change it in an editor; or take it from a file
@@ -104,6 +105,11 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 *settings* *history*, *settings* *revert* _VERSION_
 	List who changed what, and when; make a new version with the entries of an earlier
 	one.
+
+*tags*, *tags* *set* _NODE_ _NAME_=_VALUE_..., *tags* *unset* _NODE_ _NAME_...
+	List or change the tags of members: nofailover, priority, nosync, noloadbalance,
+	clonefrom, upstream (a standby to stream from), delay (such as 1h), and free ones.
+	They count at once.
 
 *restart* _NODE_, *reload* _NODE_
 	Restart the PostgreSQL of _NODE_ in place, or make it reload its settings. No
@@ -213,7 +219,7 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	uri: the version of the client's libpq, if it is not that of the servers.
 
 *--dry-run*
-	settings: check the change and show it, but do not make it.
+	settings, tags: check the change and show it, but do not make it.
 
 *--on* _NODE_, *--role* _ROLE_
 	settings: for this member only; for the _primary_ only, or for each _standby_.
@@ -237,6 +243,10 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 
 *HA_CLUSTER_SECRET_FILE*, *POSTGRES_PASSWORD_FILE*
 	What those are derived from, where the agents are not given them.
+
+*HA_NODE_LABELS*
+	For *declare*: the tags that labels of nodes give, as _ADDRESS_/_NAME_=_VALUE_ with
+	spaces between, or none. They replace those that labels gave before.
 
 *HA_TLS_CA_FILE*
 	The only CAs to believe. In a member's environment it counts only together with

@@ -385,7 +385,15 @@ tests:
       - {series: 'hawser_delay_seconds{scope="s",instance="b"}', values: '3600+0x40'}
       - {series: 'hawser_rule{scope="s",instance="b"}', values: '662+0x40'}
       - {series: 'hawser_rule{scope="s",instance="c"}', values: '661+0x40'}
+      - {series: 'hawser_agent_settings_refused{scope="s",instance="c"}', values: '1+0x40'}
     alert_rule_test:
+      - eval_time: 2m
+        alertname: HawserAgentSettingsRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: c}
+            exp_annotations:
+              summary: "the agent of c keeps its former settings"
+              description: "hactl status says why."
       - {eval_time: 9m, alertname: HawserStandbyDoesNotStream}
       - {eval_time: 9m, alertname: HawserStandbyLags}
       - {eval_time: 4m, alertname: HawserTagNotInForce}

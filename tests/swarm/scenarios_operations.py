@@ -245,3 +245,35 @@ def an_older_deployment_never_wins(stack, _note, _is_full):
     check(stack.wait_primary() is old, "the older words moved the primary")
     stack.deploy(HA_DECLARATION="7")
     stack.wait_healthy(old)
+
+
+@only_full
+def labels_of_nodes_become_tags_and_restart_no_task(stack, _note, _is_full):
+    """A label is added and removed; a wrong one stops the deployment before anything changes."""
+    primary = stack.wait_healthy()
+    node = other(stack, primary)
+    stack.deploy(primary)
+    stack.wait_healthy(primary)
+    tasks = task_ids(stack)
+    name = node.docker("info", "--format", "{{.Swarm.NodeID}}").stdout.strip()
+
+    def label(*words):
+        stack.manager().docker("node", "update", *words, name)
+
+    def wait_tags(wanted):
+        labs.wait_for(f"the tags {wanted}", lambda: [
+            m for m in (stack.status(primary) or {}).get("members", [])
+            if m["address"] == node.ip and m.get("tags") == wanted], 120)
+
+    label("--label-add", "database.priority=high")
+    try:
+        done = stack.script("deploy", check_status=False)
+        check(done.returncode == 1 and "priority=high" in done.stderr, done.stderr)
+        label("--label-add", "database.priority=7")
+        stack.deploy()
+        wait_tags({"priority": 7})
+    finally:
+        label("--label-rm", "database.priority")
+    stack.deploy()
+    wait_tags(None)
+    check(task_ids(stack) == tasks, "no database was restarted")

@@ -16,7 +16,8 @@ PURE_HEADERS = {"limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "st
                 "string.h", "inttypes.h"}
 PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_history", "apply_level",
               "apply_recover", "command", "declaration_codec", "document", "document_history",
-              "document_mask", "durable_record", "snapshot", "state", "state_check", "sync"}
+              "document_mask", "durable_record", "pins", "snapshot", "state", "state_check", "sync",
+              "command_settings", "tag"}
 
 # Who may include whose headers, by folder; the longest prefix counts. A name that ends in "/" is
 # a folder, else a file. Nothing points upward.

@@ -20,6 +20,7 @@ unit_tests = {
   'command': [store_dep, golden_dep],
   'core_accept': [corelab_dep],
   'core_lapse': [corelab_dep],
+  'core_pins': [corelab_dep],
   'core_tags': [corelab_dep],
   'core_cluster': [corelab_dep],
   'core_promote': [corelab_dep],
@@ -52,6 +53,7 @@ unit_tests = {
   # The tests of the configuration play the host themselves.
   'config_env': [shell_dep, declare_dependency(link_args: ['-Wl,--wrap=getifaddrs',
     '-Wl,--wrap=freeifaddrs', '-Wl,--wrap=getaddrinfo', '-Wl,--wrap=getpwnam'])],
+  'config_live': [shell_dep],
   'secrets': [net_auth_dep],
   'found': [core_dep],
   'gateway': [core_dep],

@@ -112,6 +112,8 @@ sample(enum command_type type)
         c.document.wall_ms = 42;
         fill(c.document.who, sizeof c.document.who, 'w');
         fill(c.document.note, sizeof c.document.note, 'n');
+    } else if (type == COMMAND_PINS) {
+        c.pins = (struct pins){43, 44, 45, 46, 47, PIN_BIT(PIN_COUNT) - 1};
     } else if (type == COMMAND_SETTINGS) {
         c.settings.lease_ms = 25;
         c.settings.max_lag = 26;
@@ -394,7 +396,7 @@ static void
 the_commands_of_each_level_are_read_for_ever(void **unused)
 {
     (void)unused;
-    for (int type = 1; type <= COMMAND_DOCUMENT; type++) {
+    for (int type = 1; type <= COMMAND_PINS; type++) {
         const uint8_t level = type < COMMAND_KEY ? 1 : type < COMMAND_DOCUMENT ? 2 : 3;
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX];

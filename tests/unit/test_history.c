@@ -14,6 +14,7 @@
 #include "base/codec.h"
 #include "base/level.h"
 #include "store/apply.h"
+#include "store/pins.h"
 #include "store/snapshot.h"
 #include "tests/fuzz/story.h"
 #include "tests/unit/golden.h"
@@ -64,6 +65,19 @@ put_admission(struct codec_writer *w, struct state *s, unsigned n)
     put_step(w, s, &c, n % 3 != 0);
 }
 
+static void
+put_pins(struct codec_writer *w, struct state *s, unsigned n)
+{
+    const struct declaration values = {.lease_ms = 7000,
+                                       .max_lag = n,
+                                       .failover = FAILOVER_AUTO,
+                                       .sync = SYNC_QUORUM,
+                                       .sync_count = (uint8_t)(n % 5)};
+    const struct command c = {.type = COMMAND_PINS, .pins = pins_take(&values, (uint8_t)(n * 7))};
+
+    put_step(w, s, &c, true);
+}
+
 /* In each state of the story, every command of it is tried. */
 static void
 write_history(FILE *file)
@@ -86,6 +100,9 @@ write_history(FILE *file)
         story_fit(&c, &s, STORY_ALL, pick);
         put_step(&w, &s, &c, true);
         put_admission(&w, &s, n);
+        if (s.level >= LEVEL_DOCUMENT) {
+            put_pins(&w, &s, n);
+        }
     }
     assert_int_equal(fwrite(history, 1, w.len, file), w.len);
     assert_int_equal(fclose(file), 0);

@@ -13,6 +13,7 @@
 #include "tools/hactl/catalog.h"
 #include "tools/hactl/expel.h"
 #include "tools/hactl/settings.h"
+#include "tools/hactl/tags.h"
 #include "tools/hactl/verbs.h"
 
 static const struct verb VERBS[] = {
@@ -30,6 +31,7 @@ static const struct verb VERBS[] = {
     {"accept", "NODE", "show what is lost by continuing from the data of NODE; with --force, do it", "hactl accept n3", 1, 1, verb_accept},
     {"plan", "PRIMARY", "show what a switchover to PRIMARY (or pause, resume) would do; change nothing", "hactl plan n2", 1, 1, verb_plan},
     {"settings", "[COMMAND]", "list PostgreSQL's settings; or set NAME=VALUE..., unset NAME..., edit, show, apply FILE, history, revert VERSION", "hactl settings set work_mem=8MB", 0, HACTL_WORDS_MAX, verb_settings},
+    {"tags", "[COMMAND]", "list the tags of the members; or set NODE NAME=VALUE..., unset NODE NAME...", "hactl tags set n3 delay=1h", 0, HACTL_WORDS_MAX, verb_tags},
     {"restart", "NODE", "restart the PostgreSQL of NODE in place", "hactl restart n2", 1, 1, verb_restart},
     {"reload", "NODE", "make the PostgreSQL of NODE reload its settings", "hactl reload n2", 1, 1, verb_reload},
     {"reinit", "NODE", "replace the data of the standby NODE with a base backup", "hactl reinit n3", 1, 1, verb_reinit},
@@ -99,7 +101,7 @@ static const struct {
     {"libpq", "MAJOR", KEY_LIBPQ, "uri: the version of the client's libpq (default: that of the servers)"},
     {"force", NULL, KEY_FORCE, "failover, accept: required, because writes may be lost; settings edit, apply: do not ask; declare: record a lower --number"},
     {"dead", "NODE[,NODE]", KEY_DEAD, "failover, recover: the members that are permanently lost"},
-    {"dry-run", NULL, KEY_DRY_RUN, "settings: check the change and show it, but do not make it"},
+    {"dry-run", NULL, KEY_DRY_RUN, "settings, tags: check the change and show it, but do not make it"},
     {"on", "NODE", KEY_ON, "settings: for this member only"},
     {"role", "ROLE", KEY_ROLE, "settings: for the primary only, or for each standby"},
     {"color", "WHEN", KEY_COLOR, "auto, always or never"},

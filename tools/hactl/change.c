@@ -289,7 +289,7 @@ tell_declaration(struct change *ch, const char *wanted, int64_t generation, char
 }
 
 enum exit_status
-verb_declare(struct context *c)
+change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
 {
     struct change ch;
     struct answers answers;
@@ -317,6 +317,10 @@ verb_declare(struct context *c)
     if (status == EXIT_YES) {
         const bool is_news = tell_declaration(&ch, primary, generation, done, sizeof done);
 
+        status = then(&ch);
+        if (status != EXIT_YES) {
+            return status;
+        }
         status = c->options.is_waiting ? change_wait_open(&ch, primary, !is_news) : EXIT_YES;
     }
     return change_report(&ch, status, done);

@@ -37,6 +37,10 @@ enum exit_status change_report(struct change *ch, enum exit_status status, const
 /* The address of a member that is named by address or name; `who` itself when there is none. */
 void change_resolve(const json_t *picture, const char *who, char out[64]);
 
+/* hactl declare. `then` runs when the declaration is taken, before any wait for its primary; it
+ * reports its own failure. */
+enum exit_status change_declare(struct context *c, enum exit_status (*then)(struct change *ch));
+
 /* From now on only the agent of that member is spoken to. */
 bool change_speak_to(struct change *ch, const char *who, char address[64]);
 

@@ -272,6 +272,7 @@ render_status(const json_t *picture, bool has_color, FILE *to)
     print_declaration(picture, to);
     print_reign(picture, to);
     print_sync(picture, to);
+    render_tags(picture, to);
     print_drift(picture, to);
     print_sick(members, to);
     render_level(picture, false, to);

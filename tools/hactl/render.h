@@ -20,6 +20,10 @@ void render_status(const json_t *picture, bool has_color, FILE *to);
 void render_level(const json_t *picture, bool is_whole, FILE *to); /* level.c */
 void render_levels(const json_t *picture, FILE *to);               /* of each member */
 void render_certificates(const struct answers *answers, FILE *to); /* each knows only its own */
+/* render_tags.c: lines with the members' tags and the pinned settings, where there are any. */
+void render_tags(const json_t *picture, FILE *to);
+void render_tag_value(const json_t *value, char *out, size_t size);
+void render_settings_problems(const struct answers *answers, FILE *to); /* each knows its own */
 void render_members(const json_t *picture, FILE *to);
 void render_topology(const json_t *picture, FILE *to);
 void render_history(const json_t *page, FILE *to);

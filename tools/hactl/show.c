@@ -222,6 +222,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
             }
             render(best, c->out);
             render_certificates(&answers, c->out);
+            render_settings_problems(&answers, c->out);
             render_audit_problems(&answers, c->out);
             (void)render_access_problems(&answers, c->out);
             render_catalog_problems(&answers, c->out);

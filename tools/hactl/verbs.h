@@ -16,8 +16,7 @@ enum exit_status verb_explain(struct context *context);
 enum exit_status verb_version(struct context *context);
 enum exit_status verb_dsn(struct context *context);
 enum exit_status verb_uri(struct context *context);
-enum exit_status verb_audit(struct context *context);   /* audit.c */
-enum exit_status verb_declare(struct context *context); /* change.c */
+enum exit_status verb_audit(struct context *context); /* audit.c */
 enum exit_status verb_switchover(struct context *context);
 enum exit_status verb_pause(struct context *context);
 enum exit_status verb_resume(struct context *context);
