@@ -211,6 +211,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses a secret's file, and would not start again with it"
 
+      - alert: HawserSettingsProblem
+        expr: hawser_settings_problem > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs with other settings than wanted, or unsafe ones: rule {{ $value }}"
+
+      - alert: HawserRestartPending
+        expr: patroni_pending_restart == 1
+        for: 24h
+        labels: {severity: warning}
+        annotations:
+          summary: "a setting of {{ $labels.instance }} has waited for a day: hactl restart --pending"
+
       - alert: HawserRotationUnfinished
         expr: hawser_secrets_rotating > 0
         for: 2h

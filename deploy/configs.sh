@@ -8,7 +8,8 @@
 
 # The variable that names the file; its name in /run/configs; its mode; whether the agent reads that
 # variable as well.
-CONFIG_TABLE='HA_HBA_FILE pg_hba.conf 0400 yes
+CONFIG_TABLE='POSTGRESQL_CONF_FILE postgresql.conf 0400 yes
+HA_HBA_FILE pg_hba.conf 0400 yes
 HA_IDENT_FILE pg_ident.conf 0400 yes
 CLIENT_CA_FILE client-ca.crt 0444 no'
 config_args=() # for `docker run`: where the files are in the container of the check

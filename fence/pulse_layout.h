@@ -129,6 +129,23 @@ struct pulse {
     uint32_t tells_senders; /* all are in `senders`, as they were after flushed_lsn was read */
     struct pulse_sender senders[PULSE_SENDERS_MAX];
     struct pulse_changes changes;
+
+    uint64_t settings_sum;   /* of the list of settings: pulse_settings_sum() */
+    uint64_t settings_bytes; /* its length; 0 = there is none */
+};
+
+/*
+ * The list of settings lies in the same file, at PULSE_SETTINGS_AT, and is written after each
+ * reload. It has every setting that a file or the command line gives, or that waits for a restart:
+ * one byte of enum pulse_setting, then name, running value and source file, each with a NUL.
+ */
+#define PULSE_SETTINGS_AT PULSE_PAGE_SIZE_MAX
+#define PULSE_SETTINGS_MAX 262144
+#define PULSE_VALUE_MAX 2048 /* with its NUL; a longer one is cut */
+
+enum pulse_setting {
+    PULSE_SETTING_IN_FORCE = '=',
+    PULSE_SETTING_PENDING = '!', /* its files say something that needs a restart */
 };
 
 struct pulse_layout {
@@ -165,6 +182,18 @@ pulse_sum(const void *page, size_t size)
         __builtin_memcpy(&word, bytes + at, sizeof word);
         sum = (sum ^ word) * UINT64_C(0x100000001b3);
         sum ^= sum >> 32;
+    }
+    return sum;
+}
+
+/* FNV-1a over bytes. */
+static inline uint64_t
+pulse_settings_sum(const char *list, size_t len)
+{
+    uint64_t sum = UINT64_C(0xcbf29ce484222325);
+
+    for (size_t at = 0; at < len; at++) {
+        sum = (sum ^ (unsigned char)list[at]) * UINT64_C(0x100000001b3);
     }
     return sum;
 }

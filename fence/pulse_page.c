@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -98,6 +99,39 @@ pulse_page_read(const struct pulse_page *page, struct pulse *out)
         }
     }
     return false;
+}
+
+char *
+pulse_page_read_settings(const struct pulse_page *page, uint64_t bytes, uint64_t sum)
+{
+    char *list = bytes <= PULSE_SETTINGS_MAX ? calloc(1, bytes + 1) : NULL;
+
+    if (list != NULL && (pread(page->fd, list, bytes, PULSE_SETTINGS_AT) != (ssize_t)bytes ||
+                         pulse_settings_sum(list, bytes) != sum)) {
+        free(list);
+        return NULL;
+    }
+    return list;
+}
+
+bool
+pulse_page_next_setting(const char *list, size_t len, size_t *at, struct pulse_entry *out)
+{
+    const char **const texts[] = {&out->name, &out->value, &out->file};
+    size_t next = *at + 1;
+
+    for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
+        const char *end = next < len ? memchr(list + next, '\0', len - next) : NULL;
+
+        if (end == NULL) {
+            return false;
+        }
+        *texts[i] = list + next;
+        next = (size_t)(end - list) + 1;
+    }
+    out->is_pending = list[*at] == PULSE_SETTING_PENDING;
+    *at = next;
+    return true;
 }
 
 void

@@ -35,6 +35,23 @@ int pulse_page_create(
  */
 bool pulse_page_read(const struct pulse_page *page, struct pulse *out);
 
+/*
+ * The list of settings that has this length and sum, with a NUL after it; the caller frees it. NULL
+ * when the file has another one: the server is writing the next.
+ */
+char *pulse_page_read_settings(const struct pulse_page *page, uint64_t bytes, uint64_t sum);
+
+/* One setting of such a list. Its texts lie in the list. */
+struct pulse_entry {
+    const char *name;
+    const char *value;
+    const char *file; /* that gave the value; "" = none did */
+    bool is_pending;
+};
+
+/* Walks over any `len` bytes as a list, from *at = 0. False where no whole setting follows. */
+bool pulse_page_next_setting(const char *list, size_t len, size_t *at, struct pulse_entry *out);
+
 /* Asks for a beat now instead of within 100 ms. It comes some time later, or never. */
 void pulse_page_ask(const struct pulse_page *page);
 

@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+#include "agent/core/pg_facts.h"
+#include "agent/core/rules.h"
+
 #define LOOKS_IN_A_ROW 2 /* a single look may meet a moment between two states */
 
 void
@@ -177,4 +180,19 @@ health_why(const struct health *h, uint8_t verdict, struct mono now, char *out, 
         (void)snprintf(out, size, "%s", health_text(verdict));
         break;
     }
+}
+
+uint16_t
+health_settings_rule(const struct pg_settings_facts *facts)
+{
+    static const uint16_t RULES[PG_SETTINGS_FAULT_COUNT] = {
+        [PG_SETTINGS_SET_ASIDE] = RULE_SETTINGS_SET_ASIDE,
+        [PG_SETTINGS_REFUSED] = RULE_SETTINGS_NOT_USED,
+        [PG_SETTINGS_FILE] = RULE_SETTINGS_FILE_WRONG,
+        [PG_SETTINGS_UNREAD] = RULE_SETTINGS_UNREAD,
+        [PG_SETTINGS_UNSAFE] = RULE_SETTINGS_UNSAFE,
+        [PG_SETTINGS_UNCLEAR] = RULE_SETTINGS_UNCLEAR,
+    };
+
+    return facts->fault < PG_SETTINGS_FAULT_COUNT ? RULES[facts->fault] : RULE_NONE;
 }

@@ -67,4 +67,9 @@ bool health_serves(uint8_t verdict);
 const char *health_text(uint8_t verdict);
 void health_why(const struct health *h, uint8_t verdict, struct mono now, char *out, size_t size);
 
+struct pg_settings_facts;
+
+/* The rule that says what is wrong with a server's settings; RULE_NONE when nothing is. */
+uint16_t health_settings_rule(const struct pg_settings_facts *facts);
+
 #endif

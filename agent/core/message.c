@@ -29,6 +29,28 @@ get_words(struct codec_reader *r, char *out, size_t size)
 }
 
 static void
+put_settings(struct codec_writer *w, const struct pg_settings_facts *s)
+{
+    codec_put_u64(w, s->version);
+    codec_put_bool(w, s->is_read);
+    codec_put_bool(w, s->only_lowers);
+    codec_put_u8(w, s->fault);
+    codec_put_text(w, s->faulty);
+    codec_put_text(w, s->pending);
+}
+
+static void
+get_settings(struct codec_reader *r, struct pg_settings_facts *s)
+{
+    s->version = codec_get_u64(r);
+    s->is_read = codec_get_bool(r);
+    s->only_lowers = codec_get_bool(r);
+    s->fault = codec_get_enum(r, PG_SETTINGS_UNCLEAR, PG_SETTINGS_UNCLEAR);
+    get_words(r, s->faulty, sizeof s->faulty);
+    get_words(r, s->pending, sizeof s->pending);
+}
+
+static void
 put_facts(struct codec_writer *w, const struct pg_facts *f)
 {
     const size_t begin = codec_begin_block(w);
@@ -64,6 +86,7 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     codec_put_bool(w, f->has_only_member_slots);
     codec_put_u64(w, f->unarchived.lsn);
     codec_put_u32(w, f->unarchived.timeline);
+    put_settings(w, &f->settings);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -109,6 +132,9 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
     if (codec_has_more(r)) {
         f->unarchived.lsn = codec_get_u64(r);
         f->unarchived.timeline = codec_get_u32(r);
+    }
+    if (codec_has_more(r)) {
+        get_settings(r, &f->settings);
     }
     next_level_get(r);
     outer->failed = outer->failed || r->failed;

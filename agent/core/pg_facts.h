@@ -63,6 +63,30 @@ struct pg_unarchived {
 
 #define PG_PENDING_MAX 64
 
+/* What is wrong with the settings of a server; of several, the first one here. */
+enum pg_settings_fault {
+    PG_SETTINGS_FINE = 0,
+    PG_SETTINGS_SET_ASIDE, /* it did not start with these, and has the values of its last start */
+    PG_SETTINGS_REFUSED,   /* declared, but this node's PostgreSQL does not accept them */
+    PG_SETTINGS_FILE,      /* POSTGRESQL_CONF_FILE has become wrong; what it said before holds */
+    PG_SETTINGS_UNREAD,    /* it ignores reloads */
+    PG_SETTINGS_UNSAFE,    /* it runs with these, such as fsync=off */
+    PG_SETTINGS_UNCLEAR,   /* what a later version says; never sent */
+    PG_SETTINGS_FAULT_COUNT,
+};
+
+#define PG_FAULTY_MAX 40
+
+/* Of a server that is up. Not said: all zero. Names are "a, b", or "a, ..." if there are more. */
+struct pg_settings_facts {
+    uint64_t version; /* of the document whose settings it has read */
+    bool is_read;     /* it has read all that the agent has written, and the rest here is current */
+    bool only_lowers; /* all that is pending lowers settings that its primary must lower first */
+    uint8_t fault;    /* enum pg_settings_fault */
+    char faulty[PG_FAULTY_MAX];
+    char pending[PG_PENDING_MAX]; /* these need a restart */
+};
+
 struct pg_facts {
     uint8_t run;    /* enum pg_run */
     uint8_t data;   /* enum pg_data; looked at while stopped, derived while up */
@@ -86,6 +110,7 @@ struct pg_facts {
     bool lacks_snapshot;
     bool has_only_member_slots;      /* no user has made one; not said: false, and standbys ask */
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
+    struct pg_settings_facts settings;
 
     /* While stopped, from the control file: */
     bool is_shut_down;         /* "shut down" or "shut down in recovery" */

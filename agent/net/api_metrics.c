@@ -238,6 +238,19 @@ put_problems(struct page *page, const struct picture *p)
 }
 
 static void
+put_settings(struct page *page, const struct pg_settings_facts *facts)
+{
+    gauge(page,
+          "patroni_pending_restart",
+          "1 if a setting of PostgreSQL waits for a restart.",
+          facts->pending[0] != 0);
+    gauge(page,
+          "hawser_settings_problem",
+          "Rule that says what is wrong with PostgreSQL's settings here, 0 if nothing is.",
+          health_settings_rule(facts));
+}
+
+static void
 put_secrets(struct page *page, const struct api_view *view)
 {
     metric(page,
@@ -355,6 +368,7 @@ api_metrics_text(const struct picture *p)
     put_patroni(&page, p);
     put_hawser(&page, p);
     put_problems(&page, p);
+    put_settings(&page, &p->view->core->pg.settings);
     put_http(&page, p->view->http);
     put_secrets(&page, p->view);
     put_hold(&page, &p->view->core->hold);

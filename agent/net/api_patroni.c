@@ -8,6 +8,7 @@
 
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
+#include "agent/net/api_settings.h"
 #include "agent/net/api_tags.h"
 #include "store/sync.h"
 
@@ -95,6 +96,7 @@ put_database(json_t *object, const struct picture *p)
             put_text(object, "replication_state", "streaming");
         }
     }
+    api_settings_put_pending(object, &pg->settings);
     if (pg->sysid != 0) {
         (void)snprintf(sysid, sizeof sysid, "%llu", (unsigned long long)pg->sysid);
         put_text(object, "database_system_identifier", sysid);
@@ -190,6 +192,7 @@ cluster_member_json(const struct picture *p, const struct picture_member *m)
     put_int(object, "port", p->view->port_database);
     if (m->is_fresh && pg->run == PG_RUN_UP) {
         put_int(object, "timeline", pg->timeline);
+        api_settings_put_pending(object, &pg->settings);
     }
     api_tags_put(object, p, m, false);
     if (!m->is_leader) {

@@ -16,6 +16,7 @@
 #include "agent/net/api_hold.h"
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
+#include "agent/net/api_settings.h"
 #include "agent/net/api_sync.h"
 #include "agent/net/api_tags.h"
 #include "agent/net/secrets.h"
@@ -263,6 +264,7 @@ member_json(const struct picture *p, const struct picture_member *m)
     if (m->kind == MEMBER_DATABASE) {
         put_postgres(o, m);
         put_health(o, st);
+        api_settings_put(o, &st->pg.settings);
     }
     if (st->is_state_disk_low) {
         put_bool(o, "is_state_disk_low", true);
@@ -406,6 +408,7 @@ drift_json(const struct picture *p)
     }
     for (size_t i = 0; s->cluster_id != 0 && i < p->n; i++) {
         const struct picture_member *m = &p->members[i];
+        char fault[API_SETTINGS_FAULT_MAX];
 
         add_double(list, p->view->core, m);
         if (!m->is_fresh) {
@@ -420,6 +423,10 @@ drift_json(const struct picture *p)
         }
         if (is_amiss(m->status.rule)) {
             add_drift(list, m, m->status.why, 0, 0);
+        }
+        api_settings_fault(&m->status.pg.settings, fault);
+        if (fault[0] != 0) {
+            add_drift(list, m, fault, 0, 0);
         }
         if (s->sysid != 0 && m->status.pg.sysid != 0 && m->status.pg.sysid != s->sysid) {
             add_drift(list, m, "its data belong to another cluster", 0, 0);
@@ -496,6 +503,9 @@ api_status_json(const struct picture *p)
     put_text_or_null(o, "leader", p->leader == NULL ? NULL : p->leader->address);
     put_int(o, "lease_left_ms", p->leader == NULL ? 0 : p->leader->status.lease_left_ms);
     put_bool(o, "is_paused", s->is_paused);
+    if (s->document_version != 0) {
+        put_u64(o, "document_version", s->document_version);
+    }
     (void)json_object_set_new(o, "level", level_json(core));
     put_u64(o, "document_version", s->document_version);
     put_u64(o, "members_generation", s->members_generation);

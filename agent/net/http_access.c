@@ -11,6 +11,7 @@ static const struct {
 } ROLES[] = {
     {"/hawser/audit", HTTP_ROLE_OBSERVER},
     {"/hawser/plan", HTTP_ROLE_OBSERVER},
+    {"/hawser/settings/node", HTTP_ROLE_OBSERVER},
     {"/hawser/recover", HTTP_ROLE_BREAKGLASS},
     {"/hawser/accept", HTTP_ROLE_BREAKGLASS},
     {"/hawser/expel", HTTP_ROLE_BREAKGLASS},

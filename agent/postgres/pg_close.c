@@ -8,7 +8,6 @@
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_tls.h"
-#include "agent/postgres/pg_user_conf.h"
 #include "base/require.h"
 
 void
@@ -16,7 +15,6 @@ pg_close_free(struct postgres *pg)
 {
     pg_parts_free(pg);
     pg_tls_free(pg);
-    pg_user_conf_free(&pg->user_conf);
     if (pg->common_socket_lock >= 0) {
         (void)close(pg->common_socket_lock);
     }

@@ -16,7 +16,6 @@
 #include "agent/postgres/pg_scripts.h"
 #include "agent/postgres/pg_side.h"
 #include "agent/postgres/pg_state.h"
-#include "agent/postgres/pg_user_conf.h"
 #include "agent/postgres/postgres.h"
 
 #define MAJOR_MIN 13
@@ -333,17 +332,12 @@ pg_find_all(struct postgres *pg, struct err *err)
     int rc = check_paths(pg, err);
 
     if (rc == HA_OK) {
-        rc = pg_user_conf_split(pg->config.extra_conf, &pg->user_conf, err);
-    }
-    if (rc == HA_OK) {
         rc = check_pgdata(pg, err);
     }
     if (rc == HA_OK) {
         rc = check_version(pg, err);
     }
-    if (rc == HA_OK) {
-        rc = pg_judge_conf(pg, err);
-    }
+    pg->paths.major = pg->facts.version;
     /* With data no script will run, and none must keep them from being served. */
     if (rc == HA_OK && pg_side_is_empty(pg->config.pgdata)) {
         rc = pg_scripts_judge(pg, err);

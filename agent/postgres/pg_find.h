@@ -12,6 +12,7 @@ struct postgres;
 
 struct pg_paths {
     char bin_dir[PG_PATH_MAX];
+    unsigned major;   /* of the programs there */
     char os_user[64]; /* name of config.uid */
     char os_home[PG_PATH_MAX];
     char settings[PG_PATH_MAX];
@@ -23,7 +24,7 @@ struct pg_paths {
 
 /* First the user that PostgreSQL runs as, and the names and passwords. */
 int pg_find_user(struct postgres *pg, struct err *err) HA_MUST_CHECK;
-/* Then all else; fills pg->paths and pg->user_conf. */
+/* Then all else; fills pg->paths. */
 int pg_find_all(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 #endif

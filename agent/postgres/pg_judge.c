@@ -1,22 +1,27 @@
 /*
- * What PostgreSQL's own programs say of POSTGRESQL_CONF and POSTGRES_INITDB_ARGS, before anything
- * is started with them: otherwise the servers of a rolling update stop, one after the other, and
- * none starts again. Nothing is written anywhere.
+ * What PostgreSQL's own programs say of settings and of POSTGRES_INITDB_ARGS, before anything is
+ * started with them: otherwise the servers of a rolling update stop, one after the other, and none
+ * starts again. A running server would ignore a whole reload because of one unknown name.
  */
 #include "agent/postgres/pg_judge.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/sysinfo.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/postgres/pg_child.h"
+#include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_initdb_args.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_state.h"
@@ -25,21 +30,28 @@
 
 #define SAID_MAX 8192
 #define ARGS_MAX 64
-#define BLOCK_BYTES 8192 /* the unit in which the server tells shared_buffers */
+#define SILENT_MS 30000 /* a program that says nothing for so long is killed */
+#define NO_FILE (-1)
+#define LAST_LIBRARY "hawser_trial_ends_here"
+#define BOOTS_UNASKED_SINCE 15 /* major version; before, `postgres --boot` needs -x1 */
+#define BLOCK_BYTES 8192       /* the unit in which the server tells shared_buffers */
 
 /* ---- a program, asked once ---- */
 
-/* Between fork and exec: async-signal-safe calls only. */
+/* Between fork and exec: async-signal-safe calls only. `file` becomes its standard input. */
 static _Noreturn void
-exec_asked(const struct postgres *pg, const char *const argv[], int out, char *const env[])
+exec_asked(
+    const struct postgres *pg, const char *const argv[], int file, int out, char *const env[])
 {
     /* Quoted from execve(2): argv and envp are not modified, their types are historical. */
     union {
         const char *const *in;
         char *const *out;
     } words = {.in = argv};
+    const int in = file == NO_FILE ? open("/dev/null", O_RDONLY | O_CLOEXEC) : file;
 
-    if (dup2(out, STDOUT_FILENO) < 0 || dup2(out, STDERR_FILENO) < 0) {
+    if (in < 0 || dup2(in, STDIN_FILENO) < 0 || dup2(out, STDOUT_FILENO) < 0 ||
+        dup2(out, STDERR_FILENO) < 0) {
         _exit(127);
     }
     if (geteuid() == 0 &&
@@ -50,14 +62,36 @@ exec_asked(const struct postgres *pg, const char *const argv[], int out, char *c
     _exit(127);
 }
 
-int
-pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, size_t size)
+/* Reads to the end, also what has no room: who cannot write does not end. False at the timeout. */
+static bool
+read_all(int fd, char *said, size_t size)
 {
-    static const char *const ENGLISH[] = {"LANGUAGE=en", NULL};
-    char **env = pg_child_env(ENGLISH, false, NULL);
+    struct pollfd readable = {.fd = fd, .events = POLLIN};
     char rest[256];
     size_t len = 0;
     ssize_t n;
+
+    do {
+        const bool has_room = len + 1 < size;
+
+        n = poll(&readable, 1, SILENT_MS);
+        if (n == 0) {
+            return false;
+        }
+        if (n > 0) {
+            n = read(fd, has_room ? said + len : rest, has_room ? size - 1 - len : sizeof rest);
+        }
+        len += n > 0 && has_room ? (size_t)n : 0;
+        said[len] = '\0';
+    } while (n > 0 || (n < 0 && errno == EINTR));
+    return true;
+}
+
+static int
+ask_with(const struct postgres *pg, const char *const argv[], int file, char *said, size_t size)
+{
+    static const char *const ENGLISH[] = {"LANGUAGE=en", NULL};
+    char **env = pg_child_env(ENGLISH, false, NULL);
     int status = -1;
     int out[2];
     pid_t pid;
@@ -69,16 +103,12 @@ pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, si
     }
     pid = fork();
     if (pid == 0) {
-        exec_asked(pg, argv, out[1], env);
+        exec_asked(pg, argv, file, out[1], env);
     }
     (void)close(out[1]);
-    do { /* to the end, also of what has no room: who cannot write does not end */
-        const bool has_room = len + 1 < size;
-
-        n = read(out[0], has_room ? said + len : rest, has_room ? size - 1 - len : sizeof rest);
-        len += n > 0 && has_room ? (size_t)n : 0;
-    } while (n > 0 || (n < 0 && errno == EINTR));
-    said[len] = '\0';
+    if (!read_all(out[0], said, size) && pid > 0) {
+        (void)kill(pid, SIGKILL);
+    }
     (void)close(out[0]);
     while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
     }
@@ -86,55 +116,92 @@ pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, si
     return pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-/* ---- POSTGRESQL_CONF ---- */
+int
+pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, size_t size)
+{
+    return ask_with(pg, argv, NO_FILE, said, size);
+}
+
+/* ---- settings ---- */
+
+/* A set that is being judged. */
+struct candidate {
+    const struct postgres *pg;
+    const struct pg_user_conf *conf;
+    int file; /* the set in PostgreSQL's syntax */
+    char program[PG_PATH_MAX + 16];
+};
+
+#define FILE_OPTION "--config_file=/proc/self/fd/0"
+
+/* In a trial, libraries may log what they like; a warning counts when it is about a setting. */
+static const char *
+complaint_in(const char *line, bool is_trial)
+{
+    const char *log = strstr(line, "LOG:  ");
+    const char *fatal = strstr(line, "FATAL:  ");
+    const char *warning = strstr(line, "WARNING:  ");
+
+    if (strstr(line, "configuration file") != NULL || strstr(line, LAST_LIBRARY) != NULL) {
+        return NULL;
+    }
+    if (!is_trial) {
+        return log;
+    }
+    return warning != NULL && strstr(warning, "parameter") != NULL ? warning : fatal;
+}
 
 /* What the server complains about, as one text: "2026-12-01 ... LOG:  what" gives "what". The names
  * of files are ours. Nothing when it could not read them, which is no fault of the settings. */
 static void
-take_complaints(char *said, char *out, size_t size)
+take_complaints(char *said, bool is_trial, char *out, size_t size)
 {
-    static const char *const MARKS[] = {"LOG:  ", "HINT:  ", "DETAIL:  "};
+    bool is_continued = false;
     char *rest = NULL;
     size_t len = 0;
 
     out[0] = '\0';
-    for (char *line = strtok_r(said, "\n", &rest); line != NULL;
+    for (char *line = strtok_r(said, "\n", &rest); line != NULL && len + 1 < size;
          line = strtok_r(NULL, "\n", &rest)) {
-        for (size_t i = 0; i < HA_COUNT_OF(MARKS); i++) {
-            char *what = strstr(line, MARKS[i]);
-            char *file = what == NULL ? NULL : strstr(what, " in file \"");
+        const char *hint = strstr(line, "HINT:  ");
+        const char *more = hint != NULL ? hint : strstr(line, "DETAIL:  ");
+        const char *what = more == NULL ? complaint_in(line, is_trial) : is_continued ? more : NULL;
+        char *file = strstr(line, " in file \"");
 
-            if (what == NULL || strstr(what, "configuration file") != NULL || len + 1 >= size) {
-                continue;
-            }
-            if (file != NULL) {
-                *file = '\0';
-            }
-            len += (size_t)snprintf(out + len,
-                                    size - len,
-                                    "%s%s",
-                                    len == 0 ? "" : (i == 0 ? "; " : ": "),
-                                    what + strlen(MARKS[i]));
+        is_continued = what != NULL;
+        if (what == NULL) {
+            continue;
         }
+        if (file != NULL && file > what) {
+            *file = '\0';
+        }
+        what += strcspn(what, " ");
+        len += (size_t)snprintf(out + len,
+                                size - len,
+                                "%s%s",
+                                len == 0 ? "" : (more == NULL ? "; " : ": "),
+                                what + strspn(what, " "));
     }
 }
 
-/* The value of a setting under `file`, as the server tells it; -1 with what it complains about. */
-static int64_t
-ask_value(const struct postgres *pg, int file, const char *name, char *fault, size_t size)
+static int
+refuse(const struct candidate *c, const char *fault, struct err *err)
 {
-    char program[PG_PATH_MAX + 16];
-    char path[64];
+    return err_set(err, HA_EINVAL, "PostgreSQL %u refuses it: %s", c->pg->paths.major, fault);
+}
+
+/* The value of a setting, as the server tells it; -1 with what it complains about. */
+static int64_t
+ask_value(const struct candidate *c, const char *name, char *fault, size_t size)
+{
     char said[SAID_MAX];
     const char *const argv[] = {
-        program, "-C", name, "-c", path, "-c", "log_min_messages=log", "-D", "/", NULL};
+        c->program, "-C", name, FILE_OPTION, "--log_min_messages=log", "-D", "/", NULL};
     const char *last;
 
-    (void)snprintf(program, sizeof program, "%s/postgres", pg->paths.bin_dir);
-    (void)snprintf(path, sizeof path, "config_file=/proc/self/fd/%d", file);
     fault[0] = '\0';
-    if (pg_judge_ask(pg, argv, said, sizeof said) != 0) {
-        take_complaints(said, fault, size);
+    if (ask_with(c->pg, argv, c->file, said, sizeof said) != 0) {
+        take_complaints(said, false, fault, size);
         return -1;
     }
     if (said[0] != '\0') {
@@ -148,15 +215,10 @@ ask_value(const struct postgres *pg, int file, const char *name, char *fault, si
 static int
 make_file(const struct pg_user_conf *conf)
 {
-    /* The server that judges it inherits it. NOLINTNEXTLINE(android-cloexec-memfd-create) */
-    const int fd = memfd_create("POSTGRESQL_CONF", 0);
+    const int fd = memfd_create("settings", MFD_CLOEXEC);
     struct pg_text text = {0};
 
-    for (size_t i = 0; i < conf->n; i++) {
-        pg_text_add(&text, "%s = ", conf->settings[i].name);
-        pg_text_add_conf(&text, conf->settings[i].value);
-        pg_text_add(&text, "\n");
-    }
+    pg_user_conf_write(conf, NULL, &text);
     if (fd >= 0 && (text.has_failed || write(fd, text.data, text.len) != (ssize_t)text.len)) {
         (void)close(fd);
         pg_text_free(&text);
@@ -177,33 +239,34 @@ own_memory(void)
 
 /* Settings that are right one by one, and with which the server ends all the same. */
 static int
-judge_together(const struct postgres *pg, int file, int64_t buffers, struct err *err)
+judge_together(const struct candidate *c, int64_t buffers, struct err *err)
 {
+    const struct postgres *pg = c->pg;
     const int64_t has = pg->config.memory != 0 ? (int64_t)pg->config.memory : own_memory();
     char fault[SAID_MAX];
     int64_t clients;
     int64_t reserved;
 
-    if (pg_user_conf_get(&pg->user_conf, "shared_buffers") != NULL && has > 0 &&
+    if (pg_user_conf_get(c->conf, "shared_buffers") != NULL && has > 0 &&
         buffers > has / BLOCK_BYTES) {
         return err_set(err,
                        HA_EINVAL,
-                       "POSTGRESQL_CONF: shared_buffers=%s: the machine has %lld MB of memory; "
+                       "shared_buffers=%s: the machine has %lld MB of memory; "
                        "allowed: less than that, a quarter of it is usual",
-                       pg_user_conf_get(&pg->user_conf, "shared_buffers"),
+                       pg_user_conf_get(c->conf, "shared_buffers"),
                        (long long)(has >> 20));
     }
-    if (pg_user_conf_get(&pg->user_conf, "max_connections") == NULL &&
-        pg_user_conf_get(&pg->user_conf, "superuser_reserved_connections") == NULL) {
+    if (pg_user_conf_get(c->conf, "max_connections") == NULL &&
+        pg_user_conf_get(c->conf, "superuser_reserved_connections") == NULL) {
         return HA_OK;
     }
-    clients = ask_value(pg, file, "max_connections", fault, sizeof fault);
-    reserved = ask_value(pg, file, "superuser_reserved_connections", fault, sizeof fault);
+    clients = ask_value(c, "max_connections", fault, sizeof fault);
+    reserved = ask_value(c, "superuser_reserved_connections", fault, sizeof fault);
     return clients > reserved || clients < 0
                ? HA_OK
                : err_set(err,
                          HA_EINVAL,
-                         "POSTGRESQL_CONF: max_connections=%lld: allowed: more than "
+                         "max_connections=%lld: allowed: more than "
                          "superuser_reserved_connections, which is %lld",
                          (long long)clients,
                          (long long)reserved);
@@ -224,26 +287,27 @@ has_library(const char *directory, const char *name, int len)
 
 /* A library that is not there ends the server, or each of its sessions. */
 static int
-judge_libraries(const struct postgres *pg, const char *setting, struct err *err)
+judge_libraries(const struct candidate *c, const char *setting, struct err *err)
 {
     static const char SEPARATORS[] = ", \"";
-    const char *at = pg_user_conf_get(&pg->user_conf, setting);
+    const char *at = pg_user_conf_get(c->conf, setting);
     char directory[PG_PATH_MAX];
 
-    (void)snprintf(directory, sizeof directory, "%s", pg->paths.bin_dir);
+    (void)snprintf(directory, sizeof directory, "%s", c->pg->paths.bin_dir);
     (void)snprintf(strrchr(directory, '/'), sizeof "/lib", "/lib");
     /* Where the server's own are not, nothing is known of others. */
     if (at == NULL || !has_library(directory, "libpqwalreceiver", 16) ||
-        pg_user_conf_get(&pg->user_conf, "dynamic_library_path") != NULL) {
+        pg_user_conf_get(c->conf, "dynamic_library_path") != NULL) {
         return HA_OK;
     }
     while (*(at += strspn(at, SEPARATORS)) != '\0') {
         const int len = (int)strcspn(at, SEPARATORS);
 
-        if (memchr(at, '/', (size_t)len) == NULL && !has_library(directory, at, len)) {
+        if (memchr(at, '/', (size_t)len) == NULL &&
+            memmem(at, (size_t)len, "ha_fence", 8) == NULL && !has_library(directory, at, len)) {
             return err_set(err,
                            HA_EINVAL,
-                           "POSTGRESQL_CONF: %s: there is no %.*s.so in %.200s; allowed: a library "
+                           "%s: there is no %.*s.so in %.200s; allowed: a library "
                            "that the image has",
                            setting,
                            len < 64 ? len : 64,
@@ -255,29 +319,136 @@ judge_libraries(const struct postgres *pg, const char *setting, struct err *err)
     return HA_OK;
 }
 
-int
-pg_judge_conf(const struct postgres *pg, struct err *err)
+/* ---- a trial with the libraries ---- */
+
+/* A postmaster reads the control file before it loads a library. Bootstrap mode writes one, and
+ * then ends for lack of the other directories. */
+static bool
+make_control_file(const struct candidate *c, const char *dir)
 {
+    static const char *const DIRS[] = {"",
+                                       "/global",
+                                       "/pg_wal",
+                                       "/pg_notify",
+                                       "/pg_dynshmem",
+                                       "/pg_xact",
+                                       "/pg_subtrans",
+                                       "/pg_multixact",
+                                       "/pg_multixact/members",
+                                       "/pg_multixact/offsets"};
+    const struct postgres *pg = c->pg;
+    const char *const argv[] = {c->program,
+                                "--boot",
+                                "-F",
+                                "-X1048576",
+                                "--shared_buffers=1MB",
+                                "--config_file=/dev/null",
+                                "-D",
+                                dir,
+                                pg->paths.major < BOOTS_UNASKED_SINCE ? "-x1" : NULL,
+                                NULL};
+    struct pg_text version = {0};
+    char path[PG_PATH_MAX];
+    char said[256];
+    bool is_made;
+
+    pg_text_add(&version, "%u\n", pg->paths.major);
+    (void)snprintf(path, sizeof path, "%.100s/PG_VERSION", dir);
+    is_made = pg_file_put(pg, path, &version, NULL) == HA_OK;
+    for (size_t i = 1; is_made && i < HA_COUNT_OF(DIRS); i++) {
+        (void)snprintf(path, sizeof path, "%.100s%s", dir, DIRS[i]);
+        is_made = mkdir(path, 0700) == 0;
+    }
+    /* From the inside out: PostgreSQL's user gets in when nothing more is done there as root. */
+    for (size_t i = HA_COUNT_OF(DIRS); is_made && geteuid() == 0 && i > 0; i--) {
+        (void)snprintf(path, sizeof path, "%.100s%s", dir, DIRS[i - 1]);
+        is_made = chown(path, pg->config.uid, pg->config.gid) == 0;
+    }
+    (void)snprintf(path, sizeof path, "%.100s/global/pg_control", dir);
+    return is_made && pg_judge_ask(pg, argv, said, sizeof said) >= 0 && access(path, F_OK) == 0;
+}
+
+static void
+add_libraries(const struct candidate *c, const char *setting, struct pg_text *option)
+{
+    const char *list = pg_user_conf_get(c->conf, setting);
+
+    while (list != NULL && *list != '\0') {
+        const size_t len = strcspn(list, ",");
+
+        /* The agent loads its own ha_fence in place of any that is named. */
+        if (strspn(list, " \"") < len && memmem(list, len, "ha_fence", 8) == NULL) {
+            pg_text_add(option, "%.*s,", (int)len, list);
+        }
+        list += len + (list[len] == ',');
+    }
+}
+
+/*
+ * `postgres -C` loads no library, and so knows neither whether one loads nor what its settings
+ * allow. A real postmaster is started in a temporary directory instead. The last library of its
+ * list does not exist, which ends it before it has a socket or shared memory.
+ */
+static int
+judge_by_trial(const struct candidate *c, struct err *err)
+{
+    static const char OPTION[] = "--shared_preload_libraries=";
+    char dir[] = "/tmp/hawser-trial.XXXXXX";
+    char fault[HA_ERR_TEXT_MAX] = "";
+    char said[SAID_MAX];
+    struct pg_text option = {0};
+
+    pg_text_add(&option, "%s", OPTION);
+    add_libraries(c, "shared_preload_libraries", &option);
+    add_libraries(c, "session_preload_libraries", &option);
+    if (option.len > strlen(OPTION) && mkdtemp(dir) != NULL) {
+        pg_text_add(&option, LAST_LIBRARY);
+        const char *const argv[] = {
+            c->program, "-D", dir, FILE_OPTION, "--log_min_messages=warning", option.data, NULL};
+
+        if (!option.has_failed && make_control_file(c, dir)) {
+            const int status = ask_with(c->pg, argv, c->file, said, sizeof said);
+
+            take_complaints(said, true, fault, sizeof fault);
+            if (status < 0 && fault[0] == '\0') {
+                (void)snprintf(fault, sizeof fault, "it crashes or hangs in a preloaded library");
+            }
+        }
+        pg_file_remove_tree(dir);
+    }
+    pg_text_free(&option);
+    return fault[0] == '\0' ? HA_OK : refuse(c, fault, err);
+}
+
+int
+pg_judge_conf(const struct postgres *pg,
+              const struct pg_user_conf *conf,
+              bool is_for_here,
+              struct err *err)
+{
+    struct candidate c = {.pg = pg, .conf = conf, .file = conf->n == 0 ? -1 : make_file(conf)};
     char fault[HA_ERR_TEXT_MAX];
     int64_t buffers;
     int rc;
-    const int file = pg->user_conf.n == 0 ? -1 : make_file(&pg->user_conf);
 
-    if (file < 0) {
+    if (c.file < 0) {
         return HA_OK;
     }
-    buffers = ask_value(pg, file, "shared_buffers", fault, sizeof fault);
-    rc = fault[0] == '\0' ? judge_together(pg, file, buffers, err)
-                          : err_set(err,
-                                    HA_EINVAL,
-                                    "POSTGRESQL_CONF: PostgreSQL %u refuses it: %s",
-                                    pg->facts.version,
-                                    fault);
-    (void)close(file);
+    (void)snprintf(c.program, sizeof c.program, "%s/postgres", pg->paths.bin_dir);
+    buffers = ask_value(&c, "shared_buffers", fault, sizeof fault);
+    rc = fault[0] == '\0' ? judge_together(&c, is_for_here ? buffers : 0, err)
+                          : refuse(&c, fault, err);
     if (rc == HA_OK) {
-        rc = judge_libraries(pg, "shared_preload_libraries", err);
+        rc = judge_libraries(&c, "shared_preload_libraries", err);
     }
-    return rc == HA_OK ? judge_libraries(pg, "session_preload_libraries", err) : rc;
+    if (rc == HA_OK) {
+        rc = judge_libraries(&c, "session_preload_libraries", err);
+    }
+    if (rc == HA_OK) {
+        rc = judge_by_trial(&c, err);
+    }
+    (void)close(c.file);
+    return rc;
 }
 
 /* ---- POSTGRES_INITDB_ARGS ---- */

@@ -40,6 +40,17 @@ static const struct {
     {"max_locks_per_transaction", true},
 };
 
+size_t
+pg_least_index(const char *name)
+{
+    size_t i = 0;
+
+    while (i < PG_LEAST_COUNT && strcmp(SETTINGS[i].name, name) != 0) {
+        i++;
+    }
+    return i;
+}
+
 /* --- what the next server gets --- */
 
 static void

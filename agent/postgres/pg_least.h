@@ -48,6 +48,9 @@ void pg_least_take_control(struct postgres *pg, const uint32_t control[PG_LEAST_
 /* A look at a standby: is its replay paused, and what are its five settings? */
 void pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t running[PG_LEAST_COUNT]);
 
+/* The index of that setting in the arrays above; PG_LEAST_COUNT when it is none of the five. */
+size_t pg_least_index(const char *name);
+
 /* Adds max_wal_senders and max_replication_slots: as the data had them, or enough for a cluster. */
 void pg_least_add_senders(const struct postgres *pg, struct pg_text *text);
 

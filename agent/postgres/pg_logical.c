@@ -23,7 +23,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_postmaster.h"
@@ -68,19 +67,6 @@ static const char LOOK[] =
 
 enum column { COL_WRITTEN = 0, COL_IS_WANTED, COL_NAME, COL_ACTIVE, COL_RESTART };
 
-static bool
-is_off(const char *value)
-{
-    static const char *const WORDS[] = {"off", "false", "no", "0", "f", "n"};
-
-    for (size_t i = 0; value != NULL && i < HA_COUNT_OF(WORDS); i++) {
-        if (strcasecmp(value, WORDS[i]) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Defaults: without the feedback the worker does not run, and would say so again and again. */
 void
 pg_logical_add_defaults(const struct postgres *pg, struct pg_text *text)
@@ -88,8 +74,9 @@ pg_logical_add_defaults(const struct postgres *pg, struct pg_text *text)
     if (pg_settings_has_failover_slots(pg)) {
         pg_text_add(text,
                     "hot_standby_feedback = on\nsync_replication_slots = %s\n",
-                    is_off(pg_user_conf_get(&pg->user_conf, "hot_standby_feedback")) ? "off"
-                                                                                     : "on");
+                    pg_user_conf_is_off(pg_user_conf_get(&pg->user_conf, "hot_standby_feedback"))
+                        ? "off"
+                        : "on");
     }
 }
 

@@ -101,6 +101,7 @@ replace(struct postgres *pg,
         const char *path,
         const struct pg_file_mark *old,
         struct pg_text *text,
+        bool is_synced,
         struct err *err)
 {
     char side[PG_PATH_MAX + 48];
@@ -108,7 +109,7 @@ replace(struct postgres *pg,
     int rc;
 
     (void)snprintf(side, sizeof side, "%s.hawser", path);
-    rc = pg_file_write(pg, side, text, err);
+    rc = (is_synced ? pg_file_write : pg_file_put)(pg, side, text, err);
     if (rc != HA_OK) {
         return rc;
     }
@@ -120,8 +121,21 @@ replace(struct postgres *pg,
     return rc;
 }
 
-int
-pg_owned_scrub(struct postgres *pg, const char *pgdata, struct err *err)
+/* ALTER SYSTEM keeps the case in which a name was typed. */
+static bool
+is_among(const struct pg_user_conf *names, const char *name)
+{
+    for (size_t i = 0; i < names->n; i++) {
+        if (strcasecmp(names->settings[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Removes what the agent owns, and the settings of `also`, which may be NULL. */
+static int
+scrub(struct postgres *pg, const char *pgdata, const struct pg_user_conf *also, struct err *err)
 {
     char path[PG_PATH_MAX + 32];
     char name[PG_USER_CONF_NAME_MAX];
@@ -140,9 +154,12 @@ pg_owned_scrub(struct postgres *pg, const char *pgdata, struct err *err)
     }
     for (const char *line = old; *line != '\0';) {
         const size_t len = strcspn(line, "\n");
+        const bool is_setting = line_setting(line, len, name, &value_at);
 
-        if (line_setting(line, len, name, &value_at) &&
-            (pg_user_conf_is_owned(name) || pg_user_conf_is_too_low(name, line + value_at))) {
+        if (is_setting && also != NULL && is_among(also, name)) {
+            is_changed = true;
+        } else if (is_setting && (pg_user_conf_is_owned(name) ||
+                                  pg_user_conf_is_too_low(name, line + value_at))) {
             say_removed(pg, path, name, line + value_at, len - value_at);
             if (pg->postmaster.child != NULL && strcasecmp(name, SYNC_NAMES) == 0) {
                 pg_parts_on_foreign_names(pg, strncmp(line + value_at, "''", 2) == 0);
@@ -159,7 +176,19 @@ pg_owned_scrub(struct postgres *pg, const char *pgdata, struct err *err)
         pg_text_free(&kept);
         return HA_OK;
     }
-    return replace(pg, path, &mark, &kept, err);
+    return replace(pg, path, &mark, &kept, also == NULL, err);
+}
+
+int
+pg_owned_scrub(struct postgres *pg, const char *pgdata, struct err *err)
+{
+    return scrub(pg, pgdata, NULL, err);
+}
+
+int
+pg_owned_drop(struct postgres *pg, const struct pg_user_conf *names, struct err *err)
+{
+    return scrub(pg, pg->config.pgdata, names, err);
 }
 
 /* The include line goes last, so that what it includes wins; an older one goes. */

@@ -14,6 +14,7 @@
 #include "agent/postgres/pg_limits.h"
 #include "base/err.h"
 
+struct pg_user_conf;
 struct postgres;
 
 /* Tells one state of a file from the next. */
@@ -40,6 +41,10 @@ int pg_owned_adapt(struct postgres *pg, const char *pgdata, struct err *err) HA_
 
 /* Takes settings that the agent owns out of postgresql.auto.conf. */
 int pg_owned_scrub(struct postgres *pg, const char *pgdata, struct err *err) HA_MUST_CHECK;
+
+/* Takes the settings of these names out of the postgresql.auto.conf of a running server. */
+int
+pg_owned_drop(struct postgres *pg, const struct pg_user_conf *names, struct err *err) HA_MUST_CHECK;
 
 /* Has the agent's settings count in a running server, when one of its files has changed. */
 void pg_owned_care(struct postgres *pg);

@@ -31,7 +31,7 @@ struct pg_part {
     void (*close)(struct postgres *pg);
     /* Also where `open` was never called. */
     void (*free)(struct postgres *pg);
-    /* Lines of the settings file, before and behind those of POSTGRESQL_CONF. */
+    /* Lines of the settings file, before and behind the operator's. */
     void (*add_defaults)(const struct postgres *pg, struct pg_text *text);
     void (*add_settings)(const struct postgres *pg, struct pg_text *text);
     /* Somebody else's synchronous_standby_names may have been in force, if only for a moment. */

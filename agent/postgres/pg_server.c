@@ -14,6 +14,7 @@
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_control.h"
 #include "agent/postgres/pg_data.h"
+#include "agent/postgres/pg_declared.h"
 #include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_hba.h"
@@ -39,6 +40,7 @@
 #include "agent/postgres/postgres.h"
 
 #define RECEIVER_PATIENCE_MS 100
+#define JUDGED_POLL_MS 5
 #define COMMON_SOCKET_DIR "/var/run/postgresql"
 #define ARGS_MAX (48 + PG_TLS_ARGS)
 
@@ -63,7 +65,7 @@ on_ended(struct postgres *pg)
         pg_least_ask_again(pg, on_settings_known)) {
         return;
     }
-    if (pg_refused_try_next(pg)) {
+    if ((!pg->fallback.is_searching && pg_refused_try_next(pg)) || pg_declared_try_next(pg)) {
         on_settings_known(pg, false);
         return;
     }
@@ -219,6 +221,16 @@ launch(struct postgres *pg, struct err *err)
     return rc;
 }
 
+static void
+start_again(struct postgres *pg)
+{
+    struct err err = {0};
+
+    if (pg_server_start(pg, &err) != HA_OK) {
+        pg_op_finish_err(pg, &err);
+    }
+}
+
 int
 pg_server_start(struct postgres *pg, struct err *err)
 {
@@ -234,6 +246,10 @@ pg_server_start(struct postgres *pg, struct err *err)
     if (!is_standby && pg_file_has_standby_signal(pg->config.pgdata)) {
         return err_set(
             err, HA_EREFUSED, "standby.signal is there: only a promotion makes a primary");
+    }
+    if (!pg_declared_begin_start(pg)) {
+        pg_op_step_after(pg, JUDGED_POLL_MS, start_again);
+        return HA_OK;
     }
     pg_dirs_close_data(pg);
     pg_refused_put_back(pg);
@@ -409,6 +425,7 @@ pg_server_promote(struct postgres *pg, struct err *err)
         rc = pg_history_skip(pg, pg->op.newest, pg->op.next, err);
     }
     if (rc == HA_OK) {
+        pg_declared_put_in_force(pg);
         pg_archive_inherit(pg);
         (void)snprintf(path, sizeof path, "%s/promote", pg->config.pgdata);
         rc = pg_file_put(pg, path, &empty, err);
@@ -458,6 +475,7 @@ pg_server_reload(struct postgres *pg, struct err *err)
 {
     int rc = require_up(pg, false, err);
 
+    pg_declared_read_file(pg);
     if (rc == HA_OK) {
         rc = pg_settings_write(pg, err);
     }

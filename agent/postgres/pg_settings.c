@@ -24,7 +24,7 @@
 bool
 pg_settings_has_failover_slots(const struct postgres *pg)
 {
-    const char *level = pg_user_conf_get(&pg->user_conf, "wal_level");
+    const char *level = pg_user_conf_get(&pg->fallback.started, "wal_level");
 
     return pg->facts.version >= FAILOVER_SLOTS_SINCE && level != NULL &&
            strcasecmp(level, "logical") == 0;
@@ -119,7 +119,7 @@ add_tags(const struct postgres *pg, struct pg_text *text)
     }
 }
 
-/* Defaults of ours that POSTGRESQL_CONF may override, then its settings, then what we own. */
+/* Defaults of ours that an operator may override, then the operator's, then what we own. */
 int
 pg_settings_write(struct postgres *pg, struct err *err)
 {
@@ -127,7 +127,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
     int rc;
 
     pg_text_add(&text,
-                "# Written by the agent; changes are lost. Use POSTGRESQL_CONF.\n"
+                "# Written by the agent; changes are lost. Use hactl settings.\n"
                 "wal_level = %s\n"
                 "wal_keep_size = 512MB\n"
                 "max_slot_wal_keep_size = %uMB\n"
@@ -137,13 +137,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
     add_connection_defaults(pg, &text);
     pg_least_add_senders(pg, &text);
     pg_parts_add_defaults(pg, &text);
-    for (size_t i = 0; i < pg->user_conf.n; i++) {
-        if (strcmp(pg->user_conf.settings[i].name, "shared_preload_libraries") != 0) {
-            pg_text_add(&text, "%s = ", pg->user_conf.settings[i].name);
-            pg_text_add_conf(&text, pg->user_conf.settings[i].value);
-            pg_text_add(&text, "\n");
-        }
-    }
+    pg_user_conf_write(&pg->user_conf, "shared_preload_libraries", &text);
     pg_text_add(&text,
                 "hot_standby = on\n"
                 "wal_log_hints = on\n"

@@ -26,7 +26,7 @@ struct pg_settings {
 void pg_settings_follow(struct postgres *pg, const char *upstream);
 void pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 
-/* Defaults, then POSTGRESQL_CONF, then what the agent owns; and the passfile for the upstream. */
+/* Defaults, then pg->user_conf, then what the agent owns; and the passfile for the upstream. */
 int pg_settings_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /* PostgreSQL keeps failover slots here: its version can, and wal_level is logical. */

@@ -10,6 +10,8 @@
 #include "agent/postgres/pg_adopt.h"
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_data.h"
+#include "agent/postgres/pg_declared.h"
+#include "agent/postgres/pg_fallback.h"
 #include "agent/postgres/pg_find.h"
 #include "agent/postgres/pg_hba.h"
 #include "agent/postgres/pg_least.h"
@@ -39,7 +41,9 @@ struct postgres {
     size_t n_parts;                /* postgres.c */
 
     struct pg_paths paths;           /* pg_find.c */
-    struct pg_user_conf user_conf;   /* pg_find.c */
+    struct pg_user_conf user_conf;   /* pg_declared.c: the operator's settings in force */
+    struct pg_declared declared;     /* pg_declared.c */
+    struct pg_fallback fallback;     /* pg_fallback.c */
     struct pg_facts facts;           /* pg_report.c */
     struct pg_report report;         /* pg_report.c */
     struct pg_lines lines;           /* pg_log.c */
@@ -72,6 +76,7 @@ struct postgres {
     struct pg_work *work;               /* pg_work.c */
     struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */
+    struct pg_running *running;         /* pg_running.c */
     struct pg_passfile *passfile;       /* pg_passfile.c */
     struct pg_roles *roles;             /* pg_roles.c */
     struct pg_pooler *pooler;           /* pg_pooler.c */

@@ -22,7 +22,7 @@ struct pg_tool {
 };
 
 /* A command line with haguard before it, if there is one: see fence/guardian.c. */
-#define PG_ARGV_MAX 320
+#define PG_ARGV_MAX 576
 struct pg_guarded {
     char parent[16];
     char uid[16];

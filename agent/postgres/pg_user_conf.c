@@ -1,9 +1,12 @@
 #include "agent/postgres/pg_user_conf.h"
 
-#include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+#include "agent/postgres/pg_text.h"
+#include "base/require.h"
 
 static const char *const OWNED[] = {
     "archive_cleanup_command",
@@ -48,13 +51,56 @@ static const struct {
     {"max_replication_slots", 10},
 };
 
+/* With these a server may lose writes that it has acknowledged, or serve damaged data. */
+static const struct {
+    const char *name;
+    bool is_off;
+    const char *risk;
+} RISKS[] = {
+    {"fsync", true, "a power failure can lose acknowledged writes and corrupt the data"},
+    {"full_page_writes", true, "a power failure can corrupt the data, and pg_rewind refuses them"},
+    {"zero_damaged_pages", false, "the rows of a damaged page are destroyed without an error"},
+    {"ignore_invalid_pages", false, "recovery goes on past damage, and can lose data"},
+    {"ignore_checksum_failure", false, "damaged pages are used without an error"},
+};
+
+bool
+pg_user_conf_is_off(const char *value)
+{
+    static const char *const WORDS[] = {"off", "false", "no", "0"};
+    const size_t len = value == NULL ? 0 : strlen(value);
+
+    for (size_t i = 0; len > 0 && i < HA_COUNT_OF(WORDS); i++) {
+        if (strncasecmp(value, WORDS[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *
+pg_user_conf_risk(const char *name, const char *value)
+{
+    if (strcmp(name, "synchronous_commit") == 0 &&
+        (pg_user_conf_is_off(value) || strcasecmp(value, "local") == 0 ||
+         strcasecmp(value, "remote_write") == 0)) {
+        return "commits do not wait for a standby's disk, whatever HA_SYNC says";
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(RISKS); i++) {
+        if (strcmp(name, RISKS[i].name) == 0 && pg_user_conf_is_off(value) == RISKS[i].is_off) {
+            return RISKS[i].risk;
+        }
+    }
+    return NULL;
+}
+
 bool
 pg_user_conf_is_owned(const char *name)
 {
     if (strcasecmp(name, "ha_fence.reads") == 0) {
         return false; /* stale reads may be opened on purpose, here alone */
     }
-    if (strncasecmp(name, "ha_fence.", 9) == 0 ||
+    if (strncasecmp(name, "ha_fence.", 9) == 0 || strcasecmp(name, PG_USER_CONF_SERIAL) == 0 ||
         strncasecmp(name, "recovery_target", strlen("recovery_target")) == 0) {
         return true;
     }
@@ -99,44 +145,6 @@ is_name(const char *name)
     return at > name && at - name < PG_USER_CONF_NAME_MAX && at[-1] != '.';
 }
 
-/* Cuts blanks at both ends, in place. */
-static char *
-trim(char *text)
-{
-    static const char BLANKS[] = " \t\r\n";
-    size_t len;
-
-    text += strspn(text, BLANKS);
-    len = strlen(text);
-    while (len > 0 && strchr(BLANKS, text[len - 1]) != NULL) {
-        len--;
-    }
-    text[len] = '\0';
-    return text;
-}
-
-/* 'it''s' becomes it's, in place. False when the quotes do not match. */
-static bool
-unquote(char *value)
-{
-    char *to = value;
-    const char *from = value;
-
-    if (*from != '\'') {
-        return true;
-    }
-    for (from++; *from != '\0'; from++) {
-        if (*from == '\'' && from[1] == '\'') {
-            from++;
-        } else if (*from == '\'') {
-            *to = '\0';
-            return from[1] == '\0';
-        }
-        *to++ = *from;
-    }
-    return false;
-}
-
 static bool
 has_control_character(const char *value)
 {
@@ -148,9 +156,8 @@ has_control_character(const char *value)
     return false;
 }
 
-/* Why this name and value cannot stand, or NULL. */
-static const char *
-setting_fault(const struct pg_user_conf *conf, const char *name, const char *value)
+const char *
+pg_user_conf_fault(const char *name, const char *value)
 {
     if (!is_name(name)) {
         return "this is not the name of a setting";
@@ -159,11 +166,11 @@ setting_fault(const struct pg_user_conf *conf, const char *name, const char *val
         return "the agent owns this setting, and TLS is always on; leave it out, and name an own "
                "certificate in HA_TLS_POSTGRES_CERT_FILE (docs/tls.md)";
     }
+    if (strncmp(name, "include", strlen("include")) == 0 && pg_user_conf_is_owned(name)) {
+        return "the agent owns the order of the files; write the settings themselves here";
+    }
     if (pg_user_conf_is_owned(name)) {
         return "the agent owns this setting; leave it out";
-    }
-    if (pg_user_conf_get(conf, name) != NULL) {
-        return "the setting is named twice";
     }
     if (has_control_character(value)) {
         return "the value holds a control character";
@@ -175,84 +182,165 @@ setting_fault(const struct pg_user_conf *conf, const char *name, const char *val
     return pg_user_conf_is_too_low(name, value) ? "the value must be at least 10" : NULL;
 }
 
-/* One entry, cut to pieces in place. `number` counts from 1. */
-static int
-split_entry(struct pg_user_conf *out, char *entry, size_t number, struct err *err)
-{
-    char *value = strchr(entry, '=');
-    const char *fault;
-    char *name;
-
-    if (value == NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "POSTGRESQL_CONF: entry %zu, \"%.80s\": there is no '=' in it; allowed: "
-                       "name=value|name=value, without a '|' in a value",
-                       number,
-                       trim(entry));
-    }
-    *value = '\0';
-    value = trim(value + 1);
-    name = trim(entry);
-    for (char *at = name; *at != '\0'; at++) {
-        *at = (char)(*at >= 'A' && *at <= 'Z' ? *at - 'A' + 'a' : *at);
-    }
-    fault = unquote(value) ? setting_fault(out, name, value) : "the quotes do not match";
-    if (fault == NULL && out->n == PG_USER_CONF_SETTINGS_MAX) {
-        fault = "there are too many settings";
-    }
-    if (fault != NULL) {
-        return err_set(
-            err, HA_EINVAL, "POSTGRESQL_CONF: entry %zu, \"%.80s\": %s", number, name, fault);
-    }
-    out->settings[out->n].name = name;
-    out->settings[out->n].value = value;
-    out->n++;
-    return HA_OK;
-}
-
-int
-pg_user_conf_split(const char *text, struct pg_user_conf *out, struct err *err)
-{
-    char *next;
-    size_t number = 0;
-    int rc = HA_OK;
-
-    memset(out, 0, sizeof *out);
-    out->memory = strdup(text);
-    if (out->memory == NULL) {
-        return err_set(err, HA_ENOMEM, "POSTGRESQL_CONF: %s", err_code_text(HA_ENOMEM));
-    }
-    for (char *entry = out->memory; entry != NULL && rc == HA_OK; entry = next) {
-        next = strchr(entry, '|');
-        if (next != NULL) {
-            *next++ = '\0';
-        }
-        number++;
-        if (*trim(entry) != '\0') {
-            rc = split_entry(out, trim(entry), number, err);
-        }
-    }
-    if (rc != HA_OK) {
-        pg_user_conf_free(out);
-    }
-    return rc;
-}
+/* --- a set --- */
 
 void
 pg_user_conf_free(struct pg_user_conf *conf)
 {
-    free(conf->memory);
-    memset(conf, 0, sizeof *conf);
+    for (size_t i = 0; i < conf->n; i++) {
+        free(conf->memory[i]);
+    }
+    conf->n = 0;
+}
+
+/* conf->n when it is not there. */
+static size_t
+index_of(const struct pg_user_conf *conf, const char *name)
+{
+    size_t i = 0;
+
+    while (i < conf->n && strcmp(conf->settings[i].name, name) != 0) {
+        i++;
+    }
+    return i;
+}
+
+const struct pg_user_setting *
+pg_user_conf_find(const struct pg_user_conf *conf, const char *name)
+{
+    const size_t i = index_of(conf, name);
+
+    return i < conf->n ? &conf->settings[i] : NULL;
 }
 
 const char *
 pg_user_conf_get(const struct pg_user_conf *conf, const char *name)
 {
-    for (size_t i = 0; i < conf->n; i++) {
-        if (strcmp(conf->settings[i].name, name) == 0) {
-            return conf->settings[i].value;
+    const struct pg_user_setting *setting = pg_user_conf_find(conf, name);
+
+    return setting == NULL ? NULL : setting->value;
+}
+
+bool
+pg_user_conf_put(struct pg_user_conf *conf, const struct pg_user_setting *setting)
+{
+    const size_t i = index_of(conf, setting->name);
+    const size_t name_size = strlen(setting->name) + 1;
+    const size_t value_size = strlen(setting->value) + 1;
+    struct pg_user_setting copy = *setting;
+    char *memory;
+
+    if (i == PG_USER_CONF_SETTINGS_MAX) {
+        return false;
+    }
+    memory = malloc(name_size + value_size);
+    REQUIRE(memory != NULL, "there is memory");
+    copy.name = memcpy(memory, setting->name, name_size);
+    copy.value = memcpy(memory + name_size, setting->value, value_size);
+    if (i < conf->n) {
+        free(conf->memory[i]);
+    } else {
+        conf->n++;
+    }
+    conf->memory[i] = memory;
+    conf->settings[i] = copy;
+    return true;
+}
+
+bool
+pg_user_conf_put_all(struct pg_user_conf *conf, const struct pg_user_conf *from)
+{
+    bool is_whole = true;
+
+    for (size_t i = 0; i < from->n; i++) {
+        is_whole = pg_user_conf_put(conf, &from->settings[i]) && is_whole;
+    }
+    return is_whole;
+}
+
+void
+pg_user_conf_copy(struct pg_user_conf *conf, const struct pg_user_conf *from)
+{
+    REQUIRE(conf != from, "a set is not copied onto itself");
+    pg_user_conf_free(conf);
+    (void)pg_user_conf_put_all(conf, from);
+}
+
+void
+pg_user_conf_take(struct pg_user_conf *conf, const struct pg_user_conf *from, const char *name)
+{
+    const struct pg_user_setting *setting = pg_user_conf_find(from, name);
+    const size_t i = index_of(conf, name);
+
+    if (setting != NULL) {
+        (void)pg_user_conf_put(conf, setting);
+    } else if (i < conf->n) {
+        free(conf->memory[i]);
+        conf->n--;
+        memmove(&conf->settings[i], &conf->settings[i + 1], (conf->n - i) * sizeof *conf->settings);
+        memmove(&conf->memory[i], &conf->memory[i + 1], (conf->n - i) * sizeof *conf->memory);
+    }
+}
+
+bool
+pg_user_conf_agree(const struct pg_user_conf *a, const struct pg_user_conf *b, const char *name)
+{
+    const char *of_a = pg_user_conf_get(a, name);
+    const char *of_b = pg_user_conf_get(b, name);
+
+    return of_a == NULL || of_b == NULL ? of_a == of_b : strcmp(of_a, of_b) == 0;
+}
+
+const char *
+pg_user_conf_difference(const struct pg_user_conf *a, const struct pg_user_conf *b, size_t *at)
+{
+    while (*at < a->n + b->n) {
+        const size_t i = (*at)++;
+        const char *name = i < a->n ? a->settings[i].name : b->settings[i - a->n].name;
+
+        if (i < a->n ? !pg_user_conf_agree(a, b, name) : pg_user_conf_get(a, name) == NULL) {
+            return name;
         }
     }
     return NULL;
+}
+
+bool
+pg_user_conf_equals(const struct pg_user_conf *a, const struct pg_user_conf *b)
+{
+    size_t at = 0;
+
+    return pg_user_conf_difference(a, b, &at) == NULL;
+}
+
+void
+pg_user_conf_write(const struct pg_user_conf *conf, const char *skipped, struct pg_text *text)
+{
+    for (size_t i = 0; i < conf->n; i++) {
+        if (skipped == NULL || strcmp(conf->settings[i].name, skipped) != 0) {
+            pg_text_add(text, "%s = ", conf->settings[i].name);
+            pg_text_add_conf(text, conf->settings[i].value);
+            pg_text_add(text, "\n");
+        }
+    }
+}
+
+void
+pg_user_conf_list_name(char *list, size_t size, const char *name)
+{
+    static const char MORE[] = ", ...";
+    const size_t len = strlen(list);
+    const size_t room = size - len - 1;
+
+    REQUIRE(size > len && size > sizeof MORE, "a list has room for its end");
+    if (len > 0 && list[len - 1] == '.') {
+        return;
+    }
+    if (len == 0) {
+        (void)snprintf(list, size, "%.*s", (int)(size - sizeof MORE), name);
+    } else if (strlen(", ") + strlen(name) + strlen(MORE) <= room) {
+        (void)snprintf(list + len, size - len, ", %s", name);
+    } else {
+        (void)snprintf(list + len, size - len, "%s", MORE);
+    }
 }

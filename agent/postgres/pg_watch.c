@@ -384,6 +384,8 @@ look_at_page(struct postgres *pg)
         pg->look.beats = p.beats;
         pg->look.canary = p.canary;
         pg->look.changes = p.changes;
+        pg->look.settings_sum = p.settings_sum;
+        pg->look.settings_bytes = p.settings_bytes;
         pg->look.are_logins_locked = p.n_locked_logins != 0;
         pg->look.replayed = (struct pg_replayed){
             p.replayed_lsn, p.timeline, p.segment_bytes, p.replay == PULSE_REPLAY_AT_END};
@@ -444,6 +446,13 @@ pg_watch_set_fast(struct postgres *pg, bool is_fast)
         pg->watch->is_fast = is_fast;
         pg_watch_look_now(pg);
     }
+}
+
+char *
+pg_watch_read_settings(const struct postgres *pg)
+{
+    return pulse_page_read_settings(
+        &pg->watch->page, pg->look.settings_bytes, pg->look.settings_sum);
 }
 
 /* --- life --- */

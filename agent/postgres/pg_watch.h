@@ -45,6 +45,8 @@ struct pg_look {
     struct pulse_changes changes;
     bool are_logins_locked;
     struct pg_replayed replayed;
+    uint64_t settings_sum; /* changes with the list that pg_watch_read_settings() reads */
+    uint64_t settings_bytes;
     /* As the server has them, valid while the parts are told of the look; the second only where it
      * holds for the whole server and waits for no standby's disk, else "". */
     const char *sync_names;
@@ -56,6 +58,9 @@ struct pg_look {
 /* Looks come every 5 ms instead of 100. */
 void pg_watch_set_fast(struct postgres *pg, bool is_fast);
 void pg_watch_look_now(struct postgres *pg);
+
+/* The list of settings of the newest beat: see pulse_page_read_settings(). */
+char *pg_watch_read_settings(const struct postgres *pg);
 
 /* Before each start of the server: makes the page in which it will tell how it fares. */
 int pg_watch_prepare(struct postgres *pg, struct err *err) HA_MUST_CHECK;

@@ -15,6 +15,7 @@
 #include "agent/postgres/pg_clone.h"
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_data.h"
+#include "agent/postgres/pg_declared.h"
 #include "agent/postgres/pg_find.h"
 #include "agent/postgres/pg_hba.h"
 #include "agent/postgres/pg_initdb.h"
@@ -33,6 +34,7 @@
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_rewind.h"
 #include "agent/postgres/pg_roles.h"
+#include "agent/postgres/pg_running.h"
 #include "agent/postgres/pg_server.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_slots.h"
@@ -81,6 +83,9 @@ static const struct pg_part PARTS[] = {
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close, .free = pg_logical_free,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
     {.open = pg_refused_open, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
+    {.open = pg_declared_open, .on_look = pg_declared_on_look, .close = pg_declared_close, .free = pg_declared_free,
+     .add_settings = pg_declared_add_settings},
+    {.open = pg_running_open, .start = pg_running_start, .on_look = pg_running_on_look, .stop = pg_running_start, .free = pg_running_free},
     {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
@@ -119,13 +124,28 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
 {
     struct postgres_config *c = &pg->config;
     const char **const texts[] = {
-        &c->bin_dir,          &c->pgdata,        &c->run_dir,
-        &c->state_dir,        &c->self,          &c->listen,
-        &c->superuser,        &c->database,      &c->replication_user,
-        &c->initdb_args,      &c->extra_conf,    &c->init_scripts,
-        &c->client_networks,  &c->hba_file,      &c->ident_file,
-        &c->role_secrets_dir, &c->fence_library, &c->lease_path,
-        &c->pulse_path,       &c->guardian,      &c->server_env,
+        &c->bin_dir,
+        &c->pgdata,
+        &c->run_dir,
+        &c->state_dir,
+        &c->self,
+        &c->listen,
+        &c->superuser,
+        &c->database,
+        &c->replication_user,
+        &c->initdb_args,
+        &c->extra_conf,
+        &c->conf_file,
+        &c->init_scripts,
+        &c->client_networks,
+        &c->hba_file,
+        &c->ident_file,
+        &c->role_secrets_dir,
+        &c->fence_library,
+        &c->lease_path,
+        &c->pulse_path,
+        &c->guardian,
+        &c->server_env,
     };
     size_t size = 0;
     char *at;
@@ -179,7 +199,8 @@ make(const struct postgres_config *config, struct err *err)
     pg->parts = PARTS;
     pg->n_parts = HA_COUNT_OF(PARTS);
     if (copy_config(pg, config, err) != HA_OK || pg_find_user(pg, err) != HA_OK ||
-        follow_pgdata(pg, err) != HA_OK || pg_find_all(pg, err) != HA_OK) {
+        follow_pgdata(pg, err) != HA_OK || pg_find_all(pg, err) != HA_OK ||
+        pg_declared_read_deployed(pg, err) != HA_OK) {
         pg_close_free(pg);
         return NULL;
     }

@@ -62,6 +62,7 @@ struct postgres_config {
     const char *replication_password_other;
     const char *initdb_args;     /* POSTGRES_INITDB_ARGS */
     const char *extra_conf;      /* POSTGRESQL_CONF: name=value|name=value */
+    const char *conf_file;       /* POSTGRESQL_CONF_FILE, or "" */
     const char *init_scripts;    /* /docker-entrypoint-initdb.d, or "" */
     const char *client_networks; /* CIDRs of clients, comma between; "" = all (scram) */
     const char *server_env;      /* the variables of our own that the server gets: base/names.h */

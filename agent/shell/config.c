@@ -304,6 +304,7 @@ read_database(struct config *out, struct err *err)
         config_text_or_file("POSTGRES_INITDB_ARGS", "", out->initdb_args, CONFIG_TEXT_MAX, err) !=
             HA_OK ||
         config_text("POSTGRESQL_CONF", "", out->extra_conf, CONFIG_TEXT_MAX, err) != HA_OK ||
+        config_text("POSTGRESQL_CONF_FILE", "", out->conf_file, CONFIG_PATH_MAX, err) != HA_OK ||
         config_text("HA_HBA_FILE", "", out->hba_file, CONFIG_PATH_MAX, err) != HA_OK ||
         config_text("HA_IDENT_FILE", "", out->ident_file, CONFIG_PATH_MAX, err) != HA_OK ||
         read_path("HA_ROLE_SECRETS_DIR", "/run/secrets/roles", out->role_secrets_dir, err) !=

@@ -63,6 +63,7 @@ struct config {
     char initdb_scripts[CONFIG_PATH_MAX]; /* "" when there is no such directory */
     char initdb_args[CONFIG_TEXT_MAX];
     char extra_conf[CONFIG_TEXT_MAX];      /* POSTGRESQL_CONF */
+    char conf_file[CONFIG_PATH_MAX];       /* POSTGRESQL_CONF_FILE, or "" */
     char client_networks[CONFIG_TEXT_MAX]; /* CIDRs with a comma between; "" = all */
     char hba_file[CONFIG_PATH_MAX];        /* "" = none */
     char ident_file[CONFIG_PATH_MAX];

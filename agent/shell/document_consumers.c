@@ -1,10 +1,12 @@
 #include "agent/shell/document_consumers.h"
 
 #include "agent/shell/declared.h"
+#include "agent/shell/settings.h"
 #include "agent/shell/tuning.h"
 
 const struct document_consumer DOCUMENT_CONSUMERS[] = {
     /* postgres */
+    {DOCUMENT_BIT(DOCUMENT_SECTION_COUNT) - 1, settings_judge, settings_follow},
 
     /* hba, ident */
     {DOCUMENT_BIT(DOCUMENT_HBA) | DOCUMENT_BIT(DOCUMENT_IDENT),

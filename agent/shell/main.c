@@ -234,6 +234,7 @@ postgres_config_of(const struct config *c)
             c->secrets.of[SECRET_REPLICATION].generations[SECRET_OTHER].bytes,
         .initdb_args = c->initdb_args,
         .extra_conf = c->extra_conf,
+        .conf_file = c->conf_file,
         .init_scripts = c->initdb_scripts,
         .client_networks = c->client_networks,
         .server_env = c->server_env,
@@ -409,6 +410,15 @@ check_state(const struct config *config, struct err *err)
     return rc == HA_ENOTFOUND ? HA_OK : rc;
 }
 
+static void
+print_warning(void *data, int level, const char *event, const char *text)
+{
+    (void)data;
+    (void)level;
+    (void)event;
+    fprintf(stderr, "haagent: warning: %s\n", text);
+}
+
 /* `memory`: of the machines that it is for, where the check runs elsewhere; 0 = of this one. */
 static int
 check(uint64_t memory)
@@ -438,6 +448,7 @@ check(uint64_t memory)
     if (rc == HA_OK && config.core.kind == MEMBER_DATABASE) {
         postgres = postgres_config_of(&config);
         postgres.memory = memory;
+        postgres.callbacks.on_log = print_warning;
         rc = postgres_check(&postgres, &err);
     }
     if (rc != HA_OK) {

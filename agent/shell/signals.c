@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "agent/postgres/pg_declared.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/declared.h"
@@ -79,6 +80,9 @@ on_signal(uv_signal_t *handle, int number)
         audit_act(agent, "process", "signal", "reload", "received");
         agent_read_secrets(agent);
         agent_declared_reload(agent);
+        if (agent->postgres != NULL) { /* also while no server runs that could reload */
+            pg_declared_read_file(agent->postgres);
+        }
         tuning_read_file(agent);
         reload(agent);
         break;

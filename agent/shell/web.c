@@ -17,6 +17,7 @@
 #include "agent/shell/document.h"
 #include "agent/shell/document_edit.h"
 #include "agent/shell/log.h"
+#include "agent/shell/settings.h"
 #include "agent/shell/stream.h"
 
 static struct api_view
@@ -124,7 +125,8 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
         return;
     }
     if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange) ||
-        document_on_request(agent, request, exchange)) {
+        document_on_request(agent, request, exchange) ||
+        settings_on_request(agent, request, exchange)) {
         return;
     }
     if (strcmp(request->path, "/hawser/certificate") == 0) {

@@ -28,7 +28,8 @@ the same on every node.
 
 *--check* [_BYTES_]
 	Check the environment, and start nothing. This is the same check as at a start:
-	PostgreSQL's own programs check *POSTGRESQL_CONF* and *POSTGRES_INITDB_ARGS*.
+	PostgreSQL's own programs check *POSTGRESQL_CONF*, *POSTGRESQL_CONF_FILE* and
+	*POSTGRES_INITDB_ARGS*.
 	Secrets, certificates, init scripts, directories and the state are checked too.
 	_BYTES_ is the memory of the machines that the environment is for, if the check
 	runs on a different machine.
@@ -54,6 +55,7 @@ the same on every node.
 	Make PostgreSQL reload its settings, as *hactl reload* does. The result is in
 	the log (_ev=reload_). The agent reads the files of its secrets again
 	(_ev=secrets_), and keeps all as they were if it refuses one. The same goes for
+	*POSTGRESQL_CONF_FILE* (_ev=settings_), and for
 	*HA_SETTINGS_FILE* (_ev=agent_settings_). It reads its environment only at its
 	start.
 

@@ -115,6 +115,15 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	Restart the PostgreSQL of _NODE_ in place, or make it reload its settings. No
 	standby takes over meanwhile.
 
+*restart* *--pending*
+	Restart each server whose settings wait for it: the standbys one at a time,
+	each streaming again before the next, then the primary. It may be run again
+	after an interruption. *--timeout* applies to each step.
+
+*settings adopt* [_NAME_...]
+	Declare what ALTER SYSTEM has set, and remove it from the nodes. With *--on*,
+	only that member's values, and only for that member.
+
 *reinit* _NODE_
 	Replace the data of the standby _NODE_ with a base backup of the primary, or of
 	the source that *HA_CLONE_FROM* names. The old data are kept until the new ones

@@ -85,7 +85,8 @@ void fence_init_worker(void);
 void fence_process_begin(void);
 void fence_process_wait(long ms, int wake_fd); /* wakes it when it is readable; -1 = nothing does */
 void fence_process_reload(void);
-uint64_t fence_now_ns(void); /* CLOCK_MONOTONIC */
+extern uint64_t fence_process_reloads; /* of this process */
+uint64_t fence_now_ns(void);           /* CLOCK_MONOTONIC */
 
 /* replay.c: what replay waits for. While a promotion waits for queries, their sessions are
  * ended. */

@@ -20,6 +20,8 @@
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/stderr_nowait.h"
 
+uint64_t fence_process_reloads = 0;
+
 uint64_t
 fence_now_ns(void)
 {
@@ -46,6 +48,7 @@ fence_process_reload(void)
     if (ConfigReloadPending) {
         ConfigReloadPending = false;
         ProcessConfigFile(PGC_SIGHUP);
+        fence_process_reloads++;
     }
 }
 

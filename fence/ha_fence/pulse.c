@@ -29,6 +29,7 @@
 #include "storage/spin.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/settings.h"
 #include "fence/pulse_layout.h"
 
 #ifndef HAWSER_VERSION /* built by fence/ha_fence/Makefile */
@@ -255,6 +256,7 @@ fence_pulse_beat(void)
     look_at_slots(p);
     look_at_logins(p);
     p->changes = fence_shared->changes;
+    fence_settings_tell(page_fd, p);
     page.sum = pulse_sum(&page, sizeof page);
     /* In memory, and in one piece: a reader that comes in between finds a wrong sum. */
     (void)!pwrite(page_fd, &page, sizeof page, 0);

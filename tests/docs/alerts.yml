@@ -316,6 +316,25 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'hawser_settings_problem{scope="s",instance="a"}', values: '0 600+0x10'}
+      - {series: 'patroni_pending_restart{scope="s",instance="a"}', values: '1+0x1500'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HawserSettingsProblem
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a runs with other settings than wanted, or unsafe ones: rule 600"
+      - {eval_time: 23h, alertname: HawserRestartPending, exp_alerts: []}
+      - eval_time: 1445m
+        alertname: HawserRestartPending
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a setting of a has waited for a day: hactl restart --pending"
+
+  - interval: 1m
+    input_series:
       - {series: 'hawser_secrets_refused{scope="s",instance="a"}', values: '0 1+0x10'}
       - {series: 'hawser_secrets_rotating{scope="s",instance="a"}', values: '1+0x130'}
     alert_rule_test:

@@ -9,6 +9,7 @@
 
 #include "agent/postgres/pg_initdb_args.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_syntax.h"
 #include "agent/postgres/pg_text.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
@@ -42,6 +43,25 @@ read_files(struct postgres *pg, const char *text, size_t len)
     REQUIRE(pg_owned_scrub(pg, pg->config.pgdata, NULL) == HA_OK && n_lines == 0, "in one go");
 }
 
+/* What is written for PostgreSQL is read again as the same settings. */
+static void
+read_as_file(const char *text)
+{
+    static struct pg_user_conf conf;
+    static struct pg_user_conf again;
+    struct pg_text written = {0};
+
+    if (pg_syntax_parse(text, true, &conf, NULL) == HA_OK && conf.n > 0) {
+        pg_user_conf_write(&conf, NULL, &written);
+        REQUIRE(pg_syntax_parse(written.data, true, &again, NULL) == HA_OK &&
+                    pg_user_conf_equals(&conf, &again),
+                "no value ends its line");
+    }
+    pg_text_free(&written);
+    pg_user_conf_free(&again);
+    pg_user_conf_free(&conf);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
@@ -50,7 +70,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const char *words[16];
     struct err err = {0};
 
-    if (pg_user_conf_split(text, &pg.user_conf, &err) != HA_OK) {
+    if (pg_syntax_split(text, &pg.user_conf, &err) != HA_OK) {
         memset(&pg.user_conf, 0, sizeof pg.user_conf);
     }
     for (size_t i = 0; i < pg.user_conf.n; i++) {
@@ -60,6 +80,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         read_files(&pg, text, len);
     }
     pg_user_conf_free(&pg.user_conf);
+    read_as_file(text);
     REQUIRE(pg_initdb_words(text, words, HA_COUNT_OF(words), &err) <= (int)HA_COUNT_OF(words),
             "the words fit");
     free(text);

@@ -18,6 +18,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct pulse_page page = {.fd = memfd_create("pulse", MFD_CLOEXEC), .ask_fd = -1};
     struct pulse_layout head = {0};
+    struct pulse_entry entry;
     struct pulse p;
 
     REQUIRE(write(page.fd, data, len) == (ssize_t)len, "memory takes it");
@@ -31,6 +32,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         REQUIRE(HAS_END(p.fence_text) && HAS_END(p.sender_host) && HAS_END(p.sync_names) &&
                     HAS_END(p.lease_file),
                 "each text has an end");
+    }
+    for (size_t at = 0; pulse_page_next_setting((const char *)data, len, &at, &entry);) {
+        REQUIRE(at <= len && entry.file + strlen(entry.file) < (const char *)data + len,
+                "as a list of settings, they have no text without an end");
     }
     pulse_page_close(&page);
     return 0;

@@ -67,6 +67,8 @@ SLEEPS = ["sleep", "usleep", "nanosleep", "clock_nanosleep"]
 
 # (rule, path): why this one may.
 EXCEPTIONS = {
+    **{("writers", f"agent/postgres/pg_{name}.c"): "it fills other sets of settings than pg's"
+       for name in ("fallback", "syntax", "wanted")},
     ("arrows", "agent/net/api.h"): "renders the core's picture, and reads nothing else of it",
     ("arrows", "agent/net/api_status.c"): "the same, by the core's own questions",
     ("sleep", "store/lock.c"): "waits for a lock before there is a loop",

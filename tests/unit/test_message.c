@@ -35,7 +35,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_4",
+    [MESSAGE_STATUS] = "message_status_5",
 };
 
 /* As the program before the made-up level, in a build that has it. */
@@ -120,7 +120,12 @@ a_status(void)
                              .replay = PG_REPLAY_DELAYED,
                              .lacks_snapshot = true,
                              .has_only_member_slots = true,
-                             .unarchived = {.lsn = 42, .timeline = 43}};
+                             .unarchived = {.lsn = 42, .timeline = 43},
+                             .settings = {.version = 44,
+                                          .is_read = true,
+                                          .fault = PG_SETTINGS_UNSAFE,
+                                          .faulty = "fsync",
+                                          .pending = "shared_buffers"}};
     return s;
 }
 
@@ -201,6 +206,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.lacks_snapshot = false;
             m.status.pg.has_only_member_slots = false;
             m.status.pg.unarchived = (struct pg_unarchived){0};
+            m.status.pg.settings = (struct pg_settings_facts){0};
             m.status.is_quiet = false;
             m.status.vacated_lsn = 0;
             m.status.is_state_disk_low = false;

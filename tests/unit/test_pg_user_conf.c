@@ -1,5 +1,5 @@
 /*
- * Goal:   POSTGRESQL_CONF means what its author wrote, or an error names the entry.
+ * Goal:   POSTGRESQL_CONF and its file mean what their author wrote, or an error names the place.
  * Method: tables of texts; then every prefix and every one-byte change of a text, for crashes.
  */
 #include <setjmp.h>
@@ -10,7 +10,8 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/pg_user_conf.h"
+#include "agent/postgres/pg_syntax.h"
+#include "agent/postgres/pg_text.h"
 
 static void
 check_value(const char *text, const char *name, const char *value)
@@ -19,7 +20,7 @@ check_value(const char *text, const char *name, const char *value)
     struct err err = {0};
     const char *got;
 
-    if (pg_user_conf_split(text, &conf, &err) != HA_OK) {
+    if (pg_syntax_split(text, &conf, &err) != HA_OK) {
         fail_msg("%s: %s", text, err.text);
     }
     got = pg_user_conf_get(&conf, name);
@@ -60,7 +61,7 @@ an_empty_text_holds_no_settings(void **state)
     struct pg_user_conf conf;
 
     (void)state;
-    assert_int_equal(pg_user_conf_split("", &conf, NULL), HA_OK);
+    assert_int_equal(pg_syntax_split("", &conf, NULL), HA_OK);
     assert_int_equal(conf.n, 0);
     pg_user_conf_free(&conf);
 }
@@ -96,12 +97,109 @@ what_cannot_stand_is_refused_with_its_entry(void **state)
         struct pg_user_conf conf;
         struct err err = {0};
 
-        assert_int_equal(pg_user_conf_split(ROWS[i].text, &conf, &err), HA_EINVAL);
+        assert_int_equal(pg_syntax_split(ROWS[i].text, &conf, &err), HA_EINVAL);
         if (strstr(err.text, ROWS[i].in_error) == NULL) {
             fail_msg("%s: %s", ROWS[i].text, err.text);
         }
         assert_int_equal(conf.n, 0);
     }
+}
+
+static void
+a_backslash_puts_a_bar_into_a_value(void **state)
+{
+    (void)state;
+    check_value("log_line_prefix=%m\\|%p|b=2", "log_line_prefix", "%m|%p");
+    check_value("a=x \\|\\| y|b=2", "b", "2");
+    check_value("a='\\|'", "a", "|");
+    check_value("a=c:\\dir\\", "a", "c:\\dir\\");
+}
+
+static void
+a_file_is_read_as_postgresql_reads_it(void **state)
+{
+    static const struct {
+        const char *text;
+        const char *value;
+    } ROWS[] = {
+        {"a=1", "1"},
+        {"\xef\xbb\xbf  A 1\r\n", "1"},
+        {"# a = 0\n\n\ta\t=\t8MB# why", "8MB"},
+        {"a = 1\na = 2", "2"},
+        {"a = ''", ""},
+        {"a = 'x # | y' # 'z'", "x # | y"},
+        {"a = 'it''s \\'so\\' \\\\ \\101\\x'", "it's 'so' \\ Ax"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        struct pg_user_conf conf;
+        struct pg_user_conf again;
+        struct pg_text written = {0};
+
+        assert_int_equal(pg_syntax_parse(ROWS[i].text, true, &conf, NULL), HA_OK);
+        assert_int_equal(conf.n, 1);
+        assert_string_equal(pg_user_conf_get(&conf, "a"), ROWS[i].value);
+        pg_user_conf_write(&conf, NULL, &written);
+        assert_int_equal(pg_syntax_parse(written.data, true, &again, NULL), HA_OK);
+        assert_true(pg_user_conf_equals(&conf, &again));
+        pg_text_free(&written);
+        pg_user_conf_free(&again);
+        pg_user_conf_free(&conf);
+    }
+}
+
+static void
+a_wrong_line_is_refused_with_its_number(void **state)
+{
+    static const char *const ROWS[][2] = {
+        {"a = 1\nwork_mem", "line 2, \"work_mem\": there is no value"},
+        {"\n\na = # none", "line 3, \"a\": there is no value"},
+        {"a = 'x\nb = 1'", "line 1, \"a\": the quotes do not match"},
+        {"a = 'x\\'", "quotes"},
+        {"a = 8 MB", "something follows"},
+        {"a = 'x'y", "something follows"},
+        {"= 1", "not the name"},
+        {"a = '\\n'", "control character"},
+        {"Port = 1", "line 1, \"port\": the agent owns"},
+        {"include_dir 'conf.d'", "write the settings themselves"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        struct pg_user_conf conf;
+        struct err err = {0};
+
+        assert_int_equal(pg_syntax_parse(ROWS[i][0], true, &conf, &err), HA_EINVAL);
+        if (strstr(err.text, ROWS[i][1]) == NULL) {
+            fail_msg("%s: %s", ROWS[i][0], err.text);
+        }
+        assert_int_equal(conf.n, 0);
+    }
+}
+
+static void
+two_sets_differ_in_what_is_changed_added_or_removed(void **state)
+{
+    struct pg_user_conf a;
+    struct pg_user_conf b;
+    char names[16] = "";
+    const char *name;
+
+    (void)state;
+    assert_int_equal(pg_syntax_split("same=1|changed=1|only_a=1", &a, NULL), HA_OK);
+    assert_int_equal(pg_syntax_split("only_b=1|changed=2|same=1", &b, NULL), HA_OK);
+    assert_false(pg_user_conf_equals(&a, &b));
+    for (size_t at = 0; (name = pg_user_conf_difference(&a, &b, &at)) != NULL;) {
+        pg_user_conf_list_name(names, sizeof names, name);
+    }
+    assert_string_equal(names, "changed, ...");
+    pg_user_conf_take(&a, &b, "changed");
+    pg_user_conf_take(&a, &b, "only_a");
+    pg_user_conf_take(&a, &b, "only_b");
+    assert_true(pg_user_conf_equals(&a, &b));
+    pg_user_conf_free(&a);
+    pg_user_conf_free(&b);
 }
 
 static void
@@ -120,7 +218,7 @@ too_many_settings_are_refused(void **state)
         text[len++] = '|';
     }
     text[len] = '\0';
-    assert_int_equal(pg_user_conf_split(text, &conf, NULL), HA_EINVAL);
+    assert_int_equal(pg_syntax_split(text, &conf, NULL), HA_EINVAL);
 }
 
 static void
@@ -137,7 +235,7 @@ no_text_makes_it_stumble(void **state)
 
             memcpy(text, SEED, sizeof SEED);
             text[at] = (char)c;
-            if (pg_user_conf_split(text, &conf, NULL) == HA_OK) {
+            if (pg_syntax_split(text, &conf, NULL) == HA_OK) {
                 pg_user_conf_free(&conf);
             }
         }
@@ -152,6 +250,10 @@ main(void)
         cmocka_unit_test(blanks_quotes_and_case_are_taken_as_postgresql_takes_them),
         cmocka_unit_test(an_empty_text_holds_no_settings),
         cmocka_unit_test(what_cannot_stand_is_refused_with_its_entry),
+        cmocka_unit_test(a_backslash_puts_a_bar_into_a_value),
+        cmocka_unit_test(a_file_is_read_as_postgresql_reads_it),
+        cmocka_unit_test(a_wrong_line_is_refused_with_its_number),
+        cmocka_unit_test(two_sets_differ_in_what_is_changed_added_or_removed),
         cmocka_unit_test(too_many_settings_are_refused),
         cmocka_unit_test(no_text_makes_it_stumble),
     };

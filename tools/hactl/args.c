@@ -12,6 +12,7 @@
 #include "tools/hactl/ca.h"
 #include "tools/hactl/catalog.h"
 #include "tools/hactl/expel.h"
+#include "tools/hactl/restart.h"
 #include "tools/hactl/settings.h"
 #include "tools/hactl/tags.h"
 #include "tools/hactl/verbs.h"
@@ -30,9 +31,9 @@ static const struct verb VERBS[] = {
     {"recover", "[NODE]", "continue with NODE without the members that --dead names; a primary on NODE stays", "hactl recover n1 --dead n2", 0, 1, verb_recover},
     {"accept", "NODE", "show what is lost by continuing from the data of NODE; with --force, do it", "hactl accept n3", 1, 1, verb_accept},
     {"plan", "PRIMARY", "show what a switchover to PRIMARY (or pause, resume) would do; change nothing", "hactl plan n2", 1, 1, verb_plan},
-    {"settings", "[COMMAND]", "list PostgreSQL's settings; or set NAME=VALUE..., unset NAME..., edit, show, apply FILE, history, revert VERSION", "hactl settings set work_mem=8MB", 0, HACTL_WORDS_MAX, verb_settings},
+    {"settings", "[COMMAND]", "list PostgreSQL's settings; or set NAME=VALUE..., unset NAME..., edit, show, apply FILE, adopt, history, revert VERSION", "hactl settings set work_mem=8MB", 0, HACTL_WORDS_MAX, verb_settings},
     {"tags", "[COMMAND]", "list the tags of the members; or set NODE NAME=VALUE..., unset NODE NAME...", "hactl tags set n3 delay=1h", 0, HACTL_WORDS_MAX, verb_tags},
-    {"restart", "NODE", "restart the PostgreSQL of NODE in place", "hactl restart n2", 1, 1, verb_restart},
+    {"restart", "[NODE]", "restart the PostgreSQL of NODE in place; with --pending, each one that needs it", "hactl restart n2", 0, 1, verb_restart},
     {"reload", "NODE", "make the PostgreSQL of NODE reload its settings", "hactl reload n2", 1, 1, verb_reload},
     {"reinit", "NODE", "replace the data of the standby NODE with a base backup", "hactl reinit n3", 1, 1, verb_reinit},
     {"expel", "NODE", "shut out a member that is in other hands, and remove it", "hactl expel n3", 1, 1, verb_expel},
@@ -62,6 +63,7 @@ enum option_key {
     KEY_WATCH = 'w',
     KEY_VERSION = 'V',
     KEY_WAIT = 256,
+    KEY_PENDING,
     KEY_NUMBER,
     KEY_TIMEOUT,
     KEY_COLOR,
@@ -90,6 +92,7 @@ static const struct {
     {"url", "URL[,URL]", KEY_URL, "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
     {"timeout", "SECONDS", KEY_TIMEOUT, "total time to wait (default 60)"},
     {"wait", NULL, KEY_WAIT, "declare: wait until the declared primary accepts writes"},
+    {"pending", NULL, KEY_PENDING, "restart: the servers whose settings wait for it, one at a time"},
     {"number", "N", KEY_NUMBER, "declare: the deploy counter (HA_DECLARATION)"},
     {"watch", NULL, KEY_WATCH, "status: repeat every second"},
     {"read-only", NULL, KEY_READ_ONLY, "dsn, uri: prefer a standby"},
@@ -222,6 +225,9 @@ take_option(int key, struct options *out, struct err *err)
         return HA_OK;
     case KEY_WAIT:
         out->is_waiting = true;
+        return HA_OK;
+    case KEY_PENDING:
+        out->is_pending = true;
         return HA_OK;
     case KEY_READ_ONLY:
         out->is_read_only = true;

@@ -468,8 +468,8 @@ change_speak_to(struct change *ch, const char *who, char address[64])
     return true;
 }
 
-static enum exit_status
-say_to_node(struct context *c, const char *path, const char *done)
+enum exit_status
+change_say_to_node(struct context *c, const char *path, const char *done)
 {
     struct change ch;
     char address[64];
@@ -493,21 +493,15 @@ say_to_node(struct context *c, const char *path, const char *done)
 }
 
 enum exit_status
-verb_restart(struct context *c)
-{
-    return say_to_node(c, "/hawser/restart", "PostgreSQL was restarted");
-}
-
-enum exit_status
 verb_reload(struct context *c)
 {
-    return say_to_node(c, "/hawser/reload", "PostgreSQL has read its settings");
+    return change_say_to_node(c, "/hawser/reload", "PostgreSQL has read its settings");
 }
 
 enum exit_status
 verb_reinit(struct context *c)
 {
-    return say_to_node(
+    return change_say_to_node(
         c, "/hawser/reinit", "its data are being replaced with a base backup (see hactl status)");
 }
 

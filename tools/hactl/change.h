@@ -44,4 +44,7 @@ enum exit_status change_declare(struct context *c, enum exit_status (*then)(stru
 /* From now on only the agent of that member is spoken to. */
 bool change_speak_to(struct change *ch, const char *who, char address[64]);
 
+/* The whole of a verb that posts to the agent of the node that its word names. */
+enum exit_status change_say_to_node(struct context *c, const char *path, const char *done);
+
 #endif

@@ -49,6 +49,7 @@ struct options {
     const char *url; /* --url, or NULL */
     bool is_json;
     bool is_waiting;
+    bool is_pending;
     bool is_watching;
     bool is_read_only;
     bool is_forced;

@@ -204,6 +204,22 @@ print_drift(const json_t *p, FILE *to)
     }
 }
 
+static void
+print_pending(const json_t *members, FILE *to)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const char *names = picture_text(m, "settings.pending_restart");
+
+        if (picture_bool(m, "is_fresh") && names[0] != 0) {
+            (void)fprintf(to,
+                          "Pending restart: %s: %s (hactl restart --pending)\n",
+                          picture_word(m, "name"),
+                          names);
+        }
+    }
+}
+
 /* What a person must look at. */
 static void
 print_sick(const json_t *members, FILE *to)
@@ -274,6 +290,7 @@ render_status(const json_t *picture, bool has_color, FILE *to)
     print_sync(picture, to);
     render_tags(picture, to);
     print_drift(picture, to);
+    print_pending(members, to);
     print_sick(members, to);
     render_level(picture, false, to);
     if (!json_is_boolean(json_object_get(picture, "is_paused"))) {

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "tools/hactl/adopt.h"
 #include "tools/hactl/document.h"
 #include "tools/hactl/document_text.h"
 #include "tools/hactl/render.h"
@@ -167,6 +168,7 @@ static const struct {
     {"unset", "NAME...", 1, HACTL_WORDS_MAX, true, set_or_unset},
     {"edit", "", 0, 0, false, settings_edit},
     {"apply", "FILE", 1, 1, false, settings_apply},
+    {"adopt", "[NAME...]", 0, HACTL_WORDS_MAX, true, adopt_run},
     {"history", "", 0, 0, false, history},
     {"revert", "VERSION", 1, 1, false, revert},
 };

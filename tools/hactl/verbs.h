@@ -21,7 +21,6 @@ enum exit_status verb_switchover(struct context *context);
 enum exit_status verb_pause(struct context *context);
 enum exit_status verb_resume(struct context *context);
 enum exit_status verb_level(struct context *context);
-enum exit_status verb_restart(struct context *context);
 enum exit_status verb_reinit(struct context *context);
 enum exit_status verb_reload(struct context *context);
 enum exit_status verb_failover(struct context *context); /* force.c */

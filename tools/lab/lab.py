@@ -303,7 +303,9 @@ class Node:
                     words = f.read().split(b"\0")
             except OSError:
                 continue
-            if words[0].endswith(b"/postgres") and b"-D" in words:
+            # The same program also judges settings.
+            if words[0].endswith(b"/postgres") and b"-D" in words and not (
+                    {b"-C", b"--boot", b"--config_file=/proc/self/fd/0"} & set(words)):
                 return Process(pid)
         if check:
             raise NoAnswer(f"no postmaster runs on {self.name}")

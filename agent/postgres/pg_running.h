@@ -1,0 +1,46 @@
+/*
+ * pg_running.h - the settings that the server runs with, against those that it should have.
+ *
+ * The server lists them on its pulse page after each reload, so no session is needed. From this
+ * come the facts (struct pg_settings_facts) and the rows of `hactl settings`. Without ha_fence
+ * there is no list, and nothing is known to be pending.
+ *
+ * Threads: the loop's.
+ */
+#ifndef HA_POSTGRES_PG_RUNNING_H
+#define HA_POSTGRES_PG_RUNNING_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+
+struct postgres;
+
+/* One setting of this node. Its texts are valid during the callback. */
+struct pg_running_row {
+    const char *name;
+    const char *value;      /* as the server has it; NULL = not known */
+    const char *configured; /* as its source gives it; NULL = no operator does */
+    const char *source;     /* in words: docs/settings.md lists them */
+    bool is_pending;        /* it needs a restart */
+};
+
+typedef void (*pg_running_fn)(void *data, const struct pg_running_row *row);
+
+/* Calls `visit` once for each setting that a file, the agent or an operator gives. */
+void pg_running_walk(const struct postgres *pg, pg_running_fn visit, void *data);
+
+/* PostgreSQL's words for what it has refused, or "". Valid until the loop goes on. */
+const char *pg_running_refusal(const struct postgres *pg);
+
+/* Removes each setting of ALTER SYSTEM whose value is the declared one. HA_EREFUSED when the server
+ * is not up. */
+int pg_running_drop_adopted(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/* As a part: see pg_parts.h. pg_running_start() forgets the server before. */
+int pg_running_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_running_start(struct postgres *pg);
+void pg_running_on_look(struct postgres *pg);
+void pg_running_free(struct postgres *pg);
+
+#endif

@@ -1,0 +1,12 @@
+/*
+ * settings.h - the list of settings behind the pulse page (see fence/pulse_layout.h).
+ */
+#ifndef HA_FENCE_SETTINGS_H
+#define HA_FENCE_SETTINGS_H
+
+struct pulse;
+
+/* Writes the list if there was a reload since the last call, and names it in the beat. */
+void fence_settings_tell(int page_fd, struct pulse *p);
+
+#endif

@@ -1,0 +1,310 @@
+/*
+ * Every step of --pending is chosen from what the agents say at that moment, and nothing is kept
+ * between two runs: after an interruption the same command goes on where the cluster is.
+ *
+ * A standby needs at least its primary's max_connections and four other settings. So standbys go
+ * first, but one that only lowers these waits for the primary, and one that lowers and raises is
+ * restarted before and after it.
+ */
+#include "tools/hactl/restart.h"
+
+#include <string.h>
+
+#include "agent/core/rules.h"
+#include "tools/hactl/change.h"
+
+#define LOOK_AGAIN_MS 100
+#define BUSY_MS 5000 /* an agent refuses while a short operation of its own is under way */
+#define REPLAY_MS                                                                                  \
+    10000 /* for a standby to replay the primary's new values; a delayed one may not */
+#define TELLS_SINCE_LEVEL 3
+
+struct rolling {
+    struct change ch;
+    int64_t step_ms; /* --timeout holds for each wait */
+    struct agents all;
+    int64_t version; /* of the document */
+    json_t *picture; /* in which all members were at rest */
+    json_t *done;    /* the addresses that were restarted since the last step of the primary */
+    bool is_primary_done;
+};
+
+static bool
+is_live_database(const json_t *m)
+{
+    return strcmp(picture_text(m, "kind"), "database") == 0 && picture_bool(m, "is_fresh");
+}
+
+static bool
+is_primary(const json_t *picture, const json_t *m)
+{
+    return strcmp(picture_leader(picture), picture_text(m, "address")) == 0;
+}
+
+static const char *
+pending_of(const json_t *m)
+{
+    return picture_text(m, "settings.pending_restart");
+}
+
+/* --- waiting --- */
+
+/* Why the next restart must wait for this member, or NULL. */
+static const char *
+unrest(const struct rolling *r, const json_t *picture, const json_t *m)
+{
+    if (!is_primary(picture, m) && !picture_bool(m, "is_streaming") &&
+        strcmp(picture_text(m, "state"), "delayed") != 0) {
+        return "neither streams nor accepts writes";
+    }
+    if (picture_int(m, "level_highest") >= TELLS_SINCE_LEVEL &&
+        (!picture_bool(m, "settings.is_read") || picture_int(m, "settings.version") < r->version)) {
+        return "has not read the newest settings";
+    }
+    return NULL;
+}
+
+/* EXIT_NO: not yet. EXIT_REFUSED: waiting does not help. */
+static enum exit_status
+judge(struct rolling *r, const json_t *picture)
+{
+    const json_t *members = json_object_get(picture, "members");
+    struct change *ch = &r->ch;
+    enum exit_status status = picture_leader(picture)[0] != 0 ? EXIT_YES : EXIT_NO;
+
+    (void)snprintf(ch->text, sizeof ch->text, "no primary accepts writes; see hactl status");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (!is_live_database(m)) {
+            continue;
+        }
+        if (picture_int(m, "settings.rule") == RULE_SETTINGS_SET_ASIDE ||
+            picture_int(m, "rule") == RULE_SETTING_REFUSED) {
+            (void)snprintf(
+                ch->text,
+                sizeof ch->text,
+                "%.60s: %.160s. No other server is restarted: correct the setting, or "
+                "remove the cause and type hactl restart %.60s",
+                picture_word(m, "name"),
+                picture_text(
+                    m, picture_int(m, "rule") == RULE_SETTING_REFUSED ? "why" : "settings.why"),
+                picture_word(m, "name"));
+            return EXIT_REFUSED;
+        }
+        if (status == EXIT_YES && unrest(r, picture, m) != NULL) {
+            (void)snprintf(
+                ch->text,
+                sizeof ch->text,
+                "%.60s %s (see hactl status). Run this again when it does; hactl restart "
+                "NODE does not wait for it",
+                picture_word(m, "name"),
+                unrest(r, picture, m));
+            status = EXIT_NO;
+        }
+    }
+    return status;
+}
+
+/* Until every member that answers is at rest, in the view of the agents that are spoken to. */
+static enum exit_status
+wait_for_rest(struct rolling *r)
+{
+    r->ch.until_ms = client_now_ms() + r->step_ms;
+    for (;;) {
+        struct answers answers;
+        const json_t *best = change_look(&r->ch, &answers, false);
+        enum exit_status status;
+
+        if (best == NULL) {
+            return EXIT_UNREACHABLE;
+        }
+        json_decref(r->picture);
+        r->picture = json_deep_copy(best);
+        answers_free(&answers);
+        if (picture_int(r->picture, "document_version") > r->version) {
+            r->version = picture_int(r->picture, "document_version");
+        }
+        status = judge(r, r->picture);
+        if (status != EXIT_NO || client_now_ms() >= r->ch.until_ms) {
+            return status;
+        }
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+}
+
+/* A standby may start with lower values once it has replayed that the primary has them. */
+static enum exit_status
+wait_for_replay(struct rolling *r, const char *address)
+{
+    const json_t *primary = picture_member(r->picture, picture_leader(r->picture));
+    const uint64_t lsn = picture_lsn_bytes(picture_text(primary, "lsn"));
+    const int64_t until_ms = client_now_ms() + REPLAY_MS;
+    enum exit_status status = EXIT_YES;
+
+    while (status == EXIT_YES && client_now_ms() < until_ms &&
+           picture_lsn_bytes(picture_text(picture_member(r->picture, address), "replay_lsn")) <
+               lsn) {
+        client_sleep_ms(LOOK_AGAIN_MS);
+        status = wait_for_rest(r);
+    }
+    return status;
+}
+
+/* --- one restart --- */
+
+/* The agent answers when its server is up again. A long checkpoint outlasts the request, not the
+ * restart: then the end of the pending settings shows it. */
+static enum exit_status
+restart_spoken_to(struct rolling *r, const char *address)
+{
+    const int64_t begun_ms = client_now_ms();
+    enum exit_status status;
+
+    r->ch.until_ms = begun_ms + r->step_ms;
+    while ((status = change_post(&r->ch, "/hawser/restart", NULL)) == EXIT_REFUSED &&
+           client_now_ms() - begun_ms < BUSY_MS) {
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+    if (status != EXIT_UNREACHABLE) {
+        return status == EXIT_YES ? wait_for_rest(r) : status;
+    }
+    while ((status = wait_for_rest(r)) == EXIT_YES &&
+           pending_of(picture_member(r->picture, address))[0] != 0) {
+        if (client_now_ms() - begun_ms >= r->step_ms) {
+            (void)snprintf(r->ch.text,
+                           sizeof r->ch.text,
+                           "%.60s has not restarted yet; see hactl status, and run this again",
+                           address);
+            return EXIT_NO;
+        }
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+    return status;
+}
+
+static enum exit_status
+restart_member(struct rolling *r, const json_t *m)
+{
+    struct context *c = r->ch.context;
+    const bool was_primary = is_primary(r->picture, m);
+    const int64_t begun_ms = client_now_ms();
+    enum exit_status status = EXIT_YES;
+    char who[64];
+    char address[64];
+    char line[256];
+
+    (void)snprintf(who, sizeof who, "%s", picture_text(m, "address"));
+    (void)snprintf(line,
+                   sizeof line,
+                   "%.60s, %s, was restarted for %.100s",
+                   picture_word(m, "name"),
+                   was_primary ? "the primary" : "a standby",
+                   pending_of(m));
+    if (!was_primary && picture_bool(m, "settings.only_lowers")) {
+        status = wait_for_replay(r, who);
+    }
+    if (status == EXIT_YES) { /* its own agent: the others may still know the server before */
+        status =
+            change_speak_to(&r->ch, who, address) ? restart_spoken_to(r, who) : EXIT_UNREACHABLE;
+        c->agents = r->all;
+    }
+    if (status != EXIT_YES) {
+        return status;
+    }
+    if (!c->options.is_json) {
+        (void)fprintf(c->out, "%s (%.2f s)\n", line, (double)(client_now_ms() - begun_ms) / 1000);
+        (void)fflush(c->out);
+    }
+    if (was_primary) {
+        r->is_primary_done = true;
+        (void)json_object_clear(r->done);
+    }
+    (void)json_object_set_new(r->done, who, json_true());
+    return EXIT_YES;
+}
+
+/* --- the order --- */
+
+static const json_t *
+choose(const struct rolling *r)
+{
+    const json_t *members = json_object_get(r->picture, "members");
+    const json_t *primary = picture_member(r->picture, picture_leader(r->picture));
+    const bool is_primary_due = !r->is_primary_done && pending_of(primary)[0] != 0;
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (is_live_database(m) && m != primary && pending_of(m)[0] != 0 &&
+            json_object_get(r->done, picture_text(m, "address")) == NULL &&
+            !(is_primary_due && picture_bool(m, "settings.only_lowers"))) {
+            return m;
+        }
+    }
+    return is_primary_due ? primary : NULL;
+}
+
+/* EXIT_NO when something is still pending, or may be. */
+static enum exit_status
+check_end(struct rolling *r)
+{
+    const json_t *members = json_object_get(r->picture, "members");
+    enum exit_status status = EXIT_YES;
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (is_live_database(m) && pending_of(m)[0] != 0) {
+            (void)snprintf(r->ch.text,
+                           sizeof r->ch.text,
+                           "%.60s was restarted, and %.100s is still pending: its data need the "
+                           "old value, or it has not replayed the primary's new one; see hactl "
+                           "settings",
+                           picture_word(m, "name"),
+                           pending_of(m));
+            status = EXIT_NO;
+        } else if (!picture_bool(m, "is_fresh") &&
+                   strcmp(picture_text(m, "kind"), "database") == 0) {
+            (void)fprintf(r->ch.context->err,
+                          "hactl: warning: %s does not answer, and was left out\n",
+                          picture_word(m, "name"));
+        }
+    }
+    return status;
+}
+
+static enum exit_status
+restart_pending(struct context *c)
+{
+    struct rolling r = {.all = c->agents};
+    enum exit_status status = change_init(&r.ch, c);
+    const json_t *next;
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    r.step_ms = r.ch.until_ms - r.ch.begun_ms;
+    r.done = json_object();
+    while ((status = wait_for_rest(&r)) == EXIT_YES && (next = choose(&r)) != NULL &&
+           (status = restart_member(&r, next)) == EXIT_YES) {
+    }
+    if (status == EXIT_YES) {
+        status = check_end(&r);
+    }
+    json_decref(r.picture);
+    json_decref(r.done);
+    return change_report(&r.ch, status, "no restart is pending");
+}
+
+enum exit_status
+verb_restart(struct context *context)
+{
+    if (context->options.is_pending == (context->options.n_words == 1)) {
+        (void)fputs("hactl: usage: hactl restart NODE, or hactl restart --pending\n", context->err);
+        return EXIT_USAGE;
+    }
+    return context->options.is_pending
+               ? restart_pending(context)
+               : change_say_to_node(context, "/hawser/restart", "PostgreSQL was restarted");
+}
