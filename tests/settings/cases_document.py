@@ -8,6 +8,7 @@ import itertools
 import json
 import os
 import re
+import shlex
 import threading
 import unittest.mock
 
@@ -258,3 +259,23 @@ def a_witness_sends_on_and_a_removed_members_entries_stay(run):
     run.hactl("settings", "set", "doc.x=2", "--on", n3.ip, status=4)
     run.hactl("settings", "unset", "doc.x", "--on", n3.ip)
     check(declared(run) == (2, {}), declared(run))
+
+
+@only_full
+def the_readme_shows_what_its_commands_print(run):
+    """The section "Day two", line by line; addresses, times and other numbers may differ."""
+    def shape(text):
+        return [re.sub(r"\d+", "0", " ".join(line.split())) for line in text.splitlines()]
+
+    def prints(command, shown):
+        said.append(run.hactl(*shlex.split(command)[1:]))
+        return shape(said[-1]) == shape(shown)
+    run.cluster()
+    said = []
+    block = harness.read(f"{harness.ROOT}/README.md").split("## Day two")[1].split("```")[1]
+    for command, shown in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", block, re.M):
+        if command.startswith("hactl settings list"):  # the servers take a moment
+            wait_for(command, lambda c=command, s=shown: prints(c, s), saw=lambda: said[-1])
+        else:
+            check(prints(command, shown), f"{command} prints:\n{said[-1]}")
+    check(len(said) >= 5, "the README has lost its commands")
