@@ -140,3 +140,52 @@ document_mask_value(const struct document_entry *entry, char out[DOCUMENT_SHOWN_
         document_mask_text(entry->value, out, DOCUMENT_SHOWN_MAX);
     }
 }
+
+/* Up to the `quote` that ends the message; all of it where the record was cut. */
+static size_t
+logged_length(const char *value, const char *quote)
+{
+    size_t n = 0;
+
+    if (quote[1] == 0) {
+        n = strlen(value);
+        return n > 0 && value[n - 1] == '"' ? n - 1 : n;
+    }
+    while (value[n] != 0 && (value[n] != '"' || (quote[0] == '"' && value[n + 1] == '"'))) {
+        n += value[n] == quote[0] && value[n + 1] != 0 ? 2 : 1;
+    }
+    return value[n] != 0 && n >= 2 ? n - 2 : n;
+}
+
+bool
+document_mask_reload(const char *record, char *out, size_t size)
+{
+    static const char *const FORMS[][2] = {{"\"\" changed to \"\"", "\"\""},
+                                           {"\\\" changed to \\\"", "\\\""},
+                                           {"\" changed to \"", "\""}};
+    char shown[DOCUMENT_SHOWN_MAX] = DOCUMENT_MASK;
+    char value[DOCUMENT_SHOWN_MAX];
+    const char *at = NULL;
+    size_t form = 0;
+
+    for (size_t i = 0; i < HA_COUNT_OF(FORMS); i++) {
+        const char *found = strstr(record, FORMS[i][0]);
+
+        if (found != NULL && (at == NULL || found < at)) {
+            at = found;
+            form = i;
+        }
+    }
+    if (at == NULL) {
+        return false;
+    }
+    const char *begin = at + strlen(FORMS[form][0]);
+    const size_t len = logged_length(begin, FORMS[form][1]);
+
+    if (!names_a_secret(record, (size_t)(at - record)) && len < sizeof value) {
+        memcpy(value, begin, len);
+        value[len] = 0;
+        document_mask_text(value, shown, sizeof shown);
+    }
+    return snprintf(out, size, "%.*s%s%s", (int)(begin - record), record, shown, begin + len) >= 0;
+}

@@ -18,4 +18,10 @@ void document_mask_text(const char *text, char *out, size_t size);
 /* The value of an entry as it may be shown. */
 void document_mask_value(const struct document_entry *entry, char out[DOCUMENT_SHOWN_MAX]);
 
+/*
+ * At a reload PostgreSQL logs: parameter "NAME" changed to "VALUE". Copies such a record (plain,
+ * CSV or JSON) with its value masked. False, and nothing is copied, for any other text.
+ */
+bool document_mask_reload(const char *record, char *out, size_t size);
+
 #endif

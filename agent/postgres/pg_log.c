@@ -111,12 +111,25 @@ forward(struct postgres *pg, const char *record, const char *line)
                                 record);
 }
 
-/* After a failed login PostgreSQL quotes the line of pg_hba.conf, with its passwords. */
+/* The message must begin so: a client cannot hide a statement by quoting these words. */
+static bool
+is_about_a_parameter(const char *line)
+{
+    const char *message = strstr(line, ":  ");
+
+    return message != NULL && strncmp(message + 3, "parameter \"", 11) == 0;
+}
+
+/* PostgreSQL quotes new values at a reload, and its line of pg_hba.conf after a failed login. */
 void
 pg_log_forward_record(struct postgres *pg, const char *record, const char *line)
 {
     static char masked[PG_LINE_MAX];
 
+    if (is_about_a_parameter(line) && document_mask_reload(record, masked, sizeof masked)) {
+        forward(pg, masked, line == record ? masked : "LOG:  a parameter was changed");
+        return;
+    }
     if (strstr(record, "ldapbindpasswd=") == NULL && strstr(record, "radiussecrets=") == NULL) {
         forward(pg, record, line);
         return;

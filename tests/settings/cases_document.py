@@ -134,6 +134,7 @@ def a_secret_is_in_no_answer_log_or_audit(run):
     with taken_back(run):
         said = apply(run, f"{run.hactl('settings', 'show')}[hba]\n{line}\n{other}\n")
         said += run.hactl("settings", "set", f"doc.secret={secret}")
+        lab.nodes[0].wait_logged('parameter "doc.secret" changed to', seconds=60)
         said += run.hactl("settings", "set", f"doc.x=password={secret}\n", status=4)
         masked = line.replace(secret, "********")
         text = run.hactl("settings", "show")

@@ -442,6 +442,31 @@ secrets_are_masked_and_nothing_else(void **unused)
     assert_string_equal(shown, "password");
 }
 
+static void
+the_log_of_a_reload_is_masked_in_each_form(void **unused)
+{
+    static const char *const CASES[][2] = {
+        {"parameter \"a.secret\" changed to \"x\" y\"",
+         "parameter \"a.secret\" changed to \"********\""},
+        {"parameter \"a.token\" changed to \"cut of",
+         "parameter \"a.token\" changed to \"********"},
+        {"\"a.b\" changed to \"u=1 password=p\"", "\"a.b\" changed to \"u=1 password=********\""},
+        {"\"a.b\" changed to \"8MB\"", "\"a.b\" changed to \"8MB\""},
+        {"\"\"a_key\"\" changed to \"\"x\"\"y\"\"\",,\"z\"",
+         "\"\"a_key\"\" changed to \"\"********\"\"\",,\"z\""},
+        {"a_key\\\" changed to \\\"x\\\\\\\"\",\"z\":1}",
+         "a_key\\\" changed to \\\"********\\\"\",\"z\":1}"},
+    };
+    char shown[128];
+
+    (void)unused;
+    for (size_t i = 0; i < HA_COUNT_OF(CASES); i++) {
+        assert_true(document_mask_reload(CASES[i][0], shown, sizeof shown));
+        assert_string_equal(shown, CASES[i][1]);
+    }
+    assert_false(document_mask_reload("parameter \"a\" removed", shown, sizeof shown));
+}
+
 int
 main(int argc, char **argv)
 {
@@ -456,6 +481,7 @@ main(int argc, char **argv)
         cmocka_unit_test_setup(a_snapshot_brings_the_document_and_its_history, begin),
         cmocka_unit_test_setup(the_file_is_read_for_ever_and_goes_with_a_removed_member, begin),
         cmocka_unit_test(secrets_are_masked_and_nothing_else),
+        cmocka_unit_test(the_log_of_a_reload_is_masked_in_each_form),
     };
 
     golden_init(argc, argv);
