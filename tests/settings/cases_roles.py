@@ -158,7 +158,8 @@ def what_cannot_be_made_is_said_and_costs_no_fitness(run):
     said += status + run.hactl("roles", status=1) + run.hactl("roles", "--json", status=1)
     said += run.hactl("settings", "history") + run.hactl("audit")
     said += primary.http("/hawser/document")[1] + "".join(n.log_text() for n in lab.nodes)
-    check(verifier[-40:] not in said, "the verifier is shown or logged")
+    salt = verifier.split("$")[1]  # its beginning, because a long line may be cut
+    check(salt not in said, "the verifier is shown or logged")
 
     for verb, name in (("databases", "far"), ("databases", ODD), ("roles", "lost"), ("roles", ODD)):
         run.hactl(verb, "unset", name)
