@@ -4,6 +4,8 @@
  * The worker has no role and no database, so its values are those of the server. For the same
  * reason it cannot use what SHOW and pg_settings use: they look up privileges in the catalogs.
  */
+#include "fence/ha_fence/settings.h"
+
 #include "postgres.h"
 
 #include <unistd.h>
@@ -13,7 +15,6 @@
 #include "utils/guc_tables.h"
 
 #include "fence/ha_fence/ha_fence.h"
-#include "fence/ha_fence/settings.h"
 
 struct unit {
     int64 size;
