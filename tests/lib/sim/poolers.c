@@ -55,15 +55,17 @@ begin(struct sim_pooler *p, struct sim_node *n)
     }
 }
 
-/* Readers are moved at once, unless a transaction runs or the gateway is frozen. */
+/* Readers are moved at once, unless a transaction runs or the gateway is frozen. Like every fault,
+ * that ends. */
 static void
 drain(const struct sim_pooler *p, struct sim_node *n)
 {
+    const uint8_t mood = n->sim->is_calm && !n->sim->is_staged ? MOOD_PROMPT : p->mood;
     struct event e = {.type = EVENT_POOLER, .pooler.hold_id = n->core.hold.id};
 
-    e.pooler.says = p->mood == MOOD_BUSY ? POOLER_BUSY : POOLER_QUIET;
+    e.pooler.says = mood == MOOD_BUSY ? POOLER_BUSY : POOLER_QUIET;
     (void)snprintf(e.pooler.name, sizeof e.pooler.name, "gateway%d", (int)(p - n->sim->poolers));
-    if (p->mood != MOOD_SILENT && !n->core.hold.is_judged) {
+    if (mood != MOOD_SILENT && !n->core.hold.is_judged) {
         agent_give(n, &e);
     }
 }
