@@ -368,7 +368,7 @@ an_init_script_that_fails_leaves_pgdata_empty(void **state)
 
     (void)state;
     b_begins_anew();
-    put_script("psql -v ON_ERROR_STOP=1 -c 'SELECT no_such_column'\n", dir);
+    put_script("docker_process_sql -c 'SELECT no_such_column'\n", dir);
     b.config.init_scripts = dir;
     node_open(&b);
     assert_int_equal(node_run(&b, PG_OP_INITDB, NULL), HA_EFAILED);
