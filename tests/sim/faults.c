@@ -375,6 +375,15 @@ faults_restart_all(struct sim *sim, const struct sim_fault *f)
 }
 
 void
+faults_list_again(struct sim *sim, struct sim_node *n)
+{
+    if (!sim->is_member[n->self] && !sim->is_redeploying) {
+        add_member(sim, n);
+        faults_restart_all(sim, &(struct sim_fault){.number = 1000});
+    }
+}
+
+void
 faults_stop_softly(struct sim_node *n)
 {
     if (n->is_on && !n->is_restarting) {

@@ -23,6 +23,8 @@ void faults_end(struct sim *sim);
 void faults_request(struct sim_node *n, uint8_t type, const char *primary);
 /* A deploy: the agents are stopped and started one after the other, whether or not all are well. */
 void faults_restart_all(struct sim *sim, const struct sim_fault *f);
+/* A deploy that has this member in its lists again. */
+void faults_list_again(struct sim *sim, struct sim_node *n);
 /* SIGTERM; the agent is started again. */
 void faults_stop_softly(struct sim_node *n);
 /* One primary that all follow, and no change of members under way: one may go and not come back. */

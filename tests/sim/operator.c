@@ -111,7 +111,9 @@ help_cluster(struct sim_node *governor, uint16_t rule)
         type(governor, "resume", &e, REQUEST_RESUME);
     } else if (best == NULL ||
                !declaration_may_lead(&governor->core.state.declaration, best->address)) {
-        (void)lasting_bring_back(governor->sim);
+        if (!lasting_bring_back(governor->sim) && best != NULL && rule == RULE_DECLARED_UNFIT) {
+            faults_list_again(governor->sim, best);
+        }
     } else if (rule == RULE_NO_STANDBY_FIT || rule == RULE_COMMITS_UNACCOUNTED ||
                rule == RULE_ONLY_OTHER_TIMELINE) {
         type(best, "accept --force", &e, REQUEST_ACCEPT);

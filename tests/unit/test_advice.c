@@ -109,6 +109,24 @@ arrange(const struct row *row)
 }
 
 static void
+a_member_that_is_no_longer_listed_is_listed_again_first(void **state)
+{
+    static const struct advice_words words = {.hactl = "hactl"};
+    static const struct row row = {.here = " n1 n2 n3 w ", .rule = 231, .holder_rule = 340};
+    struct answers answers = {.n = 1, .at = {{.status = 200, .json = arrange(&row)}}};
+    json_t *declaration = json_object_get(answers.at[0].json, "declaration");
+    struct advice advice;
+
+    (void)state;
+    (void)json_array_remove(json_object_get(declaration, "members"), 1);
+    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
+    assert_string_equal(
+        advice.act,
+        "Put 10.0.0.2 back into REPLICAS_IP, deploy, and type: hactl switchover 10.0.0.2");
+    json_decref(answers.at[0].json);
+}
+
+static void
 each_reason_has_its_words_and_its_commands(void **state)
 {
     static const struct advice_words words = {.hactl = "hactl"};
@@ -196,6 +214,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(before_there_are_data_no_command_makes_it_worse),
         cmocka_unit_test(a_primary_that_lets_nobody_in_is_none),
+        cmocka_unit_test(a_member_that_is_no_longer_listed_is_listed_again_first),
         cmocka_unit_test(each_reason_has_its_words_and_its_commands),
     };
 

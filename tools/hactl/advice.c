@@ -136,14 +136,19 @@ advise_majority(const struct view *v, struct advice *out)
 static void
 advise_move(const struct view *v, struct advice *out)
 {
+    const char *to = picture_text(v->to, "address");
+
     add_start(v, out);
-    if (v->to != NULL) {
-        add(out,
-            "%s: %s switchover %s",
-            out->act[0] == 0 ? "Type" : ", or type",
-            v->words->hactl,
-            picture_text(v->to, "address"));
+    if (v->to == NULL) {
+        return;
     }
+    if (picture_is_listed(v->picture, v->to)) {
+        add(out, "%s", out->act[0] == 0 ? "Type" : ", or type");
+    } else {
+        add(out, "%s", out->act[0] == 0 ? "Put" : ", or put");
+        add(out, " %s back into REPLICAS_IP, deploy, and type", to);
+    }
+    add(out, ": %s switchover %s", v->words->hactl, to);
 }
 
 /* Where no standby is fit, the governor names the member with the best data. */

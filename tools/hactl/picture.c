@@ -281,7 +281,22 @@ picture_best_standby(const json_t *picture)
     return best;
 }
 
-/* True when `a` has more than `b`; of equals the declared one goes first, as with the governor. */
+bool
+picture_is_listed(const json_t *picture, const json_t *member)
+{
+    const json_t *listed = json_object_get(json_object_get(picture, "declaration"), "members");
+
+    for (size_t i = 0; i < json_array_size(listed); i++) {
+        if (strcmp(picture_text(json_array_get(listed, i), "address"),
+                   picture_text(member, "address")) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True when `a` has more than `b`; of equals the declared one goes first, as with the governor.
+ * Only a listed member can be declared, and it fetches what one that is not listed has more. */
 static bool
 goes_before(const json_t *picture, const json_t *a, const json_t *b)
 {
@@ -293,6 +308,9 @@ goes_before(const json_t *picture, const json_t *a, const json_t *b)
 
     if (line_a != line_b) {
         return line_a > line_b;
+    }
+    if (picture_is_listed(picture, a) != picture_is_listed(picture, b)) {
+        return picture_is_listed(picture, a);
     }
     if (lsn_a != lsn_b) {
         return lsn_a > lsn_b;

@@ -45,6 +45,9 @@ const json_t *picture_member(const json_t *picture, const char *who);
 /* The standby to switch over to: it streams and has the most WAL; NULL when there is none. */
 const json_t *picture_best_standby(const json_t *picture);
 
+/* False for a member that the declaration no longer lists, and that is not removed yet. */
+bool picture_is_listed(const json_t *picture, const json_t *member);
+
 /* Who takes over best while there is no primary: fit, and the most WAL; before the first reign,
  * who has data. NULL when there is nobody. */
 const json_t *picture_successor(const json_t *picture);
