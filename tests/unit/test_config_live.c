@@ -244,5 +244,8 @@ main(void)
         cmocka_unit_test(labels_are_judged_before_a_deployment),
     };
 
+    if (getenv("CMOCKA_MESSAGE_OUTPUT") != NULL) { /* a case clears the environment */
+        cmocka_set_message_output(CM_OUTPUT_TAP);
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
