@@ -90,7 +90,7 @@ is_due(const struct core *core, struct mono told_at)
 }
 
 /* A member was rolled back to a program without a key before it had learned that level 2 is in
- * force. Nobody hears it, so it never gets the entry that would end it: only the others can tell. */
+ * force. Nobody hears it, so it never gets the entry that would end it: only others can tell. */
 static bool
 is_rolled_back(const struct core *core, const struct message *m)
 {

@@ -220,3 +220,18 @@ def a_delayed_standby_outlives_a_failover_and_is_not_chosen(run):
     clusters.wait_settled(lab)
     writer.wait_acks(labs.boottime_ns())
     clusters.no_two_primaries_and_none_lost(writer, lab)
+
+
+@only_full
+def a_delayed_standby_holds_wal_for_the_ttl_only(run):
+    lab = run.cluster(env={"HA_SLOT_TTL": "8"})
+    primary, _, b = roles(lab)
+    slots = f"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{slot_of(b)}'"
+    run.writers(lab, threads=1)
+    run.hactl("tags", "set", b.name, "delay=5s")
+    b.sql("SELECT pg_wal_replay_pause()")
+    wait_member(primary, b, rule=380)
+    b.exec("kill", b.sql("SELECT pid FROM pg_stat_wal_receiver"))
+    wait_sql(primary, slots, "0")
+    b.sql("SELECT pg_wal_replay_resume()")
+    wait_sql(b, SENDER, primary.ip)

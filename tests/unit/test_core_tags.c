@@ -203,6 +203,19 @@ standbys_that_name_each_other_are_not_left_behind(void **unused)
 }
 
 static void
+a_standby_does_not_follow_one_that_streams_from_it(void **unused)
+{
+    (void)unused;
+    begin(3, SYNC_OFF);
+    set_node_1_aside(false);
+    tag_upstream(2, 1);
+    for (unsigned ms = 0; ms < 20000; ms += 10) {
+        lab_run(&lab, 10);
+        assert_string_equal(lab.nodes[2].pg.upstream, lab_address(&lab, 0));
+    }
+}
+
+static void
 a_standby_that_commits_count_on_stays_with_the_primary(void **unused)
 {
     (void)unused;
@@ -313,6 +326,7 @@ main(void)
         TEST(a_cascaded_standby_falls_back_and_returns),
         TEST(an_upstream_that_looks_sound_and_sends_nothing_costs_no_copy),
         TEST(standbys_that_name_each_other_are_not_left_behind),
+        TEST(a_standby_does_not_follow_one_that_streams_from_it),
         TEST(a_standby_that_commits_count_on_stays_with_the_primary),
         TEST(a_delayed_standby_needs_no_copy_and_holds_wal_for_the_ttl),
         TEST(an_election_waits_for_the_true_position_of_a_delayed_member_of_the_set),
