@@ -15,7 +15,8 @@ haagent - keep one PostgreSQL of a highly available cluster
 *haagent* is the entry point of a task of the database service. It starts, monitors
 and stops the PostgreSQL in its container, agrees with the other agents which member
 is the primary, and fences its own server when that is not the primary. It is
-configured by environment variables only; *haagent --help* lists all of them.
+configured by environment variables; *haagent --help* lists all of them, and a mistyped
+one is refused. What *hactl settings* and *hactl tags* declare overrides them.
 
 The minimal environment is
 
@@ -30,7 +31,8 @@ the same on every node.
 	Check the environment, and start nothing. This is the same check as at a start:
 	PostgreSQL's own programs check *POSTGRESQL_CONF*, *POSTGRESQL_CONF_FILE* and
 	*POSTGRES_INITDB_ARGS*.
-	Secrets, certificates, init scripts, directories and the state are checked too.
+	Secrets, certificates, *HA_HBA_FILE*, *HA_IDENT_FILE*, init scripts, directories
+	and the state are checked too.
 	_BYTES_ is the memory of the machines that the environment is for, if the check
 	runs on a different machine.
 
@@ -56,8 +58,9 @@ the same on every node.
 	the log (_ev=reload_). The agent reads the files of its secrets again
 	(_ev=secrets_), and keeps all as they were if it refuses one. The same goes for
 	*POSTGRESQL_CONF_FILE* (_ev=settings_), and for
-	*HA_SETTINGS_FILE* (_ev=agent_settings_). It reads its environment only at its
-	start.
+	*HA_SETTINGS_FILE* (_ev=agent_settings_). *HA_HBA_FILE*, *HA_IDENT_FILE* and the
+	password files of declared roles are read again, too. It reads its environment only
+	at its start.
 
 Others
 	Ignored and logged (_ev=signal_), including *SIGQUIT*: PostgreSQL ends with the

@@ -106,6 +106,10 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	List who changed what, and when; make a new version with the entries of an earlier
 	one.
 
+*settings* *adopt* [_NAME_...]
+	Declare what ALTER SYSTEM has set, and remove it from the nodes. With *--on*,
+	only that member's values, and only for that member.
+
 *tags*, *tags* *set* _NODE_ _NAME_=_VALUE_..., *tags* *unset* _NODE_ _NAME_...
 	List or change the tags of members: nofailover, priority, nosync, noloadbalance,
 	clonefrom, upstream (a standby to stream from), delay (such as 1h), and free ones.
@@ -119,10 +123,6 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	Restart each server whose settings wait for it: the standbys one at a time,
 	each streaming again before the next, then the primary. It may be run again
 	after an interruption. *--timeout* applies to each step.
-
-*settings adopt* [_NAME_...]
-	Declare what ALTER SYSTEM has set, and remove it from the nodes. With *--on*,
-	only that member's values, and only for that member.
 
 *reinit* _NODE_
 	Replace the data of the standby _NODE_ with a base backup of the primary, or of
@@ -203,6 +203,9 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 *--wait*
 	declare: wait until the declared primary accepts writes.
 
+*--pending*
+	restart: the servers whose settings wait for it, one at a time.
+
 *--number* _N_
 	declare: the deployment counter (*HA_DECLARATION*). A lower number than the
 	recorded one has no effect, except with *--force*: then it becomes the
@@ -228,7 +231,8 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	uri: the version of the client's libpq, if it is not that of the servers.
 
 *--dry-run*
-	settings, tags: check the change and show it, but do not make it.
+	settings, tags, hba, ident, roles, databases: check the change and show it, but do
+	not make it.
 
 *--on* _NODE_, *--role* _ROLE_
 	settings: for this member only; for the _primary_ only, or for each _standby_.
@@ -283,6 +287,8 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	hactl leader
 
 	hactl switchover n2
+
+	hactl settings set work_mem=16MB
 
 	hactl declare 10.0.0.12 --wait --number 7
 
