@@ -34,8 +34,9 @@ class Shared:
         if cls.lab is None:
             cls.dir = tempfile.mkdtemp(prefix="hw-settings-", dir="/var/tmp")
             labs.run("mount", "-t", "tmpfs", "-o", "mode=755,size=4g", "tmpfs", cls.dir)
+            # Its own namespaces: it runs on beside the clusters that cases make for themselves.
             cls.lab = labs.Lab(f"{cls.dir}/c", nodes=3, failover="auto", lease_ms=2000,
-                               env=dict(ENVIRONMENT))
+                               prefix=f"{labs.own_prefix()}s", env=dict(ENVIRONMENT))
             cls.lab.up()
             cls.lab.start()
             clusters.wait_settled(cls.lab)
