@@ -275,6 +275,20 @@ document_value(const struct document *doc,
     return NULL;
 }
 
+bool
+document_has(const struct document *doc, const struct document_entry *entry)
+{
+    struct document_entry e;
+
+    for (size_t at = 0; document_next(doc, &at, &e);) {
+        if (e.section == entry->section && strcmp(e.scope, entry->scope) == 0 &&
+            strcmp(e.name, entry->name) == 0) {
+            return strcmp(e.value, entry->value) == 0;
+        }
+    }
+    return false;
+}
+
 /* Bytes of a document. */
 struct span {
     size_t begin;

@@ -95,6 +95,9 @@ const char *document_value(const struct document *doc,
                            struct document_place place,
                            const char *name);
 
+/* True when the document has this very entry, with its value; not for lines. */
+bool document_has(const struct document *doc, const struct document_entry *entry);
+
 /* True when the entries of that section are not the same in both. */
 bool document_section_differs(const struct document *a, const struct document *b, uint8_t section);
 

@@ -184,15 +184,16 @@ static void
 judge_role(struct own_job *job, size_t role)
 {
     struct pg_judged *j = &job->judged;
+    struct pg_user_conf *accepted = &j->accepted[role];
     struct pg_user_conf wanted = {0};
     struct err err = {0};
 
     pg_user_conf_copy(&wanted, &j->deployed);
     (void)pg_user_conf_put_all(&wanted, &job->of_document[role]);
-    if (role > 0 && pg_user_conf_equals(&wanted, &j->accepted[0])) {
-        pg_user_conf_copy(&j->accepted[role], &wanted);
-    } else if (pg_wanted_sift(job->pg, &j->accepted[role], &wanted, &err) != HA_OK) {
-        list_differences(&wanted, &j->accepted[role], j->refused, sizeof j->refused);
+    if (role != 0 && pg_user_conf_equals(&wanted, &j->accepted[0])) {
+        pg_user_conf_copy(accepted, &wanted);
+    } else if (pg_wanted_sift(job->pg, accepted, &wanted, &err) != HA_OK) {
+        list_differences(&wanted, accepted, j->refused, sizeof j->refused);
         j->refusal = err;
     }
     pg_user_conf_free(&wanted);

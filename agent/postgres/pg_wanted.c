@@ -171,20 +171,6 @@ struct change {
     struct pg_user_conf accepted; /* judged last: most places have the same settings */
 };
 
-static bool
-has_entry(const struct document *doc, const struct document_entry *entry)
-{
-    struct document_entry e;
-
-    for (size_t at = 0; document_next(doc, &at, &e);) {
-        if (e.section == entry->section && strcmp(e.scope, entry->scope) == 0 &&
-            strcmp(e.name, entry->name) == 0) {
-            return strcmp(e.value, entry->value) == 0;
-        }
-    }
-    return false;
-}
-
 static int
 judge_place(struct change *c, struct document_place place, struct err *err)
 {
@@ -247,7 +233,7 @@ judge_entries(struct change *c, struct err *warning, struct err *err)
     struct document_entry e;
 
     for (size_t at = 0; document_next(c->after, &at, &e);) {
-        if (e.section != DOCUMENT_POSTGRES || has_entry(c->before, &e)) {
+        if (e.section != DOCUMENT_POSTGRES || document_has(c->before, &e)) {
             continue;
         }
         const char *fault = pg_user_conf_fault(e.name, e.value);

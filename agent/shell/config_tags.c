@@ -335,20 +335,6 @@ check_whole(const struct document *doc,
     return HA_OK;
 }
 
-static bool
-has_entry(const struct document *doc, const struct document_entry *entry)
-{
-    struct document_entry e;
-
-    for (size_t at = 0; document_next(doc, &at, &e);) {
-        if (e.section == entry->section && strcmp(e.scope, entry->scope) == 0 &&
-            strcmp(e.name, entry->name) == 0) {
-            return strcmp(e.value, entry->value) == 0;
-        }
-    }
-    return false;
-}
-
 int
 config_tags_judge(const struct document *before,
                   const struct document *candidate,
@@ -359,7 +345,7 @@ config_tags_judge(const struct document *before,
     struct document_entry entry;
 
     for (size_t at = 0; document_next(candidate, &at, &entry);) {
-        if (entry.section == DOCUMENT_TAG && !has_entry(before, &entry) &&
+        if (entry.section == DOCUMENT_TAG && !document_has(before, &entry) &&
             check_entry(&entry, declaration, err) != HA_OK) {
             err_prefix(err, "tags of %s", entry.scope);
             return HA_EINVAL;

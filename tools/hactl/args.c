@@ -104,7 +104,7 @@ static const struct {
     {"libpq", "MAJOR", KEY_LIBPQ, "uri: the version of the client's libpq (default: that of the servers)"},
     {"force", NULL, KEY_FORCE, "failover, accept: required, because writes may be lost; settings edit, apply: do not ask; declare: record a lower --number"},
     {"dead", "NODE[,NODE]", KEY_DEAD, "failover, recover: the members that are permanently lost"},
-    {"dry-run", NULL, KEY_DRY_RUN, "settings, tags: check the change and show it, but do not make it"},
+    {"dry-run", NULL, KEY_DRY_RUN, "check a change of what is declared and show it, but do not make it"},
     {"on", "NODE", KEY_ON, "settings: for this member only"},
     {"role", "ROLE", KEY_ROLE, "settings: for the primary only, or for each standby"},
     {"color", "WHEN", KEY_COLOR, "auto, always or never"},

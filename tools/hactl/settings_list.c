@@ -6,6 +6,7 @@
 
 #include "tools/hactl/document.h"
 #include "tools/hactl/render.h"
+#include "tools/hactl/table.h"
 
 #define N_COLUMNS 5
 #define WIDTH_MAX 40 /* a longer cell is printed whole, and pushes the rest of its row aside */
@@ -153,12 +154,8 @@ static int
 width_of(const json_t *cell)
 {
     const char *text = json_string_value(cell);
-    int n = 0;
 
-    for (; text != NULL && *text != 0; text++) {
-        n += ((unsigned char)*text & 0xc0) != 0x80;
-    }
-    return n;
+    return text == NULL ? 0 : (int)table_width_of(text);
 }
 
 static void

@@ -48,9 +48,8 @@ table_cell(struct table *table, size_t column, const char *fmt, ...)
     }
 }
 
-/* Characters, not bytes: bytes that go on with a character do not count. */
-static size_t
-width_of(const char *text)
+size_t
+table_width_of(const char *text)
 {
     size_t n = 0;
 
@@ -87,13 +86,14 @@ print_border(const struct table *t, const size_t *widths, const char *title, FIL
         return;
     }
     (void)fprintf(to, "+ %s ", title);
-    (void)fprintf(to, "%s\n", width_of(title) + 3 < len ? line + width_of(title) + 3 : "+");
+    (void)fprintf(
+        to, "%s\n", table_width_of(title) + 3 < len ? line + table_width_of(title) + 3 : "+");
 }
 
 static void
 print_cell(const char *text, size_t width, bool is_right, FILE *to)
 {
-    const size_t n = width - width_of(text);
+    const size_t n = width - table_width_of(text);
 
     (void)fputs("| ", to);
     pad(to, ' ', is_right ? n : 0);
@@ -107,9 +107,9 @@ table_print(const struct table *t, FILE *to)
     size_t widths[TABLE_COLUMNS_MAX];
 
     for (size_t c = 0; c < t->n_columns; c++) {
-        widths[c] = width_of(t->heads[c]);
+        widths[c] = table_width_of(t->heads[c]);
         for (size_t r = 0; r < t->n_rows; r++) {
-            const size_t width = width_of(t->cells[r][c]);
+            const size_t width = table_width_of(t->cells[r][c]);
 
             widths[c] = width > widths[c] ? width : widths[c];
         }

@@ -35,6 +35,9 @@ void table_row(struct table *table, const char *color);
 /* A cell of the newest row. */
 void table_cell(struct table *table, size_t column, const char *fmt, ...) HA_PRINTF(3, 4);
 
+/* The columns that a text of UTF-8 takes: one for each character. */
+size_t table_width_of(const char *text);
+
 void table_print(const struct table *table, FILE *to);
 
 #endif
