@@ -11,6 +11,14 @@ struct secret {
     size_t len;
 };
 
+/* What is known of a text, so that no part is searched twice: a client can choose a log line. */
+struct scan {
+    const char *text;
+    size_t n_counted;   /* bytes whose quotes were counted */
+    bool is_in_quotes;  /* after them */
+    size_t uris_end_at; /* of a word in which no further URI has a password */
+};
+
 static bool
 ends_with_word(const char *text, size_t len, const char *word)
 {
@@ -60,11 +68,11 @@ word_length(const char *text, char quote)
 
 /* The value after the '=' at text[at], if the word before names a secret. */
 static struct secret
-secret_of_option(const char *text, size_t at)
+secret_of_option(struct scan *scan, size_t at)
 {
+    const char *const text = scan->text;
     const size_t skip = 1 + strspn(text + at + 1, " ");
     size_t name_end = at;
-    char quote = 0;
 
     while (name_end > 0 && text[name_end - 1] == ' ') {
         name_end--;
@@ -73,30 +81,35 @@ secret_of_option(const char *text, size_t at)
         return (struct secret){0, 0};
     }
     /* pg_hba.conf lets quotes begin before the name: "ldapbindpasswd=a b". */
-    for (size_t i = 0; i < at; i++) {
-        quote = text[i] != '"' ? quote : quote == 0 ? '"' : 0;
+    for (; scan->n_counted < at; scan->n_counted++) {
+        scan->is_in_quotes ^= text[scan->n_counted] == '"';
     }
-    return (struct secret){skip, word_length(text + at + skip, quote)};
+    return (struct secret){skip, word_length(text + at + skip, scan->is_in_quotes ? '"' : 0)};
 }
 
 /* The password of "://user:password@host". */
 static struct secret
-secret_of_uri(const char *c)
+secret_of_uri(struct scan *scan, size_t at)
 {
+    const char *const c = scan->text + at;
     const size_t colon = 3 + strcspn(c + 3, ":@ ");
+
+    if (c[colon] != ':' || at < scan->uris_end_at) {
+        return (struct secret){0, 0};
+    }
     size_t end = colon + strcspn(c + colon, " ");
 
+    scan->uris_end_at = at + end;
     while (end > colon && c[end] != '@') {
         end--;
     }
-    return end > colon && c[colon] == ':' ? (struct secret){colon + 1, end - colon - 1}
-                                          : (struct secret){0, 0};
+    return end > colon ? (struct secret){colon + 1, end - colon - 1} : (struct secret){0, 0};
 }
 
 static struct secret
-secret_at(const char *text, size_t at)
+secret_at(struct scan *scan, size_t at)
 {
-    const char *c = text + at;
+    const char *c = scan->text + at;
 
     if (strncmp(c, "SCRAM-SHA-256$", 14) == 0) {
         return (struct secret){0, strcspn(c, " \"',")};
@@ -105,18 +118,19 @@ secret_at(const char *text, size_t at)
         return (struct secret){0, 3 + MD5_DIGITS};
     }
     if (strncmp(c, "://", 3) == 0) {
-        return secret_of_uri(c);
+        return secret_of_uri(scan, at);
     }
-    return c[0] == '=' ? secret_of_option(text, at) : (struct secret){0, 0};
+    return c[0] == '=' ? secret_of_option(scan, at) : (struct secret){0, 0};
 }
 
 void
 document_mask_text(const char *text, char *out, size_t size)
 {
+    struct scan scan = {.text = text};
     size_t len = 0;
 
     for (size_t at = 0; text[at] != 0;) {
-        const struct secret secret = secret_at(text, at);
+        const struct secret secret = secret_at(&scan, at);
         const size_t n_shown = secret.len > 0 ? secret.skip : 1;
         const size_t n_masked = secret.len > 0 ? sizeof DOCUMENT_MASK - 1 : 0;
 

@@ -7,6 +7,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <time.h>
 
 #include <cmocka.h>
 
@@ -424,6 +425,7 @@ secrets_are_masked_and_nothing_else(void **unused)
          "AWS_SECRET_ACCESS_KEY=k wal-g",
          "AWS_SECRET_ACCESS_KEY=******** wal-g"},
         {"x.url", "postgres://u:p@ss@h:1/d", "postgres://u:********@h:1/d"},
+        {"x.urls", "a://h:1/b://h:2 c://u:p@h", "a://h:1/b://h:2 c://u:********@h"},
         {"app.jwt_secret", "any thing", "********"},
         {"x.url", "ldap://h:389/dc=x", NULL},
         {"password_encryption", "scram-sha-256", NULL},
@@ -440,6 +442,25 @@ secrets_are_masked_and_nothing_else(void **unused)
     }
     document_mask_text("password=secret", shown, 12);
     assert_string_equal(shown, "password");
+}
+
+/* A search from each place to the end would take minutes here. */
+static void
+masking_takes_linear_time(void **unused)
+{
+    static const char *const PIECES[] = {"://", "://a@", "_key=a "};
+    static char text[1 << 20];
+    static char shown[sizeof text];
+    const clock_t began = clock();
+
+    (void)unused;
+    for (size_t p = 0; p < HA_COUNT_OF(PIECES); p++) {
+        for (size_t i = 0; i + 1 < sizeof text; i++) {
+            text[i] = PIECES[p][i % strlen(PIECES[p])];
+        }
+        document_mask_text(text, shown, sizeof shown);
+    }
+    assert_true(clock() - began < 10 * CLOCKS_PER_SEC);
 }
 
 static void
@@ -481,6 +502,7 @@ main(int argc, char **argv)
         cmocka_unit_test_setup(a_snapshot_brings_the_document_and_its_history, begin),
         cmocka_unit_test_setup(the_file_is_read_for_ever_and_goes_with_a_removed_member, begin),
         cmocka_unit_test(secrets_are_masked_and_nothing_else),
+        cmocka_unit_test(masking_takes_linear_time),
         cmocka_unit_test(the_log_of_a_reload_is_masked_in_each_form),
     };
 
