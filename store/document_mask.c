@@ -66,6 +66,25 @@ word_length(const char *text, char quote)
     return n;
 }
 
+/*
+ * PostgreSQL logs a line of pg_hba.conf in quotes of its own, and JSON adds more, so counting them
+ * does not tell whether a quote next to an option opens or closes. Here it opens.
+ */
+static size_t
+length_if_opened(const char *text, size_t name_end, const char *value)
+{
+    while (name_end > 0 && text[name_end - 1] >= 'a' && text[name_end - 1] <= 'z') {
+        name_end--;
+    }
+    if (name_end > 0 && text[name_end - 1] == '"') {
+        return word_length(value, '"');
+    }
+    if (strncmp(value, "\\\"", 2) == 0) {
+        return 2 + word_length(value + 2, '"');
+    }
+    return value[0] == '"' ? word_length(value, 0) : 0;
+}
+
 /* The value after the '=' at text[at], if the word before names a secret. */
 static struct secret
 secret_of_option(struct scan *scan, size_t at)
@@ -84,7 +103,10 @@ secret_of_option(struct scan *scan, size_t at)
     for (; scan->n_counted < at; scan->n_counted++) {
         scan->is_in_quotes ^= text[scan->n_counted] == '"';
     }
-    return (struct secret){skip, word_length(text + at + skip, scan->is_in_quotes ? '"' : 0)};
+    const size_t counted = word_length(text + at + skip, scan->is_in_quotes ? '"' : 0);
+    const size_t opened = length_if_opened(text, name_end, text + at + skip);
+
+    return (struct secret){skip, counted > opened ? counted : opened};
 }
 
 /* The password of "://user:password@host". */
