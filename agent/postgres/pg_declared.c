@@ -296,14 +296,20 @@ void
 pg_declared_follow(struct postgres *pg, const struct document *doc)
 {
     struct pg_declared *d = &pg->declared;
+    bool is_new = doc->version != d->version;
 
-    if (doc->version == d->version) {
-        return;
-    }
+    /* After a forced recovery a version can come a second time, with other entries. */
     for (size_t role = 0; role < PG_DECLARED_ROLES; role++) {
-        pg_user_conf_free(&d->of_document[role]);
+        struct pg_user_conf declared = {0};
+
         (void)pg_wanted_declared(
-            doc, (struct document_place){pg->config.self, role != 0}, &d->of_document[role]);
+            doc, (struct document_place){pg->config.self, role != 0}, &declared);
+        is_new = is_new || !pg_user_conf_equals(&declared, &d->of_document[role]);
+        pg_user_conf_free(&d->of_document[role]);
+        d->of_document[role] = declared;
+    }
+    if (!is_new) {
+        return;
     }
     d->version = doc->version;
     d->is_due = true;
