@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/net/api_json.h"
+#include "store/document_mask.h"
 #include "store/tag.h"
 
 #define QUERY_PREFIX "tag_"
@@ -21,7 +22,11 @@ put_declared(json_t *tags, json_t *sources, const struct document *doc, const ch
         } else if (strcmp(tag.name, "priority") == 0) {
             put_int(tags, tag.name, strtol(tag.value, NULL, 10));
         } else {
-            put_text(tags, tag.name, tag.value);
+            const struct document_entry entry = {DOCUMENT_TAG, address, tag.name, tag.value};
+            char shown[DOCUMENT_SHOWN_MAX];
+
+            document_mask_value(&entry, shown);
+            put_text(tags, tag.name, shown);
         }
         put_text(sources, tag.name, tag.is_label ? "label" : "declared");
     }
