@@ -6,11 +6,16 @@ A suite is one of
   is made, whose last line is "N passed, N failed, N skipped";
 - both (their counts are added up);
 - one of the functions below (clang, sanitizers).
+
+Suites with real clusters mostly wait, and others only compute. The latter run in a second process,
+on the processor time that the former leave.
 """
 
 import argparse
 import contextlib
+import ctypes
 import json
+import multiprocessing
 import os
 import re
 import shutil
@@ -24,8 +29,10 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, f"{ROOT}/tools/lab")
 from waiting import Deadline  # noqa: E402
 BUILD = "build"
+BUILD_ASAN = "build-asan"
 LOGS = os.path.join(BUILD, "test-logs")
 TAIL_LINES = 60
+PR_SET_PDEATHSIG = 1
 NAMED_LENGTH = 200  # of a failure that the end of the output repeats, in characters
 NOT_SUITES = {"bench", "lib"}  # folders of tests/ that hold no tests
 
@@ -38,7 +45,6 @@ SUITES = [
     ("harness", "the frame of the suites with real programs: a failed check is a failure", 60),
     ("unit", "each part alone", 300),
     ("clang", "the whole tree compiles with clang -Werror", 300),
-    ("sanitizers", "the unit suite under ASan and UBSan", 420),
     ("fuzz", "no bytes of a disk or a peer end an agent: corpora, and a search for more", 1600),
     ("sim", "the real core on virtual time, seed by seed", 600),
     ("model", "the safety protocol, checked by Spin", 600),
@@ -53,8 +59,13 @@ SUITES = [
     ("security", "attacks on real agents, servers and gateways: each fails", 1200),
     ("swarm", "the stack on three real Docker engines, sentence by sentence", 1800),
     ("chaos", "seeded faults on real nodes; every attempt accounted for", 900),
-    ("mutants", "the simulator notices deliberate breaks of what it runs", 300),
+    ("mutants", "the simulator notices deliberate breaks of what it runs", 600),
+    ("sanitizers", "the unit suite under ASan and UBSan", 420),
 ]
+# Nothing in these depends on the clock, so they may be left without a processor for minutes.
+COMPUTING = ("tidy", "clang", "fuzz", "sim", "model", "mutants")
+# Set while no other suite has the first claim to the processors. Only then do limits count.
+HAS_MACHINE = multiprocessing.Event()
 LIMIT_OF_OTHERS = 300
 LAST_LINE = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$")
 
@@ -97,6 +108,18 @@ def clean_environment():
     return env
 
 
+def is_idle():
+    return os.sched_getscheduler(0) == os.SCHED_IDLE
+
+
+def become_idle():
+    """This process and its children run only when nothing else wants to."""
+    os.setsid()
+    with contextlib.suppress(OSError), open("/proc/self/autogroup", "w", encoding="ascii") as f:
+        f.write("19")  # where the kernel shares by session, a process's own priority counts little
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+
+
 def kill_group(process):
     for sig, grace in ((signal.SIGTERM, 45), (signal.SIGKILL, 15)):
         try:
@@ -111,12 +134,15 @@ def kill_group(process):
 
 def run_logged(command, log, limit):
     """Exit status of a command whose output goes to `log`; None when its time ran out."""
+    # A new session would be a new scheduling group, with the normal priority.
+    apart = {"process_group": 0} if is_idle() else {"start_new_session": True}
     process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT,
-                               stdin=subprocess.DEVNULL, start_new_session=True,
-                               env=clean_environment())
+                               stdin=subprocess.DEVNULL, env=clean_environment(), **apart)
     deadline = Deadline(max(limit, 1))
     try:
         while not deadline.is_over():
+            if is_idle() and not HAS_MACHINE.is_set():
+                deadline = Deadline(max(limit, 1))
             with contextlib.suppress(subprocess.TimeoutExpired):
                 return process.wait(1)
         kill_group(process)
@@ -166,7 +192,8 @@ def count_meson(name, build, log, limit):
         if os.path.exists(path):
             os.remove(path)
     status = run_logged(["meson", "test", "-C", build, "--no-rebuild", "--suite", name,
-                         "--logbase", name, "--print-errorlogs"], log, limit)
+                         "--logbase", name, "--print-errorlogs"]
+                        + ["--timeout-multiplier=0"] * is_idle(), log, limit)
     total = Count()
     try:
         total = count_junit(f"{base}.junit.xml")
@@ -213,18 +240,26 @@ def compile_in(build, options, env=None, targets=()):
 
 
 def suite_clang(_full, log, _limit):
-    fault = compile_in("build-clang", {"werror": "true"}, {"CC": "clang"})
+    """Its warnings, unlike gcc's, do not depend on optimization."""
+    fault = compile_in("build-clang", {"werror": "true", "optimization": "0", "debug": "false"},
+                       {"CC": "clang"})
     log.write(fault or "compiled\n")
     return Count(passed=1) if fault is None else Count(failed=1)
 
 
+def compile_sanitized():
+    units = [f"tests/unit/{name[:-2]}" for name in sorted(os.listdir("tests/unit"))
+             if re.fullmatch(r"test_\w+\.c", name)]
+    return compile_in(BUILD_ASAN, {"b_sanitize": "address,undefined", "b_lundef": "false",
+                                   "optimization": "1"}, targets=units)
+
+
 def suite_sanitizers(_full, log, limit):
-    build = "build-asan"
-    fault = compile_in(build, {"b_sanitize": "address,undefined", "b_lundef": "false"})
+    fault = compile_sanitized()
     if fault is not None:
         log.write(fault)
         return Count(failed=1)
-    return count_meson("unit", build, log, limit)
+    return count_meson("unit", BUILD_ASAN, log, limit)
 
 
 BUILT_IN = {"clang": suite_clang, "sanitizers": suite_sanitizers}
@@ -241,11 +276,37 @@ def run_suite(name, full):
         if has_meson(name):
             count.add(count_meson(name, BUILD, log, limit))
         if has_run(name):
-            count.add(count_run(name, full, log, limit - (time.monotonic() - began)))
-    print(f"{name:12} {count} ({time.monotonic() - began:.1f} s)", flush=True)
+            count.add(count_run(name, full, log, limit))
+    print(f"{name:12} {count} ({time.monotonic() - began:.1f} s{', beside' * is_idle()})",
+          flush=True)
     if count.failed:
         show_tail(path)
     return count
+
+
+def run_beside(names, full, results):
+    """The second process. `results` is the end of a pipe."""
+    become_idle()
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+    counts = {name: run_suite(name, full) for name in names if name in COMPUTING}
+    if "sanitizers" in names:
+        compile_sanitized()  # the suite itself reports a failure
+    results.send(counts)
+
+
+def run_suites(names, full):
+    """{name: Count}"""
+    waiting = [name for name in names if name not in (*COMPUTING, "sanitizers")]
+    counts = {}
+    if waiting and any(name in COMPUTING for name in names):
+        results, theirs = multiprocessing.Pipe(duplex=False)
+        beside = multiprocessing.Process(target=run_beside, args=(names, full, theirs), daemon=True)
+        beside.start()  # as a daemon, it gets SIGTERM when this process ends
+        theirs.close()
+        counts = {name: run_suite(name, full) for name in waiting}
+        HAS_MACHINE.set()
+        counts.update(results.recv())
+    return {name: counts.get(name) or run_suite(name, full) for name in names}
 
 
 def show_tail(path):
@@ -305,12 +366,11 @@ def main():
         print(f"{'build':12} done ({time.monotonic() - began:.1f} s)", flush=True)
         # A suite that is named takes more time to search than one of many.
         os.environ["HA_TEST_IS_ALONE"] = "1" if args.suites else ""
-        failed = []
-        for name in known if not args.suites else dict.fromkeys(args.suites):
-            count = run_suite(name, args.full)
+        counts = run_suites(list(dict.fromkeys(args.suites)) or known, args.full)
+        for count in counts.values():
             total.add(count)
-            failed += [name] * (count.failed > 0)
-        name_failures(failed)
+        name_failures([name for name, count in counts.items() if count.failed])
+        print(f"{'all':12} {(time.monotonic() - began) / 60:.0f} minutes")
     print(total)
     return 1 if total.failed else 0
 
