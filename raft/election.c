@@ -2,7 +2,7 @@
 
 #define TIMEOUT_MS_MIN 300
 #define TIMEOUT_MS_MAX 1000
-#define HEARTBEAT_MS_MIN 50
+#define HEARTBEATS 6
 
 unsigned
 election_timeout_ms(unsigned lease_ms)
@@ -15,7 +15,5 @@ election_timeout_ms(unsigned lease_ms)
 unsigned
 election_heartbeat_ms(unsigned lease_ms)
 {
-    const unsigned tenth = election_timeout_ms(lease_ms) / 10;
-
-    return tenth < HEARTBEAT_MS_MIN ? HEARTBEAT_MS_MIN : tenth;
+    return election_timeout_ms(lease_ms) / HEARTBEATS;
 }

@@ -11,7 +11,7 @@
 
 unsigned election_timeout_ms(unsigned lease_ms);
 
-/* A tenth of that, and at least 50 ms. Heartbeats are most of what an idle agent does. */
+/* A sixth of that. Heartbeats are much of what an idle agent does. */
 unsigned election_heartbeat_ms(unsigned lease_ms);
 
 #endif

@@ -427,11 +427,11 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
     check_core(core, fx);
 }
 
-/* A holder renews and stops by its lease's own moments, not by the next tick. */
+/* Leases and promises are renewed and end at their own moments, not at the next tick. */
 struct mono
 core_wakeup_at(const struct core *core)
 {
-    struct mono at = mono_add(core->status_at, STATUS_EVERY_MS);
+    struct mono at = status_due_at(core);
     struct mono ask;
 
     if (core_is_holder(core)) {
@@ -439,6 +439,9 @@ core_wakeup_at(const struct core *core)
         if (mono_before(core->now, core->lease.deadline) && mono_before(core->lease.deadline, at)) {
             at = core->lease.deadline;
         }
+    }
+    if (mono_before(core->now, core->promise.until) && mono_before(core->promise.until, at)) {
+        at = core->promise.until;
     }
     if (core->is_watched && mono_sub(at, core->now) > 10) {
         at = mono_add(core->now, 10);

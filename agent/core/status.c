@@ -1,6 +1,6 @@
 /*
- * The status message: at least each 100 ms, and at once when something changed
- * that somebody else waits for.
+ * The status message: every 100 ms, half as often while the cluster is at rest, and at once when
+ * something changed that somebody else waits for.
  */
 #include "agent/core/status.h"
 
@@ -21,7 +21,8 @@ lease_left_ms(const struct core *core)
 }
 
 #define VACATE_PATIENCE_MS 1000
-#define NEXT_KIND_EVERY 16 /* statuses, in the tests of two versions */
+#define REST_WAL_BYTES 65536 /* with more since the last status, the others need to know the lag */
+#define NEXT_KIND_EVERY 15   /* statuses, in the tests of two versions */
 
 /* A new holder gets the length of one promise before anybody reports its reign as lapsed. One that
  * released it gets some time to say so in the log, which tells more: where its last record is. */
@@ -140,6 +141,38 @@ is_news(const struct core *core, const struct status *old, const struct status *
             (old->pg.lsn != st->pg.lsn || old->pg.replay_lsn != st->pg.replay_lsn));
 }
 
+static bool
+hears_all_members(const struct core *core)
+{
+    size_t n = 1;
+
+    for (size_t i = 0; i < core->n_peers; i++) {
+        n += peer_is_fresh(core, &core->peers[i]);
+    }
+    return n >= state_count_members(&core->state);
+}
+
+/* The primary renews its lease in time, nothing is under way, and little WAL is written. */
+static bool
+is_at_rest(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return s->is_opened && !s->is_vacant && s->handover == 0 && core->raft.leader != 0 &&
+           core->promise.reign == s->reign &&
+           mono_sub(core->promise.until, core->now) > s->declaration.lease_ms / 2 &&
+           core->server.op == PG_OP_NONE && !core->is_watched && !core_is_stopping(core) &&
+           core->pg.lsn - core->status.pg.lsn < REST_WAL_BYTES &&
+           core->pg.replay_lsn - core->status.pg.replay_lsn < REST_WAL_BYTES &&
+           hears_all_members(core);
+}
+
+struct mono
+status_due_at(const struct core *core)
+{
+    return mono_add(core->status_at, is_at_rest(core) ? STATUS_AT_REST_MS : STATUS_EVERY_MS);
+}
+
 /* In the tests of two versions: a kind of message that the version before does not know. */
 static void
 send_next_kind(const struct core *core, struct effect_list *fx)
@@ -158,7 +191,7 @@ rules_status(struct core *core, struct effect_list *fx)
     struct message m = {.type = MESSAGE_STATUS, .status = {0}};
 
     fill(core, &m.status);
-    if (core->status_at.ms != 0 && mono_sub(core->now, core->status_at) < STATUS_EVERY_MS &&
+    if (core->status_at.ms != 0 && mono_before(core->now, status_due_at(core)) &&
         !is_news(core, &core->status, &m.status)) {
         return;
     }

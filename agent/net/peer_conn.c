@@ -105,6 +105,25 @@ after_write(uv_write_t *write, int status)
     }
 }
 
+static bool
+queue(struct peer_conn *conn, const uint8_t *data, size_t len)
+{
+    struct write_request *request = malloc(sizeof *request + len);
+
+    if (request == NULL) {
+        return false;
+    }
+    memcpy(request->data, data, len);
+    request->conn = conn;
+    request->write.data = request;
+    uv_buf_t buf = uv_buf_init((char *)request->data, (unsigned)len);
+    const int rc = uv_write(&request->write, (uv_stream_t *)&conn->tcp, &buf, 1, after_write);
+    if (rc != 0) {
+        free(request);
+    }
+    return rc == 0;
+}
+
 /* Hands what TLS wants to send to the network. False: the connection is lost. */
 static bool
 flush(struct peer_conn *conn)
@@ -115,20 +134,16 @@ flush(struct peer_conn *conn)
     if (len == 0) {
         return true;
     }
-    struct write_request *request = malloc(sizeof *request + len);
-    if (request == NULL) {
+    /* The kernel usually takes it all, which spares a copy, a system call and a turn of the loop.
+     * An error shows again when the rest is written. */
+    const uv_buf_t buf = uv_buf_init((char *)(uintptr_t)data, (unsigned)len);
+    const int rc = uv_try_write((uv_stream_t *)&conn->tcp, &buf, 1);
+    const size_t taken = rc > 0 ? (size_t)rc : 0;
+
+    if (taken < len && !queue(conn, data + taken, len - taken)) {
         return false;
     }
-    memcpy(request->data, data, len);
     peer_tls_sent(conn->tls);
-    request->conn = conn;
-    request->write.data = request;
-    uv_buf_t buf = uv_buf_init((char *)request->data, (unsigned)len);
-    const int rc = uv_write(&request->write, (uv_stream_t *)&conn->tcp, &buf, 1, after_write);
-    if (rc != 0) {
-        free(request);
-        return false;
-    }
     conn->sent_ms = uv_now(conn->env->loop);
     return true;
 }

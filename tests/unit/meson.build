@@ -26,6 +26,7 @@ unit_tests = {
   'core_promote': [corelab_dep],
   'core_hold': [corelab_dep],
   'core_stop': [corelab_dep],
+  'core_rest': [corelab_dep],
   'core_restored': [corelab_dep],
   'declare': [store_dep],
   'document': [store_disk_dep, fs_mem_dep, golden_dep],
