@@ -7,14 +7,19 @@
  * the oldest one of the address that has most is ended.
  *
  * PostgreSQL has no hook before the password; its request for it is seen on the way out.
+ *
+ * A client that connects and sends nothing waits in the kernel, where it costs no process.
  */
 #include "fence/ha_fence/logins.h"
 
 #include "postgres.h"
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <pthread.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 
 #include "common/hashfn.h"
 #include "libpq/auth.h"
@@ -33,6 +38,8 @@
 #define SPARE_PLACES 4       /* for logins that have their place, and are not noted yet */
 #define LEAST_WAITING 2      /* so many may wait however full the server is */
 #define ENDED_BY_EACH 2      /* more than one, so that a crowd shrinks */
+#define SILENT_S 15          /* then the postmaster gets the connection, and times it out */
+#define LISTENERS_BELOW 256  /* the postmaster opens few files before its sockets */
 
 struct login {
     int32_t pid; /* 0 = free; who clears that of another process ends it */
@@ -207,6 +214,30 @@ logins_startup(void)
     }
 }
 
+/* PostgreSQL has no hook between listen() and accept(), but it forks its first processes there. */
+static void
+defer_silent_clients(void)
+{
+    static bool is_done = false;
+    const int saved_errno = errno;
+    const int seconds = SILENT_S;
+
+    if (is_done || IsUnderPostmaster) {
+        return;
+    }
+    for (int fd = 0; fd < LISTENERS_BELOW; fd++) {
+        int is_listening = 0;
+        socklen_t size = sizeof is_listening;
+
+        if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &is_listening, &size) == 0 && is_listening) {
+            /* A Unix socket refuses the option. */
+            (void)setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof seconds);
+            is_done = true;
+        }
+    }
+    errno = saved_errno;
+}
+
 void
 fence_init_logins(void)
 {
@@ -223,6 +254,7 @@ fence_init_logins(void)
     if (logins == MAP_FAILED) {
         ereport(FATAL, (errmsg("ha_fence: cannot map shared memory: %m")));
     }
+    (void)pthread_atfork(defer_silent_clients, NULL, NULL);
     core = PqCommMethods;
     ours = *core;
     ours.putmessage = watch_putmessage;

@@ -207,6 +207,7 @@ def silent_strangers(case):
     crowd = case.lab.client_popen(
         "python3", "-c", "import socket, time\n"
         f"s = [socket.create_connection(('{case.primary.ip}', 5432)) for _ in range(300)]\n"
+        "for one in s: one.send(bytes(1))\n"  # so that each has a process
         "time.sleep(600)")
     labs.let_pass(1)
     try:

@@ -89,6 +89,17 @@ def fill_server(run, n):
     run.repelled("a role takes the agent's connections", int(taken) <= 32, f"it got {taken} of 40")
 
 
+def say_nothing(run, n):
+    before = len(labs.descendants(n.postmaster().pid))
+    with contextlib.ExitStack() as held:
+        for source in strangers.SOURCES:
+            held.enter_context(strangers.connect(n, 5432, source))
+        n.sql("SELECT 1")  # the postmaster accepts in order
+        more = len(labs.descendants(n.postmaster().pid)) - before
+    run.repelled("silent connections take PostgreSQL's processes", more < 10,
+                 f"{len(strangers.SOURCES)} connections, {more} processes more")
+
+
 @scenario
 def a_stranger_gets_nothing_from_any_port(run):
     lab = run.cluster(nodes=1, lease_ms=LONG_LEASE_MS,
@@ -96,6 +107,7 @@ def a_stranger_gets_nothing_from_any_port(run):
     n = lab.nodes[0]
     strangers.add_sources(lab)
     silent = {port: strangers.connect(n, port) for port in (8008, 7420, 5432)}
+    say_nothing(run, n)
     fill_log(run, n)
     answer = say(n, 8008, b"GET / HTTP/1.1\r\nHost : a\r\n\r\n")
     run.repelled("a blank before a header's colon", b" 400 " in answer, answer[:24])
