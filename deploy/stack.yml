@@ -13,6 +13,8 @@ services:
     hostname: "{{.Node.Hostname}}"
     environment:
       # tools/dev/variables makes this from agent/shell/variables.def.
+      STACK: ${STACK:-}
+      HA_SCOPE: ${HA_SCOPE:-}
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
@@ -65,6 +67,8 @@ services:
       HA_HTTP_TLS: ${HA_HTTP_TLS:-}
       HA_HTTP_CLIENT_CERT: ${HA_HTTP_CLIENT_CERT:-}
       HA_HTTP_NETWORKS: ${HA_HTTP_NETWORKS:-}
+      HA_HTTP_OBSERVERS: ${HA_HTTP_OBSERVERS:-}
+      HA_HTTP_OPERATORS: ${HA_HTTP_OPERATORS:-}
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
       TZ: ${TZ:-Etc/UTC}

@@ -9,6 +9,8 @@ services:
     hostname: "{{.Node.Hostname}}"
     environment:
       # tools/dev/variables makes this from agent/shell/variables.def.
+      STACK: ${STACK:-}
+      HA_SCOPE: ${HA_SCOPE:-}
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
@@ -32,6 +34,8 @@ services:
       HA_HTTP_TLS: ${HA_HTTP_TLS:-}
       HA_HTTP_CLIENT_CERT: ${HA_HTTP_CLIENT_CERT:-}
       HA_HTTP_NETWORKS: ${HA_HTTP_NETWORKS:-}
+      HA_HTTP_OBSERVERS: ${HA_HTTP_OBSERVERS:-}
+      HA_HTTP_OPERATORS: ${HA_HTTP_OPERATORS:-}
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.

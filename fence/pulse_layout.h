@@ -8,7 +8,7 @@
  * whoever has it mapped. A reader that meets a page half written finds a wrong sum, and keeps what
  * it had.
  *
- * All times are of CLOCK_MONOTONIC, which the server shares with the agent that started it.
+ * Times in ns are of CLOCK_MONOTONIC, which the server shares with the agent that started it.
  *
  * The agent and ha_fence can come from different builds. What stands before `facts` means the same
  * in every version. A new field goes to the end of struct pulse: a reader takes what a shorter page
@@ -92,6 +92,14 @@ struct pulse_changes {
     uint32_t n_lookup; /* the function that looks roles up, in any database */
 };
 
+/* For monitors only: nothing is decided by it. Times are Unix time; 0 = not known. */
+struct pulse_about {
+    uint64_t started_us;  /* pg_postmaster_start_time() */
+    uint64_t replayed_us; /* pg_last_xact_replay_timestamp() */
+    uint32_t version;     /* server_version_num */
+    uint32_t has_restore_command;
+};
+
 struct pulse {
     uint64_t beats;    /* counts up with every page that is written */
     uint64_t began_ns; /* all below was looked at after this moment */
@@ -132,6 +140,8 @@ struct pulse {
 
     uint64_t settings_sum;   /* of the list of settings: pulse_settings_sum() */
     uint64_t settings_bytes; /* its length; 0 = there is none */
+
+    struct pulse_about about;
 };
 
 /*

@@ -8,22 +8,29 @@
 #include "agent/net/api_answer.h"
 #include "agent/net/api_health.h"
 #include "agent/net/api_metrics.h"
-#include "agent/net/api_patroni.h"
 #include "agent/net/api_picture.h"
 #include "agent/net/api_status.h"
+#include "agent/net/patroni/patroni_config.h"
+#include "agent/net/patroni/patroni_pages.h"
 
 #define WORD_MAX 32
 
 /* ---- what is asked ---- */
 
+static json_t *
+open_config_json(const struct picture *p)
+{
+    return patroni_config_json(&p->view->core->state, p->view->document, false);
+}
+
 static const struct {
     const char *path;
     json_t *(*render)(const struct picture *picture);
 } PAGES[] = {
-    {"/patroni", api_patroni_json},
-    {"/cluster", api_cluster_json},
-    {"/history", api_history_json},
-    {"/config", api_config_json},
+    {"/patroni", patroni_node_json},
+    {"/cluster", patroni_cluster_json},
+    {"/history", patroni_history_json},
+    {"/config", open_config_json},
     {"/hawser/status", api_status_json},
     {"/hawser/history", api_reigns_json},
     {"/hawser/explain", api_explain_json},
@@ -49,7 +56,7 @@ answer_health(const struct picture *p, const struct http_request *request, struc
     if (strcmp(word, "liveness") == 0 || strcmp(word, "readiness") == 0) {
         api_answer_empty(out, status);
     } else {
-        api_answer_json(out, status, api_patroni_json(p));
+        api_answer_json(out, status, patroni_node_json(p));
     }
 }
 

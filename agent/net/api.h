@@ -16,7 +16,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/core/candidate.h"
 #include "agent/core/core.h"
+#include "agent/core/max_lag.h"
 #include "agent/core/plan.h"
 #include "agent/core/readiness.h"
 #include "agent/core/rules.h"
@@ -35,6 +37,14 @@ struct api_declared {
     const struct document *catalog_problems; /* their values are the reasons; may be NULL */
 };
 
+/* What this member's PostgreSQL says of itself beyond the core's facts; 0 = not known. */
+struct api_server {
+    uint64_t started_us;  /* Unix time */
+    uint64_t replayed_us; /* of the last commit that it replayed */
+    uint32_t version;     /* server_version_num */
+    bool has_restore_command;
+};
+
 /* What is rendered, at one moment. */
 struct api_view {
     const struct core *core;
@@ -43,6 +53,10 @@ struct api_view {
     uint32_t authorities; /* api_certificate_authorities() */
     uint16_t port_database;
     uint16_t port_http;
+    bool needs_tls;               /* on that port */
+    const char *scope;            /* HA_SCOPE; NULL = hawser */
+    const char *replication_user; /* may be NULL */
+    struct api_server server;
     unsigned secrets_rotating; /* SECRET_BIT()s */
     const char *secrets_fault; /* why the files' secrets are not in force; NULL = they are */
     uint64_t log_queued;
@@ -53,7 +67,7 @@ struct api_view {
     const char *certificate_problem; /* NULL = none */
     struct api_declared declared;
     const char *settings_problem; /* why the agent keeps its former settings; NULL = it does not */
-    const struct document *document; /* for the tags; may be NULL */
+    const struct document *document; /* for the tags and /config; may be NULL */
 };
 
 struct api_answer {

@@ -7,6 +7,9 @@
 
 #include "agent/net/api_json.h"
 
+#define PLAIN_TYPE "text/plain; charset=utf-8"
+#define PLAIN_MAX 512
+
 void
 api_answer_empty(struct api_answer *out, int status)
 {
@@ -53,10 +56,24 @@ api_answer_error(struct api_answer *out, int status, const char *fmt, ...)
 }
 
 void
+api_answer_plain(struct api_answer *out, int status, const char *fmt, ...)
+{
+    char text[PLAIN_MAX];
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    api_answer_text(out, status, PLAIN_TYPE, strdup(text));
+}
+
+void
 api_answer_summarize(const struct api_answer *answer, char *out, size_t size)
 {
+    const bool is_plain =
+        answer->memory != NULL && strcmp(answer->http.content_type, PLAIN_TYPE) == 0;
     json_t *json = answer->memory == NULL ? NULL : json_loads(answer->memory, 0, NULL);
-    const char *text = json_string_value(json_object_get(json, "text"));
+    const char *text = is_plain ? answer->memory : json_string_value(json_object_get(json, "text"));
 
     (void)snprintf(out,
                    size,

@@ -18,7 +18,10 @@ void api_answer_empty(struct api_answer *out, int status);
 /* {"code":..., "text":...} */
 void api_answer_error(struct api_answer *out, int status, const char *fmt, ...) HA_PRINTF(3, 4);
 
-/* The status, and the "text" if the answer has one. */
+/* A sentence and nothing else, as Patroni answers a request. */
+void api_answer_plain(struct api_answer *out, int status, const char *fmt, ...) HA_PRINTF(3, 4);
+
+/* The status, and the sentence or the "text" if the answer has one. */
 void api_answer_summarize(const struct api_answer *answer, char *out, size_t size);
 
 #endif

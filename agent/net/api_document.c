@@ -126,8 +126,8 @@ api_document_page(const struct document_store *store,
 }
 
 /* A text that was cut may end in the middle of a character, and JSON would not take it. */
-static void
-put_masked(json_t *object, const char *key, const char *text)
+void
+api_edit_put_masked(json_t *object, const char *key, const char *text)
 {
     char shown[MESSAGE_MAX];
     json_t *string;
@@ -144,7 +144,7 @@ api_edit_refuse(int rc, const char *text, struct api_answer *out)
 {
     json_t *o = json_object();
 
-    put_masked(o, "text", text);
+    api_edit_put_masked(o, "text", text);
     const char *shown = json_string_value(json_object_get(o, "text"));
 
     api_reply(rc, shown != NULL ? shown : "", out);
@@ -172,18 +172,17 @@ api_edit_done(const struct api_edit *edit, const char *warning, struct api_answe
     put_text(o, "text", text);
     put_u64(o, "version", version);
     put_bool(o, "is_changed", is_changed);
-    put_masked(o, "warning", warning);
+    api_edit_put_masked(o, "warning", warning);
     (void)json_object_set_new(o, "diff", diff);
     api_answer_json(out, 200, o);
 }
 
 void
-api_edit_summarize(const struct api_edit *edit, char *out, size_t size)
+api_edit_summarize(const struct api_edit *edit, const char *asked, char *out, size_t size)
 {
     struct document_diff walk = document_diff_of(&edit->before, &edit->candidate);
     struct document_edit e;
-    size_t len = (size_t)snprintf(
-        out, size, "POST " API_DOCUMENT_PATH "%s", edit->is_dry_run ? " (dry run)" : "");
+    size_t len = (size_t)snprintf(out, size, "%s%s", asked, edit->is_dry_run ? " (dry run)" : "");
 
     while (len < size && document_diff_next(&walk, &e)) {
         const bool is_for_all = strcmp(e.entry.scope, DOCUMENT_SCOPE_ALL) == 0;

@@ -6,6 +6,8 @@
 #ifndef HA_NET_API_DOCUMENT_H
 #define HA_NET_API_DOCUMENT_H
 
+#include <jansson.h>
+
 #include "agent/net/api.h"
 #include "store/document_history.h"
 
@@ -38,10 +40,13 @@ bool api_edit_parse(const struct state *state,
 /* The answer when the change has been made, or would be. `warning` may be "". */
 void api_edit_done(const struct api_edit *edit, const char *warning, struct api_answer *out);
 
+/* Adds a text that may quote a value to an answer, without its secrets. */
+void api_edit_put_masked(json_t *object, const char *key, const char *text);
+
 /* api_reply() for a text that may quote a value. */
 void api_edit_refuse(int rc, const char *text, struct api_answer *out);
 
-/* The differences in one line, for the audit; cut with "..." where `size` ends. */
-void api_edit_summarize(const struct api_edit *edit, char *out, size_t size);
+/* `asked` (method and path) and the differences in one line, for the audit; cut with "...". */
+void api_edit_summarize(const struct api_edit *edit, const char *asked, char *out, size_t size);
 
 #endif

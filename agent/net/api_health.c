@@ -6,34 +6,13 @@
  */
 #include "agent/net/api_health.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/api_picture.h"
 #include "agent/net/api_tags.h"
-#include "store/sync.h"
+#include "agent/net/patroni/patroni_node.h"
 
 #define LOOP_STALL_MS 5000
-
-/* "16kB", "10MB", "1GB", or bytes; false when it cannot be read: then there is no limit. */
-static bool
-parse_lag(const char *text, uint64_t *out)
-{
-    static const struct {
-        const char *unit;
-        unsigned shift;
-    } units[] = {{"", 0}, {"B", 0}, {"kB", 10}, {"MB", 20}, {"GB", 30}, {"TB", 40}};
-    char *end = NULL;
-    const unsigned long long number = strtoull(text, &end, 10);
-
-    for (size_t i = 0; end != text && i < HA_COUNT_OF(units); i++) {
-        if (strcmp(end, units[i].unit) == 0 && number < 1ULL << 20 << (40 - units[i].shift)) {
-            *out = number << units[i].shift;
-            return true;
-        }
-    }
-    return false;
-}
 
 static uint64_t
 own_lag(const struct picture *p, bool is_received)
@@ -65,11 +44,11 @@ is_replica(const struct picture *p, const char *query)
         return false;
     }
     if (http_query_get(query, "replication_state", value, sizeof value) &&
-        strcmp(value, pg->is_streaming ? "streaming" : "") != 0) {
+        strcmp(value, patroni_replication_state(p)) != 0) {
         return false;
     }
-    return !http_query_get(query, "lag", value, sizeof value) || !parse_lag(value, &limit) ||
-           own_lag(p, false) <= limit;
+    return !http_query_get(query, "lag", value, sizeof value) ||
+           !patroni_parse_bytes(value, &limit) || own_lag(p, false) <= limit;
 }
 
 static bool
@@ -88,7 +67,7 @@ is_ready(const struct picture *p, const char *query)
         return false;
     }
     is_write = http_query_get(query, "mode", value, sizeof value) && strcmp(value, "write") == 0;
-    if (http_query_get(query, "lag", value, sizeof value) && parse_lag(value, &limit)) {
+    if (http_query_get(query, "lag", value, sizeof value) && patroni_parse_bytes(value, &limit)) {
         return own_lag(p, is_write) <= limit;
     }
     return limit == 0 || own_lag(p, is_write) <= limit;
@@ -99,15 +78,6 @@ static bool
 is_alive(const struct picture *p)
 {
     return mono_sub(p->view->now, p->view->core->now) < LOOP_STALL_MS;
-}
-
-/* Commits may be acknowledged because this member has them. */
-static bool
-is_synchronous(const struct picture *p)
-{
-    const struct state *s = &p->view->core->state;
-
-    return s->sync_count != 0 && (sync_bit(s, p->view->core->durable.id) & s->sync_set) != 0;
 }
 
 static bool
@@ -139,15 +109,16 @@ passes(const struct picture *p, const char *word, const char *query)
         {"read-only-quorum", true, true, IN_SET},
         /* clang-format on */
     };
+    const bool is_synchronous = patroni_sync_of(p, p->self) != PATRONI_ASYNC;
 
     for (size_t i = 0; i < HA_COUNT_OF(rules); i++) {
         if (strcmp(rules[i].word, word) != 0) {
             continue;
         }
         if (rules[i].primary && p->is_leader && !p->view->core->sync.is_closed) {
-            return true;
+            return rules[i].replica == NO || api_tags_pass(p, query);
         }
-        if (rules[i].replica >= IN_SET && (rules[i].replica == IN_SET) != is_synchronous(p)) {
+        if (rules[i].replica >= IN_SET && (rules[i].replica == IN_SET) != is_synchronous) {
             return false;
         }
         return rules[i].replica != NO &&
@@ -160,7 +131,7 @@ int
 api_health_status(const struct picture *p, const char *word, const char *query)
 {
     if (strcmp(word, "health") == 0) {
-        return p->view->core->pg.run == PG_RUN_UP ? 200 : 503;
+        return p->view->core->pg.run == PG_RUN_UP && api_tags_pass(p, query) ? 200 : 503;
     }
     if (strcmp(word, "liveness") == 0) {
         return is_alive(p) ? 200 : 503;

@@ -2,7 +2,22 @@
 
 #include <stdio.h>
 
+#include "agent/net/http.h"
 #include "base/lsn.h"
+
+json_t *
+api_request_object(const struct http_request *request)
+{
+    json_t *body = request->body_len == 0
+                       ? json_object()
+                       : json_loadb(request->body, request->body_len, JSON_REJECT_DUPLICATES, NULL);
+
+    if (body != NULL && !json_is_object(body)) {
+        json_decref(body);
+        return NULL;
+    }
+    return body;
+}
 
 static json_t *
 text_json(const char *text)

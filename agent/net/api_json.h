@@ -1,5 +1,5 @@
 /*
- * api_json.h - members of a JSON object, by type.
+ * api_json.h - members of a JSON object, by type; and the object in a request.
  */
 #ifndef HA_NET_API_JSON_H
 #define HA_NET_API_JSON_H
@@ -7,6 +7,11 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+struct http_request;
+
+/* A new reference to the body, which may be empty; NULL when it is not a JSON object. */
+json_t *api_request_object(const struct http_request *request);
 
 /* A text that is not UTF-8 becomes "?". */
 void put_text(json_t *object, const char *key, const char *text);

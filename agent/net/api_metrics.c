@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "agent/net/api_picture.h"
+#include "agent/net/patroni/patroni_node.h"
 #include "store/admission.h"
 
 #define METRICS_MAX 32768
@@ -48,9 +49,24 @@ gauge(struct page *page, const char *name, const char *help, uint64_t value)
     metric(page, name, "gauge", help, value);
 }
 
+struct row {
+    const char *name;
+    const char *type;
+    const char *help;
+    uint64_t value;
+};
+
+static void
+put_rows(struct page *page, const struct row *rows, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        metric(page, rows[i].name, rows[i].type, rows[i].help, rows[i].value);
+    }
+}
+
 /* Quotes, backslashes and line ends would end a label's value. */
 static void
-make_labels(struct page *page, const char *name)
+make_labels(struct page *page, const char *scope, const char *name)
 {
     char clean[HA_NAME_MAX];
     size_t n = 0;
@@ -64,85 +80,96 @@ make_labels(struct page *page, const char *name)
         }
     }
     clean[n] = 0;
-    (void)snprintf(page->labels, sizeof page->labels, "scope=\"hawser\",name=\"%s\"", clean);
-}
-
-/* The numbers that Patroni has frozen. */
-static unsigned
-state_number(const struct core *core)
-{
-    static const struct {
-        const char *text;
-        unsigned number;
-    } numbers[] = {{"initializing new cluster", 0},
-                   {"creating replica", 4},
-                   {"running", 5},
-                   {"starting", 6},
-                   {"stopping", 11},
-                   {"stopped", 12},
-                   {"crashed", 14}};
-    const char *state = picture_pg_state(&core->pg, core->server.op);
-
-    for (size_t i = 0; i < HA_COUNT_OF(numbers); i++) {
-        if (strcmp(numbers[i].text, state) == 0) {
-            return numbers[i].number;
-        }
-    }
-    return 12;
+    (void)snprintf(page->labels, sizeof page->labels, "scope=\"%s\",name=\"%s\"", scope, clean);
 }
 
 static void
-put_patroni(struct page *page, const struct picture *p)
+put_moment(struct page *page, const char *name, const char *help, uint64_t unix_us)
 {
-    const struct core *core = p->view->core;
-    const struct pg_facts *pg = &core->pg;
+    put(page, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
+    put(page,
+        "%s{%s} %llu.%06u\n",
+        name,
+        page->labels,
+        (unsigned long long)(unix_us / 1000000),
+        (unsigned)(unix_us % 1000000));
+}
+
+/* Patroni's figures of this member's PostgreSQL; 0 unless it is up. */
+static void
+put_patroni_server(struct page *page, const struct picture *p)
+{
+    static const struct api_server DOWN = {0};
+    const struct pg_facts *pg = &p->view->core->pg;
     const bool is_up = pg->run == PG_RUN_UP;
     const bool is_standby = is_up && pg->is_in_recovery;
+    const bool is_streaming = is_standby && pg->is_streaming;
+    const struct api_server *server = is_up ? &p->view->server : &DOWN;
+    const struct row rows[] = {
+        /* clang-format off */
+        {"patroni_postgres_running", "gauge", "1 if PostgreSQL runs.", is_up},
+        {"patroni_postgres_state", "gauge", "State of PostgreSQL.",
+         patroni_state_number(p->view->core)},
+        {"patroni_postgres_server_version", "gauge", "Version of PostgreSQL.", server->version},
+        {"patroni_postgres_timeline", "gauge", "Timeline of PostgreSQL.", is_up ? pg->timeline : 0},
+        {"patroni_postgres_streaming", "gauge", "1 if the standby streams.", is_streaming},
+        {"patroni_postgres_in_archive_recovery", "gauge",
+         "1 if the standby does not stream, and has a restore_command.",
+         is_standby && !is_streaming && server->has_restore_command},
+        {"patroni_replica", "gauge", "1 if this node is a standby.", is_standby},
+        {"patroni_pending_restart", "gauge", "1 if a setting of PostgreSQL waits for a restart.",
+         pg->settings.pending[0] != 0},
+        {"patroni_xlog_location", "counter", "Location of the primary's WAL, 0 on a standby.",
+         is_up && !is_standby ? pg->lsn : 0},
+        {"patroni_xlog_received_location", "counter",
+         "WAL that the standby received, 0 on a primary.", is_standby ? pg->lsn : 0},
+        {"patroni_xlog_replayed_location", "counter",
+         "WAL that the standby replayed, 0 on a primary.", is_standby ? pg->replay_lsn : 0},
+        {"patroni_xlog_paused", "gauge", "1 if replay is paused.",
+         is_standby && pg->replay == PG_REPLAY_PAUSED},
+        /* clang-format on */
+    };
 
-    gauge(page, "patroni_version", "Level of the API, as a number.", 40100);
-    gauge(page, "patroni_postgres_running", "1 if PostgreSQL runs.", is_up);
-    gauge(page,
-          "patroni_primary",
-          "1 if this node holds the lease and accepts writes.",
-          p->is_leader);
-    metric(page,
-           "patroni_xlog_location",
-           "counter",
-           "Location of the primary's WAL, 0 on a standby.",
-           is_up && !is_standby ? pg->lsn : 0);
-    gauge(page, "patroni_standby_leader", "Always 0.", 0);
-    gauge(page, "patroni_replica", "1 if this node is a standby.", is_standby);
-    gauge(page, "patroni_sync_standby", "1 if this node is a synchronous standby.", 0);
-    metric(page,
-           "patroni_xlog_received_location",
-           "counter",
-           "WAL that the standby received, 0 on a primary.",
-           is_standby ? pg->lsn : 0);
-    metric(page,
-           "patroni_xlog_replayed_location",
-           "counter",
-           "WAL that the standby replayed, 0 on a primary.",
-           is_standby ? pg->replay_lsn : 0);
-    gauge(page,
-          "patroni_postgres_streaming",
-          "1 if the standby streams.",
-          is_standby && pg->is_streaming);
-    gauge(page,
-          "patroni_postgres_server_version",
-          "Version of PostgreSQL.",
-          (uint64_t)pg->version * 10000);
-    gauge(page, "patroni_cluster_unlocked", "1 if nobody holds the lease.", p->leader == NULL);
-    metric(page,
-           "patroni_postgres_timeline",
-           "counter",
-           "Timeline of PostgreSQL.",
-           is_up ? pg->timeline : 0);
-    gauge(page,
-          "patroni_dcs_last_seen",
-          "When the group of agents last had a leader.",
-          core->raft.leader != 0 ? p->view->wall_ms / 1000 : 0);
-    gauge(page, "patroni_is_paused", "1 if failover is paused.", core->state.is_paused);
-    gauge(page, "patroni_postgres_state", "State of PostgreSQL.", state_number(core));
+    put_rows(page, rows, HA_COUNT_OF(rows));
+    put_moment(page,
+               "patroni_xlog_replayed_timestamp",
+               "Time of the last commit that the standby replayed, 0 on a primary.",
+               is_standby ? server->replayed_us : 0);
+    put_moment(
+        page, "patroni_postmaster_start_time", "When PostgreSQL was started.", server->started_us);
+}
+
+static void
+put_patroni_cluster(struct page *page, const struct picture *p)
+{
+    const struct core *core = p->view->core;
+    const enum patroni_sync sync = patroni_sync_of(p, p->self);
+    const bool may_take_over =
+        p->self != NULL && p->self->kind == MEMBER_DATABASE && !p->self->status.is_nofailover;
+    const struct row rows[] = {
+        /* clang-format off */
+        {"patroni_version", "gauge", "Version of the API, as a number.", PATRONI_VERSION_NUMBER},
+        {"patroni_primary", "gauge", "1 if this node holds the lease and accepts writes.",
+         p->is_leader},
+        {"patroni_sync_standby", "gauge", "1 if every commit waits for this standby.",
+         sync == PATRONI_SYNC},
+        {"patroni_quorum_standby", "gauge",
+         "1 if commits wait for some of several standbys, and this is one of them.",
+         sync == PATRONI_QUORUM},
+        {"patroni_failover_priority", "gauge", "This node's priority, 0 if it never takes over.",
+         may_take_over ? p->self->status.priority : 0},
+        {"patroni_cluster_unlocked", "gauge", "1 if nobody holds the lease.", p->leader == NULL},
+        {"patroni_dcs_last_seen", "gauge", "When this agent last knew a leader of Raft.",
+         patroni_dcs_last_seen(p)},
+        {"patroni_is_paused", "gauge", "1 if failover is paused.", core->state.is_paused},
+        {"patroni_standby_leader", "gauge", "Always 0: there are no standby clusters.", 0},
+        {"patroni_failsafe_mode_enabled", "gauge", "Always 0: there is no failsafe mode.", 0},
+        {"patroni_failsafe_mode_is_active", "gauge", "Always 0: there is no failsafe mode.", 0},
+        {"patroni_failsafe_member", "gauge", "Always 0: there is no failsafe mode.", 0},
+        /* clang-format on */
+    };
+
+    put_rows(page, rows, HA_COUNT_OF(rows));
 }
 
 static void
@@ -240,10 +267,6 @@ put_problems(struct page *page, const struct picture *p)
 static void
 put_settings(struct page *page, const struct pg_settings_facts *facts)
 {
-    gauge(page,
-          "patroni_pending_restart",
-          "1 if a setting of PostgreSQL waits for a restart.",
-          facts->pending[0] != 0);
     gauge(page,
           "hawser_settings_problem",
           "Rule that says what is wrong with PostgreSQL's settings here, 0 if nothing is.",
@@ -364,8 +387,9 @@ api_metrics_text(const struct picture *p)
         return NULL;
     }
     page.text[0] = 0;
-    make_labels(&page, p->view->core->config.name);
-    put_patroni(&page, p);
+    make_labels(&page, picture_scope(p), p->view->core->config.name);
+    put_patroni_server(&page, p);
+    put_patroni_cluster(&page, p);
     put_hawser(&page, p);
     put_problems(&page, p);
     put_settings(&page, &p->view->core->pg.settings);

@@ -271,6 +271,12 @@ picture_make(struct picture *p, const struct api_view *view)
 }
 
 const char *
+picture_scope(const struct picture *p)
+{
+    return p->view->scope != NULL ? p->view->scope : "hawser";
+}
+
+const char *
 picture_address(const struct picture *p, uint64_t id)
 {
     const struct member *m = state_member(&p->view->core->state, id);

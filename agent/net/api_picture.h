@@ -40,6 +40,9 @@ struct picture {
 
 void picture_make(struct picture *picture, const struct api_view *view);
 
+/* The name of the cluster. */
+const char *picture_scope(const struct picture *picture);
+
 /* The address of a member id, or NULL. */
 const char *picture_address(const struct picture *picture, uint64_t id);
 

@@ -138,21 +138,6 @@ parse_address(const json_t *body, struct event *out, struct api_answer *refusal)
     return true;
 }
 
-/* An empty body is an empty object. */
-static json_t *
-parse_body(const struct http_request *request)
-{
-    json_t *body = request->body_len == 0
-                       ? json_object()
-                       : json_loadb(request->body, request->body_len, JSON_REJECT_DUPLICATES, NULL);
-
-    if (body != NULL && !json_is_object(body)) {
-        json_decref(body);
-        return NULL;
-    }
-    return body;
-}
-
 bool
 api_parse_request(const struct api_view *view,
                   const struct http_request *request,
@@ -178,7 +163,7 @@ api_parse_request(const struct api_view *view,
                          "/hawser/level/release, /hawser/expel, /hawser/readmit and /hawser/plan");
         return false;
     }
-    body = parse_body(request);
+    body = api_request_object(request);
     if (body == NULL) {
         api_answer_error(refusal, 400, "the body is not a JSON object");
         return false;

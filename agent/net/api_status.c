@@ -490,6 +490,7 @@ api_status_json(const struct picture *p)
     char sysid[24];
 
     (void)json_object_set_new(o, "agent", agent_json(p));
+    put_text(o, "scope", picture_scope(p));
     put_id(o, "cluster_id", s->cluster_id);
     (void)snprintf(sysid, sizeof sysid, "%llu", (unsigned long long)s->sysid);
     put_text_or_null(o, "sysid", s->sysid == 0 ? NULL : sysid);

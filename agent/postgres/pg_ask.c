@@ -30,9 +30,16 @@ enum column {
     COL_SYNC_NAMES,
     COL_SYNC_COMMIT, /* that holds for all, when it asks for less than a standby's disk */
     COL_LEAST,       /* in the order of pg_control.h */
+    COL_STARTED_US,
+    COL_REPLAYED_US,
+    COL_VERSION,
+    COL_RESTORES,
 };
 
 /* clang-format off */
+#define SQL_UNIX_US(time) " pg_catalog.round(pg_catalog.float8mul(" \
+    "pg_catalog.date_part('epoch', pg_catalog." time "), '1e6'))::pg_catalog.int8,"
+
 /*
  * pg_stat_wal_receiver hides a receiver that is still connecting, pg_stat_activity does not.
  * What the startup process waits for tells what a function would fail to tell while the server is
@@ -71,7 +78,10 @@ static const char QUESTION[] =
     "  pg_catalog.current_setting('max_worker_processes'),"
     "  pg_catalog.current_setting('max_wal_senders'),"
     "  pg_catalog.current_setting('max_prepared_transactions'),"
-    "  pg_catalog.current_setting('max_locks_per_transaction'))"
+    "  pg_catalog.current_setting('max_locks_per_transaction')),"
+    SQL_UNIX_US("pg_postmaster_start_time()") SQL_UNIX_US("pg_last_xact_replay_timestamp()")
+    " pg_catalog.current_setting('server_version_num'),"
+    " pg_catalog.current_setting('restore_command')" SQL_NE "''"
     " FROM (SELECT pg_catalog.pg_is_in_recovery() AS r) q"
     " LEFT JOIN pg_catalog.pg_stat_wal_receiver w ON true, pg_catalog.pg_control_checkpoint() c,"
     " pg_catalog.pg_control_recovery() m, pg_catalog.pg_control_system() s";
@@ -174,6 +184,10 @@ pg_ask_read(const struct pg_answer *answer, struct pulse *out)
         .receiver_pid = (int32_t)get_number(answer, COL_RECEIVER_PID, 10),
         .checkpoint_timeline = checkpoint,
         .synchronous_commit = commit_of(pg_answer_get(answer, 0, COL_SYNC_COMMIT)),
+        .about = {.started_us = get_number(answer, COL_STARTED_US, 10),
+                  .replayed_us = get_number(answer, COL_REPLAYED_US, 10),
+                  .version = (uint32_t)get_number(answer, COL_VERSION, 10),
+                  .has_restore_command = pg_answer_get(answer, 0, COL_RESTORES)[0] == 't'},
     };
     out->timeline = !out->is_in_recovery ? (uint32_t)get_number(answer, COL_TIMELINE, 16)
                     : checkpoint > end   ? checkpoint

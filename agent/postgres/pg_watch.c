@@ -202,6 +202,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     last->n_member_slots = p->n_member_slots;
     last->segment_bytes = p->segment_bytes;
     last->archives_as_primary = p->archives_as_primary != 0;
+    last->about = p->about;
     f.lacks_snapshot = p->is_open == 0;
     if (f.is_in_recovery) {
         facts_of_standby(pg, p, &f);
@@ -448,6 +449,12 @@ pg_watch_set_fast(struct postgres *pg, bool is_fast)
     }
 }
 
+struct pulse_about
+pg_watch_about(const struct postgres *pg)
+{
+    return pg->look.about;
+}
+
 char *
 pg_watch_read_settings(const struct postgres *pg)
 {
@@ -479,6 +486,7 @@ pg_watch_start(struct postgres *pg)
     pg->watch->asked_ns = 0;
     pg->look.n = 0;
     pg->look.promoted_ms = 0;
+    pg->look.about = (struct pulse_about){0};
     look_later(pg);
 }
 

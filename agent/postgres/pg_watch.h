@@ -39,6 +39,7 @@ struct pg_look {
     uint32_t n_member_slots;
     uint32_t segment_bytes;
     bool archives_as_primary;
+    struct pulse_about about;
     /* Of the newest beat, answered or not: */
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;
@@ -58,6 +59,9 @@ struct pg_look {
 /* Looks come every 5 ms instead of 100. */
 void pg_watch_set_fast(struct postgres *pg, bool is_fast);
 void pg_watch_look_now(struct postgres *pg);
+
+/* What the server has last said of itself for monitors; all zero until it has answered. */
+struct pulse_about pg_watch_about(const struct postgres *pg);
 
 /* The list of settings of the newest beat: see pulse_page_read_settings(). */
 char *pg_watch_read_settings(const struct postgres *pg);

@@ -4,6 +4,7 @@
 
 #include "agent/net/api_ca.h"
 #include "agent/net/http_access.h"
+#include "agent/net/patroni/patroni_config.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/clock.h"
 #include "base/level.h"
@@ -72,13 +73,38 @@ check_signature(struct agent *agent,
                                                state_level(&core->state) < LEVEL_VERIFIED &&
                                                core->durable.level < LEVEL_VERIFIED};
 
-    if (admission_is_expelled(&core->state, request->remote)) {
-        (void)err_set(err, HA_EAUTH, "%s is expelled: ask from another machine", request->remote);
-        return HA_EAUTH;
-    }
     name_recipient(agent, now_s, to);
     return http_auth_check(
         &agent->auth, &what, http_request_header(request, "Authorization"), now_s, key, err);
+}
+
+/* HA_EREFUSED: a login that does not count on this connection, or for this role. */
+static int
+identify(struct agent *agent,
+         const struct http_request *request,
+         enum http_role needed,
+         const struct http_key **key,
+         struct err *err)
+{
+    const struct http_login_names *names = &agent->config.http_names;
+
+    if (admission_is_expelled(&agent->core.state, request->remote)) {
+        (void)err_set(err, HA_EAUTH, "%s is expelled: ask from another machine", request->remote);
+        return HA_EAUTH;
+    }
+    if (http_login_is_offered(names, request)) {
+        return http_login_check(&agent->auth.keys, names, request, needed, key, err);
+    }
+    if (http_request_header(request, "Authorization") == NULL &&
+        http_role_includes(HTTP_ROLE_OPERATOR, needed)) {
+        (void)err_set(err,
+                      HA_EAUTH,
+                      "this request must be signed, or come over TLS with basic authentication "
+                      "(user %s) or a client certificate that has this role",
+                      http_role_name(needed));
+        return HA_EAUTH;
+    }
+    return check_signature(agent, request, key, err);
 }
 
 static bool
@@ -89,13 +115,16 @@ is_allowed(struct agent *agent,
 {
     const struct http_key *key = NULL;
     struct err err = {0};
-    const int rc = check_signature(agent, request, &key, &err);
+    const int rc = identify(agent, request, needed, &key, &err);
 
     audit_identify(agent, request, key, rc == HA_OK);
     if (rc == HA_OK && http_role_includes(key->role, needed)) {
+        agent->asked.role = key->role;
         return true;
     }
-    if (rc == HA_OK) {
+    if (rc == HA_OK && http_login_is_offered(&agent->config.http_names, request)) {
+        (void)err_set(&err, HA_EAUTH, "an observer changes nothing: this needs the role operator");
+    } else if (rc == HA_OK) {
         (void)err_set(&err,
                       HA_EAUTH,
                       "signed with %s, but this needs the role %s: set %s_FILE",
@@ -104,11 +133,27 @@ is_allowed(struct agent *agent,
                       http_role_variable(needed));
     }
     api_reply(err.code, err.text, refusal);
-    if (rc == HA_OK) {
+    if (rc == HA_OK || rc == HA_EREFUSED) {
         refusal->http.status = 403;
+    } else if (rc == HA_EAUTH) {
+        refusal->http.headers = http_login_challenge(request);
     }
     audit_answered(agent, &agent->asked, refusal);
     return false;
+}
+
+/* /config is open, as in Patroni, but has the declared settings only for an observer. */
+static enum http_role
+role_needed(const struct agent *agent, const struct http_request *request)
+{
+    const enum http_role needed = http_access_role(request->path, api_is_change(request));
+
+    if (needed == HTTP_ROLE_ANYONE && strcmp(request->path, PATRONI_CONFIG_PATH) == 0 &&
+        (http_request_header(request, "Authorization") != NULL ||
+         http_login_is_offered(&agent->config.http_names, request))) {
+        return HTTP_ROLE_OBSERVER;
+    }
+    return needed;
 }
 
 bool
@@ -116,9 +161,10 @@ access_admit(struct agent *agent,
              const struct http_request *request,
              struct http_exchange *exchange)
 {
-    const enum http_role needed = http_access_role(request->path, api_is_change(request));
+    const enum http_role needed = role_needed(agent, request);
     struct api_answer answer = {0};
 
+    agent->asked.role = HTTP_ROLE_ANYONE;
     if (needed == HTTP_ROLE_ANYONE && strcmp(request->path, "/hawser/ca") == 0) {
         greet(agent, request, &answer);
     } else if (needed == HTTP_ROLE_ANYONE) {

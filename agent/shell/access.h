@@ -1,5 +1,5 @@
 /*
- * access.h - the one check that each HTTP request passes: is it signed as its path demands?
+ * access.h - the one check that each HTTP request passes: has its sender the role that it needs?
  */
 #ifndef HA_SHELL_ACCESS_H
 #define HA_SHELL_ACCESS_H

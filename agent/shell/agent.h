@@ -20,6 +20,7 @@
 #include "agent/net/api_cache.h"
 #include "agent/net/http.h"
 #include "agent/net/http_auth.h"
+#include "agent/net/patroni/patroni_verbs.h"
 #include "agent/net/peer.h"
 #include "agent/pcp/gateway.h"
 #include "agent/postgres/postgres.h"
@@ -41,6 +42,7 @@ struct queued_event; /* step.c */
 
 /* A request, as the audit has it. */
 struct agent_asked {
+    enum http_role role; /* that was checked; anyone on an open page */
     enum audit_source source;
     struct audit_record record;
 };
@@ -50,6 +52,7 @@ struct agent_reply {
     struct agent_asked asked;
     bool is_used;
     struct http_ticket ticket;
+    struct patroni_asked patroni; /* PATRONI_NONE for a request below /hawser */
 };
 
 /* A reading of the secrets' files. While it is busy, its results belong to the thread pool. */
@@ -198,6 +201,9 @@ void agent_watch_space(struct agent *agent);
 
 int agent_web_open(struct agent *agent, struct err *err) HA_MUST_CHECK;
 void agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text);
+
+/* After each step: answers those who wait for the end of a switchover. */
+void agent_web_follow(struct agent *agent);
 
 /* ---- rotation.c ---- */
 

@@ -6,6 +6,7 @@
 
 #include "agent/net/api_answer.h"
 #include "agent/net/api_document.h"
+#include "agent/net/patroni/patroni_config.h"
 #include "agent/shell/clock.h"
 
 #define CLOSE_PATIENCE_S 1
@@ -150,7 +151,8 @@ audit_identify(struct agent *agent,
     (void)snprintf(r->certificate, sizeof r->certificate, "%.64s", request->client_name);
     (void)snprintf(r->address, sizeof r->address, "%s", request->remote);
     /* A stranger's body is not worth parsing, and one for the document may have secrets. */
-    const bool is_shown = is_valid && strstr(request->path, API_DOCUMENT_PATH) == NULL;
+    const bool is_shown = is_valid && strstr(request->path, API_DOCUMENT_PATH) == NULL &&
+                          strstr(request->path, PATRONI_CONFIG_PATH) == NULL;
 
     audit_record_set_request(r, request->method_text, request->path, is_shown ? request->body : "");
 }

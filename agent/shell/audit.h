@@ -17,8 +17,8 @@ void audit_close(struct agent *agent);
 void audit_watch(struct agent *agent);
 
 /*
- * Notes in agent->asked who sends the request that is being handled. `key` is NULL, or made its
- * signature; unless that `is_valid`, the sender may only have copied it, and is a stranger.
+ * Notes in agent->asked who sends the request that is being handled. `key` is NULL, or what the
+ * sender has shown; unless that `is_valid`, it may only be a copy, and the sender is a stranger.
  */
 void audit_identify(struct agent *agent,
                     const struct http_request *request,

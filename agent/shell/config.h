@@ -17,6 +17,7 @@
 
 #include "agent/core/core.h"
 #include "agent/net/http_demands.h"
+#include "agent/net/http_login.h"
 #include "agent/net/secrets.h"
 #include "base/err.h"
 #include "trust/keeper.h"
@@ -89,6 +90,8 @@ struct config {
     uint16_t port_http;
     struct http_demands http_demands;
     char http_networks[CONFIG_TEXT_MAX]; /* as client_networks */
+    struct http_login_names http_names;
+    char scope[HA_NAME_MAX]; /* HA_SCOPE */
 
     /* The gateways; hosts "" = none. */
     char gateway_hosts[CONFIG_HOSTS_MAX];

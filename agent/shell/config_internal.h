@@ -55,7 +55,7 @@ int config_read_members(struct config *out, config_self_fn ask, struct err *err)
 /* config_members.c: HA_LISTEN. */
 int config_read_listen(struct config *out, struct err *err) HA_MUST_CHECK;
 
-/* config_http.c: HA_HTTP_TLS, HA_HTTP_CLIENT_CERT, HA_HTTP_NETWORKS. */
+/* config_http.c: HA_SCOPE, and HA_HTTP_* but for the port. */
 int config_read_http(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_passed.c: HA_SERVER_ENV, HA_INITDB_ENV, HA_ENV_DIR; needs the secrets. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/net/api_document.h"
+#include "agent/net/patroni/patroni_config.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/document.h"
@@ -13,6 +14,7 @@ struct agent_edit {
     struct api_edit change;
     struct agent_asked asked;
     struct http_ticket ticket;
+    bool is_config;                       /* it came as Patroni's /config, and is answered so */
     const struct document_consumer *next; /* to judge it */
     char warning[2 * HA_ERR_TEXT_MAX];
     struct command command;
@@ -30,6 +32,10 @@ finish(struct agent *agent, int rc, const char *text)
         api_edit_refuse(rc, text, &answer);
     }
     audit_answered(agent, &edit->asked, &answer);
+    if (edit->is_config && rc == HA_OK) {
+        api_answer_free(&answer);
+        patroni_config_done(&agent->core.state, &edit->change.candidate, edit->warning, &answer);
+    }
     if (agent->http != NULL) {
         (void)http_finish(agent->http, edit->ticket, &answer.http);
     }
@@ -123,11 +129,9 @@ document_on_reply(struct agent *agent, int rc, const char *text)
 
 /* False: `answer` says why this agent does not work on the request. */
 static bool
-may_edit(const struct agent *agent, const struct http_request *request, struct api_answer *answer)
+may_edit(const struct agent *agent, struct api_answer *answer)
 {
-    if (request->method != HTTP_METHOD_POST || strcmp(request->path, API_DOCUMENT_PATH) != 0) {
-        api_reply(HA_EINVAL, "the only change here is POST " API_DOCUMENT_PATH, answer);
-    } else if (agent->postgres == NULL) {
+    if (agent->postgres == NULL) {
         api_reply(HA_EBUSY,
                   "this agent has no PostgreSQL to check a change with: ask a database member",
                   answer);
@@ -153,19 +157,46 @@ begin_edit(struct agent *agent,
     REQUIRE(edit != NULL, "there is memory");
     const bool is_new = api_edit_parse(
         &agent->core.state, agent_document_store(agent), request, &edit->change, answer);
+    struct audit_record *record = &agent->asked.record;
+    char asked[32];
 
-    api_edit_summarize(&edit->change, agent->asked.record.what, sizeof agent->asked.record.what);
+    (void)snprintf(asked, sizeof asked, "%s %s", request->method_text, request->path);
+    api_edit_summarize(&edit->change, asked, record->what, sizeof record->what);
     if (!is_new) {
         free(edit);
         return false;
     }
     audit_received(agent, &agent->asked);
     edit->asked = agent->asked;
+    edit->is_config = strcmp(request->path, PATRONI_CONFIG_PATH) == 0;
     edit->ticket = http_defer(exchange);
     edit->next = agent_document_consumers(agent);
     agent->edit = edit;
     on_verdict(agent, HA_OK, "");
     return true;
+}
+
+void
+document_on_config(struct agent *agent,
+                   const struct http_request *request,
+                   const char *changes,
+                   struct http_exchange *exchange)
+{
+    struct http_request translated = *request;
+    struct api_answer answer = {0};
+
+    translated.body = changes;
+    translated.body_len = strlen(changes);
+    if (may_edit(agent, &answer) && begin_edit(agent, &translated, exchange, &answer)) {
+        return;
+    }
+    audit_answered(agent, &agent->asked, &answer);
+    if (answer.http.status == 200) { /* nothing changes */
+        api_answer_free(&answer);
+        patroni_config_done(&agent->core.state, agent_document(agent), "", &answer);
+    }
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
 }
 
 bool
@@ -181,7 +212,11 @@ document_on_request(struct agent *agent,
     }
     if (!api_is_change(request)) {
         api_document_page(agent_document_store(agent), request, &answer);
-    } else if (may_edit(agent, request, &answer) && begin_edit(agent, request, exchange, &answer)) {
+    } else if (request->method != HTTP_METHOD_POST ||
+               strcmp(request->path, API_DOCUMENT_PATH) != 0) {
+        api_reply(HA_EINVAL, "the only change here is POST " API_DOCUMENT_PATH, &answer);
+        audit_answered(agent, &agent->asked, &answer);
+    } else if (may_edit(agent, &answer) && begin_edit(agent, request, exchange, &answer)) {
         return true;
     } else {
         audit_answered(agent, &agent->asked, &answer);

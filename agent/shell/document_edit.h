@@ -12,6 +12,12 @@ bool document_on_request(struct agent *agent,
                          const struct http_request *request,
                          struct http_exchange *exchange);
 
+/* The same for a change of Patroni's /config; `changes` is from patroni_config_read(). */
+void document_on_config(struct agent *agent,
+                        const struct http_request *request,
+                        const char *changes,
+                        struct http_exchange *exchange);
+
 /* What became of the proposal: EFFECT_REPLY with AGENT_TOKEN_DOCUMENT. */
 void document_on_reply(struct agent *agent, int rc, const char *text);
 

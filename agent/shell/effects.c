@@ -409,4 +409,5 @@ agent_run_effects(struct agent *agent, const struct effect_list *effects)
         TABLE[e->type](agent, e);
     }
     stream_follow(agent);
+    agent_web_follow(agent);
 }

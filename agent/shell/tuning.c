@@ -36,6 +36,7 @@ put_in_force(struct agent *agent, const struct config *next)
     c->keep_old = next->keep_old;
     memcpy(c->client_networks, next->client_networks, sizeof c->client_networks);
     memcpy(c->http_networks, next->http_networks, sizeof c->http_networks);
+    c->http_names = next->http_names;
     log_write_up_to(c->log_level);
     if (agent->postgres != NULL) {
         const struct postgres_config tuned = {.client_networks = c->client_networks,

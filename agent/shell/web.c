@@ -1,13 +1,16 @@
 /*
  * The HTTP port: reads are answered from the core's picture, changes are checked
- * for their signature, given to the core, and answered when it replies.
+ * for their sender's role, given to the core, and answered when it replies.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/api.h"
 #include "agent/net/api_answer.h"
 #include "agent/net/api_certificate.h"
 #include "agent/net/liveness.h"
+#include "agent/net/patroni/patroni_config.h"
+#include "agent/postgres/pg_watch.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
@@ -20,12 +23,27 @@
 #include "agent/shell/settings.h"
 #include "agent/shell/stream.h"
 
+static struct api_server
+server_now(const struct agent *agent)
+{
+    if (agent->postgres == NULL) {
+        return (struct api_server){0};
+    }
+    const struct pulse_about about = pg_watch_about(agent->postgres);
+
+    return (struct api_server){.started_us = about.started_us,
+                               .replayed_us = about.replayed_us,
+                               .version = about.version,
+                               .has_restore_command = about.has_restore_command != 0};
+}
+
 static struct api_view
 view_now(const struct agent *agent)
 {
     const char *problem = agent_certificates_problem(agent);
     const struct agent_tuning *tuning = &agent->tuning;
     const char *untuned = tuning->problem[0] != '\0' ? tuning->problem : tuning->file_problem;
+    const struct http_demands *demands = &agent->config.http_demands;
     struct log_figures figures;
 
     log_get_figures(&figures);
@@ -35,6 +53,10 @@ view_now(const struct agent *agent)
                              .authorities = api_certificate_authorities(&agent->trust),
                              .port_database = agent->config.port_database,
                              .port_http = agent->config.port_http,
+                             .needs_tls = demands->needs_tls || demands->needs_certificate,
+                             .scope = agent->config.scope,
+                             .replication_user = agent->config.replication_user,
+                             .server = server_now(agent),
                              .http = agent->http,
                              .certificate_expiry_s = (uint64_t)trust_keeper_expiry(&agent->trust),
                              .certificate_problem = problem[0] != '\0' ? problem : NULL,
@@ -62,32 +84,106 @@ free_place(const struct agent *agent)
 }
 
 static void
+refuse(struct agent *agent, struct http_exchange *exchange, struct api_answer *take_answer)
+{
+    audit_answered(agent, &agent->asked, take_answer);
+    http_answer(exchange, &take_answer->http);
+    api_answer_free(take_answer);
+}
+
+static void
+ask_core(struct agent *agent,
+         struct event *event,
+         const struct patroni_asked *patroni,
+         struct http_exchange *exchange)
+{
+    const int place = free_place(agent);
+    struct api_answer answer = {0};
+
+    if (place < 0) {
+        api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
+        refuse(agent, exchange, &answer);
+        return;
+    }
+    audit_received(agent, &agent->asked);
+    agent->replies[place] = (struct agent_reply){.asked = agent->asked,
+                                                 .is_used = true,
+                                                 .ticket = http_defer(exchange),
+                                                 .patroni = *patroni};
+    event->request.token = (uint64_t)place + 1;
+    agent_event(agent, event);
+}
+
+static void
+change_config(struct agent *agent,
+              const struct http_request *request,
+              struct http_exchange *exchange)
+{
+    struct patroni_change change;
+    struct api_answer answer = {0};
+
+    if (!patroni_config_read(
+            &agent->core.state, agent_document(agent), request, &change, &answer)) {
+        refuse(agent, exchange, &answer);
+    } else if (change.changes != NULL) {
+        document_on_config(agent, request, change.changes, exchange);
+        free(change.changes);
+    } else {
+        const struct patroni_asked asked = {.verb = PATRONI_PAUSE, .is_pause = change.is_pause};
+        struct event event = {.type = EVENT_REQUEST};
+
+        event.request.type = change.is_pause ? REQUEST_PAUSE : REQUEST_RESUME;
+        audit_record_set_request(&agent->asked.record,
+                                 request->method_text,
+                                 request->path,
+                                 change.is_pause ? "{\"pause\":true}" : "{\"pause\":false}");
+        ask_core(agent, &event, &asked, exchange);
+    }
+}
+
+static void
 change(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
 {
     const struct api_view view = view_now(agent);
+    struct patroni_asked patroni = {0};
     struct api_answer answer = {0};
     struct event event;
-    const int place = free_place(agent);
-    const bool is_plan = strcmp(request->path, "/hawser/plan") == 0;
 
-    if (is_plan) {
+    if (strcmp(request->path, "/hawser/plan") == 0) {
         api_plan(&view, request, &answer);
-    } else if (place < 0) {
-        api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
-    } else if (api_parse_request(&view, request, &event, &answer)) {
-        audit_received(agent, &agent->asked);
-        agent->replies[place].asked = agent->asked;
-        agent->replies[place].is_used = true;
-        agent->replies[place].ticket = http_defer(exchange);
-        event.request.token = (uint64_t)place + 1;
-        agent_event(agent, &event);
-        return;
+        http_answer(exchange, &answer.http);
+        api_answer_free(&answer);
+    } else if (strcmp(request->path, PATRONI_CONFIG_PATH) == 0) {
+        change_config(agent, request, exchange);
+    } else if (patroni_is_verb(request->path)
+                   ? patroni_verb_read(&view, request, &event, &patroni, &answer)
+                   : api_parse_request(&view, request, &event, &answer)) {
+        ask_core(agent, &event, &patroni, exchange);
+    } else {
+        refuse(agent, exchange, &answer);
     }
-    if (!is_plan) {
-        audit_answered(agent, &agent->asked, &answer);
+}
+
+/* A page that only an observer gets: it never passes the cache. False for any other. */
+static bool
+answer_observer(const struct agent *agent,
+                const struct http_request *request,
+                struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    if (strcmp(request->path, "/hawser/audit") == 0) {
+        audit_page(agent, request->query, &answer);
+    } else if (strcmp(request->path, PATRONI_CONFIG_PATH) == 0 &&
+               http_role_includes(agent->asked.role, HTTP_ROLE_OBSERVER)) {
+        api_answer_json(
+            &answer, 200, patroni_config_json(&agent->core.state, agent_document(agent), true));
+    } else {
+        return false;
     }
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
+    return true;
 }
 
 /* False when the request has been answered, because its connection is not good enough. */
@@ -142,12 +238,7 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
         change(agent, request, exchange);
         return;
     }
-    if (strcmp(request->path, "/hawser/audit") == 0) {
-        struct api_answer answer = {0};
-
-        audit_page(agent, request->query, &answer);
-        http_answer(exchange, &answer.http);
-        api_answer_free(&answer);
+    if (answer_observer(agent, request, exchange)) {
         return;
     }
     view = view_now(agent);
@@ -196,6 +287,15 @@ agent_web_open(struct agent *agent, struct err *err)
     return rc == HA_OK ? liveness_pin(c->run_dir, agent->trust.http.cert, err) : rc;
 }
 
+static void
+finish(struct agent *agent, struct agent_reply *reply, struct api_answer *take_answer)
+{
+    reply->is_used = false;
+    audit_answered(agent, &reply->asked, take_answer);
+    (void)http_finish(agent->http, reply->ticket, &take_answer->http);
+    api_answer_free(take_answer);
+}
+
 void
 agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text)
 {
@@ -207,9 +307,31 @@ agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text)
     if (!reply->is_used || agent->http == NULL) {
         return;
     }
-    reply->is_used = false;
-    api_reply(rc, text, &answer);
-    audit_answered(agent, &reply->asked, &answer);
-    (void)http_finish(agent->http, reply->ticket, &answer.http);
-    api_answer_free(&answer);
+    if (reply->patroni.verb == PATRONI_NONE) {
+        api_reply(rc, text, &answer);
+    } else {
+        const struct api_view view = view_now(agent);
+
+        if (!patroni_verb_reply(&view, &reply->patroni, rc, text, &answer)) {
+            return;
+        }
+    }
+    finish(agent, reply, &answer);
+}
+
+void
+agent_web_follow(struct agent *agent)
+{
+    for (size_t i = 0; i < AGENT_REPLIES_MAX && agent->http != NULL; i++) {
+        struct agent_reply *reply = &agent->replies[i];
+
+        if (reply->is_used && reply->patroni.is_declared) {
+            const struct api_view view = view_now(agent);
+            struct api_answer answer = {0};
+
+            if (patroni_verb_follow(&view, &reply->patroni, &answer)) {
+                finish(agent, reply, &answer);
+            }
+        }
+    }
 }

@@ -27,6 +27,8 @@
 #include "storage/lock.h"
 #include "storage/proc.h"
 #include "storage/spin.h"
+#include "utils/guc.h"
+#include "utils/timestamp.h"
 
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/settings.h"
@@ -143,6 +145,26 @@ look_at_settings(struct pulse *p)
     snprintf(p->lease_file, PULSE_PATH_MAX, "%s", fence_lease_file);
 }
 
+static uint64_t
+unix_us(TimestampTz time)
+{
+    const int64 epoch_us = (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * USECS_PER_DAY;
+
+    return time <= 0 ? 0 : (uint64_t)time + (uint64_t)epoch_us;
+}
+
+/* The server may be of another minor version than the one that this module was built with. */
+static void
+look_for_monitors(struct pulse_about *about)
+{
+    about->started_us = unix_us(PgStartTime);
+    about->replayed_us = unix_us(GetLatestXTime());
+    about->version =
+        (uint32_t)strtoul(GetConfigOption("server_version_num", false, false), NULL, 10);
+    about->has_restore_command =
+        recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0';
+}
+
 /* Its place in `senders` is `at`. A base backup streams over its member's slot, too, and is no
  * standby: it replays nothing. Where commits do not wait for a sender, the agent asks who it is. */
 static void
@@ -255,6 +277,7 @@ fence_pulse_beat(void)
     look_at_settings(p);
     look_at_slots(p);
     look_at_logins(p);
+    look_for_monitors(&p->about);
     p->changes = fence_shared->changes;
     fence_settings_tell(page_fd, p);
     page.sum = pulse_sum(&page, sizeof page);

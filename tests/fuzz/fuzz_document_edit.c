@@ -32,7 +32,7 @@ post(const char *body, size_t len)
         REQUIRE(document_bytes_are_valid(edit.candidate.bytes, edit.candidate.len), "it is valid");
         api_edit_done(&edit, "", &answer);
     }
-    api_edit_summarize(&edit, summary, sizeof summary);
+    api_edit_summarize(&edit, "POST " API_DOCUMENT_PATH, summary, sizeof summary);
     REQUIRE(answer.http.status != 0 && answer.http.status != 500, "the client learns why");
     api_answer_free(&answer);
 }

@@ -21,6 +21,7 @@ fuzz_targets = {
   'http_auth': [net_auth_dep],
   'http_parser': [net_dep],
   'log': [log_files_dep],
+  'patroni': [api_dep],
   'pcp_wire': [pcp_wire_dep],
   'peer_frame': [net_dep],
   'peer_identity': [net_dep],

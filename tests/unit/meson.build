@@ -7,6 +7,7 @@ docs_dep = declare_dependency(
 unit_tests = {
   'api': [api_dep, golden_dep],
   'api_plan': [api_dep, golden_dep],
+  'patroni': [api_dep],
   'advice': [hactl_dep, net_dep, golden_dep],
   'hactl': [hactl_dep, net_dep, threads, golden_dep],
   'hactl_level': [hactl_dep, net_dep, golden_dep],

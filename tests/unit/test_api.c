@@ -28,6 +28,10 @@ view_of(const struct core *shown)
     return (struct api_view){.core = shown,
                              .now = shown->now,
                              .wall_ms = SCENE_WALL_MS,
+                             .replication_user = "repuser",
+                             .server = {.started_us = 1795380700000042,
+                                        .replayed_us = 1795381199999000,
+                                        .version = 150004},
                              .port_database = 5432,
                              .port_http = 8008};
 }
@@ -241,6 +245,7 @@ pages_say_what_the_picture_says(void **state)
     check_page("/hawser/history", "reigns.json");
     check_page("/patroni", "patroni_primary.json");
     check_page("/cluster", "patroni_cluster.json");
+    check_page("/config", "patroni_config.json");
     check_page("/history", "patroni_history.json");
     core.rule = RULE_COMMITS_WAIT;
     SCENE_TEXT(core.why, "the primary; commits wait for standbys");

@@ -1,19 +1,35 @@
-/*
- * Patroni's shapes: what monitors and gateways that know Patroni read.
- */
-#include "agent/net/api_patroni.h"
+#include "agent/net/patroni/patroni_pages.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/net/api_json.h"
-#include "agent/net/api_picture.h"
 #include "agent/net/api_settings.h"
 #include "agent/net/api_tags.h"
-#include "store/sync.h"
+#include "agent/net/patroni/patroni_node.h"
 
-#define PATRONI_LEVEL "4.1.0" /* whose API this is; monitors compare it as a number */
-#define SCOPE "hawser"
+static const char *const SYNC_ROLES[] = {[PATRONI_ASYNC] = "replica",
+                                         [PATRONI_SYNC] = "sync_standby",
+                                         [PATRONI_QUORUM] = "quorum_standby"};
+
+/* "2026-11-22 21:00:00.123456+00:00", or null for 0. */
+static void
+put_moment(json_t *object, const char *key, uint64_t unix_us)
+{
+    char iso[PICTURE_TIME_MAX];
+    char text[PICTURE_TIME_MAX];
+
+    picture_time(unix_us / 1000, iso);
+    const char *clock = strchr(iso, 'T');
+
+    (void)snprintf(text,
+                   sizeof text,
+                   "%.10s %.12s%03u+00:00",
+                   iso,
+                   clock == NULL ? "" : clock + 1,
+                   (unsigned)(unix_us % 1000));
+    put_text_or_null(object, key, unix_us == 0 || clock == NULL ? NULL : text);
+}
 
 static const char *
 patroni_role(const struct picture *p)
@@ -25,7 +41,7 @@ patroni_role(const struct picture *p)
 }
 
 static json_t *
-xlog_json(const struct pg_facts *pg)
+xlog_json(const struct pg_facts *pg, const struct api_server *server)
 {
     json_t *xlog = json_object();
 
@@ -35,21 +51,12 @@ xlog_json(const struct pg_facts *pg)
     }
     put_u64(xlog, "received_location", pg->lsn);
     put_u64(xlog, "replayed_location", pg->replay_lsn);
-    (void)json_object_set_new(xlog, "replayed_timestamp", json_null());
-    put_bool(xlog, "paused", false);
+    put_moment(xlog, "replayed_timestamp", server->replayed_us);
+    put_bool(xlog, "paused", pg->replay == PG_REPLAY_PAUSED);
     return xlog;
 }
 
-/* Who streams from this member, as the members' own words have it. */
-/* A commit may be acknowledged because this one has it. */
-static bool
-is_counted(const struct picture *p, const struct picture_member *m)
-{
-    const struct state *s = &p->view->core->state;
-
-    return s->sync_count != 0 && (sync_bit(s, m->id) & s->sync_set) != 0;
-}
-
+/* Who streams from this member, by the other members' reports. */
 static json_t *
 replication_json(const struct picture *p)
 {
@@ -62,12 +69,15 @@ replication_json(const struct picture *p)
             strcmp(m->status.pg.upstream, p->view->core->config.address) != 0) {
             continue;
         }
+        const bool is_counted = p->is_leader && patroni_sync_of(p, m) != PATRONI_ASYNC;
         json_t *row = json_object();
+
+        put_text_or_null(row, "usename", p->view->replication_user);
         put_text(row, "application_name", m->name);
         put_text(row, "client_addr", m->address);
         put_text(row, "state", "streaming");
-        put_text(row, "sync_state", is_counted(p, m) ? "quorum" : "async");
-        put_int(row, "sync_priority", is_counted(p, m));
+        put_text(row, "sync_state", is_counted ? "quorum" : "async");
+        put_int(row, "sync_priority", is_counted);
         (void)json_array_append_new(list, row);
     }
     return list;
@@ -81,19 +91,25 @@ put_database(json_t *object, const struct picture *p)
     json_t *replication;
     char sysid[24];
 
-    if (pg->version != 0) {
-        put_int(object, "server_version", (int64_t)pg->version * 10000);
-    }
     if (pg->run == PG_RUN_UP) {
-        (void)json_object_set_new(object, "xlog", xlog_json(pg));
+        const enum patroni_sync sync = patroni_sync_of(p, p->self);
+
+        if (p->view->server.started_us != 0) {
+            put_moment(object, "postmaster_start_time", p->view->server.started_us);
+            put_int(object, "server_version", p->view->server.version);
+        }
+        (void)json_object_set_new(object, "xlog", xlog_json(pg, &p->view->server));
+        if (sync != PATRONI_ASYNC) {
+            put_bool(object, SYNC_ROLES[sync], true);
+        }
         put_int(object, "timeline", pg->timeline);
         replication = replication_json(p);
         if (json_array_size(replication) > 0) {
             (void)json_object_set(object, "replication", replication);
         }
         json_decref(replication);
-        if (pg->is_in_recovery && pg->is_streaming) {
-            put_text(object, "replication_state", "streaming");
+        if (patroni_replication_state(p)[0] != '\0') {
+            put_text(object, "replication_state", patroni_replication_state(p));
         }
     }
     api_settings_put_pending(object, &pg->settings);
@@ -104,14 +120,14 @@ put_database(json_t *object, const struct picture *p)
 }
 
 json_t *
-api_patroni_json(const struct picture *p)
+patroni_node_json(const struct picture *p)
 {
     const struct core *core = p->view->core;
     json_t *object = json_object();
     json_t *patroni = json_object();
     json_t *agent = json_object();
 
-    put_text(object, "state", picture_pg_state(&core->pg, core->server.op));
+    put_text(object, "state", patroni_state(core));
     put_text(object, "role", patroni_role(p));
     put_database(object, p);
     if (core->state.is_paused) {
@@ -120,8 +136,7 @@ api_patroni_json(const struct picture *p)
     if (p->leader == NULL) {
         put_bool(object, "cluster_unlocked", true);
     }
-    /* Our store is the group of agents itself: seen while it has a leader. */
-    put_u64(object, "dcs_last_seen", core->raft.leader != 0 ? p->view->wall_ms / 1000 : 0);
+    put_u64(object, "dcs_last_seen", patroni_dcs_last_seen(p));
     if (p->self != NULL) {
         api_tags_put(object, p, p->self, false);
     }
@@ -131,8 +146,8 @@ api_patroni_json(const struct picture *p)
     if (p->view->log_lost > 0) {
         put_u64(object, "logger_records_lost", p->view->log_lost);
     }
-    put_text(patroni, "version", PATRONI_LEVEL);
-    put_text(patroni, "scope", SCOPE);
+    put_text(patroni, "version", PATRONI_VERSION);
+    put_text(patroni, "scope", picture_scope(p));
     put_text(patroni, "name", core->config.name);
     (void)json_object_set_new(object, "patroni", patroni);
     put_text(agent, "name", "hawser");
@@ -177,11 +192,12 @@ cluster_member_json(const struct picture *p, const struct picture_member *m)
 
     (void)snprintf(url,
                    sizeof url,
-                   is_v6 ? "http://[%s]:%u/patroni" : "http://%s:%u/patroni",
+                   is_v6 ? "%s://[%s]:%u/patroni" : "%s://%s:%u/patroni",
+                   p->view->needs_tls ? "https" : "http",
                    m->address,
                    p->view->port_http);
     put_text(object, "name", m->name);
-    put_text(object, "role", m->is_leader ? "leader" : "replica");
+    put_text(object, "role", m->is_leader ? "leader" : SYNC_ROLES[patroni_sync_of(p, m)]);
     put_text(object,
              "state",
              !m->is_known || !m->is_fresh               ? m->state
@@ -202,7 +218,7 @@ cluster_member_json(const struct picture *p, const struct picture_member *m)
 }
 
 json_t *
-api_cluster_json(const struct picture *p)
+patroni_cluster_json(const struct picture *p)
 {
     json_t *object = json_object();
     json_t *members = json_array();
@@ -213,7 +229,7 @@ api_cluster_json(const struct picture *p)
         }
     }
     (void)json_object_set_new(object, "members", members);
-    put_text(object, "scope", SCOPE);
+    put_text(object, "scope", picture_scope(p));
     if (p->view->core->state.is_paused) {
         put_bool(object, "pause", true);
     }
@@ -222,7 +238,7 @@ api_cluster_json(const struct picture *p)
 
 /* [timeline that ended, where, why, when, new leader] */
 json_t *
-api_history_json(const struct picture *p)
+patroni_history_json(const struct picture *p)
 {
     const struct state *s = &p->view->core->state;
     json_t *list = json_array();
@@ -251,17 +267,4 @@ api_history_json(const struct picture *p)
         before = row->timeline;
     }
     return list;
-}
-
-json_t *
-api_config_json(const struct picture *p)
-{
-    const struct declaration *d = &p->view->core->state.declaration;
-    json_t *object = json_object();
-
-    put_int(object, "ttl", (d->lease_ms + 999) / 1000);
-    put_u64(object, "maximum_lag_on_failover", d->max_lag);
-    put_bool(object, "synchronous_mode", d->sync != SYNC_OFF);
-    put_bool(object, "pause", p->view->core->state.is_paused);
-    return object;
 }
