@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_history.h"
 #include "agent/postgres/pg_limits.h"
 
@@ -26,21 +27,25 @@ struct mark {
     uint64_t lsn; /* where a segment begins */
 };
 
-/* The agent may be root, and PostgreSQL's user can put a link in this place. */
+/* The agent may be root, and PostgreSQL's user can put a link in the place of any of these
+ * directories. */
 static DIR *
 open_marks(const struct pg_archive_job *job)
 {
     char path[PG_PATH_MAX + 32];
-    DIR *dir;
-    int fd;
+    struct stat data;
 
-    (void)snprintf(path, sizeof path, "%s/pg_wal/archive_status", job->pgdata);
-    fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0) {
+    (void)snprintf(path, sizeof path, "%s/pg_wal", job->pgdata);
+    const int wal = lstat(job->pgdata, &data) == 0 ? pg_file_open_dir(path, data.st_uid) : -1;
+
+    if (wal < 0) {
         return NULL;
     }
-    dir = fdopendir(fd);
-    if (dir == NULL) {
+    const int fd = openat(wal, "archive_status", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+
+    (void)close(wal);
+    if (dir == NULL && fd >= 0) {
         (void)close(fd);
     }
     return dir;

@@ -260,7 +260,7 @@ map_add(struct postgres *pg, const char *location, uint32_t tag, struct err *err
 
     if (rc == HA_OK) {
         pg_side_dir(pg, side);
-        rc = pg_tblspc_note(side, target, err);
+        rc = pg_tblspc_note(pg, side, target, err);
     }
     for (size_t i = 0; rc == HA_OK && i < HA_COUNT_OF(parts); i++) {
         for (const char *at = parts[i]; *at != '\0'; at++) {

@@ -6,6 +6,7 @@
 #include "agent/postgres/pg_adopt.h"
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_fallback.h"
+#include "agent/postgres/pg_judge_run.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_settings.h"
@@ -150,13 +151,13 @@ pg_declared_try_next(struct postgres *pg)
     return true;
 }
 
-/* --- jobs in the thread pool --- */
+/* --- jobs in other threads --- */
 
 static void
 queue(struct postgres *pg, uv_work_t *work, uv_work_cb run, uv_after_work_cb done)
 {
     pg->declared.n_jobs++;
-    REQUIRE(uv_queue_work(pg->config.loop, work, run, done) == 0, "work can be queued");
+    pg_judge_queue(pg->config.loop, work, run, done);
 }
 
 /* False when nothing more is to be done; `pg` may be gone then. */

@@ -2,7 +2,7 @@
  * pg_declared.h - puts the operator's settings in force, at a start and in a running server.
  *
  * Whatever changes (the document, POSTGRESQL_CONF_FILE) is first judged by this node's PostgreSQL
- * in the thread pool, for both roles, so that a promotion never waits for a judge. What passes
+ * in another thread, for both roles, so that a promotion never waits for a judge. What passes
  * becomes pg->user_conf, and the server reloads. See docs/decisions/0025.
  *
  * Threads: the loop's.
@@ -40,7 +40,7 @@ struct pg_declared {
     bool is_due; /* something has changed that is not judged yet */
     bool is_file_due;
     bool is_judging;
-    unsigned n_jobs; /* in the thread pool */
+    unsigned n_jobs; /* in other threads */
     bool is_closed;
 
     bool is_stale;   /* pg->user_conf is not made of `judged` yet */

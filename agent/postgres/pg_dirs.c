@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <stdio.h>
 #include <string.h>
@@ -110,7 +111,7 @@ pg_dirs_close_data(struct postgres *pg)
     struct stat st;
 
     if (stat(pg->config.pgdata, &st) == 0 && (st.st_mode & too_much) != 0 &&
-        chmod(pg->config.pgdata, st.st_mode & S_IRWXU) == 0) {
+        fchmodat(AT_FDCWD, pg->config.pgdata, st.st_mode & S_IRWXU, AT_SYMLINK_NOFOLLOW) == 0) {
         pg_log(pg,
                LOG_LEVEL_WARN,
                "path_permissions",

@@ -3,9 +3,11 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/postgres/pg_limits.h"
@@ -21,27 +23,52 @@ pg_file_fail(struct err *err, const char *path)
     return err_set(err, errno == ENOSPC ? HA_ENOSPC : HA_EIO, "%s: %s", path, strerror(errno));
 }
 
-static int
-sync_parent(const char *path, struct err *err)
+int
+pg_file_open_dir(const char *path, uid_t user)
 {
-    char dir[PG_PATH_MAX];
-    char *slash;
-    int fd;
-    int rc = HA_OK;
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat st;
 
-    (void)snprintf(dir, sizeof dir, "%s", path);
-    slash = strrchr(dir, '/');
-    if (slash != NULL) {
-        slash[slash == dir ? 1 : 0] = '\0';
-    }
-    fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || fsync(fd) != 0) {
-        rc = pg_file_fail(err, dir);
-    }
-    if (fd >= 0) {
+    if (fd >= 0 && user != 0 &&
+        (fstat(fd, &st) != 0 || (st.st_uid != user && (st.st_mode & (S_IWGRP | S_IWOTH)) == 0))) {
         (void)close(fd);
+        errno = EACCES;
+        return -1;
     }
-    return rc;
+    return fd;
+}
+
+int
+pg_file_open_parent(const char *path, uid_t user, const char **name)
+{
+    const char *slash = strrchr(path, '/');
+    char dir[2 * PG_PATH_MAX] = ".";
+
+    *name = slash == NULL ? path : slash + 1;
+    if (slash != NULL) {
+        (void)snprintf(dir, sizeof dir, "%.*s", (int)(*name - path), path);
+    }
+    return pg_file_open_dir(dir, user);
+}
+
+static bool
+is_below(const char *path, const char *dir, const char *ending)
+{
+    const size_t len = dir == NULL ? 0 : strlen(dir);
+
+    return len > 0 && strncmp(path, dir, len) == 0 &&
+           strncmp(path + len, ending, strlen(ending)) == 0;
+}
+
+/* In PGDATA or one of its side directories. Everything else is in directories of the agent. */
+static bool
+is_among_data(const struct postgres *pg, const char *path)
+{
+    const char *const pgdata = pg->config.pgdata;
+
+    return !is_below(path, pg->config.state_dir, "/") &&
+           (is_below(path, pgdata, "/") || is_below(path, pgdata, ".new/") ||
+            is_below(path, pgdata, ".old/"));
 }
 
 static bool
@@ -59,6 +86,36 @@ write_all(int fd, const char *data, size_t len)
     return true;
 }
 
+/* False with errno. */
+static bool
+replace_at(const struct postgres *pg,
+           int dir,
+           const char *name,
+           const struct pg_text *text,
+           bool is_synced)
+{
+    char temp[NAME_MAX + 8];
+
+    (void)snprintf(temp, sizeof temp, "%s.tmp", name);
+    (void)unlinkat(dir, temp, 0);
+    const int fd = openat(dir, temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+    if (fd < 0) {
+        return false;
+    }
+    const bool is_done = (geteuid() != 0 || fchown(fd, pg->config.uid, pg->config.gid) == 0) &&
+                         write_all(fd, text->data == NULL ? "" : text->data, text->len) &&
+                         (!is_synced || fsync(fd) == 0) && renameat(dir, temp, dir, name) == 0;
+    const int why = errno;
+
+    (void)close(fd);
+    if (!is_done) {
+        (void)unlinkat(dir, temp, 0);
+    }
+    errno = why;
+    return is_done && (!is_synced || fsync(dir) == 0);
+}
+
 static int
 write_file(const struct postgres *pg,
            const char *path,
@@ -66,37 +123,20 @@ write_file(const struct postgres *pg,
            bool is_synced,
            struct err *err)
 {
-    char temp[PG_PATH_MAX + 8];
+    const char *name;
+    const int dir = pg_file_open_parent(path, is_among_data(pg, path) ? pg->config.uid : 0, &name);
     int rc = HA_OK;
-    int fd;
 
     if (text->has_failed) {
-        pg_text_free(text);
-        return err_set(err, HA_ENOMEM, "%s: %s", path, err_code_text(HA_ENOMEM));
-    }
-    (void)snprintf(temp, sizeof temp, "%s.tmp", path);
-    (void)unlink(temp);
-    fd = open(temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0) {
-        rc = pg_file_fail(err, temp);
-        pg_text_free(text);
-        return rc;
-    }
-    if ((geteuid() == 0 && fchown(fd, pg->config.uid, pg->config.gid) != 0) ||
-        !write_all(fd, text->data == NULL ? "" : text->data, text->len) ||
-        (is_synced && fsync(fd) != 0)) {
-        rc = pg_file_fail(err, temp);
-    }
-    (void)close(fd);
-    pg_text_free(text);
-    if (rc == HA_OK && rename(temp, path) != 0) {
+        rc = err_set(err, HA_ENOMEM, "%s: %s", path, err_code_text(HA_ENOMEM));
+    } else if (dir < 0 || !replace_at(pg, dir, name, text, is_synced)) {
         rc = pg_file_fail(err, path);
     }
-    if (rc != HA_OK) {
-        (void)unlink(temp);
-        return rc;
+    if (dir >= 0) {
+        (void)close(dir);
     }
-    return is_synced ? sync_parent(path, err) : HA_OK;
+    pg_text_free(text);
+    return rc;
 }
 
 int

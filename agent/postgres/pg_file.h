@@ -7,6 +7,7 @@
 #define HA_POSTGRES_PG_FILE_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "agent/postgres/pg_text.h"
 #include "base/err.h"
@@ -25,6 +26,17 @@ int pg_file_write(const struct postgres *pg,
                   const char *path,
                   struct pg_text *text,
                   struct err *err) HA_MUST_CHECK;
+
+/*
+ * Opens a directory in which root is about to create something for `user`, who may have replaced
+ * any part of the path with a link. Fails with EACCES unless the directory is that user's, or is
+ * open to a group or to all; user 0 may have any. Returns a descriptor for the caller to close, or
+ * -1 with errno.
+ */
+int pg_file_open_dir(const char *path, uid_t user);
+
+/* The same for the directory that holds `path`. `*name` points to the last part of `path`. */
+int pg_file_open_parent(const char *path, uid_t user, const char **name);
 
 /* What failed at that path, with errno. Returns its code. */
 int pg_file_fail(struct err *err, const char *path);

@@ -11,6 +11,7 @@
 #include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_judge.h"
+#include "agent/postgres/pg_judge_run.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_scripts.h"

@@ -5,11 +5,6 @@
  */
 #include "agent/postgres/pg_judge.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <grp.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,110 +12,22 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_initdb_args.h"
+#include "agent/postgres/pg_judge_run.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_user_conf.h"
+#include "store/document_mask.h"
 
 #define SAID_MAX 8192
 #define ARGS_MAX 64
-#define SILENT_MS 30000 /* a program that says nothing for so long is killed */
-#define NO_FILE (-1)
 #define LAST_LIBRARY "hawser_trial_ends_here"
 #define BOOTS_UNASKED_SINCE 15 /* major version; before, `postgres --boot` needs -x1 */
 #define BLOCK_BYTES 8192       /* the unit in which the server tells shared_buffers */
-
-/* ---- a program, asked once ---- */
-
-/* Between fork and exec: async-signal-safe calls only. `file` becomes its standard input. */
-static _Noreturn void
-exec_asked(
-    const struct postgres *pg, const char *const argv[], int file, int out, char *const env[])
-{
-    /* Quoted from execve(2): argv and envp are not modified, their types are historical. */
-    union {
-        const char *const *in;
-        char *const *out;
-    } words = {.in = argv};
-    const int in = file == NO_FILE ? open("/dev/null", O_RDONLY | O_CLOEXEC) : file;
-
-    if (in < 0 || dup2(in, STDIN_FILENO) < 0 || dup2(out, STDOUT_FILENO) < 0 ||
-        dup2(out, STDERR_FILENO) < 0) {
-        _exit(127);
-    }
-    if (geteuid() == 0 &&
-        (setgroups(0, NULL) != 0 || setgid(pg->config.gid) != 0 || setuid(pg->config.uid) != 0)) {
-        _exit(127);
-    }
-    (void)execve(words.out[0], words.out, env);
-    _exit(127);
-}
-
-/* Reads to the end, also what has no room: who cannot write does not end. False at the timeout. */
-static bool
-read_all(int fd, char *said, size_t size)
-{
-    struct pollfd readable = {.fd = fd, .events = POLLIN};
-    char rest[256];
-    size_t len = 0;
-    ssize_t n;
-
-    do {
-        const bool has_room = len + 1 < size;
-
-        n = poll(&readable, 1, SILENT_MS);
-        if (n == 0) {
-            return false;
-        }
-        if (n > 0) {
-            n = read(fd, has_room ? said + len : rest, has_room ? size - 1 - len : sizeof rest);
-        }
-        len += n > 0 && has_room ? (size_t)n : 0;
-        said[len] = '\0';
-    } while (n > 0 || (n < 0 && errno == EINTR));
-    return true;
-}
-
-static int
-ask_with(const struct postgres *pg, const char *const argv[], int file, char *said, size_t size)
-{
-    static const char *const ENGLISH[] = {"LANGUAGE=en", NULL};
-    char **env = pg_child_env(ENGLISH, false, NULL);
-    int status = -1;
-    int out[2];
-    pid_t pid;
-
-    said[0] = '\0';
-    if (env == NULL || pipe2(out, O_CLOEXEC) != 0) {
-        free(env);
-        return -1;
-    }
-    pid = fork();
-    if (pid == 0) {
-        exec_asked(pg, argv, file, out[1], env);
-    }
-    (void)close(out[1]);
-    if (!read_all(out[0], said, size) && pid > 0) {
-        (void)kill(pid, SIGKILL);
-    }
-    (void)close(out[0]);
-    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-    }
-    free(env);
-    return pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-}
-
-int
-pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, size_t size)
-{
-    return ask_with(pg, argv, NO_FILE, said, size);
-}
 
 /* ---- settings ---- */
 
@@ -133,6 +40,12 @@ struct candidate {
 };
 
 #define FILE_OPTION "--config_file=/proc/self/fd/0"
+
+static int
+ask(const struct candidate *c, const char *const argv[], char said[SAID_MAX])
+{
+    return pg_judge_run(c->pg, argv, c->file, PG_JUDGE_LIMIT_MS, said, SAID_MAX);
+}
 
 /* In a trial, libraries may log what they like; a warning counts when it is about a setting. */
 static const char *
@@ -184,10 +97,30 @@ take_complaints(char *said, bool is_trial, char *out, size_t size)
     }
 }
 
+/* PostgreSQL quotes the value that it refuses, and the refusal is logged. A value may be a secret
+ * by its setting's name alone, and then only that name is told. */
 static int
 refuse(const struct candidate *c, const char *fault, struct err *err)
 {
-    return err_set(err, HA_EINVAL, "PostgreSQL %u refuses it: %s", c->pg->paths.major, fault);
+    char shown[DOCUMENT_SHOWN_MAX];
+    char text[HA_ERR_TEXT_MAX];
+
+    document_mask_text(fault, text, sizeof text);
+    for (size_t i = 0; i < c->conf->n; i++) {
+        const struct pg_user_setting *s = &c->conf->settings[i];
+        const struct document_entry entry = {
+            DOCUMENT_POSTGRES, DOCUMENT_SCOPE_ALL, s->name, s->value};
+
+        document_mask_value(&entry, shown);
+        if (strcasestr(text, s->name) != NULL && strcmp(shown, DOCUMENT_MASK) == 0) {
+            return err_set(err,
+                           HA_EINVAL,
+                           "PostgreSQL %u refuses the value of %s",
+                           c->pg->paths.major,
+                           s->name);
+        }
+    }
+    return err_set(err, HA_EINVAL, "PostgreSQL %u refuses it: %s", c->pg->paths.major, text);
 }
 
 /* The value of a setting, as the server tells it; -1 with what it complains about. */
@@ -200,7 +133,7 @@ ask_value(const struct candidate *c, const char *name, char *fault, size_t size)
     const char *last;
 
     fault[0] = '\0';
-    if (ask_with(c->pg, argv, c->file, said, sizeof said) != 0) {
+    if (ask(c, argv, said) != 0) {
         take_complaints(said, false, fault, size);
         return -1;
     }
@@ -407,7 +340,7 @@ judge_by_trial(const struct candidate *c, struct err *err)
             c->program, "-D", dir, FILE_OPTION, "--log_min_messages=warning", option.data, NULL};
 
         if (!option.has_failed && make_control_file(c, dir)) {
-            const int status = ask_with(c->pg, argv, c->file, said, sizeof said);
+            const int status = ask(c, argv, said);
 
             take_complaints(said, true, fault, sizeof fault);
             if (status < 0 && fault[0] == '\0') {

@@ -10,7 +10,6 @@
 #define HA_POSTGRES_PG_JUDGE_H
 
 #include <stdbool.h>
-#include <stddef.h>
 
 #include "base/err.h"
 
@@ -25,8 +24,5 @@ int pg_judge_conf(const struct postgres *pg,
 
 /* POSTGRES_INITDB_ARGS; also where there are data already, so that every node says the same. */
 int pg_judge_initdb(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
-
-/* Runs a program as PostgreSQL's user to its end. Its exit status, or -1; `said`: what it wrote. */
-int pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, size_t size);
 
 #endif

@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_file.h"
 #define PATH_BYTES (1024 + 64)
 #define ROOM_FOR_BALLAST 4 /* it is made where so many times its size is free */
 
@@ -89,16 +90,16 @@ pg_probe_host_release(const char *pgdata)
 
 /* PGDATA's owner gets it: pg_rewind reads all that is in pg_wal. */
 static void
-make_ballast(const struct pg_probe_job *job, const char *path, const struct stat *data)
+make_ballast(const struct pg_probe_job *job, int dir, const char *name, const struct stat *data)
 {
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+    const int fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
 
     if (fd < 0) {
         return;
     }
     if ((geteuid() == 0 && fchown(fd, data->st_uid, data->st_gid) != 0) ||
         posix_fallocate(fd, 0, (off_t)job->ballast_bytes) != 0) {
-        (void)unlink(path);
+        (void)unlinkat(dir, name, 0);
     }
     (void)close(fd);
 }
@@ -107,21 +108,30 @@ static void
 keep_ballast(struct pg_probe_job *job)
 {
     char path[PATH_BYTES];
+    const char *name;
     struct stat data;
     struct stat st;
 
-    if (job->ballast_bytes == 0 || job->probe.total_bytes == 0 || stat(job->pgdata, &data) != 0) {
+    if (job->ballast_bytes == 0 || job->probe.total_bytes == 0 || lstat(job->pgdata, &data) != 0) {
         return;
     }
     ballast_path(job->pgdata, path);
-    if (lstat(path, &st) == 0) {
+    /* The directory above PGDATA may be root's. Where pg_wal leads, PostgreSQL's user decides. */
+    const bool is_in_wal = path[strlen(job->pgdata)] == '/';
+    const int dir = pg_file_open_parent(path, is_in_wal ? data.st_uid : 0, &name);
+
+    if (dir < 0) {
+        return;
+    }
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
         if (geteuid() == 0 && st.st_uid != data.st_uid) { /* an older agent made it */
-            (void)!lchown(path, data.st_uid, data.st_gid);
+            (void)!fchownat(dir, name, data.st_uid, data.st_gid, AT_SYMLINK_NOFOLLOW);
         }
     } else if (!job->probe.is_data_gone && !job->probe.is_read_only &&
                job->probe.free_bytes >= ROOM_FOR_BALLAST * job->ballast_bytes) {
-        make_ballast(job, path, &data);
+        make_ballast(job, dir, name, &data);
     }
+    (void)close(dir);
 }
 
 /* --- processes --- */

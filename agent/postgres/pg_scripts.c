@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_judge.h"
+#include "agent/postgres/pg_judge_run.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_side.h"
 #include "agent/postgres/pg_state.h"

@@ -1,6 +1,7 @@
 #include "agent/postgres/pg_swap.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -25,8 +26,8 @@ move_in(struct postgres *pg, bool is_inside, const char *from, struct err *err)
     }
     pg_log(pg, LOG_LEVEL_INFO, "swap", "moving %s to %s", from, pgdata);
     if (is_inside) {
-        if ((geteuid() == 0 && chown(pgdata, pg->config.uid, pg->config.gid) != 0) ||
-            chmod(pgdata, 0700) != 0) {
+        if ((geteuid() == 0 && lchown(pgdata, pg->config.uid, pg->config.gid) != 0) ||
+            fchmodat(AT_FDCWD, pgdata, 0700, AT_SYMLINK_NOFOLLOW) != 0) {
             return pg_side_fail(err, "chown", pgdata);
         }
         return pg_side_move_entries(from, pgdata, err);
@@ -163,7 +164,7 @@ make_parents(const struct postgres *pg, struct err *err)
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         if (mkdir(path, 0755) == 0) {
-            if (geteuid() == 0 && chown(path, pg->config.uid, pg->config.gid) != 0) {
+            if (geteuid() == 0 && lchown(path, pg->config.uid, pg->config.gid) != 0) {
                 return pg_side_fail(err, "chown", path);
             }
         } else if (errno != EEXIST) {
@@ -199,7 +200,16 @@ int
 pg_swap_prepare(struct postgres *pg, struct err *err)
 {
     struct pg_side_paths p;
+    struct stat st;
 
+    /* A link that was there at the agent's start has been resolved. */
+    if (lstat(pg->config.pgdata, &st) == 0 && S_ISLNK(st.st_mode)) {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "%s has become a symbolic link: remove it, or restart the agent if it is "
+                       "yours",
+                       pg->config.pgdata);
+    }
     if (pg_dirs_check_above(pg, err) != HA_OK || make_parents(pg, err) != HA_OK) {
         return err == NULL ? HA_EIO : err->code;
     }
@@ -212,7 +222,7 @@ pg_swap_prepare(struct postgres *pg, struct err *err)
     }
     /* PostgreSQL's user must get to the side directory through PGDATA. */
     if (p.is_inside && geteuid() == 0 &&
-        chown(pg->config.pgdata, pg->config.uid, pg->config.gid) != 0) {
+        lchown(pg->config.pgdata, pg->config.uid, pg->config.gid) != 0) {
         return pg_side_fail(err, "chown", pg->config.pgdata);
     }
     return pg_side_make(pg, p.fresh, "making", err);

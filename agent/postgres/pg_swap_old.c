@@ -293,12 +293,14 @@ static void
 note_wal_place(const struct removal *r, unsigned i, const char *data)
 {
     char side[PG_PATH_MAX + 64];
-    char note[PG_PATH_MAX + 96];
     char target[PG_PATH_MAX];
+    const int dir = numbered(r, i, side) && pg_tblspc_wal_link(data, target)
+                        ? pg_file_open_dir(side, r->pg->config.uid)
+                        : -1;
 
-    if (numbered(r, i, side) && pg_tblspc_wal_link(data, target)) {
-        (void)snprintf(note, sizeof note, "%s/" WAL_PLACE, side);
-        (void)!symlink(target, note);
+    if (dir >= 0) {
+        (void)!symlinkat(target, dir, WAL_PLACE);
+        (void)close(dir);
     }
 }
 

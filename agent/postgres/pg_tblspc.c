@@ -137,24 +137,42 @@ pg_tblspc_side(const struct postgres *pg,
     return HA_OK;
 }
 
-int
-pg_tblspc_note(const char *side, const char *target, struct err *err)
+/* The directory of the notes, or -1 with errno. */
+static int
+open_notes(const struct postgres *pg, const char *side)
 {
-    char path[PG_PATH_MAX + 64];
+    const int parent = pg_file_open_dir(side, pg->config.uid);
 
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", side);
-    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-        return err_set(err, HA_EIO, "mkdir %s: %s", path, strerror(errno));
+    if (parent < 0) {
+        return -1;
     }
-    for (unsigned i = 0;; i++) {
-        (void)snprintf(path, sizeof path, "%s/pg_tblspc/%u", side, i);
-        if (symlink(target, path) == 0) {
-            return HA_OK;
-        }
-        if (errno != EEXIST) {
-            return err_set(err, HA_EIO, "link %s: %s", path, strerror(errno));
-        }
+    const int dir =
+        mkdirat(parent, "pg_tblspc", 0700) == 0 || errno == EEXIST
+            ? openat(parent, "pg_tblspc", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+            : -1;
+    const int why = errno;
+
+    (void)close(parent);
+    errno = why;
+    return dir;
+}
+
+int
+pg_tblspc_note(const struct postgres *pg, const char *side, const char *target, struct err *err)
+{
+    const int dir = open_notes(pg, side);
+    int why = dir < 0 ? errno : EEXIST;
+
+    for (unsigned i = 0; dir >= 0 && why == EEXIST; i++) {
+        char name[16];
+
+        (void)snprintf(name, sizeof name, "%u", i);
+        why = symlinkat(target, dir, name) == 0 ? 0 : errno;
     }
+    if (dir >= 0) {
+        (void)close(dir);
+    }
+    return why == 0 ? HA_OK : err_set(err, HA_EIO, "%s/pg_tblspc: %s", side, strerror(why));
 }
 
 void

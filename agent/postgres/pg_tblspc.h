@@ -35,7 +35,8 @@ int pg_tblspc_side(const struct postgres *pg,
  * does, until the copy is whole. pg_basebackup writes its own links last: of a copy that was cut
  * short nobody else knows where its tablespaces are.
  */
-int pg_tblspc_note(const char *side, const char *target, struct err *err) HA_MUST_CHECK;
+int pg_tblspc_note(const struct postgres *pg, const char *side, const char *target, struct err *err)
+    HA_MUST_CHECK;
 void pg_tblspc_forget(const char *side);
 
 /* Where pg_wal of that data directory leads; false and "" when it is no link. */

@@ -215,7 +215,7 @@ postgres_check(const struct postgres_config *config, struct err *err)
     if (pg == NULL) {
         return err->code;
     }
-    /* Not in make(): a start goes on with the lines that were accepted before. */
+    /* Not in make(): a start may go on with the lines that were accepted before. */
     const int rc = pg_access_check(pg, err);
 
     pg_close_free(pg);
@@ -235,6 +235,9 @@ postgres_open(const struct postgres_config *config, struct postgres **out, struc
     }
     pg_report_open(pg);
     pg_op_open(pg, OPERATIONS);
+    if (pg_access_read_hba_file(pg, err) != HA_OK) {
+        return err->code;
+    }
     pg_hba_set_members(pg, &pg->config.self, 1);
     pg_op_step_after(pg, 0, on_first_turn);
     *out = pg;

@@ -77,6 +77,8 @@ unit_tests = {
   'pg_archive_marks': [pg_dep],
   'pg_control': [pg_dep],
   'pg_initdb_args': [pg_dep],
+  'pg_judge_run': [pg_dep],
+  'pg_links': [pg_dep],
   'pg_record': [pg_dep],
   'pg_owned': [pg_dep],
   'pg_pins': [pg_dep],

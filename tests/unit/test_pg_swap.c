@@ -244,7 +244,7 @@ the_tablespaces_of_a_copy_that_was_cut_short_are_removed(void **state)
         (void)snprintf(version, sizeof version, "%s/PG_15_202209061", SPACES[i]);
         make_dir(SPACES[i]);
         make_dir(version);
-        assert_int_equal(pg_tblspc_note(at("data.new"), at(SPACES[i]), &err), HA_OK);
+        assert_int_equal(pg_tblspc_note(&pg, at("data.new"), at(SPACES[i]), &err), HA_OK);
     }
     is_tidied = false;
     assert_int_equal(pg_swap_tidy(&pg, on_tidied, &err), HA_OK);

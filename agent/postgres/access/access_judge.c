@@ -8,16 +8,16 @@
 #include <unistd.h>
 
 #include "agent/postgres/pg_file.h"
-#include "agent/postgres/pg_judge.h"
+#include "agent/postgres/pg_judge_run.h"
 #include "agent/postgres/pg_state.h"
 
 #define SAID_MAX 8192
 #define PATH_BYTES (PG_PATH_MAX + 64)
 #define MARK "verdict "
+#define MAKE_LIMIT_MS 60000
 
-/* $0 is the directory, $1 that of PostgreSQL's programs. PostgreSQL's user owns the data, and could
- * make a program wait for ever there. */
-#define IN_DIRECTORY "cd \"$0\" && exec timeout -s KILL 60 "
+/* $0 is the directory, $1 that of PostgreSQL's programs. */
+#define IN_DIRECTORY "cd \"$0\" && exec "
 static const char MAKE[] =
     IN_DIRECTORY "\"$1/initdb\" -D data -U judge --no-sync --locale=C -A reject --wal-segsize=1";
 static const char ASK[] =
@@ -46,8 +46,9 @@ static int
 run(const struct postgres *pg, const char *dir, const char *script, char said[SAID_MAX])
 {
     const char *const argv[] = {"/bin/sh", "-c", script, dir, pg->paths.bin_dir, NULL};
+    const unsigned limit_ms = script == MAKE ? MAKE_LIMIT_MS : PG_JUDGE_LIMIT_MS;
 
-    return pg_judge_ask(pg, argv, said, SAID_MAX);
+    return pg_judge_run(pg, argv, PG_JUDGE_NO_INPUT, limit_ms, said, SAID_MAX);
 }
 
 /* What follows MARK in the answer, or NULL. */

@@ -9,11 +9,18 @@
 
 #include "agent/postgres/access/access_judge.h"
 #include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_hba.h"
+#include "agent/postgres/pg_judge_run.h"
 #include "agent/postgres/pg_log.h"
+#include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_state.h"
 #include "store/document.h"
+
+#define RETRY_FIRST_MS 1000
+#define RETRY_MAX_MS 60000
+#define REJECT_ALL "host all,replication all all reject\nlocal all,replication all reject\n"
 
 /* In the order in which they are written. The first two are indexed by their kind. */
 static const struct source {
@@ -28,12 +35,15 @@ static const struct source {
     {ACCESS_IDENT, true, "HA_IDENT_FILE", "accepted.file.ident"},
 };
 
+#define HBA_FILE ACCESS_KIND_COUNT /* its index */
+
 /* What became of one source. */
 struct outcome {
     bool is_known;           /* it was looked at since the agent started */
     struct pg_text accepted; /* as the operator wrote it */
     struct pg_text lines;    /* the same as the server gets it */
     struct err err;          /* why the newest text is not that one */
+    bool is_passing;         /* that is no fault of the text */
 };
 
 struct pg_access {
@@ -45,10 +55,13 @@ struct pg_access {
     bool is_busy;
     bool is_judging; /* the job is for the candidate */
     bool is_holding; /* the memory of a closed `pg`, until the job has ended */
-    char problem[HA_ERR_TEXT_MAX];
+    bool is_closed;  /* to clients, because no declared line of pg_hba is in force yet */
+    uv_timer_t retry;
+    uint64_t retry_ms; /* the last pause; 0 = nothing has failed */
+    char problem[2 * HA_ERR_TEXT_MAX];
     char dir[PG_PATH_MAX];
 
-    /* While is_busy, these belong to the thread pool. */
+    /* While is_busy, these belong to the other thread. */
     uv_work_t work;
     struct pg_text texts[ACCESS_KIND_COUNT];
     struct outcome outcomes[HA_COUNT_OF(SOURCES)];
@@ -147,32 +160,61 @@ take(const struct postgres *pg, const struct source *source, const char *text, s
         replace(&o->accepted, text);
         replace(&o->lines, text_of(&lines));
     }
+    o->is_passing = o->err.code != HA_OK && o->err.code != HA_EINVAL;
     pg_text_free(&lines);
+}
+
+static void
+take_source(const struct postgres *pg, size_t i)
+{
+    const struct source *source = &SOURCES[i];
+    struct outcome *o = &pg->access->outcomes[i];
+    char *file = NULL;
+
+    o->err = (struct err){0};
+    o->is_passing = false;
+    if (!source->is_file) {
+        take(pg, source, text_of(&pg->access->texts[source->kind]), o);
+    } else if (read_file(pg, source->kind, &file, &o->err) == HA_OK) {
+        take(pg, source, file != NULL ? file : "", o);
+    }
+    free(file);
+    if (o->err.code != HA_OK && !o->is_known) {
+        fall_back(pg, source, o);
+    }
+    o->is_known = true;
 }
 
 static void
 take_all(uv_work_t *work)
 {
-    const struct postgres *pg = work->data;
-    struct pg_access *a = pg->access;
-
     for (size_t i = 0; i < HA_COUNT_OF(SOURCES); i++) {
-        const struct source *source = &SOURCES[i];
-        struct outcome *o = &a->outcomes[i];
-        char *file = NULL;
-
-        o->err = (struct err){0};
-        if (!source->is_file) {
-            take(pg, source, text_of(&a->texts[source->kind]), o);
-        } else if (read_file(pg, source->kind, &file, &o->err) == HA_OK) {
-            take(pg, source, file != NULL ? file : "", o);
-        }
-        free(file);
-        if (o->err.code != HA_OK && !o->is_known) {
-            fall_back(pg, source, o);
-        }
-        o->is_known = true;
+        take_source(work->data, i);
     }
+}
+
+int
+pg_access_read_hba_file(struct postgres *pg, struct err *err)
+{
+    const struct outcome *o = &pg->access->outcomes[HBA_FILE];
+
+    if (pg->config.hba_file[0] == '\0') {
+        return HA_OK;
+    }
+    if (pg_dirs_prepare(pg, err) != HA_OK) {
+        return err->code;
+    }
+    take_source(pg, HBA_FILE);
+    uv_update_time(pg->config.loop);
+    if (o->err.code == HA_OK || o->accepted.len > 0) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   o->err.code,
+                   "HA_HBA_FILE: %.250s; this node has no earlier version of the file, and does "
+                   "not start without its lines: %s and deploy again, or unset HA_HBA_FILE",
+                   o->err.text,
+                   o->is_passing ? "remove the cause" : "correct the file");
 }
 
 static void
@@ -224,6 +266,28 @@ pg_access_check(const struct postgres *pg, struct err *err)
 
 /* --- on the loop --- */
 
+static const char *
+consequence(const struct pg_access *a, size_t i)
+{
+    if (i == ACCESS_HBA && a->is_closed) {
+        return "this node rejects all clients meanwhile";
+    }
+    return a->outcomes[i].lines.len > 0 ? "its previous lines stay in force"
+                                        : "none of its lines is in force";
+}
+
+/* A server that runs keeps the lines that it has, even if those are none. One that has yet to start
+ * must not admit clients whom the other members reject. */
+static bool
+must_close(const struct postgres *pg)
+{
+    const struct pg_access *a = pg->access;
+
+    return a->declared[ACCESS_HBA].len > 0 && a->outcomes[ACCESS_HBA].accepted.len == 0 &&
+           (a->is_closed || !pg_postmaster_is_real(pg));
+}
+
+/* Not while is_busy. */
 static void
 put_in_force(struct postgres *pg)
 {
@@ -231,6 +295,10 @@ put_in_force(struct postgres *pg)
     struct pg_text own[ACCESS_KIND_COUNT] = {{0}};
     struct pg_text problem = {0};
 
+    a->is_closed = must_close(pg);
+    if (a->is_closed) {
+        pg_text_add(&own[ACCESS_HBA], "# The declared lines are not accepted yet:\n" REJECT_ALL);
+    }
     for (size_t i = 0; i < HA_COUNT_OF(SOURCES); i++) {
         const struct outcome *o = &a->outcomes[i];
 
@@ -239,11 +307,11 @@ put_in_force(struct postgres *pg)
         }
         if (o->err.code != HA_OK) {
             pg_text_add(&problem,
-                        "%s%s: %s; %s in force",
+                        "%s%s: %s; %s",
                         problem.len > 0 ? "; " : "",
                         SOURCES[i].name,
                         o->err.text,
-                        o->lines.len > 0 ? "its previous lines stay" : "none of its lines is");
+                        consequence(a, i));
         }
     }
     if (pg_hba_set_own(pg, &own[ACCESS_HBA], &own[ACCESS_IDENT])) {
@@ -269,6 +337,31 @@ hand_over(struct pg_access *a, const struct pg_text texts[ACCESS_KIND_COUNT])
 static void go_on(struct postgres *pg);
 
 static void
+on_retry(uv_timer_t *timer)
+{
+    pg_access_reload(timer->data);
+}
+
+/* With growing pauses, because each attempt may run initdb. */
+static void
+plan_retry(struct pg_access *a)
+{
+    bool is_needed = false;
+
+    for (size_t i = 0; i < HA_COUNT_OF(SOURCES); i++) {
+        is_needed |= a->outcomes[i].is_passing;
+    }
+    if (!is_needed) {
+        a->retry_ms = 0;
+        (void)uv_timer_stop(&a->retry);
+        return;
+    }
+    a->retry_ms = a->retry_ms == 0 ? RETRY_FIRST_MS : 2 * a->retry_ms;
+    a->retry_ms = a->retry_ms < RETRY_MAX_MS ? a->retry_ms : RETRY_MAX_MS;
+    (void)uv_timer_start(&a->retry, on_retry, a->retry_ms, 0);
+}
+
+static void
 on_done(uv_work_t *work, int status)
 {
     struct postgres *pg = work->data;
@@ -282,6 +375,7 @@ on_done(uv_work_t *work, int status)
         verdict(pg->config.callbacks.data, a->err.code, a->err.text);
     } else if (!pg->closing.is_begun) {
         put_in_force(pg);
+        plan_retry(a);
     }
     go_on(pg);
     if (a->is_holding) {
@@ -301,9 +395,7 @@ go_on(struct postgres *pg)
     a->is_due = false;
     a->is_busy = true;
     hand_over(a, a->is_judging ? a->candidate : a->declared);
-    const uv_work_cb job = a->is_judging ? judge_candidate : take_all;
-
-    REQUIRE(uv_queue_work(pg->config.loop, &a->work, job, on_done) == 0, "work can be queued");
+    pg_judge_queue(pg->config.loop, &a->work, a->is_judging ? judge_candidate : take_all, on_done);
 }
 
 static void
@@ -346,6 +438,9 @@ pg_access_follow(struct postgres *pg,
         take_all(&a->work);
         uv_update_time(pg->config.loop);
         put_in_force(pg);
+        plan_retry(a);
+    } else if (!a->is_busy) {
+        put_in_force(pg); /* the server of a new member may start before the verdict */
     }
     go_on(pg);
 }
@@ -391,6 +486,8 @@ pg_access_open(struct postgres *pg, struct err *err)
         return err_set(err, HA_ENOMEM, "access: %s", err_code_text(HA_ENOMEM));
     }
     pg->access->work.data = pg;
+    (void)uv_timer_init(pg->config.loop, &pg->access->retry);
+    pg->access->retry.data = pg;
     (void)snprintf(pg->access->dir, PG_PATH_MAX, "%s/access-check", pg->config.state_dir);
     return HA_OK;
 }
@@ -398,6 +495,7 @@ pg_access_open(struct postgres *pg, struct err *err)
 void
 pg_access_close(struct postgres *pg)
 {
+    pg_close_handle(pg, (uv_handle_t *)&pg->access->retry);
     if (pg->access->is_busy) {
         pg->access->is_holding = true;
         pg_close_hold(pg);

@@ -3,9 +3,12 @@
  *
  * There are four texts: each kind from the document and from a file. A text counts only after it
  * was judged. While it is wrong, the last one that was accepted stays in force; a copy of that one
- * is in the state directory, for the next start of the agent. docs/access.md
+ * is in the state directory, for the next start of the agent. No server starts without lines of
+ * pg_hba.conf that it should have: for those of the file the agent does not start, and in the place
+ * of the declared ones it rejects all clients. What could not be judged is tried again.
+ * docs/access.md
  *
- * Threads: the loop's. Files are read and judged in the thread pool.
+ * Threads: the loop's. Files are read and judged in another thread.
  * Memory:  what is needed of a document is copied.
  */
 #ifndef HA_POSTGRES_PG_ACCESS_H
@@ -20,6 +23,10 @@ struct postgres;
 
 /* HA_OK; HA_EINVAL: a line is wrong; HA_EBUSY: it is not known. */
 typedef void (*pg_access_verdict_fn)(void *data, int rc, const char *text);
+
+/* Before anything is started. Fails unless HA_HBA_FILE is unset or is accepted, or an earlier
+ * version of it is. Blocks. */
+int pg_access_read_hba_file(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /*
  * Puts the lines of `doc` and of the files in force. The first call blocks until that is done, so

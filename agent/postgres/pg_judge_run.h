@@ -1,0 +1,38 @@
+/*
+ * pg_judge_run.h - runs the programs that judge settings and lines, which may hang.
+ *
+ * A preloaded library, or a file of PostgreSQL's user, can make such a program wait for ever. So it
+ * has a time limit, and whoever waits for it is not a thread of libuv's pool: Raft writes its log
+ * with those four threads.
+ */
+#ifndef HA_POSTGRES_PG_JUDGE_RUN_H
+#define HA_POSTGRES_PG_JUDGE_RUN_H
+
+#include <stddef.h>
+#include <uv.h>
+
+#define PG_JUDGE_LIMIT_MS 30000
+#define PG_JUDGE_NO_INPUT (-1)
+
+struct postgres;
+
+/*
+ * Runs a program as PostgreSQL's user, with the descriptor `input` as its standard input, and waits
+ * until it has ended. After `limit_ms` it is killed. Whatever it has started in its process group
+ * ends with it. Returns its exit status, or -1 if it was killed or could not be started; `said`
+ * gets the beginning of what it wrote. Any thread may call this.
+ */
+int pg_judge_run(const struct postgres *pg,
+                 const char *const argv[],
+                 int input,
+                 unsigned limit_ms,
+                 char *said,
+                 size_t size);
+
+/* The same without input, and with PG_JUDGE_LIMIT_MS. */
+int pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, size_t size);
+
+/* As uv_queue_work(), but `run` gets a thread of its own. The caller keeps `work` until `done`. */
+void pg_judge_queue(uv_loop_t *loop, uv_work_t *work, uv_work_cb run, uv_after_work_cb done);
+
+#endif
