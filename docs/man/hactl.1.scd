@@ -119,10 +119,12 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 	Restart the PostgreSQL of _NODE_ in place, or make it reload its settings. No
 	standby takes over meanwhile.
 
-*restart* *--pending*
+*restart* *--pending* [*--in-place*]
 	Restart each server whose settings wait for it: the standbys one at a time,
-	each streaming again before the next, then the primary. It may be run again
-	after an interruption. *--timeout* applies to each step.
+	each streaming again before the next, then the primary. With
+	*HA_FAILOVER=auto* the primary hands its role over to a standby that has the new
+	settings, unless one of the five hot-standby settings is lowered. It may be run
+	again after an interruption. *--timeout* applies to each step.
 
 *reinit* _NODE_
 	Replace the data of the standby _NODE_ with a base backup of the primary, or of
@@ -205,6 +207,9 @@ http://_HOST_:_PORT_. Control characters in answers are printed as question mark
 
 *--pending*
 	restart: the servers whose settings wait for it, one at a time.
+
+*--in-place*
+	restart --pending: the primary keeps its role, also with *HA_FAILOVER=auto*.
 
 *--number* _N_
 	declare: the deployment counter (*HA_DECLARATION*). A lower number than the

@@ -64,6 +64,7 @@ enum option_key {
     KEY_VERSION = 'V',
     KEY_WAIT = 256,
     KEY_PENDING,
+    KEY_IN_PLACE,
     KEY_NUMBER,
     KEY_TIMEOUT,
     KEY_COLOR,
@@ -93,6 +94,7 @@ static const struct {
     {"timeout", "SECONDS", KEY_TIMEOUT, "total time to wait (default 60)"},
     {"wait", NULL, KEY_WAIT, "declare: wait until the declared primary accepts writes"},
     {"pending", NULL, KEY_PENDING, "restart: the servers whose settings wait for it, one at a time"},
+    {"in-place", NULL, KEY_IN_PLACE, "restart --pending: the primary keeps its role, also with HA_FAILOVER=auto"},
     {"number", "N", KEY_NUMBER, "declare: the deploy counter (HA_DECLARATION)"},
     {"watch", NULL, KEY_WATCH, "status: repeat every second"},
     {"read-only", NULL, KEY_READ_ONLY, "dsn, uri: prefer a standby"},
@@ -204,42 +206,52 @@ parse_color(const char *text, struct options *out, struct err *err)
     return err_set(err, HA_EINVAL, "--color %s: allowed: auto, always, never", text);
 }
 
-static int
-take_option(int key, struct options *out, struct err *err)
+/* What an option without a value switches on; NULL for the others. */
+static bool *
+flag_of(int key, struct options *out)
 {
     switch (key) {
     case KEY_HELP:
-        out->wants_help = true;
+        return &out->wants_help;
+    case KEY_JSON:
+        return &out->is_json;
+    case KEY_WATCH:
+        return &out->is_watching;
+    case KEY_WAIT:
+        return &out->is_waiting;
+    case KEY_PENDING:
+        return &out->is_pending;
+    case KEY_IN_PLACE:
+        return &out->is_in_place;
+    case KEY_READ_ONLY:
+        return &out->is_read_only;
+    case KEY_FORCE:
+        return &out->is_forced;
+    case KEY_DRY_RUN:
+        return &out->is_dry_run;
+    default:
+        return NULL;
+    }
+}
+
+static int
+take_option(int key, struct options *out, struct err *err)
+{
+    bool *const flag = flag_of(key, out);
+
+    if (flag != NULL) {
+        *flag = true;
         return HA_OK;
+    }
+    switch (key) {
     case KEY_VERSION:
         out->verb = "version";
         return HA_OK;
     case KEY_URL:
         out->url = optarg;
         return HA_OK;
-    case KEY_JSON:
-        out->is_json = true;
-        return HA_OK;
-    case KEY_WATCH:
-        out->is_watching = true;
-        return HA_OK;
-    case KEY_WAIT:
-        out->is_waiting = true;
-        return HA_OK;
-    case KEY_PENDING:
-        out->is_pending = true;
-        return HA_OK;
-    case KEY_READ_ONLY:
-        out->is_read_only = true;
-        return HA_OK;
-    case KEY_FORCE:
-        out->is_forced = true;
-        return HA_OK;
     case KEY_DEAD:
         out->dead = optarg;
-        return HA_OK;
-    case KEY_DRY_RUN:
-        out->is_dry_run = true;
         return HA_OK;
     case KEY_ON:
         out->on = optarg;

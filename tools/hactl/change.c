@@ -354,6 +354,15 @@ choose(struct change *ch, const json_t *picture, char to[64])
 }
 
 enum exit_status
+change_switch_over(struct change *ch, const char *to, int64_t reign)
+{
+    const enum exit_status status = post_declaration(ch, to, true);
+
+    ch->insists_after = reign;
+    return status == EXIT_YES ? change_wait_open(ch, to, false) : status;
+}
+
+enum exit_status
 verb_switchover(struct context *c)
 {
     struct change ch;
@@ -382,17 +391,15 @@ verb_switchover(struct context *c)
         answers_free(&answers);
         return change_report(&ch, EXIT_REFUSED, "");
     }
-    ch.insists_after = picture_int(best, "reign.reign");
+    const int64_t reign = picture_int(best, "reign.reign");
+
     is_there = strcmp(picture_text(best, "leader"), to) == 0 && strcmp(declared, to) == 0;
     answers_free(&answers);
     if (is_there) {
         (void)snprintf(done, sizeof done, "%s is the primary already", to);
         return change_report(&ch, EXIT_YES, done);
     }
-    status = post_declaration(&ch, to, true);
-    if (status == EXIT_YES) {
-        status = change_wait_open(&ch, to, false);
-    }
+    status = change_switch_over(&ch, to, reign);
     (void)snprintf(done,
                    sizeof done,
                    "%s is the primary, after %.2f s",

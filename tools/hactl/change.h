@@ -31,6 +31,9 @@ const json_t *change_look(struct change *ch, struct answers *answers, bool is_pa
 /* Waits until `primary` holds a live lease and is open; with `or_any`, until anybody does. */
 enum exit_status change_wait_open(struct change *ch, const char *primary, bool or_any);
 
+/* Declares the address `to`, and waits until that member is open. `reign` is the present one. */
+enum exit_status change_switch_over(struct change *ch, const char *to, int64_t reign);
+
 /* Says what came of it, and ends the change. */
 enum exit_status change_report(struct change *ch, enum exit_status status, const char *done);
 

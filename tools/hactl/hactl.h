@@ -50,6 +50,7 @@ struct options {
     bool is_json;
     bool is_waiting;
     bool is_pending;
+    bool is_in_place;
     bool is_watching;
     bool is_read_only;
     bool is_forced;

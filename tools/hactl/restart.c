@@ -5,6 +5,9 @@
  * A standby needs at least its primary's max_connections and four other settings. So standbys go
  * first, but one that only lowers these waits for the primary, and one that lowers and raises is
  * restarted before and after it.
+ *
+ * Where the role may stay with any member, the primary is restarted by a switchover, so that its
+ * clients do not wait for a server to start (docs/decisions/0025).
  */
 #include "tools/hactl/restart.h"
 
@@ -25,8 +28,9 @@ struct rolling {
     struct agents all;
     int64_t version; /* of the document */
     json_t *picture; /* in which all members were at rest */
-    json_t *done;    /* the addresses that were restarted since the last step of the primary */
+    json_t *done;    /* by address: what it was restarted for, since the last step of the primary */
     bool is_primary_done;
+    bool may_switch_over;
 };
 
 static bool
@@ -183,10 +187,20 @@ restart_spoken_to(struct rolling *r, const char *address)
     return status;
 }
 
-static enum exit_status
-restart_member(struct rolling *r, const json_t *m)
+static void
+tell(const struct rolling *r, const char *line, int64_t begun_ms)
 {
-    struct context *c = r->ch.context;
+    const struct context *c = r->ch.context;
+
+    if (!c->options.is_json) {
+        (void)fprintf(c->out, "%s (%.2f s)\n", line, (double)(client_now_ms() - begun_ms) / 1000);
+        (void)fflush(c->out);
+    }
+}
+
+static enum exit_status
+restart_in_place(struct rolling *r, const json_t *m)
+{
     const bool was_primary = is_primary(r->picture, m);
     const int64_t begun_ms = client_now_ms();
     enum exit_status status = EXIT_YES;
@@ -201,27 +215,87 @@ restart_member(struct rolling *r, const json_t *m)
                    picture_word(m, "name"),
                    was_primary ? "the primary" : "a standby",
                    pending_of(m));
+    if (was_primary) {
+        r->is_primary_done = true;
+        (void)json_object_clear(r->done);
+    }
+    (void)json_object_set_new(r->done, who, json_string(pending_of(m)));
     if (!was_primary && picture_bool(m, "settings.only_lowers")) {
         status = wait_for_replay(r, who);
     }
     if (status == EXIT_YES) { /* its own agent: the others may still know the server before */
         status =
             change_speak_to(&r->ch, who, address) ? restart_spoken_to(r, who) : EXIT_UNREACHABLE;
-        c->agents = r->all;
+        r->ch.context->agents = r->all;
     }
-    if (status != EXIT_YES) {
-        return status;
+    if (status == EXIT_YES) {
+        tell(r, line, begun_ms);
     }
-    if (!c->options.is_json) {
-        (void)fprintf(c->out, "%s (%.2f s)\n", line, (double)(client_now_ms() - begun_ms) / 1000);
-        (void)fflush(c->out);
+    return status;
+}
+
+/* --- the primary, by a switchover --- */
+
+/*
+ * A standby that was restarted for the very settings that the primary waits for, and runs with them
+ * now. So there is none while one of the five is lowered, or a setting is the primary's alone.
+ */
+static const json_t *
+find_successor(const struct rolling *r, const json_t *primary)
+{
+    const json_t *members = json_object_get(r->picture, "members");
+    const json_t *best = NULL;
+
+    if (!r->may_switch_over || picture_bool(r->picture, "is_paused") ||
+        strcmp(picture_text(r->picture, "declaration.failover"), "auto") != 0) {
+        return NULL;
     }
-    if (was_primary) {
-        r->is_primary_done = true;
-        (void)json_object_clear(r->done);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const char *was_pending =
+            json_string_value(json_object_get(r->done, picture_text(m, "address")));
+
+        if (was_pending != NULL && strcmp(was_pending, pending_of(primary)) == 0 &&
+            is_live_database(m) && pending_of(m)[0] == 0 && picture_bool(m, "is_streaming") &&
+            picture_text(m, "unfit")[0] == 0 && !picture_bool(m, "is_nofailover") &&
+            (best == NULL || picture_int(m, "priority") > picture_int(best, "priority"))) {
+            best = m;
+        }
     }
-    (void)json_object_set_new(r->done, who, json_true());
-    return EXIT_YES;
+    return best;
+}
+
+/* A primary that hands its role over stops, and starts again as a standby. */
+static enum exit_status
+restart_by_switchover(struct rolling *r, const json_t *primary, const json_t *successor)
+{
+    const int64_t begun_ms = client_now_ms();
+    enum exit_status status;
+    char line[320];
+
+    (void)snprintf(line,
+                   sizeof line,
+                   "%.60s, the primary, handed over to %.60s and was restarted for %.100s",
+                   picture_word(primary, "name"),
+                   picture_word(successor, "name"),
+                   pending_of(primary));
+    r->may_switch_over = false; /* a setting for the role is pending on each new primary */
+    (void)json_object_clear(r->done);
+    r->ch.until_ms = begun_ms + r->step_ms;
+    status = change_switch_over(
+        &r->ch, picture_text(successor, "address"), picture_int(r->picture, "reign.reign"));
+    if (status == EXIT_YES && (status = wait_for_rest(r)) == EXIT_YES) {
+        tell(r, line, begun_ms);
+    }
+    return status;
+}
+
+static enum exit_status
+restart_member(struct rolling *r, const json_t *m)
+{
+    const json_t *successor = is_primary(r->picture, m) ? find_successor(r, m) : NULL;
+
+    return successor != NULL ? restart_by_switchover(r, m, successor) : restart_in_place(r, m);
 }
 
 /* --- the order --- */
@@ -277,7 +351,7 @@ check_end(struct rolling *r)
 static enum exit_status
 restart_pending(struct context *c)
 {
-    struct rolling r = {.all = c->agents};
+    struct rolling r = {.all = c->agents, .may_switch_over = !c->options.is_in_place};
     enum exit_status status = change_init(&r.ch, c);
     const json_t *next;
 
