@@ -29,6 +29,12 @@ collect_configs() {
             fault "$variable=${!variable}: $path is empty or cannot be read; allowed: a file on this machine"
             continue
         fi
+        # Every user in the container can read it, and PostgreSQL sees it only at a later reload.
+        if [ "$variable" = CLIENT_CA_FILE ] && { grep -q 'PRIVATE KEY-----' "$path" ||
+            ! grep -q '^-----BEGIN .*CERTIFICATE-----' "$path"; }; then
+            fault "$variable=${!variable}: $path has a private key, or no certificate; allowed: certificates in PEM"
+            continue
+        fi
         cat "$path" >"$scratch/configs/$file"
         chmod 0644 "$scratch/configs/$file"
         [ "$is_read" = no ] || config_args+=(-e "$variable=/tmp/configs/$file")
