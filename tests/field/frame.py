@@ -23,7 +23,6 @@ database to themselves (`app`), which no event touches.
 """
 import contextlib
 import json
-import os
 import re
 import shutil
 import time
@@ -31,6 +30,7 @@ import time
 import clusters
 from clusters import labs
 from harness import check, check_soon, only_full, scenario
+from sharing import Shared
 
 PAUSE_MS = 1500  # a bound of 0 s: so long may one client wait for an answer on a busy machine
 TAKEOVER_MS = 8000  # the lease of 2 s, the choice and a promotion
@@ -50,24 +50,16 @@ PINS = ("statement_timeout = 0", "lock_timeout = 0", "idle_session_timeout = 0",
 
 
 class Run(clusters.Run):
-    """Finds the cluster that the case before has left, if it is what this one wants. Its disks are
-    memory: how slow they are is not the subject here, and would take most of the time."""
-    kept = None  # (what it was made with, the cluster, its directory)
+    """Finds the cluster that the case before has left, if it is what this one wants."""
 
     def cluster(self, **wanted):
-        if Run.kept and Run.kept[0] != wanted:
-            drop_kept()
-        if Run.kept is None:
-            options = {**wanted, "env": {**SETTINGS, **wanted.get("env", {})}}
-            labs.run("mount", "-t", "tmpfs", "-o", "mode=755,size=6g", "tmpfs", self.dir)
-            Run.kept = wanted, None, self.dir
-            lab = super().cluster(start=False, **options)
-            Run.kept = wanted, lab, self.dir
-            lab.start()
+        def prepare(lab):
+            self.labs = [lab]  # for tell(), if it does not come up
             lab.wait_healthy()
             make_roles(lab)
-        self.labs = [Run.kept[1]]
-        return Run.kept[1]
+        env = {**SETTINGS, **wanted.pop("env", {})}
+        self.labs = [Shared.get(prepare, env=env, **wanted)]
+        return self.labs[0]
 
     def tell(self):
         for lab in self.labs:
@@ -75,27 +67,9 @@ class Run(clusters.Run):
         super().tell()
 
     def close(self, is_failed):
-        if Run.kept is None or self.dir != Run.kept[2]:
-            shutil.rmtree(self.dir)
+        shutil.rmtree(self.dir)
         if is_failed:
-            drop_kept(is_failed)
-
-
-def drop_kept(has_failed=False):
-    """Takes the cluster down. Of one that failed the logs stay, where the output says."""
-    if Run.kept is None:
-        return
-    (_, lab, place), Run.kept = Run.kept, None
-    logs = {}
-    if lab:
-        lab.down()
-        logs = {n.log: n.log_text() for n in lab.nodes if has_failed}
-    labs.run("umount", "--lazy", place)
-    shutil.rmtree(place)
-    for path, text in logs.items():
-        os.makedirs(os.path.dirname(path))
-        with open(path, "w", encoding="utf-8") as f:
-            f.write(text)
+            Shared.drop(keeps_logs=True)
 
 
 def make_roles(lab):

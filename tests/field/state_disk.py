@@ -18,7 +18,7 @@ def wait_named(lab, nodes):
 @only_full
 def state_disk_fills(run):
     """The state disks of the primary and of a witness fill: a warning, until there is space."""
-    frame.drop_kept()  # this cluster has other disks, and is shared with no other case
+    frame.Shared.drop()  # this cluster has other disks, and is shared with no other case
     lab = clusters.Run.cluster(run, nodes=2, witnesses=1, start=False)
     try:
         for n in lab.nodes:

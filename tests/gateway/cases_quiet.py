@@ -1,8 +1,9 @@
 """Planned work costs the clients of PgBouncer no error, and no gateway makes it hang."""
 import os
-import re
 import signal
+import statistics
 import subprocess
+import time
 
 from clusters import wait_settled
 from frame import SHARED, claim, freeze, new_lab, others, share
@@ -61,12 +62,6 @@ def settle(lab):
     for b in lab.bouncers:
         b.wait_right()
     return primary
-
-
-def metric(node, name):
-    def read():
-        return re.search(rf"^hawser_{name}{{.*}} (\d+)$", node.http("/metrics")[1], re.M)
-    return int(labs.wait_for(f"the metric {name}", read)[1])
 
 
 def begin_loads(bouncers, clients=6):
@@ -153,6 +148,43 @@ def restarts_for_a_setting_cost_no_error(run, lab):
     end_loads(run, loads)
 
 
+def restart_pending(lab, loads, setting, *options):
+    """-> whether the primary has moved, and when that began and ended"""
+    old = settle(lab)
+    lab.hactl("settings", "set", setting, check=True)
+    begun = time.time()
+    lab.hactl("restart", "--pending", *options, check=True, seconds=300)
+    go_on(loads)
+    name, value = setting.split("=")
+    check(all(n.sql(f"SHOW {name}") == value for n in lab.nodes), f"{setting} is not in force")
+    return lab.primary() is not old, begun, time.time()
+
+
+@sharing
+def pending_restarts_cost_no_error(run, lab):
+    """By a switchover and in place; at full size six times each, for the figures of decision 25."""
+    lab.hactl("settings", "set", "HA_FAILOVER=auto", check=True)
+    loads = begin_loads(lab.bouncers)
+    rounds = []
+    for i in range(6 if run.is_full else 1):
+        rounds.append(restart_pending(lab, loads, f"max_connections={120 + 2 * i}"))
+        check(rounds[-1][0], "there was no switchover")
+        if run.is_full:
+            rounds.append(restart_pending(lab, loads, f"max_connections={121 + 2 * i}",
+                                          "--in-place"))
+            check(not rounds[-1][0], "--in-place has moved the primary")
+    rounds.append(restart_pending(lab, loads, "max_connections=100"))
+    check(not rounds[-1][0], "the role went to a standby that still has the higher value")
+    end_loads(run, loads)
+    for way, has_moved in (("by a switchover", True), ("in place", False)):
+        stalls = [max(x.stall_ms(*span) for x in loads) for moved, *span in rounds
+                  if moved == has_moved]
+        run.note(f"{way}: the longest stall is {statistics.median(stalls):.0f} ms in the median of "
+                 f"{len(stalls)} ({min(stalls):.0f} to {max(stalls):.0f})")
+    lab.hactl("settings", "unset", "HA_FAILOVER", "max_connections", check=True)
+    settle(lab)
+
+
 def update(run, lab, nodes):
     """The next is stopped as soon as the one before streams: the way back may be under way."""
     loads = begin_loads(lab.bouncers, 100 if run.is_full else 6)
@@ -176,7 +208,7 @@ def in_a_hold(run, lab, fault):
     """A switchover waits for a transaction in the last gateway; then `fault(gateway, primary)`. The
     clients of the two others notice nothing, and nothing is left to HA_PAUSE_MS."""
     old, victim = settle(lab), lab.bouncers[-1]
-    forced = metric(old, "holds_forced")
+    forced = old.metric("hawser_holds_forced")
     loads = begin_loads(lab.bouncers[:-1])
     transaction = Transaction(lab, victim)
     declare(others(lab, old)[0])
@@ -184,7 +216,7 @@ def in_a_hold(run, lab, fault):
     fault(victim, old)
     lab.wait_successor(old)
     end_loads(run, loads)
-    check(metric(old, "holds_forced") == forced, "a gateway that was gone was waited for")
+    check(old.metric("hawser_holds_forced") == forced, "a gateway that was gone was waited for")
     transaction.kill()
     return victim
 
@@ -245,7 +277,8 @@ def a_long_transaction_is_ended_or_calls_the_work_off(run):
     labs.wait_for("the call-off", lambda: "put the switchover off" in lab.hactl("status").stdout)
     go_on(loads)
     if run.is_full:
-        labs.holds_for("the primary to stay", lambda: metric(yields, "reign") == 2, 60, every=1)
+        labs.holds_for("the primary to stay", lambda: yields.metric("hawser_reign") == 2, 60,
+                       every=1)
     else:
         declare(yields)
     check(transaction.commits(), "the transaction was ended")
@@ -262,8 +295,8 @@ def a_frozen_gateway_delays_a_switchover_and_calls_none_off(run):
     freeze(lab.bouncers[1])
     switch_over(lab, new)
     end_loads(run, loads)
-    check(metric(old, "holds_called_off") == 0, "silence called the switchover off")
-    run.note(f"held for {metric(old, 'hold_last_milliseconds')} ms")
+    check(old.metric("hawser_holds_called_off") == 0, "silence called the switchover off")
+    run.note(f"held for {old.metric('hawser_hold_last_milliseconds')} ms")
     wait_poolers(old, "ready")
     freeze(lab.bouncers[1], signal.SIGCONT)
     settle(lab)

@@ -37,12 +37,12 @@ class Run(harness.Place):
             wait_settled(lab)
         return lab
 
-    def writers(self, lab, threads=8, seconds=600):
+    def writers(self, lab, threads=8, seconds=600, pause_us=WRITER_PAUSE_US):
         lab.create_ledger()
         # A successor without the table would acknowledge nothing.
         labs.wait_for("the standbys to have the ledger", lambda: not any(
             n.init and n.sql(LACKS_LEDGER, check=False) == "t" for n in lab.databases))
-        w = lab.write(threads=threads, pause_us=WRITER_PAUSE_US, seconds=seconds)
+        w = lab.write(threads=threads, pause_us=pause_us, seconds=seconds)
         w.wait_acks(labs.boottime_ns())
         return w
 

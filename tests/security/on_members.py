@@ -29,13 +29,6 @@ def running(node, *command, env=None):
         p.wait()
 
 
-def metric(node, name):
-    found = re.search(rf"^{name}\S* (\d+)$", node.http("/metrics", seconds=10)[1], re.M)
-    if not found:
-        raise labs.NoAnswer(f"{node.name} has no {name}")
-    return int(found[1])
-
-
 def wait_keys(nodes):
     labs.wait_for("all keys to be on record", lambda: all(
         sum(m.get("has_key", False) for m in n.status()["members"]) == len(nodes)
@@ -67,14 +60,14 @@ class Attacker:
     def tries(self, attack, to, sign, *lie, **how):
         """Until `sign` is in the victim's log. "claim": until it counts false claims; "heard":
         until it has answered what came behind the lie."""
-        said, claims = len(to.log_text()), metric(to, "hawser_false_claims")
+        said, claims = len(to.log_text()), to.metric("hawser_false_claims")
         before = self.picture(to)
 
         def proof():
             if self.picture(to) != before:
                 return f"{before} became {self.picture(to)}"
             if sign == "claim":
-                n = metric(to, "hawser_false_claims") - claims
+                n = to.metric("hawser_false_claims") - claims
                 return n >= 10 and f"{n} false claims were counted"
             if sign == "heard":
                 return "heard\n" in printed() and "it was read, and nothing changed"
@@ -178,7 +171,7 @@ def a_taken_member_is_bounded_and_expelled(run):
 
     for words, why in ((("expel", witness.name), "no majority"), (("expel", "n9"), "neither"),
                        (("expel", "10.9.9.9"), "neither"), (("readmit", n2.ip), "not expelled")):
-        labs.wait_for("n2 to be missed", lambda: metric(n1, "hawser_members_heard") == 2)
+        labs.wait_for("n2 to be missed", lambda: n1.metric("hawser_members_heard") == 2)
         done = lab.hactl(*words)
         check(done.returncode == 4 and why in done.stderr, f"{words}: {done.stdout}{done.stderr}")
     n2.start()

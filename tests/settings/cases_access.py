@@ -1,15 +1,17 @@
 """An operator's lines of pg_hba.conf and pg_ident.conf: from files, and from the document."""
 import os
+import shutil
 import signal
+import unittest.mock
 
 import pooler_login
 from clusters import labs
 from harness import check, only_full, scenario
 from lab import wait_for
-from logins import check_refused, metric, wait_let_in, wait_refused, write
+from logins import REJECTS, check_refused, problem, wait_let_in, wait_refused, write
 
 CLIENT = f"{labs.NET}.1"
-REJECTS = "pg_hba.conf rejects"
+CLIENT_CA = "/run/configs/client-ca.crt"
 BIND_PASSWORD = "open-sesame-4711"
 
 SLAPD_CONF = """include /etc/ldap/schema/core.schema
@@ -62,10 +64,6 @@ def load(run, kind, *lines, **more):
     return run.hactl(kind, "load", f"{run.dir}/{kind}", **more)
 
 
-def problem(node):
-    return node.status()["agent"].get("access_problem", "")
-
-
 def check_environment(node):
     return node.exec("env", "-i", *[f"{k}={v}" for k, v in node.full_env().items()],
                      *node.program(), "--check", check=False, timeout=90)
@@ -80,8 +78,10 @@ def ldap_certificates_and_a_backup_host_log_in_by_declared_lines(run):
         certificate(run, "ca")
         certificate(run, "other")
         primary.sql("CREATE ROLE lena LOGIN PASSWORD 'local'", "CREATE ROLE carl LOGIN",
-                    "CREATE ROLE backup LOGIN REPLICATION PASSWORD 'tape'",
-                    f"ALTER SYSTEM SET ssl_ca_file = '{run.dir}/ca.crt'")
+                    "CREATE ROLE backup LOGIN REPLICATION PASSWORD 'tape'")
+        for node in lab.nodes:  # where deploy/hawser puts CLIENT_CA_FILE
+            node.exec("install", "-D", "-m", "0444", f"{run.dir}/ca.crt", CLIENT_CA)
+        run.hactl("settings", "set", f"ssl_ca_file={CLIENT_CA}")
         check_refused("no pg_hba.conf entry", primary, "backup", "tape", replication="true")
         run.hactl("ident", "add", r"staff /^(.*)@example\.org$ \1")
         said = load(run, "hba",
@@ -95,9 +95,9 @@ def ldap_certificates_and_a_backup_host_log_in_by_declared_lines(run):
 
         for node in lab.nodes:
             wait_let_in(node, "lena", "from-the-directory")
+            wait_let_in(node, "carl", **certificate(run, "carl@example.org", "ca"))
             check_refused("LDAP authentication failed", node, "lena", "local")
         check_refused(REJECTS, primary, "lena", "from-the-directory", sslmode="disable")
-        wait_let_in(primary, "carl", **certificate(run, "carl@example.org", "ca"))
         check_refused("certificate authentication failed", primary, "carl",
                       **certificate(run, "mallory@example.org", "ca"))
         check_refused("SSL error", primary, "carl", **certificate(run, "carl@example.org", "other"))
@@ -120,9 +120,92 @@ def ldap_certificates_and_a_backup_host_log_in_by_declared_lines(run):
         check(BIND_PASSWORD not in said, "the password of the directory is shown or logged")
     finally:
         slapd.kill()
-    primary.sql("ALTER SYSTEM RESET ssl_ca_file", "DROP ROLE lena, carl, backup")
+    run.hactl("settings", "unset", "ssl_ca_file")
+    primary.sql("DROP ROLE lena, carl, backup")
     load(run, "hba")
     load(run, "ident")
+
+
+KRB5_CONF = """[libdefaults]
+default_realm = LAB
+dns_lookup_kdc = false
+dns_canonicalize_hostname = false
+rdns = false
+[realms]
+LAB = {{
+kdc = {client}:8800
+kdc_listen = {client}:8800
+kdc_tcp_listen = {client}:8800
+database_name = {dir}/principal
+key_stash_file = {dir}/stash
+}}
+"""
+
+
+@only_full
+def kerberos_tickets_log_in_by_declared_lines(run):
+    """A real KDC, one key for all members, and a map from principals to roles."""
+    lab = run.shared()
+    primary = lab.primary()
+    keytab = f"{run.dir}/keytab"
+    write(f"{run.dir}/krb5.conf", KRB5_CONF.format(client=CLIENT, dir=run.dir))
+    kerberos = {"KRB5_CONFIG": f"{run.dir}/krb5.conf", "KRB5_KDC_PROFILE": f"{run.dir}/krb5.conf",
+                "KRB5CCNAME": f"FILE:{run.dir}/tickets"}
+    with unittest.mock.patch.dict(os.environ, kerberos):
+        labs.run("/usr/sbin/kdb5_util", "create", "-s", "-P", "master")
+        for words in ("addprinc -pw ticket kim", "addprinc -pw ticket eve",
+                      "addprinc -randkey postgres/db.lab", f"ktadd -k {keytab} postgres/db.lab"):
+            labs.run("/usr/sbin/kadmin.local", *words.split())
+        shutil.chown(keytab, "postgres")
+        kdc = lab.client_popen("/usr/sbin/krb5kdc", "-n")
+        try:
+            primary.sql("CREATE ROLE analyst LOGIN")
+            run.hactl("settings", "set", f"krb_server_keyfile={keytab}")
+            run.hactl("ident", "add", "realm kim@LAB analyst")
+            load(run, "hba", "hostgssenc all analyst all gss map=realm",
+                 "hostssl all analyst all gss map=realm", "host all analyst all reject")
+
+            def at(node, **more):
+                return {"host": "db.lab", "hostaddr": node.ip, **more}
+            check_refused("GSSAPI", primary, "analyst", **at(primary))
+            wait_for("a ticket", lambda: lab.client(
+                "kinit", "kim", input="ticket\n", check=False).returncode == 0)
+            for node in lab.nodes:
+                for mode in ("require", "disable"):
+                    wait_let_in(node, "analyst", **at(node, gssencmode=mode))
+            lab.client("kinit", "eve", input="ticket\n")
+            check_refused("GSSAPI authentication failed", primary, "analyst", **at(primary))
+        finally:
+            kdc.kill()
+    run.hactl("settings", "unset", "krb_server_keyfile")
+    primary.sql("DROP ROLE analyst")
+    load(run, "hba")
+    load(run, "ident")
+
+
+@only_full
+def a_cdc_tool_streams_changes_as_a_declared_role_by_its_own_line(run):
+    """pg_recvlogical, with a certificate; the same role cannot take a base backup."""
+    lab = run.cluster(nodes=1, env={"POSTGRESQL_CONF": "wal_level=logical"})
+    node = lab.nodes[0]
+    certificate(run, "ca")
+    run.hactl("settings", "set", f"ssl_ca_file={run.dir}/ca.crt")
+    run.hactl("roles", "set", "cdc", "login", "replication")
+    load(run, "hba", f"hostssl postgres cdc {CLIENT}/32 cert", "host all cdc all reject")
+    login = certificate(run, "cdc", "ca")
+    wait_let_in(node, "cdc", replication="database", **login)
+    check_refused(REJECTS, node, "cdc", replication="database", dbname="template1", **login)
+    check_refused("no pg_hba.conf entry for replication", node, "cdc", replication="true", **login)
+
+    def receive(*words):
+        conninfo = " ".join(f"{k}={v}" for k, v in login.items())
+        return lab.client(f"{labs.BIN}/pg_recvlogical", "-w", "-h", node.ip, "-U", "cdc",
+                          "-S", "cdc", "-d", f"dbname=postgres {conninfo}", *words,
+                          timeout=120).stdout
+    receive("--create-slot")
+    end = node.sql("CREATE TABLE orders AS SELECT 4711 AS n", "SELECT pg_current_wal_lsn()")
+    said = receive("--start", "--no-loop", "--endpos", end, "-f", "-")
+    check("table public.orders: INSERT: n[integer]:4711" in said, said)
 
 
 WRONG_LINES = [
@@ -189,7 +272,7 @@ def wrong_lines_are_refused_and_right_ones_cannot_touch_hawsers_roles(run):
 
 
 @scenario
-def a_wrong_file_leaves_the_old_lines_in_force_and_the_server_able_to_start(run):
+def a_wrong_file_leaves_the_old_lines_in_force_or_refuses_the_start(run):
     path = f"{run.dir}/hba.conf"
     good = ("# Ours.\r\nhost all mallory \\\n  all reject\n"
             "host all,replication guest all trust  # without password\n")
@@ -200,18 +283,21 @@ def a_wrong_file_leaves_the_old_lines_in_force_and_the_server_able_to_start(run)
     node = lab.nodes[0]
     fault = 'HA_HBA_FILE: line 5: invalid authentication method "bogus"'
 
-    node.start()
-    lab.wait_primary()
-    check(fault in problem(node) and "none of its lines" in problem(node), problem(node))
+    # Without an earlier version of the file, its reject lines would be missing.
+    agent = node.start()
+    wait_for("the agent to refuse the start", lambda: agent.poll() is not None, 60)
+    check(agent.returncode == 1 and f"{fault}; this node has no earlier version" in node.log_text()
+          and "correct the file and deploy again" in node.log_text(), node.log_text())
+    check(not os.path.exists(f"{node.pgdata}/PG_VERSION"), "a server was made")
     done = check_environment(node)
     check(done.returncode == 1 and fault in done.stderr, f"--check says: {done.stderr}")
-    node.sql("CREATE ROLE guest LOGIN", "CREATE ROLE mallory LOGIN PASSWORD 'm'")
 
     write(path, good)
-    node.kill_agent(signal.SIGHUP)
+    node.start()
+    lab.wait_primary().sql("CREATE ROLE guest LOGIN", "CREATE ROLE mallory LOGIN PASSWORD 'm'")
     wait_let_in(node, "guest")
     check_refused(REJECTS, node, "mallory", "m")
-    check(not problem(node) and metric(node, "hawser_access_problem") == "0", problem(node))
+    check(not problem(node) and node.metric("hawser_access_problem") == 0, problem(node))
     # Neither variable is widened by a line for `host` and `all`.
     check_refused(REJECTS, node, "guest", sslmode="disable")
     lab.client("ip", "addr", "add", f"{labs.NET}.2/24", "dev", "br0")
@@ -233,7 +319,7 @@ def a_wrong_file_leaves_the_old_lines_in_force_and_the_server_able_to_start(run)
         wait_let_in(node, "guest")
         said = lab.hactl("status").stdout
         check(f"Access: n1: {fault}; its previous lines stay in force (rule 620)" in said, said)
-        check(metric(node, "hawser_access_problem") == "1", "the metric does not show it")
+        check(node.metric("hawser_access_problem") == 1, "the metric does not show it")
 
     os.unlink(path)
     node.kill_agent(signal.SIGHUP)

@@ -96,9 +96,7 @@ def sighup_reads_the_settings_file_and_a_wrong_one_changes_nothing(run):
     write("HA_PRIORITY=6\nHA_SICK_MS=5\n")
     node.kill_agent(signal.SIGHUP)
     labs.wait_for("the status to tell", lambda: "HA_SICK_MS=5" in lab.hactl("status").stdout, 30)
-    labs.wait_for("the metric", lambda: any(
-        line.startswith("hawser_agent_settings_refused") and line.endswith(" 1")
-        for line in node.http("/metrics")[1].splitlines()), 30)
+    labs.wait_for("the metric", lambda: node.metric("hawser_agent_settings_refused") == 1, 30)
     wait_priority(5)
     for text, wanted in (("HA_PRIORITY=7", 7), ("", 100)):
         write(text)

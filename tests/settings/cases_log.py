@@ -78,10 +78,6 @@ def arrives_whole(node, tag, n):
     check(numbers == list(map(str, range(n))), f"{len(numbers)} of {n} lines, or not in order")
 
 
-def metric(node, name):
-    return int(re.search(rf"^{name}{{.*}} (\d+)$", node.http("/metrics")[1], re.M)[1])
-
-
 def stays_primary(node, reign):
     check(node.status()["reign"]["reign"] == reign and node.is_writable(), "the primary moved")
     check("lease expired" not in node.log_text(), "the lease expired")
@@ -101,7 +97,7 @@ def a_slow_reader_loses_no_line_and_one_that_stalls_stops_nothing(run):
     reader.pause_s = 0.02
     gaps = longest_gaps(node, reload_and_flood)
     arrives_whole(node, "slow", 20_000)
-    check(metric(node, "hawser_log_lost") == 0, "lines were counted as lost")
+    check(node.metric("hawser_log_lost") == 0, "lines were counted as lost")
 
     def reload_while_the_pipe_is_full():
         node.sql("ALTER SYSTEM SET work_mem = '5MB'")
@@ -115,7 +111,7 @@ def a_slow_reader_loses_no_line_and_one_that_stalls_stops_nothing(run):
     reader.pause_s = 0
     node.wait_logged("the reader of stdout is too slow")
     arrived = node.log_text().count("LOG:  stalled ")
-    check(arrived + metric(node, "hawser_log_lost") >= 20_000 > arrived, "losses are not counted")
+    check(arrived + node.metric("hawser_log_lost") >= 20_000 > arrived, "losses are not counted")
     run.note(f"longest gaps of renewals and pulses, slow, stalled: {[round(g) for g in gaps]} ms")
     check_soon(max(gaps[0::2]), lab.lease_ms / 2, "a renewal")
     check_soon(max(gaps[1::2]), 1000, "a pulse")
@@ -215,7 +211,7 @@ def a_failing_archiver_is_in_status_and_metrics(run):
                         "pg_logical_emit_message(false, 'test', '')")
 
     def shows(name):
-        wait_for("the metric", lambda: metric(node, "hawser_archiver_failing") == bool(name), 60)
+        wait_for("the metric", lambda: node.metric("hawser_archiver_failing") == bool(name), 60)
         wait_for("the status", lambda: name == (re.search(
             r"archiving fails or hangs at (\w+)", lab.hactl("status").stdout) or [None] * 2)[1])
 
@@ -227,8 +223,8 @@ def a_failing_archiver_is_in_status_and_metrics(run):
     marks = f"{node.pgdata}/pg_wal/archive_status"
     first = wait_for("a mark", lambda: sorted(glob.glob(f"{marks}/*.ready")))[0]
     shows(os.path.basename(first).removesuffix(".ready"))
-    check(metric(node, "hawser_rule") == 640, "the rule is another one")
-    check(metric(node, "hawser_archiver_waiting") > 0, "no file waits")
+    check(node.metric("hawser_rule") == 640, "the rule is another one")
+    check(node.metric("hawser_archiver_waiting") > 0, "no file waits")
     archive("exit 0")
     close_segment()
     shows(None)

@@ -74,10 +74,6 @@ def row(node, name):
     return found[0] if found else {}
 
 
-def metric(node, name):
-    return int(re.search(rf"^{name}{{.*}} (\d+)$", node.http("/metrics")[1], re.MULTILINE)[1])
-
-
 def started(lab):
     """The names of the nodes, in the order in which their servers were started."""
     return [name for _, name in sorted(
@@ -90,9 +86,9 @@ def standbys(lab):
     return [n for n in lab.nodes if n is not primary]
 
 
-def restart_pending(run):
+def restart_pending(run, *options):
     """-> the nodes in the order in which hactl says that it restarted them"""
-    said = run.hactl("restart", "--pending", seconds=300)
+    said = run.hactl("restart", "--pending", *options, seconds=300)
     check("no restart is pending" in said, said)
     return re.findall(r"^(\w+), .* was restarted for", said, re.MULTILINE)
 
@@ -194,7 +190,7 @@ def a_wrong_value_is_refused_and_an_unsafe_one_is_said(run):
 
 @scenario
 def restarts_are_pending_and_done_in_order(run):
-    """Up: each standby, streaming again before the next, then the primary. Down: that first."""
+    """Up: each standby, streaming before the next, then a switchover. Down: the primary first."""
     lab = run.shared()
     primary, names = lab.primary(), [n.name for n in standbys(lab)]
     run.hactl("settings", "set", "max_files_per_process=500")
@@ -202,12 +198,11 @@ def restarts_are_pending_and_done_in_order(run):
     run.hactl("settings", "unset", "max_files_per_process")
     check(restart_pending(run) == [], "what was taken back stays pending")
 
-    run.hactl("settings", "set", "max_connections=120",
-              "shared_preload_libraries=pg_stat_statements")
-    wait_status(run, r"(Pending restart: n\d: max_connections, shared_preload_libraries .*\n){3}")
+    run.hactl("settings", "set", "max_connections=120")
+    wait_status(run, r"(Pending restart: n\d: max_connections .*\n){3}")
     for n in lab.nodes:
         check(json.loads(n.http("/patroni")[1]).get("pending_restart") is True, "/patroni")
-        check(metric(n, "patroni_pending_restart") == 1, "the metric")
+        check(n.metric("patroni_pending_restart") == 1, "the metric")
     wait_for("/cluster to say so", lambda: all(
         m.get("pending_restart") for m in json.loads(primary.http("/cluster")[1])["members"]))
     seen = row(primary, "max_connections")
@@ -222,20 +217,61 @@ def restarts_are_pending_and_done_in_order(run):
     streamed = "".join(re.findall(r"streaming: (\d)", str(watch.exception())))
     check(streamed == "21212", f"so many standbys streamed, in turn: {streamed}")
     wait_shown(lab.nodes, "max_connections", "120")
-    check("pg_stat_statements" in primary.sql("SHOW shared_preload_libraries"), "not loaded")
-    check(metric(primary, "patroni_pending_restart") == 0, "the metric stays")
+    check(primary.metric("patroni_pending_restart") == 0, "the metric stays")
+    check(lab.primary() is not primary, "the primary was restarted in place")
 
+    primary, names = lab.primary(), [n.name for n in standbys(lab)]
     run.hactl("settings", "set", "max_connections=100")
     check(restart_pending(run) == [primary.name] + names == started(lab), "the order down")
     wait_shown(lab.nodes, "max_connections", "100")
+    check(lab.primary() is primary, "the role went to a standby that still had the higher value")
+    run.hactl("settings", "unset", "max_connections")
+    check(not any(wait_read(lab).values()), "a restart is pending")
 
-    # As if the command had been interrupted after its first step.
-    run.hactl("settings", "unset", "max_connections", "shared_preload_libraries")
+
+@only_full
+def a_library_is_loaded_and_an_interrupted_command_goes_on(run):
+    """With --in-place the primary stays."""
+    lab = run.shared()
+    primary, names = lab.primary(), [n.name for n in standbys(lab)]
+    run.hactl("settings", "set", "shared_preload_libraries=pg_stat_statements")
+    check(restart_pending(run, "--in-place") == names + [primary.name], "the order")
+    check("pg_stat_statements" in primary.sql("SHOW shared_preload_libraries"), "not loaded")
+
+    run.hactl("settings", "unset", "shared_preload_libraries")
     wait_read(lab)
     run.hactl("restart", names[0])
     wait_read(lab)
-    check(restart_pending(run) == [names[1], primary.name], "a server was restarted twice")
+    check(restart_pending(run, "--in-place") == [names[1], primary.name],
+          "a server was restarted twice")
     check(lab.primary() is primary, "the primary has moved")
+
+
+@only_full
+def the_role_moves_only_where_that_saves_the_primarys_restart(run):
+    """Not for a setting of the primary's role, to a member tagged nofailover, or in a pause."""
+    lab = run.shared()
+    primary, (a, b) = lab.primary(), standbys(lab)
+
+    def restarts(*change):
+        run.hactl("settings", *change)
+        return restart_pending(run)
+    for change in (("set", "max_files_per_process=500"), ("unset", "max_files_per_process")):
+        check(restarts(*change, "--role", "primary") == [primary.name], "a role's setting")
+    run.hactl("pause")
+    check(restarts("set", "max_files_per_process=600") == [a.name, b.name, primary.name], "paused")
+    run.hactl("resume")
+    check(lab.primary() is primary, "the primary has moved")
+
+    run.hactl("tags", "set", a.name, "nofailover=true")
+    run.hactl("settings", "set", "max_files_per_process=700", "--role", "primary")
+    # Here the names agree and the values do not, so the new primary needs a restart of its own.
+    check(restarts("unset", "max_files_per_process") == [a.name, b.name, primary.name, b.name],
+          "the order")
+    check(lab.primary() is b, "the role went to a member that is tagged nofailover")
+    wait_shown([b], "max_files_per_process", "700")
+    run.hactl("tags", "unset", a.name, "nofailover")
+    check(restarts("unset", "max_files_per_process", "--role", "primary") == [b.name], "the last")
 
 
 @only_full
@@ -268,7 +304,7 @@ def a_value_that_no_server_starts_with_is_set_aside(run):
     check(all(p.alive() for p in untouched), "the roll went on")
     wait_shown([first], "max_files_per_process", "500")
     wait_shown([first], "work_mem", "9MB")
-    check(metric(first, "hawser_settings_problem") == 600, "the metric")
+    check(first.metric("hawser_settings_problem") == 600, "the metric")
     clusters.wait_settled(lab)
     run.hactl("restart", primary.name)
     run.writer.wait_acks(labs.boottime_ns(), host=primary.ip)
@@ -276,7 +312,8 @@ def a_value_that_no_server_starts_with_is_set_aside(run):
     run.hactl("settings", "unset", "work_mem", "ssl_ca_file", "max_files_per_process")
     wait_read(lab)
     wait_status(run, "rule 600", is_there=False)
-    check(restart_pending(run) == [first.name, primary.name], "who has the value is not restarted")
+    check(restart_pending(run, "--in-place") == [first.name, primary.name],
+          "who has the value is not restarted")
 
 
 @scenario
@@ -331,10 +368,11 @@ def the_file_is_read_again_and_the_document_outranks_it(run):
     wait_shown([n1], "work_mem", "7MB")
     check(row(n1, "work_mem")["source"] == "POSTGRESQL_CONF_FILE", f"{row(n1, 'work_mem')}")
 
-    conf_file(lab, "work_mem = 3MB\nlock_timeout = soon\n")
+    conf_file(lab, "work_mem = 3MB\nlock_timeout = 'password=hunter2'\n")
     n1.kill_agent(signal.SIGHUP)
     wait_status(run, "rule 602")
     n1.wait_logged(f'{path}: line 2: PostgreSQL')
+    check("hunter2" not in n1.log_text(), "a refused secret is in the log")
     check(n1.sql("SHOW work_mem") == "7MB", "a part of a wrong file was used")
     clusters.wait_settled(lab)
     run.hactl("settings", "set", "work_mem=8MB", "max_files_per_process=500")

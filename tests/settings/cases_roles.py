@@ -5,7 +5,7 @@ import signal
 from clusters import labs
 from harness import check, only_full, scenario
 from lab import wait_for
-from logins import check_refused, metric, wait_let_in, write
+from logins import check_refused, wait_let_in, write
 
 SECRETS = "/run/secrets/roles"  # each node has its own /run
 ODD = 'a "b\' \\;é--'
@@ -153,7 +153,7 @@ def what_cannot_be_made_is_said_and_costs_no_fitness(run):
     status = run.hactl("status")  # exit status 0: ready for a failover
     check('Not as declared: database "far": invalid locale name' in status
           and "(rule 621)" in status, status)
-    check(metric(primary, "hawser_catalog_problem") == "1", "the metric does not show it")
+    check(primary.metric("hawser_catalog_problem") == 1, "the metric does not show it")
 
     said += status + run.hactl("roles", status=1) + run.hactl("roles", "--json", status=1)
     said += run.hactl("settings", "history") + run.hactl("audit")
@@ -163,7 +163,7 @@ def what_cannot_be_made_is_said_and_costs_no_fitness(run):
 
     for verb, name in (("databases", "far"), ("databases", ODD), ("roles", "lost"), ("roles", ODD)):
         run.hactl(verb, "unset", name)
-    wait_for("the problems to end", lambda: metric(primary, "hawser_catalog_problem") == "0")
+    wait_for("the problems to end", lambda: primary.metric("hawser_catalog_problem") == 0)
     primary.sql(f"DROP DATABASE {quoted(ODD)} WITH (FORCE)", f"DROP ROLE lost, {quoted(ODD)}")
 
 

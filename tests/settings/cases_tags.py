@@ -1,6 +1,7 @@
 """Tags change while the cluster runs; cascaded and delayed standbys on real servers."""
 import json
 import os
+import re
 
 import clusters
 from clusters import labs
@@ -237,3 +238,31 @@ def a_delayed_standby_holds_wal_for_the_ttl_only(run):
     wait_sql(primary, slots, "0")
     b.sql("SELECT pg_wal_replay_resume()")
     wait_sql(b, SENDER, primary.ip)
+
+
+@only_full
+def a_base_backup_is_taken_from_the_standby_that_is_tagged_clonefrom(run):
+    """The one that is copied is nosync: a member that commits wait for copies the primary."""
+    primary, a, b = roles(run.shared())
+
+    def copied_from():
+        clusters.wait_settled(run.lab)
+        logged = len(b.log_text())
+        run.hactl("reinit", b.name)
+        return labs.wait_for("a copy", lambda: re.search(
+            r"copying from (\S+),", b.log_text()[logged:]), 60)[1]
+
+    def is_whole():
+        return "the new data are streaming" in b.log_text().rpartition("copying from")[2]
+    run.hactl("tags", "set", a.name, "clonefrom=true")
+    run.hactl("tags", "set", b.name, "nosync=true")
+    wait_not_counted(primary, b)
+    wait_member(b, a, tags={"clonefrom": True})
+    check(copied_from() == a.ip, "the tagged standby was passed over")
+    labs.wait_for("the copy to stream", is_whole, 120)
+    wait_sql(b, SENDER, primary.ip)
+    run.hactl("tags", "unset", a.name, "clonefrom")
+    labs.wait_for("the tag to be gone", lambda: "tags" not in member(b, a))
+    check(copied_from() == primary.ip, "the tag still counts")
+    labs.wait_for("the copy to stream", is_whole, 120)
+    run.hactl("tags", "unset", b.name, "nosync")

@@ -7,56 +7,19 @@
         wait_for("all to have it", lambda: all(n.sql("SHOW work_mem") == "8MB" for n in lab.nodes))
         run.hactl("settings", "unset", "work_mem")
 
-The cases run in turn and share that cluster, so each takes back what it changed and starts the
-nodes that it stopped. After each, the frame waits until the cluster is whole, and checks that no
-two servers acknowledged writes at once and that no acknowledged write is lost. A case that fails
+The cases of a share run in turn on that cluster, so each takes back what it changed and starts
+the nodes that it stopped. After each, the frame waits until the cluster is whole, and checks that
+no two servers acknowledged writes at once and that no acknowledged write is lost. A case that fails
 takes the cluster along. One that needs another environment makes its own with run.cluster().
 """
-import os
-import shutil
-import tempfile
-
 import clusters
 from clusters import labs
 from harness import check
+from sharing import Shared
 
 # Commits wait for a standby, so that every acknowledged write must survive a failover.
 ENVIRONMENT = {"HA_SYNC": "on", "POSTGRES_INITDB_ARGS": "--wal-segsize=1"}
-
-
-class Shared:
-    """The cluster that cases share. Its disks are memory: their speed is not the subject."""
-    lab = None
-    dir = None
-
-    @classmethod
-    def get(cls):
-        if cls.lab is None:
-            cls.dir = tempfile.mkdtemp(prefix="hw-settings-", dir="/var/tmp")
-            labs.run("mount", "-t", "tmpfs", "-o", "mode=755,size=4g", "tmpfs", cls.dir)
-            # Its own namespaces: it runs on beside the clusters that cases make for themselves.
-            cls.lab = labs.Lab(f"{cls.dir}/c", nodes=3, failover="auto", lease_ms=2000,
-                               prefix=f"{labs.own_prefix()}s", env=dict(ENVIRONMENT))
-            cls.lab.up()
-            cls.lab.start()
-            clusters.wait_settled(cls.lab)
-        return cls.lab
-
-    @classmethod
-    def drop(cls, keeps_logs=False):
-        if cls.dir is None:
-            return
-        lab, place, cls.lab, cls.dir = cls.lab, cls.dir, None, None
-        logs = {}
-        if lab:
-            lab.down()
-            logs = {n.log: n.log_text() for n in lab.nodes if keeps_logs}
-        labs.run("umount", "--lazy", place)
-        shutil.rmtree(place)
-        for path, text in logs.items():
-            os.makedirs(os.path.dirname(path), exist_ok=True)
-            with open(path, "w", encoding="utf-8") as f:
-                f.write(text)
+WRITER_PAUSE_US = 40_000  # no case measures a gap, and the suite is short of processor time
 
 
 class Run(clusters.Run):
@@ -68,10 +31,10 @@ class Run(clusters.Run):
     def shared(self):
         """The running cluster; self.writer writes to it until the case ends."""
         if self.lab is None:
-            self.lab = Shared.get()
+            self.lab = Shared.get(clusters.wait_settled, failover="auto", env=ENVIRONMENT)
             self.labs.append(self.lab)
             self.lab.wait_primary().sql("DROP TABLE IF EXISTS hawser_ledger")
-            self.writer = self.writers(self.lab, threads=2)
+            self.writer = self.writers(self.lab, threads=2, pause_us=WRITER_PAUSE_US)
         return self.lab
 
     def hactl(self, *words, status=0, **more):
@@ -92,5 +55,5 @@ class Run(clusters.Run):
     def close(self, is_failed):
         self.labs = [lab for lab in self.labs if lab is not self.lab]
         super().close(is_failed)
-        if is_failed and self.lab:
+        if is_failed:
             Shared.drop(keeps_logs=True)

@@ -5,6 +5,8 @@ from clusters import labs
 from harness import check
 from lab import wait_for
 
+REJECTS = "pg_hba.conf rejects"
+
 
 def attempt(node, user, password="", inside=False, **options):
     """The end of a psql that logs in: from the lab's client, or from `inside` the node."""
@@ -42,9 +44,8 @@ def check_refused(why, node, user, password="", **options):
           f"{node.name} does not refuse {user} with {why!r}: {done.stderr or 'it was let in'}")
 
 
-def metric(node, name):
-    lines = node.http("/metrics", seconds=10)[1].splitlines()
-    return next((line.rsplit(" ", 1)[1] for line in lines if line.startswith(name + "{")), None)
+def problem(node):
+    return node.status()["agent"].get("access_problem", "")
 
 
 def write(path, text, mode=0o600):

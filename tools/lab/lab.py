@@ -12,6 +12,7 @@ import contextlib
 import glob
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -343,6 +344,13 @@ class Node:
         if code != 200 and check:
             raise NoAnswer(f"the agent of {self.name} does not answer: {code} {body}")
         return json.loads(body) if code == 200 else None
+
+    def metric(self, name):
+        """The whole number that /metrics has for it. NoAnswer when there is none."""
+        found = re.search(rf"^{name}(?:{{.*}})? (\d+)$", self.http("/metrics", seconds=10)[1], re.M)
+        if not found:
+            raise NoAnswer(f"{self.name} has no metric {name}")
+        return int(found[1])
 
     def sql(self, *texts, user=None, seconds=None, check=True, database=None):
         """What statements answer, in one session. A server that does not answer is NoAnswer after
