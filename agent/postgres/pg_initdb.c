@@ -5,6 +5,7 @@
  * socket in a private directory: roles, database and init scripts are its work. It writes without
  * a lease and needs none, as no client can reach it. Only when it has been stopped cleanly does
  * the side directory take PGDATA's place, so a crash half-way leaves an empty PGDATA.
+ * While the scripts run, PGDATA is a link to those data, which counts as empty (pg_swap.h).
  */
 #include "agent/postgres/pg_initdb.h"
 
@@ -64,6 +65,7 @@ pg_initdb_end(struct postgres *pg)
     if (in == NULL) {
         return;
     }
+    pg_swap_unlink(pg);
     (void)unlink(in->pwfile);
     free(in->args_memory);
     free(in);
@@ -181,8 +183,11 @@ scripts_begin(struct postgres *pg)
     } else if (!pg_scripts_exist(pg)) {
         pg_postmaster_on_gone(pg, on_server_stopped);
         pg_child_signal(pg->postmaster.child, SIGINT);
-    } else if (pg_scripts_run(
-                   pg, pg->initdb->data, pg->initdb->socket_dir, on_scripts_done, &err) == HA_OK) {
+    } else if (pg_scripts_run(pg,
+                              pg_swap_link(pg) ? pg->config.pgdata : pg->initdb->data,
+                              pg->initdb->socket_dir,
+                              on_scripts_done,
+                              &err) == HA_OK) {
         pg_tool_listen(pg, on_script_line);
     } else {
         fail_with_server(pg, err.code, err.text);

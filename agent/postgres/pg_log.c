@@ -10,6 +10,8 @@
 #include "agent/postgres/pg_state.h"
 #include "store/document_mask.h"
 
+#define PASSWORD_PART 6 /* so many bytes in a row of a password are not shown */
+
 void
 pg_log(struct postgres *pg, int level, const char *event, const char *fmt, ...)
 {
@@ -84,9 +86,34 @@ pg_log_forget_tail(struct postgres *pg)
     pg->lines.severity = PG_SEVERITY_NONE;
 }
 
+/* Init scripts have two passwords. `set -x` or a failed statement would show them in the log, and
+ * in the status, which anyone may read. Parts are hidden too: messages cut and quote a text. */
+static const char *
+without_passwords(const struct postgres *pg, const char *text, char out[PG_LINE_MAX])
+{
+    const char *const passwords[] = {pg->config.superuser_password,
+                                     pg->config.replication_password};
+    const size_t len = strnlen(text, PG_LINE_MAX - 1);
+
+    memcpy(out, text, len);
+    out[len] = '\0';
+    for (size_t p = 0; p < HA_COUNT_OF(passwords); p++) {
+        const size_t whole = strlen(passwords[p]);
+        const size_t part = whole < PASSWORD_PART ? whole : PASSWORD_PART;
+
+        for (size_t at = 0; at + part <= len; at++) {
+            if (memmem(passwords[p], whole, text + at, part) != NULL) {
+                memset(out + at, '*', part);
+            }
+        }
+    }
+    return out;
+}
+
 static void
 forward(struct postgres *pg, const char *record, const char *line)
 {
+    static char hidden[2][PG_LINE_MAX];
     static const int LEVELS[] = {[PG_SEVERITY_NONE] = LOG_LEVEL_INFO,
                                  [PG_SEVERITY_DEBUG] = LOG_LEVEL_DEBUG,
                                  [PG_SEVERITY_LOG] = LOG_LEVEL_INFO,
@@ -95,9 +122,14 @@ forward(struct postgres *pg, const char *record, const char *line)
                                  [PG_SEVERITY_FATAL] = LOG_LEVEL_ERROR};
     const enum pg_severity severity = pg_record_severity(
         line, line == record && pg_user_conf_get(&pg->user_conf, "log_line_prefix") != NULL);
-    const size_t len = strnlen(line, PG_TAIL_LINE_MAX - 1);
     struct pg_lines *l = &pg->lines;
     char *kept = l->tail[l->n++ % PG_TAIL_LINES];
+
+    if (pg->initdb != NULL) {
+        record = without_passwords(pg, record, hidden[0]);
+        line = without_passwords(pg, line, hidden[1]);
+    }
+    const size_t len = strnlen(line, PG_TAIL_LINE_MAX - 1);
 
     memcpy(kept, line, len);
     kept[len] = '\0';

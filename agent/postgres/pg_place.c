@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_state.h"
@@ -17,6 +18,16 @@ pg_place_is_in(const char *inner, const char *outer)
     return strncmp(inner, outer, len) == 0 && (inner[len] == '/' || inner[len] == '\0');
 }
 
+bool
+pg_place_is_init_link(const char *pgdata)
+{
+    const size_t n = strlen(PG_PLACE_INIT_LINK);
+    char target[PATH_MAX];
+    const ssize_t len = readlink(pgdata, target, sizeof target);
+
+    return len > (ssize_t)n && memcmp(target + (size_t)len - n, PG_PLACE_INIT_LINK, n) == 0;
+}
+
 int
 pg_place_follow(const char *pgdata, char out[PG_PATH_MAX], struct err *err)
 {
@@ -24,7 +35,7 @@ pg_place_follow(const char *pgdata, char out[PG_PATH_MAX], struct err *err)
     struct stat st;
 
     out[0] = '\0';
-    if (lstat(pgdata, &st) != 0 || !S_ISLNK(st.st_mode)) {
+    if (lstat(pgdata, &st) != 0 || !S_ISLNK(st.st_mode) || pg_place_is_init_link(pgdata)) {
         return HA_OK;
     }
     if (realpath(pgdata, real) == NULL || strlen(real) >= PG_PATH_MAX) {

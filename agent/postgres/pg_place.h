@@ -22,6 +22,12 @@ struct postgres;
 /* True when `inner` is `outer` or below it; both absolute, and free of links and dots. */
 bool pg_place_is_in(const char *inner, const char *outer);
 
+/* What follows PGDATA's path in the link of pg_swap_link(). The dot tells it from an operator's. */
+#define PG_PLACE_INIT_LINK ".new/./data"
+
+/* True when PGDATA is that link. It leads to unfinished data, and so counts as no directory. */
+bool pg_place_is_init_link(const char *pgdata);
+
 /*
  * The directory that PGDATA names where it is a link itself, else "". The agent works in that one:
  * what is put beside PGDATA, and takes its place, is to stay on that disk.

@@ -18,9 +18,10 @@ bool pg_scripts_exist(const struct postgres *pg);
 
 /*
  * Refuses what would fail for certain: a script that PostgreSQL's user cannot read, wrong shell
- * syntax, a missing decompressor. Runs none of them. Blocks; only before the loop runs.
+ * syntax, a missing decompressor. Logs a warning for one that names pg_hba.conf. Runs none of them.
+ * Blocks; only before the loop runs.
  */
-int pg_scripts_judge(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
+int pg_scripts_judge(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /*
  * Runs them as the tool (pg_tool.h), on the server of the directory `data` whose socket is in

@@ -98,7 +98,7 @@ has_nothing_but(const char *path, const char *but)
 bool
 pg_side_is_empty(const char *pgdata)
 {
-    return has_nothing_but(pgdata, "");
+    return pg_place_is_init_link(pgdata) || has_nothing_but(pgdata, "");
 }
 
 /* The agent makes no links here, and as root it must follow none that PostgreSQL's user made. */

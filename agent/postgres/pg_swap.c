@@ -10,6 +10,7 @@
 #include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
+#include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_side.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_swap_old.h"
@@ -115,6 +116,7 @@ pg_swap_tidy(struct postgres *pg, void (*done)(struct postgres *pg), struct err 
     enum pg_side_mark fresh;
     int rc;
 
+    pg_swap_unlink(pg);
     pg_side_paths(pg, &p);
     fresh = pg_side_mark_read(p.fresh);
     rc = finish(pg, &p, err);
@@ -226,6 +228,30 @@ pg_swap_prepare(struct postgres *pg, struct err *err)
         return pg_side_fail(err, "chown", pg->config.pgdata);
     }
     return pg_side_make(pg, p.fresh, "making", err);
+}
+
+bool
+pg_swap_link(const struct postgres *pg)
+{
+    const char *const pgdata = pg->config.pgdata;
+    char target[PG_PATH_MAX + 16];
+    struct pg_side_paths p;
+
+    pg_side_paths(pg, &p);
+    /* After a crash, an operator's link would be followed through this one. */
+    if (p.is_inside || pg->real_pgdata[0] != '\0') {
+        return false;
+    }
+    (void)snprintf(target, sizeof target, "%s" PG_PLACE_INIT_LINK, pgdata);
+    return (rmdir(pgdata) == 0 || errno == ENOENT) && symlink(target, pgdata) == 0;
+}
+
+void
+pg_swap_unlink(const struct postgres *pg)
+{
+    if (pg_place_is_init_link(pg->config.pgdata)) {
+        (void)unlink(pg->config.pgdata);
+    }
 }
 
 int

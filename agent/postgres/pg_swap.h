@@ -20,6 +20,8 @@
 #ifndef HA_POSTGRES_PG_SWAP_H
 #define HA_POSTGRES_PG_SWAP_H
 
+#include <stdbool.h>
+
 #include "base/err.h"
 
 struct postgres;
@@ -37,6 +39,14 @@ int pg_swap_check_sides(const struct postgres *pg, struct err *err) HA_MUST_CHEC
 
 /* Makes the side directory with its marker, after pg_swap_tidy(). */
 int pg_swap_prepare(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/*
+ * Makes the empty PGDATA a link to the data that are being made, for init scripts that use its
+ * path. False where that is not possible: PGDATA is a mount point, or a link already. Nothing takes
+ * the link for data, also after a crash; pg_swap_unlink() and pg_swap_tidy() remove it.
+ */
+bool pg_swap_link(const struct postgres *pg);
+void pg_swap_unlink(const struct postgres *pg);
 
 /* Declares the side directory whole; pg_swap_tidy() then puts it in PGDATA's place. */
 int pg_swap_mark_whole(struct postgres *pg, struct err *err) HA_MUST_CHECK;

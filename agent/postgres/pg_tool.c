@@ -137,6 +137,9 @@ tool_start(struct postgres *pg,
     }
     pg->tool.done = done;
     rc = pg_child_start(&spec, &pg->tool.child, err);
+    for (char **at = env; *at != NULL; at++) {
+        explicit_bzero(*at, strlen(*at)); /* an init script's has passwords */
+    }
     free(env);
     return rc;
 }

@@ -6,11 +6,14 @@ is what the official image documents.
 import gzip
 import lzma
 import os
+import re
+import shlex
 import shutil
 import subprocess
 
-from clusters import labs
+from clusters import labs, wait_settled
 from harness import check, scenario, wait_for
+from logins import check_refused, wait_let_in, write
 
 APP_PASSWORD = "s3cret of the app"
 # As postgis/postgis: sourced, the array `psql`, a template, and a variable that it exports.
@@ -63,7 +66,18 @@ file_env REPORT_PASSWORD
 file_env UNSET fallback
 note "$REPORT_PASSWORD $UNSET $FROM_DIRECTORY_TOKEN"
 env >"$SEEN"
-echo "'$POSTGRES_PASSWORD'" >/dev/null
+"""
+# As the examples with a standby or a backup host: the passwords, pg_hba.conf, and PGDATA's path
+# both spelled out and written into a setting.
+BACKUP_LINE = f"host replication backup {labs.NET}.1/32 scram-sha-256"
+BACKUP = f"""\
+#!/bin/bash
+set -ex
+psql -v ON_ERROR_STOP=1 -v password="$POSTGRES_PASSWORD" <<<"
+    CREATE ROLE backup LOGIN REPLICATION PASSWORD :'password'"
+echo "{BACKUP_LINE}" >>"$PGDATA/pg_hba.conf"
+sed -i '/^host all all all/d' SPELLED_OUT/pg_hba.conf
+echo "shop.archive = '$PGDATA/archive'" >>SPELLED_OUT/postgresql.conf
 """
 
 
@@ -88,11 +102,24 @@ def local_psql(node, user):
     return node.exec(labs.PSQL, "-XAtw", "-U", user, "-c", "SELECT current_user", check=False)
 
 
-def holds_no_secret(lab, environment, whose):
+def holds_no_secret(lab, environment, whose, but=()):
     check("PATH=" in environment, f"{whose} environment was not read")
     for name, (variable, _) in labs.SECRETS.items():
-        check(lab.secret(name) not in environment and variable not in environment,
-              f"{whose} environment has the {name} secret, or its file")
+        if name in but:
+            check(f"{variable}={lab.secret(name)}\n" in environment, f"{whose} lacks {variable}")
+        else:
+            check(lab.secret(name) not in environment and variable not in environment,
+                  f"{whose} environment has the {name} secret, or its file")
+
+
+def a_line_of_pg_hba_counts_once_the_logged_command_is_typed(lab, node):
+    node.wait_logged("an init script removed lines from pg_hba.conf")
+    told = re.findall(r"warn .* to put the line in force: hactl (.*)", node.log_text())
+    check(told == [f"hba add '{BACKUP_LINE}'"], f"the log names {told}")
+    login = (node, "backup", lab.secret("superuser"))
+    check_refused("no pg_hba.conf entry", *login, replication="true")
+    lab.hactl(*shlex.split(told[0]), check=True)
+    wait_let_in(*login, replication="true")
 
 
 def the_servers_commands_get_what_is_declared(lab, node):
@@ -115,7 +142,7 @@ def scripts_for_the_official_image_run_unchanged(run):
         "52.sql.zst": zstd, "README.md": "exit 1", ".hidden.sql": "wrong"})
     secrets = folder(run, "secrets", {"report": "of the report\n", "seen": ""})
     os.chmod(f"{secrets}/seen", 0o666)
-    lab = run.cluster(nodes=1, env={
+    lab = run.cluster(nodes=1, start=False, env={
         "HA_INITDB_SCRIPTS": scripts, "POSTGRES_DB": "shop", "HA_LOCAL_AUTH": "trust",
         "POSTGRES_MULTIPLE_DATABASES": "one,two", "APP_PASSWORD": APP_PASSWORD, "TS_MAX": "123",
         "PG_MAJOR": "99", "REPORT_PASSWORD_FILE": f"{secrets}/report", "SEEN": f"{secrets}/seen",
@@ -124,6 +151,9 @@ def scripts_for_the_official_image_run_unchanged(run):
         "HA_ENV_DIR": folder(run, "env", {"AWS_SECRET_ACCESS_KEY": "from a file\n",
                                           "FROM_DIRECTORY_TOKEN": "token"})})
     node = lab.nodes[0]
+    write(f"{scripts}/60_backup.sh", BACKUP.replace("SPELLED_OUT", node.pgdata), 0o755)
+    node.start()
+    wait_settled(lab)
     steps = node.sql("SELECT string_agg(what, ',' ORDER BY n) FROM steps", database="shop")
     check(steps == "exported,of the report fallback token,gz,xz,zst", steps)
     for database, question, wanted in (
@@ -131,6 +161,7 @@ def scripts_for_the_official_image_run_unchanged(run):
             ("shop", "SELECT earth() > 0", "t"),
             ("postgres", "SELECT count(*) >= 0, current_setting('pg_stat_statements.max') "
                          "FROM pg_stat_statements", "t|123"),
+            ("shop", "SHOW shop.archive", f"{node.pgdata}/archive"),
             ("two", "SELECT 2", "2"), ("app", "SELECT tableowner FROM pg_tables "
                                               "WHERE tablename = 'mine'", "app")):
         check(node.sql(question, database=database) == wanted, f"{database}: {question}")
@@ -139,10 +170,12 @@ def scripts_for_the_official_image_run_unchanged(run):
                           env=os.environ | {"PGPASSWORD": password})
         check(done.returncode == status, f"over TCP with {password}: {done.stderr}")
     for text in ("tuned for 99", "init script: ignoring README.md",
-                 "warn ev=postgres_log WARNING:  40_files.sh uses a password of the cluster"):
+                 "60_backup.sh uses pg_hba.conf", "+ psql -v ON_ERROR_STOP=1"):
         node.wait_logged(text)
+    check("$ecret" not in node.log_text(), "`set -x` put the password into the log")
+    a_line_of_pg_hba_counts_once_the_logged_command_is_typed(lab, node)
     with open(f"{secrets}/seen", encoding="utf-8") as f:
-        holds_no_secret(lab, f.read(), "the scripts'")
+        holds_no_secret(lab, f.read(), "the scripts'", but=("superuser", "replication"))
     the_servers_commands_get_what_is_declared(lab, node)
 
     check(local_psql(node, "app").stdout == "app\n", local_psql(node, "app").stderr)
@@ -161,6 +194,7 @@ def the_first_script_that_fails_leaves_no_data(run):
     for name, content, wanted in (
             ("1.sql.gz", gzip.compress(b"SELECT 1;\n" * 9)[:-6], "1.sql.gz ended with 1"),
             ("1.sh", "false\ntrue\n", "1.sh ended with 1"),
+            ("1.sh", 'echo "no $POSTGRES_PASSWORD!"; false', "no ******"),
             ("1.sh", "exit 0\n", "1.sh ended with 0: it is sourced, and must not exit")
     )[0 if run.is_wanted else 2:]:
         scripts = folder(run, "scripts", {name: content, "2.sql": "SELECT 'went on';"})
@@ -168,8 +202,28 @@ def the_first_script_that_fails_leaves_no_data(run):
         node.start(HA_INITDB_SCRIPTS=scripts)
         wait_for(wanted, lambda: wanted in node.log_text()[said:], 60)
         check("went on" not in node.log_text(), f"the script after {name} ran")
-        check(not os.path.exists(f"{node.pgdata}/PG_VERSION"), "half of the data are in place")
         node.stop_agent()
+        check(not os.path.lexists(node.pgdata), "half of the data are in place")
+
+
+@scenario
+def a_crash_during_the_scripts_leaves_no_data(run):
+    """PGDATA is a link to the unfinished data then, and the next agent must not follow it."""
+    lab = run.cluster(nodes=1, start=False)
+    node = lab.nodes[0]
+    node.start(HA_INITDB_SCRIPTS=folder(run, "scripts", {
+        "1.sql": "CREATE TABLE half ();", "2.sh": "echo waiting for ever; sleep 1000"}))
+    node.wait_logged("waiting for ever")
+    check(os.path.islink(node.pgdata), "PGDATA is no link while the scripts run")
+    node.power_off()
+    scripts = folder(run, "scripts", {"1.sql": "CREATE TABLE whole ();"})
+    # A mount of its own, as with a Docker config or `docker run -v FILE`.
+    node.power_on()
+    node.exec("mount", "--bind", f"{scripts}/1.sql", f"{scripts}/1.sql")
+    node.start(HA_INITDB_SCRIPTS=scripts)
+    lab.wait_primary()
+    tables = node.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")
+    check(tables == "whole" and not os.path.islink(node.pgdata), f"the tables are: {tables}")
 
 
 @scenario
