@@ -136,7 +136,6 @@ services:
       # tools/dev/variables makes this from agent/shell/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
-      WITNESS_IPS: ${WITNESS_IPS:-}
       POSTGRES_USER: ${POSTGRES_USER:-postgres}
       POSTGRES_DB: ${POSTGRES_DB:-}
       PORT_DATABASE: ${PORT_DATABASE:-5432}
