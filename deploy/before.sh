@@ -61,7 +61,7 @@ tell_settings_there() {
         sed -n 's/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p') || no_answer
     for name in $names; do
         # shellcheck disable=SC2086 # one word each
-        contains "$name" $known "${!extra[@]}" || gone+=" $name"
+        contains "$name" $known "${!extra[@]}" || is_config_variable "$name" || gone+=" $name"
     done
     [ -z "$gone" ] || say "note: $1 has settings that these files do not know, and a deployment ends them:$gone"
 }

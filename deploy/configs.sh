@@ -20,7 +20,7 @@ is_config_variable() { grep -q "^$1 " <<<"$CONFIG_TABLE"; }
 # directory of the file of variables.
 collect_configs() {
     local variable file is_read path
-    mkdir -p "$scratch/configs"
+    mkdir -m 0755 "$scratch/configs"
     while read -r variable file _ is_read; do
         path=${!variable:-}
         [ -n "$path" ] || continue
@@ -39,8 +39,6 @@ collect_configs() {
         chmod 0644 "$scratch/configs/$file"
         [ "$is_read" = no ] || config_args+=(-e "$variable=/tmp/configs/$file")
     done <<<"$CONFIG_TABLE"
-    # The engine may be on another machine, so the check gets them on its standard input.
-    tar -c -f "$scratch/configs.tar" -C "$scratch" configs
     [[ ${ROLE_SECRETS:-} =~ ^([A-Za-z0-9][A-Za-z0-9_.-]{0,62}([,\ ]+|$))*$ ]] ||
         fault "ROLE_SECRETS=$ROLE_SECRETS: allowed: names of Docker secrets, separated by commas"
 }

@@ -78,8 +78,8 @@ find_extra_secrets() {
     done
 }
 
-# HA_INITDB_SCRIPTS. Each file is copied to $scratch/initdb, with the mode that it gets in a task, and
-# becomes a line in the files $scratch/extra-configs-*. A config cannot change: its name has its sum.
+# HA_INITDB_SCRIPTS. Each file is copied to $scratch/configs/initdb, with the mode that it gets in a task,
+# and becomes a line in the files $scratch/extra-configs-*. A config cannot change: its name has its sum.
 find_init_scripts() {
     local dir=$HA_INITDB_SCRIPTS path name mode sum
     [[ $dir = /* ]] || dir=$(dirname "$env_file")/$dir
@@ -87,7 +87,8 @@ find_init_scripts() {
         fault "HA_INITDB_SCRIPTS=$HA_INITDB_SCRIPTS: $dir is no readable directory on this manager"
         return
     fi
-    mkdir -m 0755 "$scratch/initdb"
+    mkdir -m 0755 "$scratch/configs/initdb"
+    config_args+=(-e HA_INITDB_SCRIPTS=/tmp/configs/initdb)
     for path in "$dir"/*; do
         name=${path##*/} mode=0444
         [ -e "$path" ] || [ -L "$path" ] || continue
@@ -98,11 +99,11 @@ find_init_scripts() {
                 "Compress it, or copy it into an image"
         elif [ -s "$path" ]; then # Docker takes no empty config
             [ ! -x "$path" ] || mode=0555
-            install -m "$mode" "$path" "$scratch/initdb/$name"
+            install -m "$mode" "$path" "$scratch/configs/initdb/$name"
             sum=$({ echo "$name"; cat "$path"; } | sha256sum | cut -c 1-12)
             echo "      - {source: init_$sum, target: /docker-entrypoint-initdb.d/$name, mode: $mode}" \
                 >>"$scratch/extra-configs-used"
-            echo "  init_$sum: {name: ${STACK}_init_$sum, file: \"$scratch/initdb/$name\"}" \
+            echo "  init_$sum: {name: ${STACK}_init_$sum, file: \"$scratch/configs/initdb/$name\"}" \
                 >>"$scratch/extra-configs-named"
         fi
     done
@@ -131,15 +132,4 @@ file_of_extras() {
         extra_section "configs:" configs-named
     } >"$scratch/extras.yml"
     echo "-c $scratch/extras.yml"
-}
-
-# The agent judges the scripts, in its image. They get there by standard input: the engine may be remote.
-check_init_scripts() {
-    [ -e "$scratch/extra-configs-used" ] || return 0
-    tar -C "$scratch/initdb" -cf "$scratch/initdb.tar" .
-    # shellcheck disable=SC2016 # for the shell in the container
-    docker run --rm --network none -i -e PRIMARY_IP -e "NODE_IP=$PRIMARY_IP" \
-        -e POSTGRES_PASSWORD=only-for-the-check -e HA_INITDB_SCRIPTS=/docker-entrypoint-initdb.d \
-        "$HAWSER_DATABASE_IMAGE" sh -c 'tar -C "$HA_INITDB_SCRIPTS" -x && exec "$@"' sh \
-        /usr/sbin/haagent --check <"$scratch/initdb.tar" >/dev/null || fault "the init scripts would fail"
 }

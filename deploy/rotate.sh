@@ -131,7 +131,7 @@ rotate() {
     [ "$(level_of "${STACK}_database")" = "$STACK_LEVEL" ] ||
         die "the stack $STACK does not run, or not with these files; first: $(me deploy)"
     begun=$(rotation_there) || no_answer
-    used=$(secret_there "$file") || no_answer
+    used=${used_of[$file]}
     read -r begun old new <<<"$begun"
     [ "${begun:-$purpose}" = "$purpose" ] || die "another rotation is under way; first: $(me rotate "$begun")"
     check_same_gateway

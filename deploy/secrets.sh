@@ -15,7 +15,9 @@ operator operator_secret OPERATOR_SECRET HA_OPERATOR_SECRET
 breakglass breakglass_secret BREAKGLASS_SECRET HA_BREAKGLASS_SECRET
 pooler pooler_secret POOLER_SECRET HA_POOLER_SECRET
 pcp pcp_pass PCP_PASS_SECRET PCP_PASSWORD'
-declare -A first_name_of=() other_of=() # by file: the name in hawser.env; the second generation
+# By file: the name in hawser.env; what the databases had when this program began; their second generation.
+declare -A first_name_of=() used_of=() other_of=()
+has_new_secret='' # the databases do not run with all of the secrets yet
 
 secret_names() {
     local file variable
@@ -35,12 +37,13 @@ create_secret() {
     say "created the secret $1"
 }
 
-# The secret that the databases have as /run/secrets/$1; nothing when there is none.
-secret_there() {
+# The secrets that the databases have now, each as "FILE SECRET".
+secrets_there() {
     ask_service "${STACK}_database" \
-        '{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}{{if .File}}{{.File.Name}} {{.SecretName}}{{println}}{{end}}{{end}}' |
-        awk -v file="$1" '$1 == file {print $2}'
+        '{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}{{if .File}}{{.File.Name}} {{.SecretName}}{{println}}{{end}}{{end}}'
 }
+# Of those lines on the standard input, the secret that is /run/secrets/$1; nothing when there is none.
+secret_in() { awk -v file="$1" '$1 == file {print $2}'; }
 
 # The number of the newest generation of the secret $1.
 newest_generation() {
@@ -56,10 +59,11 @@ newest_generation() {
 
 # Those in force; the newest ones for a stack that was removed.
 find_generations() {
-    local file variable used n
+    local file variable there used n
+    there=$(secrets_there) || no_answer
     while read -r _ file variable _; do
-        used=$(secret_there "$file") || no_answer
-        other_of[$file]=$(secret_there "$file.other") || no_answer
+        used=$(secret_in "$file" <<<"$there")
+        used_of[$file]=$used other_of[$file]=$(secret_in "$file.other" <<<"$there")
         if [[ $used =~ ^"${first_name_of[$file]}"(\.[0-9]+)?$ ]]; then
             export "$variable=$used"
         else
@@ -91,7 +95,7 @@ files_of_other_generations() {
 job_secret_options() {
     local has
     has=$(secrets_of "${STACK}_declare" | xargs) || no_answer
-    [ "$has" = "$OPERATOR_SECRET" ] || [ -z "$(secret_there operator_secret)" ] ||
+    [ "$has" = "$OPERATOR_SECRET" ] || [ -z "$(secrets_there | secret_in operator_secret)" ] ||
         echo "${has:+--secret-rm $has} --secret-add source=$OPERATOR_SECRET,target=operator_secret,mode=0400" \
             "--env-rm HA_CLUSTER_SECRET_FILE --env-add HA_OPERATOR_SECRET_FILE=/run/secrets/operator_secret"
 }
@@ -100,7 +104,9 @@ job_secret_options() {
 check_secrets_there() {
     local purpose file variable used
     while read -r purpose file variable _; do
-        used=$(secret_there "$file") || no_answer
+        used=${used_of[$file]}
+        # shellcheck disable=SC2034 # trials.sh reads it
+        [ "$used" = "${!variable}" ] || has_new_secret=1
         if [ -z "$used" ] || [ "$used" = "${!variable}" ]; then
             continue
         elif has_secret "${!variable}"; then
@@ -117,7 +123,7 @@ check_secrets() {
     local purpose file variable missing=()
     while read -r purpose file variable _; do
         # Of a stack that runs with another one, check_secrets_there() says more.
-        has_secret "${!variable}" || [ -n "$(secret_there "$file")" ] || missing+=("${!variable}")
+        [ -n "${used_of[$file]}" ] || has_secret "${!variable}" || missing+=("${!variable}")
         [ -z "${other_of[$file]:-}" ] || [ "${words[0]}" = rotate ] ||
             say "note: two generations of the $purpose secret stay valid until: $(me rotate "$purpose")"
     done <<<"$SECRET_TABLE"

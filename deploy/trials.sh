@@ -1,0 +1,85 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: checking what no manager can read. Only a task gets the value of a Docker secret, and
+# only a node has its HA_TLS_DIR. So `haagent --check` runs there for a moment, as a service of one task.
+# shellcheck disable=SC2154
+
+TRIAL_SECONDS=60
+declare -A trials=() # service -> what it checks
+
+end_trials() {
+    [ ${#trials[@]} -eq 0 ] || docker service rm "${!trials[@]}" >/dev/null 2>&1 || true
+    trials=()
+}
+
+# $1: what is checked; $2: the address of the member that the task plays; then options of the service.
+begin_trial() {
+    local name=${STACK}_check_$$_${#trials[@]}
+    trials[$name]=$1
+    docker service create --detach --no-resolve-image --name "$name" --restart-condition none --no-healthcheck \
+        --log-driver json-file --env "NODE_IP=$2" --env "PRIMARY_IP=$PRIMARY_IP" --env "REPLICAS_IP=$REPLICAS_IP" \
+        --env "WITNESS_IPS=${WITNESS_IPS:-}" "${@:3}" \
+        "$HAWSER_DATABASE_IMAGE" /usr/sbin/haagent --check >/dev/null || no_answer
+}
+
+# Docker shows the log of a task some seconds late.
+log_of_trial() {
+    local said until=$((SECONDS + 15))
+    until said=$(timeout 10 docker service logs --raw "$1" 2>&1) && [ -n "$said" ] || [ "$SECONDS" -ge "$until" ]; do
+        sleep 0.3
+    done
+    echo "$said"
+}
+
+wait_for_trials() {
+    local name state until=$((SECONDS + TRIAL_SECONDS))
+    for name in "${!trials[@]}"; do
+        until state=$(docker service ps --no-trunc --format '{{.CurrentState}}: {{.Error}}' "$name") &&
+            [[ $state =~ ^(Complete|Failed|Rejected|Pending.*no\ suitable\ node) ]] || [ "$SECONDS" -ge "$until" ]; do
+            sleep 0.3
+        done
+        case $state in
+        Complete*) ;;
+        Failed*) fault "${trials[$name]}: $(log_of_trial "$name")" ;;
+        Rejected*) fault "${trials[$name]}: ${state#*: }" ;;
+        *) say "note: ${trials[$name]}: not checked, because no task ran there" ;;
+        esac
+    done
+    end_trials
+}
+
+begin_trial_of_secrets() {
+    local file variable of_agent options=()
+    while read -r _ file variable of_agent; do
+        options+=(--secret "source=${!variable},target=$file,mode=0400")
+        options+=(--env "${of_agent}_FILE=/run/secrets/$file")
+    done <<<"$SECRET_TABLE"
+    begin_trial "the secrets" "$PRIMARY_IP" "${options[@]}" --env "HA_LEGACY_SECRETS=${HA_LEGACY_SECRETS:-}" \
+        --constraint "node.id==$(docker info --format '{{.Swarm.NodeID}}')"
+}
+
+begin_trials_of_certificates() {
+    local node address options dir=/var/lib/hawser-tls
+    while read -r node address _; do
+        options=(--constraint "node.hostname==$node" --env POSTGRES_PASSWORD=only-for-the-check
+            --mount "type=bind,source=$HA_TLS_DIR/node,target=$dir,readonly" --env "HA_TLS_CA_FILE=$dir/ca.crt"
+            --env "HA_TLS_CERT_FILE=$dir/tls.crt" --env "HA_TLS_KEY_FILE=$dir/tls.key")
+        # shellcheck disable=SC2086 # one word an address
+        if contains "$address" "$PRIMARY_IP" ${REPLICAS_IP//,/ }; then
+            options+=(--env "HA_TLS_POSTGRES_CERT_FILE=$dir/postgres.crt"
+                --env "HA_TLS_POSTGRES_KEY_FILE=$dir/postgres.key")
+        elif [ -z "$witness" ] || ! contains "$address" ${WITNESS_IPS//,/ }; then
+            continue
+        fi
+        begin_trial "HA_TLS_DIR=$HA_TLS_DIR on $node" "$address" "${options[@]}"
+    done <<<"$(nodes | sort -u)"
+}
+
+# A deployment tries only what is new: it may be the answer to a lost node, and must not wait for that.
+check_in_tasks() {
+    [ -z "$has_new_secret" ] || begin_trial_of_secrets
+    if [ -n "${HA_TLS_DIR:-}" ] &&
+        [[ ${words[0]} = check || -z $(service_env "${STACK}_database" HA_TLS_CA_FILE) ]]; then
+        begin_trials_of_certificates
+    fi
+    wait_for_trials
+}
