@@ -1,10 +1,10 @@
 """The mission, sentence by sentence, on one Swarm: each scenario leaves the cluster whole."""
-import os
 import re
 import signal
 import time
 
-from harness import check, scenario
+from harness import check, only_full, scenario
+import extras
 import stack as stacks
 from shared import (NEXT, app_logs_in, check_deploy_after_service_update, other, runs, task_ids,
                     timeline, update, wait_gateways, wait_update)
@@ -73,9 +73,7 @@ def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_ful
     servers = {ask("SELECT pg_postmaster_start_time()") for _ in range(24)}
     check(len(servers - {None}) > 1, f"reads were spread over {servers} only")
     check(ask("INSERT INTO first VALUES (1)") is not None, "it takes writes")
-    refused = stack.client("psql", "-X", "-h", node.ip, "-p", str(GATEWAY_PORT), "-U", USER, "-d",
-                           USER, "-c", "SELECT 1", check=False,
-                           env={**os.environ, "PGPASSWORD": "wrong", "PGPASSFILE": "/dev/null"})
+    refused = stack.log_in(node.ip, USER, "wrong", GATEWAY_PORT)
     check(refused.returncode != 0, "a wrong password was let in")
     scram = stack.sql(stack.primary.ip, "SELECT rolpassword LIKE 'SCRAM-SHA-256$%' FROM pg_authid "
                                         "WHERE rolname = current_user")
@@ -105,9 +103,7 @@ def a_role_of_an_application_logs_in_through_the_gateway(stack, _note, _is_full)
     ask = stack.gateway(node)
     check(ask("SELECT rolsuper FROM pg_roles WHERE rolname = current_user", user=APP) == "f",
           "it is no superuser")
-    refused = stack.client("psql", "-X", "-h", node.ip, "-p", str(GATEWAY_PORT), "-U", APP, "-d",
-                           USER, "-c", "SELECT 1", check=False,
-                           env={**os.environ, "PGPASSWORD": "wrong", "PGPASSFILE": "/dev/null"})
+    refused = stack.log_in(node.ip, APP, "wrong", GATEWAY_PORT)
     check(refused.returncode != 0, "a wrong password was let in")
 
 
@@ -296,8 +292,8 @@ def a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica(stack, no
     check(stack.sql(old.ip, "SELECT pg_is_in_recovery()") == "t", "the old one is a replica")
 
 
-@scenario
-def an_environment_that_changes_restarts_each_task_and_ends_the_same(stack, note, is_full):
+@only_full
+def an_environment_that_changes_restarts_each_task_and_ends_the_same(stack, note, _is_full):
     """PRIMARY_IP in the service itself: two words are alive for a while, the end is one."""
     old = stack.primary
     said = stack.service("database", "{{json .Spec.TaskTemplate.ContainerSpec.Env}}")
@@ -317,13 +313,12 @@ def an_environment_that_changes_restarts_each_task_and_ends_the_same(stack, note
     note(f"longest write outage of a rolling restart of all three: "
          f"{labs.outage_ms(acks, at, within_s=600):.0f} ms")
     check(not set(tasks.values()) & set(task_ids(stack).values()), "each task is a new one")
-    if is_full:
-        # The stack says the same as what is in force. Its tasks are restarted all the same:
-        # --env-add stirs the order of the variables, and Docker takes that for a change.
-        done = stack.deploy()
-        wait_update(stack, "completed")
-        check(stack.wait_ready(new) is new, done.stdout)
-        wait_gateways(stack, new)
+    # The stack says the same as what is in force. Its tasks are restarted all the same:
+    # --env-add stirs the order of the variables, and Docker takes that for a change.
+    done = stack.deploy()
+    wait_update(stack, "completed")
+    check(stack.wait_ready(new) is new, done.stdout)
+    wait_gateways(stack, new)
 
 
 @scenario
@@ -436,7 +431,7 @@ def all_engines_lose_their_power_at_once_and_the_cluster_comes_back(stack, note,
 
 
 @scenario
-def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, _is_full):
+def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, is_full):
     """Wrong primary, an address twice, a node left out, no secret, a port not published."""
     n1, n2, n3 = [n.ip for n in stack.members[:3]]
     for changes, *wanted in (
@@ -452,7 +447,7 @@ def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, _is_full)
             ({"TZ": "Europe/Madird", "HAWSER_PGPOOL_IMAGE": "nowhere"}, "TZ=Europe/Madird: no such",
              "HAWSER_PGPOOL_IMAGE=nowhere: no such image"),
             ({"PGPOOL_CONF": "child_live_time=5"}, "PGPOOL_CONF: child_live_time: unrecognized")):
-        done = stack.script("check", check_status=False, **changes)
+        done = stack.script("check", check_status=False, **extras.NONE, **changes)
         told = done.stdout + done.stderr
         for text in wanted:
             check(text in told, f"{changes}: {text!r} is not in {told[-600:]!r}")
@@ -475,7 +470,8 @@ def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, _is_full)
              "no listed address (10.78.0.99)"),
             ("database", right, both, "PORT_DATABASE=15432: that port of"),
             ("peers", right, ("18008", "15432"), "HA_PEER_PORT=17420: that port of")):
-        note(told_by_a_service(stack, f"wrong-{name}", env, published, wanted))
+        if is_full or name in ("twice", "nothing", "database"):  # one of each kind
+            note(told_by_a_service(stack, f"wrong-{name}", env, published, wanted))
 
 
 def told_by_a_service(stack, name, env, published, wanted):

@@ -1,10 +1,10 @@
 """What an operator and Swarm do to a cluster in its life: updates, drains, jobs, lost disks."""
-import os
 import time
 
 from harness import check, only_full
 import stack as stacks
-from shared import app_logs_in, load_images, other, task_ids, update, wait_gateways, wait_update
+from shared import (app_logs_in, load_images, mounted_secrets, other, task_ids, update,
+                    wait_gateways, wait_update)
 from stack import APP, NAME, USER, labs
 
 
@@ -110,21 +110,12 @@ def passwords_are_rotated_by_new_secrets(stack, note, _is_full):
     stack.write_passfile("another 'pass' \u00fc 2")
     stack.wait_healthy()
     primary = stack.wait_primary()
-    refused = stack.client("psql", "-X", "-h", primary.ip, "-U", USER, "-d", USER, "-c", "SELECT 1",
-                           check=False, env={**os.environ, "PGPASSWORD": old,
-                                             "PGPASSFILE": "/dev/null"})
+    refused = stack.log_in(primary.ip, USER, old)
     check(refused.returncode != 0, "the old password still lets in")
     wait_gateways(stack, primary)
     check(stack.gateway(primary)("INSERT INTO first VALUES (2)") is not None, "it takes writes")
     app_logs_in(stack)
     note("all passwords are new, and the old one is out")
-
-
-def mounted_secrets(stack):
-    """File -> the Docker secret that the databases have there."""
-    return dict(pair.split("=") for pair in stack.service(
-        "database", "{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}"
-        "{{.File.Name}}={{.SecretName}} {{end}}").split())
 
 
 @only_full
@@ -245,35 +236,3 @@ def an_older_deployment_never_wins(stack, _note, _is_full):
     check(stack.wait_primary() is old, "the older words moved the primary")
     stack.deploy(HA_DECLARATION="7")
     stack.wait_healthy(old)
-
-
-@only_full
-def labels_of_nodes_become_tags_and_restart_no_task(stack, _note, _is_full):
-    """A label is added and removed; a wrong one stops the deployment before anything changes."""
-    primary = stack.wait_healthy()
-    node = other(stack, primary)
-    stack.deploy(primary)
-    stack.wait_healthy(primary)
-    tasks = task_ids(stack)
-    name = node.docker("info", "--format", "{{.Swarm.NodeID}}").stdout.strip()
-
-    def label(*words):
-        stack.manager().docker("node", "update", *words, name)
-
-    def wait_tags(wanted):
-        labs.wait_for(f"the tags {wanted}", lambda: [
-            m for m in (stack.status(primary) or {}).get("members", [])
-            if m["address"] == node.ip and m.get("tags") == wanted], 120)
-
-    label("--label-add", "database.priority=high")
-    try:
-        done = stack.script("deploy", check_status=False)
-        check(done.returncode == 1 and "priority=high" in done.stderr, done.stderr)
-        label("--label-add", "database.priority=7")
-        stack.deploy()
-        wait_tags({"priority": 7})
-    finally:
-        label("--label-rm", "database.priority")
-    stack.deploy()
-    wait_tags(None)
-    check(task_ids(stack) == tasks, "no database was restarted")

@@ -1,7 +1,7 @@
 """PgBouncer as an application sees it: from a service on the stack's overlay network."""
 from harness import check, scenario
 import stack as stacks
-from shared import other, task_ids, update, wait_update
+from shared import other, task_ids, update, wait_replaced, wait_update
 from stack import NAME, USER, labs
 
 APPLICATION = "application"
@@ -40,12 +40,6 @@ def check_all_commit(stack, clients, when):
     labs.wait_for(f"every client to commit {when}", lambda: errors() or stack.sql(
         primary.ip, "SELECT count(DISTINCT client) FROM pooled") == str(clients), 120, 0.5)
     check(not errors(), f"{when}: {errors()[:3]}")
-
-
-def wait_replaced(stack, service, count, old=()):
-    labs.wait_for(f"{count} new tasks of {service}", lambda: count == sum(
-        state == "Running" and ident not in old for ident, state in stack.tasks(service).values()),
-        400, 1)
 
 
 def switch_over(stack, primary):

@@ -16,6 +16,19 @@ def task_ids(stack, name="database"):
     return {node: ident for node, (ident, _) in stack.tasks(name).items()}
 
 
+def mounted_secrets(stack):
+    """File -> the Docker secret that the databases have there."""
+    return dict(pair.split("=") for pair in stack.service(
+        "database", "{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}"
+        "{{.File.Name}}={{.SecretName}} {{end}}").split())
+
+
+def wait_replaced(stack, service, count, old=()):
+    labs.wait_for(f"{count} new tasks of {service}", lambda: count == sum(
+        state == "Running" and ident not in old for ident, state in stack.tasks(service).values()),
+        400, 1)
+
+
 def wait_gateways(stack, primary):
     for node in stack.on():
         stack.wait_gateway(node, primary)

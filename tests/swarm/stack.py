@@ -42,6 +42,7 @@ class Stack:
         self.secrets = f"{lab.dir}/secrets"
         self.dir = lab.dir
         self.prefix = lab.prefix
+        self.program = f"{ROOT}/deploy/hawser"
         self.writer_path = f"{ROOT}/build/tests/lib/writer"
 
     # ---- secrets ----
@@ -94,14 +95,14 @@ class Stack:
         self.builder.wait_build(self.builder.build(folder, target, args))
         self.lab.load(self.builder.run_dir, f"hawser-{target}:test", name=target)
 
-    def script(self, *words, check_status=True, seconds=400, **changes):
+    def script(self, *words, check_status=True, seconds=400, folder=None, **changes):
         """deploy/hawser with an environment file of these variables (None: left out)."""
-        path = f"{self.dir}/hawser.env"
+        path = f"{folder or self.dir}/hawser.env"
         values = {k: v for k, v in self.variables(**changes).items() if v is not None}
         with open(path, "w", encoding="utf-8") as f:
             f.writelines(f"{k}={v}\n" for k, v in values.items())
         manager = self.manager()
-        done = run(f"{ROOT}/deploy/hawser", *words, "--env", path, "--resolve-image", "never",
+        done = run(self.program, *words, "--env", path, "--resolve-image", "never",
                    check=False, timeout=seconds,
                    env={"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "HOME": self.dir,
                         "DOCKER_HOST": f"unix://{manager.dir}/docker.sock"})
@@ -171,17 +172,23 @@ class Stack:
     def client(self, *words, **more):
         return self.lab.client(*words, **more)
 
-    def sql(self, ip, text, port=5432, check_status=False, seconds=15, user=USER):
+    def sql(self, ip, text, port=5432, check_status=False, seconds=15, user=USER, **env):
         done = self.client(
             labs.PSQL, "-X", "-A", "-t", "-q", "-v", "ON_ERROR_STOP=1", "-h", ip, "-p", str(port),
             "-U", user, "-d", USER, "-c", text, check=False, timeout=seconds + 10,
             env={**os.environ, "PGPASSFILE": f"{self.secrets}/pgpass", "PGCONNECT_TIMEOUT":
-                 str(int(10 * labs.stretch()))})
+                 str(int(10 * labs.stretch())), **env})
         if done.returncode != 0:
             if check_status:
                 raise labs.LabError(f"{ip}: {done.stderr.strip()}")
             return None
         return done.stdout.strip()
+
+    def log_in(self, ip, user, password, port=5432):
+        """The end of a psql with that password."""
+        return self.client(labs.PSQL, "-Xw", "-h", ip, "-p", str(port), "-U", user, "-d", USER,
+                           "-c", "SELECT", check=False,
+                           env={**os.environ, "PGPASSWORD": password, "PGPASSFILE": "/dev/null"})
 
     def gateway(self, node):
         """A way to ask through the gateway of that node."""
@@ -251,9 +258,10 @@ class Stack:
     def databases(self):
         return self.members
 
-    def write(self, threads=2):
+    def write(self, threads=2, user=USER, pause_ms=2):
         path = f"{self.dir}/acks-{len(self.writers)}.txt"
-        writers = SwarmWriters(self, path, threads)
+        writers = SwarmWriters(self, path, ["--threads", str(threads), "--user", user,
+                                            "--pause-us", str(pause_ms * 1000)])
         self.writers.append(writers)
         return writers
 
@@ -285,14 +293,14 @@ class Stack:
 class SwarmWriters(labs.Writers):
     """Clients of every server, all the time; they record who acknowledged, on which timeline."""
 
-    def __init__(self, stack, path, threads):  # pylint: disable=super-init-not-called
+    def __init__(self, stack, path, options):  # pylint: disable=super-init-not-called
         self.lab = stack
         self.path = path
         stack.sql(stack.wait_primary().ip, "TRUNCATE hawser_ledger", check_status=True)
         self.p = engines.die_with_us(
             ["ip", "netns", "exec", f"{stack.lab.switch}", stack.writer_path, "--hosts",
-             ",".join(n.ip for n in stack.members), "--user", USER, "--db", USER,
-             "--threads", str(threads), "--seconds", "3600", "--out", path],
+             ",".join(n.ip for n in stack.members), "--db", USER, *options,
+             "--seconds", "3600", "--out", path],
             subprocess.DEVNULL,
             env={**os.environ, "PGPASSFILE": f"{stack.secrets}/pgpass"})
 
@@ -351,7 +359,8 @@ def image_size(host, image):
 
 def build_images(builder, args=()):
     builder.base_image(dict(a.split("=") for a in args).get("DEBIAN", "bookworm"))
-    builds = [builder.build(ROOT, target, args) for target in ("database", "pgpool")]
+    # PgBouncer's is loaded later; its packages are installed while the programs compile.
+    builds = [builder.build(ROOT, target, args) for target in ("database", "pgpool", "pgbouncer")]
     for b in builds:
         builder.wait_build(b)
 
