@@ -278,14 +278,14 @@ def run_suite(name, full):
             count.add(count_meson(name, BUILD, log, limit))
         if has_run(name):
             count.add(count_run(name, full, log, limit))
-    print(f"{name:12} {count} ({time.monotonic() - began:.1f} s{', beside' * is_idle()})",
-          flush=True)
+    where = ", in the background" * is_idle()
+    print(f"{name:12} {count} ({time.monotonic() - began:.1f} s{where})", flush=True)
     if count.failed:
         show_tail(path)
     return count
 
 
-def run_beside(names, full, results):
+def run_background(names, full, results):
     """The second process. `results` is the end of a pipe."""
     become_idle()
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
@@ -301,8 +301,9 @@ def run_suites(names, full):
     counts = {}
     if waiting and any(name in COMPUTING for name in names):
         results, theirs = multiprocessing.Pipe(duplex=False)
-        beside = multiprocessing.Process(target=run_beside, args=(names, full, theirs), daemon=True)
-        beside.start()  # as a daemon, it gets SIGTERM when this process ends
+        second = multiprocessing.Process(target=run_background, args=(names, full, theirs),
+                                         daemon=True)
+        second.start()  # as a daemon, it gets SIGTERM when this process ends
         theirs.close()
         counts = {name: run_suite(name, full) for name in waiting}
         HAS_MACHINE.set()
