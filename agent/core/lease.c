@@ -72,8 +72,8 @@ lease_note_grant(struct lease *lease, const struct lease_grant *grant)
     return false;
 }
 
-static bool
-has_granted(const struct lease_question *q, uint64_t id)
+bool
+lease_has_granted(const struct lease_question *q, uint64_t id)
 {
     for (uint32_t k = 0; k < q->n_granted; k++) {
         if (q->granted[k] == id) {
@@ -98,7 +98,7 @@ count_set(const struct lease_question *q,
 
         if (is_old ? member_was_settled(state, m) : member_is_current(m)) {
             (*n)++;
-            *n_granted += has_granted(q, m->id);
+            *n_granted += lease_has_granted(q, m->id);
         }
     }
 }

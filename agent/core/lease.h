@@ -52,6 +52,9 @@ void lease_ask(struct lease *lease, const struct lease_request *request, struct 
 /* Notes a grant. False when it answers no question of ours, or by another level's rules. */
 bool lease_note_grant(struct lease *lease, const struct lease_grant *grant);
 
+/* True when the member with this id has granted the question. */
+bool lease_has_granted(const struct lease_question *q, uint64_t id);
+
 /*
  * The newest question that was granted by enough of the members: to open (old and new set alike)
  * or to renew (the set in force). NULL when there is none.

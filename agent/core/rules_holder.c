@@ -83,7 +83,12 @@ start_as_primary(struct core *core, struct effect_list *fx)
     } else {
         core_explain(core, fx, RULE_STARTING_PRIMARY);
     }
-    if (core->state.is_opened && core->server.op == PG_OP_NONE && !core->server.is_killing) {
+    /* A lease that came during a kill is not on the page, if the members have changed since. The
+     * next grant puts it there. */
+    if (core->server.is_page_revoked) {
+        return;
+    }
+    if (core->state.is_opened && core->server.op == PG_OP_NONE) {
         sync_close(core, fx);
     }
     (void)effect_pg(core, fx, PG_OP_START_PRIMARY, NULL);

@@ -154,12 +154,12 @@ ask(struct core *core, struct effect_list *fx)
     answer_request(core, fx, &m.lease_request);
 }
 
-/* This member counted its own grant for the question, or for a later one. */
+/* Its grant of a later question says nothing of this one: the lease may be shorter by then. */
 static bool
 has_promised_itself(const struct core *core, const struct lease_question *q)
 {
     return core->promise.reign == core->state.reign && core->promise.holder == core->durable.id &&
-           core->promise.seq >= q->seq;
+           lease_has_granted(q, core->durable.id);
 }
 
 /* Takes an answered question into the deadline, once the disk knows what it must. */

@@ -114,7 +114,8 @@ static bool
 is_server_there(const struct core *core)
 {
     return core->config.kind == MEMBER_DATABASE &&
-           (core->pg.run != PG_RUN_STOPPED || core->server.op == PG_OP_START_PRIMARY);
+           (core->pg.run != PG_RUN_STOPPED || core->server.op == PG_OP_START_PRIMARY ||
+            core->server.op == PG_OP_START_STANDBY);
 }
 
 /* True while it runs. */
