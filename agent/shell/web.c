@@ -119,24 +119,24 @@ change_config(struct agent *agent,
               const struct http_request *request,
               struct http_exchange *exchange)
 {
-    struct patroni_change change;
+    struct patroni_change wanted;
     struct api_answer answer = {0};
 
     if (!patroni_config_read(
-            &agent->core.state, agent_document(agent), request, &change, &answer)) {
+            &agent->core.state, agent_document(agent), request, &wanted, &answer)) {
         refuse(agent, exchange, &answer);
-    } else if (change.changes != NULL) {
-        document_on_config(agent, request, change.changes, exchange);
-        free(change.changes);
+    } else if (wanted.changes != NULL) {
+        document_on_config(agent, request, wanted.changes, exchange);
+        free(wanted.changes);
     } else {
-        const struct patroni_asked asked = {.verb = PATRONI_PAUSE, .is_pause = change.is_pause};
+        const struct patroni_asked asked = {.verb = PATRONI_PAUSE, .is_pause = wanted.is_pause};
         struct event event = {.type = EVENT_REQUEST};
 
-        event.request.type = change.is_pause ? REQUEST_PAUSE : REQUEST_RESUME;
+        event.request.type = wanted.is_pause ? REQUEST_PAUSE : REQUEST_RESUME;
         audit_record_set_request(&agent->asked.record,
                                  request->method_text,
                                  request->path,
-                                 change.is_pause ? "{\"pause\":true}" : "{\"pause\":false}");
+                                 wanted.is_pause ? "{\"pause\":true}" : "{\"pause\":false}");
         ask_core(agent, &event, &asked, exchange);
     }
 }
