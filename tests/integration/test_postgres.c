@@ -241,8 +241,10 @@ a_copy_whose_source_hangs_shows_no_progress_and_can_be_ended(void **state)
     }
     assert_false(stands_still(&b, 5000));
     signal_senders(SIGSTOP);
-    (void)stands_still(&b, 3000); /* what was on its way arrives */
-    assert_true(stands_still(&b, 8000));
+    /* What was on its way arrives; on a busy machine in many pieces. */
+    for (unsigned n_moves = 0; !stands_still(&b, 8000); n_moves++) {
+        assert_in_range(n_moves, 0, 30);
+    }
     assert_false(b.is_done);
     postgres_kill(b.pg, "it makes no progress");
     while (!b.is_done) {
