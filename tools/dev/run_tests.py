@@ -249,10 +249,7 @@ def suite_clang(_full, log, _limit):
 
 
 def compile_sanitized():
-    units = [f"tests/unit/{name[:-2]}" for name in sorted(os.listdir("tests/unit"))
-             if re.fullmatch(r"test_\w+\.c", name)]
-    return compile_in(BUILD_ASAN, {"b_sanitize": "address,undefined", "b_lundef": "false",
-                                   "optimization": "1"}, targets=units)
+    return compile_in(BUILD_ASAN, {"b_sanitize": "address,undefined", "b_lundef": "false"})
 
 
 def suite_sanitizers(_full, log, limit):
