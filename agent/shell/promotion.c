@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "agent/core/successor.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/tuning.h"
@@ -10,8 +11,8 @@
  * appointment uses up the number of a timeline. */
 #define ASIDE_FIRST_MS 30000U
 #define ASIDE_DOUBLINGS 5
-/* A holder without a successor asks again, and each veto restarts its PostgreSQL. With the longest
- * HA_HOOK_TIMEOUT_MS this stays below the 40 s that the core gives a promotion. */
+/* A holder that keeps its reign asks again. With the longest HA_HOOK_TIMEOUT_MS this stays below
+ * the 40 s that the core gives a promotion. */
 #define ASK_AGAIN_MS 5000
 
 static void
@@ -46,16 +47,42 @@ stand_aside(struct agent *agent, bool is_aside)
 }
 
 static void
-veto(struct agent *agent, const char *fault)
+announce_veto(struct agent *agent)
+{
+    struct cluster_event e = event_here(agent, HAPPENED_PROMOTION_VETOED);
+
+    (void)snprintf(e.text, sizeof e.text, "%.400s", agent->promotion.problem);
+    journal_add(agent, &e);
+}
+
+/* Nobody would take the reign, so the promotion does not fail: that would only restart the server,
+ * and cut off its readers. */
+static void
+ask_again(struct agent *agent, const char *fault, bool is_news)
+{
+    struct agent_promotion *p = &agent->promotion;
+
+    (void)snprintf(p->problem,
+                   sizeof p->problem,
+                   "pre_promote vetoed the promotion (%.40s), and no other member can take over. "
+                   "Remove the cause: %s asks again every %d s",
+                   fault,
+                   agent->config.core.name,
+                   ASK_AGAIN_MS / 1000);
+    p->state = PROMOTION_DUE;
+    if (is_news) {
+        announce_veto(agent);
+    }
+}
+
+static void
+step_back(struct agent *agent, const char *fault)
 {
     struct agent_promotion *p = &agent->promotion;
     const char *name = agent->config.core.name;
     const unsigned aside_ms = ASIDE_FIRST_MS << p->n_vetoes;
-    struct cluster_event e = event_here(agent, HAPPENED_PROMOTION_VETOED);
 
     p->n_vetoes += p->n_vetoes < ASIDE_DOUBLINGS;
-    p->vetoed_at = clock_mono();
-    p->vetoed_reign = agent->core.state.reign;
     p->aside_until = mono_add(p->vetoed_at, aside_ms);
     (void)snprintf(p->problem,
                    sizeof p->problem,
@@ -65,10 +92,25 @@ veto(struct agent *agent, const char *fault)
                    name,
                    aside_ms / 1000,
                    name);
-    (void)snprintf(e.text, sizeof e.text, "%.400s", p->problem);
-    journal_add(agent, &e);
+    announce_veto(agent);
     stand_aside(agent, true);
     finish(agent, HA_EREFUSED, "pre_promote vetoed it");
+}
+
+static void
+veto(struct agent *agent, const char *fault)
+{
+    struct agent_promotion *p = &agent->promotion;
+    const struct core *core = &agent->core;
+    const bool is_news = p->vetoed_reign != core->state.reign;
+
+    p->vetoed_at = clock_mono();
+    p->vetoed_reign = core->state.reign;
+    if (core->state.is_paused || !core_has_successor(core)) {
+        ask_again(agent, fault, is_news);
+    } else {
+        step_back(agent, fault);
+    }
 }
 
 static void
@@ -137,6 +179,7 @@ void
 promotion_forgive(struct agent *agent)
 {
     agent->promotion.n_vetoes = 0;
+    agent->promotion.vetoed_reign = 0;
     agent->promotion.problem[0] = 0;
     stand_aside(agent, false);
 }
@@ -150,14 +193,14 @@ promotion_follow(struct agent *agent)
     if (agent->is_ending) {
         return;
     }
-    if (p->n_vetoes > 0 && core->state.opened_reign >= p->vetoed_reign) {
+    if (p->vetoed_reign != 0 && core->state.opened_reign >= p->vetoed_reign) {
         promotion_forgive(agent); /* there is a primary again */
     } else if (p->is_aside && mono_reached(core->now, p->aside_until)) {
         p->problem[0] = 0;
         stand_aside(agent, false);
     }
-    if (p->state == PROMOTION_DUE &&
-        (!p->is_aside || mono_sub(core->now, p->vetoed_at) >= ASK_AGAIN_MS)) {
+    if (p->state == PROMOTION_DUE && (p->vetoed_reign != core->state.reign ||
+                                      mono_sub(core->now, p->vetoed_at) >= ASK_AGAIN_MS)) {
         ask(agent);
     }
 }

@@ -80,6 +80,26 @@ def when_all_veto_the_cluster_goes_on_once_the_cause_is_gone(run):
 
 
 @only_full
+def a_holder_without_a_successor_asks_again_and_keeps_its_server(run):
+    old, wanted, other = run.shared()
+    run.hactl("tags", "set", other.name, "nofailover=true")
+    wait_for("the tag", lambda: any(m.get("is_nofailover") for m in wanted.status()["members"]))
+    run.order("pre_promote", f"echo >>{Outside.dir}/asks; exit 1")
+    server = wanted.postmaster()
+    old.power_off()
+    wait_for("the status to say what to do", lambda: "no other member can take over. Remove the "
+             "cause" in run.lab.hactl("status").stdout, 90)
+    wait_for("a third question", lambda: read(f"{Outside.dir}/asks").count("\n") >= 3, 60)
+    check(server.alive(), "a veto restarted the server")
+    check(len(run.recorded("promotion_vetoed")) == 1, "each question is an event")
+    check(not run.lab.writable(), "the veto was ignored")
+    run.order("pre_promote", None)
+    run.lab.wait_primary(wanted)
+    wait_for("the problem to go", lambda: "hook_problem" not in wanted.status()["agent"])
+    drop()
+
+
+@only_full
 def a_reload_ends_the_pause_after_a_veto(run):
     _, wanted, _ = run.shared()
     run.hactl("settings", "set", "HA_FAILOVER=declared")
