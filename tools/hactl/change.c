@@ -156,13 +156,17 @@ post_declaration(struct change *ch, const char *primary, bool is_anew)
 }
 
 /* The best picture; with patience until there is a cluster. NULL at the end of the time. */
-const json_t *
-change_look(struct change *ch, struct answers *answers, bool is_patient)
+static const json_t *
+look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all)
 {
     const json_t *best;
 
     for (;;) {
-        client_ask_all(&ch->context->agents, "/hawser/status", answers);
+        if (wants_all) {
+            client_ask_all(&ch->context->agents, "/hawser/status", answers);
+        } else {
+            client_ask_majority(&ch->context->agents, answers);
+        }
         best = picture_best(answers);
         /* A cluster that is being founded knows no members yet, and would refuse. */
         if ((best != NULL && picture_text(best, "cluster_id")[0] != 0 &&
@@ -184,6 +188,12 @@ change_look(struct change *ch, struct answers *answers, bool is_patient)
                    best == NULL ? "no agent answers" : "the agents have founded no cluster yet");
     answers_free(answers);
     return NULL;
+}
+
+const json_t *
+change_look(struct change *ch, struct answers *answers, bool is_patient)
+{
+    return look(ch, answers, is_patient, true);
 }
 
 /* A failover that was decided at the same moment counted as the answer to the declaration. */
@@ -209,7 +219,7 @@ change_wait_open(struct change *ch, const char *primary, bool or_any)
         const json_t *best;
         bool is_open;
 
-        client_ask_all(&ch->context->agents, "/hawser/status", &answers);
+        client_ask_majority(&ch->context->agents, &answers);
         best = picture_best(&answers);
         is_open = best != NULL && picture_leader(best)[0] != 0 &&
                   (or_any || strcmp(picture_leader(best), primary) == 0);
@@ -304,7 +314,7 @@ static bool
 tell_declaration(struct change *ch, const char *wanted, int64_t generation, char *out, size_t size)
 {
     struct answers answers;
-    const json_t *best = change_look(ch, &answers, false);
+    const json_t *best = look(ch, &answers, false, false);
     bool is_news;
 
     (void)snprintf(out, size, "declared: %s", wanted);
@@ -347,7 +357,7 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     if (status != EXIT_YES) {
         return status;
     }
-    best = change_look(&ch, &answers, c->options.is_waiting);
+    best = look(&ch, &answers, c->options.is_waiting, false);
     if (best == NULL) {
         return change_report(&ch, EXIT_UNREACHABLE, "");
     }

@@ -211,8 +211,25 @@ take(struct client *client, const char *url, struct call *call, struct answer *o
     call_end(call);
 }
 
+/* Raft's leader knows all that is committed; a majority shows that it is no former one. */
+static bool
+is_enough(struct call *const calls[], size_t n)
+{
+    size_t n_pictures = 0;
+    bool has_governor = false;
+
+    for (size_t i = 0; i < n; i++) {
+        const struct call_result *result = call_result(calls[i]);
+        const json_t *governor = result == NULL ? NULL : json_object_get(result->json, "governor");
+
+        n_pictures += governor != NULL;
+        has_governor |= json_is_true(json_object_get(governor, "is_here"));
+    }
+    return has_governor && n_pictures > n / 2;
+}
+
 static void
-wait_for_all(struct client *client, struct call *const calls[], size_t n)
+wait_for(struct client *client, struct call *const calls[], size_t n, bool wants_all)
 {
     int64_t until_ms = client_now_ms() + CLIENT_ASK_MS;
 
@@ -229,7 +246,7 @@ wait_for_all(struct client *client, struct call *const calls[], size_t n)
                 until_ms = now_ms + AFTER_LEADER_MS;
             }
         }
-        if (n_running == 0 || now_ms >= until_ms) {
+        if (n_running == 0 || now_ms >= until_ms || (!wants_all && is_enough(calls, n))) {
             return;
         }
         (void)caller_poll(client->caller, NULL, 0, (int)(until_ms - now_ms));
@@ -237,7 +254,7 @@ wait_for_all(struct client *client, struct call *const calls[], size_t n)
 }
 
 static void
-ask_all(const struct agents *agents, const char *path, struct answers *out)
+ask_once(const struct agents *agents, const char *path, bool wants_all, struct answers *out)
 {
     const enum http_role needed = http_access_role(path, false);
     struct call *calls[HACTL_AGENTS_MAX];
@@ -254,23 +271,35 @@ ask_all(const struct agents *agents, const char *path, struct answers *out)
 
         calls[i] = call_start(agents->client->caller, &request);
     }
-    wait_for_all(agents->client, calls, n);
+    wait_for(agents->client, calls, n, wants_all);
     out->n = n;
     for (size_t i = 0; i < n; i++) {
         take(agents->client, agents->urls[i], calls[i], &out->at[i]);
     }
 }
 
-void
-client_ask_all(const struct agents *agents, const char *path, struct answers *out)
+static void
+ask(const struct agents *agents, const char *path, bool wants_all, struct answers *out)
 {
-    ask_all(agents, path, out);
+    ask_once(agents, path, wants_all, out);
     for (size_t i = 0; i < out->n; i++) {
         if (makes_certificate(agents->client, &out->at[i])) {
             answers_free(out);
-            ask_all(agents, path, out);
+            ask_once(agents, path, wants_all, out);
         }
     }
+}
+
+void
+client_ask_all(const struct agents *agents, const char *path, struct answers *out)
+{
+    ask(agents, path, true, out);
+}
+
+void
+client_ask_majority(const struct agents *agents, struct answers *out)
+{
+    ask(agents, "/hawser/status", false, out);
 }
 
 void

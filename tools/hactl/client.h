@@ -48,6 +48,12 @@ void client_sleep_ms(int64_t ms);
  */
 void client_ask_all(const struct agents *agents, const char *path, struct answers *out);
 
+/*
+ * The same for /hawser/status, but it ends as soon as a majority with Raft's leader has answered.
+ * For who follows a change: an agent that is slow or dead then costs no time.
+ */
+void client_ask_majority(const struct agents *agents, struct answers *out);
+
 /* Signed POST to agent `i`. `body` may be NULL. */
 void client_post(const struct agents *agents,
                  size_t i,
