@@ -191,6 +191,17 @@ restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
     }
 }
 
+/* The starts go on; the operator need not wait for them to learn why they fail. */
+static void
+tell_failed_start(struct core *core, struct effect_list *fx)
+{
+    char text[sizeof core->server.start_why + 40];
+
+    (void)snprintf(
+        text, sizeof text, "PostgreSQL does not start again: %s", core->server.start_why);
+    finish(core, fx, HA_EFAILED, text);
+}
+
 void
 restart_step(struct core *core, struct effect_list *fx)
 {
@@ -200,6 +211,9 @@ restart_step(struct core *core, struct effect_list *fx)
     if (core->restart.machine.state == RESTART_START && core->pg.run == PG_RUN_UP &&
         core->server.op == PG_OP_NONE) {
         finish(core, fx, HA_OK, "");
+    } else if (core->restart.machine.state == RESTART_START &&
+               core->server.start_failures >= START_FAILURES_MAX) {
+        tell_failed_start(core, fx);
     } else if (core_is_stopping(core)) {
         finish(core, fx, HA_ECANCELED, "the agent is stopping");
     } else if (core->restart.machine.state == RESTART_QUIET) {

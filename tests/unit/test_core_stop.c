@@ -257,6 +257,23 @@ a_restart_in_place_moves_nobody(void **state)
 }
 
 static void
+a_restart_tells_at_once_that_the_server_does_not_start(void **state)
+{
+    (void)state;
+    begin(FAILOVER_DECLARED);
+    const uint64_t replies = lab.nodes[0].n_replies;
+
+    lab.nodes[0].is_start_broken = true;
+    lab_request(&lab, 0, REQUEST_RESTART);
+    lab_run(&lab, 20000);
+    assert_int_equal(lab.nodes[0].n_replies, replies + 1);
+    assert_int_equal(lab.nodes[0].last_reply_rc, HA_EFAILED);
+    lab.nodes[0].is_start_broken = false;
+    assert_true(lab_run_until_healthy(&lab, 0, 60000));
+    end();
+}
+
+static void
 a_restart_is_refused_while_a_switchover_runs(void **state)
 {
     (void)state;
@@ -284,6 +301,7 @@ main(void)
         cmocka_unit_test(all_told_to_end_at_once_end_and_come_back),
         cmocka_unit_test(without_a_successor_it_stops_at_once_and_serves_again),
         cmocka_unit_test(a_restart_in_place_moves_nobody),
+        cmocka_unit_test(a_restart_tells_at_once_that_the_server_does_not_start),
         cmocka_unit_test(a_restart_is_refused_while_a_switchover_runs),
         cmocka_unit_test(a_successor_that_is_on_its_way_is_waited_for),
         cmocka_unit_test(a_successor_that_dies_meanwhile_holds_nobody_up),
