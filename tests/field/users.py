@@ -21,6 +21,7 @@ def read_only_by_default(case):
     yield
     case.ask(case.latest(), "SET default_transaction_read_only = off")
     case.reset("default_transaction_read_only")
+    case.says_no_more("default_transaction_read_only is on")
 
 
 def impatient_time_outs(case):

@@ -256,7 +256,7 @@ def a_gateway_cut_off_from_a_third_member_costs_no_error(run, lab):
     settle(lab)
 
 
-@scenario
+@only_full
 def a_long_transaction_is_ended_or_calls_the_work_off(run):
     lab = own(run, nodes=2, bouncers=1)
     goes, yields = lab.nodes

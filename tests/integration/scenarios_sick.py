@@ -159,7 +159,8 @@ def hung_under_declared_is_an_alarm(run):
 @scenario
 def a_full_tablespace_and_a_wraparound_are_named(run):
     """The server commits WAL all the while, so neither makes it sick."""
-    lab = run.cluster(nodes=1, env={**ENV, "POSTGRES_INITDB_ARGS": "--wal-segsize=1"})
+    lab = run.cluster(nodes=1, env={**ENV, "POSTGRES_INITDB_ARGS": "--wal-segsize=1",
+                                    "POSTGRESQL_CONF": "autovacuum_naptime=1s"})
     node = lab.wait_primary()
 
     def says(text):
@@ -181,10 +182,14 @@ def a_full_tablespace_and_a_wraparound_are_named(run):
     node.stop_agent()
     xid = 2**31 - 2**19
     node.exec("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "sh", "-ec",
-              f"cd {node.pgdata}; rm {table}; truncate -s 256k pg_xact/{xid >> 20:04X}; "
+              f"cd {node.pgdata}; mv {table} away; truncate -s 256k pg_xact/{xid >> 20:04X}; "
               f"{labs.BIN}/pg_resetwal -x {xid} .")
     node.start()
     says("refuses writes to avoid transaction ID wraparound")
+    node.exec("mv", f"{node.pgdata}/away", f"{node.pgdata}/{table}")
+    node.sql("VACUUM", seconds=120)  # as rule 721 says; autovacuum does the other databases
+    labs.wait_for("the alarm to end", lambda: node.metric("hawser_waits_for_operator") == 0, 120)
+    node.sql("INSERT INTO stuck VALUES (2)")
 
 
 def disk_fills(run, leave_mb):

@@ -73,7 +73,7 @@ for o in itertools.permutations(ROLES):
              update_in_order, o, o in QUICK_ORDERS)
 
 # Raft's leader is never the primary for long: these are all states there are.
-QUICK_HALVES = [("leader",), ("primary",), ("primary", "leader")]
+QUICK_HALVES = [("leader",), ("primary",)]
 for n_new in (1, 2):
     for r in itertools.combinations(ROLES, n_new):
         register(f"paused_with_new_{'_'.join(r)}",
