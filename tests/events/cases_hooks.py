@@ -2,10 +2,12 @@
 import contextlib
 import json
 import os
+import shutil
+import ssl
 
 import clusters
 from clusters import labs
-from frame import TOKEN, Outside, drop, lines_of
+from frame import TOKEN, Outside, Receiver, drop, lines_of
 from harness import check, only_full, read, scenario, wait_for
 
 # It ignores every polite signal, and leaves a process in another session without its descriptors.
@@ -174,4 +176,34 @@ def the_guarantee_the_archiver_and_the_end_of_an_agent_are_events(run):
     hooks = [labs.Process(pid) for pid in processes_of(near, "4242")]
     near.kill_agent()
     wait_for("the hook to end with its agent", lambda: not any(p.alive() for p in hooks))
+    drop()
+
+
+def self_signed(path):
+    labs.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+             "-nodes", "-subj", "/CN=webhook", "-addext", f"subjectAltName=IP:{labs.NET}.1",
+             "-keyout", f"{path}.key", "-out", path)
+    os.chmod(path, 0o644)
+    return path
+
+
+@only_full
+def a_webhook_over_https_gets_nothing_until_its_certificate_is_trusted(run):
+    drop()
+    env = Outside.environment()
+    own, bundle = self_signed(f"{Outside.dir}/own"), self_signed(f"{Outside.dir}/bundle")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(own, f"{own}.key")
+    lab = run.cluster(nodes=1, start=False, env={
+        **env, "HA_WEBHOOK_URL": env["HA_WEBHOOK_URL"].replace("http:", "https:"),
+        "CURL_CA_BUNDLE": bundle, "HA_SERVER_ENV": "CURL_CA_BUNDLE"})
+    webhook = Outside.receiver = Receiver(lab, tls)
+    lab.start()
+    wait_for("the log to name the cause",
+             lambda: "SSL certificate problem" in lab.nodes[0].log_text(), 60)
+    check("the webhook failed" in lab.hactl("status").stdout, "the status is silent")
+    check(not webhook.requests, "a receiver that nobody vouches for got an event")
+    shutil.copyfile(own, bundle)
+    wait_for("the event", lambda: webhook.events("first_primary"), 90)
+    check(all(r["is_right"] for r in webhook.requests), "a wrong signature or path")
     drop()

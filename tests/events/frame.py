@@ -29,12 +29,14 @@ ORDERED = ("moody", "hanging", "flooding", "pre_promote")
 class Receiver(http.server.HTTPServer):
     """The webhook, in the lab's network. `answers` are the next status codes; then it is 204."""
 
-    def __init__(self, lab):
+    def __init__(self, lab, tls=None):
         super().__init__((f"{labs.NET}.1", PORT), Handler, bind_and_activate=False)
         self.socket.close()
         self.socket = clusters.socket_in(f"{lab.prefix}-sw")
         self.socket.bind(self.server_address)
         self.socket.listen()
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.answers, self.requests = [], []
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
