@@ -35,6 +35,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not hear of {{ $value }} members"
 
+      - alert: HawserReaderUnheard
+        expr: max by (scope) (hawser_readers) - max by (scope) (hawser_readers_heard) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} readers of {{ $labels.scope }} do not answer"
+
       - alert: HawserStandbyDoesNotStream
         expr: patroni_replica == 1 and patroni_postgres_streaming == 0 unless hawser_rule == 662
         for: 2m

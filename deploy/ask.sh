@@ -7,7 +7,7 @@
 needs_certificate() { [ "${HA_HTTP_CLIENT_CERT:-}" = required ]; }
 
 agents_url() {
-    local address url='' all="$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-}"
+    local address url='' all="$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-} ${READER_IPS:-}"
     local scheme=http # which agents of level 1 speak, too
     [ "${HA_HTTP_TLS:-}" != required ] || scheme=https
     # A witness as well: who leads the agents knows why there is no primary, and that may be it.

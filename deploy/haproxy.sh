@@ -7,7 +7,7 @@ CA_SECONDS=300
 # haproxy.cfg with the members in the place of its examples. The CA is known only when agents run.
 render_haproxy() {
     local address n=0 lines=''
-    for address in $(sorted "$PRIMARY_IP" "$REPLICAS_IP"); do
+    for address in $(sorted "$PRIMARY_IP" "$REPLICAS_IP" "$READER_IPS"); do
         n=$((n + 1))
         lines+="    server node$n $address:${PORT_DATABASE:-5432} check port ${HA_HTTP_PORT:-8008}"
         lines+=" verifyhost $address"$'\n'

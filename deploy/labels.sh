@@ -12,7 +12,8 @@ node_labels() {
 
 # The agent judges names and values: see check_environment.
 find_labels() {
-    local all known node label address value words=() members="$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-}"
+    local all known node label address value words=()
+    local members="$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-} ${READER_IPS:-}"
     # An empty answer would remove every tag.
     if ! all=$(node_labels) || ! known=$(nodes); then die "Swarm does not tell the labels of its nodes"; fi
     while read -r node label; do

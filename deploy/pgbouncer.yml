@@ -9,6 +9,7 @@ services:
       # tools/dev/variables makes this from agent/shell/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
+      READER_IPS: ${READER_IPS:-}
       PORT_DATABASE: ${PORT_DATABASE:-5432}
       HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret

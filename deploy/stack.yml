@@ -18,6 +18,7 @@ services:
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
+      READER_IPS: ${READER_IPS:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
       POSTGRES_USER: ${POSTGRES_USER:-postgres}
@@ -138,6 +139,7 @@ services:
       # tools/dev/variables makes this from agent/shell/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
+      READER_IPS: ${READER_IPS:-}
       POSTGRES_USER: ${POSTGRES_USER:-postgres}
       POSTGRES_DB: ${POSTGRES_DB:-}
       PORT_DATABASE: ${PORT_DATABASE:-5432}

@@ -17,7 +17,7 @@ begin_trial() {
     trials[$name]=$1
     docker service create --detach --no-resolve-image --name "$name" --restart-condition none --no-healthcheck \
         --log-driver json-file --env "NODE_IP=$2" --env "PRIMARY_IP=$PRIMARY_IP" --env "REPLICAS_IP=$REPLICAS_IP" \
-        --env "WITNESS_IPS=${WITNESS_IPS:-}" "${@:3}" \
+        --env "WITNESS_IPS=${WITNESS_IPS:-}" --env "READER_IPS=${READER_IPS:-}" "${@:3}" \
         "$HAWSER_DATABASE_IMAGE" /usr/sbin/haagent --check >/dev/null || no_answer
 }
 
@@ -64,7 +64,7 @@ begin_trials_of_certificates() {
             --mount "type=bind,source=$HA_TLS_DIR/node,target=$dir,readonly" --env "HA_TLS_CA_FILE=$dir/ca.crt"
             --env "HA_TLS_CERT_FILE=$dir/tls.crt" --env "HA_TLS_KEY_FILE=$dir/tls.key")
         # shellcheck disable=SC2086 # one word an address
-        if contains "$address" "$PRIMARY_IP" ${REPLICAS_IP//,/ }; then
+        if contains "$address" "$PRIMARY_IP" ${REPLICAS_IP//,/ } ${READER_IPS//,/ }; then
             options+=(--env "HA_TLS_POSTGRES_CERT_FILE=$dir/postgres.crt"
                 --env "HA_TLS_POSTGRES_KEY_FILE=$dir/postgres.key")
         elif [ -z "$witness" ] || ! contains "$address" ${WITNESS_IPS//,/ }; then

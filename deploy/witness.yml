@@ -14,6 +14,7 @@ services:
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
+      READER_IPS: ${READER_IPS:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       PORT_DATABASE: ${PORT_DATABASE:-5432}
       HA_FAILOVER: ${HA_FAILOVER:-declared}

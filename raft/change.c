@@ -4,6 +4,7 @@
  * An addition is two entries: the server comes in as a spare, which counts for nothing and gets
  * nothing, and becomes a voter once it has caught up. When the second step fails (the server never
  * answered) the spare stays; adding it again goes on from there, removing it takes it back.
+ * A reader is what libraft calls a standby.
  */
 #include <string.h>
 
@@ -57,8 +58,8 @@ begin(struct raft_node *node, enum change_kind kind, uint64_t id, const char *ad
     node->env->wake(node->env);
 }
 
-int
-raft_node_server_add(struct raft_node *node, uint64_t id, const char *address)
+static int
+give_role(struct raft_node *node, uint64_t id, const char *address, int role)
 {
     const int rc = check(node);
 
@@ -69,14 +70,27 @@ raft_node_server_add(struct raft_node *node, uint64_t id, const char *address)
         return HA_EINVAL;
     }
     const struct raft_server *known = server_of(node, id);
-    if (is_address_taken(node, id, address) || (known != NULL && known->role == RAFT_VOTER)) {
+    if (is_address_taken(node, id, address) || (known != NULL && known->role == role)) {
         return HA_EEXIST;
     }
     if (known == NULL && node->raft.configuration.n >= RAFT_SERVERS_MAX) {
         return HA_ETOOBIG;
     }
+    node->change.role = role;
     begin(node, known == NULL ? CHANGE_ADD : CHANGE_PROMOTE, id, address);
     return HA_OK;
+}
+
+int
+raft_node_server_add(struct raft_node *node, uint64_t id, const char *address)
+{
+    return give_role(node, id, address, RAFT_VOTER);
+}
+
+int
+raft_node_reader_add(struct raft_node *node, uint64_t id, const char *address)
+{
+    return id == node->raft.id ? HA_EINVAL : give_role(node, id, address, RAFT_STANDBY);
 }
 
 int
@@ -147,7 +161,7 @@ submit(struct raft_node *node)
         rv = raft_add(&node->raft, &c->req, c->id, c->address, change_cb);
         break;
     case CHANGE_PROMOTE:
-        rv = raft_assign(&node->raft, &c->req, c->id, RAFT_VOTER, change_cb);
+        rv = raft_assign(&node->raft, &c->req, c->id, c->role, change_cb);
         break;
     case CHANGE_REMOVE:
         rv = raft_remove(&node->raft, &c->req, c->id, change_cb);

@@ -20,7 +20,7 @@
 
 #include "base/err.h"
 
-#define CONFIGURATION_BYTES_MAX 2048
+#define CONFIGURATION_BYTES_MAX 2560
 #define CONFIGURATION_HISTORY_MAX 16
 
 /* HA_ECORRUPT: empty, too many servers, an id or address twice, no voter, bytes left over that are

@@ -125,6 +125,12 @@ consensus_server_add(struct consensus *c, uint64_t id, const char *address)
 }
 
 int
+consensus_reader_add(struct consensus *c, uint64_t id, const char *address)
+{
+    return raft_node_reader_add(c->node, id, address);
+}
+
+int
 consensus_server_remove(struct consensus *c, uint64_t id)
 {
     return raft_node_server_remove(c->node, id);

@@ -89,6 +89,9 @@ int consensus_transfer(struct consensus *c, uint64_t to);
 int consensus_server_add(struct consensus *c, uint64_t id, const char *address);
 int consensus_server_remove(struct consensus *c, uint64_t id);
 
+/* The same for one that gets the log and has no vote; a voter, but the leader, loses its vote. */
+int consensus_reader_add(struct consensus *c, uint64_t id, const char *address);
+
 void consensus_get_view(const struct consensus *c, struct raft_view *view);
 
 #endif

@@ -212,6 +212,7 @@ is_view_changed(const struct raft_view *a, const struct raft_view *b)
     for (uint32_t i = 0; i < a->n_servers; i++) {
         if (a->servers[i].id != b->servers[i].id ||
             a->servers[i].is_voter != b->servers[i].is_voter ||
+            a->servers[i].is_reader != b->servers[i].is_reader ||
             strcmp(a->servers[i].address, b->servers[i].address) != 0) {
             return true;
         }

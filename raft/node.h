@@ -64,6 +64,7 @@ int raft_node_propose(struct raft_node *node,
                       void *data);
 int raft_node_transfer(struct raft_node *node, uint64_t to);
 int raft_node_server_add(struct raft_node *node, uint64_t id, const char *address);
+int raft_node_reader_add(struct raft_node *node, uint64_t id, const char *address);
 int raft_node_server_remove(struct raft_node *node, uint64_t id);
 void raft_node_get_view(const struct raft_node *node, struct raft_view *view);
 

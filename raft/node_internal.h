@@ -161,6 +161,7 @@ struct change {
     enum change_kind kind;
     bool is_submitted;
     bool is_answered;
+    int role; /* that CHANGE_PROMOTE gives */
     int status;
     uint64_t id;
     char address[HA_ADDRESS_MAX];

@@ -257,7 +257,7 @@ sender_proposal_fault(const struct raft_node *node,
     /* Who is forced leads, alone. Of a group that is well a recovery would leave one member. */
     if (type == COMMAND_RECOVER || type == COMMAND_APPOINT || type == COMMAND_LEVEL ||
         type == COMMAND_MEMBER_ADD || type == COMMAND_MEMBER_REMOVE ||
-        type == COMMAND_MEMBER_REPLACE) {
+        type == COMMAND_MEMBER_REPLACE || type == COMMAND_MEMBER_TURN) {
         return "a command that only the leader gives";
     }
     if ((command->origin != 0 && command->origin != id) || subject_of(s, command, id) != id ||

@@ -30,6 +30,21 @@ view_role(const struct raft_node *node)
     }
 }
 
+/* A follower forgets its leader when it stands for election, which a reader never does. */
+static bool
+has_lost_leader(const struct raft_node *node)
+{
+    const struct raft *r = &node->raft;
+
+    for (unsigned i = 0; r->state == RAFT_FOLLOWER && i < r->configuration.n; i++) {
+        if (r->configuration.servers[i].id == r->id) {
+            return r->configuration.servers[i].role == RAFT_STANDBY &&
+                   node->env->now_ms(node->env) >= node->led_until_ms + r->election_timeout;
+        }
+    }
+    return false;
+}
+
 void
 raft_node_get_view(const struct raft_node *node, struct raft_view *view)
 {
@@ -48,7 +63,7 @@ raft_node_get_view(const struct raft_node *node, struct raft_view *view)
     view->is_uncommitted = r->configuration_uncommitted_index != 0;
     view->term = r->current_term;
     raft_leader(r, &leader, &address);
-    if (leader != 0 && address != NULL) {
+    if (leader != 0 && address != NULL && !has_lost_leader(node)) {
         view->leader = leader;
         (void)strncpy(view->leader_address, address, sizeof view->leader_address - 1);
     }
@@ -59,6 +74,7 @@ raft_node_get_view(const struct raft_node *node, struct raft_view *view)
         struct raft_server_view *s = &view->servers[view->n_servers++];
         s->id = r->configuration.servers[i].id;
         s->is_voter = r->configuration.servers[i].role == RAFT_VOTER;
+        s->is_reader = r->configuration.servers[i].role == RAFT_STANDBY;
         (void)strncpy(s->address, r->configuration.servers[i].address, sizeof s->address - 1);
     }
 }

@@ -14,11 +14,12 @@
 #include "base/raft_role.h"
 #include "store/state.h"
 
-#define RAFT_SERVERS_MAX (2 * HA_MEMBERS_MAX)
+#define RAFT_SERVERS_MAX (HA_MEMBERS_MAX + HA_VOTERS_MAX)
 
 struct raft_server_view {
     uint64_t id;
     bool is_voter;
+    bool is_reader; /* it gets the log, and has no vote; neither of the two: it gets nothing */
     char address[HA_ADDRESS_MAX];
 };
 

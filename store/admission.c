@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/level.h"
+#include "store/voters.h"
 
 bool
 member_key_equals(const struct member_key *a, const struct member_key *b)
@@ -55,6 +56,13 @@ admission_wants(const struct state *state, const char *address)
            !admission_is_expelled(state, address);
 }
 
+bool
+admission_wants_voter(const struct state *state, const char *address)
+{
+    return admission_wants(state, address) &&
+           !declaration_lists_reader(&state->declaration, address);
+}
+
 const char *
 admission_expel_fault(const struct state *state, const char *address)
 {
@@ -74,10 +82,10 @@ admission_expel_fault(const struct state *state, const char *address)
     if (admission_count_expelled(state) == HA_EXPELLED_MAX) {
         return "too many addresses are expelled: readmit one that is no longer declared";
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(state); i++) {
         const struct member *m = &state->members[i];
 
-        if (member_is_current(m) && strcmp(m->address, address) != 0 &&
+        if (member_votes(m) && strcmp(m->address, address) != 0 &&
             !admission_is_expelled(state, m->address)) {
             n_left++;
             n_databases += m->kind == MEMBER_DATABASE;
@@ -86,7 +94,7 @@ admission_expel_fault(const struct state *state, const char *address)
     if (n_databases == 0) {
         return "no other member has a database";
     }
-    return n_left > state_count_members(state) / 2
+    return n_left > state_count_voters(state) / 2
                ? NULL
                : "the others are no majority: cut it off, use hactl recover, then expel it";
 }

@@ -17,6 +17,9 @@ size_t admission_count_expelled(const struct state *state);
 /* True when the address is to be a member's: it is declared, and not expelled. */
 bool admission_wants(const struct state *state, const char *address);
 
+/* The same, and not as a reader. */
+bool admission_wants_voter(const struct state *state, const char *address);
+
 /* Why that address cannot be expelled, or NULL. */
 const char *admission_expel_fault(const struct state *state, const char *address);
 

@@ -9,15 +9,17 @@
 #include "store/apply_declare.h"
 #include "store/apply_history.h"
 #include "store/apply_level.h"
+#include "store/apply_members.h"
 #include "store/apply_recover.h"
 #include "store/document.h"
 #include "store/state_check.h"
 #include "store/sync.h"
+#include "store/voters.h"
 
 static struct member *
 member_entry(struct state *s, uint64_t id)
 {
-    for (size_t i = 0; id != 0 && i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; id != 0 && i < state_slots(s); i++) {
         if (s->members[i].id == id) {
             return &s->members[i];
         }
@@ -25,74 +27,11 @@ member_entry(struct state *s, uint64_t id)
     return NULL;
 }
 
-static struct member *
-member_entry_at(struct state *s, const char *address)
-{
-    const struct member *m = state_member_at(s, address);
-
-    return m == NULL ? NULL : member_entry(s, m->id);
-}
-
-/* Ids are hashes: addresses can be made up that share one. */
-static bool
-is_id_taken(const struct state *s, const struct member_spec *spec, uint64_t generation)
-{
-    return state_member(s, member_id(spec->address, generation)) != NULL;
-}
-
-static struct member *
-member_create(struct state *s, const struct member_spec *spec)
-{
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
-        struct member *m = &s->members[i];
-
-        if (m->id == 0) {
-            memset(m, 0, sizeof *m);
-            m->id = member_id(spec->address, s->members_generation);
-            m->joined = s->members_generation;
-            m->kind = spec->kind;
-            memcpy(m->address, spec->address, sizeof m->address);
-            return m;
-        }
-    }
-    return NULL;
-}
-
-/* The first words of a cluster. Every founder is taken to have spoken them, so that one that comes
- * late with the same environment says nothing new. */
-static int
-apply_found(struct state *s, const struct command *c)
-{
-    const struct declaration *d = &c->found.declaration;
-
-    if (s->cluster_id != 0 || c->found.cluster_id == 0 || declaration_fault(d) != NULL) {
-        return HA_EREFUSED;
-    }
-    state_init(s);
-    s->cluster_id = c->found.cluster_id;
-    s->level = c->level != 0 ? c->level : LEVEL_LOWEST; /* the founder's, whoever applies it */
-    s->declaration = *d;
-    s->generation = 1;
-    s->members_generation = 1;
-    s->settled_generation = 1;
-    for (size_t i = 0; i < d->n_members; i++) {
-        struct member *m;
-
-        if (is_id_taken(s, &d->members[i], s->members_generation)) {
-            state_init(s);
-            return HA_EREFUSED;
-        }
-        m = member_create(s, &d->members[i]);
-        ENSURE(m != NULL, "a declaration has at most HA_MEMBERS_MAX members");
-        m->declared = declaration_digest(d);
-    }
-    return HA_OK;
-}
-
 static int
 apply_register(struct state *s, const struct command *c)
 {
-    struct member *m = member_entry_at(s, c->member_register.address);
+    const struct member *there = state_member_at(s, c->member_register.address);
+    struct member *m = there == NULL ? NULL : member_entry(s, there->id);
 
     if (m == NULL || c->member_register.nonce == 0) {
         return HA_EREFUSED;
@@ -105,115 +44,6 @@ apply_register(struct state *s, const struct command *c)
     }
     m->nonce = c->member_register.nonce;
     memcpy(m->name, c->member_register.name, sizeof m->name);
-    return HA_OK;
-}
-
-/* One change at a time: the one before must be settled. */
-static bool
-members_may_change(const struct state *s, const struct command *c)
-{
-    return s->cluster_id != 0 && c->members.generation == s->members_generation &&
-           s->settled_generation == s->members_generation;
-}
-
-static int
-apply_member_add(struct state *s, const struct command *c)
-{
-    const struct member_spec *spec = &c->members.spec;
-
-    if (!members_may_change(s, c) || spec->address[0] == 0 || spec->kind >= MEMBER_KIND_COUNT ||
-        state_member_at(s, spec->address) != NULL || admission_is_expelled(s, spec->address)) {
-        return HA_EREFUSED;
-    }
-    if (state_count_members(s) == HA_MEMBERS_MAX ||
-        is_id_taken(s, spec, s->members_generation + 1)) {
-        return HA_EREFUSED;
-    }
-    s->members_generation++;
-    ENSURE(member_create(s, spec) != NULL, "there is one slot more than members");
-    return HA_OK;
-}
-
-/* On its way out; a switchover to it is called off. */
-static void
-member_leave(struct state *s, struct member *m)
-{
-    m->left = s->members_generation;
-    if (s->handover == m->id) {
-        s->handover = 0;
-    }
-}
-
-static int
-apply_member_remove(struct state *s, const struct command *c)
-{
-    struct member *m = member_entry_at(s, c->members.spec.address);
-
-    if (!members_may_change(s, c) || m == NULL) {
-        return HA_EREFUSED;
-    }
-    if (m->id == s->holder && !s->is_vacant) {
-        return HA_EREFUSED; /* hand over first */
-    }
-    if (state_count_members(s) == 1) {
-        return HA_EREFUSED; /* anything is a quorum of nobody */
-    }
-    s->members_generation++;
-    member_leave(s, m);
-    return HA_OK;
-}
-
-static int
-apply_member_replace(struct state *s, const struct command *c)
-{
-    struct member *m = member_entry_at(s, c->members.spec.address);
-    struct member_spec spec;
-    struct member *fresh;
-
-    if (!members_may_change(s, c) || m == NULL || c->members.nonce == 0 || m->nonce == 0 ||
-        m->nonce == c->members.nonce) {
-        return HA_EREFUSED;
-    }
-    spec.kind = m->kind;
-    memcpy(spec.address, m->address, sizeof spec.address);
-    if (is_id_taken(s, &spec, s->members_generation + 1)) {
-        return HA_EREFUSED;
-    }
-    s->members_generation++;
-    fresh = member_create(s, &spec);
-    ENSURE(fresh != NULL, "there is one slot more than members");
-    memcpy(fresh->name, m->name, sizeof fresh->name);
-    fresh->nonce = c->members.nonce;
-    fresh->declared = m->declared;
-    member_leave(s, m);
-    return HA_OK;
-}
-
-/* Either the holder leased under the newest members, so it never again counts an older set; or
- * nobody holds a lease at all. Either way the old set has no voice any more. A vacant reign alone
- * does not say that: one that nobody opened leaves the reign before it alive, which may renew in
- * the old set unseen (tests/model: settle-unopened). */
-static int
-apply_settle(struct state *s, const struct command *c)
-{
-    const bool is_held = s->reign != 0 && !s->is_vacant;
-    const bool is_unheld = s->reign == 0 || (s->is_vacant && s->is_opened);
-
-    if (s->cluster_id == 0 || c->settle.generation != s->members_generation) {
-        return HA_EREFUSED;
-    }
-    if (c->settle.holder == 0 ? !is_unheld : (!is_held || c->settle.holder != s->holder)) {
-        return HA_EREFUSED;
-    }
-    s->settled_generation = s->members_generation;
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
-        if (s->members[i].left != 0) {
-            memset(&s->members[i], 0, sizeof s->members[i]);
-            /* What it had is not on another because it is gone: it stays counted (INV-9). */
-            s->sync_lost = (uint8_t)(s->sync_lost + (s->sync_set >> i & 1));
-            s->sync_set &= ~(1ULL << i);
-        }
-    }
     return HA_OK;
 }
 
@@ -342,14 +172,14 @@ apply_sync(struct state *s, const struct command *c)
     const uint32_t n = sync_size(c->sync.set) + c->sync.lost;
 
     if (c->sync.reign != s->reign || s->reign == 0 || s->is_vacant ||
-        c->sync.generation != s->members_generation || c->sync.set >> HA_MEMBER_SLOTS != 0 ||
+        c->sync.generation != s->members_generation || c->sync.set >> state_slots(s) != 0 ||
         !s->is_opened || c->sync.epoch != s->sync_epoch) {
         return HA_EREFUSED;
     }
     if (c->sync.count == 0 ? n != 0 : (c->sync.count > n || n > UINT8_MAX)) {
         return HA_EREFUSED; /* who leaves the set is lost: all of it must fit sync_lost */
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         const struct member *m = &s->members[i];
 
         if ((c->sync.set >> i & 1) != 0 && (!member_is_current(m) || m->kind != MEMBER_DATABASE)) {
@@ -377,7 +207,7 @@ apply_rebuild(struct state *s, const struct command *c)
         m->rebuild_rung = REBUILD_NONE;
         return HA_OK;
     }
-    if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == s->holder ||
+    if (!member_is_current(m) || !kind_has_database(m->kind) || m->id == s->holder ||
         c->rebuild.reign != s->reign || s->is_vacant || !s->is_opened ||
         c->rebuild.sysid != s->sysid ||
         (c->rebuild.rung != REBUILD_CLEAR && !state_may_rebuild(s, m->id))) {
@@ -428,6 +258,8 @@ apply_one(struct state *s, const struct command *c)
         return apply_member_remove(s, c);
     case COMMAND_MEMBER_REPLACE:
         return apply_member_replace(s, c);
+    case COMMAND_MEMBER_TURN:
+        return apply_member_turn(s, c);
     case COMMAND_SETTLE:
         return apply_settle(s, c);
     case COMMAND_APPOINT:
@@ -494,6 +326,7 @@ apply_command(struct state *state, const struct command *command)
         return command->counter == origin->last_counter ? origin->last_result : HA_EREFUSED;
     }
     rc = apply_one(state, command);
+    apply_trim_slots(state);
     check_applied(&before, command, state, rc);
     check_state(state);
     origin = member_entry(state, command->origin);

@@ -5,10 +5,12 @@
 #include "base/require.h"
 #include "store/apply_recover.h"
 #include "store/sync.h"
+#include "store/voters.h"
 
 #define BIT(type) (1U << (type))
 #define OF_MEMBERS                                                                                 \
-    (BIT(COMMAND_MEMBER_ADD) | BIT(COMMAND_MEMBER_REMOVE) | BIT(COMMAND_MEMBER_REPLACE))
+    (BIT(COMMAND_MEMBER_ADD) | BIT(COMMAND_MEMBER_REMOVE) | BIT(COMMAND_MEMBER_REPLACE) |          \
+     BIT(COMMAND_MEMBER_TURN))
 #define OF_FORCE (BIT(COMMAND_RECOVER) | BIT(COMMAND_ACCEPT))
 
 /* ---- what only some commands change ---- */
@@ -88,8 +90,11 @@ check_member_is_untouched(const struct member *a, uint32_t type, const struct me
                "INV-6: only a change of members brings or removes one");
         return;
     }
-    ENSURE(b->joined == a->joined && b->kind == a->kind && strcmp(a->address, b->address) == 0,
-           "INV-6: a member that has another address, kind or beginning has another id");
+    ENSURE(b->joined == a->joined && strcmp(a->address, b->address) == 0,
+           "INV-6: a member that has another address or beginning has another id");
+    ENSURE(b->kind == a->kind || type == BIT(COMMAND_RECOVER) ||
+               (type == BIT(COMMAND_MEMBER_TURN) && b->is_turning),
+           "INV-6: a vote is given or taken through two sets of members");
     ENSURE(a->nonce == 0 || b->nonce == a->nonce, "a member that lost its disk is another member");
     ENSURE((type & BIT(COMMAND_DECLARE)) != 0 || b->declared == a->declared,
            "only a member itself says what it declared last");
@@ -100,27 +105,38 @@ check_member_is_untouched(const struct member *a, uint32_t type, const struct me
 /* ---- what a command leaves behind ---- */
 
 static size_t
-count_rebuilds(const struct state *s)
+count_rebuilds(const struct state *s, uint8_t kind)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         const struct member *m = &s->members[i];
 
-        n += member_is_current(m) && m->rebuild != 0 && m->rebuild_rung != REBUILD_CLEAR;
+        n += member_is_current(m) && m->kind == kind && m->rebuild != 0 &&
+             m->rebuild_rung != REBUILD_CLEAR;
     }
     return n;
 }
 
 static size_t
-count_databases(const struct state *s)
+count_databases(const struct state *s, uint8_t kind)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
-        n += member_is_current(&s->members[i]) && s->members[i].kind == MEMBER_DATABASE;
+        n += member_is_current(&s->members[i]) && s->members[i].kind == kind;
     }
     return n;
+}
+
+static void
+check_rebuilds(const struct state *a, uint8_t kind, const struct state *b)
+{
+    const size_t n = count_rebuilds(b, kind);
+
+    ENSURE(n <= count_rebuilds(a, kind) || n == 1 ||
+               count_databases(b, kind) - n > count_databases(b, kind) / 2,
+           "INV-7: a majority of the copies is left alone");
 }
 
 static void
@@ -132,6 +148,10 @@ check_members_changed(const struct state *a, uint32_t type, const struct state *
     const bool is_holder_leaving = holder != NULL && holder->left == b->members_generation;
 
     ENSURE(a->settled_generation == a->members_generation, "INV-6: the change before is settled");
+    for (size_t i = 0; b->settled_generation == b->members_generation && i < HA_MEMBER_SLOTS; i++) {
+        ENSURE(member_votes(&a->members[i]) == member_votes(&b->members[i]),
+               "INV-6: only a change of readers is settled at once");
+    }
     if (type == BIT(COMMAND_MEMBER_ADD)) {
         ENSURE(n == n_before + 1, "INV-6: one member comes, and none leaves");
     } else if (type == BIT(COMMAND_MEMBER_REMOVE)) {
@@ -160,7 +180,8 @@ check_recovered(const struct state *a, const struct command *c, const struct sta
     const bool is_kept = a->reign == 0 || a->holder == c->recover.survivor;
 
     ENSURE(b->era > a->era, "a force begins an era");
-    ENSURE(state_count_members(b) == 1 && b->settled_generation == b->members_generation,
+    ENSURE(state_count_members(b) == 1 && state_count_voters(b) == 1 &&
+               b->settled_generation == b->members_generation,
            "a member that is forced goes on alone");
     ENSURE(b->reign == a->reign + (is_kept ? 0 : RECOVER_REIGN_GAP) && (is_kept || b->is_vacant),
            "INV-2: reigns that others may have begun are skipped");
@@ -190,6 +211,7 @@ check_effect(const struct state *a, const struct command *c, const struct state 
     case COMMAND_MEMBER_ADD:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_MEMBER_REPLACE:
+    case COMMAND_MEMBER_TURN:
         check_members_changed(a, BIT(c->type), b);
         break;
     case COMMAND_REGISTER:
@@ -229,9 +251,8 @@ check_effect(const struct state *a, const struct command *c, const struct state 
         check_recovered(a, c, b);
         break;
     case COMMAND_REBUILD:
-        ENSURE(count_rebuilds(b) <= count_rebuilds(a) || count_rebuilds(b) == 1 ||
-                   count_databases(b) - count_rebuilds(b) > count_databases(b) / 2,
-               "INV-7: a majority of the copies is left alone");
+        check_rebuilds(a, MEMBER_DATABASE, b);
+        check_rebuilds(a, MEMBER_READER, b);
         break;
     default:
         break;

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/level.h"
 #include "store/pins.h"
+#include "store/voters.h"
 
 /* The bytes behind the text are zeroed too: equal states are equal byte by byte. */
 static void
@@ -69,7 +70,7 @@ apply_declare(struct state *s, const struct command *c)
     } else {
         digest = declaration_digest(&d);
     }
-    if (declaration_fault(&d) != NULL) {
+    if (declaration_fault(&d) != NULL || !declaration_fits_level(&d, s->level)) {
         return HA_EREFUSED;
     }
     if (*said == digest && !is_anew) {

@@ -8,7 +8,7 @@
 static void
 end_needless_haste(struct state *s)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         if (s->members[i].id != 0 && s->members[i].level > s->level) {
             return;
         }
@@ -38,7 +38,7 @@ apply_register_level(struct state *s, struct member *m, uint8_t level)
 static bool
 all_speak(const struct state *s, uint8_t level)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         if (s->members[i].id != 0 && s->members[i].level < level) {
             return false;
         }

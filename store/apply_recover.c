@@ -6,6 +6,7 @@
 #include "base/require.h"
 #include "store/admission.h"
 #include "store/apply_history.h"
+#include "store/voters.h"
 
 #define TIMELINE_MAX (UINT32_MAX / 2) /* later numbers must not wrap around */
 
@@ -60,6 +61,31 @@ forget_sync(struct state *s)
     s->sync_lost = 0;
 }
 
+/* It is listed with a database. If it is listed as a reader, declare_voter() changes that. */
+static bool
+may_lead(const struct state *s, const struct member *survivor)
+{
+    return kind_has_database(survivor->kind) &&
+           (declaration_may_lead(&s->declaration, survivor->address) ||
+            declaration_lists_reader(&s->declaration, survivor->address));
+}
+
+/* Where the voters are as many as can be, the declared primary makes room. */
+static void
+declare_voter(struct declaration *d, const char *address)
+{
+    const bool is_full =
+        declaration_lists_reader(d, address) && declaration_count_voters(d) == HA_VOTERS_MAX;
+
+    for (struct member_spec *m = d->members; m < d->members + d->n_members; m++) {
+        if (strcmp(m->address, address) == 0) {
+            m->kind = MEMBER_DATABASE;
+        } else if (is_full && strcmp(m->address, d->primary) == 0) {
+            m->kind = MEMBER_READER;
+        }
+    }
+}
+
 int
 apply_recover(struct state *s, const struct command *c)
 {
@@ -67,9 +93,7 @@ apply_recover(struct state *s, const struct command *c)
     const bool is_failover = c->recover.is_failover;
 
     if (s->cluster_id == 0 || c->recover.era <= s->era || survivor == NULL ||
-        c->recover.n_dead > HA_MEMBERS_MAX ||
-        (is_failover && (survivor->kind != MEMBER_DATABASE ||
-                         !declaration_may_lead(&s->declaration, survivor->address)))) {
+        c->recover.n_dead > HA_VOTERS_MAX || (is_failover && !may_lead(s, survivor))) {
         return HA_EREFUSED;
     }
     admission_readmit(s, survivor->address); /* nobody is left who could */
@@ -81,6 +105,9 @@ apply_recover(struct state *s, const struct command *c)
             memset(&s->members[i], 0, sizeof s->members[i]);
         } else {
             s->members[i].left = 0;
+            s->members[i].is_turning = false;
+            s->members[i].kind =
+                kind_has_database(survivor->kind) ? MEMBER_DATABASE : MEMBER_WITNESS;
         }
     }
     if (s->reign != 0 && s->holder != survivor->id) {
@@ -91,6 +118,7 @@ apply_recover(struct state *s, const struct command *c)
     forget_sync(s);
     s->sync_epoch++;
     if (is_failover) {
+        declare_voter(&s->declaration, survivor->address);
         declare_survivor(s, survivor, "hactl failover");
     }
     history_note(s, c, survivor);

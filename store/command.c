@@ -27,8 +27,8 @@ put_recover(struct codec_writer *w, const struct command *c)
     codec_put_u64(w, c->recover.wall_ms);
     codec_put_bool(w, c->recover.is_failover);
     codec_put_u32(w, c->recover.n_dead);
-    w->failed = w->failed || c->recover.n_dead > HA_MEMBERS_MAX;
-    for (uint32_t i = 0; i < c->recover.n_dead && i < HA_MEMBERS_MAX; i++) {
+    w->failed = w->failed || c->recover.n_dead > HA_VOTERS_MAX;
+    for (uint32_t i = 0; i < c->recover.n_dead && i < HA_VOTERS_MAX; i++) {
         codec_put_text(w, c->recover.dead[i]);
     }
 }
@@ -41,7 +41,7 @@ get_recover(struct codec_reader *r, struct command *c)
     c->recover.wall_ms = codec_get_u64(r);
     c->recover.is_failover = codec_get_bool(r);
     c->recover.n_dead = codec_get_u32(r);
-    r->failed = r->failed || c->recover.n_dead > HA_MEMBERS_MAX;
+    r->failed = r->failed || c->recover.n_dead > HA_VOTERS_MAX;
     for (uint32_t i = 0; !r->failed && i < c->recover.n_dead; i++) {
         codec_get_text(r, c->recover.dead[i], sizeof c->recover.dead[i]);
     }
@@ -190,6 +190,7 @@ put_body(struct codec_writer *w, const struct command *c)
     case COMMAND_MEMBER_ADD:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_MEMBER_REPLACE:
+    case COMMAND_MEMBER_TURN:
         put_members(w, c);
         break;
     case COMMAND_REBUILD:
@@ -366,6 +367,7 @@ get_body(struct codec_reader *r, struct command *c)
     case COMMAND_MEMBER_ADD:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_MEMBER_REPLACE:
+    case COMMAND_MEMBER_TURN:
         get_members(r, c);
         break;
     case COMMAND_REBUILD:
@@ -433,10 +435,24 @@ type_level(uint8_t type)
         return LEVEL_HIGHEST;
     }
 #endif
+    if (type > COMMAND_PINS) {
+        return LEVEL_LIFE;
+    }
     if (type >= COMMAND_DOCUMENT) {
         return LEVEL_DOCUMENT;
     }
     return type >= COMMAND_KEY ? LEVEL_VERIFIED : LEVEL_LOWEST;
+}
+
+/* Programs of the levels before 4 cannot read a declaration of more than nine members. */
+static bool
+has_form(const struct command *c, uint8_t level)
+{
+    const size_t n = c->type == COMMAND_FOUND     ? c->found.declaration.n_members
+                     : c->type == COMMAND_DECLARE ? c->declare.declaration.n_members
+                                                  : 0;
+
+    return type_level(c->type) <= level && (level >= LEVEL_LIFE || n <= HA_VOTERS_MAX);
 }
 
 uint8_t
@@ -461,7 +477,7 @@ command_encode(const struct command *command, uint8_t level, void *out, size_t s
     struct codec_writer w;
 
     REQUIRE(level_is_spoken(level), "no level is in force that this program does not speak");
-    if (type_level(command->type) > level) {
+    if (!has_form(command, level)) {
         return 0;
     }
     codec_writer_init(&w, out, size);
@@ -495,7 +511,7 @@ command_decode(struct command *command, const void *bytes, size_t len)
             return HA_ECORRUPT;
         }
     }
-    if (r.failed || len % 8 != 0 || type_level(command->type) > command->level) {
+    if (r.failed || len % 8 != 0 || !has_form(command, command->level)) {
         return HA_ECORRUPT;
     }
     if (command->type == COMMAND_LEVEL && command->to_level > level_highest()) {
@@ -534,6 +550,7 @@ command_type_text(uint8_t type)
         [COMMAND_READMIT] = "readmit",
         [COMMAND_DOCUMENT] = "document",
         [COMMAND_PINS] = "pins",
+        [COMMAND_MEMBER_TURN] = "member_turn",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

@@ -16,7 +16,7 @@
 #include "base/err.h"
 #include "store/state.h"
 
-#define COMMAND_BYTES_MAX 1024 /* COMMAND_DOCUMENT takes the bytes of its document more */
+#define COMMAND_BYTES_MAX 2048 /* COMMAND_DOCUMENT takes the bytes of its document more */
 #define COMMAND_WHO_MAX 128
 
 enum command_type {
@@ -43,8 +43,9 @@ enum command_type {
     COMMAND_KEY,     /* level 2: the proposer's own key */
     COMMAND_EXPEL,   /* level 2: nobody at that address is heard, or let in, */
     COMMAND_READMIT, /* until this */
-    COMMAND_DOCUMENT, /* level 3: the next version of the document */
-    COMMAND_PINS,     /* level 3: the settings of the declaration that the document sets */
+    COMMAND_DOCUMENT,    /* level 3: the next version of the document */
+    COMMAND_PINS,        /* level 3: the settings of the declaration that the document sets */
+    COMMAND_MEMBER_TURN, /* level 4: a reader becomes a voter, or a voter a reader */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -122,7 +123,7 @@ struct command {
             uint64_t wall_ms;
             bool is_failover; /* the survivor is also the declared primary from now on */
             uint32_t n_dead;  /* as the operator named them */
-            char dead[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
+            char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
         } recover;
         struct {
             uint64_t member;

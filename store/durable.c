@@ -74,7 +74,7 @@ durable_decode(struct durable *d, uint8_t level, const uint8_t *bytes, size_t le
     d->is_bootstrapped = codec_get_bool(&r);
     d->founded = codec_get_u64(&r);
     d->n_founders = codec_get_u32(&r);
-    if (d->n_founders > HA_MEMBERS_MAX) {
+    if (d->n_founders > HA_VOTERS_MAX) {
         return false;
     }
     for (uint32_t i = 0; i < d->n_founders; i++) {
@@ -93,7 +93,7 @@ durable_decode(struct durable *d, uint8_t level, const uint8_t *bytes, size_t le
     d->is_recovering = codec_get_bool(&r);
     d->is_failover = codec_get_bool(&r);
     d->n_dead = codec_get_u32(&r);
-    if (d->n_dead > HA_MEMBERS_MAX) {
+    if (d->n_dead > HA_VOTERS_MAX) {
         return false;
     }
     for (uint32_t i = 0; i < d->n_dead; i++) {
@@ -191,7 +191,7 @@ durable_save(struct fs *fs, const char *dir, const struct durable *record, struc
     const char *fault = durable_fault(record);
 
     REQUIRE(fault == NULL, fault); /* the next start would refuse it */
-    REQUIRE(record->n_founders <= HA_MEMBERS_MAX && record->n_dead <= HA_MEMBERS_MAX,
+    REQUIRE(record->n_founders <= HA_VOTERS_MAX && record->n_dead <= HA_VOTERS_MAX,
             "a cluster has a largest size");
     return slots_save(
         &slots, record->level, bytes, durable_encode(record, bytes, sizeof bytes), err);

@@ -28,7 +28,7 @@ struct durable {
     struct {
         char address[HA_ADDRESS_MAX];
         uint64_t nonce;
-    } founders[HA_MEMBERS_MAX];
+    } founders[HA_VOTERS_MAX];
 
     /* Promises (as a grantor). */
     uint64_t promised_reign; /* highest_i */
@@ -50,7 +50,7 @@ struct durable {
     bool is_recovering; /* alone, until the log says what follows: */
     bool is_failover;   /* and it shall be the primary */
     uint32_t n_dead;    /* whom the operator named */
-    char dead[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
+    char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
 
     uint64_t boots; /* starts of this agent: the upper half of every seq and proposal counter */
 };

@@ -6,6 +6,7 @@ store_lib = static_library('store',
   'apply_declare.c',
   'apply_history.c',
   'apply_level.c',
+  'apply_members.c',
   'apply_recover.c',
   'command.c',
   'command_settings.c',
@@ -19,6 +20,7 @@ store_lib = static_library('store',
   'state_check.c',
   'tag.c',
   'sync.c',
+  'voters.c',
   dependencies: base_dep)
 store_dep = declare_dependency(link_with: store_lib, dependencies: base_dep)
 

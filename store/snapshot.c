@@ -158,6 +158,34 @@ put_document(struct codec_writer *w, const struct document_store *document)
     }
 }
 
+/* Level 4: the entries that only a large cluster uses, and who turns. */
+static void
+put_more_members(struct codec_writer *w, const struct state *s)
+{
+    codec_put_u8(w, s->n_more_slots);
+    for (size_t i = 0; i < state_slots(s); i++) {
+        if (i >= HA_FIRST_SLOTS) {
+            put_member(w, &s->members[i]);
+            codec_put_bytes(w, s->members[i].key.bytes, HA_KEY_BYTES);
+        }
+        codec_put_bool(w, s->members[i].is_turning);
+    }
+}
+
+static void
+get_more_members(struct codec_reader *r, struct state *s)
+{
+    s->n_more_slots = codec_get_u8(r);
+    r->failed = r->failed || state_slots(s) > HA_MEMBER_SLOTS;
+    for (size_t i = 0; !r->failed && i < state_slots(s); i++) {
+        if (i >= HA_FIRST_SLOTS) {
+            get_member(r, &s->members[i]);
+            codec_get_bytes(r, s->members[i].key.bytes, HA_KEY_BYTES);
+        }
+        s->members[i].is_turning = codec_get_bool(r);
+    }
+}
+
 /* What later levels brought, in their order. */
 static void
 put_later_levels(struct codec_writer *w,
@@ -165,7 +193,7 @@ put_later_levels(struct codec_writer *w,
                  const struct document_store *document)
 {
     if (s->level >= LEVEL_VERIFIED) {
-        for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+        for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
             codec_put_bytes(w, s->members[i].key.bytes, HA_KEY_BYTES);
         }
         for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
@@ -177,6 +205,9 @@ put_later_levels(struct codec_writer *w,
         pins_put(w, &s->deployed);
         codec_put_u64(w, s->document_version);
         put_document(w, document);
+    }
+    if (s->level >= LEVEL_LIFE) {
+        put_more_members(w, s);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
@@ -190,7 +221,7 @@ static void
 get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *document)
 {
     if (s->level >= LEVEL_VERIFIED) {
-        for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+        for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
             codec_get_bytes(r, s->members[i].key.bytes, HA_KEY_BYTES);
         }
         for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
@@ -202,6 +233,9 @@ get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *d
         pins_get(r, &s->deployed);
         s->document_version = codec_get_u64(r);
         *document = codec_get_span(r, codec_get_u32(r));
+    }
+    if (s->level >= LEVEL_LIFE) {
+        get_more_members(r, s);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
@@ -229,7 +263,7 @@ snapshot_encode_whole(const struct state *state,
     codec_put_u64(&w, SNAPSHOT_MAGIC);
     codec_put_u32(&w, state_level(state));
     put_scalars(&w, state);
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
         put_member(&w, &state->members[i]);
     }
     codec_put_u32(&w, state->n_history);
@@ -283,7 +317,7 @@ decode_state(struct state *state, struct codec_reader *document, const void *byt
     if (level != state_level(&s)) {
         return HA_ECORRUPT;
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
         get_member(&r, &s.members[i]);
     }
     s.n_history = codec_get_u32(&r);

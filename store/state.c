@@ -54,7 +54,7 @@ member_id(const char *address, uint64_t joined)
 const struct member *
 state_member(const struct state *state, uint64_t id)
 {
-    for (size_t i = 0; id != 0 && i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; id != 0 && i < state_slots(state); i++) {
         if (state->members[i].id == id) {
             return &state->members[i];
         }
@@ -65,7 +65,7 @@ state_member(const struct state *state, uint64_t id)
 const struct member *
 state_member_at(const struct state *state, const char *address)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(state); i++) {
         const struct member *m = &state->members[i];
 
         if (member_is_current(m) && strcmp(m->address, address) == 0) {
@@ -80,7 +80,7 @@ state_count_members(const struct state *state)
 {
     size_t n = 0;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(state); i++) {
         n += member_is_current(&state->members[i]);
     }
     return n;
@@ -147,16 +147,18 @@ bool
 state_may_rebuild(const struct state *state, uint64_t id)
 {
     const struct member *self = state_member(state, id);
+    const uint8_t kind =
+        self != NULL && self->kind == MEMBER_READER ? MEMBER_READER : MEMBER_DATABASE;
     size_t n_copies = 0;
     size_t n_replaced = 1; /* with that member */
 
     if (self != NULL && self->rebuild != 0 && self->rebuild_rung != REBUILD_CLEAR) {
         return true; /* its data count for nothing since then: nobody is the poorer */
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(state); i++) {
         const struct member *m = &state->members[i];
 
-        if (member_is_current(m) && m->kind == MEMBER_DATABASE) {
+        if (member_is_current(m) && m->kind == kind) {
             n_copies++;
             n_replaced += m->id != id && m->rebuild != 0 && m->rebuild_rung != REBUILD_CLEAR;
         }
@@ -261,6 +263,7 @@ static const char *
 members_fault(const struct declaration *d)
 {
     size_t n_databases = 0;
+    size_t n_voters = 0;
 
     for (size_t i = 0; i < d->n_members; i++) {
         const struct member_spec *m = &d->members[i];
@@ -269,7 +272,7 @@ members_fault(const struct declaration *d)
             return "a member has no address";
         }
         if (m->kind >= MEMBER_KIND_COUNT) {
-            return "a member is neither database nor witness";
+            return "a member is neither database nor witness nor reader";
         }
         if (i > 0 && strcmp(d->members[i - 1].address, m->address) == 0) {
             return "an address is listed twice";
@@ -278,6 +281,10 @@ members_fault(const struct declaration *d)
             return "the members are not sorted";
         }
         n_databases += m->kind == MEMBER_DATABASE;
+        n_voters += m->kind != MEMBER_READER;
+    }
+    if (n_voters > HA_VOTERS_MAX) {
+        return "at most 9 members can vote";
     }
     return n_databases == 0 ? "no database member is listed" : NULL;
 }
@@ -288,7 +295,7 @@ declaration_fault(const struct declaration *d)
     const char *fault;
 
     if (d->n_members == 0 || d->n_members > HA_MEMBERS_MAX) {
-        return "there must be 1 to 9 members";
+        return "there must be 1 to 32 members";
     }
     if (d->lease_ms < HA_LEASE_MS_MIN || d->lease_ms > HA_LEASE_MS_MAX) {
         return "the lease must be 500 to 60000 ms";
@@ -305,7 +312,9 @@ declaration_fault(const struct declaration *d)
     }
     for (size_t i = 0; i < d->n_members; i++) {
         if (strcmp(d->members[i].address, d->primary) == 0) {
-            return d->members[i].kind == MEMBER_DATABASE ? NULL : "the primary is a witness";
+            return d->members[i].kind == MEMBER_DATABASE ? NULL
+                   : d->members[i].kind == MEMBER_READER ? "the primary is a reader"
+                                                         : "the primary is a witness";
         }
     }
     return "the primary is not one of the members";

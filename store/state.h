@@ -14,7 +14,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define HA_MEMBERS_MAX 9                     /* members of one cluster, witnesses included */
+#define HA_MEMBERS_MAX 32 /* members of one cluster, witnesses and readers included */
+#define HA_VOTERS_MAX 9   /* of them with a vote; before level 4 there are no others */
+#define HA_FIRST_SLOTS (HA_VOTERS_MAX + 1)   /* the entries that every level has */
 #define HA_MEMBER_SLOTS (HA_MEMBERS_MAX + 1) /* one more while a member is replaced */
 #define HA_ADDRESS_MAX 48                    /* an IP address in text form, with its NUL */
 #define HA_NAME_MAX 64                       /* a host name, with its NUL */
@@ -29,6 +31,7 @@
 enum member_kind {
     MEMBER_DATABASE = 0, /* an agent with a PostgreSQL */
     MEMBER_WITNESS = 1,  /* an agent that only votes */
+    MEMBER_READER = 2,   /* level 4: an agent with a PostgreSQL, and without a vote; voters.h */
     MEMBER_KIND_COUNT,
 };
 
@@ -121,6 +124,7 @@ struct member {
     uint8_t rebuild_rung;  /* enum rebuild_rung */
     uint8_t kind;          /* enum member_kind */
     uint8_t level;         /* highest that its program speaks (base/level.h); 0 = not on record */
+    bool is_turning;       /* from voter to reader or back, by the change that is under way */
     char address[HA_ADDRESS_MAX];
     char name[HA_NAME_MAX]; /* host name, "" until it registered */
     struct member_key key;  /* who speaks under this id must have it; from level 2 on */
@@ -154,6 +158,7 @@ struct state {
     uint64_t members_generation;
     uint64_t settled_generation;
     struct member members[HA_MEMBER_SLOTS];
+    uint8_t n_more_slots; /* behind HA_FIRST_SLOTS, up to the last one in use */
 
     uint64_t reign;     /* of the newest reign, 0 before the first */
     uint64_t holder;    /* member id of its holder */
@@ -193,6 +198,13 @@ struct state {
     uint64_t next_count; /* registrations at that level: one command with another meaning */
 #endif
 };
+
+/* No entry from this one on is in use. Most clusters are small, and loops over members many. */
+static inline size_t
+state_slots(const struct state *state)
+{
+    return (size_t)HA_FIRST_SLOTS + state->n_more_slots;
+}
 
 /* An empty state: no cluster is founded. */
 void state_init(struct state *state);
@@ -241,7 +253,8 @@ const struct reign_row *state_reign(const struct state *state, uint64_t reign);
 
 /*
  * True when that member's data may be replaced now: a majority of the copies must be left alone, or
- * no other is being replaced. Whose data are on record as replaced already goes on.
+ * no other is being replaced. Whose data are on record as replaced already goes on. Voters and
+ * readers are counted apart.
  */
 bool state_may_rebuild(const struct state *state, uint64_t id);
 
@@ -257,7 +270,7 @@ uint64_t members_digest(const struct declaration *d);
 /* True when the address is one of its members'. */
 bool declaration_lists(const struct declaration *d, const char *address);
 
-/* True when it is one of them with a database: it can be the declared primary. */
+/* True when it is one of them with a database and a vote: it can be the declared primary. */
 bool declaration_may_lead(const struct declaration *d, const char *address);
 
 /* True when both say the same, `number` left aside. */

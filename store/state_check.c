@@ -2,8 +2,10 @@
 
 #include <string.h>
 
+#include "base/level.h"
 #include "base/require.h"
 #include "store/sync.h"
+#include "store/voters.h"
 
 /* apply.c counts up by less than 2^32 at a time: no life of a cluster comes near. */
 #define COUNTER_MAX (UINT64_MAX / 4)
@@ -19,17 +21,43 @@ nothing_precedes_the_founding(const struct state *s)
 }
 
 static bool
+slots_end_with_the_last_member(const struct state *s)
+{
+    for (size_t i = state_slots(s); i < HA_MEMBER_SLOTS; i++) {
+        if (s->members[i].id != 0) {
+            return false;
+        }
+    }
+    return state_slots(s) <= HA_MEMBER_SLOTS &&
+           (s->n_more_slots == 0 || s->members[state_slots(s) - 1].id != 0);
+}
+
+static bool
+readers_come_with_their_level(const struct state *s)
+{
+    for (size_t i = 0; s->level < LEVEL_LIFE && i < state_slots(s); i++) {
+        if (s->members[i].kind == MEMBER_READER || s->members[i].is_turning ||
+            i >= HA_FIRST_SLOTS) {
+            return false;
+        }
+    }
+    return declaration_fits_level(&s->declaration, s->level);
+}
+
+static bool
 members_are_within_bounds(const struct state *s)
 {
     const size_t n = state_count_members(s);
+    const size_t n_voters = state_count_voters(s);
 
-    return s->cluster_id == 0 ? n == 0 : n >= 1 && n <= HA_MEMBERS_MAX;
+    return s->cluster_id == 0 ? n == 0
+                              : n <= HA_MEMBERS_MAX && n_voters >= 1 && n_voters <= HA_VOTERS_MAX;
 }
 
 static bool
 members_are_unique(const struct state *s)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         const struct member *a = &s->members[i];
 
         for (size_t k = 0; a->id != 0 && k < i; k++) {
@@ -47,7 +75,7 @@ members_are_unique(const struct state *s)
 static bool
 members_have_an_address_and_a_kind(const struct state *s)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         const struct member *m = &s->members[i];
 
         if ((m->address[0] != 0) != (m->id != 0) || m->kind >= MEMBER_KIND_COUNT) {
@@ -57,18 +85,20 @@ members_have_an_address_and_a_kind(const struct state *s)
     return true;
 }
 
-/* While a change is under way: one that comes, one that leaves, or both in one's place. */
+/* While a change is under way: one that comes, one that leaves, both in one's place, or one
+ * that turns. */
 static bool
 members_change_one_at_a_time(const struct state *s)
 {
     const bool is_settled = s->settled_generation == s->members_generation;
     size_t n_new = 0;
     size_t n_left = 0;
+    size_t n_turning = 0;
 
     if (!is_settled && s->settled_generation + 1 != s->members_generation) {
         return false;
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         const struct member *m = &s->members[i];
 
         if (m->joined > s->members_generation ||
@@ -77,6 +107,13 @@ members_change_one_at_a_time(const struct state *s)
         }
         n_new += m->joined > s->settled_generation;
         n_left += m->left != 0;
+        n_turning += m->is_turning;
+        if (m->is_turning && (m->id == 0 || !kind_has_database(m->kind))) {
+            return false;
+        }
+    }
+    if (n_turning != 0) {
+        return !is_settled && n_turning == 1 && n_new + n_left == 0;
     }
     return is_settled ? n_left == 0 : n_new <= 1 && n_left <= 1 && n_new + n_left > 0;
 }
@@ -192,14 +229,14 @@ history_has_a_timeline_for_each_reign(const struct state *s)
 static bool
 sync_set_names_databases(const struct state *s)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         const struct member *m = &s->members[i];
 
         if ((s->sync_set >> i & 1) != 0 && (m->id == 0 || m->kind != MEMBER_DATABASE)) {
             return false;
         }
     }
-    return s->sync_set >> HA_MEMBER_SLOTS == 0;
+    return s->sync_set >> state_slots(s) == 0;
 }
 
 static bool
@@ -213,12 +250,12 @@ sync_count_is_within_the_set(const struct state *s)
 static bool
 rebuilds_have_a_reign_and_a_rung(const struct state *s)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         const struct member *m = &s->members[i];
 
         if ((m->rebuild != 0) != (m->rebuild_rung != REBUILD_NONE) || m->rebuild > s->reign ||
             m->rebuild_rung >= REBUILD_RUNG_COUNT ||
-            (m->rebuild != 0 && m->kind != MEMBER_DATABASE)) {
+            (m->rebuild != 0 && !kind_has_database(m->kind))) {
             return false;
         }
     }
@@ -244,7 +281,7 @@ level_is_in_force_since_the_founding(const struct state *s)
 static bool
 members_speak_the_level(const struct state *s)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         if (s->members[i].level != 0 && s->members[i].level < s->level) {
             return false;
         }
@@ -257,8 +294,10 @@ static const struct {
     bool (*holds)(const struct state *state);
 } STATE_TABLE[] = {
     /* clang-format off */
+    {"the entries end with the last member",         slots_end_with_the_last_member},
     {"before a cluster is founded there is nothing", nothing_precedes_the_founding},
-    {"a cluster has 1 to 9 members", members_are_within_bounds},
+    {"a cluster has 1 to 9 voters in 32 members",    members_are_within_bounds},
+    {"INV-11: readers come with level 4",            readers_come_with_their_level},
     {"no two members have one id or one address", members_are_unique},
     {"a member has an address and a kind", members_have_an_address_and_a_kind},
     {"INV-6: members change one at a time", members_change_one_at_a_time},

@@ -1,6 +1,7 @@
 #include "store/sync.h"
 
 #include "base/require.h"
+#include "store/voters.h"
 
 uint32_t
 sync_size(uint64_t set)
@@ -16,7 +17,7 @@ sync_size(uint64_t set)
 uint64_t
 sync_bit(const struct state *state, uint64_t id)
 {
-    for (size_t i = 0; id != 0 && i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; id != 0 && i < state_slots(state); i++) {
         if (state->members[i].id == id) {
             return 1ULL << i;
         }
@@ -29,7 +30,7 @@ sync_alive(const struct state *state)
 {
     uint64_t set = state->sync_set;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(state); i++) {
         if (!member_is_current(&state->members[i])) {
             set &= ~(1ULL << i);
         }
@@ -65,7 +66,7 @@ sync_is_covered(const struct state *state, uint64_t holder, const struct sync_ru
 uint32_t
 sync_count_safe(const struct state *state)
 {
-    const uint32_t n = (uint32_t)state_count_members(state);
+    const uint32_t n = (uint32_t)state_count_voters(state);
     /* The largest that a majority does without. */
     const uint32_t n_outside = n == 0 ? 0 : n - (n / 2 + 1);
 

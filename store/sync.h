@@ -45,7 +45,7 @@ uint32_t sync_heard_needed(const struct state *state);
 bool sync_is_covered(const struct state *state, uint64_t holder, const struct sync_rule *rule);
 
 /* Standbys that a commit must wait for so that any majority of the members knows of it: 1 of 3
- * members, 2 of 5. At least 1. Witnesses are members. */
+ * members, 2 of 5. At least 1. Witnesses count, readers do not. */
 uint32_t sync_count_safe(const struct state *state);
 
 /* What the declaration asks for: its count, or sync_count_safe(), the least that `quorum` takes. */

@@ -10,6 +10,7 @@
 #include "agent/core/tags.h"
 #include "base/require.h"
 #include "store/admission.h"
+#include "store/voters.h"
 
 #define SILENT_MS 10000
 #define BACKLOG_BYTES (UINT64_C(64) << 20) /* about a second of replay, or more */
@@ -25,6 +26,9 @@ unfit(const struct core *core, const struct candidate *c)
 {
     const struct state *s = &core->state;
 
+    if (c->member->kind == MEMBER_READER) {
+        return "a reader has no vote";
+    }
     if (c->member->kind != MEMBER_DATABASE) {
         return "a witness has no database";
     }
@@ -59,21 +63,21 @@ unfit(const struct core *core, const struct candidate *c)
     return NULL;
 }
 
-size_t
-candidates_list(const struct core *core, struct candidate out[HA_MEMBER_SLOTS])
+static size_t
+list_members(const struct core *core, struct candidate out[HA_MEMBER_SLOTS], bool with_readers)
 {
     size_t n = 0;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
         struct candidate *c = &out[n];
         const struct peer_view *p;
 
-        if (!member_is_current(m)) {
+        if (!(with_readers ? member_is_current(m) : member_votes(m))) {
             continue;
         }
         c->member = m;
-        c->is_listed = admission_wants(&core->state, m->address);
+        c->is_listed = admission_wants_voter(&core->state, m->address);
         if (m->id == core->durable.id) {
             c->status = &core->status;
             c->is_fresh = core->status_at.ms != 0;
@@ -89,6 +93,18 @@ candidates_list(const struct core *core, struct candidate out[HA_MEMBER_SLOTS])
         n++;
     }
     return n;
+}
+
+size_t
+candidates_list(const struct core *core, struct candidate out[HA_MEMBER_SLOTS])
+{
+    return list_members(core, out, false);
+}
+
+size_t
+candidates_list_all(const struct core *core, struct candidate out[HA_MEMBER_SLOTS])
+{
+    return list_members(core, out, true);
 }
 
 /* A machine that only restarts is not given up. A leader that was elected a moment ago has not
@@ -133,7 +149,7 @@ const char *
 core_why_unfit(const struct core *core, uint64_t id)
 {
     struct candidate list[HA_MEMBER_SLOTS];
-    const size_t n = candidates_list(core, list);
+    const size_t n = candidates_list_all(core, list);
 
     for (size_t i = 0; i < n; i++) {
         if (list[i].member->id == id) {
@@ -253,7 +269,8 @@ candidates_say_lapsed(const struct core *core, const struct candidate *list, siz
     unsigned n_lapsed = 0;
 
     for (size_t i = 0; i < n; i++) {
-        n_lapsed += list[i].is_fresh && list[i].status->lapsed_reign == core->state.reign;
+        n_lapsed += member_votes(list[i].member) && list[i].is_fresh &&
+                    list[i].status->lapsed_reign == core->state.reign;
     }
     return n_lapsed >= core_majority(core);
 }
@@ -280,11 +297,11 @@ core_lacks_grants(const struct core *core)
         mono_sub(core->now, core->started_at) < SILENT_MS) {
         return false;
     }
-    for (const struct member *m = s->members; m < s->members + HA_MEMBER_SLOTS; m++) {
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         const int vote = is_silent(core, m) ? -1 : 1;
 
-        current += member_is_current(m) ? vote : 0;
-        settled += member_was_settled(s, m) ? vote : 0;
+        current += member_votes(m) ? vote : 0;
+        settled += member_voted(s, m) ? vote : 0;
     }
     return current <= 0 || settled <= 0;
 }

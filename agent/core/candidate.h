@@ -11,13 +11,16 @@ struct candidate {
     const struct member *member;
     const struct status *status; /* its newest, also of this member itself */
     bool is_fresh;
-    bool is_listed;    /* the declaration names it as a member: it is not on its way out */
+    bool is_listed;    /* the declaration names it as a voter: it is not on its way out */
     bool is_behind;    /* it would be fit, but is on a recorded timeline before the newest */
     const char *unfit; /* why it cannot be appointed, or NULL */
 };
 
-/* Fills `out` for every current member; returns how many. */
+/* Fills `out` for every current voter; returns how many. */
 size_t candidates_list(const struct core *core, struct candidate out[HA_MEMBER_SLOTS]);
+
+/* The same with the readers, none of which is fit. */
+size_t candidates_list_all(const struct core *core, struct candidate out[HA_MEMBER_SLOTS]);
 
 /* The candidate with that id, or NULL. */
 const struct candidate *candidate_find(const struct candidate *list, size_t n, uint64_t id);

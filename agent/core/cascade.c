@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/core/readers.h"
 #include "agent/core/rejoin.h"
 #include "agent/core/rules_rebuild.h"
 #include "store/admission.h"
@@ -34,7 +35,12 @@ is_fed_by_primary(const struct core *core, const struct status *st)
         if (st->pg.run != PG_RUN_UP || !st->pg.is_streaming) {
             return false;
         }
-        st = status_at(core, st->pg.upstream);
+        const struct status *next = status_at(core, st->pg.upstream);
+
+        if (next == NULL && core_is_reader_at(core, st->pg.upstream)) {
+            return st->depth != 0; /* that one is not heard here */
+        }
+        st = next;
     }
     return false;
 }
@@ -154,4 +160,21 @@ cascade_source(const struct core *core, const char *primary)
     return upstream[0] == 0 || strcmp(upstream, primary) == 0 || cascade_why_not(core) != NULL
                ? primary
                : upstream;
+}
+
+/* In a circle the depth grows with every status, until it says that there is no primary. */
+void
+cascade_say(const struct core *core, struct status *status)
+{
+    const char *upstream = core->config.upstream;
+    const struct member *named = upstream[0] == 0 ? NULL : state_member_at(&core->state, upstream);
+    const struct status *from = core->pg.is_streaming ? status_at(core, core->pg.upstream) : NULL;
+
+    status->upstream_id = named == NULL ? 0 : named->id;
+    status->depth = 0;
+    if (from != NULL && from->id == core->state.holder) {
+        status->depth = 1;
+    } else if (from != NULL && from->depth != 0 && from->depth < HA_MEMBERS_MAX) {
+        status->depth = (uint8_t)(from->depth + 1);
+    }
 }

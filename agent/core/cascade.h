@@ -17,4 +17,7 @@ const char *cascade_why_not(const struct core *core);
 /* The address to stream from: the upstream's, or `primary` itself. */
 const char *cascade_source(const struct core *core, const char *primary);
 
+/* Writes into a status whom it wants to stream from, and how far the primary is. */
+void cascade_say(const struct core *core, struct status *status);
+
 #endif

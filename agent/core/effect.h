@@ -91,12 +91,13 @@ struct effect {
             bool is_bootstrap;
             bool is_recovery; /* alone from now on; Raft is closed first if it runs */
             uint32_t n_servers;
-            struct member_spec servers[HA_MEMBERS_MAX]; /* with ids member_id(address, 1) */
+            struct member_spec servers[HA_VOTERS_MAX]; /* with ids member_id(address, 1) */
         } raft_start;
         struct {
             uint64_t id;
             char address[HA_ADDRESS_MAX];
-        } raft_server; /* RAFT_TRANSFER, RAFT_ADD, RAFT_REMOVE */
+            bool is_reader; /* RAFT_ADD: without a vote, also if it has one */
+        } raft_server;      /* RAFT_TRANSFER, RAFT_ADD, RAFT_REMOVE */
         struct {
             uint64_t token;
             int rc;

@@ -106,7 +106,7 @@ struct event {
             bool is_forced;               /* ACCEPT: do it; else only say what would be lost */
             bool is_failover;             /* RECOVER: the one that is asked shall be the primary */
             uint32_t n_dead;              /* RECOVER: whom the operator names */
-            char dead[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
+            char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
             const struct command *command; /* DOCUMENT: borrowed until EFFECT_REPLY */
         } request;
         struct gateway_list gateways;

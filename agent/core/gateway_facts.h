@@ -12,7 +12,7 @@
 #include "store/state.h"
 
 #define GATEWAYS_MAX 8
-#define GATEWAY_NODES_MAX 16
+#define GATEWAY_NODES_MAX HA_MEMBERS_MAX
 #define GATEWAY_OPS_MAX 16
 #define GATEWAY_TEXT_MAX 120
 

@@ -22,6 +22,7 @@
 #include "agent/core/rules_rebuild.h"
 #include "base/level.h"
 #include "base/require.h"
+#include "store/voters.h"
 
 #define FREEZE_PATIENCE_MS 5000 /* for a standby that answers but cannot disconnect */
 #define FETCH_PATIENCE_MS 30000 /* for a declared member to get what an undeclared one has */
@@ -99,14 +100,16 @@ appoint_first(struct core *core, struct effect_list *fx, const struct candidate 
         governor_explain(core, fx, RULE_FOUNDER_UNREADABLE, d->member->address);
         return;
     }
+    struct candidate all[HA_MEMBER_SLOTS];
+
+    n = candidates_list_all(core, all);
     for (size_t i = 0; i < n && d->status->pg.data == PG_DATA_EMPTY; i++) {
-        if (list[i].is_fresh && list[i].member->kind == MEMBER_DATABASE &&
-            list[i].status->pg.data != PG_DATA_EMPTY &&
-            list[i].status->pg.data != PG_DATA_UNKNOWN) {
+        if (all[i].is_fresh && kind_has_database(all[i].member->kind) &&
+            all[i].status->pg.data != PG_DATA_EMPTY && all[i].status->pg.data != PG_DATA_UNKNOWN) {
             governor_explain(core,
                              fx,
                              RULE_DATA_ELSEWHERE,
-                             list[i].member->address,
+                             all[i].member->address,
                              "has data, the declared primary has none");
             return;
         }
@@ -427,11 +430,11 @@ governor_fail_over(struct core *core, struct effect_list *fx)
 /* ---- Raft's own leader ---- */
 
 static bool
-is_member(const struct core *core, uint64_t id)
+is_voting_member(const struct core *core, uint64_t id)
 {
     const struct member *m = state_member(&core->state, id);
 
-    return m != NULL && member_is_current(m);
+    return m != NULL && member_votes(m);
 }
 
 /* Losing the primary should cost no election, nor should the end of an agent. One that was removed
@@ -440,7 +443,7 @@ is_member(const struct core *core, uint64_t id)
 static void
 move_leadership(struct core *core, struct effect_list *fx)
 {
-    const bool is_removed = !is_member(core, core->durable.id);
+    const bool is_removed = !is_voting_member(core, core->durable.id);
     /* A switchover that finds Raft without a leader is called off. */
     const bool is_due =
         (core_is_holder(core) && core->state.handover == 0) || core_is_stopping(core);
@@ -455,9 +458,9 @@ move_leadership(struct core *core, struct effect_list *fx)
         const uint64_t id = core->raft.servers[i].id;
         const struct peer_view *p = core_peer(core, id);
 
-        if (id != core->durable.id && core->raft.servers[i].is_voter && is_member(core, id) &&
-            peer_is_fresh(core, p) && p->status.id == id && !p->status.is_leaving &&
-            p->status.raft_applied >= core->state_index) {
+        if (id != core->durable.id && core->raft.servers[i].is_voter &&
+            is_voting_member(core, id) && peer_is_fresh(core, p) && p->status.id == id &&
+            !p->status.is_leaving && p->status.raft_applied >= core->state_index) {
             core->governor.transfer_at = core->now;
             e = effect_push(fx, EFFECT_RAFT_TRANSFER);
             e->raft_server.id = id;
@@ -478,6 +481,7 @@ found_cluster(struct core *core, struct effect_list *fx)
         const uint8_t level = p->is_heard ? p->status.level_highest : p->probe.level_highest;
 
         if (level_is_spoken(level) && level < c.level &&
+            declaration_fits_level(&core->config.declaration, level) &&
             declaration_lists(&core->config.declaration, p->address)) {
             c.level = level;
         }
@@ -504,7 +508,7 @@ governor_step(struct core *core, struct effect_list *fx)
         return;
     }
     move_leadership(core, fx);
-    if (!is_member(core, core->durable.id)) {
+    if (!is_voting_member(core, core->durable.id)) {
         thaw(core);
         governor_explain(core, fx, RULE_LEADER_REMOVED);
         return;

@@ -10,7 +10,7 @@ core_common_level(const struct core *core)
 {
     uint8_t common = level_highest();
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
 
         if (m->id != 0 && m->level < common) {
@@ -24,7 +24,7 @@ core_common_level(const struct core *core)
 static bool
 is_everybody_here(const struct core *core, uint8_t level)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
         const struct peer_view *p = core_peer(core, m->id);
 

@@ -10,6 +10,7 @@
 #include "base/require.h"
 #include "store/admission.h"
 #include "store/sync.h"
+#include "store/voters.h"
 
 #define PROBE_FRESH_MS 1000
 #define ASK_EVERY_MS 100
@@ -24,6 +25,25 @@ is_in_use(const struct core *core, const struct member *m)
 
     return m->id == s->holder && !s->is_vacant &&
            !candidates_say_lapsed(core, list, candidates_list(core, list));
+}
+
+/* Each change of members voids the holder's open request for a lease. Readers come by the dozen,
+ * so they wait whenever a renewal is late. */
+static bool
+may_readers_change(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *p = core_peer(core, s->holder);
+    struct candidate list[HA_MEMBER_SLOTS];
+    int64_t left_ms = 0;
+
+    if (core_has_lease(core)) {
+        left_ms = mono_sub(core->lease.deadline, core->now);
+    } else if (peer_is_fresh(core, p) && p->status.id == s->holder) {
+        left_ms = p->status.lease_left_ms - mono_sub(core->now, p->heard_at);
+    }
+    return s->reign == 0 || s->is_vacant || left_ms * 10 > (int64_t)s->declaration.lease_ms * 7 ||
+           candidates_say_lapsed(core, list, candidates_list(core, list));
 }
 
 /* A member with an empty directory asks to be let in: registered when it is the first that comes
@@ -43,7 +63,8 @@ let_in(struct core *core, struct effect_list *fx, const struct peer_view *p)
     if (peer_is_fresh(core, p) && p->status.nonce == m->nonce && m->nonce != 0) {
         return; /* a member that speaks is not replaced */
     }
-    if (m->nonce != 0 && is_in_use(core, m)) {
+    if (m->nonce != 0 &&
+        (m->kind == MEMBER_READER ? !may_readers_change(core) : is_in_use(core, m))) {
         return;
     }
     if (m->nonce != 0) {
@@ -129,10 +150,10 @@ is_majority_here_without(const struct core *core, uint64_t id)
     unsigned n = 0;
     unsigned n_here = 0;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
 
-        if (member_is_current(m) && m->id != id) {
+        if (member_votes(m) && m->id != id) {
             n++;
             n_here += has_voice(core, m->id);
         }
@@ -197,7 +218,7 @@ is_dispensable(const struct core *core, const struct member *m)
 {
     const struct state *s = &core->state;
 
-    if (m->kind != MEMBER_DATABASE || s->sysid == 0) {
+    if (!kind_has_database(m->kind) || s->sysid == 0) {
         return true;
     }
     return is_served(core) && (s->sync_count == 0 || (sync_bit(s, m->id) & s->sync_set) == 0);
@@ -215,14 +236,25 @@ is_voter(const struct core *core, uint64_t id)
     return false;
 }
 
-/* Somebody is being let in: it is here, and has no voice yet. */
+static bool
+is_reader(const struct core *core, uint64_t id)
+{
+    for (uint32_t i = 0; i < core->raft.n_servers; i++) {
+        if (core->raft.servers[i].id == id) {
+            return core->raft.servers[i].is_reader;
+        }
+    }
+    return false;
+}
+
+/* A voter is being let in: it is here, and has no voice yet. */
 static bool
 is_somebody_joining(const struct core *core)
 {
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
 
-        if (!member_is_current(m) || is_voter(core, m->id)) {
+        if (!member_votes(m) || is_voter(core, m->id)) {
             continue;
         }
         for (size_t k = 0; k < core->n_peers; k++) {
@@ -235,6 +267,55 @@ is_somebody_joining(const struct core *core)
     return false;
 }
 
+static void
+propose_change(
+    struct core *core, struct effect_list *fx, uint8_t type, const char *address, uint8_t kind)
+{
+    struct command c = {.type = type};
+
+    c.members.generation = core->state.members_generation;
+    c.members.spec.kind = kind;
+    memcpy(c.members.spec.address, address, sizeof c.members.spec.address);
+    if (!effect_propose(core, fx, &c)) {
+        return;
+    }
+    if (type == COMMAND_MEMBER_ADD) {
+        effect_log_rule(fx, "member_add", RULE_ADDING_MEMBER, address);
+    } else if (type == COMMAND_MEMBER_REMOVE) {
+        effect_log_rule(fx, "member_remove", RULE_REMOVING_MEMBER, address);
+    } else {
+        effect_log_rule(fx,
+                        "member_turn",
+                        RULE_TURNING_MEMBER,
+                        address,
+                        kind == MEMBER_READER ? "reader" : "voter");
+    }
+}
+
+/* Where there is no room, one must go first. */
+static bool
+may_come(const struct core *core, const struct member_spec *spec, const struct member *m)
+{
+    const struct state *s = &core->state;
+
+    if (m == NULL ? !asks_at(core, spec->address) || state_count_members(s) == HA_MEMBERS_MAX
+                  : m->kind != MEMBER_READER || spec->kind != MEMBER_DATABASE ||
+                        !has_voice(core, m->id)) {
+        return false;
+    }
+    return !is_somebody_joining(core) &&
+           (spec->kind == MEMBER_READER ? may_readers_change(core)
+                                        : state_count_voters(s) < HA_VOTERS_MAX);
+}
+
+static bool
+may_go(const struct core *core, const struct member *m)
+{
+    return (m->kind == MEMBER_READER ? may_readers_change(core)
+                                     : is_majority_here_without(core, m->id)) &&
+           is_dispensable(core, m);
+}
+
 /* A declared one becomes a member when it is here and asks: until then it would only be a voice
  * that is missing from every quorum. So is one that Raft has not taken in yet: it knows of no reign
  * that it could grant, and with two such the holder would lose its lease. True when a change was
@@ -243,34 +324,33 @@ static bool
 follow_declaration(struct core *core, struct effect_list *fx)
 {
     const struct state *s = &core->state;
-    const bool is_full = state_count_members(s) == HA_MEMBERS_MAX; /* then one must go first */
-    struct command c = {.type = COMMAND_MEMBER_ADD};
 
     REQUIRE(s->settled_generation == s->members_generation, "INV-6: members change one at a time");
-    c.members.generation = s->members_generation;
-    for (size_t i = 0; i < s->declaration.n_members && !is_full; i++) {
-        if (state_member_at(s, s->declaration.members[i].address) == NULL &&
-            asks_at(core, s->declaration.members[i].address) && !is_somebody_joining(core)) {
-            c.members.spec = s->declaration.members[i];
-            if (effect_propose(core, fx, &c)) {
-                effect_log_rule(fx, "member_add", RULE_ADDING_MEMBER, c.members.spec.address);
-            }
+    for (size_t i = 0; i < s->declaration.n_members; i++) {
+        const struct member_spec *spec = &s->declaration.members[i];
+        const struct member *m = state_member_at(s, spec->address);
+
+        if (may_come(core, spec, m)) {
+            propose_change(core,
+                           fx,
+                           m == NULL ? COMMAND_MEMBER_ADD : COMMAND_MEMBER_TURN,
+                           spec->address,
+                           spec->kind);
             return true;
         }
     }
-    c.type = COMMAND_MEMBER_REMOVE;
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
-        const struct member *m = &s->members[i];
-
-        if (member_is_current(m) && !admission_wants(s, m->address) &&
-            (m->id != s->holder || s->is_vacant)) {
-            if (!is_majority_here_without(core, m->id) || !is_dispensable(core, m)) {
-                continue;
-            }
-            memcpy(c.members.spec.address, m->address, sizeof c.members.spec.address);
-            if (effect_propose(core, fx, &c)) {
-                effect_log_rule(fx, "member_remove", RULE_REMOVING_MEMBER, m->address);
-            }
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        if (!member_is_current(m)) {
+            continue;
+        }
+        if (!admission_wants(s, m->address) && (m->id != s->holder || s->is_vacant) &&
+            may_go(core, m)) {
+            propose_change(core, fx, COMMAND_MEMBER_REMOVE, m->address, 0);
+            return true;
+        }
+        if (m->kind == MEMBER_DATABASE && declaration_lists_reader(&s->declaration, m->address) &&
+            m->id != s->holder && m->id != s->handover && may_go(core, m)) {
+            propose_change(core, fx, COMMAND_MEMBER_TURN, m->address, MEMBER_READER);
             return true;
         }
     }
@@ -291,6 +371,38 @@ has_server_at(const struct core *core, const char *address, uint64_t id)
 {
     for (uint32_t i = 0; i < core->raft.n_servers; i++) {
         if (core->raft.servers[i].id != id && strcmp(core->raft.servers[i].address, address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A voter that becomes a reader keeps its vote in Raft while a lease may need its grant. */
+static bool
+lacks_role(const struct core *core, const struct member *m)
+{
+    if (member_votes(m)) {
+        return !is_voter(core, m->id) && is_here(core, m->id);
+    }
+    return member_only_reads(m) && !is_reader(core, m->id) &&
+           (is_voter(core, m->id) ? is_raft_here_without(core, m->id) : is_here(core, m->id));
+}
+
+/* True when a change of Raft's servers was begun. */
+static bool
+give_role(struct core *core, struct effect_list *fx, bool to_reader)
+{
+    const struct state *s = &core->state;
+
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        if (m->nonce != 0 && (m->kind == MEMBER_READER) == to_reader && lacks_role(core, m) &&
+            !has_server_at(core, m->address, m->id)) {
+            struct effect *e = effect_push(fx, EFFECT_RAFT_ADD);
+
+            e->raft_server.id = m->id;
+            e->raft_server.is_reader = to_reader;
+            memcpy(e->raft_server.address, m->address, HA_ADDRESS_MAX);
+            proposer_changes_servers(core);
             return true;
         }
     }
@@ -320,17 +432,8 @@ follow_members(struct core *core, struct effect_list *fx)
             return;
         }
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
-        const struct member *m = &core->state.members[i];
-
-        if (member_is_current(m) && m->nonce != 0 && !is_voter(core, m->id) &&
-            is_here(core, m->id) && !has_server_at(core, m->address, m->id)) {
-            e = effect_push(fx, EFFECT_RAFT_ADD);
-            e->raft_server.id = m->id;
-            memcpy(e->raft_server.address, m->address, HA_ADDRESS_MAX);
-            proposer_changes_servers(core);
-            return;
-        }
+    if (!give_role(core, fx, false)) {
+        (void)give_role(core, fx, true);
     }
 }
 
@@ -341,7 +444,7 @@ is_bound_by_old_era(const struct core *core)
 {
     const struct promise *p = &core->promise;
 
-    return core->state.era != 0 && state_count_members(&core->state) == 1 &&
+    return core->state.era != 0 && state_count_voters(&core->state) == 1 &&
            (mono_before(core->now, p->quiet_until) ||
             (p->holder != core->durable.id && mono_before(core->now, p->until)));
 }

@@ -8,6 +8,7 @@
 #include "agent/core/proposer.h"
 #include "agent/core/rejoin.h"
 #include "base/require.h"
+#include "store/voters.h"
 
 #define PATIENCE_MS 10000 /* a task that is only restarted is back by then */
 
@@ -144,6 +145,27 @@ go_back(struct core *core, struct effect_list *fx, const struct candidate *to)
     }
 }
 
+/* Where no voter has usable data, a reader with the newest timeline is the way out. */
+static void
+explain_nobody_fit(struct core *core, struct effect_list *fx)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list_all(core, all);
+    const struct candidate *best = NULL;
+
+    for (const struct candidate *c = all; c < all + n; c++) {
+        if (!member_votes(c->member) && candidate_can_send(core, c) && !c->status->is_nofailover &&
+            (best == NULL || candidate_has_more(&c->status->pg, &best->status->pg))) {
+            best = c;
+        }
+    }
+    if (best != NULL && mono_sub(core->now, core->governor.freeze_at) >= PATIENCE_MS) {
+        governor_explain(core, fx, RULE_ONLY_READER_FIT, best->member->address);
+    } else {
+        governor_explain(core, fx, RULE_NO_STANDBY_FIT);
+    }
+}
+
 void
 governor_go_back(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
 {
@@ -156,7 +178,7 @@ governor_go_back(struct core *core, struct effect_list *fx, const struct candida
             "INV-9: the standbys freeze before a timeline is given up");
     if (newest == NULL || mono_sub(core->now, core->governor.freeze_at) < PATIENCE_MS ||
         (timeline == core->state.timeline && newest->status->pg.lineage == core->state.lineage)) {
-        governor_explain(core, fx, RULE_NO_STANDBY_FIT);
+        explain_nobody_fit(core, fx);
     } else if (to == NULL) {
         governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, newest->member->address);
     } else if (may_go_back(core, fx, list, n, to)) {

@@ -2,6 +2,7 @@
 
 #include "agent/core/promise.h"
 #include "base/require.h"
+#include "store/voters.h"
 
 /* A + R > N: whoever opens a reign meets a member that renewed the one before, and that member's
  * promise must have run out. */
@@ -83,7 +84,7 @@ lease_has_granted(const struct lease_question *q, uint64_t id)
     return false;
 }
 
-/* Counts one set of members: that in force, or the one before a change under way. */
+/* Counts one set of voters: that in force, or the one before a change under way. */
 static void
 count_set(const struct lease_question *q,
           const struct state *state,
@@ -93,10 +94,10 @@ count_set(const struct lease_question *q,
 {
     *n = 0;
     *n_granted = 0;
-    for (unsigned i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (unsigned i = 0; i < state_slots(state); i++) {
         const struct member *m = &state->members[i];
 
-        if (is_old ? member_was_settled(state, m) : member_is_current(m)) {
+        if (is_old ? member_voted(state, m) : member_votes(m)) {
             (*n)++;
             *n_granted += lease_has_granted(q, m->id);
         }

@@ -28,7 +28,7 @@ struct lease_question {
     uint8_t level; /* whose rules it asks by */
     struct mono sent_at;
     uint32_t n_granted;
-    uint64_t granted[HA_MEMBER_SLOTS]; /* member ids */
+    uint64_t granted[HA_MEMBER_SLOTS]; /* member ids; those of voters count */
 };
 
 struct lease {

@@ -195,6 +195,9 @@ put_status(struct codec_writer *w, const struct status *s)
     codec_put_bool(w, s->is_clonefrom);
     codec_put_bool(w, s->is_cascaded);
     codec_put_u32(w, s->delay_ms);
+    codec_put_u64(w, s->upstream_id);
+    codec_put_u8(w, s->depth);
+    codec_put_u64(w, s->readers_lsn);
 }
 
 static void
@@ -248,6 +251,11 @@ get_status(struct codec_reader *r, struct status *s)
     s->is_clonefrom = codec_has_more(r) && codec_get_bool(r);
     s->is_cascaded = codec_has_more(r) && codec_get_bool(r);
     s->delay_ms = codec_has_more(r) ? codec_get_u32(r) : 0;
+    if (codec_has_more(r)) {
+        s->upstream_id = codec_get_u64(r);
+        s->depth = codec_get_u8(r);
+        s->readers_lsn = codec_get_u64(r);
+    }
 }
 
 size_t

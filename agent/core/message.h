@@ -116,6 +116,11 @@ struct status {
     bool is_clonefrom;
     bool is_cascaded;
     uint32_t delay_ms;
+
+    /* What readers need, which not everybody hears (readers.h); not said: 0. */
+    uint64_t upstream_id; /* the member that its tag `upstream` names */
+    uint8_t depth; /* 1 = it streams from the holder, 2 = from one that does, ...; 0 = neither */
+    uint64_t readers_lsn; /* of the holder: every reader that has a slot has the WAL up to here */
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */

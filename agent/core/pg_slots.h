@@ -24,6 +24,7 @@ struct pg_slots {
         char address[HA_ADDRESS_MAX];
         uint64_t lsn; /* it has the cluster's WAL up to here; 0 = not known to be up and heard of */
         bool is_elsewhere; /* it is cascaded, and streams from another server than this one */
+        bool is_reader;    /* it is never promoted */
     } at[HA_MEMBERS_MAX];
     char expelled[HA_EXPELLED_MAX][HA_ADDRESS_MAX]; /* what streams to them is ended; "" = none */
 };

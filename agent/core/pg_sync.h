@@ -19,7 +19,7 @@ struct sync_names {
     uint64_t version;
     uint32_t count;
     uint32_t n;
-    char address[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
+    char address[HA_VOTERS_MAX][HA_ADDRESS_MAX];
 };
 
 /* Somebody else than the agent has a say in what is acknowledged. */

@@ -21,8 +21,9 @@ struct raft_facts {
     struct {
         uint64_t id;
         bool is_voter;
+        bool is_reader; /* it gets the log without a vote */
         char address[HA_ADDRESS_MAX];
-    } servers[2 * HA_MEMBERS_MAX];
+    } servers[HA_MEMBERS_MAX + HA_VOTERS_MAX];
 };
 
 #endif

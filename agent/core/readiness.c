@@ -59,6 +59,20 @@ votes(const struct core *core, const struct candidate *c)
     return false;
 }
 
+/* Those of Raft that vote, or are to. */
+static size_t
+count_servers(const struct core *core)
+{
+    size_t n = 0;
+
+    for (uint32_t i = 0; i < core->raft.n_servers; i++) {
+        const struct member *m = state_member(&core->state, core->raft.servers[i].id);
+
+        n += core->raft.servers[i].is_voter || m == NULL || m->kind != MEMBER_READER;
+    }
+    return n;
+}
+
 /* What keeps any governor from choosing, or NULL. */
 static const char *
 why_no_election(const struct cluster *cl)
@@ -87,7 +101,7 @@ why_no_election(const struct cluster *cl)
     if (n_left < core_majority(cl->core)) {
         return "without the primary no majority would be left";
     }
-    if (s->settled_generation != s->members_generation || cl->core->raft.n_servers != cl->n) {
+    if (s->settled_generation != s->members_generation || count_servers(cl->core) != cl->n) {
         return "the members are changing";
     }
     return NULL;

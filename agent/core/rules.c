@@ -65,6 +65,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_PRIMARY_SWEPT,
         RULE_GRANTS_MISSING,
         RULE_ONLY_OTHER_TIMELINE,
+        RULE_ONLY_READER_FIT,
         RULE_PRIMARY_DATA_UNREADABLE,
         RULE_PRIMARY_DOES_NOT_START,
         RULE_SYNC_COMMIT_OFF,

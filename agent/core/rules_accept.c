@@ -55,6 +55,9 @@ refusal(const struct core *core, uint32_t timeline)
     if (core->raft.leader == 0) {
         return "there is no majority: start the other members, or use hactl failover --force first";
     }
+    if (core_self(core)->kind == MEMBER_READER) {
+        return "it is a reader: move it from READER_IPS to REPLICAS_IP first";
+    }
     if (core->state.is_paused) {
         return "the cluster is paused: hactl resume";
     }

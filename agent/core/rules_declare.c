@@ -11,6 +11,7 @@
 #include "agent/core/proposer.h"
 #include "base/level.h"
 #include "store/pins.h"
+#include "store/voters.h"
 
 /* Fixes which state directory speaks for this address. Another one means that the disk was lost,
  * and then the member is replaced. */
@@ -52,6 +53,13 @@ static void
 propose_declaration(struct core *core, struct effect_list *fx, const struct member *self)
 {
     if (self->declared == declare_digest(core)) {
+        return;
+    }
+    if (!declaration_fits_level(&core->config.declaration, core->state.level)) {
+        if (!core->environment.is_held_back) {
+            core->environment.is_held_back = true;
+            effect_log_rule(fx, "declare", RULE_READERS_NEED_LEVEL, core->state.level);
+        }
         return;
     }
     struct command c = {.type = COMMAND_DECLARE};

@@ -12,9 +12,11 @@
 
 #include "agent/core/durable.h"
 #include "agent/core/effects.h"
+#include "agent/core/readers.h"
 #include "agent/core/status.h"
 #include "base/level.h"
 #include "base/require.h"
+#include "store/voters.h"
 
 #define ANSWER_FRESH_MS 1000
 
@@ -25,7 +27,7 @@ known_at(const struct state *s, const char *address)
 {
     const struct member *m = state_member_at(s, address);
 
-    for (size_t i = 0; m == NULL && i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; m == NULL && i < state_slots(s); i++) {
         if (s->members[i].id != 0 && strcmp(s->members[i].address, address) == 0) {
             m = &s->members[i];
         }
@@ -177,13 +179,14 @@ explain_apart(struct core *core, struct effect_list *fx, const struct peer_view 
     }
 }
 
-/* Founds when a majority of the declared members is empty and declares the same. */
+/* Founds when a majority of the declared voters is empty and declares the same. */
 static void
 found_if_majority(struct core *core, struct effect_list *fx)
 {
     const struct declaration *d = &core->config.declaration;
     const uint64_t digest = declaration_digest(d);
     struct durable founded = core->durable;
+    const unsigned n_voters = (unsigned)declaration_count_voters(d);
     unsigned n_empty = 1; /* itself */
     unsigned n_other = 0;
     const struct peer_view *apart = NULL;
@@ -191,6 +194,10 @@ found_if_majority(struct core *core, struct effect_list *fx)
 
     if (core->durable.cluster_id != 0) { /* its data are a cluster's that lives elsewhere */
         core_explain(core, fx, RULE_AWAITS_DECLARATION);
+        return;
+    }
+    if (core_is_reader(core)) {
+        core_explain(core, fx, RULE_READER_WAITS);
         return;
     }
     founded.n_founders = 0;
@@ -207,6 +214,9 @@ found_if_majority(struct core *core, struct effect_list *fx)
                 break;
             }
         }
+        if (declaration_lists_reader(d, p->address)) {
+            continue; /* it can tell of a cluster, and founds none */
+        }
         if (p->answer.digest != digest || !has_same_list(core, &p->answer)) {
             n_other++;
             continue;
@@ -220,21 +230,21 @@ found_if_majority(struct core *core, struct effect_list *fx)
         explain_apart(core, fx, apart);
         return;
     }
-    if (n_empty < d->n_members / 2U + 1) {
+    if (n_empty < n_voters / 2 + 1) {
         if (n_other > 0) {
-            core_explain(core, fx, RULE_FOUNDERS_DISAGREE, n_empty, d->n_members);
+            core_explain(core, fx, RULE_FOUNDERS_DISAGREE, n_empty, n_voters);
         } else {
-            core_explain(core, fx, RULE_FOUNDERS_MISSING, n_empty, d->n_members);
+            core_explain(core, fx, RULE_FOUNDERS_MISSING, n_empty, n_voters);
         }
         return;
     }
-    ENSURE(founded.n_founders + 1 == n_empty && n_empty <= d->n_members,
+    ENSURE(founded.n_founders + 1 == n_empty && n_empty <= n_voters,
            "founders are counted once, and are declared");
     founded.is_bootstrapped = true;
     founded.founded = members_digest(d);
     founded.id = member_id(core->config.address, 1);
     durable_found(core, &founded);
-    effect_log_rule(fx, "found", RULE_FOUNDING, n_empty, d->n_members);
+    effect_log_rule(fx, "found", RULE_FOUNDING, n_empty, n_voters);
 }
 
 void
@@ -256,10 +266,11 @@ found_start_raft(struct core *core, struct effect_list *fx)
     e->raft_start.is_recovery = is_forced;
     e->raft_start.is_bootstrap = core->durable.is_bootstrapped &&
                                  core->durable.founded == members_digest(&core->config.declaration);
-    e->raft_start.n_servers = core->config.declaration.n_members;
-    memcpy(e->raft_start.servers,
-           core->config.declaration.members,
-           sizeof core->config.declaration.members);
+    for (size_t i = 0; i < core->config.declaration.n_members; i++) {
+        if (core->config.declaration.members[i].kind != MEMBER_READER) {
+            e->raft_start.servers[e->raft_start.n_servers++] = core->config.declaration.members[i];
+        }
+    }
 }
 
 /* An empty state directory asks the others first. A cluster is founded only where none is known. */

@@ -15,6 +15,7 @@
 #include "agent/core/gateway_plan.h"
 #include "agent/core/health.h"
 #include "base/require.h"
+#include "store/voters.h"
 
 #define BAD_PATIENCE_MS 1000    /* shorter than this a server's absence is not worth a cut */
 #define SUCCESSOR_MS 2000       /* behind the lease: an election, a promotion */
@@ -163,7 +164,7 @@ static void
 update_targets(struct core *core)
 {
     struct candidate list[HA_MEMBER_SLOTS];
-    const size_t n = candidates_list(core, list);
+    const size_t n = candidates_list_all(core, list);
     const struct candidate *holder = NULL;
 
     forget_gone(core);
@@ -175,7 +176,7 @@ update_targets(struct core *core)
         struct gateway_target *t = target_of(core, list[i].member->address);
         uint8_t want;
 
-        if (t == NULL || list[i].member->kind != MEMBER_DATABASE) {
+        if (t == NULL || !kind_has_database(list[i].member->kind)) {
             continue;
         }
         want = judge(core, &list[i], holder, t);

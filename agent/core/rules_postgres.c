@@ -10,6 +10,7 @@
 #include "agent/core/cascade.h"
 #include "agent/core/delay.h"
 #include "agent/core/effects.h"
+#include "agent/core/readers.h"
 #include "agent/core/rules_ending.h"
 #include "agent/core/rules_handover.h"
 #include "agent/core/rules_holder.h"
@@ -141,7 +142,7 @@ watch(struct core *core, struct effect_list *fx)
         const struct peer_view *p = &core->peers[i];
 
         is_on = peer_is_fresh(core, p) && p->status.freeze_reign == core->state.reign &&
-                core->state.reign != 0;
+                core->state.reign != 0 && !core_is_reader(core);
     }
     is_on = is_on || (core->state.handover != 0 && core->state.handover == core->durable.id);
     if (is_on != core->is_watched) {

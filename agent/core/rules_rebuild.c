@@ -302,7 +302,7 @@ waits_for_source(const struct core *core, const char *primary)
     if (source(core, primary) != primary) {
         return false;
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
         const struct peer_view *p = core_peer(core, m->id);
 
@@ -489,7 +489,7 @@ rebuild_expire(struct core *core, struct effect_list *fx)
 {
     REQUIRE(core->raft.is_ready,
             "INV-7: only the leader takes the rebuild of another member off the record");
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
         const struct peer_view *p = m->rebuild == 0 ? NULL : core_peer(core, m->id);
 

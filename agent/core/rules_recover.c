@@ -19,6 +19,7 @@
 #include "agent/core/rules_found.h"
 #include "agent/core/rules_removed.h"
 #include "base/require.h"
+#include "store/voters.h"
 
 #define SILENT_MS 5000 /* who spoke since then is not dead; nor was it listened to for less */
 #define ERA_SHIFT 48
@@ -105,7 +106,7 @@ why_member_hinders(const struct core *core, const struct event *event, const str
                    : NULL;
     }
     if (!is_it || !peer_is_fresh(core, p)) {
-        return "does not answer and is not named dead";
+        return member_votes(m) ? "does not answer and is not named dead" : NULL;
     }
     return p->status.raft_applied > core->state_index ? "has a newer log: force that one" : NULL;
 }
@@ -130,7 +131,8 @@ is_refused(const struct core *core, const struct event *event, char text[160])
         why = "this agent started a moment ago: try again in a few seconds";
     } else if (is_failover && core->config.kind != MEMBER_DATABASE) {
         why = "a witness cannot be the primary";
-    } else if (is_failover && !declaration_may_lead(&s->declaration, core->config.address)) {
+    } else if (is_failover && !declaration_may_lead(&s->declaration, core->config.address) &&
+               !declaration_lists_reader(&s->declaration, core->config.address)) {
         why = "this member is not declared, or as a witness";
     }
     if (why != NULL) {

@@ -38,7 +38,7 @@ is_everybody_here(const struct core *core, unsigned *turn)
         const uint64_t id = core->raft.servers[i].id;
         const struct peer_view *p = core_peer(core, id);
 
-        if (id == core->durable.id) {
+        if (id == core->durable.id || core->raft.servers[i].is_reader) {
             continue;
         }
         if (!core->raft.servers[i].is_voter || !peer_is_fresh(core, p) || p->status.id != id ||

@@ -8,16 +8,26 @@
 #include <string.h>
 
 #include "agent/core/effects.h"
+#include "agent/core/readers.h"
 #include "agent/core/rejoin.h"
 #include "store/admission.h"
+#include "store/voters.h"
 
 #define SLOTS_MS 3000 /* between two words about positions */
 
 /* A slot of a member that never comes back would fill the disk with WAL. */
 static bool
-is_away_for_good(const struct core *core, const struct peer_view *p)
+is_away_for_good(const struct core *core, const struct member *m, const struct peer_view *p)
 {
-    const struct mono seen = p != NULL && p->is_heard ? p->heard_at : core->started_at;
+    struct mono seen = p != NULL && p->is_heard ? p->heard_at : core->started_at;
+
+    /* Only the holder can tell of a reader, and only since it is the holder. */
+    if (m->kind == MEMBER_READER && !core_is_reader(core)) {
+        if (!core_is_holder(core)) {
+            return false;
+        }
+        seen = mono_before(seen, core->reign_seen_at) ? core->reign_seen_at : seen;
+    }
 
     return core->config.slot_ttl_ms != 0 &&
            mono_sub(core->now, seen) > (int64_t)core->config.slot_ttl_ms;
@@ -63,7 +73,50 @@ position(const struct core *core, const struct member *m, const struct peer_view
     return pg->lsn;
 }
 
-/* Every member keeps a slot for every other one, so that whoever is promoted has the WAL that the
+/* A slot that this holder has given up holds no WAL back on the others either. */
+uint64_t
+slots_of_readers_lsn(const struct core *core)
+{
+    const struct pg_slots *kept = &core->slots.sent;
+    uint64_t least = core_is_holder(core) && core->slots.is_said ? core->pg.lsn : 0;
+
+    for (uint32_t i = 0; i < kept->n; i++) {
+        if (kept->at[i].is_reader && kept->at[i].lsn < least) {
+            least = kept->at[i].lsn;
+        }
+    }
+    return least;
+}
+
+/* A standby hears no reader: their slots follow the last of them, as the holder says. */
+static uint64_t
+slot_position(const struct core *core, const struct member *m, const struct peer_view *p)
+{
+    const struct member *holder = state_member(&core->state, core->state.holder);
+
+    if (m->kind == MEMBER_READER && !peer_is_fresh(core, p) && holder != NULL &&
+        !core_is_reader(core)) {
+        const struct peer_view *h = core_peer(core, holder->id);
+
+        return h != NULL && position(core, holder, h) != 0 ? h->status.readers_lsn : 0;
+    }
+    return p == NULL ? 0 : position(core, m, p);
+}
+
+/* A reader is never promoted: it keeps slots only for those that are to stream from it. */
+static bool
+needs_slot(struct core *core, size_t i, const struct peer_view *p)
+{
+    const struct member *m = &core->state.members[i];
+
+    if (core_is_reader(core) && (p == NULL || p->status.upstream_id != core->durable.id)) {
+        return false;
+    }
+    return !is_stalled_for_good(core, i, core_watches(core, m) ? p : NULL) &&
+           !is_away_for_good(core, m, p) && !admission_is_expelled(&core->state, m->address);
+}
+
+/* Every voter keeps a slot for every other member, so that whoever is promoted has the WAL that the
  * others still need. */
 void
 slots_step(struct core *core, struct effect_list *fx)
@@ -75,20 +128,20 @@ slots_step(struct core *core, struct effect_list *fx)
         core->slots.is_said = false;
         return;
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS && wish.n < HA_MEMBERS_MAX; i++) {
+    for (size_t i = 0; i < state_slots(&core->state) && wish.n < HA_MEMBERS_MAX; i++) {
         const struct member *m = &core->state.members[i];
 
-        if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id) {
+        if (!member_is_current(m) || !kind_has_database(m->kind) || m->id == core->durable.id) {
             continue;
         }
         const struct peer_view *p = core_peer(core, m->id);
 
-        if (is_stalled_for_good(core, i, p) || is_away_for_good(core, p) ||
-            admission_is_expelled(&core->state, m->address)) {
+        if (!needs_slot(core, i, p)) {
             continue;
         }
         memcpy(wish.at[wish.n].address, m->address, HA_ADDRESS_MAX);
-        wish.at[wish.n].lsn = p == NULL ? 0 : position(core, m, p);
+        wish.at[wish.n].lsn = slot_position(core, m, p);
+        wish.at[wish.n].is_reader = m->kind == MEMBER_READER;
         wish.at[wish.n].is_elsewhere = streams_elsewhere(core, p);
         if (m->id == core->state.holder && core->config.upstream[0] != 0) {
             memcpy(wish.primary, m->address, sizeof wish.primary);
@@ -101,6 +154,7 @@ slots_step(struct core *core, struct effect_list *fx)
         }
         wish.n++;
     }
+    wish.is_nothing_to_copy |= core_is_reader(core);
     is_same = core->slots.is_said && wish.n == core->slots.sent.n &&
               wish.unarchived.lsn == core->slots.sent.unarchived.lsn &&
               wish.unarchived.timeline == core->slots.sent.unarchived.timeline &&

@@ -11,6 +11,7 @@
 #include "agent/core/delay.h"
 #include "agent/core/durable.h"
 #include "agent/core/effects.h"
+#include "agent/core/readers.h"
 #include "agent/core/rejoin.h"
 #include "agent/core/rules_holder.h"
 #include "agent/core/rules_rebuild.h"
@@ -150,7 +151,7 @@ directive(const struct core *core)
     }
     p = core_peer(core, core->raft.leader);
     if (core->raft.leader == 0 || !peer_is_fresh(core, p) || p->status.freeze_reign == 0 ||
-        p->status.freeze_reign != core->state.reign) {
+        p->status.freeze_reign != core->state.reign || core_is_reader(core)) {
         return NULL;
     }
     return &p->status;

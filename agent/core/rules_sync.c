@@ -18,6 +18,7 @@
 #include "agent/core/sync_wish.h"
 #include "base/require.h"
 #include "store/sync.h"
+#include "store/voters.h"
 
 #define LOOK_MAX_MS 1000
 #define LOOKS_APPLIED 2 /* the second look began when the rule was in force everywhere */
@@ -128,14 +129,14 @@ tell(struct core *core, struct effect_list *fx, const struct sync_rule *rule)
 {
     struct sync_names *told = &core->sync.told;
 
-    REQUIRE(sync_size(rule->set) <= HA_MEMBERS_MAX, "as many are named as there are members");
+    REQUIRE(sync_size(rule->set) <= HA_VOTERS_MAX, "as many are named as there are voters");
     REQUIRE((sync_bit(&core->state, core->durable.id) & rule->set) == 0,
             "INV-9: no commit waits for the member that makes it");
     core->sync.before = *told;
     core->sync.barrier = 0;
     core->sync.n_applied = 0;
     *told = (struct sync_names){.version = core->sync.before.version + 1, .count = rule->count};
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         if ((rule->set >> i & 1) != 0) {
             memcpy(told->address[told->n++], core->state.members[i].address, HA_ADDRESS_MAX);
         }
@@ -298,7 +299,7 @@ is_synchronous(const struct core *core)
 static bool
 leases_alone(const struct core *core)
 {
-    return lease_renew_quorum((unsigned)state_count_members(&core->state)) <= 1;
+    return lease_renew_quorum((unsigned)state_count_voters(&core->state)) <= 1;
 }
 
 /* What this member remembers of the log from before its start may be older than the record that it
@@ -462,7 +463,7 @@ excuse_standbys(struct core *core)
 {
     const int64_t before_ms = (int64_t)core->state.declaration.lease_ms + LOOK_MAX_MS;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         if (mono_sub(core->lease.deadline, core->sync.streamed_at[i]) <= before_ms) {
             core->sync.streamed_at[i] = core->now;
         }

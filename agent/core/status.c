@@ -6,13 +6,17 @@
 
 #include <string.h>
 
+#include "agent/core/cascade.h"
 #include "agent/core/effects.h"
 #include "agent/core/promise.h"
+#include "agent/core/readers.h"
 #include "agent/core/rules_declare.h"
+#include "agent/core/rules_slots.h"
 #include "agent/core/tags.h"
 #include "base/next_level.h"
 #include "base/require.h"
 #include "base/text.h"
+#include "store/voters.h"
 
 static int32_t
 lease_left_ms(const struct core *core)
@@ -119,6 +123,8 @@ fill_rest(struct core *core, struct status *st)
     (void)text_copy(st->why, sizeof st->why, core->why);
     (void)text_copy(st->version, sizeof st->version, HAWSER_VERSION);
     st->declared = declare_digest(core);
+    cascade_say(core, st);
+    st->readers_lsn = slots_of_readers_lsn(core);
 }
 
 /* True when somebody may be waiting for the difference. */
@@ -142,14 +148,33 @@ is_news(const struct core *core, const struct status *old, const struct status *
 }
 
 static bool
-hears_all_members(const struct core *core)
+hears_all_voters(const struct core *core)
 {
-    size_t n = 1;
+    const size_t n_voters = state_count_voters(&core->state);
+    const bool has_readers = n_voters != state_count_members(&core->state);
+    size_t n = !core_is_reader(core);
 
-    for (size_t i = 0; i < core->n_peers; i++) {
-        n += peer_is_fresh(core, &core->peers[i]);
+    for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
+        const struct member *m = has_readers ? state_member(&core->state, p->status.id) : NULL;
+
+        n += peer_is_fresh(core, p) && (m == NULL || member_votes(m));
     }
-    return n >= state_count_members(&core->state);
+    return n >= n_voters;
+}
+
+/* A reader promises nothing, and goes by what the holder says. */
+static bool
+is_lease_renewed(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const int64_t half_ms = s->declaration.lease_ms / 2;
+
+    if (core->promise.reign == s->reign && mono_sub(core->promise.until, core->now) > half_ms) {
+        return true;
+    }
+    const struct peer_view *p = core_is_reader(core) ? core_peer(core, s->holder) : NULL;
+
+    return peer_is_fresh(core, p) && p->status.lease_left_ms > half_ms;
 }
 
 /* The primary renews its lease in time, nothing is under way, and little WAL is written. */
@@ -159,12 +184,10 @@ is_at_rest(const struct core *core)
     const struct state *s = &core->state;
 
     return s->is_opened && !s->is_vacant && s->handover == 0 && core->raft.leader != 0 &&
-           core->promise.reign == s->reign &&
-           mono_sub(core->promise.until, core->now) > s->declaration.lease_ms / 2 &&
-           core->server.op == PG_OP_NONE && !core->is_watched && !core_is_stopping(core) &&
-           core->pg.lsn - core->status.pg.lsn < REST_WAL_BYTES &&
+           is_lease_renewed(core) && core->server.op == PG_OP_NONE && !core->is_watched &&
+           !core_is_stopping(core) && core->pg.lsn - core->status.pg.lsn < REST_WAL_BYTES &&
            core->pg.replay_lsn - core->status.pg.replay_lsn < REST_WAL_BYTES &&
-           hears_all_members(core);
+           hears_all_voters(core);
 }
 
 struct mono

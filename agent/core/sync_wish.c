@@ -11,16 +11,18 @@
 #include "base/require.h"
 #include "store/admission.h"
 #include "store/sync.h"
+#include "store/voters.h"
 
 #define AWAY_MS 3000               /* one that streams no more is waited for so long */
 #define JOIN_LAG_BYTES (16U << 20) /* a standby further behind would hold up every commit */
 
+/* One that has become a reader is a stranger here, like one that was removed. */
 static uint64_t
 bit_at(const struct state *s, const char *address)
 {
     const struct member *m = state_member_at(s, address);
 
-    return m == NULL ? 0 : 1ULL << (m - s->members);
+    return m == NULL || !member_votes(m) ? 0 : 1ULL << (m - s->members);
 }
 
 static bool
@@ -79,7 +81,7 @@ static bool
 is_eligible(const struct core *core, const struct member *m)
 {
     return member_is_current(m) && m->kind == MEMBER_DATABASE && m->id != core->durable.id &&
-           admission_wants(&core->state, m->address) && !tags_forbid_sync(core, m);
+           admission_wants_voter(&core->state, m->address) && !tags_forbid_sync(core, m);
 }
 
 static uint64_t
@@ -87,7 +89,7 @@ eligible(const struct core *core)
 {
     uint64_t set = 0;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         set |= (uint64_t)is_eligible(core, &core->state.members[i]) << i;
     }
     return set;
@@ -124,7 +126,7 @@ present(const struct core *core, uint64_t told)
 {
     uint64_t set = 0;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
         const bool is_told = (told >> i & 1) != 0;
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/require.h"
+#include "store/voters.h"
 
 const struct member *
 core_self(const struct core *core)
@@ -84,7 +85,7 @@ core_is_in_lapse(const struct core *core)
 unsigned
 core_majority(const struct core *core)
 {
-    return (unsigned)state_count_members(&core->state) / 2 + 1;
+    return (unsigned)state_count_voters(&core->state) / 2 + 1;
 }
 
 bool

@@ -51,7 +51,7 @@ enum on_return {
 struct core_config {
     char address[HA_ADDRESS_MAX];   /* own, as the environment lists it */
     char name[HA_NAME_MAX];         /* own host name */
-    uint8_t kind;                   /* enum member_kind */
+    uint8_t kind;                   /* MEMBER_WITNESS, or MEMBER_DATABASE with a vote or without */
     struct declaration declaration; /* of the environment, sorted and without fault */
     uint8_t on_crash;               /* enum on_crash */
     uint8_t on_stop;                /* enum on_stop */
@@ -136,6 +136,7 @@ struct core {
     struct {
         struct declaration of;
         uint64_t digest;
+        bool is_held_back; /* it needs a later level, and that was said */
     } environment;
 
     struct mono level_since; /* all members speak a later level since then: governor_level.c */
@@ -203,7 +204,7 @@ bool core_has_lease(const struct core *core);
  * server but a start: the server stays, fenced, and may be leased again. */
 bool core_is_in_lapse(const struct core *core);
 
-/* How many of the members of now are a majority of them. */
+/* How many of the voters of now are a majority of them. */
 unsigned core_majority(const struct core *core);
 
 /* Shutdown was requested. */

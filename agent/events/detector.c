@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/readers.h"
 #include "agent/core/readiness.h"
 #include "agent/core/rules.h"
 #include "agent/events/outage.h"
@@ -105,7 +106,7 @@ is_announcer(const struct look *l, struct mono since)
             return false;
         }
     }
-    return l->core->config.kind == MEMBER_DATABASE;
+    return l->core->config.kind == MEMBER_DATABASE && !core_is_reader(l->core);
 }
 
 /* ---- this member's role ---- */
@@ -349,11 +350,19 @@ static void
 watch_member(const struct look *l, const struct candidate *c)
 {
     struct detector_member *m = member_at(l->d, c->member->address);
+    const bool is_watched = m != NULL && core_watches(l->core, c->member);
     const enum change change =
-        m == NULL ? SAME : weigh(&m->presence, l->core, c->is_fresh, SILENT_MS);
+        is_watched ? weigh(&m->presence, l->core, c->is_fresh, SILENT_MS) : SAME;
 
+    if (m != NULL && !is_watched) {
+        m->presence = (struct detector_condition){0};
+    }
     if (change != SAME) {
         struct cluster_event e = event_of(l, &m->presence, HAPPENED_NODE_LOST, m->name);
+
+        if (c->member->kind == MEMBER_READER) {
+            e.is_announced_here = l->core->state.holder == l->core->durable.id;
+        }
 
         report(l->d,
                &e,
@@ -449,7 +458,7 @@ watch_readiness(const struct look *l)
     struct detector_condition *c = &l->d->readiness;
     struct readiness r;
 
-    if (l->roster.n <= core_majority(l->core)) { /* too small ever to be ready */
+    if (l->roster.n_voters <= core_majority(l->core)) { /* too small ever to be ready */
         *c = (struct detector_condition){0};
         return;
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/rules.h"
+#include "store/voters.h"
 
 #define ASK_HACTL "`hactl status` says what to type."
 
@@ -11,11 +12,12 @@ void
 roster_make(struct roster *roster, const struct core *core)
 {
     roster->core = core;
-    roster->n = candidates_list(core, roster->at);
+    roster->n = candidates_list_all(core, roster->at);
     roster->holder = candidate_find(roster->at, roster->n, core->state.holder);
+    roster->n_voters = state_count_voters(&core->state);
     roster->n_here = 0;
     for (size_t i = 0; i < roster->n; i++) {
-        roster->n_here += roster->at[i].is_fresh;
+        roster->n_here += roster->at[i].is_fresh && member_votes(roster->at[i].member);
     }
 }
 
@@ -33,7 +35,7 @@ outage_explain_minority(const struct roster *roster, struct cluster_event *out)
     for (size_t i = 0; i < roster->n; i++) {
         const size_t len = strlen(away);
 
-        if (!roster->at[i].is_fresh) {
+        if (!roster->at[i].is_fresh && member_votes(roster->at[i].member)) {
             (void)snprintf(away + len,
                            sizeof away - len,
                            "%s%s",
@@ -48,7 +50,7 @@ outage_explain_minority(const struct roster *roster, struct cluster_event *out)
                    "them, or repair the network. " ASK_HACTL,
                    roster->core->config.name,
                    roster->n_here,
-                   roster->n,
+                   roster->n_voters,
                    away);
 }
 

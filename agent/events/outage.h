@@ -15,7 +15,8 @@ struct roster {
     size_t n;
     struct candidate at[HA_MEMBER_SLOTS];
     const struct candidate *holder; /* of the newest reign, or NULL */
-    size_t n_here;                  /* that answer, this member included */
+    size_t n_voters;
+    size_t n_here; /* voters that answer, this member included */
 };
 
 void roster_make(struct roster *roster, const struct core *core);

@@ -7,6 +7,7 @@
 #include "agent/net/api_json.h"
 #include "agent/net/api_settings.h"
 #include "store/pins.h"
+#include "store/voters.h"
 
 #define TEXT_MAX 200
 
@@ -148,14 +149,24 @@ add_undeployed_move(json_t *list, const struct state *s, const struct picture_me
 
 /* `generation` is the newest that any member has applied. */
 static void
-add_member(json_t *list, const struct state *s, const struct picture_member *m, uint64_t generation)
+add_member(json_t *list,
+           const struct core *core,
+           const struct picture_member *m,
+           uint64_t generation)
 {
+    const struct state *s = &core->state;
+    const struct declaration *own = &core->config.declaration;
     const struct declaration deployed = pins_deployed(s); /* a pin is no drift */
     const struct status *st = &m->status;
     char fault[API_SETTINGS_FAULT_MAX];
 
-    if (st->declared != declaration_digest(&deployed) &&
-        !names_another_primary(&deployed, st->declared)) {
+    if (m->is_self && !declaration_fits_level(own, s->level)) {
+        add(list,
+            m,
+            "its READER_IPS are not declared: they need level 4 (rule 795)",
+            rule_to_do(RULE_READERS_NEED_LEVEL));
+    } else if (st->declared != declaration_digest(&deployed) &&
+               !names_another_primary(&deployed, st->declared)) {
         add(list,
             m,
             "its environment (HA_*, members) differs from the declaration",
@@ -206,7 +217,7 @@ api_drift_json(const struct picture *picture)
         add_double(list, picture->view->core, m);
         add_undeployed_move(list, s, m);
         if (m->is_fresh) {
-            add_member(list, s, m, generation);
+            add_member(list, picture->view->core, m, generation);
         }
     }
     return list;

@@ -19,6 +19,30 @@ us_of(int64_t ms)
     return ms > 0 ? (uint64_t)ms * 1000 : 0;
 }
 
+/* hawser_members counts those with a vote. Only who hears the readers says how many answer. */
+static void
+put_readers(struct metrics_page *page, const struct picture *p)
+{
+    size_t n = 0;
+    size_t n_fresh = 0;
+    bool is_watching = true;
+
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        n += m->kind == MEMBER_READER;
+        n_fresh += m->kind == MEMBER_READER && m->is_fresh;
+        is_watching = is_watching && !m->is_unwatched;
+    }
+    metrics_gauge(page, "hawser_readers", "Members without a vote.", n);
+    metrics_gauge(page,
+                  "hawser_is_reader",
+                  "1 if this node has no vote.",
+                  p->self != NULL && p->self->kind == MEMBER_READER);
+    if (is_watching) {
+        metrics_gauge(
+            page, "hawser_readers_heard", "Readers that sent their status recently.", n_fresh);
+    }
+}
+
 static void
 put_cluster(struct metrics_page *page, const struct picture *p)
 {
@@ -26,11 +50,13 @@ put_cluster(struct metrics_page *page, const struct picture *p)
     const struct state *s = &core->state;
     json_t *drift = api_drift_json(p);
     char labels[128];
+    size_t n_voters = 0;
     size_t n_fresh = 0;
     uint64_t n_unknown = 0;
 
     for (size_t i = 0; i < p->n; i++) {
-        n_fresh += p->members[i].is_fresh;
+        n_voters += p->members[i].kind != MEMBER_READER;
+        n_fresh += p->members[i].kind != MEMBER_READER && p->members[i].is_fresh;
     }
     for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
         n_unknown += core->peers[i].n_unknown;
@@ -60,7 +86,7 @@ put_cluster(struct metrics_page *page, const struct picture *p)
                   "hawser_schedules_missed",
                   "Scheduled switchovers and restarts that have not happened.",
                   schedule_count(p, SCHEDULE_MISSED));
-    metrics_gauge(page, "hawser_members", "Members of the cluster.", p->n);
+    metrics_gauge(page, "hawser_members", "Members of the cluster.", n_voters);
     metrics_gauge(
         page, "hawser_members_heard", "Members that sent their status recently.", n_fresh);
     metrics_gauge(page, "hawser_rule", "Rule that this member follows now.", core->rule);
@@ -73,6 +99,7 @@ put_cluster(struct metrics_page *page, const struct picture *p)
                     "Messages of other agents that only their later version knows: ignored.",
                     n_unknown);
     json_decref(drift);
+    put_readers(page, p);
 }
 
 static void

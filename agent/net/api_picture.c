@@ -4,6 +4,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/core/readers.h"
+#include "store/voters.h"
+
 /* ---- words ---- */
 
 void
@@ -52,6 +55,9 @@ role_of(const struct picture_member *m, const struct state *s)
     if (m->kind == MEMBER_WITNESS) {
         return "witness";
     }
+    if (m->kind == MEMBER_READER) {
+        return "reader";
+    }
     if (m->is_leader) {
         return "primary";
     }
@@ -63,6 +69,9 @@ state_of(const struct picture_member *m, const struct state *s)
 {
     const struct pg_facts *pg = &m->status.pg;
 
+    if (m->is_unwatched) {
+        return "not watched";
+    }
     if (!m->is_known) {
         return "unknown";
     }
@@ -156,7 +165,9 @@ add_member(struct picture *p, const char *address, uint8_t kind, uint64_t id, co
     } else {
         const struct peer_view *peer = find_peer(core, address);
 
-        if (peer != NULL && peer->is_heard) {
+        m->is_unwatched = id != 0 && !peer_is_fresh(core, peer) &&
+                          !core_watches(core, state_member(&core->state, id));
+        if (peer != NULL && peer->is_heard && !m->is_unwatched) {
             m->is_known = true;
             m->status = peer->status;
             m->age_ms = mono_sub(p->view->now, peer->heard_at);
@@ -226,7 +237,7 @@ measure_lags(struct picture *p)
         const struct pg_facts *pg = &m->status.pg;
 
         if (ahead == NULL || m == ahead || ahead->status.pg.lsn == 0 || !m->is_known ||
-            m->kind != MEMBER_DATABASE || pg->lsn == 0) {
+            !kind_has_database(m->kind) || pg->lsn == 0) {
             continue;
         }
         const uint64_t lsn = ahead->status.pg.lsn;

@@ -16,7 +16,8 @@ struct picture_member {
     uint64_t id;      /* 0 before the cluster is founded */
     uint8_t kind;     /* enum member_kind */
     bool is_self;
-    bool is_known; /* something was heard of it at some time: `status` holds */
+    bool is_unwatched; /* a reader that sends its status elsewhere: silence means nothing */
+    bool is_known;     /* something was heard of it at some time: `status` holds */
     bool is_fresh;
     int64_t age_ms; /* since then */
     struct status status;
@@ -24,7 +25,7 @@ struct picture_member {
     bool has_lag;   /* its lag behind the leader (or the last one) is known */
     uint64_t lag;   /* bytes, by what it received */
     uint64_t replay_lag;
-    const char *role;  /* primary, holder, replica, witness */
+    const char *role;  /* primary, holder, replica, reader, witness */
     const char *state; /* see docs/http-api.md */
 };
 

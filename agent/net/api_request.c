@@ -74,7 +74,9 @@ parse_declare(const struct api_view *view,
         api_answer_error(refusal,
                          422,
                          m == NULL ? "%s is not a member of this cluster"
-                                   : "%s is a witness: it has no database",
+                         : m->kind == MEMBER_READER
+                             ? "%s is a reader: move it from READER_IPS to REPLICAS_IP first"
+                             : "%s is a witness: it has no database",
                          out->request.primary);
         return false;
     }
@@ -91,7 +93,7 @@ parse_recover(const json_t *body, struct event *out, struct api_answer *refusal)
     const json_t *failover = json_object_get(body, "failover");
     const size_t n = json_array_size(dead);
 
-    if (!has_only(body, keys) || !json_is_array(dead) || n == 0 || n > HA_MEMBERS_MAX ||
+    if (!has_only(body, keys) || !json_is_array(dead) || n == 0 || n > HA_VOTERS_MAX ||
         (failover != NULL && !json_is_boolean(failover))) {
         api_answer_error(
             refusal, 400, "wanted: {\"dead\": [\"IP address\", ...], \"failover\": true or false}");

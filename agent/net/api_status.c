@@ -24,6 +24,7 @@
 #include "store/admission.h"
 #include "store/pins.h"
 #include "store/sync.h"
+#include "store/voters.h"
 
 static const char *
 raft_role_text(uint8_t role)
@@ -119,6 +120,9 @@ declaration_json(const struct picture *p)
 
         put_text(m, "address", d->members[i].address);
         put_text(m, "kind", d->members[i].kind == MEMBER_WITNESS ? "witness" : "database");
+        if (d->members[i].kind == MEMBER_READER) {
+            put_bool(m, "is_reader", true);
+        }
         (void)json_array_append_new(members, m);
     }
     (void)json_object_set_new(o, "members", members);
@@ -249,11 +253,15 @@ member_json(const struct picture *p, const struct picture_member *m)
     put_text(o, "address", m->address);
     put_id(o, "id", m->id);
     put_text(o, "kind", m->kind == MEMBER_WITNESS ? "witness" : "database");
+    if (m->kind == MEMBER_READER) {
+        put_bool(o, "is_reader", true);
+        put_bool(o, "is_watched", !m->is_unwatched);
+    }
     put_text(o, "role", m->role);
     put_text(o, "state", m->state);
     put_bool(o, "is_self", m->is_self);
     put_bool(o, "is_fresh", m->is_fresh);
-    if (m->kind == MEMBER_DATABASE && p->view->core->raft.is_ready) {
+    if (kind_has_database(m->kind) && p->view->core->raft.is_ready) {
         put_text(o,
                  "gateway",
                  picture_want_text(gateways_want_now(&p->view->core->gateways, m->address)));
@@ -265,7 +273,7 @@ member_json(const struct picture *p, const struct picture_member *m)
     put_int(o, "age_ms", m->age_ms);
     put_text(o, "version", st->version);
     put_int(o, "level_highest", st->level_highest);
-    if (m->kind == MEMBER_DATABASE) {
+    if (kind_has_database(m->kind)) {
         put_postgres(o, m);
         put_health(o, st);
         api_settings_put(o, &st->pg.settings);
@@ -296,7 +304,7 @@ member_json(const struct picture *p, const struct picture_member *m)
     if (recorded != NULL && member_key_is_set(&recorded->key)) {
         put_bool(o, "has_key", true);
     }
-    if (m->kind == MEMBER_DATABASE && !m->is_leader) {
+    if (kind_has_database(m->kind) && !m->is_leader) {
         put_text_or_null(o, "unfit", core_why_unfit(p->view->core, m->id));
     }
     put_rule(o, st->rule, st->why);

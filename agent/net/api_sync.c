@@ -33,7 +33,7 @@ least_lag(const struct picture *p, uint64_t *lag)
         const struct picture_member *m = &p->members[i];
 
         if (m->is_fresh && m->has_lag && m->status.pg.is_streaming && !m->is_leader &&
-            (!is_found || m->lag < *lag)) {
+            m->kind != MEMBER_READER && (!is_found || m->lag < *lag)) {
             *lag = m->lag;
             is_found = true;
         }

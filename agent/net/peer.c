@@ -33,6 +33,7 @@ struct peer {
     uint64_t retry_ms;
     bool offers_other;    /* generation of the secret */
     bool is_failure_told; /* since it was up the last time */
+    bool is_dormant;      /* not dialled before it calls, or something is to be sent */
 };
 
 struct peer_link {
@@ -199,6 +200,7 @@ on_up(void *data, struct peer_conn *conn)
         if (peer == NULL) { /* since its handshake began */
             peer_conn_close(conn, PEER_EVENT_DOWN, "no longer a member");
         } else {
+            peer->is_dormant = false;
             peer->retry_at_ms = 0; /* a new member is heard once it has answered at its address */
         }
         return;
@@ -267,6 +269,10 @@ sweep_outgoing(struct peer_link *link, uint64_t now)
     for (size_t i = 0; i < link->n_peers; i++) {
         struct peer *peer = &link->peers[i];
         struct peer_conn *conn = peer->conn;
+
+        if (conn == NULL && peer->is_dormant) {
+            continue;
+        }
         if (conn == NULL) {
             if (now >= peer->retry_at_ms) {
                 dial(link, peer);
@@ -536,6 +542,15 @@ peer_set_members(struct peer_link *link, const char *const addresses[], size_t n
     }
 }
 
+void
+peer_set_dormant(struct peer_link *link, const char *address, bool is_dormant)
+{
+    struct peer *peer = find_peer(link, address);
+
+    REQUIRE(peer != NULL, "it is listed");
+    peer->is_dormant = is_dormant;
+}
+
 static void
 close_if_outdated(struct peer_conn *conn)
 {
@@ -563,9 +578,12 @@ peer_set_secret(struct peer_link *link, const struct secret *secret)
 bool
 peer_send(struct peer_link *link, const char *to, uint8_t type, const void *body, size_t len)
 {
-    const struct peer *peer = find_peer(link, to);
+    struct peer *peer = find_peer(link, to);
 
     REQUIRE(type != PEER_FRAME_ALIVE && len <= PEER_MESSAGE_MAX, "a message that can be sent");
+    if (peer != NULL) {
+        peer->is_dormant = false;
+    }
     if (peer == NULL || peer->conn == NULL || peer->conn->state != PEER_CONN_UP) {
         return false;
     }

@@ -86,6 +86,9 @@ void peer_close(struct peer_link *link, void (*closed)(void *data), void *data);
  */
 void peer_set_members(struct peer_link *link, const char *const addresses[], size_t n);
 
+/* That listed address is dialled only when it calls, or when something is to be sent to it. */
+void peer_set_dormant(struct peer_link *link, const char *address, bool is_dormant);
+
 /* The generations of the cluster secret from now on. Connections of any other one are closed. */
 void peer_set_secret(struct peer_link *link, const struct secret *secret);
 

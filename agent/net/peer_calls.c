@@ -5,7 +5,7 @@
 #include "base/crc32c.h"
 
 #define PENDING_MAX 32 /* accepted and not yet known; with few per member, all that is ever open */
-#define PENDING_PER_SOURCE HA_MEMBERS_MAX /* behind a proxy all members have one source */
+#define PENDING_PER_SOURCE HA_VOTERS_MAX /* behind a proxy all members have one source */
 #define HANDSHAKE_EVERY_MS 100 /* of one budget; all together take less than a tenth of the loop */
 #define HANDSHAKES_AT_ONCE 20
 #define SPEAKERS_MAX 4 /* connections of one member */

@@ -256,7 +256,9 @@ role_create(struct postgres *pg)
     }
     pg_text_add(&sql, "CREATE ROLE ");
     pg_text_add_name(&sql, role);
-    pg_text_add(&sql, " LOGIN REPLICATION CONNECTION LIMIT " PG_REPLICATION_LIMIT " PASSWORD ");
+    pg_text_add(&sql,
+                " LOGIN REPLICATION CONNECTION LIMIT %d PASSWORD ",
+                PG_REPLICATION_LIMIT(pg->config.has_readers));
     pg_text_add_literal(&sql, verifier);
     free(verifier);
     ask(pg, &sql, on_role);

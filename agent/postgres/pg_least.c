@@ -25,6 +25,9 @@
 #include "agent/postgres/pg_tool.h"
 
 #define SENDERS_MIN 16UL /* and as many slots */
+/* A base backup takes two of each, and all readers may need one at once. One figure for any number
+ * of readers: a change of it restarts the servers. */
+#define SENDERS_FOR_READERS (2UL * HA_MEMBERS_MAX)
 
 #define LOOK_AGAIN_MS 5000
 
@@ -305,9 +308,11 @@ pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t running[PG_
 }
 
 static unsigned long
-enough(unsigned long n)
+enough(const struct postgres *pg, unsigned long n)
 {
-    return n > SENDERS_MIN ? n : SENDERS_MIN;
+    const unsigned long least = SENDERS_MIN + (pg->config.has_readers ? SENDERS_FOR_READERS : 0);
+
+    return n > least ? n : least;
 }
 
 void
@@ -315,6 +320,6 @@ pg_least_add_senders(const struct postgres *pg, struct pg_text *text)
 {
     pg_text_add(text,
                 "max_wal_senders = %lu\nmax_replication_slots = %lu\n",
-                enough(pg->adopted.max_wal_senders),
-                enough(pg->adopted.max_replication_slots));
+                enough(pg, pg->adopted.max_wal_senders),
+                enough(pg, pg->adopted.max_replication_slots));
 }

@@ -122,8 +122,7 @@ static void
 change(struct postgres *pg, bool is_there)
 {
     static const char *const ATTRIBUTES[ROLE_COUNT] = {
-        [ROLE_REPLICATION] =
-            " LOGIN REPLICATION CONNECTION LIMIT " PG_REPLICATION_LIMIT " VALID UNTIL 'infinity'",
+        [ROLE_REPLICATION] = " LOGIN REPLICATION VALID UNTIL 'infinity'",
         [ROLE_SUPERUSER] = "",
         [ROLE_SPARE] = " LOGIN SUPERUSER",
     };
@@ -134,6 +133,9 @@ change(struct postgres *pg, bool is_there)
         &sql, "SET LOCAL synchronous_commit = local; %s ROLE ", is_there ? "ALTER" : "CREATE");
     pg_text_add_name(&sql, name_of(pg));
     pg_text_add(&sql, "%s", ATTRIBUTES[pg->roles->role]);
+    if (pg->roles->role == ROLE_REPLICATION) {
+        pg_text_add(&sql, " CONNECTION LIMIT %d", PG_REPLICATION_LIMIT(pg->config.has_readers));
+    }
     if (pg->roles->role != ROLE_SPARE) {
         add_password(pg, &sql);
     }
@@ -196,9 +198,10 @@ pg_roles_on_look(struct postgres *pg)
     r->role = (enum role)__builtin_ctz(~r->right);
     pg_text_add(&sql,
                 "SELECT rolpassword, rolcanlogin AND rolreplication"
-                " AND rolconnlimit" SQL_EQ PG_REPLICATION_LIMIT " AND coalesce(rolvaliduntil" SQL_EQ
+                " AND rolconnlimit" SQL_EQ "%d AND coalesce(rolvaliduntil" SQL_EQ
                 "'infinity', true)"
-                " FROM pg_catalog.pg_authid WHERE rolname" SQL_EQ);
+                " FROM pg_catalog.pg_authid WHERE rolname" SQL_EQ,
+                PG_REPLICATION_LIMIT(pg->config.has_readers));
     pg_text_add_literal(&sql, name_of(pg));
     ask(pg, &sql, on_seen);
 }

@@ -538,7 +538,7 @@ pg_slots_is_heard(const struct postgres *pg, const char *name)
     for (uint32_t i = 0; i < wish->n; i++) {
         pg_slot_name(wish->at[i].address, slot);
         if (strcmp(slot, name) == 0) {
-            return wish->at[i].lsn != 0;
+            return wish->at[i].lsn != 0 && !wish->at[i].is_reader;
         }
     }
     return false;

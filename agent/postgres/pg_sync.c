@@ -38,7 +38,7 @@
 #define PUT_BACK_MS 1000
 #define CHECKPOINT_MS (3600 * 1000)
 #define SENDERS_MAX 64
-#define NAMES_MAX (HA_MEMBERS_MAX * (PG_SLOT_NAME_MAX + 3) + 16)
+#define NAMES_MAX (HA_VOTERS_MAX * (PG_SLOT_NAME_MAX + 3) + 16)
 
 static const char SHOW[] = "SHOW synchronous_standby_names";
 static const char END_SENDERS[] =

@@ -14,7 +14,8 @@
 #include "agent/core/pg_facts.h"
 
 #define PG_SPARE_ROLE "hawser_agent" /* a superuser without a password, for the local socket */
-#define PG_REPLICATION_LIMIT "36" /* connections: for each member two WAL senders, two sessions */
+/* Connections: for each member that there can be, two WAL senders and two sessions. */
+#define PG_REPLICATION_LIMIT(has_readers) (4 * ((has_readers) ? HA_MEMBERS_MAX : HA_VOTERS_MAX))
 #define PG_USUAL_DATABASE "postgres"
 #define PG_SPARE_DATABASE "template1"
 

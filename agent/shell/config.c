@@ -92,7 +92,7 @@ read_sync(struct declaration *d, struct err *err)
     uint64_t count;
 
     if (read_choice("HA_SYNC", SYNC_OFF, choices, &d->sync, err) != HA_OK ||
-        read_number("HA_SYNC_COUNT", 0, 1, HA_MEMBERS_MAX - 1, &count, err) != HA_OK) {
+        read_number("HA_SYNC_COUNT", 0, 1, HA_VOTERS_MAX - 1, &count, err) != HA_OK) {
         return HA_EINVAL;
     }
     if (d->sync == SYNC_OFF && count != 0) {

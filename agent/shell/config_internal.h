@@ -52,7 +52,7 @@ int config_read_changeable(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* ---- what config.c puts together ---- */
 
-/* config_members.c: PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, POSTGRES_PRIMARY_NODE, NODE_IP. */
+/* config_members.c: the lists of members, POSTGRES_PRIMARY_NODE, NODE_IP. */
 int config_read_members(struct config *out, config_self_fn ask, struct err *err) HA_MUST_CHECK;
 
 /* config_members.c: HA_LISTEN. */

@@ -13,6 +13,7 @@
 
 #include "agent/net/address.h"
 #include "agent/net/listen.h"
+#include "store/voters.h"
 
 #define LIST_TEXT_MAX 256
 
@@ -71,10 +72,19 @@ add_member(struct declaration *d,
             return err_set(err,
                            HA_EINVAL,
                            "%s: %s is listed in another variable as well; allowed: each address "
-                           "once among PRIMARY_IP, REPLICAS_IP and WITNESS_IPS",
+                           "once among PRIMARY_IP, REPLICAS_IP, WITNESS_IPS and READER_IPS",
                            name,
                            address);
         }
+    }
+    if (kind != MEMBER_READER && declaration_count_voters(d) == HA_VOTERS_MAX) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s: too many members with %s; allowed: at most %d in all that vote, and "
+                       "more in READER_IPS",
+                       name,
+                       address,
+                       HA_VOTERS_MAX);
     }
     if (d->n_members == HA_MEMBERS_MAX) {
         return err_set(err,
@@ -166,7 +176,7 @@ read_primary(struct config *out, const char *primary_ip, struct err *err)
         return HA_OK;
     }
     /* The node that bears the name knows its own address without asking anybody. */
-    if (strcmp(node, out->core.name) == 0 && out->core.kind == MEMBER_DATABASE) {
+    if (strcmp(node, out->core.name) == 0 && declaration_may_lead(d, out->core.address)) {
         memcpy(d->primary, out->core.address, HA_ADDRESS_MAX);
     } else if (resolve_primary(node, d, d->primary, err) != HA_OK) {
         return HA_EINVAL;
@@ -284,7 +294,9 @@ read_self(struct config *out, config_self_fn ask, struct err *err)
     }
     for (size_t i = 0; i < d->n_members; i++) {
         if (strcmp(d->members[i].address, out->core.address) == 0) {
-            out->core.kind = d->members[i].kind;
+            /* Whether it votes is for the cluster to say. */
+            out->core.kind =
+                kind_has_database(d->members[i].kind) ? MEMBER_DATABASE : MEMBER_WITNESS;
             return HA_OK;
         }
     }
@@ -292,7 +304,7 @@ read_self(struct config *out, config_self_fn ask, struct err *err)
     return err_set(err,
                    HA_EINVAL,
                    "NODE_IP=%s: not one of the members; allowed: %s (PRIMARY_IP, REPLICAS_IP, "
-                   "WITNESS_IPS)",
+                   "WITNESS_IPS, READER_IPS)",
                    out->core.address,
                    allowed);
 }
@@ -314,6 +326,7 @@ config_read_members(struct config *out, config_self_fn ask, struct err *err)
     struct declaration *d = &out->core.declaration;
     struct addresses replicas;
     struct addresses witnesses;
+    struct addresses readers;
     char primary[HA_ADDRESS_MAX] = "";
     const char *value = config_env("PRIMARY_IP");
     int rc = value == NULL ? HA_OK : config_parse_address("PRIMARY_IP", value, primary, err);
@@ -325,7 +338,8 @@ config_read_members(struct config *out, config_self_fn ask, struct err *err)
                      "its host name in POSTGRES_PRIMARY_NODE");
     }
     if (rc != HA_OK || (rc = read_list("REPLICAS_IP", &replicas, err)) != HA_OK ||
-        (rc = read_list("WITNESS_IPS", &witnesses, err)) != HA_OK) {
+        (rc = read_list("WITNESS_IPS", &witnesses, err)) != HA_OK ||
+        (rc = read_list("READER_IPS", &readers, err)) != HA_OK) {
         return rc;
     }
     if (primary[0] != 0) {
@@ -334,6 +348,7 @@ config_read_members(struct config *out, config_self_fn ask, struct err *err)
     if (rc != HA_OK ||
         (rc = add_members(d, "REPLICAS_IP", &replicas, MEMBER_DATABASE, err)) != HA_OK ||
         (rc = add_members(d, "WITNESS_IPS", &witnesses, MEMBER_WITNESS, err)) != HA_OK ||
+        (rc = add_members(d, "READER_IPS", &readers, MEMBER_READER, err)) != HA_OK ||
         (rc = read_name(out, err)) != HA_OK || (rc = read_self(out, ask, err)) != HA_OK ||
         (rc = read_primary(out, primary, err)) != HA_OK) {
         return rc;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/readers.h"
 #include "agent/core/rules_sync.h"
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/shell/agent.h"
@@ -29,7 +30,9 @@ run_send(struct agent *agent, const struct effect *e)
         return;
     }
     for (size_t i = 0; i < agent->n_members; i++) {
-        (void)peer_send(agent->link, agent->members[i], e->send.message.type, bytes, len);
+        if (core_tells(&agent->core, &e->send.message, agent->members[i])) {
+            (void)peer_send(agent->link, agent->members[i], e->send.message.type, bytes, len);
+        }
     }
 }
 
@@ -71,7 +74,7 @@ write_guarantee(struct agent *agent)
     const struct sync_names *const rules[] = {sync_oldest_rule(&agent->core),
                                               &agent->core.sync.told};
     const uint32_t count = rules[0]->count < rules[1]->count ? rules[0]->count : rules[1]->count;
-    char names[HA_COUNT_OF(rules) * HA_MEMBERS_MAX][PG_SLOT_NAME_MAX];
+    char names[HA_COUNT_OF(rules) * HA_VOTERS_MAX][PG_SLOT_NAME_MAX];
     const char *slots[HA_COUNT_OF(names)];
     size_t n = 0;
 
@@ -254,7 +257,7 @@ run_pg_ballast(struct agent *agent, const struct effect *e)
 static int
 open_raft(struct agent *agent, const struct effect *e, struct err *err)
 {
-    struct raft_server_view servers[HA_MEMBERS_MAX];
+    struct raft_server_view servers[HA_VOTERS_MAX];
     const unsigned lease_ms = agent->config.core.declaration.lease_ms;
     const struct consensus_config config = {.loop = &agent->loop,
                                             .link = agent->link,
@@ -335,6 +338,8 @@ run_raft_change(struct agent *agent, const struct effect *e)
     }
     if (e->type == EFFECT_RAFT_TRANSFER) {
         rc = consensus_transfer(agent->consensus, id);
+    } else if (e->type == EFFECT_RAFT_ADD && e->raft_server.is_reader) {
+        rc = consensus_reader_add(agent->consensus, id, e->raft_server.address);
     } else if (e->type == EFFECT_RAFT_ADD) {
         rc = consensus_server_add(agent->consensus, id, e->raft_server.address);
     } else {

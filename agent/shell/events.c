@@ -144,6 +144,7 @@ on_view(void *data, const struct raft_view *view)
     for (uint32_t i = 0; i < view->n_servers; i++) {
         e.raft.servers[i].id = view->servers[i].id;
         e.raft.servers[i].is_voter = view->servers[i].is_voter;
+        e.raft.servers[i].is_reader = view->servers[i].is_reader;
         memcpy(e.raft.servers[i].address, view->servers[i].address, HA_ADDRESS_MAX);
     }
     agent_event(agent, &e);

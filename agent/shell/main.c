@@ -29,6 +29,7 @@
 #include "base/level.h"
 #include "store/durable.h"
 #include "store/lock.h"
+#include "store/voters.h"
 
 #define LOCK_WAIT_MS 60000 /* a task before this one may need its grace period to stop */
 #define ORPHANS_MS 2000    /* the guardian needs 100 ms, and its processes some time to end */
@@ -223,6 +224,8 @@ postgres_config_of(const struct config *c)
         .run_dir = c->run_dir,
         .state_dir = c->state_dir,
         .self = c->core.address,
+        .has_readers =
+            declaration_count_voters(&c->core.declaration) < c->core.declaration.n_members,
         .listen = c->listen,
         .port = c->port_database,
         .uid = c->uid,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/readers.h"
 #include "agent/core/rules_admission.h"
 #include "agent/shell/agent.h"
 
@@ -45,6 +46,11 @@ agent_follow_members(struct agent *agent)
     }
     peer_set_members(agent->link, addresses, agent->n_members);
     for (size_t i = 0; i < agent->n_members; i++) {
+        /* Readers have little to say to each other, and their connections would be the square. */
+        peer_set_dormant(agent->link,
+                         agent->members[i],
+                         core_is_reader(&agent->core) &&
+                             core_is_reader_at(&agent->core, agent->members[i]));
         /* A witness has no PostgreSQL: a slot for it would hold back WAL without end. */
         if (!core_is_witness(&agent->core, agent->members[i])) {
             addresses[n_databases++] = agent->members[i];

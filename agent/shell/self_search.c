@@ -94,14 +94,13 @@ ask_self_once(const struct config *config,
         (void)snprintf(
             listed + used, sizeof listed - used, "%s%s", used > 0 ? " " : "", addresses[i]);
     }
-    return err_set(
-        err,
-        HA_ENOTFOUND,
-        "no listed address (%s) leads to port %u of this container: either this node is "
-        "not in PRIMARY_IP, REPLICAS_IP or WITNESS_IPS, or HA_HTTP_PORT is not published "
-        "in host mode; allowed: either of them corrected, or NODE_IP set",
-        listed,
-        config->port_http);
+    return err_set(err,
+                   HA_ENOTFOUND,
+                   "no listed address (%s) leads to port %u of this container: either this node is "
+                   "not in PRIMARY_IP, REPLICAS_IP, READER_IPS or WITNESS_IPS, or HA_HTTP_PORT is "
+                   "not published in host mode; allowed: either of them corrected, or NODE_IP set",
+                   listed,
+                   config->port_http);
 }
 
 int

@@ -352,7 +352,7 @@ A verb refuses an option that it does not take; *hactl* _VERB_ *--help* lists it
 
 # ENVIRONMENT
 
-*HA_URL*, *PRIMARY_IP*, *REPLICAS_IP*, *WITNESS_IPS*, *NODE_IP*, *HA_HTTP_PORT*
+*HA_URL*, *PRIMARY_IP*, *REPLICAS_IP*, *WITNESS_IPS*, *READER_IPS*, *NODE_IP*, *HA_HTTP_PORT*
 	The agents to ask.
 
 *HA_OBSERVER_SECRET_FILE*, *HA_OPERATOR_SECRET_FILE*, *HA_BREAKGLASS_SECRET_FILE*

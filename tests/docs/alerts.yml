@@ -167,6 +167,9 @@ tests:
       - {series: 'up{job="hawser",instance="c"}', values: '1 0+0x40'}
       - {series: 'hawser_members{scope="s",instance="a"}', values: '3+0x40'}
       - {series: 'hawser_members_heard{scope="s",instance="a"}', values: '3 2+0x40'}
+      - {series: 'hawser_readers{scope="s",instance="a"}', values: '5+0x40'}
+      - {series: 'hawser_readers{scope="s",instance="b"}', values: '5+0x40'}
+      - {series: 'hawser_readers_heard{scope="s",instance="a"}', values: '5 3+0x40'}
     alert_rule_test:
       - {eval_time: 15s, alertname: HawserNoPrimary}  # a failover takes a moment
       - eval_time: 45s
@@ -186,6 +189,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations: {summary: "a does not hear of 1 members"}
+      - eval_time: 2m
+        alertname: HawserReaderUnheard
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s}
+            exp_annotations: {summary: "2 readers of s do not answer"}
 
   - name: somebody set synchronous_commit = off for the whole server
     interval: 15s

@@ -121,7 +121,7 @@ story_fit(struct command *c, const struct state *s, unsigned fields, unsigned pi
         fit_counters(c, s);
     }
     if ((fields & STORY_MEMBER) != 0) {
-        fit_member(c, s, &s->members[pick % HA_MEMBER_SLOTS]);
+        fit_member(c, s, &s->members[pick % HA_FIRST_SLOTS]);
     }
     if ((fields & STORY_LEDGER) != 0) {
         fit_ledger(c, s);

@@ -3,6 +3,8 @@
 
 #include "tests/sim/faults.h"
 
+#define LARGE_VOTERS 7 /* of a world with as many members as there can be */
+
 /* Half of the worlds replicate asynchronously. */
 static uint8_t
 draw_sync(struct sim *sim, unsigned n_witnesses)
@@ -104,8 +106,48 @@ draw_rest(struct sim *sim, int64_t from)
     }
 }
 
+/* Behind the others. Of a small world the last may be declared later. */
+static void
+add_readers(struct sim *sim)
+{
+    struct declaration *d = &sim->declaration;
+    const unsigned n = sim->n == LARGE_VOTERS ? HA_MEMBERS_MAX : sim->n + 1U + sim_below(sim, 3);
+
+    sim->has_readers = true;
+    while (sim->n < n && sim->n < HA_MEMBERS_MAX) {
+        struct sim_node *node = &sim->nodes[sim->n];
+
+        sim_init_node(sim, sim->n++);
+        node->is_reader = true;
+        if (sim->n == n && sim_below(sim, 3) == 0) {
+            sim->is_member[node->self] = node->is_wanted = false;
+            break;
+        }
+        memcpy(d->members[d->n_members].address, node->address, HA_ADDRESS_MAX);
+        d->members[d->n_members++].kind = MEMBER_READER;
+        sim_events_push(&sim->events,
+                        (struct sim_event){.at = sim_between(sim, 0, 1500 * SIM_MS),
+                                           .kind = SIM_BOOT,
+                                           .node = node->self,
+                                           .life = node->life});
+    }
+    declaration_sort(d);
+}
+
+/* Half of the faults go to those that began as voters, however many readers there are. */
+static void
+plan_for_readers(struct sim *sim, unsigned n_first, int64_t from)
+{
+    for (unsigned i = 0; i < sim->n_plan; i += 2) {
+        sim->plan[i].node = (uint8_t)(sim->plan[i].node % n_first);
+    }
+    for (unsigned n = sim_below(sim, 4); n > 0; n--) {
+        faults_add(sim, FAULT_MEMBERS, 0, sim_between(sim, from, sim->faults_end), 0);
+    }
+}
+
 struct sim *
-sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed)
+sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers)
 {
     struct sim *sim = sim_make(seed);
     static const struct {
@@ -130,6 +172,9 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed)
     shape = sim_below(sim, HA_COUNT_OF(SHAPES));
     /* Large ones cost as much as ten others. */
     sim->n = seed % 101 == 7 || seed % 101 == 9 ? (uint8_t)(seed % 101) : SHAPES[shape].n;
+    if (has_readers) {
+        sim->n = seed % 100 == 0 ? LARGE_VOTERS : seed % 100 == 9 ? HA_VOTERS_MAX : SHAPES[shape].n;
+    }
     sim->delay_max = sim_between(sim, 400, 4 * SIM_MS);
     sim->has_guardian = sim_below(sim, 3) != 0;
     for (unsigned i = 0; i < sim->n; i++) {
@@ -150,6 +195,11 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed)
                                            .node = n->self,
                                            .life = n->life});
     }
+    const unsigned n_first = sim->n;
+
+    if (has_readers) {
+        add_readers(sim);
+    }
     const int64_t from = sim_below(sim, 4) == 0 ? 500 * SIM_MS : 8000 * SIM_MS;
     sim->is_mixed = is_mixed;
     for (unsigned i = 0; i < sim->n && is_mixed; i++) {
@@ -157,5 +207,8 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed)
     }
     faults_plan(sim, from, from + faults_ms * SIM_MS);
     draw_rest(sim, from);
+    if (has_readers) {
+        plan_for_readers(sim, n_first, from);
+    }
     return sim;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/level.h"
+#include "store/voters.h"
 
 static const char *const TEXTS[FAULT_KIND_COUNT] = {
     [FAULT_ISOLATE] = "is cut off",
@@ -193,8 +194,8 @@ lose_disk(struct sim *sim, const struct sim_fault *f)
 {
     struct sim_node *n = &sim->nodes[f->node];
 
-    if (sim->declaration.n_members < 3 || !sim->is_member[f->node] || sim->is_redeploying ||
-        !faults_is_whole(sim)) {
+    if (declaration_count_voters(&sim->declaration) < 3 || !sim->is_member[f->node] ||
+        sim->is_redeploying || !faults_is_whole(sim)) {
         return;
     }
     agent_die(n, true);
@@ -224,162 +225,6 @@ faults_request(struct sim_node *n, uint8_t type, const char *primary)
     }
     if (n->agent_frozen_until <= n->sim->now && n->node_frozen_until <= n->sim->now) {
         agent_give(n, &e);
-    }
-}
-
-/* One that goes stays on for a while, or is taken away at once; the last of two stays on, else what
- * is left of Raft had no majority to remove it with. One that never started has no environment to
- * start with, until it is declared again. */
-static void
-remove_member(struct sim *sim, struct sim_node *n, bool is_taken_away)
-{
-    struct declaration *d = &sim->declaration;
-    const bool may_go = is_taken_away && d->n_members > 2 && faults_is_whole(sim);
-    uint8_t left = 0;
-
-    for (uint8_t i = 0; i < d->n_members; i++) {
-        if (strcmp(d->members[i].address, n->address) != 0) {
-            d->members[left++] = d->members[i];
-        }
-    }
-    memset(&d->members[left], 0, sizeof d->members[left]);
-    d->n_members = left;
-    sim->is_member[n->self] = false;
-    if (may_go || n->config.declaration.n_members == 0) {
-        n->is_wanted = false;
-        agent_die(n, true);
-    }
-}
-
-static void
-add_member(struct sim *sim, struct sim_node *n)
-{
-    struct declaration *d = &sim->declaration;
-    struct member_spec *m = &d->members[d->n_members++];
-
-    memcpy(m->address, n->address, HA_ADDRESS_MAX);
-    m->kind = n->config.kind;
-    declaration_sort(d);
-    sim->is_member[n->self] = true;
-    if (!n->is_wanted) {
-        n->is_wanted = true;
-        sim_events_push(&sim->events,
-                        (struct sim_event){.at = sim->now + 2000 * SIM_MS,
-                                           .kind = SIM_BOOT,
-                                           .node = n->self,
-                                           .life = n->life});
-    }
-}
-
-static unsigned
-count_databases(const struct declaration *d)
-{
-    unsigned n = 0;
-
-    for (uint8_t i = 0; i < d->n_members; i++) {
-        n += d->members[i].kind == MEMBER_DATABASE;
-    }
-    return n;
-}
-
-/* Where commits wait for a standby, one stays. */
-/* Without that one, most of the list would be empty ones: declared so, they are told to found a
- * cluster, and nobody knows of the one that there is. No agent can tell that from a first start. */
-static bool
-is_list_of_empties(struct sim *sim, const struct sim_node *without)
-{
-    unsigned n = 0;
-    unsigned n_empty = 0;
-
-    for (unsigned i = 0; i < sim->n; i++) {
-        const struct sim_node *other = &sim->nodes[i];
-
-        if (sim->is_member[i] && other != without) {
-            n++;
-            n_empty += !other->has_saved || other->saved.id == 0;
-        }
-    }
-    return n_empty > n / 2;
-}
-
-/* Founders agree on a list; who changes it before they have a leader is told to change it back. */
-static bool
-is_founded(const struct sim *sim)
-{
-    for (unsigned i = 0; i < sim->n; i++) {
-        if (sim->nodes[i].has_saved && sim->nodes[i].saved.cluster_id != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void
-change_members(struct sim *sim, const struct sim_fault *f)
-{
-    struct sim_node *n = &sim->nodes[f->other];
-    const unsigned least = sim->declaration.sync == SYNC_OFF ? 1 : 2;
-
-    if (!is_founded(sim)) {
-        return;
-    }
-    if (!sim->is_member[f->other]) {
-        add_member(sim, n);
-    } else if (sim->declaration.n_members >= 2 && !is_list_of_empties(sim, n) &&
-               (n->config.kind == MEMBER_WITNESS || count_databases(&sim->declaration) > least) &&
-               strcmp(sim->declaration.primary, n->address) != 0) {
-        remove_member(sim, n, f->number % 2 == 0);
-    }
-}
-
-/* Another environment for everybody, one after the other. */
-static void
-redeploy(struct sim *sim, const struct sim_fault *f)
-{
-    struct declaration *d = &sim->declaration;
-
-    if (sim->is_redeploying) {
-        return;
-    }
-    sim->is_redeploying = true;
-    if (f->kind == FAULT_MEMBERS) {
-        change_members(sim, f);
-    }
-    if (f->number % 4 == 0) {
-        d->lease_ms = d->lease_ms == 2000 ? 1000 : 2000;
-    }
-    if (f->number % 7 < 2 && !sim->has_hidden_pauses && count_databases(d) > 1) {
-        d->sync = (uint8_t)(f->number / 7 % SYNC_MODE_COUNT);
-    }
-    if (f->number % 5 == 0) {
-        d->failover = d->failover == FAILOVER_AUTO ? FAILOVER_DECLARED : FAILOVER_AUTO;
-    }
-    if (sim->nodes[f->other].config.kind == MEMBER_DATABASE && sim->is_member[f->other] &&
-        f->number % 3 != 0) {
-        memcpy(d->primary, sim->nodes[f->other].address, HA_ADDRESS_MAX);
-    }
-    faults_restart_all(sim, f);
-}
-
-void
-faults_restart_all(struct sim *sim, const struct sim_fault *f)
-{
-    sim->is_redeploying = true;
-    for (unsigned i = 0; i < sim->n; i++) {
-        sim_events_push(&sim->events,
-                        (struct sim_event){.at = sim->now + (i + 1) * (f->number % 3000) * SIM_MS,
-                                           .kind = SIM_REDEPLOY,
-                                           .node = (uint8_t)i,
-                                           .type = i + 1 == sim->n});
-    }
-}
-
-void
-faults_list_again(struct sim *sim, struct sim_node *n)
-{
-    if (!sim->is_member[n->self] && !sim->is_redeploying) {
-        add_member(sim, n);
-        faults_restart_all(sim, &(struct sim_fault){.number = 1000});
     }
 }
 
@@ -488,7 +333,7 @@ begin(struct sim *sim, const struct sim_fault *f)
         break;
     case FAULT_REDEPLOY:
     case FAULT_MEMBERS:
-        redeploy(sim, f);
+        faults_redeploy(sim, f);
         break;
     case FAULT_RESTART:
         faults_stop_softly(n);

@@ -10,7 +10,7 @@
 
 /* The world of that seed: nodes, clocks, policy and the plan of its faults. In a mixed one an
  * update is under way for as long as they last. */
-struct sim *sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed);
+struct sim *sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers);
 
 /* ---- faults.c ---- */
 
@@ -21,10 +21,7 @@ void faults_on_event(struct sim *sim, const struct sim_event *e);
 void faults_end(struct sim *sim);
 /* A person asks that agent for something; one that is frozen does not hear it. */
 void faults_request(struct sim_node *n, uint8_t type, const char *primary);
-/* A deploy: the agents are stopped and started one after the other, whether or not all are well. */
-void faults_restart_all(struct sim *sim, const struct sim_fault *f);
-/* A deploy that has this member in its lists again. */
-void faults_list_again(struct sim *sim, struct sim_node *n);
+
 /* SIGTERM; the agent is started again. */
 void faults_stop_softly(struct sim_node *n);
 /* One primary that all follow, and no change of members under way: one may go and not come back. */
@@ -32,6 +29,16 @@ bool faults_is_whole(struct sim *sim);
 /* Starts one member again that has the earlier program, with the later one. */
 void faults_update(struct sim *sim);
 const char *faults_text(uint8_t kind);
+
+/* ---- deploys.c ---- */
+
+void faults_redeploy(struct sim *sim, const struct sim_fault *f);
+/* A deploy: the agents are stopped and started one after the other, whether or not all are well. */
+void faults_restart_all(struct sim *sim, const struct sim_fault *f);
+/* A deploy that has this member in its lists again. */
+void faults_list_again(struct sim *sim, struct sim_node *n);
+/* A deploy that makes this reader the declared primary. */
+void faults_declare_reader(struct sim *sim, struct sim_node *n);
 
 /* ---- lasting.c: faults of PostgreSQL and of whole machines, some of which stay ---- */
 

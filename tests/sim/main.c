@@ -5,6 +5,7 @@
  *   sim --seed N --minimise                   leaves out every fault that it does not need
  *   sim --seeds A..B [--faults-ms MS]         many, each in a process of its own
  *   sim --mixed ...                           of two versions side by side (-Dtest_next_level=true)
+ *   sim --readers ...                         with readers; 32 members where the seed ends in 00
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -37,6 +38,7 @@ struct options {
     bool is_minimising;
     bool is_quiet;
     bool is_mixed;
+    bool has_readers;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
 };
@@ -127,7 +129,7 @@ settle(struct sim *sim, struct result *r)
 static void
 run_one(const struct options *o, uint64_t seed, struct result *r)
 {
-    struct sim *sim = sim_new(seed, o->faults_ms, o->is_mixed);
+    struct sim *sim = sim_new(seed, o->faults_ms, o->is_mixed, o->has_readers);
     int64_t end = 0;
 
     sim->is_trace = o->is_trace;
@@ -275,7 +277,9 @@ run_many(const struct options *o, struct result *r)
                    r->broken,
                    seed,
                    o->faults_ms,
-                   o->is_mixed ? " --mixed" : "");
+                   o->is_mixed      ? " --mixed"
+                   : o->has_readers ? " --readers"
+                                    : "");
             (void)fflush(stdout);
         }
         if (o->stop_after != 0 && n_failed >= o->stop_after) {
@@ -358,6 +362,8 @@ parse(struct options *o, int argc, char **argv)
             o->is_minimising = true;
         } else if (strcmp(argv[i], "--mixed") == 0 && LEVEL_CURRENT != LEVEL_HIGHEST) {
             o->is_mixed = true;
+        } else if (strcmp(argv[i], "--readers") == 0) {
+            o->has_readers = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {
             o->is_quiet = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value) {

@@ -5,6 +5,7 @@
 #include "agent/core/candidate.h"
 #include "agent/core/rejoin.h"
 #include "agent/core/rules.h"
+#include "store/voters.h"
 #include "tests/sim/faults.h"
 
 #define PATIENCE_US (30000LL * SIM_MS)
@@ -43,11 +44,11 @@ find_governor(struct sim *sim)
 
 /* A fit standby before any other, then the newest data. NULL where nobody has any. */
 static struct sim_node *
-find_best(struct sim_node *asked)
+find_best(struct sim_node *asked, bool with_readers)
 {
     const struct state *s = &asked->core.state;
     struct candidate list[HA_MEMBER_SLOTS];
-    const size_t n = candidates_list(&asked->core, list);
+    const size_t n = (with_readers ? candidates_list_all : candidates_list)(&asked->core, list);
     struct sim_node *best = NULL;
     uint64_t most = 0;
 
@@ -56,7 +57,7 @@ find_best(struct sim_node *asked)
             c->is_fresh && !c->status->is_nofailover ? &c->status->pg : NULL;
         uint64_t rank;
 
-        if (pg == NULL || c->member->kind != MEMBER_DATABASE ||
+        if (pg == NULL || !kind_has_database(c->member->kind) ||
             (s->sysid != 0 && rejoin_timeline(s, pg) == 0)) {
             continue;
         }
@@ -86,7 +87,7 @@ force(struct sim *sim)
         }
     }
     if (at == NULL || !sim->is_member[at->self] || at->core.state.sysid == 0 ||
-        find_best(at) == NULL) {
+        find_best(at, true) == NULL) {
         (void)lasting_bring_back(sim);
         return;
     }
@@ -97,18 +98,24 @@ force(struct sim *sim)
         }
     }
     e.request.is_failover =
-        find_best(at) == at && declaration_may_lead(&at->core.state.declaration, at->address);
+        find_best(at, true) == at && declaration_lists(&at->core.state.declaration, at->address);
     type(at, e.request.is_failover ? "failover --force" : "recover", &e, REQUEST_RECOVER);
 }
 
 static void
 help_cluster(struct sim_node *governor, uint16_t rule)
 {
-    struct sim_node *best = find_best(governor);
+    struct sim_node *best = find_best(governor, false);
     struct event e = {.request.is_anew = true, .request.is_forced = true};
 
     if (rule == RULE_PAUSED) {
         type(governor, "resume", &e, REQUEST_RESUME);
+    } else if (rule == RULE_ONLY_READER_FIT) {
+        const char *named = strrchr(governor->core.governor_why, ' ') + 1;
+
+        if (!lasting_bring_back(governor->sim) || governor->sim->seed % 4 == 1) {
+            faults_declare_reader(governor->sim, sim_node_at(governor->sim, named));
+        }
     } else if (best == NULL ||
                !declaration_may_lead(&governor->core.state.declaration, best->address)) {
         if (!lasting_bring_back(governor->sim) && best != NULL && rule == RULE_DECLARED_UNFIT) {

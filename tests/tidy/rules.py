@@ -17,7 +17,8 @@ PURE_HEADERS = {"limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "st
 PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_history", "apply_level",
               "apply_recover", "command", "declaration_codec", "document", "document_history",
               "document_mask", "durable_record", "pins", "snapshot", "state", "state_check", "sync",
-              "command_settings", "tag"}
+              "command_settings", "tag",
+              "apply_members", "voters"}
 
 # Who may include whose headers, by folder; the longest prefix counts. A name that ends in "/" is
 # a folder, else a file. Nothing points upward.
@@ -78,6 +79,7 @@ EXCEPTIONS = {
     ("arrows", "agent/net/api.h"): "renders the core's picture, and reads nothing else of it",
     ("arrows", "agent/net/api_status.c"): "the same, by the core's own questions",
     ("arrows", "agent/net/api_drift.c"): "the same",
+    ("arrows", "agent/net/api_picture.c"): "the same",
     ("sleep", "store/lock.c"): "waits for a lock before there is a loop",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/changes.c"): "the same hook",

@@ -46,6 +46,7 @@ unit_tests = {
   'rejoin': [core_dep],
   'double': [core_dep],
   'governor_sync': [core_dep],
+  'readers': [corelab_dep],
   'rebuild': [core_dep],
   'slots': [core_dep],
   'log': [shell_dep, jansson],

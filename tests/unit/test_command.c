@@ -27,8 +27,8 @@ longest_declaration(void)
     d.lease_ms = UINT32_MAX;
     d.max_lag = UINT64_MAX - 1;
     d.failover = UINT8_MAX;
-    d.n_members = HA_MEMBERS_MAX;
-    for (size_t i = 0; i < HA_MEMBERS_MAX; i++) {
+    d.n_members = HA_VOTERS_MAX; /* test_readers has those of level 4 */
+    for (size_t i = 0; i < HA_VOTERS_MAX; i++) {
         SET_TEXT(d.members[i].address, LONGEST_ADDRESS);
         d.members[i].kind = (uint8_t)(200 + i);
     }
@@ -60,7 +60,7 @@ sample(enum command_type type)
         c.declare.declaration = longest_declaration();
         c.declare.is_anew = true;
     } else if (type == COMMAND_MEMBER_ADD || type == COMMAND_MEMBER_REMOVE ||
-               type == COMMAND_MEMBER_REPLACE) {
+               type == COMMAND_MEMBER_REPLACE || type == COMMAND_MEMBER_TURN) {
         c.members.generation = 4;
         SET_TEXT(c.members.spec.address, LONGEST_ADDRESS);
         c.members.spec.kind = 5;
@@ -297,7 +297,7 @@ random_command(const struct state *s, uint32_t *seed)
 {
     static const char *const IPS[] = {IP_A, IP_B, IP_C, IP_W, "10.0.0.4", "10.0.0.5"};
     const char *const ip = IPS[next_random(seed) % HA_COUNT_OF(IPS)];
-    const uint64_t who = s->members[next_random(seed) % HA_MEMBER_SLOTS].id;
+    const uint64_t who = s->members[next_random(seed) % HA_FIRST_SLOTS].id;
     const uint64_t reign = s->reign + next_random(seed) % 2;
     const uint64_t generation = s->members_generation;
     struct declaration d = wish(ip);
@@ -380,7 +380,7 @@ any_order_of_commands_keeps_the_invariants(void **unused)
         struct command c = random_command(&s, &seed);
         struct state before;
 
-        c.origin = s.members[next_random(&seed) % HA_MEMBER_SLOTS].id;
+        c.origin = s.members[next_random(&seed) % HA_FIRST_SLOTS].id;
         c.counter = next_random(&seed) % 3 == 0 ? 0 : (uint64_t)(round / 2);
         memcpy(&before, &s, sizeof before);
         n_applied += say(&s, c) == HA_OK;

@@ -553,7 +553,9 @@ static const struct {
     {{GOOD, "WITNESS_IPS=10.0.1.1 10.0.1.2 10.0.1.3 10.0.1.4 10.0.1.5 10.0.1.6 10.0.1.7"},
      "WITNESS_IPS: too many members"},
     {{GOOD, "REPLICAS_IP=1.1.1.1,1.1.1.2,1.1.1.3,1.1.1.4,1.1.1.5,1.1.1.6,1.1.1.7,1.1.1.8,1.1.1.9,"
-            "1.1.1.10"}, "REPLICAS_IP: more than 9 addresses; allowed: at most 9 members"},
+            "1.1.1.10"},
+     "REPLICAS_IP: too many members with 1.1.1.9; allowed: at most 9 in all that vote"},
+    {{GOOD, "READER_IPS=10.0.0.3"}, "READER_IPS: 10.0.0.3 is listed in another variable"},
     {{GOOD, "NODE_IP=10.0.0.4"}, "NODE_IP=10.0.0.4: not one of the members; allowed: 10.0.0.1 "},
     {{GOOD, "NODE_IP=me"}, "NODE_IP=me: not the IP address"},
     {{GOOD, "POSTGRES_PRIMARY_NODE=db2"}, "POSTGRES_PRIMARY_NODE=db2: that is 10.0.0.2, but PRIMARY_IP=10.0.0.1;"},

@@ -401,13 +401,13 @@ the_bounds_themselves_are_allowed(void **unused)
     assert_null(declaration_fault(&d));
     d.lease_ms = HA_LEASE_MS_MAX;
     assert_null(declaration_fault(&d));
-    for (int i = 4; i <= HA_MEMBERS_MAX; i++) {
+    for (int i = 4; i <= HA_VOTERS_MAX; i++) {
         char address[] = "10.0.0.x";
 
         address[7] = (char)('0' + i);
         declaration_add(&d, address, MEMBER_WITNESS);
     }
-    assert_int_equal(d.n_members, HA_MEMBERS_MAX);
+    assert_int_equal(d.n_members, HA_VOTERS_MAX);
     assert_null(declaration_fault(&d));
     d.n_members++;
     assert_non_null(declaration_fault(&d));

@@ -178,7 +178,7 @@ one_of_nine_is_replaced_by_another_address(void **state)
 {
     (void)state;
     begin(N2);
-    for (unsigned i = 4; i < HA_MEMBERS_MAX; i++) {
+    for (unsigned i = 4; i < HA_VOTERS_MAX; i++) {
         struct member *m = &core.state.members[i];
         struct declaration *d = &core.state.declaration;
 

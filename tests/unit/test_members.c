@@ -269,7 +269,7 @@ nine_members_and_a_replacement_fit(void **unused)
     char address[HA_ADDRESS_MAX];
 
     (void)unused;
-    for (int i = 4; i <= HA_MEMBERS_MAX; i++) {
+    for (int i = 4; i <= HA_VOTERS_MAX; i++) {
         (void)snprintf(address, sizeof address, "10.0.0.%d", i);
         declaration_add(&d, address, MEMBER_WITNESS);
     }

@@ -823,7 +823,7 @@ an_address_has_its_places_and_its_budget(void **state)
         n_let_in += knock_from(&env, C, 1000 + i)->state != PEER_CONN_CLOSING;
     }
     assert_in_range(n_let_in, 20, 31);
-    assert_int_equal(calls.n_pending, 1 + HA_MEMBERS_MAX);
+    assert_int_equal(calls.n_pending, 1 + HA_VOTERS_MAX);
     for (unsigned i = 0; i < 2000; i++) {
         char source[HA_ADDRESS_MAX];
 

@@ -11,6 +11,7 @@
 
 #include "base/codec.h"
 #include "base/crc32c.h"
+#include "base/level.h"
 #include "tests/unit/cluster_state.h"
 
 static uint8_t bytes_out[SNAPSHOT_BYTES_MAX];
@@ -29,6 +30,7 @@ full_state(struct state *s)
     uint64_t v = 0xf000000000000001ULL;
 
     state_init(s);
+    s->level = LEVEL_LIFE;
     s->cluster_id = v++;
     s->sysid = v++;
     s->declaration.number = v++;
@@ -48,6 +50,7 @@ full_state(struct state *s)
     s->job_declared = v++;
     s->members_generation = v++;
     s->settled_generation = v++;
+    s->n_more_slots = HA_MEMBER_SLOTS - HA_FIRST_SLOTS;
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         struct member *m = &s->members[i];
 

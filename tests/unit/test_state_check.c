@@ -51,7 +51,7 @@ any_ip(void)
 static uint64_t
 any_member(const struct state *s)
 {
-    return any(8) == 0 ? any(3) : s->members[any(HA_MEMBER_SLOTS)].id;
+    return any(8) == 0 ? any(3) : s->members[any(HA_FIRST_SLOTS)].id;
 }
 
 static uint64_t
@@ -283,7 +283,7 @@ each_row_about_members_bites(void **unused)
     (void)unused;
     cluster_reigned(&whole);
     BROKEN("before a cluster is founded there is nothing", s.cluster_id = 0);
-    BROKEN("a cluster has 1 to 9 members", memset(s.members, 0, sizeof s.members));
+    BROKEN("a cluster has 1 to 9 voters in 32 members", memset(s.members, 0, sizeof s.members));
     BROKEN("no two members have one id or one address", s.members[2].id = s.members[0].id);
     BROKEN("no two members have one id or one address", SET_TEXT(s.members[1].address, IP_A));
     BROKEN("a member has an address and a kind", s.members[1].address[0] = 0);

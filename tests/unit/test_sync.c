@@ -115,7 +115,7 @@ static void
 any_majority_is_enough_for_the_count_of_quorum(void **unused)
 {
     (void)unused;
-    for (unsigned n = 1; n <= HA_MEMBERS_MAX; n++) {
+    for (unsigned n = 1; n <= HA_VOTERS_MAX; n++) {
         struct state s = members_of(n);
         const unsigned majority = n / 2 + 1;
         const uint32_t count = sync_count_safe(&s);

@@ -43,6 +43,9 @@ look(struct view *v)
         const json_t *m = json_array_get(members, i);
         const size_t len = strlen(v->away);
 
+        if (picture_bool(m, "is_reader")) {
+            continue; /* it makes no majority */
+        }
         if (picture_bool(m, "is_fresh")) {
             v->n_here++;
             continue;
@@ -168,6 +171,19 @@ advise_accept(const struct view *v, struct advice *out)
         to == NULL ? "NODE" : picture_text(to, "address"));
 }
 
+/* The governor names the reader. */
+static void
+advise_reader(const struct view *v, struct advice *out)
+{
+    const char *named = strrchr(v->governor_why, ' ');
+
+    add_start(v, out);
+    add(out,
+        "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
+        out->act[0] == 0 ? "Set" : "; only if that is impossible, set",
+        named == NULL ? "READER" : named + 1);
+}
+
 /* Who could make the cluster's first data instead of the holder: they need none. */
 static const json_t *
 find_other_founder(const struct view *v)
@@ -177,7 +193,7 @@ find_other_founder(const struct view *v)
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
 
-        if (m != v->holder && picture_bool(m, "is_fresh") &&
+        if (m != v->holder && picture_bool(m, "is_fresh") && !picture_bool(m, "is_reader") &&
             strcmp(picture_text(m, "kind"), "database") == 0) {
             return m;
         }
@@ -270,6 +286,9 @@ advise(const struct view *v, struct advice *out)
     case RULE_COMMITS_UNACCOUNTED: /* a declaration cannot make up for a commit that is missing */
     case RULE_ONLY_OTHER_TIMELINE:
         advise_accept(v, out);
+        return;
+    case RULE_ONLY_READER_FIT:
+        advise_reader(v, out);
         return;
     case RULE_NONE:
         if (!is_founded) {

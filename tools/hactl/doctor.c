@@ -150,15 +150,16 @@ check_guarantee(struct doctor *d)
 static void
 check_members(struct doctor *d)
 {
-    const size_t n = json_array_size(d->members);
     const char *leader = picture_text(d->picture, "raft.leader");
+    size_t n = 0; /* voters */
     size_t n_fresh = 0;
 
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < json_array_size(d->members); i++) {
         const json_t *m = json_array_get(d->members, i);
 
-        n_fresh += picture_bool(m, "is_fresh");
-        if (!picture_bool(m, "is_fresh")) {
+        n += !picture_bool(m, "is_reader");
+        n_fresh += !picture_bool(m, "is_reader") && picture_bool(m, "is_fresh");
+        if (!picture_bool(m, "is_fresh") && !picture_is_unwatched(m)) {
             find(d, PROBLEM, "%s does not answer the others", picture_word(m, "name"));
         }
     }
@@ -194,7 +195,8 @@ check_standbys(struct doctor *d)
         const bool is_delayed = json_object_get(json_object_get(m, "tags"), "delay") != NULL;
         const bool lags = !is_delayed && max_lag > 0 && picture_int(m, "replay_lag") > max_lag;
 
-        if (!is_live_database(m) || strcmp(picture_text(m, "role"), "replica") != 0) {
+        if (!is_live_database(m) ||
+            (strcmp(picture_text(m, "role"), "replica") != 0 && !picture_bool(m, "is_reader"))) {
             continue;
         }
         if (!picture_bool(m, "is_streaming")) {

@@ -85,14 +85,17 @@ add_list(struct agents *out, const char *list, const char *port, struct err *err
 int
 environment_agents(const char *url, struct agents *out, struct err *err)
 {
-    static const char *const lists[] = {"PRIMARY_IP", "REPLICAS_IP", "WITNESS_IPS", "NODE_IP"};
+    static const char *const lists[] = {
+        "PRIMARY_IP", "REPLICAS_IP", "WITNESS_IPS", "READER_IPS", "NODE_IP"};
     const char *port = get("HA_HTTP_PORT");
     int rc;
 
     out->n = 0;
     port = port == NULL ? DEFAULT_PORT : port;
     rc = add_list(out, url != NULL ? url : get("HA_URL"), port, err);
-    for (size_t i = 0; rc == HA_OK && url == NULL && get("HA_URL") == NULL && i < 4; i++) {
+    for (size_t i = 0;
+         rc == HA_OK && url == NULL && get("HA_URL") == NULL && i < HA_COUNT_OF(lists);
+         i++) {
         rc = add_list(out, get(lists[i]), port, err);
     }
     if (rc == HA_OK && out->n == 0) {

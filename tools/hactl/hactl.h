@@ -17,7 +17,7 @@
 
 #include "base/err.h"
 
-#define HACTL_AGENTS_MAX 18
+#define HACTL_AGENTS_MAX 41 /* all members, and the voters once more */
 #define HACTL_URL_MAX 96
 #define HACTL_WORDS_MAX 256
 #define HACTL_EDITS_MAX 64

@@ -179,7 +179,7 @@ take_pg(const char *text, struct options *out, struct err *err)
 static const struct option_row ROWS[] = {
     /* clang-format off */
     {"json", 'j', NULL, NULL, IN(is_json), "print JSON"},
-    {"url", 'u', "URL[,URL]", NULL, IN(url), "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
+    {"url", 'u', "URL[,URL]", NULL, IN(url), "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
     {"timeout", 0, "SECONDS", NULL, BY(take_timeout), "total time to wait (default 60)"},
     {"force", 0, NULL, NULL, IN(is_forced), "do not ask. Required by accept and by failover --dead, which may lose writes; declare records a lower --number; restart --at replaces a schedule"},
     {"color", 0, "auto|always|never", NULL, BY(take_color), "when to use colors"},

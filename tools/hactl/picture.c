@@ -76,6 +76,24 @@ picture_lacks(const json_t *json)
     return NULL;
 }
 
+bool
+picture_is_unwatched(const json_t *member)
+{
+    return json_is_false(json_object_get(member, "is_watched"));
+}
+
+static size_t
+count_unwatched(const json_t *picture)
+{
+    const json_t *members = json_object_get(picture, "members");
+    size_t n = 0;
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        n += picture_is_unwatched(json_array_get(members, i));
+    }
+    return n;
+}
+
 /* How much a picture is worth; the first figure that differs decides. */
 static bool
 is_better(const json_t *a, const json_t *b)
@@ -92,6 +110,9 @@ is_better(const json_t *a, const json_t *b)
     }
     if (picture_int(a, figures[1]) != picture_int(b, figures[1])) {
         return picture_int(a, figures[1]) > picture_int(b, figures[1]);
+    }
+    if (count_unwatched(a) != count_unwatched(b)) {
+        return count_unwatched(a) < count_unwatched(b);
     }
     return picture_bool(a, "raft.is_ready") && !picture_bool(b, "raft.is_ready");
 }
@@ -336,7 +357,7 @@ picture_successor(const json_t *picture)
                                          strcmp(picture_text(m, "role"), "holder") != 0 &&
                                          strcmp(picture_text(m, "role"), "primary") != 0);
 
-        if (is_fit && picture_bool(m, "is_fresh") &&
+        if (is_fit && picture_bool(m, "is_fresh") && !picture_bool(m, "is_reader") &&
             strcmp(picture_text(m, "kind"), "database") == 0 &&
             (best == NULL || goes_before(picture, m, best))) {
             best = m;

@@ -55,4 +55,7 @@ const json_t *picture_successor(const json_t *picture);
 /* The byte position behind "0/3000060"; 0 for anything else. */
 uint64_t picture_lsn_bytes(const char *text);
 
+/* A reader that sends no status to the agent of this picture: nothing is known of it there. */
+bool picture_is_unwatched(const json_t *member);
+
 #endif

@@ -82,6 +82,9 @@ color_of(const json_t *m)
     if (strcmp(picture_text(m, "role"), "primary") == 0) {
         return GREEN;
     }
+    if (picture_is_unwatched(m)) {
+        return NULL;
+    }
     if (!picture_bool(m, "is_fresh") || strcmp(state, "crashed") == 0 ||
         strcmp(state, "damaged") == 0) {
         return RED;
@@ -347,11 +350,13 @@ render_members(const json_t *picture, FILE *to)
         table_row(&t, NULL);
         table_cell(&t, 0, "%s", picture_word(m, "name"));
         table_cell(&t, 1, "%s", picture_word(m, "address"));
-        table_cell(&t, 2, "%s", picture_word(m, "kind"));
+        table_cell(&t, 2, "%s", picture_bool(m, "is_reader") ? "reader" : picture_word(m, "kind"));
         table_cell(&t, 3, "%s", picture_word(m, "id"));
         table_cell(&t, 4, "%s", picture_text(m, "raft_role"));
         if (picture_bool(m, "is_self")) {
             table_cell(&t, 5, "asked");
+        } else if (picture_is_unwatched(m)) {
+            table_cell(&t, 5, "elsewhere");
         } else if (json_object_get(m, "age_ms") == NULL) {
             table_cell(&t, 5, "never");
         } else {
@@ -517,7 +522,9 @@ render_explain_all(const json_t *picture, FILE *to)
         table_cell(&t,
                    3,
                    "%s",
-                   picture_bool(m, "is_fresh") ? picture_text(m, "why") : "it does not answer");
+                   picture_bool(m, "is_fresh") ? picture_text(m, "why")
+                   : picture_is_unwatched(m)   ? "ask the primary's agent"
+                                               : "it does not answer");
     }
     table_print(&t, to);
     for (size_t i = 0; i < json_array_size(members); i++) {

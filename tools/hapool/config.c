@@ -94,6 +94,7 @@ read_all(const struct hapool_driver *driver, struct hapool_config *out, struct e
         return err_set(err, HA_EINVAL, "PRIMARY_IP: allowed: the address of the primary");
     }
     if (read_nodes("REPLICAS_IP", out, err) != HA_OK ||
+        read_nodes("READER_IPS", out, err) != HA_OK ||
         env_port("PORT_DATABASE", 5432, &out->port_database, err) != HA_OK ||
         env_port("HA_HTTP_PORT", 8008, &out->port_http, err) != HA_OK ||
         env_text("HAPOOL_RUN_DIR", "/run/hapool", out->run_dir, sizeof out->run_dir, err) !=

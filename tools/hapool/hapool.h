@@ -23,7 +23,7 @@
 struct hapool_driver; /* driver.h */
 struct json_t;        /* jansson.h */
 
-#define HAPOOL_NODES_MAX 16
+#define HAPOOL_NODES_MAX 32 /* a bit each in 32 */
 #define HAPOOL_ADDRESS_MAX 48
 #define HAPOOL_NAME_MAX 64
 #define HAPOOL_PATH_MAX 256

@@ -17,7 +17,7 @@ class Bouncer(labs.Node):
     """start() runs hapool, with the capabilities of its container."""
 
     def __init__(self, lab, number):
-        super().__init__(lab, 40 + number)
+        super().__init__(lab, lab.last_number + 20 + number)
         self.name = f"b{number}"
         self.sql_port = PORT
         self.log = f"{self.dir}/hapool.log"
@@ -27,7 +27,9 @@ class Bouncer(labs.Node):
         return {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8",
                 "HA_GATEWAY": "pgbouncer", "HAPOOL_PGBOUNCER": PGBOUNCER,
                 "PRIMARY_IP": lab.primary_ip,
-                "REPLICAS_IP": ",".join(n.ip for n in lab.first if n.ip != lab.primary_ip),
+                "REPLICAS_IP": ",".join(n.ip for n in lab.first
+                                        if n.ip != lab.primary_ip and not n.is_reader),
+                "READER_IPS": ",".join(n.ip for n in lab.first if n.is_reader),
                 **lab.secrets_env("pooler"), **self.env}
 
     def program(self):

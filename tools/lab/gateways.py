@@ -31,7 +31,7 @@ class Gateway(labs.Node):
     """A node with a Pgpool-II; start() runs hapool."""
 
     def __init__(self, lab, number):
-        super().__init__(lab, 20 + number)
+        super().__init__(lab, lab.last_number + number)
         self.name = f"g{number}"
         self.sql_port = PORT
         self.connect_s = 3
@@ -121,7 +121,7 @@ class HAProxy(labs.Node):
     """A node with the real HAProxy and deploy/haproxy.cfg, its addresses replaced."""
 
     def __init__(self, lab, number):
-        super().__init__(lab, 30 + number)
+        super().__init__(lab, lab.last_number + 10 + number)
         self.name = f"h{number}"
         self.log = f"{self.dir}/haproxy.log"
 
@@ -153,6 +153,7 @@ class GatewayLab(labs.Lab):
         self.hapool = f"{build}/tools/hapool/hapool"
         self.pcp_ask = f"{build}/tests/gateway/pcp_ask"
         self.traffic_path = f"{build}/tests/lib/traffic"
+        self.last_number = max(20, len(self.nodes))  # of the members
         self.first = list(self.databases)  # whom the gateways' environment names
         self.gateways = [Gateway(self, i + 1) for i in range(gateways)]
         self.haproxies = [HAProxy(self, i + 1) for i in range(haproxies)]

@@ -154,6 +154,7 @@ class Node:
         self.init = None  # PID 1 of the node
         self.agent = None
         self.is_witness = False
+        self.is_reader = False
         self.sql_port = 5432
         self.connect_s = 2  # so long a poll waits for a session
         self.clock_s = None  # how far its clocks since boot are ahead; None: not at all
@@ -241,7 +242,7 @@ class Node:
 
     def full_env(self):
         lab = self.lab
-        others = [n for n in lab.nodes if n.is_witness is False]
+        others = [n for n in lab.nodes if not n.is_witness and not n.is_reader]
         primary = lab.primary_ip
         env = {
             "PATH": os.environ.get("PATH", "/usr/sbin:/usr/bin:/sbin:/bin"),
@@ -260,6 +261,9 @@ class Node:
         witnesses = [n.ip for n in lab.nodes if n.is_witness]
         if witnesses:
             env["WITNESS_IPS"] = ",".join(witnesses)
+        readers = [n.ip for n in lab.nodes if n.is_reader]
+        if readers:
+            env["READER_IPS"] = ",".join(readers)
         env.update(lab.env)
         env.update(self.env)
         if "PRIMARY_IP" in self.env and "REPLICAS_IP" not in self.env:
@@ -399,7 +403,7 @@ class Node:
 
 class Lab:
     def __init__(self, directory, nodes=3, witnesses=0, failover="declared", lease_ms=2000,
-                 prefix=None, build=None, env=None):
+                 prefix=None, build=None, env=None, readers=0):
         self.dir = os.path.abspath(directory)
         self.prefix = prefix or own_prefix()
         self.failover = failover
@@ -412,8 +416,10 @@ class Lab:
         self.hactl_scheme = "https"  # agents of level 1 need "http"
         self.writer_path = f"{build}/tests/lib/writer"
         self.popen = []
-        self.nodes = [Node(self, i + 1) for i in range(nodes + witnesses)]
-        for n in self.nodes[nodes:]:
+        self.nodes = [Node(self, i + 1) for i in range(nodes + readers + witnesses)]
+        for n in self.nodes[nodes:nodes + readers]:
+            n.is_reader = True
+        for n in self.nodes[nodes + readers:]:
             n.is_witness = True
         self.primary_ip = self.nodes[0].ip
         self.writers = []

@@ -8,6 +8,7 @@
 #include "agent/net/api_tags.h"
 #include "agent/net/patroni/patroni_node.h"
 #include "agent/net/schedule/schedule_pages.h"
+#include "store/voters.h"
 
 static const char *const SYNC_ROLES[] = {[PATRONI_ASYNC] = "replica",
                                          [PATRONI_SYNC] = "sync_standby",
@@ -227,7 +228,7 @@ patroni_cluster_json(const struct picture *p)
     json_t *members = json_array();
 
     for (size_t i = 0; i < p->n; i++) {
-        if (p->members[i].kind == MEMBER_DATABASE) {
+        if (kind_has_database(p->members[i].kind)) {
             (void)json_array_append_new(members, cluster_member_json(p, &p->members[i]));
         }
     }

@@ -8,6 +8,7 @@
 #include "agent/net/api_json.h"
 #include "agent/net/timestamp.h"
 #include "base/level.h"
+#include "store/voters.h"
 
 /* In this file the code of a struct err is the status of the HTTP answer. They are Patroni's. */
 
@@ -79,7 +80,7 @@ read_restart(const struct picture *p,
         why->code = 400;
         return false;
     }
-    if (m == NULL || m->kind != MEMBER_DATABASE) {
+    if (m == NULL || !kind_has_database(m->kind)) {
         return refuse(why, 412, "only a member with a database can be restarted", "");
     }
     (void)snprintf(s->member, sizeof s->member, "%s", m->address);

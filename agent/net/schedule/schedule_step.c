@@ -85,7 +85,8 @@ why_not_its_turn(const struct picture *p, const struct schedule *own)
             s.at_s == own->at_s && is_here && !is_able) {
             return "another member did not come back from its restart";
         }
-        if ((s.phase == SCHEDULE_BEGUN && is_here) || (is_before && is_able)) {
+        if ((s.phase == SCHEDULE_BEGUN && (is_here || (m != NULL && m->is_unwatched))) ||
+            (is_before && is_able)) {
             return "another scheduled switchover or restart came first";
         }
     }
@@ -225,7 +226,7 @@ watch_other_restart(const struct picture *p, struct schedule_step *step)
 {
     const struct picture_member *m = conditions_member(p, step->schedule.member);
 
-    if (is_late(p, &step->schedule) && (m == NULL || !m->is_fresh)) {
+    if (is_late(p, &step->schedule) && (m == NULL || (!m->is_fresh && !m->is_unwatched))) {
         miss(step, "its agent did not answer");
     } else if (overdue_s(p, &step->schedule) > 2 * (int64_t)SCHEDULE_GRACE_S) {
         miss(step, "its agent did not carry it out; it may be of an earlier version");

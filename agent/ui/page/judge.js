@@ -22,7 +22,15 @@ export function isSick(member) {
     return ![undefined, "well", "unknown"].includes(member.health);
 }
 
+// A reader sends its status to the primary and to Raft's leader only.
+export function isUnwatched(member) {
+    return member.is_watched === false;
+}
+
 export function levelOf(member) {
+    if (isUnwatched(member)) {
+        return "unknown";
+    }
     if (!member.is_fresh || isSick(member) || ["crashed", "damaged"].includes(member.state)) {
         return "bad";
     }
@@ -37,11 +45,11 @@ export function candidates(status) {
 }
 
 function away(status) {
-    return status.members.filter((m) => !m.is_fresh);
+    return status.members.filter((m) => !m.is_fresh && !m.is_reader);
 }
 
 function hasMajority(status) {
-    return away(status).length * 2 < status.members.length;
+    return away(status).length * 2 < status.members.filter((m) => !m.is_reader).length;
 }
 
 // A switchover that has lost one of its two members is an outage like any other.
@@ -67,11 +75,15 @@ function governorNotice(status, level) {
 }
 
 function memberNotices(status, m) {
+    if (isUnwatched(m)) {
+        return [];
+    }
     if (!m.is_fresh) {
         return [{ level: "bad", text: `${m.name} does not answer`,
             advice: `Check the machine at ${m.address}, its Docker service and its network.` }];
     }
-    const lacksPrimary = !status.leader && m.role === "replica" && m.state === "not streaming";
+    const lacksPrimary = !status.leader && ["replica", "reader"].includes(m.role) &&
+        m.state === "not streaming";
     const isAmiss = asksOperator(m) || !(STATES_AT_REST.includes(m.state) || lacksPrimary);
     return [
         isAmiss && ruleNotice(m.name, m, levelOf(m) === "bad" ? "bad" : "warn"),

@@ -38,7 +38,8 @@ function settings(status, entries) {
 }
 
 function drift(status) {
-    const isKnown = Array.isArray(status.drift) && status.members.every((m) => m.is_fresh);
+    const isKnown = Array.isArray(status.drift) &&
+        status.members.every((m) => m.is_fresh || m.is_watched === false);
     return panel("drift", "Drift", status.drift?.length > 0
         ? h("ul.lines", status.drift.map((d) => h("li", h("strong", d.name), ` ${d.what}`,
             d.do && h("p.note", d.do.replaceAll("`", "")))))

@@ -1,9 +1,10 @@
 // Who streams from whom. The primary is on the left, and a line is drawn only where WAL flows.
 
 import { bytes, duration, h } from "./dom.js";
-import { candidates, isSick, levelOf, memberAt, nameAt } from "./judge.js";
+import { candidates, isSick, isUnwatched, levelOf, memberAt, nameAt } from "./judge.js";
 
-const ROLES = { primary: "Primary", holder: "Appointed", replica: "Standby", witness: "Witness" };
+const ROLES = { primary: "Primary", holder: "Appointed", replica: "Standby", witness: "Witness",
+    reader: "Reader" };
 
 function streams(member) {
     return member.is_fresh && member.is_streaming;
@@ -15,6 +16,9 @@ function figure(name, value) {
 
 // What a silent member said last is not shown: it would look current.
 function figures(m) {
+    if (isUnwatched(m)) {
+        return figure("Shown on", "the primary's page");
+    }
     if (!m.is_fresh) {
         return figure("Last seen", m.age_ms === undefined ? "never" : `${duration(m.age_ms)} ago`);
     }
@@ -55,6 +59,9 @@ function card(status, m, maySwitch) {
 }
 
 function link(status, m) {
+    if (isUnwatched(m)) {
+        return h("span.link", "only reads");
+    }
     if (!streams(m)) {
         return h("span.link", m.kind === "witness" ? "only votes" : "no stream");
     }

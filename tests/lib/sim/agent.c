@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/readers.h"
 #include "agent/core/readiness.h"
 #include "base/level.h"
 #include "store/durable.h"
@@ -51,7 +52,8 @@ run_send(struct sim_node *n, const struct effect *e)
     for (unsigned k = 0; k < n->sim->n; k++) {
         const char *to = n->sim->nodes[k].address;
 
-        if (e->send.to[0] == 0 || strcmp(e->send.to, to) == 0) {
+        if (e->send.to[0] == 0 ? core_tells(&n->core, &e->send.message, to)
+                               : strcmp(e->send.to, to) == 0) {
             network_send(n, to, SIM_MESSAGE, e->send.message.type, bytes, len);
         }
     }
@@ -96,6 +98,8 @@ run_raft_change(struct sim_node *n, const struct effect *e)
     }
     if (e->type == EFFECT_RAFT_TRANSFER) {
         rc = raft_node_transfer(n->raft, e->raft_server.id);
+    } else if (e->type == EFFECT_RAFT_ADD && e->raft_server.is_reader) {
+        rc = raft_node_reader_add(n->raft, e->raft_server.id, e->raft_server.address);
     } else if (e->type == EFFECT_RAFT_ADD) {
         rc = raft_node_server_add(n->raft, e->raft_server.id, e->raft_server.address);
     } else {

@@ -197,6 +197,7 @@ on_view(void *data, const struct raft_view *view)
     for (uint32_t i = 0; i < view->n_servers; i++) {
         e.raft.servers[i].id = view->servers[i].id;
         e.raft.servers[i].is_voter = view->servers[i].is_voter;
+        e.raft.servers[i].is_reader = view->servers[i].is_reader;
         memcpy(e.raft.servers[i].address, view->servers[i].address, HA_ADDRESS_MAX);
     }
     agent_give(n, &e);
@@ -253,7 +254,7 @@ on_apply(void *data, uint64_t index, const void *bytes, size_t len, int rc)
 static int
 open_and_start(struct sim_node *n, const struct effect *e, struct err *err)
 {
-    struct raft_server_view servers[HA_MEMBERS_MAX];
+    struct raft_server_view servers[HA_VOTERS_MAX];
     const struct raft_node_config config = {
         .env = &n->env,
         .fs = fs_mem_fs(n->disk),

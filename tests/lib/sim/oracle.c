@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "store/voters.h"
 #include "tests/lib/sim/sim.h"
 
 /* ---- eras ---- */
@@ -247,6 +248,26 @@ check_promises(struct sim_node *n, const struct effect *e)
     }
 }
 
+/* Counted anew, from the kinds alone: no lease rests on less than its share of the voters. */
+static void
+check_quorum(struct sim_node *n)
+{
+    const struct state *s = &n->core.state;
+    const struct lease_question *q = lease_answered(&n->core.lease, s, false);
+    unsigned n_voters = 0;
+    unsigned n_granted = 0;
+
+    for (const struct member *m = s->members; q != NULL && m < s->members + HA_MEMBER_SLOTS; m++) {
+        const bool votes = m->id != 0 && m->left == 0 && m->kind != MEMBER_READER;
+
+        n_voters += votes;
+        n_granted += votes && lease_has_granted(q, m->id);
+    }
+    if (n_voters > 2 && 2 * n_granted <= n_voters) {
+        sim_violation(n->sim, n, "S1: a lease rests on %u of %u voters", n_granted, n_voters);
+    }
+}
+
 void
 oracle_on_effect(struct sim_node *n, const struct effect *e)
 {
@@ -257,6 +278,9 @@ oracle_on_effect(struct sim_node *n, const struct effect *e)
             sim_violation(n->sim, n, "a lease counts before its opening is on disk");
         }
         check_promises(n, e);
+        if (n->sim->has_readers) {
+            check_quorum(n);
+        }
     } else if (e->type == EFFECT_LOG) {
         n->sim->has_fired[e->log.rule] = true;
     } else if (e->type == EFFECT_PG) {
@@ -447,12 +471,29 @@ are_members_declared(const struct state *s)
 {
     unsigned n = 0;
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(s); i++) {
         if (member_is_current(&s->members[i])) {
-            n += declaration_lists(&s->declaration, s->members[i].address);
+            n += declaration_lists(&s->declaration, s->members[i].address) &&
+                 (s->members[i].kind == MEMBER_READER) ==
+                     declaration_lists_reader(&s->declaration, s->members[i].address);
         }
     }
     return n == s->declaration.n_members && s->settled_generation == s->members_generation;
+}
+
+/* Raft gives a vote to the voters, and the log alone to the readers. */
+static bool
+are_roles_right(const struct core *core)
+{
+    for (uint32_t i = 0; i < core->raft.n_servers; i++) {
+        const struct member *m = state_member(&core->state, core->raft.servers[i].id);
+
+        if (m == NULL || !(m->kind == MEMBER_READER ? core->raft.servers[i].is_reader
+                                                    : core->raft.servers[i].is_voter)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 int
@@ -479,7 +520,8 @@ oracle_healthy(struct sim *sim, char why[160])
             (void)snprintf(why, 160, "node%u is not one of them again", i + 1);
             return -1;
         }
-        if (!are_members_declared(&n->core.state)) {
+        if (!are_members_declared(&n->core.state) ||
+            (sim->has_readers && !are_roles_right(&n->core))) {
             (void)snprintf(why, 160, "node%u sees other members than the declared ones", i + 1);
             return -1;
         }

@@ -29,7 +29,7 @@ oracle_check_known(struct sim_node *n)
     if (r->sync_count == 0 || sim->sync_ack.lsn == 0) {
         return;
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+    for (size_t i = 0; i < state_slots(r); i++) {
         const struct sim_node *m = (alive >> i & 1) != 0 ? member_node(sim, &r->members[i]) : NULL;
 
         n_missing +=

@@ -35,7 +35,9 @@ struct sim_node *
 sim_node_at(struct sim *sim, const char *address)
 {
     const size_t len = strlen(address);
-    const unsigned i = len == 0 ? sim->n : (unsigned)(address[len - 1] - '1'); /* its last digit */
+    const unsigned tens =
+        len < 2 || address[len - 2] == '.' ? 0 : (unsigned)(address[len - 2] - '0');
+    const unsigned i = len == 0 ? sim->n : 10 * tens + (unsigned)(address[len - 1] - '1');
 
     return i < sim->n && strcmp(sim->nodes[i].address, address) == 0 ? &sim->nodes[i] : NULL;
 }

@@ -22,7 +22,7 @@
 #include "tests/lib/fs_mem.h"
 #include "tests/lib/sim_events.h"
 
-#define SIM_NODES_MAX 9
+#define SIM_NODES_MAX HA_MEMBERS_MAX
 #define SIM_DIR "/state"
 #define SIM_BRANCHES_MAX 4096
 #define SIM_REIGNS_MAX 8192
@@ -204,6 +204,7 @@ struct sim_node {
     struct sim *sim;
     uint8_t self;
     char address[HA_ADDRESS_MAX];
+    bool is_reader; /* as the next deploy lists it */
     bool is_wanted; /* someone starts it again when it ends */
     bool is_on;     /* the agent lives */
     bool is_ending;
@@ -358,6 +359,7 @@ struct sim {
     struct sim_node nodes[SIM_NODES_MAX];
     struct declaration declaration; /* that the next start of each agent finds */
     bool is_member[SIM_NODES_MAX];
+    bool has_readers; /* and members turn from voters to readers and back */
     bool has_guardian;
     bool has_hidden_pauses; /* of which no clock tells: only synchronous commits are safe then */
     bool is_calm;           /* the faults are over */

@@ -142,6 +142,17 @@ n_agreeing(const struct claims *all, const struct claim *claim)
     return n;
 }
 
+static size_t
+count_voters(const struct voice *voice)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < json_array_size(members_of(voice)); i++) {
+        n += !is_true(json_array_get(members_of(voice), i), "is_reader");
+    }
+    return n;
+}
+
 static bool
 may_stand_alone(const struct voices *voices, const struct claims *all, const struct claim *claim)
 {
@@ -154,8 +165,7 @@ may_stand_alone(const struct voices *voices, const struct claims *all, const str
         if (other == claim || (n == 1 && other->fact.reign > claim->fact.reign + VOICES_LEAP_MAX)) {
             continue;
         }
-        if (other->fact.primary[0] != 0 ||
-            (n > 1 && n * 2 > json_array_size(members_of(other->voice)))) {
+        if (other->fact.primary[0] != 0 || (n > 1 && n * 2 > count_voters(other->voice))) {
             return false;
         }
         known = other->fact.reign > known ? other->fact.reign : known;
