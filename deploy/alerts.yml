@@ -200,6 +200,22 @@ groups:
           summary: "WAL archiving fails or hangs on {{ $labels.instance }}"
           description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
 
+      - alert: HawserBackupOverdue
+        expr: max by (scope) (hawser_backup_overdue) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the last good backup of {{ $labels.scope }} is older than HA_BACKUP_MAX_AGE"
+          description: "Run hactl backup, and read what it says (rule 731)."
+
+      - alert: HawserBackupFails
+        expr: max by (scope, kind) (hawser_backup_failures) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the last {{ $labels.kind }} of {{ $labels.scope }} has failed"
+          description: "hactl status says why, and what to do (rules 730, 732, 733)."
+
       - alert: HawserStateDiskLow
         expr: hawser_state_disk_low == 1
         for: 30s

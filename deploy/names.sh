@@ -70,6 +70,21 @@ SETTABLE=(
     HA_HOOK_TIMEOUT_MS
     HA_WEBHOOK_URL
     WEBHOOK_SECRET
+    HA_BACKUP
+    HA_BACKUP_EVERY
+    HA_BACKUP_AT
+    HA_BACKUP_FULL_EVERY
+    HA_BACKUP_KEEP
+    HA_BACKUP_FROM
+    HA_BACKUP_PORT
+    HA_BACKUP_MAX_AGE
+    HA_BACKUP_WAL_MAX_AGE
+    HA_BACKUP_VERIFY_EVERY
+    HA_BACKUP_DRILL_EVERY
+    HA_BACKUP_DRILL_SQL
+    HA_RESTORE_FROM
+    HA_RESTORE_TO
+    HA_RESTORE_CLUSTER
     PGPOOL_HOSTS
     PGPOOL_PCP_PORT
     PCP_USER
@@ -172,6 +187,7 @@ declare -A WHY_NOT=(
     [HA_SETTINGS_FILE]="a file of a task never changes; allowed: hactl settings set"
     [HA_URL]="it is for hactl, which needs none inside a container"
     [HA_WEBHOOK_SECRET]="it is a Docker secret; allowed: its name in WEBHOOK_SECRET"
+    [HA_BACKUP_DRILL_DIR]="the copy lies in the database's volume"
     [PCP_PASSWORD]="the password is a Docker secret; allowed: its name in PCP_PASS_SECRET"
     [HA_GATEWAY]="the image sets it"
     [HAPOOL_RUN_DIR]="the image sets it"

@@ -1,3 +1,4 @@
 subdir('client')
+subdir('habackup')
 subdir('hactl')
 subdir('hapool')

@@ -33,6 +33,8 @@ enum cluster_event_kind {
     HAPPENED_MEMBER_REMOVED,
     HAPPENED_PAUSED,
     HAPPENED_RESUMED,
+    HAPPENED_BACKUP_DONE,
+    HAPPENED_BACKUP_FAILED,
     /* These are about the member that reports them. */
     HAPPENED_ROLE_CHANGE,
     HAPPENED_MAJORITY_LOST,

@@ -8,6 +8,7 @@
 #include "agent/net/address.h"
 #include "agent/net/api_answer.h"
 #include "agent/net/api_json.h"
+#include "agent/net/backup/backup_record.h"
 #include "agent/net/schedule/schedule.h"
 #include "base/label.h"
 #include "base/level.h"
@@ -65,6 +66,9 @@ history_json(const struct document_store *store)
     for (uint64_t v = document_store_oldest(store) + 1;
          document_store_revision(store, v, &revision);
          v++) {
+        if (strcmp(revision.note, BACKUP_NOTE) == 0 && strncmp(revision.who, "agent ", 6) == 0) {
+            continue;
+        }
         json_t *o = json_object();
         json_t *diff = json_array();
 

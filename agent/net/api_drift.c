@@ -6,6 +6,7 @@
 #include "agent/core/rules_double.h"
 #include "agent/net/api_json.h"
 #include "agent/net/api_settings.h"
+#include "agent/net/backup/backup_pages.h"
 #include "store/pins.h"
 #include "store/voters.h"
 
@@ -197,6 +198,18 @@ add_member(json_t *list,
     }
 }
 
+/* They are the cluster's, and stand with the primary, whose agent is in charge of them. */
+static void
+add_backups(json_t *list, const struct picture *p)
+{
+    struct backup_problem problems[BACKUP_PROBLEMS_MAX];
+    const size_t n = p->leader == NULL ? 0 : backup_problems(p->view, problems);
+
+    for (size_t i = 0; i < n; i++) {
+        add(list, p->leader, problems[i].text, rule_to_do(problems[i].rule));
+    }
+}
+
 json_t *
 api_drift_json(const struct picture *picture)
 {
@@ -220,5 +233,6 @@ api_drift_json(const struct picture *picture)
             add_member(list, picture->view->core, m, generation);
         }
     }
+    add_backups(list, picture);
     return list;
 }

@@ -7,6 +7,7 @@
 #include "agent/net/api_declared.h"
 #include "agent/net/api_drift.h"
 #include "agent/net/api_figures.h"
+#include "agent/net/backup/backup_pages.h"
 #include "agent/net/metrics_page.h"
 #include "agent/net/patroni/patroni_metrics.h"
 #include "agent/net/schedule/schedule_pages.h"
@@ -466,6 +467,7 @@ api_metrics_text(const struct picture *p)
     put_health(&page, view);
     put_problems(&page, p);
     put_hooks(&page, &view->hooks);
+    backup_put_metrics(&page, view);
     put_settings(&page, &view->core->pg.settings);
     put_gateways(&page, view->core);
     put_hold(&page, &view->core->hold);

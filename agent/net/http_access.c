@@ -3,6 +3,7 @@
 #include <string.h>
 
 #define DOCUMENT_PAGES "/hawser/document" /* an observer reads them, an operator changes them */
+#define BACKUP_PAGE "/hawser/backups"     /* the same */
 
 /* For every method. */
 static const struct {
@@ -36,8 +37,10 @@ http_access_role(const char *target, bool is_change)
     if (is_change) {
         return HTTP_ROLE_OPERATOR;
     }
-    return strncmp(target, DOCUMENT_PAGES, strlen(DOCUMENT_PAGES)) == 0 ? HTTP_ROLE_OBSERVER
-                                                                        : HTTP_ROLE_ANYONE;
+    return strncmp(target, DOCUMENT_PAGES, strlen(DOCUMENT_PAGES)) == 0 ||
+                   strncmp(target, BACKUP_PAGE, strlen(BACKUP_PAGE)) == 0
+               ? HTTP_ROLE_OBSERVER
+               : HTTP_ROLE_ANYONE;
 }
 
 enum secret_purpose

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "agent/postgres/pg_backup.h"
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_postmaster.h"
@@ -17,7 +18,6 @@
 
 #define EVERY_MS 2000
 #define SELDOM_MS 30000 /* the pulse does not tell archive_mode `always` from `off` */
-#define OVERDUE_S 300
 #define TIMEOUT_MS 5000
 #define READY ".ready"
 
@@ -39,6 +39,7 @@ struct pg_archiver {
     uv_work_t work;
     bool is_job_running;
     uint64_t at_ms;       /* of the next job */
+    uint32_t overdue_s;   /* for the job */
     struct backlog found; /* the job's, while it runs */
     struct backlog known;
 };
@@ -71,7 +72,7 @@ job_run(uv_work_t *work)
     if (dir != NULL) {
         (void)snprintf(path, sizeof path, "%s" READY, b->first);
         b->is_overdue = b->n > 0 && fstatat(dirfd(dir), path, &st, 0) == 0 &&
-                        time(NULL) - st.st_mtime > OVERDUE_S;
+                        time(NULL) - st.st_mtime > pg->archiver->overdue_s;
         (void)closedir(dir);
     }
 }
@@ -166,6 +167,7 @@ pg_archiver_on_look(struct postgres *pg)
         return;
     }
     a->at_ms = now + (pg->look.archives_as_primary ? EVERY_MS : SELDOM_MS);
+    a->overdue_s = pg_backup_wal_max_age_s(pg);
     a->is_job_running = uv_queue_work(pg->config.loop, &a->work, job_run, job_done) == 0;
 }
 

@@ -3,7 +3,7 @@
  *
  * It looks at pg_wal/archive_status in the thread pool, and opens a session only when the same file
  * has waited at two looks. Then pg_stat_archiver says whether the last attempt failed. A command
- * that hangs never fails, so a file that has waited for five minutes counts as well.
+ * that hangs never fails, so a file that has waited for HA_BACKUP_WAL_MAX_AGE counts as well.
  *
  * Functions of a part: see pg_parts.h.
  */

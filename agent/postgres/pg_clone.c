@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_backup.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_control.h"
 #include "agent/postgres/pg_data.h"
@@ -49,6 +50,7 @@ struct pg_clone {
     char wal[PG_PATH_MAX]; /* --waldir; "" = pg_wal is no link here */
     struct err obstacle;   /* what pg_basebackup has met, that a person must change */
     uint64_t source_sysid;
+    struct pg_backup_goal goal;
     bool has_slot;
     bool lacks_only_wal; /* a trial has no slot, and may fail at its end for WAL that is gone */
     bool is_tried;       /* the source has read all its files once */
@@ -237,11 +239,21 @@ copy_begin(struct postgres *pg, struct err *err)
 /* --- questions to the source --- */
 
 static void
+on_restored(struct postgres *pg)
+{
+    on_copied(pg, 0);
+}
+
+/* A backup has tablespaces at the paths of another member, where this one's old data may lie. */
+static void
 begin_copy(struct postgres *pg)
 {
+    const struct pg_clone *clone = pg->clone;
     struct err err = {0};
 
-    if (copy_begin(pg, &err) != HA_OK) {
+    if (pg_backup_may_clone(pg) && clone->n_maps == 0 && clone->wal[0] == '\0') {
+        pg_backup_clone(pg, clone->data, &clone->goal, on_restored);
+    } else if (copy_begin(pg, &err) != HA_OK) {
         pg_op_finish_err(pg, &err);
     }
 }
@@ -487,6 +499,10 @@ on_identified(void *data, const struct pg_answer *answer)
     }
     rc = pg_source_check(pg, answer, own, &pg->clone->source_sysid, &err);
     if (rc == HA_OK) {
+        struct pg_backup_goal *goal = &pg->clone->goal;
+
+        (void)snprintf(goal->timeline, sizeof goal->timeline, "%s", pg_answer_get(answer, 0, 1));
+        (void)snprintf(goal->lsn, sizeof goal->lsn, "%s", pg_answer_get(answer, 0, 2));
         rc = catalog_ask(pg, &err);
     }
     if (rc != HA_OK) {

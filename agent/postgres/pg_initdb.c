@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_backup.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_data.h"
 #include "agent/postgres/pg_dirs.h"
@@ -451,6 +452,12 @@ make_socket_dir(const struct postgres *pg, struct err *err)
 }
 
 static void
+on_restored(struct postgres *pg)
+{
+    on_server_stopped(pg, 0);
+}
+
+static void
 on_tidied(struct postgres *pg)
 {
     struct pg_initdb *in = pg->initdb;
@@ -469,6 +476,10 @@ on_tidied(struct postgres *pg)
     (void)snprintf(in->socket_dir, sizeof in->socket_dir, "%.900s/initdb", pg->config.run_dir);
     (void)snprintf(in->pwfile, sizeof in->pwfile, "%s/pwfile", side);
     (void)snprintf(in->hba, sizeof in->hba, "%s/hba", side);
+    if (rc == HA_OK && pg->config.restore_from[0] != '\0') {
+        pg_backup_restore(pg, in->data, on_restored);
+        return;
+    }
     if (rc == HA_OK) {
         rc = make_socket_dir(pg, &err);
     }

@@ -71,6 +71,7 @@ struct postgres {
     struct pg_upkeep *upkeep;           /* pg_upkeep.c */
     struct pg_archive *archive;         /* pg_archive.c */
     struct pg_archiver *archiver;       /* pg_archiver.c */
+    struct pg_backup *backup;           /* pg_backup.c */
     struct pg_collector *collector;     /* log/pg_collector.c */
     struct pg_canary *canary;           /* pg_canary.c */
     struct pg_work *work;               /* pg_work.c */

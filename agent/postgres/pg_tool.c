@@ -172,6 +172,19 @@ pg_tool_run(struct postgres *pg,
 }
 
 int
+pg_tool_run_as_server(struct postgres *pg,
+                      const char *const argv[],
+                      void (*done)(struct postgres *pg, int status),
+                      struct err *err)
+{
+    char **env = pg_child_server_env(pg->config.server_env, pg->paths.os_home, err);
+
+    pg->tool.is_output_kept = false;
+    pg_log_forget_tail(pg);
+    return tool_start(pg, argv, true, env, done, err);
+}
+
+int
 pg_tool_script(struct postgres *pg,
                const char *const argv[],
                const char *const extra_env[],

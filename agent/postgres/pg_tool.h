@@ -62,6 +62,11 @@ int pg_tool_capture(struct postgres *pg,
                     const char *const argv[],
                     void (*done)(struct postgres *pg, int status),
                     struct err *err) HA_MUST_CHECK;
+/* With the environment of the server, which has the credentials of the archive. */
+int pg_tool_run_as_server(struct postgres *pg,
+                          const char *const argv[],
+                          void (*done)(struct postgres *pg, int status),
+                          struct err *err) HA_MUST_CHECK;
 /* With the environment of an init script. */
 int pg_tool_script(struct postgres *pg,
                    const char *const argv[],

@@ -10,6 +10,7 @@
 #include "agent/postgres/log/pg_collector.h"
 #include "agent/postgres/pg_archive.h"
 #include "agent/postgres/pg_archiver.h"
+#include "agent/postgres/pg_backup.h"
 #include "agent/postgres/pg_canary.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_clone.h"
@@ -85,6 +86,8 @@ static const struct pg_part PARTS[] = {
     {.open = pg_refused_open, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
     {.open = pg_declared_open, .on_look = pg_declared_on_look, .close = pg_declared_close, .free = pg_declared_free,
      .add_settings = pg_declared_add_settings},
+    {.open = pg_backup_open, .on_look = pg_backup_on_look, .free = pg_backup_free,
+     .add_defaults = pg_backup_add_defaults, .add_settings = pg_backup_add_settings},
     {.open = pg_running_open, .start = pg_running_start, .on_look = pg_running_on_look, .stop = pg_running_start, .free = pg_running_free},
     {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
@@ -146,6 +149,11 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         &c->pulse_path,
         &c->guardian,
         &c->server_env,
+        &c->backup_program,
+        &c->backup_repository,
+        &c->restore_from,
+        &c->restore_to,
+        &c->restore_cluster,
     };
     size_t size = 0;
     char *at;
@@ -200,7 +208,7 @@ make(const struct postgres_config *config, struct err *err)
     pg->n_parts = HA_COUNT_OF(PARTS);
     if (copy_config(pg, config, err) != HA_OK || pg_find_user(pg, err) != HA_OK ||
         follow_pgdata(pg, err) != HA_OK || pg_find_all(pg, err) != HA_OK ||
-        pg_declared_read_deployed(pg, err) != HA_OK) {
+        pg_declared_read_deployed(pg, err) != HA_OK || pg_backup_check(pg, err) != HA_OK) {
         pg_close_free(pg);
         return NULL;
     }

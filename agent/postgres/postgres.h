@@ -85,6 +85,9 @@ struct postgres_config {
     uint64_t clone_rate;   /* bytes a second that pg_basebackup may take; 0 = any */
     int inherit_fds[4];    /* locks that the postmaster is to inherit */
     unsigned n_inherit_fds;
+    /* docs/backups.md; "" = not set. With restore_from, the first data are restored, not made. */
+    const char *backup_program, *backup_repository;
+    const char *restore_from, *restore_to, *restore_cluster;
     struct postgres_callbacks callbacks;
 };
 

@@ -35,6 +35,7 @@
 #define AGENT_TOKEN_DOCUMENT (AGENT_REPLIES_MAX + 2) /* agent->edit waits */
 #define AGENT_TOKEN_SCHEDULE (AGENT_REPLIES_MAX + 3) /* a proposal of schedule.c */
 #define AGENT_TOKEN_SCHEDULED_RESTART (AGENT_REPLIES_MAX + 4)
+#define AGENT_TOKEN_BACKUP (AGENT_REPLIES_MAX + 9) /* a proposal of backup.c */
 #define AGENT_SIGNALS_MAX 64
 #define AGENT_WATCHERS_MAX 16
 
@@ -149,6 +150,7 @@ struct agent {
     struct agent_document *document; /* document.c */
     struct agent_edit *edit;         /* document_edit.c; NULL = none is under way */
     struct agent_schedule *schedule; /* schedule.c */
+    struct agent_backup *backup;     /* backup.c */
     struct api_cache pages;
     struct api_figures figures;
     struct gateways *gateways; /* NULL without PGPOOL_HOSTS */

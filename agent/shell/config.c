@@ -357,7 +357,8 @@ config_read_changeable(struct config *out, struct err *err)
     const char *networks = config_env("HA_CLIENT_NETWORKS");
 
     if (read_choice("HA_LOG_LEVEL", LOG_LEVEL_INFO, levels, &out->log_level, err) != HA_OK ||
-        read_policy(out, err) != HA_OK || config_read_http(out, err) != HA_OK) {
+        read_policy(out, err) != HA_OK || config_read_http(out, err) != HA_OK ||
+        config_read_backup_plan(&out->backup.plan, err) != HA_OK) {
         return HA_EINVAL;
     }
     return config_parse_networks("HA_CLIENT_NETWORKS",
@@ -382,6 +383,7 @@ read_all(struct config *out, config_self_fn ask, struct err *err)
         (rc = config_read_listen(out, err)) != HA_OK ||
         (rc = config_read_secrets(out, err)) != HA_OK || (rc = read_server(out, err)) != HA_OK ||
         (rc = config_read_host(out, err)) != HA_OK || (rc = config_read_tls(out, err)) != HA_OK ||
+        (rc = config_read_backup(out, err)) != HA_OK ||
         (rc = check_sync(&out->core.declaration, err)) != HA_OK) {
         return rc;
     }

@@ -16,6 +16,7 @@
 #include <sys/types.h>
 
 #include "agent/core/core.h"
+#include "agent/net/backup/backup_plan.h"
 #include "agent/net/http_demands.h"
 #include "agent/net/http_login.h"
 #include "agent/net/secrets.h"
@@ -51,6 +52,19 @@ struct config_file {
     char lines[2 * CONFIG_TEXT_MAX];
 };
 
+/* docs/backups.md. Texts that are not set are "". */
+struct config_backup {
+    struct backup_plan plan;
+    char program[CONFIG_PATH_MAX]; /* habackup */
+    char repository[CONFIG_PATH_MAX];
+    uint16_t port;
+    char drill_dir[CONFIG_PATH_MAX];
+    char drill_sql[CONFIG_HOSTS_MAX];
+    char restore_from[CONFIG_PATH_MAX];
+    char restore_to[64];
+    char restore_cluster[64];
+};
+
 struct config {
     /* For core_init(). `random` is left 0: making it is the shell's work. */
     struct core_config core;
@@ -83,6 +97,7 @@ struct config {
     uint16_t port_database;
     uint64_t clone_rate; /* bytes a second; 0 = any */
     unsigned keep_old;   /* data directories that were replaced */
+    struct config_backup backup;
 
     /* For peer_open() and the HTTP API. */
     char listen[HA_ADDRESS_MAX];

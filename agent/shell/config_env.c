@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/net/key.h"
 #include "base/names.h"
@@ -262,6 +263,30 @@ config_env_is_reserved(const char *name, size_t len)
 }
 
 /* An agent that starts itself again finds what it has added before. */
+bool
+config_env_has(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value != NULL && value[0] != 0;
+}
+
+bool
+config_env_finds(const char *program)
+{
+    for (const char *at = getenv("PATH"); at != NULL && *at != 0; at += strspn(at, ":")) {
+        const int len = (int)strcspn(at, ":");
+        char path[2 * CONFIG_PATH_MAX];
+
+        (void)snprintf(path, sizeof path, "%.*s/%s", len, at, program);
+        if (access(path, X_OK) == 0) {
+            return true;
+        }
+        at += len;
+    }
+    return false;
+}
+
 bool
 config_env_add(const char *name, const char *value)
 {

@@ -160,7 +160,8 @@ module_name(const struct config *config, char *out, size_t size)
 static int
 find_fence(struct config *out, struct err *err)
 {
-    static const char *const PLACES[] = {"", "/../../fence", "/../../fence/ha_fence"};
+    static const char *const PLACES[] = {
+        "", "/../../fence", "/../../fence/ha_fence", "/../../tools/habackup"};
     char own[PATH_MAX];
     char name[32];
     char dir[CONFIG_PATH_MAX];
@@ -172,6 +173,7 @@ find_fence(struct config *out, struct err *err)
     if (dir[0] == 0) {
         (void)find_in(HAWSER_LIB_DIR, name, R_OK, out->fence_library);
         (void)find_in(HAWSER_LIB_DIR, "haguard", X_OK, out->guardian);
+        (void)find_in(HAWSER_LIB_DIR, "habackup", X_OK, out->backup.program);
         own_directory(own);
     } else {
         (void)snprintf(own, sizeof own, "%s", dir);
@@ -185,6 +187,9 @@ find_fence(struct config *out, struct err *err)
         }
         if (out->guardian[0] == 0) {
             (void)find_in(place, "haguard", X_OK, out->guardian);
+        }
+        if (out->backup.program[0] == 0) {
+            (void)find_in(place, "habackup", X_OK, out->backup.program);
         }
     }
     return HA_OK;

@@ -39,6 +39,10 @@ int config_env_check_names(struct err *err) HA_MUST_CHECK;
 /* Whether the first `len` bytes of `name` name a variable of Hawser or of libpq. */
 bool config_env_is_reserved(const char *name, size_t len);
 
+/* Whether a variable of another program is set, and whether PATH has a program. */
+bool config_env_has(const char *name);
+bool config_env_finds(const char *program);
+
 /* Sets a variable for children. False if it has another value already. */
 bool config_env_add(const char *name, const char *value);
 
@@ -57,6 +61,10 @@ int config_read_members(struct config *out, config_self_fn ask, struct err *err)
 
 /* config_members.c: HA_LISTEN. */
 int config_read_listen(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_backup.c: what can change of HA_BACKUP_*; and the rest, which needs config_read_host(). */
+int config_read_backup_plan(struct backup_plan *plan, struct err *err) HA_MUST_CHECK;
+int config_read_backup(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_hooks.c: HA_HOOKS, HA_HOOK_TIMEOUT_MS, HA_WEBHOOK_*. */
 int config_read_hooks(struct config *out, struct err *err) HA_MUST_CHECK;

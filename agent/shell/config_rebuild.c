@@ -18,7 +18,7 @@ read_source(struct core_config *core, struct err *err)
     const char *value = config_env("HA_CLONE_FROM");
 
     core->clone_from[0] = 0;
-    if (value == NULL || strcmp(value, "primary") == 0) {
+    if (value == NULL || strcmp(value, "primary") == 0 || strcmp(value, "backup") == 0) {
         return HA_OK;
     }
     if (strcmp(value, "replica") == 0) {

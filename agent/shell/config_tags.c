@@ -33,23 +33,11 @@ static const struct {
 static int
 parse_delay(const char *value, uint32_t *out_ms, struct err *err)
 {
-    static const struct {
-        const char *unit;
-        unsigned seconds;
-    } UNITS[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86400}};
-    const size_t digits = strspn(value, "0123456789");
-    const uint64_t number = digits == 0 || digits > 9 ? UINT32_MAX : strtoull(value, NULL, 10);
+    uint32_t seconds = 0;
 
-    *out_ms = 0;
-    if (strcmp(value, "0") == 0) {
+    if (config_parse_seconds(value, DELAY_MAX_S, &seconds)) {
+        *out_ms = seconds * 1000;
         return HA_OK;
-    }
-    for (size_t i = 0; i < HA_COUNT_OF(UNITS); i++) {
-        if (strcmp(value + digits, UNITS[i].unit) == 0 &&
-            number * UNITS[i].seconds <= DELAY_MAX_S) {
-            *out_ms = (uint32_t)(number * UNITS[i].seconds * 1000);
-            return HA_OK;
-        }
     }
     return err_set(
         err, HA_EINVAL, "delay=%s: allowed: a number with s, min, h or d, up to 20d; or 0", value);

@@ -68,6 +68,26 @@ config_parse_bytes(const char *name, const char *value, uint64_t *out, struct er
                    value);
 }
 
+bool
+config_parse_seconds(const char *value, uint32_t max_s, uint32_t *out_s)
+{
+    static const struct {
+        const char *unit;
+        unsigned seconds;
+    } UNITS[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86400}};
+    const size_t digits = strspn(value, "0123456789");
+    const uint64_t number = digits == 0 || digits > 9 ? UINT32_MAX : strtoull(value, NULL, 10);
+
+    *out_s = 0;
+    for (size_t i = 0; i < HA_COUNT_OF(UNITS); i++) {
+        if (strcmp(value + digits, UNITS[i].unit) == 0 && number * UNITS[i].seconds <= max_s) {
+            *out_s = (uint32_t)number * UNITS[i].seconds;
+            return true;
+        }
+    }
+    return strcmp(value, "0") == 0;
+}
+
 int
 config_parse_choice(
     const char *name, const char *value, const char *const choices[], uint8_t *out, struct err *err)

@@ -26,6 +26,9 @@ int config_parse_number(const char *name,
 int config_parse_bytes(const char *name, const char *value, uint64_t *out, struct err *err)
     HA_MUST_CHECK;
 
+/* "0", or a number with s, min, h or d. False for anything else, and beyond `max_s`. */
+bool config_parse_seconds(const char *value, uint32_t max_s, uint32_t *out_s);
+
 /* One of the words in `choices`, which ends with NULL; its index. */
 int config_parse_choice(const char *name,
                         const char *value,

@@ -1,5 +1,6 @@
 #include "agent/shell/document_consumers.h"
 
+#include "agent/shell/backup.h"
 #include "agent/shell/declared.h"
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings.h"
@@ -24,6 +25,10 @@ const struct document_consumer DOCUMENT_CONSUMERS[] = {
 
     /* what is scheduled lies among the tags */
     {DOCUMENT_BIT(DOCUMENT_TAG), NULL, agent_schedule_follow},
+
+    /* so does the record of the backups; it needs the agent's settings in force */
+    {DOCUMENT_BIT(DOCUMENT_TAG) | DOCUMENT_BIT(DOCUMENT_AGENT), NULL, agent_backup_follow},
+    {DOCUMENT_BIT(DOCUMENT_POSTGRES), agent_backup_judge, NULL},
 
     {0, NULL, NULL},
 };

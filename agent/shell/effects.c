@@ -9,6 +9,7 @@
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
+#include "agent/shell/backup.h"
 #include "agent/shell/document_edit.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/log.h"
@@ -367,6 +368,8 @@ run_reply(struct agent *agent, const struct effect *e)
         document_on_reply(agent, e->reply.rc, e->reply.text);
     } else if (e->reply.token == AGENT_TOKEN_SCHEDULE) {
         agent_schedule_on_proposed(agent, e->reply.rc);
+    } else if (e->reply.token == AGENT_TOKEN_BACKUP) {
+        agent_backup_on_proposed(agent, e->reply.rc);
     } else if (e->reply.token == AGENT_TOKEN_SCHEDULED_RESTART) {
         agent_schedule_on_restarted(agent, e->reply.rc, e->reply.text);
     } else {

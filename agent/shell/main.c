@@ -257,6 +257,11 @@ postgres_config_of(const struct config *c)
         .sick_ms = c->core.sick_ms,
         .disk_reserve = c->core.disk_reserve,
         .keep_old = c->keep_old,
+        .backup_program = c->backup.program,
+        .backup_repository = c->backup.repository,
+        .restore_from = c->backup.restore_from,
+        .restore_to = c->backup.restore_to,
+        .restore_cluster = c->backup.restore_cluster,
         .clone_rate = c->clone_rate};
 }
 

@@ -34,6 +34,7 @@ put_in_force(struct agent *agent, const struct config *next)
     c->log_level = next->log_level;
     c->clone_rate = next->clone_rate;
     c->keep_old = next->keep_old;
+    c->backup.plan = next->backup.plan;
     memcpy(c->client_networks, next->client_networks, sizeof c->client_networks);
     memcpy(c->http_networks, next->http_networks, sizeof c->http_networks);
     c->http_names = next->http_names;

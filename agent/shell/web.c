@@ -14,6 +14,7 @@
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
+#include "agent/shell/backup.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/declared.h"
@@ -320,6 +321,7 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     }
     if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange) ||
         document_on_request(agent, request, exchange) ||
+        agent_backup_on_request(agent, request, exchange) ||
         settings_on_request(agent, request, exchange)) {
         return;
     }

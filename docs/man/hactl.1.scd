@@ -52,6 +52,16 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 *topology* [_CLUSTER_]
 	Show which server each standby streams from. Without a primary as *status*.
 
+*backup* [*--full*]
+	Make a backup into the repository of *HA_BACKUP* now, and wait for its end.
+	Without *--full* it has only the files that have changed. Exit 1 if it fails.
+
+*backups* [*verify*|*drill*|*init*|*cancel*]
+	List the backups. *verify* compares all checksums and looks for a hole in the
+	WAL of all timelines. *drill* restores the newest backup next to a member's
+	data, checks it and removes it. *init* starts again in a repository that was
+	lost. *cancel* ends the job that runs.
+
 *guarantee*
 	Show what is guaranteed about acknowledged writes now: which members have them,
 	how many of those a failover needs, or how much it may lose.

@@ -145,6 +145,30 @@ tests:
               summary: "the disk of HA_STATE_DIR of a is nearly full"
               description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
 
+  - name: the drill of one cluster fails, and the backups of another are old
+    interval: 1m
+    input_series:
+      - {series: 'hawser_backup_failures{scope="s",instance="a",kind="drill"}', values: '0 1+0x15'}
+      - {series: 'hawser_backup_failures{scope="s",instance="b",kind="drill"}', values: '0 1+0x15'}
+      - {series: 'hawser_backup_failures{scope="s",instance="a",kind="backup"}', values: '0+0x9 1 2 2 0 0'}
+      - {series: 'hawser_backup_overdue{scope="s",instance="a"}', values: '0+0x15'}
+      - {series: 'hawser_backup_overdue{scope="t",instance="c"}', values: '0 1+0x15'}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: HawserBackupFails
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, kind: drill}
+            exp_annotations:
+              summary: "the last drill of s has failed"
+              description: "hactl status says why, and what to do (rules 730, 732, 733)."
+      - eval_time: 3m
+        alertname: HawserBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: t}
+            exp_annotations:
+              summary: "the last good backup of t is older than HA_BACKUP_MAX_AGE"
+              description: "Run hactl backup, and read what it says (rule 731)."
+
   - name: one archiver fails, another one only for a moment
     interval: 15s
     input_series:

@@ -11,6 +11,7 @@ fuzz_targets = {
   'agent_message': [core_dep],
   'api_request': [api_dep, audit_dep, corelab_dep],
   'apply': [store_dep],
+  'backup': [api_dep, habackup_catalog_dep],
   'certificate': [trust_dep],
   'core': [corelab_dep],
   'document': [store_dep],

@@ -48,6 +48,8 @@ ARROWS = {
               "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
               "agent/net/address.h", "agent/net/http_access.h",
               "agent/net/secrets.h", "agent/net/pooler_login.h", "agent/net/timestamp.h"],
+    "tools/habackup": ["base/", "tools/habackup/", "agent/net/timestamp.h",
+                       "agent/postgres/pg_wal.h"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 
@@ -81,6 +83,7 @@ EXCEPTIONS = {
     ("arrows", "agent/net/api_drift.c"): "the same",
     ("arrows", "agent/net/api_picture.c"): "the same",
     ("sleep", "store/lock.c"): "waits for a lock before there is a loop",
+    ("sleep", "tools/habackup/recovery.c"): "PostgreSQL says only in a file that it is ready",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/changes.c"): "the same hook",
     ("parameters", "fence/ha_fence/owned.c"): "the same hook",
@@ -464,6 +467,8 @@ def rule_rules(tree):
     # The core knows nothing of certificates and the audit: the shell logs their rules.
     core += " ".join(call for p in sources if p.startswith("agent/shell/")
                      for call in re.findall(r"log_write_rule\([^;]*", tree.code(p)))
+    # Nor of backups, whose rules are found in their record.
+    core += "".join(tree.code(p) for p in sources if p.startswith("agent/net/backup/"))
     explained = set(re.findall(r"\w+_explain\([^;]*?\b(RULE_\w+)", core))
     seen = set()
     for match in RULE_ENTRY.finditer(tree.text(RULE_TABLE)):

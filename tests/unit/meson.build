@@ -10,6 +10,8 @@ unit_tests = {
   'api_plan': [api_dep, golden_dep],
   'patroni': [api_dep],
   'schedule': [api_dep],
+  'backup': [api_dep],
+  'backup_catalog': [habackup_catalog_dep],
   'advice': [hactl_dep, net_dep, golden_dep],
   'hactl': [hactl_dep, net_dep, threads, golden_dep],
   'hactl_level': [hactl_dep, net_dep, golden_dep],

@@ -56,6 +56,7 @@ SUITES = [
     ("settings", "settings, access, roles and tags change while the cluster runs", 1200),
     ("api", "Patroni's pages, metrics and requests, and who may send them", 600),
     ("events", "events, hooks, the webhook and the log", 900),
+    ("backup", "backups, the WAL archive and restores, with pgBackRest", 1800),
     ("ui", "the status page in a real Chromium", 600),
     ("versions", "two versions next to each other: updates, and the way back", 900),
     ("gateway", "PgBouncer, Pgpool-II and HAProxy follow the primary", 1500),

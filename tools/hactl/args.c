@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tools/hactl/access.h"
+#include "tools/hactl/backup.h"
 #include "tools/hactl/ca.h"
 #include "tools/hactl/catalog.h"
 #include "tools/hactl/config.h"
@@ -55,6 +56,8 @@ static const struct verb VERBS[] = {
     {"ident", "[add|insert|remove|load ...]", "the same for pg_ident.conf", "hactl ident add 'staff lena@example.org lena'", 0, HACTL_WORDS_MAX, verb_access},
     {"roles", "[set|unset ...]", "list the declared roles and their state; or set NAME OPTION..., unset NAME", "hactl roles set app login connection_limit=50 member_of=readers password_file=app", 0, HACTL_WORDS_MAX, verb_roles},
     {"databases", "[set|unset ...]", "the same for databases and their extensions", "hactl databases set shop owner=app locale=C.UTF-8 extension=citext", 0, HACTL_WORDS_MAX, verb_databases},
+    {"backup", "", "make a backup now, and wait for its end", "hactl backup --full", 0, 0, verb_backup},
+    {"backups", "[verify|drill|init|cancel]", "list the backups; or verify files and WAL, drill a restore, init a lost repository, cancel a job", "hactl backups drill", 0, 1, verb_backups},
     {"guarantee", "", "show what is guaranteed about acknowledged writes now", "hactl guarantee", 0, 0, verb_guarantee},
     {"pause", "[CLUSTER]", "no failover or switchover until resume", "hactl pause", 0, 1, verb_pause},
     {"resume", "[CLUSTER]", "end a pause", "hactl resume", 0, 1, verb_resume},

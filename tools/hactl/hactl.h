@@ -67,6 +67,7 @@ struct options {
     bool is_json;
     bool is_waiting;
     bool is_pending;
+    bool is_full;
     bool is_in_place;
     bool is_any;
     bool is_extended;

@@ -212,6 +212,8 @@ static const struct option_row ROWS[] = {
     {"pg-version", 0, "VERSION", "restart", IN(pg_version), "only the servers that are older, such as 15.14"},
     {"any", 0, NULL, "restart", IN(is_any), "only one of them, a standby if possible"},
 
+    {"full", 0, NULL, "backup", IN(is_full), "copy all files, not only those that have changed"},
+
     {"dry-run", 0, NULL, "settings tags hba ident roles databases", IN(is_dry_run), "check the change and show it, but do not make it"},
     {"on", 0, "NODE", "settings", IN(on), "for this member only"},
     {"role", 0, "primary|standby", "settings", IN(role), "for the primary only, or for each standby"},

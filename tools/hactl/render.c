@@ -300,6 +300,7 @@ render_status(const json_t *picture, bool has_color, FILE *to)
     print_reign(picture, to);
     print_sync(picture, to);
     render_tags(picture, to);
+    render_backups(picture, to);
     render_drift(picture, to);
     render_pending(picture, to);
     render_schedules(picture, to);

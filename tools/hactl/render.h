@@ -20,6 +20,7 @@ void render_status(const json_t *picture, bool has_color, FILE *to);
 void render_drift(const json_t *picture, FILE *to); /* but "Drift: none" */
 void render_pending(const json_t *picture, FILE *to);
 void render_schedules(const json_t *picture, FILE *to);
+void render_backups(const json_t *picture, FILE *to);
 void render_sick(const json_t *picture, FILE *to);
 void render_secrets(const struct answers *answers, FILE *to);
 /* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */

@@ -1,0 +1,64 @@
+/*
+ * pg_backup.h - this server's share in backups: it archives into the repository, and its data may
+ * come from there. habackup does the work (docs/backups.md).
+ */
+#ifndef HA_POSTGRES_PG_BACKUP_H
+#define HA_POSTGRES_PG_BACKUP_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+struct pg_text;
+struct postgres;
+
+/* What the cluster and the variables say now. */
+struct pg_backup_wish {
+    uint64_t cluster_id;
+    uint32_t wal_max_age_s;
+    bool is_clone_source; /* it is wanted, and there is a backup of this system */
+};
+
+/* What a standby must have replayed to be as good as a base backup of its source. */
+struct pg_backup_goal {
+    char timeline[12];
+    char lsn[20];
+};
+
+void pg_backup_set(struct postgres *pg, const struct pg_backup_wish *wish);
+
+/* The data directory as the server knows it: PGDATA may be a link. */
+const char *pg_backup_pgdata(const struct postgres *pg);
+
+/* So long a file may wait for the archiver. */
+uint32_t pg_backup_wal_max_age_s(const struct postgres *pg);
+
+/* True for the settings that HA_BACKUP takes from the operator. */
+bool pg_backup_owns(const char *name);
+
+/* Refuses such a setting in the environment. */
+int pg_backup_check(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/* Steps of an operation that fill `data`. They end it if they fail, and call `done` if not. */
+void pg_backup_restore(struct postgres *pg, const char *data, void (*done)(struct postgres *pg));
+void pg_backup_clone(struct postgres *pg,
+                     const char *data,
+                     const struct pg_backup_goal *goal,
+                     void (*done)(struct postgres *pg));
+
+/* False after such a copy has failed, or until it streams: pg_basebackup is next. */
+bool pg_backup_may_clone(const struct postgres *pg);
+
+/* From where the data were restored for this cluster; false if they were not. Reads a file. */
+bool pg_backup_origin(const struct postgres *pg, char *out, size_t size);
+
+/* As a part: see pg_parts.h. */
+int pg_backup_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_backup_on_look(struct postgres *pg);
+void pg_backup_free(struct postgres *pg);
+void pg_backup_add_defaults(const struct postgres *pg, struct pg_text *text);
+void pg_backup_add_settings(const struct postgres *pg, struct pg_text *text);
+
+#endif

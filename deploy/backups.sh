@@ -1,0 +1,68 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: what the databases need for backups, and `restore` (docs/backups.md).
+# shellcheck disable=SC2154,SC2034
+
+restore_to='' restore_cluster=''
+
+set_restore_target() {
+    [ -z "$restore_to" ] || die "restore: allowed: one of --time, --lsn and --latest"
+    case $1 in
+    --lsn) [[ $2 = */* ]] || die "--lsn $2: allowed: a position such as 0/3000060" ;;
+    --time) [[ $2 = *:* ]] || die "--time $2: allowed: a time such as 2027-01-31T03:00:00+01:00" ;;
+    esac
+    restore_to=$2
+}
+
+# For files(). A directory has the same path in a task as on its node.
+file_of_backups() {
+    local port=${HA_BACKUP_PORT:-8432} mounts=''
+    [[ ${HA_BACKUP:-} != /* ]] ||
+        mounts+="      - {type: bind, source: \"$HA_BACKUP\", target: \"$HA_BACKUP\"}"$'\n'
+    [[ ${HA_RESTORE_FROM:-} != /* || $HA_RESTORE_FROM = "${HA_BACKUP:-}" ]] ||
+        mounts+="      - {type: bind, source: \"$HA_RESTORE_FROM\", target: \"$HA_RESTORE_FROM\", read_only: true}"$'\n'
+    [ -n "${HA_BACKUP:-}$mounts" ] || return 0
+    {
+        printf 'version: "3.8"\nservices:\n  database:\n'
+        [ -z "${HA_BACKUP:-}" ] || printf '    ports:\n      - {target: %s, published: %s, mode: host}\n' "$port" "$port"
+        [ -z "$mounts" ] || printf '    volumes:\n%s' "$mounts"
+    } >"$scratch/backups.yml"
+    echo "-c $scratch/backups.yml"
+}
+
+# A restore takes as long as its data need, so only an outcome ends this.
+wait_restored() {
+    local said silent_since=$SECONDS
+    while :; do
+        said=$(ask_agents hactl status 2>&1) || true
+        if grep '^Restored: ' <<<"$said"; then
+            return 0
+        elif [[ $said = *"nothing was restored"* ]]; then
+            die "nothing was restored: the volumes of $STACK have data already, and these are in service now;" \
+                "allowed: another STACK, or remove the stack and the volume ${STACK}_database of each node"
+        elif grep -m 1 -o 'initdb fails: .*' <<<"$said" >&2; then
+            die "the restore fails, and is tried again every 30 s. The whole reason: $(me logs)." \
+                "For other options: docker stack rm $STACK, and remove the volume ${STACK}_database of each node"
+        elif [[ $said = *"Cluster: "* ]]; then
+            silent_since=$SECONDS
+        elif [ $((SECONDS - silent_since)) -ge 600 ]; then
+            tell_tasks
+            die "the agents have founded no cluster: $(me status)"
+        fi
+        sleep 2
+    done
+}
+
+restore() {
+    [[ -n $from && -n $restore_to ]] ||
+        die "restore --from REPOSITORY, with --time TIME, --lsn LSN or --latest"
+    words=(deploy) # all that is checked for a deployment
+    prepare
+    ! docker service inspect "${STACK}_database" >/dev/null 2>&1 ||
+        die "the stack $STACK exists, and a restore founds a new cluster; allowed: another STACK, or" \
+            "remove this stack first"
+    export HA_RESTORE_FROM=$from HA_RESTORE_TO=$restore_to HA_RESTORE_CLUSTER=$restore_cluster
+    wait='' # that would give up after ten minutes
+    deploy
+    say "restoring; an interruption here does not stop it: $(me status)"
+    wait_restored
+}

@@ -1,0 +1,113 @@
+"""Repositories that are damaged, full or gone; and what an operator may get wrong."""
+import glob
+import os
+
+import lab as labs
+from frame import archive, close_segment, metric
+from harness import check, only_full, scenario, wait_for
+
+
+@scenario
+def a_hole_and_a_lost_repository_are_reported(run):
+    """In the status, the metrics, and to a hook; what the status says to type repairs it."""
+    lab = run.backed_up(nodes=1)
+    n1 = lab.nodes[0]
+    run.says("drill by n1", "backups", "drill")
+    hole = archive(n1)
+    archive(n1)
+    os.unlink(run.segment(hole))
+    run.says(f"the archive lacks {hole}", "backups", "verify", status=1)
+    run.wait_status("What to do: Run `hactl backup --full`")
+    check(metric(n1, "hawser_backup_failures", "verify") == 1, "the metric does not show it")
+    run.hactl("backup", "--full")
+    run.says(f"before that the archive lacks {hole}", "backups", "verify")
+
+    os.rename(run.repository, f"{run.dir}/gone")
+    run.says("failed: backup by n1: pgbackrest", "backup", status=1)
+    check(not os.path.exists(run.repository), "a new repository was made without a question")
+    events = wait_for("the hook", lambda: run.events("backup_failed")[1:] and
+                      run.events("backup_failed"))
+    check([(e["rule"], e["subject"]) for e in events] == [(732, "n1"), (730, "n1")], f"{events}")
+    os.mkdir(run.repository)
+    os.chown(run.repository, os.stat(n1.pgdata).st_uid, -1)
+    run.says("(full)", "backups", "init")
+    run.wait_status("Drift: none")
+    run.says("POST /hawser/backups", "audit")
+
+
+@only_full
+def damaged_files_and_pages_are_found(run):
+    lab = run.backed_up(nodes=1)
+    n1 = lab.nodes[0]
+    last = archive(n1)
+    os.rename(run.segment(last), f"{run.dir}/last")
+    run.says(f"the archive lacks {last}", "backups", "verify", status=1)  # no later one shows it
+    bundle = max(glob.glob(f"{run.repository}/backup/*/*F/bundle/*"), key=os.path.getsize)
+    run.hactl("backup")
+    with open(bundle, "r+b") as f:
+        f.seek(os.path.getsize(bundle) // 2)
+        f.write(os.urandom(64))
+    run.says("files are damaged or missing", "backups", "verify", status=1)
+    run.hactl("backups", "drill", status=1)
+
+    path = n1.sql("CHECKPOINT", "SELECT pg_relation_filepath('marks')")
+    with open(f"{n1.pgdata}/{path}", "r+b") as f:
+        f.seek(4000)
+        f.write(b"rot")
+    run.hactl("backup", "--full")
+    run.wait_status("pages with wrong checksums")
+
+
+@only_full
+def a_full_repository_stops_no_write_and_loses_no_wal(run):
+    labs.run("mount", "-t", "tmpfs", "-o", "size=40M,uid=postgres,mode=0700", "tmpfs",
+             run.repository)
+    try:
+        lab = run.backed_up(nodes=1, PGBACKREST_ARCHIVE_TIMEOUT="5")
+        n1 = lab.nodes[0]
+        labs.run("sh", "-c", f"cat /dev/zero >{run.repository}/filler", check=False)
+        close_segment(n1)
+        run.wait_status("WAL archiving fails")
+        run.says("No space left", "backup", "--full", status=1)
+        run.hactl("settings", "set", "HA_BACKUP_MAX_AGE=1s")
+        run.wait_status("no backup has succeeded since")
+        check(n1.metric("hawser_backup_overdue") == 1, "the metric does not show it")
+        os.unlink(f"{run.repository}/filler")
+        archive(n1)
+        run.hactl("settings", "unset", "HA_BACKUP_MAX_AGE")
+        wait_for("the next attempt", lambda: run.result()["is_good"], 120, every=1)
+        said = run.says("no hole", "backups", "verify")
+        check("lacks" not in said, said)
+        run.wait_status("Drift: none")
+    finally:
+        labs.run("umount", "--lazy", run.repository)
+
+
+@scenario
+def wrong_variables_are_refused(run):
+    n1 = run.backed_up(nodes=1, start=False).nodes[0]
+    n1.power_on()
+    for text, more in (
+            ("HA_BACKUP: no repository", {"HA_BACKUP": "s3://key:secret@bucket"}),
+            ("HA_BACKUP: no repository", {"HA_BACKUP": "/a;rm"}),
+            ("HA_BACKUP: no repository", {"HA_BACKUP": "backups"}),
+            ("PGBACKREST_REPO1_S3_ENDPOINT", {"HA_BACKUP": "s3://bucket/path"}),
+            ("lies in PGDATA", {"HA_BACKUP": f"{n1.pgdata}/backups"}),
+            ("HA_BACKUP_EVERY=daily", {"HA_BACKUP_EVERY": "daily"}),
+            ("HA_BACKUP_AT=25:00", {"HA_BACKUP_AT": "25:00"}),
+            ("HA_BACKUP_KEEP=0", {"HA_BACKUP_KEEP": "0"}),
+            ("HA_BACKUP_PORT=8008", {"HA_BACKUP_PORT": "8008"}),
+            ("sets archive_command", {"POSTGRESQL_CONF": "archive_command=true"}),
+            ("HA_CLONE_FROM=backup", {"HA_BACKUP": "", "HA_CLONE_FROM": "backup"}),
+            ("a program is missing", {"PATH": "/nowhere"}),
+            ("allowed: with HA_RESTORE_FROM", {"HA_RESTORE_TO": "latest"}),
+            ("HA_RESTORE_TO=:", {"HA_RESTORE_FROM": "/old"}),
+            ("with its zone", {"HA_RESTORE_FROM": "/old", "HA_RESTORE_TO": "2027-01-31 03:00"}),
+            ("HA_RESTORE_CLUSTER=../x", {"HA_RESTORE_FROM": "/old", "HA_RESTORE_TO": "0/1",
+                                         "HA_RESTORE_CLUSTER": "../x"}),
+            ("the environment is valid", {})):
+        done = n1.exec("env", "-i", *[f"{k}={v}" for k, v in {**n1.full_env(), **more}.items()],
+                       n1.haagent, "--check", check=False)
+        said = done.stdout + done.stderr
+        check(text in said and "secret@" not in said and (done.returncode != 0) == bool(more),
+              f"{more}: {said}")

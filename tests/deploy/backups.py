@@ -1,0 +1,41 @@
+"""HA_BACKUP reaches the databases' service, and `restore` founds a stack.
+
+The real Docker client reads and merges the compose files (kept-stack); no engine runs them.
+"""
+import os
+import shutil
+
+import extras
+import harness
+from harness import check
+import rotations
+
+
+def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
+    with rotations.deployed() as swarm:
+        def merged():
+            return " ".join(harness.read(f"{swarm.dir}/merged").split())
+
+        check("8432" not in merged(), "the port of backups is published without HA_BACKUP")
+        extras.write(swarm, "env", f"{rotations.MEMBERS}HA_BACKUP=/mnt/new\n")
+        swarm.hawser("restore --from /mnt/old", "with --time TIME")
+        swarm.hawser("restore --from /mnt/old --latest --lsn 0/1", "one of --time")
+        swarm.hawser("restore --from /mnt/old --time yesterday", "--time yesterday: allowed")
+        swarm.hawser("deploy --latest", "only for restore")
+        swarm.hawser("restore --from /mnt/old --latest", "founds a new cluster")
+        for status, refusal in (("Drift: n1: nothing was restored", "have data already"),
+                                ("Drift: n1: initdb fails: restore: x", "the restore fails"),
+                                ("Restored: backup", None)):
+            shutil.rmtree(f"{swarm.dir}/services")
+            os.mkdir(f"{swarm.dir}/services")
+            extras.write(swarm, "status", f"{status}\n")
+            swarm.hawser("restore --from /mnt/old --lsn 0/3000060", refusal)
+        for wanted in ("HA_RESTORE_FROM: /mnt/old", "HA_RESTORE_TO: 0/3000060",
+                       "source: /mnt/new target: /mnt/new", "target: /mnt/old read_only: true",
+                       "mode: host target: 8432", "mode: host target: 7420",
+                       "target: /var/lib/postgresql "):
+            if wanted not in merged():
+                yield f"{wanted} is not in {merged()}"
+
+
+CHECKS = (a_repository_is_mounted_and_a_restore_needs_a_new_stack,)

@@ -1,0 +1,50 @@
+/*
+ * driver.h - all that Hawser asks of pgBackRest. docs/decisions/0041
+ *
+ * It is configured by variables alone. The operator's PGBACKREST_* hold, but for those that say
+ * where the repository and the servers are.
+ */
+#ifndef HA_HABACKUP_DRIVER_H
+#define HA_HABACKUP_DRIVER_H
+
+#include "tools/habackup/catalog.h"
+#include "tools/habackup/task.h"
+
+/* Before any other function here. */
+int driver_open(const struct task *task, struct err *err) HA_MUST_CHECK;
+
+/* These replace the program, and return only with an error. */
+int driver_archive_push(const struct task *task, struct err *err) HA_MUST_CHECK;
+int driver_archive_get(const struct task *task, struct err *err) HA_MUST_CHECK;
+int driver_serve(const struct task *task, struct err *err) HA_MUST_CHECK;
+
+/* archive-get for a recovery that must not take an error for the end of the archive. Returns the
+ * exit status. */
+int driver_fetch(const struct task *task);
+
+/* Makes the cluster's place in the repository, or adapts it to a new major version. */
+int driver_prepare(struct err *err) HA_MUST_CHECK;
+
+/* Archives the history file of the newest timeline, which may have begun before the archive. */
+int driver_push_history(const struct task *task, struct err *err) HA_MUST_CHECK;
+
+/* `type` is full or incr. Afterwards it removes what the retention does not keep. */
+int driver_backup(const struct task *task, const char *type, struct err *err) HA_MUST_CHECK;
+
+/* Reads every file, and compares its checksum. */
+int driver_verify(struct err *err) HA_MUST_CHECK;
+
+/* The backups. All later calls are about the cluster that it has found. */
+int driver_list(const struct task *task, struct catalog *out, struct err *err) HA_MUST_CHECK;
+
+/* The archive of that backup, and the history of `timeline`; 0 = of the newest that has WAL. */
+int driver_list_archive(struct catalog *c,
+                        const struct catalog_backup *of,
+                        uint32_t timeline,
+                        struct err *err) HA_MUST_CHECK;
+
+/* Only the files. Tablespaces go below `tablespaces`, or with NULL to where they were. */
+int driver_restore(const char *label, const char *into, const char *tablespaces, struct err *err)
+    HA_MUST_CHECK;
+
+#endif

@@ -1,0 +1,237 @@
+/*
+ * habackup - what the agent and PostgreSQL run for backups: docs/backups.md.
+ */
+#include <getopt.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+#include "agent/net/timestamp.h"
+#include "agent/postgres/pg_wal.h"
+#include "base/lsn.h"
+#include "tools/habackup/driver.h"
+#include "tools/habackup/recovery.h"
+#include "tools/habackup/restore.h"
+
+#define NICENESS 10 /* clients come first */
+#define EXIT_USAGE 2
+#define EXIT_SUSPECT 3 /* the backup was made, and is no proof of good data */
+
+static struct catalog catalog;
+
+static int
+read_newest(const struct task *task, const struct catalog_backup **newest, struct err *err)
+{
+    const uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
+
+    if (driver_list(task, &catalog, err) != HA_OK) {
+        return err->code;
+    }
+    if (catalog.n_backups > 0 &&
+        driver_list_archive(&catalog, &catalog.backups[catalog.n_backups - 1], timeline, err) !=
+            HA_OK) {
+        return err->code;
+    }
+    *newest = catalog_choose(&catalog, CATALOG_LATEST);
+    if (*newest != NULL && (*newest)->has_bad_pages) {
+        return err_set(err, HA_ECORRUPT, "%s has pages with wrong checksums", (*newest)->label);
+    }
+    return *newest != NULL ? HA_OK
+                           : err_set(err, HA_ENOTFOUND, "no backup leads to the present timeline");
+}
+
+static int
+back_up(const struct task *task, struct err *said)
+{
+    const char *type = task->arguments[0];
+    const bool is_first = strcmp(type, "init") == 0;
+    const struct catalog_backup *b = NULL;
+
+    if ((is_first && driver_prepare(said) != HA_OK) || driver_push_history(task, said) != HA_OK ||
+        driver_backup(task, is_first ? "full" : type, said) != HA_OK) {
+        return said->code;
+    }
+    if (read_newest(task, &b, said) != HA_OK) {
+        return EXIT_SUSPECT;
+    }
+    return err_set(said,
+                   HA_OK,
+                   "%s (%s), %llu MB of data, %llu MB stored",
+                   b->label,
+                   b->type,
+                   (unsigned long long)(b->data_bytes >> 20),
+                   (unsigned long long)(b->stored_bytes >> 20));
+}
+
+/* A hole that a later backup has passed is history: it is named, and is no failure any more. */
+static int
+verify(const struct task *task, struct err *said)
+{
+    const struct catalog_backup *newest = NULL;
+    char older[2 * CATALOG_NAME_MAX] = "";
+    char since[TIMESTAMP_MAX];
+    uint64_t until_lsn = 0;
+
+    if (driver_push_history(task, said) != HA_OK || read_newest(task, &newest, said) != HA_OK) {
+        return said->code;
+    }
+    (void)pg_lsn_parse(task->lsn, &until_lsn);
+    for (const struct catalog_backup *b = catalog.backups; b <= newest; b++) {
+        if (!catalog_is_ancestor(&catalog, b)) {
+            continue;
+        }
+        const struct catalog_walk walk = catalog_walk(&catalog, b, until_lsn);
+
+        if (walk.has_hole) {
+            (void)snprintf(older, sizeof older, "; before that the archive lacks %s", walk.missing);
+        }
+        if (walk.has_hole && b == newest) {
+            return err_set(said, HA_ENOTFOUND, "the archive lacks %s", walk.missing);
+        }
+        if (!walk.has_hole) {
+            timestamp_format(b->stop_s + 1, since);
+            return driver_verify(said) != HA_OK
+                       ? said->code
+                       : err_set(said,
+                                 HA_OK,
+                                 "all checksums match; no hole in %llu segments from timeline %u "
+                                 "to %u, since %s%s",
+                                 (unsigned long long)walk.n_segments,
+                                 (unsigned)b->timeline,
+                                 (unsigned)catalog.history[0].timeline,
+                                 since,
+                                 older);
+        }
+    }
+    return err_set(said, HA_ENOTFOUND, "there is no backup");
+}
+
+/* One line of JSON for each backup. */
+static int
+list(const struct task *task, struct err *said)
+{
+    if (driver_list(task, &catalog, said) != HA_OK) {
+        return said->code;
+    }
+    for (size_t i = 0; i < catalog.n_backups; i++) {
+        const struct catalog_backup *b = &catalog.backups[i];
+        char ended[TIMESTAMP_MAX];
+        char lsn[LSN_TEXT_MAX];
+
+        timestamp_format(b->stop_s, ended);
+        lsn_format(b->stop_lsn, lsn);
+        /* clang-format off */
+        json_t *o = json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:I}",
+                              "label", b->label, "type", b->type, "ended", ended,
+                              "seconds", (json_int_t)(b->stop_s - b->start_s),
+                              "major", (json_int_t)b->major, "timeline", (json_int_t)b->timeline,
+                              "lsn", lsn, "data_bytes", (json_int_t)b->data_bytes,
+                              "stored_bytes", (json_int_t)b->stored_bytes);
+        /* clang-format on */
+
+        (void)json_dumpf(o, stdout, JSON_COMPACT);
+        (void)putchar('\n');
+        json_decref(o);
+    }
+    return err_set(said, HA_OK, "%zu backups of cluster %s", catalog.n_backups, catalog.cluster);
+}
+
+static int
+clean(const struct task *task, struct err *said)
+{
+    recovery_empty(task->into);
+    return err_set(said, HA_OK, "%s is empty", task->into);
+}
+
+static int
+fetch(const struct task *task, struct err *said)
+{
+    (void)said;
+    exit(driver_fetch(task));
+}
+
+static const struct verb {
+    const char *name;
+    int n_arguments;
+    bool is_nice;
+    int (*run)(const struct task *task, struct err *said);
+} VERBS[] = {
+    {"archive-push", 1, false, driver_archive_push},
+    {"archive-get", 2, false, driver_archive_get},
+    {"fetch", 2, false, fetch},
+    {"serve", 0, true, driver_serve},
+    {"backup", 1, true, back_up},
+    {"verify", 0, true, verify},
+    {"drill", 0, true, restore_drill},
+    {"clean", 0, true, clean},
+    {"list", 0, false, list},
+    {"restore", 0, false, restore_primary},
+    {"clone", 0, false, restore_standby},
+};
+
+/* NULL for a wrong command line. */
+static const struct verb *
+parse(int argc, char **argv, struct task *t)
+{
+    /* clang-format off */
+    const struct {
+        const char *name;
+        const char **value;
+    } rows[] = {
+        {"repository", &t->repository}, {"cluster", &t->cluster}, {"run-dir", &t->run_dir},
+        {"bin-dir", &t->bin_dir}, {"pgdata", &t->pgdata}, {"port", &t->port}, {"user", &t->user},
+        {"database", &t->database}, {"timeline", &t->timeline}, {"lsn", &t->lsn},
+        {"keep", &t->keep}, {"into", &t->into}, {"target", &t->target}, {"sql", &t->sql},
+        {"conninfo", &t->conninfo}, {"primary", &t->primary}, {"listen", &t->listen},
+        {"primary-pgdata", &t->primary_pgdata}, {"primary-run-dir", &t->primary_run_dir},
+        {"tls-port", &t->tls_port},
+    };
+    /* clang-format on */
+    struct option options[HA_COUNT_OF(rows) + 1] = {{0}};
+    int index = 0;
+    int key;
+
+    for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
+        options[i] = (struct option){.name = rows[i].name, .has_arg = required_argument};
+        *rows[i].value = "";
+    }
+    while ((key = getopt_long(argc, argv, "+", options, &index)) == 0) {
+        *rows[index].value = optarg;
+    }
+    for (size_t i = 0; key == -1 && optind < argc && i < HA_COUNT_OF(VERBS); i++) {
+        if (strcmp(VERBS[i].name, argv[optind]) == 0 && optind + 1 + VERBS[i].n_arguments == argc) {
+            t->arguments = argv + optind + 1;
+            return &VERBS[i];
+        }
+    }
+    return NULL;
+}
+
+int
+main(int argc, char **argv)
+{
+    struct task task = {0};
+    struct err said = {0};
+    const struct verb *verb = parse(argc, argv, &task);
+
+    if (verb == NULL) {
+        (void)fputs("usage: habackup --repository=REPOSITORY [--cluster=ID] list\n"
+                    "       habackup --repository=REPOSITORY --cluster=ID archive-get NAME PATH\n"
+                    "All other uses are the agent's: see hactl backups --help.\n",
+                    stderr);
+        return EXIT_USAGE;
+    }
+    (void)umask(077);
+    if (verb->is_nice) {
+        (void)setpriority(PRIO_PROCESS, 0, NICENESS);
+    }
+    int rc = driver_open(&task, &said);
+
+    rc = rc == HA_OK ? verb->run(&task, &said) : rc;
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "habackup: %s\n", said.text);
+    return rc >= HA_OK ? rc : 1;
+}

@@ -1,0 +1,16 @@
+# What the agent and PostgreSQL run for backups; pgBackRest is behind it.
+habackup_catalog_lib = static_library('habackup_catalog', 'catalog.c',
+  '../../agent/postgres/pg_wal.c',
+  include_directories: root_inc, dependencies: [base_dep, store_dep, jansson])
+habackup_catalog_dep = declare_dependency(link_with: habackup_catalog_lib,
+  include_directories: root_inc, dependencies: [base_dep, store_dep, jansson])
+
+habackup = executable('habackup',
+  'driver.c',
+  'key.c',
+  'main.c',
+  'process.c',
+  'recovery.c',
+  'restore.c',
+  include_directories: root_inc, install: true, install_dir: get_option('libdir') / 'hawser',
+  dependencies: [habackup_catalog_dep, net_auth_dep, openssl])

@@ -1,0 +1,151 @@
+#include "tools/habackup/process.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define NOT_STARTED 127
+#define PASSED_ON_MAX 8192
+
+int
+process_become(const char *const argv[], struct err *err)
+{
+    /* execvp() does not change its arguments; their type is historical. */
+    const union {
+        const char *const *in;
+        char *const *out;
+    } words = {.in = argv};
+
+    (void)execvp(argv[0], words.out);
+    return err_set(err, HA_EFAILED, "cannot run %s: %s", argv[0], strerror(errno));
+}
+
+int
+process_start(struct process *p, const char *const argv[], struct err *err)
+{
+    const char *slash = strrchr(argv[0], '/');
+
+    *p = (struct process){.name = slash == NULL ? argv[0] : slash + 1,
+                          .out = memfd_create("out", MFD_CLOEXEC),
+                          .errors = memfd_create("errors", MFD_CLOEXEC)};
+    (void)fflush(NULL);
+    p->pid = p->out < 0 || p->errors < 0 ? -1 : fork();
+    if (p->pid < 0) {
+        return err_set(err, HA_EFAILED, "cannot start %s: %s", p->name, strerror(errno));
+    }
+    if (p->pid == 0) {
+        if (dup2(p->out, STDOUT_FILENO) >= 0 && dup2(p->errors, STDERR_FILENO) >= 0 &&
+            process_become(argv, err) != HA_OK) {
+            (void)fprintf(stderr, "%s\n", err->text);
+        }
+        _exit(NOT_STARTED);
+    }
+    return HA_OK;
+}
+
+static bool
+reap(struct process *p, int flags)
+{
+    int raw = 0;
+
+    while (!p->has_ended) {
+        const pid_t pid = waitpid(p->pid, &raw, flags);
+
+        if (pid == 0) {
+            return false;
+        }
+        p->has_ended = pid > 0 || errno != EINTR;
+        p->status = pid < 0 ? NOT_STARTED : WIFEXITED(raw) ? WEXITSTATUS(raw) : 128 + WTERMSIG(raw);
+    }
+    return true;
+}
+
+bool
+process_has_ended(struct process *p)
+{
+    return reap(p, WNOHANG);
+}
+
+static size_t
+size_of(int fd)
+{
+    struct stat st;
+
+    return fstat(fd, &st) == 0 ? (size_t)st.st_size : 0;
+}
+
+size_t
+process_complaints(const struct process *p)
+{
+    return size_of(p->errors);
+}
+
+/* Closes it. */
+static char *
+take_text(int fd)
+{
+    const size_t size = size_of(fd);
+    char *text = calloc(1, size + 1);
+
+    REQUIRE(text != NULL, "there is memory");
+    ENSURE(pread(fd, text, size, 0) == (ssize_t)size, "a file in memory can be read");
+    (void)close(fd);
+    return text;
+}
+
+/* The first error is the cause of the later ones. */
+static const char *
+best_line(const char *text)
+{
+    static const char *const MARKS[] = {"ERROR: ", "PANIC: ", "FATAL: ", "error: "};
+
+    for (size_t i = 0; i < HA_COUNT_OF(MARKS); i++) {
+        const char *at = strstr(text, MARKS[i]);
+
+        if (at != NULL) {
+            at += strlen(MARKS[i]);
+            return at + strspn(at, " ");
+        }
+    }
+    return text;
+}
+
+int
+process_finish(struct process *p, char **out, struct err *err)
+{
+    (void)reap(p, 0);
+    char *errors = take_text(p->errors);
+    char *said = take_text(p->out);
+    const char *line = best_line(errors[0] != '\0' ? errors : said);
+    int rc = HA_OK;
+
+    if (errors[0] != '\0') {
+        (void)fprintf(stderr, "%.*s\n", PASSED_ON_MAX, errors);
+    }
+    if (p->status != 0 && line[0] == '\0') {
+        rc = err_set(err, HA_EFAILED, "%s ended with %d", p->name, p->status);
+    } else if (p->status != 0) {
+        rc = err_set(err, HA_EFAILED, "%s: %.*s", p->name, (int)strcspn(line, "\n"), line);
+    }
+    free(errors);
+    if (rc == HA_OK && out != NULL) {
+        *out = said;
+    } else {
+        free(said);
+    }
+    return rc;
+}
+
+int
+process_run(const char *const argv[], char **out, struct err *err)
+{
+    struct process p;
+    const int rc = process_start(&p, argv, err);
+
+    return rc == HA_OK ? process_finish(&p, out, err) : rc;
+}

@@ -1,0 +1,44 @@
+/*
+ * process.h - other programs: started, waited for, and what they said.
+ *
+ * Their output goes to files in memory, so none of them ever waits for its reader. haguard ends
+ * whatever is left when habackup ends.
+ */
+#ifndef HA_HABACKUP_PROCESS_H
+#define HA_HABACKUP_PROCESS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#include "base/err.h"
+
+struct process {
+    const char *name;
+    pid_t pid;
+    int out;
+    int errors;
+    bool has_ended;
+    int status; /* as a shell has it */
+};
+
+/* argv[0] is searched in PATH. */
+int process_start(struct process *p, const char *const argv[], struct err *err) HA_MUST_CHECK;
+
+/* Does not wait. */
+bool process_has_ended(struct process *p);
+
+/* Bytes that it has written to its standard error. */
+size_t process_complaints(const struct process *p);
+
+/* Waits for its end, and passes its standard error on. Any status but 0 is an error, with the line
+ * that explains it best. `out` may be NULL; else it gets the standard output, to be freed. */
+int process_finish(struct process *p, char **out, struct err *err) HA_MUST_CHECK;
+
+/* Both at once. */
+int process_run(const char *const argv[], char **out, struct err *err) HA_MUST_CHECK;
+
+/* Replaces this program. Returns only with an error. */
+int process_become(const char *const argv[], struct err *err) HA_MUST_CHECK;
+
+#endif

@@ -1,0 +1,44 @@
+/*
+ * recovery.h - a temporary server that replays the archive onto restored files.
+ *
+ * No client can reach it, it archives nothing, and none of the backup's own settings counts: they
+ * name paths and libraries of another machine, and its subscriptions must not start.
+ */
+#ifndef HA_HABACKUP_RECOVERY_H
+#define HA_HABACKUP_RECOVERY_H
+
+#include "tools/habackup/catalog.h"
+#include "tools/habackup/process.h"
+#include "tools/habackup/task.h"
+
+struct recovery {
+    const struct task *task;
+    const struct catalog *catalog;
+    const char *data;
+    const char *target; /* a setting such as recovery_target_lsn=0/3000060, or NULL */
+    bool is_disposable; /* nothing is synced */
+
+    struct process server;
+    char scratch[TASK_PATH_MAX]; /* with its socket */
+};
+
+/* Returns when the server has been promoted; after HA_OK it must be stopped. With task->conninfo
+ * it streams what the archive lacks, ends at the target by itself, and stays a standby. */
+int recovery_run(struct recovery *r, struct err *err) HA_MUST_CHECK;
+
+/* One value, to be freed. */
+int recovery_ask(const struct recovery *r,
+                 const char *database,
+                 const char *sql,
+                 char **out,
+                 struct err *err) HA_MUST_CHECK;
+
+/* Reads all tables, and where PostgreSQL has pg_amcheck, checks them and their B-trees. */
+int recovery_check(const struct recovery *r, struct err *err) HA_MUST_CHECK;
+
+int recovery_stop(struct recovery *r, struct err *err) HA_MUST_CHECK;
+
+/* Removes what is in a directory, through no link and over no mount. */
+void recovery_empty(const char *dir);
+
+#endif

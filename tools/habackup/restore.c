@@ -1,0 +1,283 @@
+#include "tools/habackup/restore.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "agent/net/timestamp.h"
+#include "agent/postgres/pg_wal.h"
+#include "base/lsn.h"
+#include "tools/habackup/driver.h"
+#include "tools/habackup/recovery.h"
+
+#define SPARE_BYTES (1ULL << 30) /* for replayed WAL, and for the server that shares the disk */
+
+static const char REACHED_SQL[] =
+    "SELECT pg_catalog.concat(pg_catalog.pg_last_wal_replay_lsn(), ', last commit ', coalesce("
+    "pg_catalog.to_char(pg_catalog.pg_last_xact_replay_timestamp(),"
+    " 'YYYY-MM-DD HH24:MI:SS.USOF'), 'before the backup'))";
+
+struct plan {
+    struct catalog catalog;
+    struct catalog_target target;
+    char setting[128]; /* that tells PostgreSQL the target; "" = the end of the archive */
+    const struct catalog_backup *backup;
+    struct catalog_walk walk;
+};
+
+/* PostgreSQL reads its settings before it knows the names of time zones, so the time is in UTC. */
+static int
+read_target(const char *text, struct plan *p, struct err *err)
+{
+    const char *fraction = text + strcspn(text, ".");
+    const int n_digits = fraction[0] == '\0' ? 0 : (int)strspn(fraction + 1, "0123456789");
+    char whole[2 * TIMESTAMP_MAX];
+    char utc[TIMESTAMP_MAX];
+
+    p->target = CATALOG_LATEST;
+    if (text[0] == '\0' || strcmp(text, "latest") == 0) {
+        return HA_OK;
+    }
+    if (pg_lsn_parse(text, &p->target.lsn)) {
+        (void)snprintf(p->setting, sizeof p->setting, "recovery_target_lsn=%.20s", text);
+        return HA_OK;
+    }
+    (void)snprintf(whole,
+                   sizeof whole,
+                   "%.*s%s",
+                   (int)(fraction - text),
+                   text,
+                   fraction + (n_digits > 0 ? n_digits + 1 : 0));
+    if (timestamp_parse(whole, &p->target.before_s) != TIMESTAMP_ZONED) {
+        return err_set(err, HA_EINVAL, "%.60s: allowed: latest, an LSN, a time with a zone", text);
+    }
+    timestamp_format(p->target.before_s, utc);
+    (void)snprintf(p->setting,
+                   sizeof p->setting,
+                   "recovery_target_time=%.19s%.*s+00",
+                   utc,
+                   n_digits == 0  ? 0
+                   : n_digits < 6 ? n_digits + 1
+                                  : 7,
+                   fraction);
+    return HA_OK;
+}
+
+static int
+check_major(const struct task *task, const struct catalog_backup *backup, struct err *err)
+{
+    char program[TASK_PATH_MAX];
+    const char *const argv[] = {program, "--version", NULL};
+    char *text = NULL;
+
+    (void)snprintf(program, sizeof program, "%s/postgres", task->bin_dir);
+    if (process_run(argv, &text, err) != HA_OK) {
+        return err->code;
+    }
+    const unsigned long major = strtoul(text + strcspn(text, "0123456789"), NULL, 10);
+
+    free(text);
+    return major == backup->major ? HA_OK
+                                  : err_set(err,
+                                            HA_EVERSION,
+                                            "backup %s needs PostgreSQL %u, and this is %lu",
+                                            backup->label,
+                                            backup->major,
+                                            major);
+}
+
+static int
+refuse_too_early(const struct catalog *c, struct err *err)
+{
+    char at[TIMESTAMP_MAX];
+    char lsn[LSN_TEXT_MAX];
+
+    if (c->n_backups == 0) {
+        return err_set(err, HA_ENOTFOUND, "cluster %s has no backup", c->cluster);
+    }
+    timestamp_format(c->backups[0].stop_s + 1, at);
+    lsn_format(c->backups[0].stop_lsn, lsn);
+    return err_set(
+        err, HA_ENOTFOUND, "no backup leads to the target; the oldest ends at %s, %s", at, lsn);
+}
+
+/* Decides before anything is downloaded. */
+static int
+make_plan(const struct task *task, const char *target, struct plan *p, struct err *err)
+{
+    struct catalog *c = &p->catalog;
+    const uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
+    size_t n;
+
+    if (read_target(target, p, err) != HA_OK || driver_list(task, c, err) != HA_OK) {
+        return err->code;
+    }
+    n = c->n_backups;
+    while (n > 0 && c->backups[n - 1].stop_s >= p->target.before_s) {
+        n--;
+    }
+    if (n == 0) {
+        return refuse_too_early(c, err);
+    }
+    if (check_major(task, &c->backups[n - 1], err) != HA_OK ||
+        driver_list_archive(c, &c->backups[n - 1], timeline, err) != HA_OK) {
+        return err->code;
+    }
+    p->backup = catalog_choose(c, p->target);
+    if (p->backup == NULL) {
+        return refuse_too_early(c, err);
+    }
+    p->walk = catalog_walk(c, p->backup, 0);
+    return HA_OK;
+}
+
+/* Recovery without a target would take the hole for the end, and say nothing. */
+static int
+refuse_hole(const struct plan *p, struct err *err)
+{
+    char lsn[LSN_TEXT_MAX];
+
+    lsn_format(p->walk.end_lsn, lsn);
+    return err_set(err,
+                   HA_ENOTFOUND,
+                   "the archive %s %s; allowed: a target before %s",
+                   p->walk.has_hole ? "lacks" : "ends before",
+                   p->walk.missing,
+                   lsn);
+}
+
+static int
+recover(const struct plan *p, struct recovery *r, const char *tablespaces, struct err *err)
+{
+    const bool is_beyond = p->target.lsn != UINT64_MAX && p->target.lsn >= p->walk.end_lsn;
+
+    if (r->task->conninfo[0] != '\0' ? p->walk.has_hole
+                                     : is_beyond || (p->walk.has_hole && p->setting[0] == '\0')) {
+        return refuse_hole(p, err);
+    }
+    r->catalog = &p->catalog;
+    r->target = p->setting[0] == '\0' ? NULL : p->setting;
+    if (driver_restore(p->backup->label, r->data, tablespaces, err) != HA_OK) {
+        return err->code;
+    }
+    const int rc = recovery_run(r, err);
+
+    if (rc != HA_OK && strstr(err->text, "before configured recovery target") != NULL) {
+        return p->walk.has_hole
+                   ? refuse_hole(p, err)
+                   : err_set(err, rc, "the archive ends before the target; try latest");
+    }
+    return rc;
+}
+
+/* Stops the server, and says how far it came. `rc` is that of what was done with it. */
+static int
+finish(const struct plan *p, struct recovery *r, int rc, struct err *said)
+{
+    char *reached = NULL;
+
+    if (rc == HA_OK) {
+        rc = recovery_ask(r, "template1", REACHED_SQL, &reached, said);
+    }
+    const int stopped = recovery_stop(r, rc == HA_OK ? said : NULL);
+
+    if (rc == HA_OK && stopped == HA_OK) {
+        (void)err_set(said,
+                      HA_OK,
+                      "backup %s of cluster %s, replayed to %s",
+                      p->backup->label,
+                      p->catalog.cluster,
+                      reached);
+    }
+    free(reached);
+    return rc != HA_OK ? rc : stopped;
+}
+
+int
+restore_primary(const struct task *task, struct err *said)
+{
+    static struct plan p;
+    struct recovery r = {.task = task, .data = task->into};
+
+    if (make_plan(task, task->target, &p, said) != HA_OK || recover(&p, &r, NULL, said) != HA_OK) {
+        return said->code;
+    }
+    return finish(&p, &r, HA_OK, said);
+}
+
+int
+restore_standby(const struct task *task, struct err *said)
+{
+    static struct plan p;
+    struct recovery r = {.task = task, .data = task->into};
+
+    if (make_plan(task, task->lsn, &p, said) != HA_OK || recover(&p, &r, NULL, said) != HA_OK) {
+        return said->code;
+    }
+    return err_set(said, HA_OK, "backup %s, replayed to %s", p.backup->label, task->lsn);
+}
+
+/* ---- the drill ---- */
+
+static int
+check_room(const struct task *task, const struct catalog_backup *backup, struct err *err)
+{
+    const uint64_t needed = backup->data_bytes + backup->data_bytes / 8 + SPARE_BYTES;
+    struct statvfs fs;
+
+    if (statvfs(task->into, &fs) != 0) {
+        return err_set(err, HA_EIO, "%s: %s", task->into, strerror(errno));
+    }
+    const uint64_t free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+
+    return free_bytes >= needed ? HA_OK
+                                : err_set(err,
+                                          HA_ENOSPC,
+                                          "it needs %llu MB, and HA_BACKUP_DRILL_DIR has %llu MB",
+                                          (unsigned long long)(needed >> 20),
+                                          (unsigned long long)(free_bytes >> 20));
+}
+
+static int
+ask_own_question(const struct recovery *r, struct err *err)
+{
+    char *answer = NULL;
+    int rc = recovery_ask(r, r->task->database, r->task->sql, &answer, err);
+
+    if (rc != HA_OK) {
+        return err_prefix(err, "HA_BACKUP_DRILL_SQL");
+    }
+    if (strcmp(answer, "t") != 0) { /* not shown: the status is open, and the data are not */
+        rc = err_set(err, HA_EFAILED, "HA_BACKUP_DRILL_SQL does not return true");
+    }
+    free(answer);
+    return rc;
+}
+
+int
+restore_drill(const struct task *task, struct err *said)
+{
+    static struct plan p;
+    char data[TASK_PATH_MAX];
+    char tablespaces[TASK_PATH_MAX];
+    struct recovery r = {.task = task, .data = data, .is_disposable = true};
+    struct task of_archive = *task;
+
+    of_archive.timeline = ""; /* as a restore would find it, with no cluster left to ask */
+    (void)snprintf(data, sizeof data, "%s/data", task->into);
+    (void)snprintf(tablespaces, sizeof tablespaces, "%s/tablespaces", task->into);
+    recovery_empty(task->into);
+    int rc = make_plan(&of_archive, "latest", &p, said);
+
+    rc = rc == HA_OK ? check_room(task, p.backup, said) : rc;
+    rc = rc == HA_OK ? recover(&p, &r, tablespaces, said) : rc;
+    if (rc == HA_OK) {
+        rc = recovery_check(&r, said);
+        rc = rc == HA_OK && task->sql[0] != '\0' ? ask_own_question(&r, said) : rc;
+        rc = finish(&p, &r, rc, said);
+    }
+    recovery_empty(task->into);
+    return rc;
+}

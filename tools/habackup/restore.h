@@ -1,0 +1,21 @@
+/*
+ * restore.h - the three uses of a backup: a new cluster, a standby, and a drill.
+ *
+ * Each writes into `said` what came of it, also after HA_OK.
+ */
+#ifndef HA_HABACKUP_RESTORE_H
+#define HA_HABACKUP_RESTORE_H
+
+#include "base/err.h"
+#include "tools/habackup/task.h"
+
+/* Makes task->into the data of a stopped primary, as they were at task->target. */
+int restore_primary(const struct task *task, struct err *said) HA_MUST_CHECK;
+
+/* Makes it the data of a stopped standby that has all WAL up to task->lsn. */
+int restore_standby(const struct task *task, struct err *said) HA_MUST_CHECK;
+
+/* Restores the newest backup and all later WAL below task->into, checks it, and removes it. */
+int restore_drill(const struct task *task, struct err *said) HA_MUST_CHECK;
+
+#endif

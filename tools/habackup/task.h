@@ -1,0 +1,42 @@
+/*
+ * task.h - what one run of habackup is asked to do: its command line.
+ *
+ * habackup runs as PostgreSQL's user, does one thing, and blocks until that is done. Its last line
+ * begins with "habackup: " and says in one sentence what came of it; the agent records that.
+ */
+#ifndef HA_HABACKUP_TASK_H
+#define HA_HABACKUP_TASK_H
+
+#include <stdbool.h>
+
+#define TASK_PATH_MAX 1200
+
+/* A text that was not given is "". */
+struct task {
+    const char *repository; /* /directory or s3://bucket/path */
+    const char *cluster;    /* Hawser's cluster id, which names the stanza */
+    const char *run_dir;    /* has the server's socket, and takes locks and small files */
+    const char *bin_dir;
+    const char *pgdata;
+    const char *port;
+    const char *user;
+    const char *database;
+    const char *timeline; /* the cluster's newest */
+    const char *lsn;      /* verify: the archive has all before it; clone: replay goes so far */
+    const char *keep;     /* full backups, or days with a d */
+    const char *into;     /* the directory that is made */
+    const char *target;   /* latest, a time or an LSN */
+    const char *conninfo; /* clone: the server that has the newest WAL */
+    const char *sql;      /* drill */
+
+    /* A backup by a standby: the primary's side. */
+    const char *primary;
+    const char *primary_pgdata;
+    const char *primary_run_dir;
+    const char *listen;
+    const char *tls_port;
+
+    char *const *arguments; /* those behind the verb */
+};
+
+#endif

@@ -1,0 +1,12 @@
+/*
+ * backup.h - hactl backup and hactl backups (docs/backups.md).
+ */
+#ifndef HA_TOOLS_HACTL_BACKUP_H
+#define HA_TOOLS_HACTL_BACKUP_H
+
+#include "tools/hactl/hactl.h"
+
+enum exit_status verb_backup(struct context *c);
+enum exit_status verb_backups(struct context *c);
+
+#endif
