@@ -14,6 +14,8 @@
 
 ARG DEBIAN=bookworm
 ARG BASE=debian:${DEBIAN}-slim
+# For the target `upgrade` alone: the database image that runs now.
+ARG OLD_IMAGE=scratch
 
 # ---- the programs ----
 FROM ${BASE} AS tools
@@ -201,3 +203,29 @@ FROM scratch AS sbom
 COPY --from=database /usr/share/hawser/sbom.spdx.json /hawser-database.spdx.json
 COPY --from=pgpool /usr/share/hawser/sbom.spdx.json /hawser-pgpool.spdx.json
 COPY --from=pgbouncer /usr/share/hawser/sbom.spdx.json /hawser-pgbouncer.spdx.json
+
+# ---- upgrade: the database image, with the PostgreSQL of OLD_IMAGE as well (docs/upgrading.md) ----
+# No release of Debian has two major versions, so the old programs are brought along. Of their
+# libraries only those are taken that the new image lacks. Without llvmjit.so, JIT is silently off.
+FROM ${OLD_IMAGE} AS upgrade-from
+RUN set -eux; \
+    mkdir -p /old/libraries; \
+    find /usr/lib/postgresql -name 'llvmjit*' -prune -exec rm -r {} +; \
+    find /usr/lib/postgresql/*/bin /usr/lib/postgresql/*/lib -maxdepth 1 -type f \
+        -exec sh -c 'ldd "$@" 2>/dev/null || true' sh {} + | \
+        awk '$2 == "=>" && $3 ~ /^\// {print $3}' | sort -u | xargs cp -L -t /old/libraries; \
+    tar -C / -cf /old/postgresql.tar usr/lib/postgresql usr/share/postgresql \
+        $(cd / && ls usr/lib/hawser/ha_fence_*.so)
+
+FROM database AS upgrade
+COPY --from=upgrade-from /old /old
+RUN set -eux; \
+    tar -C / --skip-old-files -xf /old/postgresql.tar; \
+    for library in /old/libraries/*; do \
+        ldconfig -p | grep -qF "${library##*/} (" || cp "$library" /usr/local/lib/; \
+    done; \
+    ldconfig; \
+    rm -r /old; \
+    set -- /usr/lib/postgresql/*/bin/postgres; \
+    [ $# -ge 2 ] || { echo "OLD_IMAGE has the same major version as this image" >&2; exit 1; }; \
+    for program in "$@"; do "$program" --version; done

@@ -332,3 +332,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} loses lines of its log: its reader is slow"
+
+      - alert: HawserUpgradeUnfinished
+        expr: max by (scope) (hawser_upgrade_unfinished) == 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.scope }} still keeps the data from before its major upgrade: hactl upgrade"

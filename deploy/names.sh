@@ -167,6 +167,7 @@ declare -A WHY_NOT=(
     [HA_TLS_POSTGRES_KEY_FILE]="allowed: HA_TLS_DIR, a directory with these files on each node"
     [HA_ENV_DIR]="allowed: HAWSER_SECRETS, which fills such a directory from Docker secrets"
     [HA_PG_BIN]="the image sets it"
+    [HA_PG_MAJOR]="a new cluster needs an image with one version"
     [HA_PG_USER]="the image sets it"
     [HA_NODE_LABELS]="deploy/hawser reads the labels database.* of the nodes"
     [HA_NOFAILOVER]="it is for a single node; allowed: a label of that node (docs/tags.md)"

@@ -14,6 +14,7 @@
 #include "store/document.h"
 #include "store/state_check.h"
 #include "store/sync.h"
+#include "store/upgrade.h"
 #include "store/voters.h"
 
 static struct member *
@@ -193,6 +194,15 @@ apply_sync(struct state *s, const struct command *c)
     return HA_OK;
 }
 
+/* Data from before an upgrade cannot be rewound. */
+static bool
+may_be_replaced(const struct state *s, const struct command *c)
+{
+    return c->rebuild.sysid == s->sysid ||
+           (upgrade_is_old(s, c->rebuild.sysid) && c->rebuild.rung == REBUILD_COPY &&
+            upgrade_is_turn_of(s, c->rebuild.member));
+}
+
 /* The wipe interlock: which member's data of which system, and the newer reign that it saw. */
 static int
 apply_rebuild(struct state *s, const struct command *c)
@@ -208,8 +218,7 @@ apply_rebuild(struct state *s, const struct command *c)
         return HA_OK;
     }
     if (!member_is_current(m) || !kind_has_database(m->kind) || m->id == s->holder ||
-        c->rebuild.reign != s->reign || s->is_vacant || !s->is_opened ||
-        c->rebuild.sysid != s->sysid ||
+        c->rebuild.reign != s->reign || s->is_vacant || !s->is_opened || !may_be_replaced(s, c) ||
         (c->rebuild.rung != REBUILD_CLEAR && !state_may_rebuild(s, m->id))) {
         return HA_EREFUSED;
     }
@@ -291,6 +300,8 @@ apply_one(struct state *s, const struct command *c)
         return admission_apply(s, c);
     case COMMAND_DOCUMENT:
         return apply_document(s, c);
+    case COMMAND_UPGRADE:
+        return upgrade_apply(s, c);
     case COMMAND_LEVEL:
         return apply_level(s, c);
     case COMMAND_LEVEL_WISH:

@@ -5,6 +5,7 @@
 #include "base/require.h"
 #include "store/apply_recover.h"
 #include "store/sync.h"
+#include "store/upgrade.h"
 #include "store/voters.h"
 
 #define BIT(type) (1U << (type))
@@ -204,6 +205,19 @@ check_accepted(const struct state *a, const struct command *c, const struct stat
     ENSURE(c->accept.is_forced || b->generation == a->generation, "the governor declares nothing");
 }
 
+/* The one entry after which the cluster has another system identifier. */
+static void
+check_switched(const struct state *a, const struct command *c, const struct state *b)
+{
+    ENSURE(c->type == COMMAND_UPGRADE && upgrade_phase(a) == UPGRADE_CONVERTED &&
+               c->origin == a->holder && b->sysid == a->upgrade.sysid,
+           "INV-12: only the holder's converted data become the cluster's");
+    ENSURE(b->reign == a->reign && b->holder == a->holder && b->is_opened && !b->is_vacant,
+           "INV-12: the old and the new server have one reign, and so one node");
+    ENSURE(b->sync_count == 0 && b->sync_epoch == a->sync_epoch + 1,
+           "INV-9: no standby has the new data, and none that was chosen is appointed");
+}
+
 static void
 check_effect(const struct state *a, const struct command *c, const struct state *b)
 {
@@ -328,7 +342,9 @@ is_unmoved(const struct state *before, const struct state *after)
            after->opened_reign == before->opened_reign && after->is_vacant == before->is_vacant &&
            after->handover == before->handover && after->is_paused == before->is_paused &&
            after->era == before->era && after->level == before->level &&
-           after->document_version == before->document_version;
+           after->document_version == before->document_version &&
+           after->upgrade.number == before->upgrade.number &&
+           after->upgrade.phase == before->upgrade.phase;
 }
 
 void
@@ -349,6 +365,11 @@ check_applied(const struct state *before,
     }
     ENSURE(after->cluster_id == before->cluster_id, "only the founding names a cluster");
     check_wish_is_untouched(before, BIT(command->type), after);
+    if (after->upgrade.done_number != before->upgrade.done_number) {
+        check_switched(before, command, after);
+        check_generations(before, BIT(command->type), after);
+        return;
+    }
     check_reign_is_untouched(before, BIT(command->type), after);
     check_sync_is_untouched(before, BIT(command->type), after);
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {

@@ -7,6 +7,7 @@
 #include "base/require.h"
 #include "store/command_settings.h"
 #include "store/declaration_codec.h"
+#include "store/upgrade.h"
 
 static void
 put_sync(struct codec_writer *w, const struct command *c)
@@ -175,9 +176,32 @@ put_settle(struct codec_writer *w, const struct command *c)
 }
 
 static void
+put_later(struct codec_writer *w, const struct command *c)
+{
+    switch (c->type) {
+    case COMMAND_KEY:
+    case COMMAND_EXPEL:
+    case COMMAND_READMIT:
+        put_admission(w, c);
+        break;
+    case COMMAND_UPGRADE:
+        upgrade_put_command(w, &c->upgrade);
+        break;
+#ifdef HA_TEST_NEXT_LEVEL
+    case COMMAND_NEXT:
+        codec_put_u64(w, c->next_reign);
+        break;
+#endif
+    default:
+        w->failed = true;
+        break;
+    }
+}
+
+static void
 put_body(struct codec_writer *w, const struct command *c)
 {
-    switch ((enum command_type)c->type) {
+    switch (c->type) {
     case COMMAND_FOUND:
         put_found(w, c);
         break;
@@ -228,23 +252,12 @@ put_body(struct codec_writer *w, const struct command *c)
     case COMMAND_RECOVER:
         put_recover(w, c);
         break;
-    case COMMAND_KEY:
-    case COMMAND_EXPEL:
-    case COMMAND_READMIT:
-        put_admission(w, c);
-        break;
     case COMMAND_LEVEL:
     case COMMAND_LEVEL_WISH:
         codec_put_u8(w, c->type == COMMAND_LEVEL ? c->to_level : c->level_wish);
         break;
-#ifdef HA_TEST_NEXT_LEVEL
-    case COMMAND_NEXT:
-        codec_put_u64(w, c->next_reign);
-        break;
-#endif
-    case COMMAND_TYPE_COUNT:
     default:
-        w->failed = true;
+        put_later(w, c);
         break;
     }
 }
@@ -352,9 +365,32 @@ get_settle(struct codec_reader *r, struct command *c)
 }
 
 static void
+get_later(struct codec_reader *r, struct command *c)
+{
+    switch (c->type) {
+    case COMMAND_KEY:
+    case COMMAND_EXPEL:
+    case COMMAND_READMIT:
+        get_admission(r, c);
+        break;
+    case COMMAND_UPGRADE:
+        upgrade_get_command(r, &c->upgrade);
+        break;
+#ifdef HA_TEST_NEXT_LEVEL
+    case COMMAND_NEXT:
+        c->next_reign = codec_get_u64(r);
+        break;
+#endif
+    default:
+        r->failed = true;
+        break;
+    }
+}
+
+static void
 get_body(struct codec_reader *r, struct command *c)
 {
-    switch ((enum command_type)c->type) {
+    switch (c->type) {
     case COMMAND_FOUND:
         get_found(r, c);
         break;
@@ -405,23 +441,12 @@ get_body(struct codec_reader *r, struct command *c)
     case COMMAND_RECOVER:
         get_recover(r, c);
         break;
-    case COMMAND_KEY:
-    case COMMAND_EXPEL:
-    case COMMAND_READMIT:
-        get_admission(r, c);
-        break;
     case COMMAND_LEVEL:
     case COMMAND_LEVEL_WISH:
         *(c->type == COMMAND_LEVEL ? &c->to_level : &c->level_wish) = codec_get_u8(r);
         break;
-#ifdef HA_TEST_NEXT_LEVEL
-    case COMMAND_NEXT:
-        c->next_reign = codec_get_u64(r);
-        break;
-#endif
-    case COMMAND_TYPE_COUNT:
     default:
-        r->failed = true;
+        get_later(r, c);
         break;
     }
 }
@@ -551,6 +576,7 @@ command_type_text(uint8_t type)
         [COMMAND_DOCUMENT] = "document",
         [COMMAND_PINS] = "pins",
         [COMMAND_MEMBER_TURN] = "member_turn",
+        [COMMAND_UPGRADE] = "upgrade",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

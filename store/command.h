@@ -46,6 +46,7 @@ enum command_type {
     COMMAND_DOCUMENT,    /* level 3: the next version of the document */
     COMMAND_PINS,        /* level 3: the settings of the declaration that the document sets */
     COMMAND_MEMBER_TURN, /* level 4: a reader becomes a voter, or a voter a reader */
+    COMMAND_UPGRADE,     /* level 4: a step of a major upgrade of PostgreSQL */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -155,6 +156,7 @@ struct command {
             char note[HA_WHY_MAX];
         } document;
         struct pins pins;
+        struct upgrade_command upgrade;
         struct member_key key;
         char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
         uint8_t to_level;

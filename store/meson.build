@@ -20,6 +20,7 @@ store_lib = static_library('store',
   'state_check.c',
   'tag.c',
   'sync.c',
+  'upgrade.c',
   'voters.c',
   dependencies: base_dep)
 store_dep = declare_dependency(link_with: store_lib, dependencies: base_dep)

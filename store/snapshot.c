@@ -7,6 +7,7 @@
 #include "base/level.h"
 #include "store/declaration_codec.h"
 #include "store/pins.h"
+#include "store/upgrade.h"
 
 #define SNAPSHOT_MAGIC 0x3150414e53574148ULL /* "HAWSNAP1" */
 
@@ -207,6 +208,7 @@ put_later_levels(struct codec_writer *w,
         put_document(w, document);
     }
     if (s->level >= LEVEL_LIFE) {
+        upgrade_put_record(w, &s->upgrade);
         put_more_members(w, s);
     }
 #ifdef HA_TEST_NEXT_LEVEL
@@ -235,6 +237,7 @@ get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *d
         *document = codec_get_span(r, codec_get_u32(r));
     }
     if (s->level >= LEVEL_LIFE) {
+        upgrade_get_record(r, &s->upgrade);
         get_more_members(r, s);
     }
 #ifdef HA_TEST_NEXT_LEVEL

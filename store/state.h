@@ -14,6 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "store/upgrade_record.h"
+
 #define HA_MEMBERS_MAX 32 /* members of one cluster, witnesses and readers included */
 #define HA_VOTERS_MAX 9   /* of them with a vote; before level 4 there are no others */
 #define HA_FIRST_SLOTS (HA_VOTERS_MAX + 1)   /* the entries that every level has */
@@ -192,6 +194,8 @@ struct state {
     uint64_t document_version; /* of the document, which lies beside the state: document.h */
     struct pins pins;
     struct pins deployed; /* while any is pinned: all five, as an environment declared them last */
+
+    struct upgrade_record upgrade; /* from level 4 on: upgrade.h */
 
 #ifdef HA_TEST_NEXT_LEVEL
     uint64_t next_said;  /* the newest reign that a COMMAND_NEXT named */

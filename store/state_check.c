@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "base/require.h"
 #include "store/sync.h"
+#include "store/upgrade.h"
 #include "store/voters.h"
 
 /* apply.c counts up by less than 2^32 at a time: no life of a cluster comes near. */
@@ -317,6 +318,7 @@ static const struct {
     {"INV-7: the holder's data are not replaced", holder_keeps_its_data},
     {"a cluster has a level", level_is_in_force_since_the_founding},
     {"INV-11: every member speaks the level in force", members_speak_the_level},
+    {"INV-12: an upgrade is done or undone, never both", upgrade_is_whole},
     /* clang-format on */
 };
 
@@ -349,13 +351,16 @@ state_succession_fault(const struct state *state, const struct state *later, uin
         return NULL;
     }
     if (later->cluster_id != state->cluster_id ||
-        (state->sysid != 0 && later->sysid != state->sysid)) {
+        (state->sysid != 0 && later->sysid != state->sysid &&
+         later->upgrade.done_number <= state->upgrade.done_number)) {
         return "it is of another cluster";
     }
     if (later->era < state->era || later->level < state->level || later->reign < state->reign ||
         later->generation < state->generation || later->sync_epoch < state->sync_epoch ||
         later->members_generation < state->members_generation ||
-        later->document_version < state->document_version) {
+        later->document_version < state->document_version ||
+        later->upgrade.number < state->upgrade.number ||
+        later->upgrade.done_number < state->upgrade.done_number) {
         return "it is older than the state here";
     }
     /* A force and an accept skip reigns, by less than 2^32 each. */

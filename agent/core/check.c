@@ -112,7 +112,8 @@ check_machines(const struct core *core)
                core->is_exiting || core_is_stopping(core) ||
                core->vacate.reign == core->state.reign,
            "only the holder hands over");
-    ENSURE(core->restart.machine.state == RESTART_NONE || core->restart.token != 0,
+    ENSURE(core->restart.machine.state == RESTART_NONE || core->restart.token != 0 ||
+               core->restart.is_stop_only,
            "a restart was asked for");
     ENSURE(core_is_stopping(core) || core->stop.vacated == 0,
            "only a stop gives a reign back on the way out");
@@ -198,6 +199,9 @@ check_message(const struct core *core, const struct message *m)
 static void
 check_operation(const struct core *core, uint8_t op)
 {
+    ENSURE(op == PG_OP_SURVEY ||
+               (core->upgrade.disk.stage < STAGE_CONVERTING && core->upgrade.job != JOB_CONVERT),
+           "INV-12: nothing runs on data that are converted until the log has decided");
     if (op == PG_OP_START_PRIMARY || op == PG_OP_PROMOTE) {
         ENSURE(core_is_holder(core), "S1: only the holder's PostgreSQL becomes a primary");
     } else if (op == PG_OP_CLONE || op == PG_OP_REWIND) {

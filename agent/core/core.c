@@ -35,6 +35,7 @@
 #include "agent/core/rules_state_disk.h"
 #include "agent/core/rules_stop.h"
 #include "agent/core/rules_sync.h"
+#include "agent/core/rules_upgrade.h"
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
 #include "agent/core/status.h"
@@ -143,6 +144,7 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
                    (unsigned)(state->final_lsn >> 32),
                    (unsigned)state->final_lsn);
     }
+    upgrade_on_state(core, fx, state);
     core->state = *state;
     core->state_index = index;
     if (state->reign != reign && state->n_history > 0) {
@@ -280,6 +282,10 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
         recover_on_request(core, fx, event);
         return;
     }
+    if (event->request.type == REQUEST_UPGRADE) {
+        upgrade_on_request(core, fx, event);
+        return;
+    }
     if (event->request.type == REQUEST_ACCEPT) {
         accept_on_request(core, fx, event);
         return;
@@ -347,6 +353,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         break;
     case EVENT_POOLER:
         hold_on_word(core, fx, &event->pooler);
+        break;
+    case EVENT_UPGRADE:
+        upgrade_on_facts(core, fx, &event->upgrade);
         break;
     case EVENT_PG_SYNC:
         sync_on_facts(core, &event->pg_sync);

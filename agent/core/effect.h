@@ -14,6 +14,7 @@
 #include "agent/core/pg_op.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
+#include "agent/core/upgrade_facts.h"
 #include "base/log_level.h"
 #include "base/mono.h"
 #include "store/command.h"
@@ -38,6 +39,7 @@ enum effect_type {
     EFFECT_PG_ROLES,    /* see that the replication role can log in */
     EFFECT_PG_CUT_STOP, /* end what is left of it after its shutdown checkpoint */
     EFFECT_PG_REPLAY,   /* how it replays as a standby */
+    EFFECT_UPGRADE,     /* begin a job of a major upgrade, or end the one that runs */
     EFFECT_RAFT_START,  /* start Raft as this member, founding first or not */
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,
@@ -78,6 +80,7 @@ struct effect {
         } pg_watch;
         struct sync_names pg_sync;
         struct pg_slots pg_slots;
+        struct upgrade_order upgrade;
         struct {
             uint32_t delay_ms; /* recovery_min_apply_delay; 0 = as the settings say */
             bool is_aside;     /* tagged delay or upstream: it is not kept ready for a promotion */
@@ -117,6 +120,7 @@ struct effect {
         struct {
             int status;
             bool is_again; /* begin anew at once, in the same process: see durable.c */
+            uint8_t major; /* and with the programs of this PostgreSQL; 0 = as before */
             char why[240];
         } exit;
     };

@@ -16,6 +16,7 @@
 #include "agent/core/message.h"
 #include "agent/core/pg_sync.h"
 #include "agent/core/raft_facts.h"
+#include "agent/core/upgrade_facts.h"
 #include "base/mono.h"
 #include "store/command.h"
 #include "store/durable_record.h"
@@ -38,8 +39,9 @@ enum event_type {
     EVENT_PG_PROBE,  /* the canary has an outcome, or the server's host was looked at */
     /* The free space of the state directory was measured. */
     EVENT_STATE_DISK,
-    EVENT_POOLER, /* a gateway that can hold came, answered or went */
-    EVENT_CONFIG, /* this member's tags or settings changed */
+    EVENT_POOLER,  /* a gateway that can hold came, answered or went */
+    EVENT_UPGRADE, /* a job of a major upgrade ended */
+    EVENT_CONFIG,  /* this member's tags or settings changed */
     EVENT_TYPE_COUNT,
 };
 
@@ -56,6 +58,7 @@ enum request_type {
     REQUEST_ACCEPT, /* this member's data are to be the cluster's */
     REQUEST_EXPEL,
     REQUEST_READMIT,
+    REQUEST_UPGRADE,  /* to begin, switch, undo or finish one */
     REQUEST_DOCUMENT, /* the next version of the document, judged already */
     REQUEST_TYPE_COUNT,
 };
@@ -107,13 +110,15 @@ struct event {
             bool is_failover;             /* RECOVER: the one that is asked shall be the primary */
             uint32_t n_dead;              /* RECOVER: whom the operator names */
             char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
-            const struct command *command; /* DOCUMENT: borrowed until EFFECT_REPLY */
+            struct upgrade_command upgrade; /* its step and plan */
+            const struct command *command;  /* DOCUMENT: borrowed until EFFECT_REPLY */
         } request;
         struct gateway_list gateways;
         struct gateway_facts gateway;
         struct pooler_word pooler;
         struct pg_probe pg_probe;
         struct pg_sync pg_sync;
+        struct upgrade_facts upgrade;
         struct {
             uint64_t free_bytes;
             uint64_t total_bytes;

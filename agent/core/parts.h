@@ -18,6 +18,7 @@
 #include "agent/core/machine.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
+#include "agent/core/upgrade_facts.h"
 #include "store/command.h"
 #include "store/durable_record.h"
 
@@ -75,6 +76,7 @@ struct restart {
     struct machine machine;
     uint64_t token;        /* of the operator who waits */
     uint64_t reload_token; /* the same, of a reload */
+    bool is_stop_only;     /* for an upgrade: nobody waits, and it ends with the stop */
 };
 
 /* Shutdown was requested. */
@@ -260,6 +262,21 @@ struct sync_part {
     uint8_t override;  /* enum sync_override, until standbys have what it let through */
     uint8_t n_own;     /* looks at a server that goes by the own rule again */
     uint64_t owed_lsn; /* what they must have; 0 = not known yet */
+};
+
+/* A major upgrade. The numbers name the attempt for which this agent has done something. */
+struct upgrade_part {
+    struct upgrade_disk disk;
+    uint8_t job; /* enum upgrade_job that runs */
+    bool is_canceled;
+    uint64_t job_number;
+    uint64_t prepared_number;
+    uint64_t stopped_number;
+    uint64_t tended_number;
+    uint64_t failed_number;
+    char failed_why[UPGRADE_WHY_MAX];
+    char problem[UPGRADE_WHY_MAX]; /* of a job that is tried again; "" = none */
+    struct mono retry_at;
 };
 
 /* What the log refused, until something else of that kind is said. */

@@ -190,6 +190,9 @@ proposer_command(const struct event *event, struct command *out)
     } else if (event->request.type == REQUEST_EXPEL || event->request.type == REQUEST_READMIT) {
         out->type = event->request.type == REQUEST_EXPEL ? COMMAND_EXPEL : COMMAND_READMIT;
         memcpy(out->address, event->request.address, HA_ADDRESS_MAX);
+    } else if (event->request.type == REQUEST_UPGRADE) {
+        out->type = COMMAND_UPGRADE;
+        out->upgrade = event->request.upgrade;
     } else if (event->request.type == REQUEST_DOCUMENT) {
         *out = *event->request.command;
     } else {

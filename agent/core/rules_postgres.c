@@ -21,6 +21,7 @@
 #include "agent/core/rules_standby.h"
 #include "agent/core/rules_stop.h"
 #include "agent/core/rules_survey.h"
+#include "agent/core/rules_upgrade.h"
 #include "agent/core/server.h"
 #include "base/err.h"
 
@@ -196,6 +197,9 @@ rules_postgres(struct core *core, struct effect_list *fx)
         if (core->durable.id != 0) {
             core_explain(core, fx, RULE_MEMBERS_UNKNOWN);
         }
+        return;
+    }
+    if (upgrade_step(core, fx)) {
         return;
     }
     explain_recovery(core, fx);

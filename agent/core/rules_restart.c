@@ -64,7 +64,9 @@ finish(struct core *core, struct effect_list *fx, int rc, const char *text)
         move(core, fx, RESTART_NONE);
     }
     effect_log(fx, LOG_LEVEL_INFO, 0, "restart", "%s", rc == HA_OK ? "PostgreSQL is back" : text);
-    answer(core, fx, core->restart.token, rc, text);
+    if (!core->restart.is_stop_only) {
+        answer(core, fx, core->restart.token, rc, text);
+    }
 }
 
 /* Whatever still runs goes on; the rules of every day take care of it. */
@@ -148,6 +150,26 @@ begin_quiet(struct core *core, struct effect_list *fx)
     stop_when_quiet(core, fx);
 }
 
+static void
+begin_checkpoint(struct core *core, struct effect_list *fx)
+{
+    move(core, fx, RESTART_CHECKPOINT);
+    core_explain(core, fx, RULE_RESTART_CHECKPOINT);
+    (void)effect_pg(core, fx, PG_OP_CHECKPOINT, NULL);
+    ENSURE(core->server.op == PG_OP_CHECKPOINT, "a restart waits for a checkpoint that has begun");
+}
+
+bool
+restart_stop_only(struct core *core, struct effect_list *fx)
+{
+    if (refusal(core) != NULL) {
+        return false;
+    }
+    core->restart.is_stop_only = true;
+    begin_checkpoint(core, fx);
+    return true;
+}
+
 void
 restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bool is_reload)
 {
@@ -164,14 +186,12 @@ restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bo
         return;
     }
     core->restart.token = token;
+    core->restart.is_stop_only = false;
     if (core->pg.is_in_recovery || is_hung(core)) {
         begin_quiet(core, fx);
         return;
     }
-    move(core, fx, RESTART_CHECKPOINT);
-    core_explain(core, fx, RULE_RESTART_CHECKPOINT);
-    (void)effect_pg(core, fx, PG_OP_CHECKPOINT, NULL);
-    ENSURE(core->server.op == PG_OP_CHECKPOINT, "a restart waits for a checkpoint that has begun");
+    begin_checkpoint(core, fx);
 }
 
 void
@@ -187,7 +207,7 @@ restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
             finish(core, fx, rc, "the checkpoint failed; nothing was stopped");
         }
     } else if (op == PG_OP_STOP_FAST && core->restart.machine.state == RESTART_STOP) {
-        move(core, fx, RESTART_START);
+        move(core, fx, core->restart.is_stop_only ? RESTART_NONE : RESTART_START);
     }
 }
 

@@ -15,4 +15,7 @@ void restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int 
 
 void restart_step(struct core *core, struct effect_list *fx);
 
+/* The first half of a primary's restart; who asks decides on the start. False: not now. */
+bool restart_stop_only(struct core *core, struct effect_list *fx);
+
 #endif

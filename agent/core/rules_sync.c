@@ -263,10 +263,8 @@ is_settled(const struct core *core)
     return core->state.sync_epoch > core->sync.asked_epoch;
 }
 
-/* The log has answered something that this agent said since it started: what was in it before has
- * been applied here. */
-static bool
-has_spoken(const struct core *core)
+bool
+sync_has_spoken(const struct core *core)
 {
     const struct member *self = core_self(core);
 
@@ -307,7 +305,7 @@ leases_alone(const struct core *core)
 bool
 sync_is_ready(struct core *core, struct effect_list *fx)
 {
-    if (!has_spoken(core) && (is_synchronous(core) || !leases_alone(core))) {
+    if (!sync_has_spoken(core) && (is_synchronous(core) || !leases_alone(core))) {
         speak(core, fx);
         return false;
     }
@@ -496,7 +494,7 @@ rules_sync(struct core *core, struct effect_list *fx)
             open_gate(core, fx);
         }
         keep_first(core, fx);
-        if (!has_spoken(core)) {
+        if (!sync_has_spoken(core)) {
             speak(core, fx); /* so that nothing has to be asked for when it is this one's turn */
         }
         return;

@@ -25,4 +25,8 @@ void sync_close(struct core *core, struct effect_list *fx);
 /* This member disconnected from the holder for an election and may only follow a later holder. */
 bool sync_is_frozen(const struct core *core);
 
+/* The log has answered something that this agent said since it started: what was in it before has
+ * been applied here. */
+bool sync_has_spoken(const struct core *core);
+
 #endif

@@ -65,6 +65,7 @@ struct core_config {
         start_ms; /* HA_START_TIMEOUT_MS: a start without progress for so long is ended; 0 = 60 s */
     uint32_t lapse_ms; /* HA_LAPSE_MS: a fenced primary outlives its lease so long; 0 = no fence */
     uint64_t disk_reserve; /* HA_DISK_RESERVE: bytes; 0 = not watched */
+    uint64_t majors;       /* bit N: it can start again with the programs of PostgreSQL N */
     struct member_key key; /* own */
     bool is_nofailover;
     bool is_nosync;        /* HA_NOSYNC: no commit waits for this member */
@@ -169,6 +170,7 @@ struct core {
     struct sync_part sync;
     struct stop stop;
     struct restored restored;
+    struct upgrade_part upgrade;
 
     struct space state_disk; /* space.c */
 

@@ -55,6 +55,11 @@ is_amiss(uint16_t rule)
         RULE_PRIMARY_DOES_NOT_START,
         RULE_STANDBY_DOES_NOT_START,
         RULE_INITDB_FAILS,
+        RULE_UPGRADE_CONVERTS,
+        RULE_UPGRADE_HELD,
+        RULE_OLD_MAJOR_WAITS,
+        RULE_MAJOR_MISSING,
+        RULE_UPGRADE_STEP_FAILS,
         RULE_STATE_DISK_FAILS,
         RULE_LOG_TAKES_NOTHING,
         RULE_RECOVERY_HANGS,
@@ -190,7 +195,8 @@ add_member(json_t *list,
     if (fault[0] != 0) {
         add(list, m, fault, rule_to_do(health_settings_rule(&st->pg.settings)));
     }
-    if (s->sysid != 0 && st->pg.sysid != 0 && st->pg.sysid != s->sysid) {
+    if (s->sysid != 0 && st->pg.sysid != 0 && st->pg.sysid != s->sysid &&
+        st->pg.sysid != s->upgrade.old_sysid) {
         add(list,
             m,
             "its data belong to another cluster",

@@ -7,6 +7,7 @@
 #include "agent/net/api_declared.h"
 #include "agent/net/api_drift.h"
 #include "agent/net/api_figures.h"
+#include "agent/net/api_upgrade.h"
 #include "agent/net/backup/backup_pages.h"
 #include "agent/net/metrics_page.h"
 #include "agent/net/patroni/patroni_metrics.h"
@@ -461,6 +462,7 @@ api_metrics_text(const struct picture *p)
     patroni_metrics_put(&page, p);
     put_cluster(&page, p);
     put_readiness(&page, view->core);
+    api_upgrade_put_metrics(&page, view->core);
     put_lease(&page, p, figures);
     put_raft(&page, view, figures);
     put_replication(&page, p);

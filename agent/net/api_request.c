@@ -7,6 +7,7 @@
 #include "agent/net/api_answer.h"
 #include "agent/net/api_conditions.h"
 #include "agent/net/api_json.h"
+#include "agent/net/api_upgrade.h"
 
 static const struct {
     const char *path;
@@ -22,6 +23,7 @@ static const struct {
     {"/hawser/accept", REQUEST_ACCEPT},
     {"/hawser/expel", REQUEST_EXPEL},
     {"/hawser/readmit", REQUEST_READMIT},
+    {"/hawser/upgrade", REQUEST_UPGRADE},
     {"/hawser/level/hold", REQUEST_LEVEL_HOLD},
     {"/hawser/level/release", REQUEST_LEVEL_RELEASE},
 };
@@ -201,6 +203,8 @@ api_parse_request(const struct api_view *view,
         is_good = parse_recover(body, out, refusal);
     } else if (out->request.type == REQUEST_ACCEPT) {
         is_good = parse_accept(body, out, refusal);
+    } else if (out->request.type == REQUEST_UPGRADE) {
+        is_good = api_upgrade_parse(body, out, refusal);
     } else if (out->request.type == REQUEST_RESTART) {
         is_good = parse_restart(view, body, refusal);
     } else if (out->request.type == REQUEST_EXPEL || out->request.type == REQUEST_READMIT) {

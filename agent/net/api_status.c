@@ -19,6 +19,7 @@
 #include "agent/net/api_settings.h"
 #include "agent/net/api_sync.h"
 #include "agent/net/api_tags.h"
+#include "agent/net/api_upgrade.h"
 #include "agent/net/backup/backup_pages.h"
 #include "agent/net/schedule/schedule_pages.h"
 #include "agent/net/secrets.h"
@@ -398,6 +399,7 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "members", members);
     (void)json_object_set_new(o, "drift", api_drift_json(p));
     api_admission_put(o, core);
+    api_upgrade_put(o, core);
     (void)json_object_set_new(o, "gateways", api_gateways_json(p));
     api_hold_put(o, p->view);
     schedule_put_all(o, p);

@@ -15,6 +15,7 @@ static const struct {
     {"/hawser/log/all", HTTP_ROLE_OPERATOR}, /* PostgreSQL's lines quote statements and data */
     {"/hawser/plan", HTTP_ROLE_OBSERVER},
     {"/hawser/settings/node", HTTP_ROLE_OBSERVER},
+    {"/hawser/upgrade/report", HTTP_ROLE_OBSERVER},
     {"/hawser/recover", HTTP_ROLE_BREAKGLASS},
     {"/hawser/accept", HTTP_ROLE_BREAKGLASS},
     {"/hawser/expel", HTTP_ROLE_BREAKGLASS},

@@ -85,6 +85,8 @@ pg_lib = static_library('pg',
   'pg_way.c',
   'pg_work.c',
   'postgres.c',
+  'upgrade/pg_upgrade.c',
+  'upgrade/upgrade_dirs.c',
   include_directories: root_inc, dependencies: [base_dep, store_dep, lease_dep, uv, libpq, openssl])
 pg_dep = declare_dependency(link_with: pg_lib, include_directories: root_inc,
   dependencies: [base_dep, store_dep, lease_dep, uv, libpq])

@@ -69,6 +69,7 @@ struct postgres {
     /* Parts (pg_parts.h) and operations: each struct is known to its file alone. */
     struct pg_watch *watch;             /* pg_watch.c */
     struct pg_upkeep *upkeep;           /* pg_upkeep.c */
+    struct pg_upgrade *upgrade;         /* upgrade/pg_upgrade.c */
     struct pg_archive *archive;         /* pg_archive.c */
     struct pg_archiver *archiver;       /* pg_archiver.c */
     struct pg_backup *backup;           /* pg_backup.c */

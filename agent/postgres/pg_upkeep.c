@@ -55,7 +55,8 @@ add_pins(const struct postgres *pg, struct pg_text *sql)
 {
     pg_text_add(sql, "; ALTER ROLE ");
     pg_text_add_name(sql, pg->config.replication_user);
-    pg_text_add(sql, " SET session_preload_libraries FROM CURRENT");
+    /* One that every server has: pg_dumpall, and so pg_upgrade, writes an empty list as no SQL. */
+    pg_text_add(sql, " SET session_preload_libraries = 'plpgsql'");
     if (pg->facts.version >= LOGIN_TRIGGERS_SINCE) {
         pg_text_add(sql, "; ALTER ROLE ");
         pg_text_add_name(sql, pg->config.replication_user);

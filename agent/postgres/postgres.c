@@ -50,6 +50,7 @@
 #include "agent/postgres/pg_upkeep.h"
 #include "agent/postgres/pg_watch.h"
 #include "agent/postgres/pg_work.h"
+#include "agent/postgres/upgrade/pg_upgrade.h"
 
 /* clang-format off */
 
@@ -92,6 +93,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
+    {.open = pg_upgrade_open, .close = pg_upgrade_close, .free = pg_upgrade_free},
     {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop, .close = pg_catalog_close, .free = pg_catalog_free},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close, .free = pg_upkeep_free},
@@ -148,6 +150,7 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         &c->lease_path,
         &c->pulse_path,
         &c->guardian,
+        &c->upgrade_program,
         &c->server_env,
         &c->backup_program,
         &c->backup_repository,

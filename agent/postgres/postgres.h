@@ -23,6 +23,7 @@
 #include "agent/core/pg_probe.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
+#include "agent/core/upgrade_facts.h"
 #include "base/err.h"
 
 struct pooler_login;
@@ -41,6 +42,8 @@ struct postgres_callbacks {
     void (*on_probe)(void *data, const struct pg_probe *probe);
     /* Whom the running server waits for, and who streams from it; many a second. May be NULL. */
     void (*on_sync)(void *data, const struct pg_sync *seen);
+    /* A job of upgrade/pg_upgrade.h has ended. */
+    void (*on_upgrade)(void *data, const struct upgrade_facts *facts);
 };
 
 struct postgres_config {
@@ -77,13 +80,14 @@ struct postgres_config {
     const char *lease_path;
     /* Of the pulse page, in a directory of the agent alone; "" = the server is asked over SQL. */
     const char *pulse_path;
-    const char *guardian;  /* path of haguard */
-    unsigned sick_ms;      /* the canary's questions wait a third of it; 0 = no canary */
-    uint64_t disk_reserve; /* size of the ballast; 0 = none */
-    uint64_t memory;       /* of the machine that the settings are for; 0 = of this one */
-    unsigned keep_old;     /* so many of the data that were replaced are kept */
-    uint64_t clone_rate;   /* bytes a second that pg_basebackup may take; 0 = any */
-    int inherit_fds[4];    /* locks that the postmaster is to inherit */
+    const char *guardian;        /* path of haguard */
+    const char *upgrade_program; /* path of upgrade-job; "" = none */
+    unsigned sick_ms;            /* the canary's questions wait a third of it; 0 = no canary */
+    uint64_t disk_reserve;       /* size of the ballast; 0 = none */
+    uint64_t memory;             /* of the machine that the settings are for; 0 = of this one */
+    unsigned keep_old;           /* so many of the data that were replaced are kept */
+    uint64_t clone_rate;         /* bytes a second that pg_basebackup may take; 0 = any */
+    int inherit_fds[4];          /* locks that the postmaster is to inherit */
     unsigned n_inherit_fds;
     /* docs/backups.md; "" = not set. With restore_from, the first data are restored, not made. */
     const char *backup_program, *backup_repository;

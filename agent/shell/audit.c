@@ -33,6 +33,7 @@ static const struct {
     {"declare", 0, "cluster"},
     {"found", 0, "cluster"},
     {"level", 0, "cluster"},
+    {"upgrade", 0, "cluster"},
     {"restored", 0, "cluster"},
     {"member_add", 0, "cluster"},
     {"member_remove", 0, "cluster"},

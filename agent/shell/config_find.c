@@ -58,16 +58,17 @@ has_postgres(const char *dir)
     return find_in(dir, "postgres", X_OK, path);
 }
 
-/* Debian's place for the data's major, else for the newest; else the Alpine image's. */
+/* Debian's place for the data's major, else for `wanted`, else for the newest; else the Alpine
+ * image's. */
 static void
-find_pg_bin(struct config *out)
+find_pg_bin(struct config *out, long wanted)
 {
     char version[16];
     char dir[CONFIG_PATH_MAX];
     long data;
 
     data_version(out->pgdata, version);
-    data = strtol(version, NULL, 10);
+    data = version[0] != 0 ? strtol(version, NULL, 10) : wanted;
 
     for (int major = PG_MAJOR_MAX; major >= PG_MAJOR_MIN; major--) {
         (void)snprintf(dir, sizeof dir, "/usr/lib/postgresql/%d/bin", major);
@@ -109,8 +110,19 @@ no_programs(const struct config *out, struct err *err)
 static int
 read_pg_bin(struct config *out, struct err *err)
 {
+    const char *major = config_env("HA_PG_MAJOR");
+    char dir[CONFIG_PATH_MAX];
+
+    (void)snprintf(dir, sizeof dir, "/usr/lib/postgresql/%.8s/bin", major == NULL ? "" : major);
+    if (major != NULL && (major[strspn(major, "0123456789")] != 0 || !has_postgres(dir))) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_PG_MAJOR=%.20s: not installed; allowed: a major version that is in "
+                       "/usr/lib/postgresql",
+                       major);
+    }
     if (config_env("HA_PG_BIN") == NULL) {
-        find_pg_bin(out);
+        find_pg_bin(out, major == NULL ? 0 : strtol(major, NULL, 10));
         return out->pg_bin[0] != 0 ? HA_OK : no_programs(out, err);
     }
     if (config_text("HA_PG_BIN", "", out->pg_bin, sizeof out->pg_bin, err) != HA_OK) {
@@ -174,6 +186,7 @@ find_fence(struct config *out, struct err *err)
         (void)find_in(HAWSER_LIB_DIR, name, R_OK, out->fence_library);
         (void)find_in(HAWSER_LIB_DIR, "haguard", X_OK, out->guardian);
         (void)find_in(HAWSER_LIB_DIR, "habackup", X_OK, out->backup.program);
+        (void)find_in(HAWSER_LIB_DIR, "upgrade-job", R_OK, out->upgrade_program);
         own_directory(own);
     } else {
         (void)snprintf(own, sizeof own, "%s", dir);
@@ -190,6 +203,9 @@ find_fence(struct config *out, struct err *err)
         }
         if (out->backup.program[0] == 0) {
             (void)find_in(place, "habackup", X_OK, out->backup.program);
+        }
+        if (out->upgrade_program[0] == 0) {
+            (void)find_in(place, "upgrade-job", R_OK, out->upgrade_program);
         }
     }
     return HA_OK;
@@ -243,6 +259,29 @@ read_fence(struct config *out, struct err *err)
             name);
     }
     return HA_OK;
+}
+
+/* Those that the agent would find at its next start, with a module next to the present one. */
+static void
+find_majors(struct config *out)
+{
+    char modules[CONFIG_PATH_MAX];
+    char path[CONFIG_PATH_MAX];
+    char name[64];
+
+    memcpy(modules, out->fence_library, sizeof modules);
+    const char *dir = dirname(modules);
+
+    for (int major = PG_MAJOR_MIN; major <= PG_MAJOR_MAX; major++) {
+        (void)snprintf(name, sizeof name, "/usr/lib/postgresql/%d/bin", major);
+        if (config_env("HA_PG_BIN") != NULL || !has_postgres(name)) {
+            continue;
+        }
+        (void)snprintf(name, sizeof name, "ha_fence_%d.so", major);
+        if (out->is_fence_off || find_in(dir, name, R_OK, path)) {
+            out->core.majors |= UINT64_C(1) << major;
+        }
+    }
 }
 
 static int
@@ -317,5 +356,6 @@ config_read_host(struct config *out, struct err *err)
         (rc = config_check_fence(out, err)) != HA_OK || (rc = read_user(out, err)) != HA_OK) {
         return rc;
     }
+    find_majors(out);
     return read_scripts(out, err);
 }

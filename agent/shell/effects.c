@@ -7,6 +7,7 @@
 #include "agent/core/readers.h"
 #include "agent/core/rules_sync.h"
 #include "agent/postgres/pg_slot_name.h"
+#include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/backup.h"
@@ -255,6 +256,14 @@ run_pg_ballast(struct agent *agent, const struct effect *e)
     }
 }
 
+static void
+run_upgrade(struct agent *agent, const struct effect *e)
+{
+    if (agent->postgres != NULL) {
+        pg_upgrade_order(agent->postgres, &e->upgrade);
+    }
+}
+
 static int
 open_raft(struct agent *agent, const struct effect *e, struct err *err)
 {
@@ -389,6 +398,7 @@ run_exit(struct agent *agent, const struct effect *e)
 {
     log_write(e->exit.status == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR, "exit", "%s", e->exit.why);
     agent->is_again = e->exit.is_again;
+    agent->next_major = e->exit.major;
     agent_end(agent, e->exit.status);
 }
 
@@ -409,6 +419,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_BALLAST] = run_pg_ballast,
     [EFFECT_PG_CUT_STOP] = run_pg_cut_stop,
     [EFFECT_PG_ROLES] = run_pg_roles,
+    [EFFECT_UPGRADE] = run_upgrade,
     [EFFECT_RAFT_START] = run_raft_start,
     [EFFECT_RAFT_TRANSFER] = run_raft_change,
     [EFFECT_RAFT_ADD] = run_raft_change,

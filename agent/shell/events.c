@@ -232,6 +232,18 @@ on_postgres_log(void *data, int level, const char *event, const char *text)
     journal_count_postgres_line(data);
 }
 
+/* What the job has done to the data comes first. */
+static void
+on_upgrade(void *data, const struct upgrade_facts *facts)
+{
+    struct agent *agent = data;
+    struct pg_facts pg;
+
+    postgres_get_facts(agent->postgres, &pg);
+    on_facts(agent, &pg);
+    agent_event(agent, &(struct event){.type = EVENT_UPGRADE, .upgrade = *facts});
+}
+
 struct postgres_callbacks
 agent_postgres_callbacks(struct agent *agent)
 {
@@ -241,5 +253,6 @@ agent_postgres_callbacks(struct agent *agent)
                                        .on_log = on_postgres_log,
                                        .has_log_room = log_has_room,
                                        .on_probe = on_probe,
-                                       .on_sync = on_sync};
+                                       .on_sync = on_sync,
+                                       .on_upgrade = on_upgrade};
 }

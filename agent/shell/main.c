@@ -14,6 +14,8 @@
 #include "agent/net/liveness.h"
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_proc.h"
+#include "agent/postgres/upgrade/pg_upgrade.h"
+#include "agent/shell/again.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
@@ -254,6 +256,7 @@ postgres_config_of(const struct config *c)
         .lease_path = "",
         .pulse_path = "",
         .guardian = c->guardian,
+        .upgrade_program = c->upgrade_program,
         .sick_ms = c->core.sick_ms,
         .disk_reserve = c->core.disk_reserve,
         .keep_old = c->keep_old,
@@ -376,8 +379,10 @@ run(struct agent *agent)
         return agent->exit_status != 0 ? agent->exit_status : 1;
     }
     if (agent->postgres != NULL) {
-        struct event e = {.type = EVENT_PG_FACTS};
+        struct event e = {.type = EVENT_UPGRADE, .upgrade.disk = pg_upgrade_disk(agent->postgres)};
 
+        agent_event(agent, &e); /* before anything can be started */
+        e.type = EVENT_PG_FACTS;
         postgres_get_facts(agent->postgres, &facts);
         e.pg = facts;
         agent_event(agent, &e);
@@ -479,6 +484,18 @@ check(uint64_t memory)
     return 0;
 }
 
+/* Returns only if that fails. */
+static int
+begin_again(const struct agent *agent, char **argv)
+{
+    for (unsigned i = 0; i < agent->n_locks; i++) {
+        (void)close(agent->lock_fds[i]); /* the others close by themselves */
+    }
+    again_exec(argv, agent->next_major);
+    fprintf(stderr, "haagent: cannot restart itself: %s\n", strerror(errno));
+    return 1;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -516,6 +533,7 @@ main(int argc, char **argv)
     }
     agent_signals_ignore();
     place_drop_privileges();
+    again_keep_environment();
     if (config_from_env(&agent.config, self_search_patiently, &err) != HA_OK ||
         config_live_begin(&agent.config, &err) != HA_OK) {
         fprintf(stderr, "haagent: %s\n", err.text);
@@ -526,13 +544,5 @@ main(int argc, char **argv)
     audit_close(&agent);
     config_wipe(&agent.config);
     log_stop();
-    if (agent.is_again) {
-        for (unsigned i = 0; i < agent.n_locks; i++) {
-            (void)close(agent.lock_fds[i]); /* the others close by themselves */
-        }
-        (void)execv("/proc/self/exe", argv);
-        fprintf(stderr, "haagent: cannot restart as a new member: %s\n", strerror(errno));
-        return 1;
-    }
-    return status;
+    return agent.is_again ? begin_again(&agent, argv) : status;
 }

@@ -31,6 +31,7 @@ shell_dep = declare_dependency(link_with: shell_lib, include_directories: root_i
 
 haagent = executable('haagent',
   'access.c',
+  'again.c',
   'audit.c',
   'backup.c',
   'backup_run.c',
@@ -61,3 +62,7 @@ haagent = executable('haagent',
   include_directories: root_inc, install: true, install_dir: get_option('sbindir'),
   dependencies: [shell_dep, audit_dep, events_dep, ui_dep,
     core_dep, net_dep, api_dep, consensus_dep, pcp_dep, pg_dep, lease_dep])
+
+# Beside the agent, where one that is not installed looks for it.
+configure_file(input: '../postgres/upgrade/upgrade-job', output: 'upgrade-job', copy: true,
+  install_dir: get_option('libdir') / 'hawser')

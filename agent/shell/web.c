@@ -8,9 +8,11 @@
 #include "agent/net/api.h"
 #include "agent/net/api_answer.h"
 #include "agent/net/api_certificate.h"
+#include "agent/net/api_upgrade.h"
 #include "agent/net/liveness.h"
 #include "agent/net/patroni/patroni_config.h"
 #include "agent/postgres/pg_watch.h"
+#include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/access.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
@@ -255,6 +257,9 @@ answer_uncached(const struct agent *agent,
         audit_page_of(agent->audit, agent->core.config.address, request->query, &answer);
     } else if (strcmp(request->path, "/hawser/events") == 0) {
         journal_page(agent, request->query, &answer);
+    } else if (strcmp(request->path, "/hawser/upgrade/report") == 0) {
+        api_upgrade_report(agent->postgres == NULL ? "" : pg_upgrade_report(agent->postgres),
+                           &answer);
     } else if (strcmp(request->path, "/hawser/log") == 0 ||
                strcmp(request->path, "/hawser/log/all") == 0) {
         log_page(agent, request, &answer);

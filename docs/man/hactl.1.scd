@@ -171,6 +171,18 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	stream. Refused for the primary, and while there is no primary. *hactl status*
 	shows the progress.
 
+*upgrade* [_MAJOR_]
+	Upgrade PostgreSQL to a later major version, which all members must have installed.
+	Writes stop while *pg_upgrade* runs on the primary; then the standbys are copied
+	again, one at a time. The agents go on if *hactl* ends, and the same command follows
+	them again. It waits for as long as that takes, unless *--timeout* is given. Without
+	_MAJOR_: show where the last upgrade stands. Exit 1 if it was undone.
+
+	*--check* runs all checks and changes nothing. *--mode* is *link*, *clone* or *copy*,
+	as for *pg_upgrade*. *--hold* stops before the new server is started. *--undo* goes
+	back, and is refused once the new server may have been started. *--finish* removes
+	the old data on all members. With *--force*, a member that is away hinders nothing.
+
 *pause* [_CLUSTER_], *resume* [_CLUSTER_]
 	Suspend failover and switchover until *resume*. The current primary continues.
 

@@ -12,9 +12,10 @@ module_c_args = cc.get_supported_arguments('-Wno-pedantic', '-Wno-conversion',
   '-Wno-null-dereference', '-Wno-vla', '-Wno-unused-parameter', '-Wno-sign-compare')
 
 foreach pg_config : run_command('sh', '-c',
-    'ls -d /usr/lib/postgresql/*/bin/pg_config 2>/dev/null || true', check: true).stdout().split()
+    'ls -d /usr/lib/postgresql/*/bin/pg_config 2>/dev/null || true', check: true).stdout().split(
+    ) + get_option('pg_config')
   pg_include = run_command(pg_config, '--includedir-server', check: true).stdout().strip()
-  major = pg_config.split('/')[4]
+  major = run_command(pg_config, '--version', check: true).stdout().split()[1].substring(0, 2)
   if not import('fs').exists(pg_include / 'postgres.h')
     message('ha_fence: no headers of PostgreSQL @0@, skipped'.format(major))
     continue

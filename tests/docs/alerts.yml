@@ -16,6 +16,19 @@ tests:
             exp_annotations:
               summary: "b has an older version of the declared settings"
 
+  - name: the old data of a major upgrade are forgotten
+    interval: 4m
+    input_series:
+      - {series: 'hawser_upgrade_unfinished{scope="s",instance="a"}', values: '1+0x400'}
+    alert_rule_test:
+      - {eval_time: 23h, alertname: HawserUpgradeUnfinished}
+      - eval_time: 25h
+        alertname: HawserUpgradeUnfinished
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s}
+            exp_annotations:
+              summary: "s still keeps the data from before its major upgrade: hactl upgrade"
+
   - name: a cluster that is well says nothing; a lag that is small does not either
     interval: 15s
     input_series:

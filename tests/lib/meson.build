@@ -53,6 +53,7 @@ sim_world_lib = static_library('sim_world',
   'sim/settings.c',
   'sim/sim.c',
   'sim/sync.c',
+  'sim/upgrade.c',
   'sim/versions.c',
   'sim_events.c',
   dependencies: sim_world_deps)

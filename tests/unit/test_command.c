@@ -112,6 +112,9 @@ sample(enum command_type type)
         c.document.wall_ms = 42;
         fill(c.document.who, sizeof c.document.who, 'w');
         fill(c.document.note, sizeof c.document.note, 'n');
+    } else if (type == COMMAND_UPGRADE) {
+        c.upgrade = (struct upgrade_command){48, 49, 50, {51, 52, 53, 54}, 55, ""};
+        fill(c.upgrade.why, sizeof c.upgrade.why, 'y');
     } else if (type == COMMAND_PINS) {
         c.pins = (struct pins){43, 44, 45, 46, 47, PIN_BIT(PIN_COUNT) - 1};
     } else if (type == COMMAND_SETTINGS) {

@@ -78,6 +78,21 @@ put_pins(struct codec_writer *w, struct state *s, unsigned n)
     put_step(w, s, &c, true);
 }
 
+/* Every step, in the phase that the one before has left. */
+static void
+put_upgrade(struct codec_writer *w, struct state *s, unsigned n)
+{
+    struct command c = {.type = COMMAND_UPGRADE, .origin = s->holder};
+
+    c.upgrade = (struct upgrade_command){
+        .number = s->upgrade.number + 1, .reign = s->reign, .sysid = n + 1, .plan = {15, 17}};
+    for (c.upgrade.step = 0; c.upgrade.step < UPGRADE_STEP_COUNT; c.upgrade.step++) {
+        const bool is_switch = c.upgrade.step == UPGRADE_STEP_SWITCH;
+
+        put_step(w, s, &c, !is_switch); /* the story goes on with the old system */
+    }
+}
+
 /* In each state of the story, every command of it is tried. */
 static void
 write_history(FILE *file)
@@ -102,6 +117,9 @@ write_history(FILE *file)
         put_admission(&w, &s, n);
         if (s.level >= LEVEL_DOCUMENT) {
             put_pins(&w, &s, n);
+        }
+        if (s.level >= LEVEL_LIFE) {
+            put_upgrade(&w, &s, n);
         }
     }
     assert_int_equal(fwrite(history, 1, w.len, file), w.len);

@@ -22,6 +22,7 @@
 #include "tools/hactl/settings.h"
 #include "tools/hactl/switchover.h"
 #include "tools/hactl/tags.h"
+#include "tools/hactl/upgrade.h"
 #include "tools/hactl/verbs.h"
 
 #define HELP_INDENT 22
@@ -50,6 +51,7 @@ static const struct verb VERBS[] = {
     {"reload", "[CLUSTER] [NODE...]", "make PostgreSQL reload its settings", "hactl reload n2", 0, HACTL_WORDS_MAX, verb_reload},
     {"reinit", "[CLUSTER] NODE...", "replace the data of the standby NODE with a base backup", "hactl reinit n3 --wait", 1, HACTL_WORDS_MAX, verb_reinit},
     {"flush", "[CLUSTER] [NODE...] restart|switchover", "take back what --at has scheduled", "hactl flush switchover", 1, HACTL_WORDS_MAX, verb_flush},
+    {"upgrade", "[MAJOR]", "upgrade PostgreSQL to a later major version; without one, show where that stands", "hactl upgrade 17 --check", 0, 1, verb_upgrade},
     {"expel", "NODE", "shut out a member that is in other hands, and remove it", "hactl expel n3", 1, 1, verb_expel},
     {"readmit", "ADDRESS", "let an agent at an expelled address join again", "hactl readmit 10.0.0.13", 1, 1, verb_readmit},
     {"hba", "[add|insert|remove|load ...]", "list your own lines of pg_hba.conf; or add LINE, insert N LINE, remove N, load FILE", "hactl hba add 'host all intern all reject'", 0, HACTL_WORDS_MAX, verb_access},

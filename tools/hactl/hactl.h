@@ -52,6 +52,14 @@ struct query_options {
     bool asks_password;
 };
 
+struct upgrade_options {
+    const char *mode;
+    bool is_check;
+    bool is_hold;
+    bool is_undo;
+    bool is_finish;
+};
+
 /* NAME=VALUE of edit-config. */
 struct config_edit {
     const char *text;
@@ -103,6 +111,7 @@ struct options {
     uint64_t number;
     struct uri_options uri;
     struct query_options query;
+    struct upgrade_options upgrade;
 };
 
 struct agents {

@@ -223,6 +223,12 @@ static const struct option_row ROWS[] = {
     {"replace", 0, "FILE", "edit-config", IN(replace_file), "replace everything with this YAML"},
     {"quiet", 'q', NULL, "edit-config", IN(is_quiet), "do not show the differences"},
 
+    {"check", 0, NULL, "upgrade", IN(upgrade.is_check), "run all checks while the primary runs, and change nothing"},
+    {"hold", 0, NULL, "upgrade", IN(upgrade.is_hold), "stop after pg_upgrade, while the way back is still open"},
+    {"mode", 0, "link|clone|copy", "upgrade", IN(upgrade.mode), "how pg_upgrade gets the files (default: link, without a standby copy)"},
+    {"undo", 0, NULL, "upgrade", IN(upgrade.is_undo), "go back to the old version, unless the new one may have acknowledged a write"},
+    {"finish", 0, NULL, "upgrade", IN(upgrade.is_finish), "remove the old data on all members"},
+
     {"member", 'm', "NODE", "dsn query", IN(member), "this member"},
     {"read-only", 0, NULL, "dsn uri", IN(is_read_only), "prefer a standby"},
     {"command", 'c', "SQL", "query", IN(query.command), "the statements"},

@@ -306,6 +306,7 @@ render_status(const json_t *picture, bool has_color, FILE *to)
     render_schedules(picture, to);
     render_sick(picture, to);
     render_level(picture, false, to);
+    render_upgrade(picture, false, to);
     if (!json_is_boolean(json_object_get(picture, "is_paused"))) {
         (void)fputs("Paused: ?\n", to);
     } else if (picture_bool(picture, "is_paused")) {

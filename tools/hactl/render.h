@@ -31,6 +31,8 @@ void render_certificates(const struct answers *answers, FILE *to); /* each knows
 void render_tags(const json_t *picture, FILE *to);
 void render_tag_value(const json_t *value, char *out, size_t size);
 void render_settings_problems(const struct answers *answers, FILE *to); /* each knows its own */
+/* render_upgrade.c: one line; unless `is_whole`, only while something is left to do. */
+void render_upgrade(const json_t *picture, bool is_whole, FILE *to);
 void render_members(const json_t *picture, FILE *to);
 void render_topology(const json_t *picture, FILE *to);
 void render_history(const json_t *page, FILE *to);

@@ -156,11 +156,13 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_PG_REPLAY:
         n->pg.delay_ms = e->pg_replay.delay_ms;
         break;
-    case EFFECT_PG_SLOTS:
+    case EFFECT_UPGRADE:
+        upgrade_begin_job(n, &e->upgrade);
         break;
     case EFFECT_PG_DISCARD:
         postgres_discard(n);
         break;
+    case EFFECT_PG_SLOTS:
     case EFFECT_GUARANTEE:
     case EFFECT_PG_BALLAST:
     case EFFECT_PG_CUT_STOP:
@@ -181,6 +183,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         break;
     case EFFECT_EXIT:
         sim_trace(n->sim, n, "exit %d: %s", e->exit.status, e->exit.why);
+        n->upgrade.major = e->exit.major;
         end_soon(n, e->exit.status);
         break;
     case EFFECT_REPLY:
@@ -392,6 +395,9 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
     case SIM_PG_DONE:
         on_done(n, e);
         break;
+    case SIM_UPGRADE:
+        upgrade_end_job(n);
+        break;
     case SIM_STOP:
         agent_give(n, &(struct event){.type = EVENT_STOP});
         break;
@@ -584,5 +590,6 @@ agent_boot(struct sim_node *n)
               (unsigned long long)durable.boots,
               (unsigned long long)n->core.state.reign,
               n->config.declaration.primary);
+    upgrade_on_boot(n);
     on_look(n);
 }

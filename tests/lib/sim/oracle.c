@@ -315,6 +315,7 @@ oracle_on_ack(struct sim_node *n, uint64_t lsn)
         return;
     }
     sim->n_acks++;
+    upgrade_check_ack(n);
     if (is_ack_out_of_turn(sim, n, reign)) {
         sim_violation(sim,
                       n,

@@ -163,7 +163,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     memset(f, 0, sizeof *f);
     f->run = pg->run;
     f->data = pg->data;
-    f->version = 15;
+    f->version = upgrade_programs(n);
     f->exit_status = pg->exit_status;
     f->work = pg->work;
     if (pg->data == PG_DATA_EMPTY) {

@@ -53,6 +53,7 @@ enum sim_event_kind {
     SIM_FACTS,
     SIM_LOOK,
     SIM_PG_DONE,
+    SIM_UPGRADE,
     SIM_STOP,
     SIM_EXIT,
     SIM_OF_AGENT, /* ---- */
@@ -198,6 +199,15 @@ struct sim_version {
     uint32_t crc;
 };
 
+struct sim_upgrade {
+    struct upgrade_disk disk;
+    struct upgrade_order order; /* of the job that runs */
+    bool is_canceled;
+    uint8_t failing_job; /* a test says so */
+    uint8_t major;       /* of the programs that the agent runs with; 0 = the old one */
+    uint64_t n_acks;     /* of all servers, when the data were converted */
+};
+
 #define SIM_EXIT_LEVEL 3 /* as agent/shell's */
 
 struct sim_node {
@@ -263,6 +273,7 @@ struct sim_node {
     struct sim_least declared; /* the document that it knows, */
     struct sim_least altered;  /* and ALTER SYSTEM */
     struct sim_document document;
+    struct sim_upgrade upgrade;
     int64_t probed_at;
     int64_t bare_since; /* its primary runs without a lease, and the agent could end it; 0 = no */
     int64_t link_at[SIM_NODES_MAX]; /* when the newest ordered message to each arrives */
@@ -530,6 +541,15 @@ void document_on_applied(void *node, const struct state *state, const struct doc
 void document_forget(struct sim_node *n);
 /* Of a cluster with a primary: all members have the same, with every acknowledged change. */
 bool document_is_everywhere(const struct sim *sim, char why[160]);
+
+/* ---- upgrade.c ---- */
+
+uint32_t upgrade_programs(const struct sim_node *n);
+void upgrade_on_boot(struct sim_node *n);
+void upgrade_begin_job(struct sim_node *n, const struct upgrade_order *order);
+void upgrade_end_job(struct sim_node *n);
+/* The oracle, when that server acknowledges a write. */
+void upgrade_check_ack(struct sim_node *n);
 
 /* ---- ailments.c ---- */
 

@@ -1,0 +1,30 @@
+/*
+ * pg_upgrade.h - runs the jobs of a major upgrade that the core orders.
+ *
+ * The program upgrade-job does what needs PostgreSQL's tools, as PostgreSQL's user; this writes the
+ * stage before and after it. A job is no operation (pg_operation.h): some run for long beside a
+ * server that serves. The callback on_upgrade tells its end.
+ */
+#ifndef HA_POSTGRES_PG_UPGRADE_H
+#define HA_POSTGRES_PG_UPGRADE_H
+
+#include "agent/core/upgrade_facts.h"
+#include "base/err.h"
+
+struct postgres;
+
+/* Fails where the stage on disk cannot be read. */
+int pg_upgrade_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_upgrade_close(struct postgres *pg);
+void pg_upgrade_free(struct postgres *pg);
+
+/* As it was read at the start, or after the last job. */
+struct upgrade_disk pg_upgrade_disk(const struct postgres *pg);
+
+/* Begins a job, or with JOB_NONE ends the one that runs. */
+void pg_upgrade_order(struct postgres *pg, const struct upgrade_order *order);
+
+/* The lines for the operator since the last JOB_PREPARE, printable and each with its newline. */
+const char *pg_upgrade_report(const struct postgres *pg);
+
+#endif

@@ -1,0 +1,119 @@
+"""Upgrades that are made."""
+import os
+import re
+
+import clusters
+import lab as labs
+import upgradelab as up
+from harness import check, only_full, scenario, wait_for
+from upgradelab import NEW, OLD, says, upgrade
+
+
+def replaced_one_at_a_time(lab):
+    """From setting its old data aside until it streams, no other standby does the same."""
+    spans = []
+    for n in lab.databases[1:]:
+        text = n.log_text()
+        text = text[text.rindex("\n", 0, text.index("rule=756")) + 1:]
+        spans.append((text.split()[0], re.search(r"^(\S+) .*a standby, streaming", text, re.M)[1]))
+    spans.sort()
+    check(all(a[1] <= b[0] for a, b in zip(spans, spans[1:])), f"copied together: {spans}")
+
+
+@scenario
+def three_members_are_upgraded_under_a_writer(run):
+    """The commands of docs/operating.md; no write is lost, and the old data stay until told."""
+    lab = up.cluster(run, failover="auto")
+    n1, n2, _ = lab.nodes
+    n1.sql("ALTER SYSTEM SET work_mem = '7MB'")
+    sums, sysid = up.checksums(n1), n1.status()["sysid"]
+    writers = run.writers(lab, threads=2)
+
+    says(upgrade(lab, NEW, "--check"), "has passed its check")
+    said = upgrade(lab, NEW)
+    says(said, "The way back is closed", "updated the extension citext in the database shop")
+    check(up.wait_whole(lab, NEW, sums) is n1, "the primary has moved")
+    writers.wait_acks(labs.boottime_ns())
+    acks = writers.stop()
+    check({a.host for a in acks} == {n1.ip}, "another member acknowledged writes")
+    check(not labs.lost(acks, lab), "acknowledged writes are lost")
+    system = n1.sql("SELECT system_identifier FROM pg_control_system()")
+    check(n2.status()["sysid"] == system != sysid, "the new system identifier is not recorded")
+    check(n1.sql("SHOW work_mem") == "7MB", "ALTER SYSTEM was not carried over")
+    check(n1.sql("SHOW ha_fence.lease_file").endswith("/lease"), "the new server has no fence")
+    check(n1.sql("SELECT count(*) FROM pg_stats WHERE tablename = 'item'", database="shop") == "4",
+          "there are no statistics")
+    replaced_one_at_a_time(lab)
+
+    says(upgrade(lab, "--undo", status=4), "the way back is closed")
+    says(lab.hactl("status").stdout, "the old data are kept until hactl upgrade --finish")
+    says(lab.hactl("audit").stdout, "/hawser/upgrade", "the way back is closed")
+    check(n2.metric("hawser_upgrade_unfinished") == 1, "no metric tells of the old data")
+    check(all(n.has_old_data() for n in lab.nodes), "old data were removed unasked")
+    upgrade(lab, "--finish")
+    wait_for("the old data to go", lambda: not any(n.has_old_data() for n in lab.nodes))
+
+    clusters.wait_settled(lab)
+    n1.power_off()
+    check(up.checksums(lab.wait_successor(n1)) == sums, "the successor has other data")
+
+
+@only_full
+def tablespaces_and_a_mounted_data_directory_with_synchronous_commits(run):
+    """In copy mode; a member that is away meanwhile, and one with a new disk, follow later."""
+    lab = up.cluster(run, is_data_mounted=True, failover="auto", env={"HA_SYNC": "quorum"})
+    n1, n2, n3 = lab.nodes
+    space = f"{run.dir}/space"
+    os.mkdir(space)
+    for n in lab.nodes:
+        os.mkdir(f"{n.dir}/space")
+        n.exec("sh", "-c", f"chown postgres: {n.dir}/space && mount --bind {n.dir}/space {space}")
+    n1.sql(f"CREATE TABLESPACE far LOCATION '{space}'",
+           "CREATE TABLE far TABLESPACE far AS SELECT generate_series(1, 999)", database="shop")
+    sums = up.checksums(n1)
+    wait_for("n3 to have it", lambda: "far" in n3.sql(up.TABLES, database="shop"))
+    n3.stop_agent()
+    wait_for("n3 to be missed", lambda: not n2.status()["members"][2]["is_fresh"])
+    says(upgrade(lab, NEW, status=4), "n3 does not answer")
+
+    says(upgrade(lab, NEW, "--mode", "copy", "--force"), "HA_SYNC=quorum writes wait")
+    says(upgrade(lab, "--finish", status=4), "not every member runs the new version")
+    n3.start()
+    up.wait_whole(lab, NEW, sums)
+    clusters.wait_commits(lab, "synchronous")
+    check(all(n.has_old_data() for n in lab.nodes), "old data were removed unasked")
+    upgrade(lab, "--finish")
+    wait_for("the old data to go", lambda: not any(
+        n.has_old_data() or [d for d in os.listdir(f"{n.dir}/space") if d.startswith(f"PG_{OLD}")]
+        for n in lab.nodes))
+    up.wait_whole(lab, NEW, sums)
+
+
+@only_full
+def an_empty_member_takes_the_version_of_the_primary(run):
+    """Not the newest one; the agent's restart keeps a secret that was given as a value."""
+    lab = up.cluster(run)
+    n3 = lab.nodes[2]
+    sums = up.checksums(lab.primary())
+    n3.power_off()
+    labs.run("rm", "-r", f"{n3.dir}/data")
+    n3.start(HA_PG_MAJOR=NEW, HA_CLUSTER_SECRET_FILE="", HA_CLUSTER_SECRET=lab.secret("cluster"))
+    up.wait_whole(lab, OLD, sums)
+
+
+def other_versions(run, old, new):
+    lab = up.cluster(run, nodes=2, old=old, new=new)
+    sums = up.checksums(lab.primary())
+    upgrade(lab, new)
+    up.wait_whole(lab, new, sums).sql("CREATE TABLE afterwards ()")
+
+
+@only_full
+def from_13_to_15(run):
+    other_versions(run, 13, 15)
+
+
+@only_full
+def from_15_to_18(run):
+    """18 has checksums by default, and these data have none."""
+    other_versions(run, 15, 18)
