@@ -38,9 +38,10 @@ uint64_t
 declare_digest(struct core *core)
 {
     const struct declaration *d = &core->config.declaration;
+    const size_t used = offsetof(struct declaration, members) + d->n_members * sizeof d->members[0];
 
     /* Padding that differs costs one more digest. NOLINTNEXTLINE(*-memory-comparison) */
-    if (memcmp(&core->environment.of, d, sizeof *d) != 0) {
+    if (memcmp(&core->environment.of, d, used) != 0) {
         memcpy(&core->environment.of, d, sizeof *d);
         core->environment.digest = declaration_digest(d);
     }

@@ -121,13 +121,14 @@ needs_slot(struct core *core, size_t i, const struct peer_view *p)
 void
 slots_step(struct core *core, struct effect_list *fx)
 {
-    struct pg_slots wish = {0};
+    struct pg_slots wish;
     bool is_same;
 
     if (core_self(core) == NULL || core->pg.run != PG_RUN_UP) {
         core->slots.is_said = false;
         return;
     }
+    memset(&wish, 0, offsetof(struct pg_slots, at)); /* the rest is large, and seldom needed */
     for (size_t i = 0; i < state_slots(&core->state) && wish.n < HA_MEMBERS_MAX; i++) {
         const struct member *m = &core->state.members[i];
 
@@ -139,6 +140,7 @@ slots_step(struct core *core, struct effect_list *fx)
         if (!needs_slot(core, i, p)) {
             continue;
         }
+        memset(&wish.at[wish.n], 0, sizeof wish.at[0]);
         memcpy(wish.at[wish.n].address, m->address, HA_ADDRESS_MAX);
         wish.at[wish.n].lsn = slot_position(core, m, p);
         wish.at[wish.n].is_reader = m->kind == MEMBER_READER;
@@ -166,6 +168,7 @@ slots_step(struct core *core, struct effect_list *fx)
     if (is_same && !mono_reached(core->now, core->slots.at)) {
         return;
     }
+    memset(wish.at + wish.n, 0, (HA_MEMBERS_MAX - wish.n) * sizeof wish.at[0]);
     memcpy(wish.expelled, core->state.expelled, sizeof wish.expelled);
     core->slots.is_said = true;
     core->slots.at = mono_add(core->now, SLOTS_MS);

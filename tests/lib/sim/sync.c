@@ -54,6 +54,9 @@ sync_tell(struct sim_node *n, const struct sync_names *names)
     s->told = *names;
     s->serial++;
     for (unsigned part = 0; part <= CHECKPOINTER && is_up(n); part++) {
+        if (part >= n->sim->n && part >= HA_VOTERS_MAX && part != CHECKPOINTER) {
+            continue; /* nine are drawn in any world: the seeds that once broke keep their histories */
+        }
         sim_events_push(
             &n->sim->events,
             (struct sim_event){.at = n->sim->now + sim_between(n->sim, SIM_MS, PICKUP_US),
@@ -88,9 +91,9 @@ sync_on_reload(struct sim_node *n, unsigned part)
 }
 
 static bool
-is_applied(const struct sim_sync *s)
+is_applied(const struct sim_sync *s, unsigned n_nodes)
 {
-    for (unsigned k = 0; k < SIM_NODES_MAX; k++) {
+    for (unsigned k = 0; k < n_nodes; k++) {
         if (s->senders[k].is_on && s->senders[k].serial != s->serial) {
             return false;
         }
@@ -104,7 +107,7 @@ sync_facts(struct sim_node *n, struct pg_sync *out)
     struct sim_sync *s = &n->pg.sync;
 
     memset(out, 0, sizeof *out);
-    if (is_applied(s)) {
+    if (is_applied(s, n->sim->n)) {
         s->applied_version = s->told.version;
     }
     out->version = s->applied_version;
@@ -123,17 +126,17 @@ sync_facts(struct sim_node *n, struct pg_sync *out)
 
 /* How far `count` of those that count have everything. */
 static uint64_t
-confirmed(const struct sim_sync *s, unsigned count)
+confirmed(const struct sim_sync *s, unsigned n_nodes, unsigned count)
 {
     uint64_t best = 0;
 
-    for (unsigned k = 0; k < SIM_NODES_MAX; k++) {
+    for (unsigned k = 0; k < n_nodes; k++) {
         unsigned n = 0;
 
         if (!s->senders[k].is_on || !s->senders[k].is_named || s->senders[k].flush <= best) {
             continue;
         }
-        for (unsigned j = 0; j < SIM_NODES_MAX; j++) {
+        for (unsigned j = 0; j < n_nodes; j++) {
             n += s->senders[j].is_on && s->senders[j].is_named &&
                  s->senders[j].flush >= s->senders[k].flush;
         }
@@ -161,7 +164,7 @@ sync_on_flush(struct sim_node *n, unsigned standby, uint64_t lsn)
         s->waiting_lsn == 0) {
         return;
     }
-    up_to = confirmed(s, w->count);
+    up_to = confirmed(s, n->sim->n, w->count);
     if (up_to < s->first_waiting_lsn) {
         return;
     }
