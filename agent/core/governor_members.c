@@ -27,6 +27,36 @@ is_in_use(const struct core *core, const struct member *m)
            !candidates_say_lapsed(core, list, candidates_list(core, list));
 }
 
+/* The holder serves: it is heard, under its lease. */
+static bool
+is_served(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *p = core_peer(core, s->holder);
+
+    if (s->is_vacant || !s->is_opened) {
+        return false;
+    }
+    if (s->holder == core->durable.id) {
+        return core_has_lease(core);
+    }
+    return peer_is_fresh(core, p) && p->status.id == s->holder && p->status.lease_left_ms > 0;
+}
+
+/* A change of voters is settled by the next holder, and none other begins before that. Where only
+ * a reader may have the data, that one change is kept for it: an agent without data waits. */
+static bool
+would_block_readers(const struct core *core, const struct peer_view *p)
+{
+    const struct state *s = &core->state;
+    struct candidate list[HA_MEMBER_SLOTS];
+
+    return state_count_voters(s) < state_count_members(s) && s->sysid != 0 && !is_served(core) &&
+           (p->status.pg.data == PG_DATA_EMPTY || p->status.pg.data == PG_DATA_UNKNOWN ||
+            p->status.nonce != p->probe.nonce) &&
+           candidate_best(core, list, candidates_list(core, list)) == NULL;
+}
+
 /* Each change of members voids the holder's open request for a lease. Readers come by the dozen,
  * so they wait whenever a renewal is late. */
 static bool
@@ -64,7 +94,8 @@ let_in(struct core *core, struct effect_list *fx, const struct peer_view *p)
         return; /* a member that speaks is not replaced */
     }
     if (m->nonce != 0 &&
-        (m->kind == MEMBER_READER ? !may_readers_change(core) : is_in_use(core, m))) {
+        (m->kind == MEMBER_READER ? !may_readers_change(core)
+                                  : is_in_use(core, m) || would_block_readers(core, p))) {
         return;
     }
     if (m->nonce != 0) {
@@ -115,11 +146,12 @@ ask_who_is_there(struct core *core, struct effect_list *fx, const struct peer_vi
 }
 
 static bool
-asks_at(const struct core *core, const char *address)
+may_be_added(const struct core *core, const struct member_spec *spec)
 {
-    for (size_t i = 0; i < core->n_peers; i++) {
-        if (strcmp(core->peers[i].address, address) == 0) {
-            return asks(core, &core->peers[i]) && is_there(core, &core->peers[i]);
+    for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
+        if (strcmp(p->address, spec->address) == 0) {
+            return asks(core, p) && is_there(core, p) &&
+                   (spec->kind == MEMBER_READER || !would_block_readers(core, p));
         }
     }
     return false;
@@ -192,22 +224,6 @@ is_raft_here_without(const struct core *core, uint64_t id)
         }
     }
     return n_here > n / 2;
-}
-
-/* The holder serves: it is heard, under its lease. */
-static bool
-is_served(const struct core *core)
-{
-    const struct state *s = &core->state;
-    const struct peer_view *p = core_peer(core, s->holder);
-
-    if (s->is_vacant || !s->is_opened) {
-        return false;
-    }
-    if (s->holder == core->durable.id) {
-        return core_has_lease(core);
-    }
-    return peer_is_fresh(core, p) && p->status.id == s->holder && p->status.lease_left_ms > 0;
 }
 
 /* Removing it could lose acknowledged writes. While there is no primary it may be the member with
@@ -298,10 +314,16 @@ may_come(const struct core *core, const struct member_spec *spec, const struct m
 {
     const struct state *s = &core->state;
 
-    if (m == NULL ? !asks_at(core, spec->address) || state_count_members(s) == HA_MEMBERS_MAX
+    if (m == NULL ? !may_be_added(core, spec) || state_count_members(s) == HA_MEMBERS_MAX
                   : m->kind != MEMBER_READER || spec->kind != MEMBER_DATABASE ||
                         !has_voice(core, m->id)) {
         return false;
+    }
+    const struct member *primary = state_member_at(s, s->declaration.primary);
+
+    if (primary != NULL && primary != m && primary->kind == MEMBER_READER &&
+        spec->kind != MEMBER_READER && !is_served(core)) {
+        return false; /* the declared primary gets its vote first */
     }
     return !is_somebody_joining(core) &&
            (spec->kind == MEMBER_READER ? may_readers_change(core)

@@ -188,6 +188,7 @@ found_if_majority(struct core *core, struct effect_list *fx)
     struct durable founded = core->durable;
     const unsigned n_voters = (unsigned)declaration_count_voters(d);
     unsigned n_empty = 1; /* itself */
+    unsigned n_readers = 0;
     unsigned n_other = 0;
     const struct peer_view *apart = NULL;
     bool is_counted = false;
@@ -215,6 +216,7 @@ found_if_majority(struct core *core, struct effect_list *fx)
             }
         }
         if (declaration_lists_reader(d, p->address)) {
+            n_readers++;
             continue; /* it can tell of a cluster, and founds none */
         }
         if (p->answer.digest != digest || !has_same_list(core, &p->answer)) {
@@ -236,6 +238,11 @@ found_if_majority(struct core *core, struct effect_list *fx)
         } else {
             core_explain(core, fx, RULE_FOUNDERS_MISSING, n_empty, n_voters);
         }
+        return;
+    }
+    /* Else a single voter that lost its disk would found before a reader could tell it better. */
+    if (n_empty + n_readers < d->n_members / 2U + 1 && n_voters < d->n_members) {
+        core_explain(core, fx, RULE_FOUNDERS_MISSING, n_empty + n_readers, d->n_members);
         return;
     }
     ENSURE(founded.n_founders + 1 == n_empty && n_empty <= n_voters,

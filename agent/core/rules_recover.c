@@ -74,7 +74,11 @@ do_enough_others_live(const struct core *core)
     unsigned n_living = 0;
 
     for (size_t i = 0; i < n; i++) {
-        n_living += list[i].is_fresh && list[i].member->id != core->durable.id;
+        /* One of two renews alone, so the witness of two adds nothing to the risk of a reader. */
+        const bool is_harmless = n <= 2 && list[i].member->kind == MEMBER_WITNESS &&
+                                 core_self(core)->kind == MEMBER_READER;
+
+        n_living += list[i].is_fresh && list[i].member->id != core->durable.id && !is_harmless;
     }
     return n_living >= lease_renew_quorum((unsigned)n);
 }
@@ -153,8 +157,12 @@ is_refused(const struct core *core, const struct event *event, char text[160])
         }
     }
     if (text[0] == 0 && do_enough_others_live(core)) {
-        (void)snprintf(
-            text, 160, "a majority answers: wait for its election, then use a declaration");
+        (void)snprintf(text,
+                       160,
+                       "%s",
+                       core_self(core)->kind == MEMBER_READER
+                           ? "voters answer: use one of them, or stop them and name them dead"
+                           : "a majority answers: wait for its election, then use a declaration");
     }
     return text[0] != 0;
 }

@@ -9,6 +9,8 @@
  */
 #include "agent/postgres/pg_least.h"
 
+#include <dirent.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -307,10 +309,31 @@ pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t running[PG_
     }
 }
 
+/* The slots of readers outlast READER_IPS, and a server does not start with more than it allows. */
+static bool
+has_slots_of_readers(const struct postgres *pg)
+{
+    char path[PATH_MAX];
+    unsigned n = 0;
+    DIR *dir;
+
+    (void)snprintf(path, sizeof path, "%s/pg_replslot", pg->config.pgdata);
+    dir = opendir(path);
+    if (dir == NULL) {
+        return false;
+    }
+    for (const struct dirent *e = readdir(dir); e != NULL; e = readdir(dir)) {
+        n += strncmp(e->d_name, "hawser_", strlen("hawser_")) == 0;
+    }
+    (void)closedir(dir);
+    return n > HA_VOTERS_MAX;
+}
+
 static unsigned long
 enough(const struct postgres *pg, unsigned long n)
 {
-    const unsigned long least = SENDERS_MIN + (pg->config.has_readers ? SENDERS_FOR_READERS : 0);
+    const bool has_readers = pg->config.has_readers || has_slots_of_readers(pg);
+    const unsigned long least = SENDERS_MIN + (has_readers ? SENDERS_FOR_READERS : 0);
 
     return n > least ? n : least;
 }

@@ -315,15 +315,17 @@ static void
 the_only_data_left_are_named_and_can_be_declared(void **unused)
 {
     (void)unused;
-    begin(4, 2, SYNC_OFF);
+    begin(5, 2, SYNC_OFF);
     lab_power_off(&lab, 0);
+    lab_lose_disk(&lab, 0, true, true);
+    lab_power_on(&lab, 0); /* its new self must not take the one change that is possible */
     lab_run(&lab, 15000);
     assert_int_equal(lab.nodes[lab_leader(&lab)].core.governor_rule, RULE_ONLY_READER_FIT);
     list_as(3, MEMBER_DATABASE);
-    memcpy(lab.nodes[3].config.declaration.primary, lab_address(&lab, 3), HA_ADDRESS_MAX);
-    restart(3);
-    lab_run(&lab, 10000);
-    assert_int_equal(lab_primary(&lab), 3);
+    list_as(4, MEMBER_DATABASE);
+    memcpy(lab.nodes[4].config.declaration.primary, lab_address(&lab, 4), HA_ADDRESS_MAX);
+    restart(4);
+    assert_true(lab_run_until_healthy(&lab, 4, 30000));
     assert_int_equal(lab.violations, 0);
 }
 
@@ -347,6 +349,24 @@ a_reader_can_be_forced_when_all_voters_are_lost(void **unused)
     assert_true(lab_run_until_healthy(&lab, 3, 30000));
     assert_true(core_is_reader(&lab.nodes[4].core));
     assert_int_equal(lab.violations, 0);
+}
+
+static void
+the_only_voter_founds_no_second_cluster_when_it_has_lost_its_disk(void **unused)
+{
+    (void)unused;
+    lab_init(&lab, 3, 0, FAILOVER_AUTO);
+    list_as(1, MEMBER_READER);
+    list_as(2, MEMBER_READER);
+    for (unsigned i = 0; i < 3; i++) {
+        lab_power_on(&lab, i);
+    }
+    assert_true(lab_run_until_healthy(&lab, 0, 30000));
+    lab_power_off(&lab, 0);
+    lab_lose_disk(&lab, 0, true, true);
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 10000);
+    assert_int_equal(lab.nodes[0].core.durable.id, 0);
 }
 
 static void
@@ -382,6 +402,7 @@ main(void)
         cmocka_unit_test(a_reader_and_a_voter_change_places_by_declaration),
         cmocka_unit_test(the_only_data_left_are_named_and_can_be_declared),
         cmocka_unit_test(a_reader_can_be_forced_when_all_voters_are_lost),
+        cmocka_unit_test(the_only_voter_founds_no_second_cluster_when_it_has_lost_its_disk),
         cmocka_unit_test(an_environment_with_readers_waits_for_its_level),
     };
 

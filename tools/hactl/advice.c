@@ -16,6 +16,7 @@ struct view {
     const json_t *picture;
     const json_t *holder; /* of the last reign, or NULL */
     const json_t *to;     /* who can take over, or NULL */
+    const json_t *reader; /* the one with the most WAL, or NULL */
     const struct advice_words *words;
     int64_t rule; /* of the governor; 0 = none is heard */
     const char *governor_why;
@@ -34,6 +35,18 @@ static void HA_PRINTF(2, 3) add(struct advice *out, const char *fmt, ...)
     va_end(args);
 }
 
+static bool
+has_more(const json_t *m, const json_t *than)
+{
+    if (!picture_bool(m, "is_fresh") || picture_int(m, "timeline") == 0) {
+        return false;
+    }
+    if (picture_int(m, "timeline") != picture_int(than, "timeline")) {
+        return picture_int(m, "timeline") > picture_int(than, "timeline");
+    }
+    return picture_lsn_bytes(picture_text(m, "lsn")) > picture_lsn_bytes(picture_text(than, "lsn"));
+}
+
 static void
 look(struct view *v)
 {
@@ -44,6 +57,7 @@ look(struct view *v)
         const size_t len = strlen(v->away);
 
         if (picture_bool(m, "is_reader")) {
+            v->reader = has_more(m, v->reader) ? m : v->reader;
             continue; /* it makes no majority */
         }
         if (picture_bool(m, "is_fresh")) {
@@ -124,7 +138,7 @@ static void
 advise_majority(const struct view *v, struct advice *out)
 {
     const json_t *self = picture_member(v->picture, picture_text(v->picture, "agent.address"));
-    const json_t *to = v->to != NULL ? v->to : self;
+    const json_t *to = v->to != NULL ? v->to : v->reader != NULL ? v->reader : self;
 
     add_start(v, out);
     if (strcmp(picture_text(to, "kind"), "database") == 0) {
@@ -142,6 +156,12 @@ advise_move(const struct view *v, struct advice *out)
     const char *to = picture_text(v->to, "address");
 
     add_start(v, out);
+    if (v->to == NULL && v->reader != NULL) {
+        add(out,
+            "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
+            out->act[0] == 0 ? "Set" : "; only if that is impossible, set",
+            picture_text(v->reader, "address"));
+    }
     if (v->to == NULL) {
         return;
     }
@@ -169,19 +189,6 @@ advise_accept(const struct view *v, struct advice *out)
         out->act[0] == 0 ? "Type" : "; only if that is impossible, type",
         v->words->hactl,
         to == NULL ? "NODE" : picture_text(to, "address"));
-}
-
-/* The governor names the reader. */
-static void
-advise_reader(const struct view *v, struct advice *out)
-{
-    const char *named = strrchr(v->governor_why, ' ');
-
-    add_start(v, out);
-    add(out,
-        "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
-        out->act[0] == 0 ? "Set" : "; only if that is impossible, set",
-        named == NULL ? "READER" : named + 1);
 }
 
 /* Who could make the cluster's first data instead of the holder: they need none. */
@@ -287,9 +294,7 @@ advise(const struct view *v, struct advice *out)
     case RULE_ONLY_OTHER_TIMELINE:
         advise_accept(v, out);
         return;
-    case RULE_ONLY_READER_FIT:
-        advise_reader(v, out);
-        return;
+
     case RULE_NONE:
         if (!is_founded) {
             advise_first(v, out);
@@ -305,6 +310,7 @@ advise(const struct view *v, struct advice *out)
     case RULE_PRIMARY_LOST:
     case RULE_DECLARED_UNFIT:
     case RULE_NO_STANDBY_FIT:
+    case RULE_ONLY_READER_FIT:
     case RULE_LAGS_TOO_MUCH:
     case RULE_SOURCE_CLOSED:
         advise_move(v, out);
