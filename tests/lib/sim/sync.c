@@ -55,7 +55,7 @@ sync_tell(struct sim_node *n, const struct sync_names *names)
     s->serial++;
     for (unsigned part = 0; part <= CHECKPOINTER && is_up(n); part++) {
         if (part >= n->sim->n && part >= HA_VOTERS_MAX && part != CHECKPOINTER) {
-            continue; /* nine are drawn in any world: the seeds that once broke keep their histories */
+            continue; /* nine are always drawn: seeds that once broke keep their histories */
         }
         sim_events_push(
             &n->sim->events,
