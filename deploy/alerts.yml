@@ -6,6 +6,7 @@ groups:
         # A cluster whose agents are all silent has no series, so it is remembered for a day.
         expr: >
           group by (scope) (last_over_time(patroni_primary[1d])) unless on (scope) patroni_primary == 1
+          unless on (scope) patroni_standby_leader == 1
           or absent_over_time(patroni_primary[1d])
         for: 15s
         labels: {severity: critical}
@@ -20,6 +21,21 @@ groups:
         annotations:
           summary: "two members of {{ $labels.scope }} say that they are the primary"
           description: "For the time of a scrape that is possible: their clocks are read at different moments. For longer it is not."
+
+      - alert: HawserBothSitesWrite
+        expr: hawser_rule == 787
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.scope }} takes writes, and so does the other site"
+          description: "Run hactl demote-cluster at the site that clients are not to use (rule 787)."
+
+      - alert: HawserSiteFallsBehind
+        expr: hawser_rule >= 778 <= 785 or hawser_site_lag_bytes > 64 * 1024 * 1024
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.scope }} does not follow the other site, or is far behind"
+          description: "hactl status says why. A loss of the other site would lose what it writes meanwhile."
 
       - alert: HawserAgentAway
         expr: up{job="hawser"} == 0

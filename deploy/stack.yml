@@ -19,6 +19,8 @@ services:
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
       READER_IPS: ${READER_IPS:-}
+      STANDBY_OF: ${STANDBY_OF:-}
+      HA_OTHER_SITE: ${HA_OTHER_SITE:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
       POSTGRES_USER: ${POSTGRES_USER:-postgres}

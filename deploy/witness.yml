@@ -15,6 +15,8 @@ services:
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
       READER_IPS: ${READER_IPS:-}
+      STANDBY_OF: ${STANDBY_OF:-}
+      HA_OTHER_SITE: ${HA_OTHER_SITE:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       PORT_DATABASE: ${PORT_DATABASE:-5432}
       HA_FAILOVER: ${HA_FAILOVER:-declared}

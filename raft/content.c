@@ -46,6 +46,18 @@ is_far_ahead(const struct state *own, uint32_t timeline)
     return own->opened_reign != 0 && timeline > state_next_timeline(own) + STEP_MAX;
 }
 
+/* The newest that a command about the other site names; 0 for all others. */
+static uint32_t
+site_timeline_of(const struct command *c)
+{
+    const struct site_history *h = &c->followed.history;
+
+    if (c->type == COMMAND_FOLLOWED && h->n != 0) {
+        return h->at[h->n - 1].timeline;
+    }
+    return c->type == COMMAND_SITE ? c->site.data.timeline : 0;
+}
+
 const char *
 content_command_fault(const struct state *own, const struct command *command)
 {
@@ -53,7 +65,8 @@ content_command_fault(const struct state *own, const struct command *command)
         return "a member whose address is not an IP address";
     }
     if ((command->type == COMMAND_OPENED && is_far_ahead(own, command->opened.timeline)) ||
-        (command->type == COMMAND_ACCEPT && is_far_ahead(own, command->accept.timeline))) {
+        (command->type == COMMAND_ACCEPT && is_far_ahead(own, command->accept.timeline)) ||
+        is_far_ahead(own, site_timeline_of(command))) {
         return "a timeline far ahead of the cluster's";
     }
     return NULL;

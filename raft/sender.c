@@ -230,6 +230,10 @@ subject_of(const struct state *s, const struct command *c, uint64_t proposer)
         return c->vacate.holder;
     case COMMAND_OPENED:
         return c->opened.holder;
+    case COMMAND_FOLLOWED:
+        return c->followed.holder;
+    case COMMAND_SITE:
+        return c->site.member;
     case COMMAND_SETTLE:
         return c->settle.holder;
     case COMMAND_REBUILD:

@@ -11,6 +11,7 @@
 #include "store/apply_level.h"
 #include "store/apply_members.h"
 #include "store/apply_recover.h"
+#include "store/apply_site.h"
 #include "store/document.h"
 #include "store/state_check.h"
 #include "store/sync.h"
@@ -112,6 +113,9 @@ apply_vacate(struct state *s, const struct command *c)
     }
     s->is_vacant = true;
     s->final_lsn = c->vacate.final_lsn;
+    if (state_is_demoting(s) && s->is_opened) {
+        s->site.last_lsn = s->final_lsn;
+    }
     return HA_OK;
 }
 
@@ -139,7 +143,7 @@ apply_opened(struct state *s, const struct command *c)
         s->is_vacant || c->opened.sysid == 0 || c->opened.timeline == 0) {
         return HA_EREFUSED;
     }
-    if (s->sysid != 0 && s->sysid != c->opened.sysid) {
+    if (state_is_following(s) || (s->sysid != 0 && s->sysid != c->opened.sysid)) {
         return HA_EREFUSED;
     }
     if (s->is_opened) {
@@ -217,8 +221,9 @@ apply_rebuild(struct state *s, const struct command *c)
         m->rebuild_rung = REBUILD_NONE;
         return HA_OK;
     }
-    if (!member_is_current(m) || !kind_has_database(m->kind) || m->id == s->holder ||
-        c->rebuild.reign != s->reign || s->is_vacant || !s->is_opened || !may_be_replaced(s, c) ||
+    if (!member_is_current(m) || !kind_has_database(m->kind) ||
+        (m->id == s->holder && !state_is_following(s)) || c->rebuild.reign != s->reign ||
+        s->is_vacant || !s->is_opened || !may_be_replaced(s, c) ||
         (c->rebuild.rung != REBUILD_CLEAR && !state_may_rebuild(s, m->id))) {
         return HA_EREFUSED;
     }
@@ -302,6 +307,9 @@ apply_one(struct state *s, const struct command *c)
         return apply_document(s, c);
     case COMMAND_UPGRADE:
         return upgrade_apply(s, c);
+    case COMMAND_SITE:
+    case COMMAND_FOLLOWED:
+        return apply_site(s, c);
     case COMMAND_LEVEL:
         return apply_level(s, c);
     case COMMAND_LEVEL_WISH:

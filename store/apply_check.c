@@ -4,6 +4,7 @@
 
 #include "base/require.h"
 #include "store/apply_recover.h"
+#include "store/apply_site.h"
 #include "store/sync.h"
 #include "store/upgrade.h"
 #include "store/voters.h"
@@ -265,8 +266,10 @@ check_effect(const struct state *a, const struct command *c, const struct state 
         check_recovered(a, c, b);
         break;
     case COMMAND_REBUILD:
-        check_rebuilds(a, MEMBER_DATABASE, b);
-        check_rebuilds(a, MEMBER_READER, b);
+        if (c->rebuild.member != b->holder) { /* a standby leader waits for nobody */
+            check_rebuilds(a, MEMBER_DATABASE, b);
+            check_rebuilds(a, MEMBER_READER, b);
+        }
         break;
     default:
         break;
@@ -364,6 +367,10 @@ check_applied(const struct state *before,
         return;
     }
     ENSURE(after->cluster_id == before->cluster_id, "only the founding names a cluster");
+    check_site(before, command, after);
+    if (command->type == COMMAND_SITE || command->type == COMMAND_FOLLOWED) {
+        return;
+    }
     check_wish_is_untouched(before, BIT(command->type), after);
     if (after->upgrade.done_number != before->upgrade.done_number) {
         check_switched(before, command, after);

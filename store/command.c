@@ -5,6 +5,7 @@
 #include "base/codec.h"
 #include "base/level.h"
 #include "base/require.h"
+#include "store/apply_site.h"
 #include "store/command_settings.h"
 #include "store/declaration_codec.h"
 #include "store/upgrade.h"
@@ -186,6 +187,10 @@ put_later(struct codec_writer *w, const struct command *c)
         break;
     case COMMAND_UPGRADE:
         upgrade_put_command(w, &c->upgrade);
+        break;
+    case COMMAND_SITE:
+    case COMMAND_FOLLOWED:
+        command_site_put(w, c);
         break;
 #ifdef HA_TEST_NEXT_LEVEL
     case COMMAND_NEXT:
@@ -375,6 +380,10 @@ get_later(struct codec_reader *r, struct command *c)
         break;
     case COMMAND_UPGRADE:
         upgrade_get_command(r, &c->upgrade);
+        break;
+    case COMMAND_SITE:
+    case COMMAND_FOLLOWED:
+        command_site_get(r, c);
         break;
 #ifdef HA_TEST_NEXT_LEVEL
     case COMMAND_NEXT:
@@ -577,6 +586,8 @@ command_type_text(uint8_t type)
         [COMMAND_PINS] = "pins",
         [COMMAND_MEMBER_TURN] = "member_turn",
         [COMMAND_UPGRADE] = "upgrade",
+        [COMMAND_SITE] = "site",
+        [COMMAND_FOLLOWED] = "followed",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

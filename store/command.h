@@ -14,6 +14,7 @@
 #define HA_STORE_COMMAND_H
 
 #include "base/err.h"
+#include "store/site.h"
 #include "store/state.h"
 
 #define COMMAND_BYTES_MAX 2048 /* COMMAND_DOCUMENT takes the bytes of its document more */
@@ -47,6 +48,8 @@ enum command_type {
     COMMAND_PINS,        /* level 3: the settings of the declaration that the document sets */
     COMMAND_MEMBER_TURN, /* level 4: a reader becomes a voter, or a voter a reader */
     COMMAND_UPGRADE,     /* level 4: a step of a major upgrade of PostgreSQL */
+    COMMAND_SITE,        /* level 4: the cluster is to follow another one, or is promoted */
+    COMMAND_FOLLOWED,    /* level 4: the standby leader records the other site's timelines */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -155,6 +158,23 @@ struct command {
             char who[COMMAND_WHO_MAX];
             char note[HA_WHY_MAX];
         } document;
+        struct {
+            uint64_t changes; /* = site.changes */
+            uint64_t reign;   /* the newest. This and what follows count in a promotion: */
+            uint64_t member;  /* whose data the cluster goes on from, */
+            struct site_timeline data;
+            uint64_t after_lsn; /* and the other site's last record, unless it is forced */
+            uint64_t wall_ms;
+            uint8_t change; /* enum site_change */
+            bool is_forced;
+        } site;
+        struct {
+            uint64_t reign;
+            uint64_t holder;
+            uint64_t wall_ms;
+            struct site_history history; /* empty: the record stays as it is */
+            bool is_primary;             /* the server whose history it is */
+        } followed;
         struct pins pins;
         struct upgrade_command upgrade;
         struct member_key key;

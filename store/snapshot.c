@@ -208,6 +208,10 @@ put_later_levels(struct codec_writer *w,
         put_document(w, document);
     }
     if (s->level >= LEVEL_LIFE) {
+        codec_put_u64(w, s->site.follows_from);
+        codec_put_u64(w, s->site.changes);
+        codec_put_u64(w, s->site.last_lsn);
+        codec_put_bool(w, s->site.is_forced);
         upgrade_put_record(w, &s->upgrade);
         put_more_members(w, s);
     }
@@ -237,6 +241,10 @@ get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *d
         *document = codec_get_span(r, codec_get_u32(r));
     }
     if (s->level >= LEVEL_LIFE) {
+        s->site.follows_from = codec_get_u64(r);
+        s->site.changes = codec_get_u64(r);
+        s->site.last_lsn = codec_get_u64(r);
+        s->site.is_forced = codec_get_bool(r);
         upgrade_get_record(r, &s->upgrade);
         get_more_members(r, s);
     }

@@ -155,6 +155,9 @@ state_may_rebuild(const struct state *state, uint64_t id)
     if (self != NULL && self->rebuild != 0 && self->rebuild_rung != REBUILD_CLEAR) {
         return true; /* its data count for nothing since then: nobody is the poorer */
     }
+    if (id == state->holder && state->site.follows_from != 0) {
+        return true; /* a standby leader: the others are copied from it, so they wait for it */
+    }
     for (size_t i = 0; i < state_slots(state); i++) {
         const struct member *m = &state->members[i];
 

@@ -144,6 +144,14 @@ struct reign_row {
     char why[HA_WHY_MAX];
 };
 
+/* The cluster's role between two sites: see site.h. All zero where it has never followed. */
+struct site_role {
+    uint64_t follows_from; /* this reign and all later ones follow the other site; 0 = none does */
+    uint64_t changes;      /* promotions and demotions so far */
+    uint64_t last_lsn;     /* the last record before the demotion, after a clean stop; else 0 */
+    bool is_forced;        /* the other site's history is recorded, whatever it lacks */
+};
+
 struct state {
     uint64_t cluster_id; /* 0 until the cluster is founded */
     uint64_t sysid;      /* PostgreSQL's system identifier, 0 until the first reign opened */
@@ -196,6 +204,7 @@ struct state {
     struct pins deployed; /* while any is pinned: all five, as an environment declared them last */
 
     struct upgrade_record upgrade; /* from level 4 on: upgrade.h */
+    struct site_role site;         /* from level 4 on */
 
 #ifdef HA_TEST_NEXT_LEVEL
     uint64_t next_said;  /* the newest reign that a COMMAND_NEXT named */

@@ -4,6 +4,7 @@
 
 #include "base/level.h"
 #include "base/require.h"
+#include "store/site.h"
 #include "store/sync.h"
 #include "store/upgrade.h"
 #include "store/voters.h"
@@ -203,11 +204,13 @@ history_is_in_the_order_of_reigns(const struct state *s)
     return true;
 }
 
-/* An operator's force adds a second row to a reign that goes on: both name its timeline then. */
+/* An operator's force adds a second row to a reign that goes on: both name its timeline then. A
+ * reign that follows another site has a row for each timeline that began there, or none. */
 static bool
 history_has_a_timeline_for_each_reign(const struct state *s)
 {
     const struct reign_row *before = NULL;
+    const bool has_followed = s->site.changes != 0;
 
     for (uint32_t i = 0; i < s->n_history && i < HA_HISTORY_MAX; i++) {
         const struct reign_row *row = &s->history[i];
@@ -215,14 +218,15 @@ history_has_a_timeline_for_each_reign(const struct state *s)
         if (row->timeline == 0) {
             continue;
         }
-        if (before != NULL && (row->reign == before->reign ? row->timeline != before->timeline
-                                                           : row->timeline <= before->timeline)) {
+        if (before != NULL && (row->reign == before->reign && (!has_followed || row->holder != 0)
+                                   ? row->timeline != before->timeline
+                                   : row->timeline <= before->timeline)) {
             return false;
         }
         before = row;
     }
-    return before == NULL || (before->reign == s->opened_reign && before->timeline == s->timeline &&
-                              before->lineage == s->lineage);
+    return before == NULL || ((has_followed || before->reign == s->opened_reign) &&
+                              before->timeline == s->timeline && before->lineage == s->lineage);
 }
 
 /* ---- who has what ---- */
@@ -268,7 +272,14 @@ holder_keeps_its_data(const struct state *s)
 {
     const struct member *holder = state_member(s, s->holder);
 
-    return holder == NULL || holder->rebuild == 0;
+    return holder == NULL || holder->rebuild == 0 || state_is_following(s);
+}
+
+static bool
+role_was_given(const struct state *s)
+{
+    return s->site.follows_from == 0 ? s->site.last_lsn == 0 && !s->site.is_forced
+                                     : s->site.changes != 0 && s->site.follows_from - 1 <= s->reign;
 }
 
 /* ---- levels ---- */
@@ -316,6 +327,7 @@ static const struct {
     {"INV-9: no more have a write than are in the set", sync_count_is_within_the_set},
     {"INV-7: data are replaced under a reign", rebuilds_have_a_reign_and_a_rung},
     {"INV-7: the holder's data are not replaced", holder_keeps_its_data},
+    {"INV-13: a cluster follows from the next reign on, at the latest", role_was_given},
     {"a cluster has a level", level_is_in_force_since_the_founding},
     {"INV-11: every member speaks the level in force", members_speak_the_level},
     {"INV-12: an upgrade is done or undone, never both", upgrade_is_whole},

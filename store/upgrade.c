@@ -71,7 +71,7 @@ begin(struct state *s, const struct command *c)
         return u->reign == step->reign && memcmp(&u->plan, &step->plan, sizeof u->plan) == 0;
     }
     if (step->number != u->number + 1 || !s->is_opened || s->is_vacant || upgrade_is_live(s) ||
-        u->keeps_old || u->needs_tending) {
+        u->keeps_old || u->needs_tending || s->site.follows_from != 0) {
         return false;
     }
     u->number = step->number;

@@ -204,8 +204,10 @@ check_operation(const struct core *core, uint8_t op)
            "INV-12: nothing runs on data that are converted until the log has decided");
     if (op == PG_OP_START_PRIMARY || op == PG_OP_PROMOTE) {
         ENSURE(core_is_holder(core), "S1: only the holder's PostgreSQL becomes a primary");
+        ENSURE(!state_is_following(&core->state), "INV-13: a cluster that follows has no primary");
     } else if (op == PG_OP_CLONE || op == PG_OP_REWIND) {
-        ENSURE(!core_is_holder(core), "INV-7: the holder's data are not replaced");
+        ENSURE(!core_is_holder(core) || core_is_standby_leader(core),
+               "INV-7: the holder's data are not replaced");
         ENSURE(core->pg.run == PG_RUN_STOPPED, "INV-7: no server runs on data that are replaced");
     } else if (op == PG_OP_INITDB) {
         ENSURE(core->pg.data == PG_DATA_EMPTY && core_is_holder(core),
@@ -226,7 +228,8 @@ check_told(const struct core *core, const struct effect *e)
         ENSURE(e->pg_sync.version == core->sync.told.version,
                "INV-9: the server gets the rule that the record is judged by");
     } else if (e->type == EFFECT_PG_DISCARD) {
-        ENSURE(!core_is_holder(core), "INV-7: old data go from a standby, which streams");
+        ENSURE(!core_is_holder(core) || core_is_standby_leader(core),
+               "INV-7: old data go from a standby, which streams");
     } else if (e->type == EFFECT_PG_KILL) {
         ENSURE(core->server.is_page_revoked, "S1: the page of a server that is killed is revoked");
     } else if (e->type == EFFECT_RAFT_START) {
@@ -263,6 +266,8 @@ check_effects(const struct core *core, const struct effect_list *fx)
         } else if (e->type == EFFECT_PG) {
             check_operation(core, e->pg.op);
         } else if (e->type == EFFECT_LEASE) {
+            ENSURE(e->lease.deadline.ms == 0 || !state_is_following(&core->state),
+                   "INV-13: the lease of a standby leader never reaches the fence");
             ENSURE(e->lease.deadline.ms == 0 || e->lease.reign == core->durable_saved.opened_reign,
                    "INV-4: opened is on disk before PostgreSQL has the lease");
             ENSURE(e->lease.deadline.ms == 0 || !core->server.is_page_revoked ||

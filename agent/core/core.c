@@ -32,6 +32,7 @@
 #include "agent/core/rules_restart.h"
 #include "agent/core/rules_restored.h"
 #include "agent/core/rules_sick.h"
+#include "agent/core/rules_site.h"
 #include "agent/core/rules_state_disk.h"
 #include "agent/core/rules_stop.h"
 #include "agent/core/rules_sync.h"
@@ -294,6 +295,10 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
         admission_on_request(core, fx, event);
         return;
     }
+    if (event->request.type == REQUEST_DEMOTE || event->request.type == REQUEST_PROMOTE) {
+        site_on_request(core, fx, event);
+        return;
+    }
     proposer_on_request(core, fx, event);
 }
 
@@ -370,6 +375,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         break;
     case EVENT_CONFIG:
         core_configure(core, event->config);
+        break;
+    case EVENT_SITE:
+        site_on_facts(core, &event->site);
         break;
     case EVENT_TICK:
     case EVENT_TYPE_COUNT:

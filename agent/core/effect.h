@@ -14,6 +14,7 @@
 #include "agent/core/pg_op.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
+#include "agent/core/site_facts.h"
 #include "agent/core/upgrade_facts.h"
 #include "base/log_level.h"
 #include "base/mono.h"
@@ -40,6 +41,7 @@ enum effect_type {
     EFFECT_PG_CUT_STOP, /* end what is left of it after its shutdown checkpoint */
     EFFECT_PG_REPLAY,   /* how it replays as a standby */
     EFFECT_UPGRADE,     /* begin a job of a major upgrade, or end the one that runs */
+    EFFECT_PG_SITE,     /* whether the other site is asked */
     EFFECT_RAFT_START,  /* start Raft as this member, founding first or not */
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,
@@ -81,6 +83,7 @@ struct effect {
         struct sync_names pg_sync;
         struct pg_slots pg_slots;
         struct upgrade_order upgrade;
+        struct site_wish pg_site;
         struct {
             uint32_t delay_ms; /* recovery_min_apply_delay; 0 = as the settings say */
             bool is_aside;     /* tagged delay or upstream: it is not kept ready for a promotion */

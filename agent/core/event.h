@@ -16,6 +16,7 @@
 #include "agent/core/message.h"
 #include "agent/core/pg_sync.h"
 #include "agent/core/raft_facts.h"
+#include "agent/core/site_facts.h"
 #include "agent/core/upgrade_facts.h"
 #include "base/mono.h"
 #include "store/command.h"
@@ -42,6 +43,7 @@ enum event_type {
     EVENT_POOLER,  /* a gateway that can hold came, answered or went */
     EVENT_UPGRADE, /* a job of a major upgrade ended */
     EVENT_CONFIG,  /* this member's tags or settings changed */
+    EVENT_SITE,    /* the servers of the other site were asked */
     EVENT_TYPE_COUNT,
 };
 
@@ -60,6 +62,8 @@ enum request_type {
     REQUEST_READMIT,
     REQUEST_UPGRADE,  /* to begin, switch, undo or finish one */
     REQUEST_DOCUMENT, /* the next version of the document, judged already */
+    REQUEST_DEMOTE,   /* this cluster is to follow the other site */
+    REQUEST_PROMOTE,
     REQUEST_TYPE_COUNT,
 };
 
@@ -100,13 +104,14 @@ struct event {
             uint8_t status; /* of the exit; not 0: this member cannot follow the log any more */
         } stop;
         struct {
-            uint64_t token; /* comes back in EFFECT_REPLY */
-            uint8_t type;   /* enum request_type */
-            uint64_t number;
+            uint64_t token;    /* comes back in EFFECT_REPLY */
+            uint8_t type;      /* enum request_type */
+            uint64_t number;   /* PROMOTE: the other site's last record, */
+            uint32_t timeline; /* and its timeline; 0 = it was not demoted */
             bool is_anew; /* REQUEST_DECLARE: by a person, who means it though it was said before */
             char primary[HA_ADDRESS_MAX];
             char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
-            bool is_forced;               /* ACCEPT: do it; else only say what would be lost */
+            bool is_forced;               /* ACCEPT, PROMOTE, DEMOTE: whatever is lost by it */
             bool is_failover;             /* RECOVER: the one that is asked shall be the primary */
             uint32_t n_dead;              /* RECOVER: whom the operator names */
             char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
@@ -119,6 +124,7 @@ struct event {
         struct pg_probe pg_probe;
         struct pg_sync pg_sync;
         struct upgrade_facts upgrade;
+        struct site_facts site;
         struct {
             uint64_t free_bytes;
             uint64_t total_bytes;

@@ -20,14 +20,16 @@
 #include "agent/core/max_lag.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_rebuild.h"
+#include "agent/core/site.h"
 #include "base/level.h"
 #include "base/require.h"
 #include "store/voters.h"
 
-#define FREEZE_PATIENCE_MS 5000 /* for a standby that answers but cannot disconnect */
-#define FETCH_PATIENCE_MS 30000 /* for a declared member to get what an undeclared one has */
-#define PROOF_PATIENCE_MS 1000  /* for a standby to report the last record of a planned stop */
-#define HANDOVERS_OFF_MAX 7     /* that count: the longest pause is about ten minutes */
+#define FREEZE_PATIENCE_MS 5000   /* for a standby that answers but cannot disconnect */
+#define FETCH_PATIENCE_MS 30000   /* for a declared member to get what an undeclared one has */
+#define PROOF_PATIENCE_MS 1000    /* for a standby to report the last record of a planned stop */
+#define DEMOTED_PATIENCE_MS 15000 /* the same where no client waits: the old primary has it */
+#define HANDOVERS_OFF_MAX 7       /* that count: the longest pause is about ten minutes */
 #define TRANSFER_EVERY_MS 5000
 
 /* The standbys may follow the holder again: nobody is being chosen any more. */
@@ -350,6 +352,30 @@ awaits_accepted(const struct core *core, const struct candidate *list, size_t n)
 }
 
 static void
+choose_unfit(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
+{
+    const struct candidate *c = site_best_unfit(core, list, n);
+
+    if (c == NULL || mono_sub(core->now, core->governor.freeze_at) < FREEZE_PATIENCE_MS) {
+        governor_explain(core, fx, RULE_NO_STANDBY_FIT);
+    } else {
+        appoint(core, fx, c, "no standby is fit; this one gets its data from the other site");
+    }
+}
+
+static const char *
+why_planned(const struct state *s)
+{
+    if (state_is_demoting(s)) {
+        return "the cluster is demoted";
+    }
+    if (s->site.follows_from == 0 && !site_wrote_last(s) && s->site.changes != 0) {
+        return "the cluster is promoted";
+    }
+    return s->handover != 0 ? "handover" : "planned shutdown of the primary";
+}
+
+static void
 choose(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
 {
     const struct state *s = &core->state;
@@ -359,6 +385,10 @@ choose(struct core *core, struct effect_list *fx, const struct candidate *list, 
     REQUIRE(core->governor.freeze_reign == s->reign, "the standbys freeze before one is chosen");
     if (awaits_accepted(core, list, n)) {
         governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+        return;
+    }
+    if (best == NULL && state_is_following(s)) {
+        choose_unfit(core, fx, list, n);
         return;
     }
     if (best == NULL) {
@@ -395,12 +425,12 @@ governor_fail_over(struct core *core, struct effect_list *fx)
     REQUIRE(s->reign != 0 && !s->is_paused,
             "a failover ends a reign of a cluster that is not paused");
     if (proven != NULL) {
-        appoint(
-            core, fx, proven, s->handover != 0 ? "handover" : "planned shutdown of the primary");
+        appoint(core, fx, proven, why_planned(s));
         return;
     }
     if (s->is_vacant && s->final_lsn != 0 &&
-        mono_sub(core->now, core->vacant_seen_at) < PROOF_PATIENCE_MS) {
+        mono_sub(core->now, core->vacant_seen_at) <
+            (state_is_demoting(s) ? DEMOTED_PATIENCE_MS : PROOF_PATIENCE_MS)) {
         governor_explain(core,
                          fx,
                          RULE_LAST_RECORD_UNSEEN,

@@ -18,6 +18,7 @@
 #include "agent/core/machine.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
+#include "agent/core/site_facts.h"
 #include "agent/core/upgrade_facts.h"
 #include "store/command.h"
 #include "store/durable_record.h"
@@ -209,6 +210,16 @@ struct delay {
     uint32_t told_ms; /* as PostgreSQL was configured last */
     bool told_aside;
     struct mono asked_since; /* an election may need its position; 0 = none does */
+};
+
+/* The other site, as the holder knows it. */
+struct site {
+    struct site_wish wish; /* as agent/postgres was told last */
+    struct site_facts seen;
+    struct mono seen_at;
+    struct mono primary_at;    /* when a primary last answered there, */
+    uint64_t primary_lsn;      /* and how far it was */
+    uint64_t checkpoint_reign; /* whose primary has made the checkpoint before its demotion */
 };
 
 struct settings {

@@ -49,6 +49,10 @@ digest(const struct core *core, const struct command *command)
         c.recover.wall_ms = 0;
     } else if (c.type == COMMAND_ACCEPT) {
         c.accept.wall_ms = 0;
+    } else if (c.type == COMMAND_SITE) {
+        c.site.wall_ms = 0;
+    } else if (c.type == COMMAND_FOLLOWED) {
+        c.followed.wall_ms = 0;
     }
     crc = crc32c(0, bytes, command_encode(&c, state_level(&core->state), bytes, sizeof bytes));
     return crc == 0 ? 1 : crc;
@@ -159,9 +163,10 @@ proposer_on_done(struct core *core, struct effect_list *fx, uint64_t counter, in
     if (core->proposer.token != 0) {
         struct effect *e;
 
-        /* By a later try of an accept, the primary may be back. */
+        /* By a later try of an accept or a promotion, the primary may be back. */
         if ((rc == HA_EUNKNOWN || rc == HA_ENOTLEADER) &&
-            core->proposer.command.type != COMMAND_ACCEPT) {
+            core->proposer.command.type != COMMAND_ACCEPT &&
+            core->proposer.command.type != COMMAND_SITE) {
             ask_again(core);
             return;
         }

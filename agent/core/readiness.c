@@ -44,7 +44,7 @@ is_serving(const struct cluster *cl)
 
     return s->is_opened && !s->is_vacant && h != NULL && h->is_fresh &&
            h->status->reign == s->reign && h->status->lease_left_ms > 0 &&
-           h->status->pg.run == PG_RUN_UP && !h->status->pg.is_in_recovery;
+           core_suits_holder(cl->core, &h->status->pg);
 }
 
 /* A member that Raft has not taken in yet, or that cannot write down a promise, elects nobody. */
@@ -140,6 +140,9 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
     if (!to->status->pg.is_streaming) {
         return "the best standby does not stream";
     }
+    if (state_is_following(s)) {
+        return NULL; /* nobody commits here */
+    }
     if (s->declaration.sync != SYNC_OFF && !is_guaranteed(cl)) {
         return "commits do not reach standbys as HA_SYNC says (hactl guarantee)";
     }
@@ -187,6 +190,10 @@ say_ready(const struct cluster *cl, const struct candidate *to, struct readiness
         say(out,
             " after it has replayed %llu MB",
             (unsigned long long)(candidate_backlog(&to->status->pg) >> 20));
+    }
+    if (state_is_following(&cl->core->state)) {
+        say(out, ", as the standby leader");
+        return;
     }
     if (out->is_lossless) {
         say(out, ", nothing lost");

@@ -159,9 +159,10 @@ rejoin_rung_next(const struct core *core)
 {
     const struct member *m = core_self(core);
     /* A history that an operator cut off may bear the numbers of the one that went on: pg_rewind
-     * would take it for a prefix. */
+     * would take it for a prefix. And its source must be a primary, and no standby leader. */
     const bool is_hopeless = core->config.is_rewind_off || core->rebuild.is_rewind_over ||
                              core->durable.must_copy ||
+                             (state_is_following(&core->state) && !core_is_holder(core)) ||
                              (m != NULL && m->rebuild_rung == REBUILD_COPY);
 
     return is_hopeless ? REBUILD_COPY : REBUILD_REWIND;

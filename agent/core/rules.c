@@ -92,6 +92,13 @@ rule_waits_for_operator(uint16_t rule)
         RULE_CONNECTIONS_TAKEN,
         RULE_TABLESPACE_FULL,
         RULE_READ_ONLY_BY_DEFAULT,
+        RULE_SITE_LACKS_WRITES,
+        RULE_SITE_WENT_BACK,
+        RULE_SITE_UNRELATED,
+        RULE_SITE_UNNAMED,
+        RULE_SITE_NEEDS_BACKUP,
+        RULE_SITE_UNDECIDED,
+        RULE_SITE_BOTH_WRITE,
     };
 
     for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {

@@ -36,6 +36,10 @@ rules_fence(struct core *core, struct effect_list *fx)
 {
     const bool is_promoting = core->server.op == PG_OP_PROMOTE;
 
+    if (!core->server.is_killing && state_is_following(&core->state) && may_take_writes(core)) {
+        effect_pg_kill(core, fx, "running as a primary in a cluster that follows another one");
+        return;
+    }
     if (core->server.is_killing || core_has_lease(core) || core_is_in_lapse(core)) {
         return;
     }

@@ -16,6 +16,7 @@
 #include "agent/core/rules_sync.h"
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
+#include "agent/core/site.h"
 #include "agent/core/successor.h"
 #include "agent/core/sync_wish.h"
 #include "base/require.h"
@@ -142,8 +143,8 @@ is_half_promoted(const struct core *core)
 
 /* A server that cannot start keeps its reign under `declared`, until another is declared: a planned
  * switchover would wait for it. */
-static bool
-may_give_up(const struct core *core)
+bool
+holder_may_give_up(const struct core *core)
 {
     return !core->state.is_paused && core_has_successor(core) &&
            (core_fails_over_on_crash(core) ||
@@ -156,7 +157,7 @@ may_give_up(const struct core *core)
 static bool
 may_give_up_promoted(const struct core *core)
 {
-    return may_give_up(core) && (core->state.is_opened || governor_needs_no_word(core));
+    return holder_may_give_up(core) && (core->state.is_opened || governor_needs_no_word(core));
 }
 
 /* What it waits for will not come: a promotion whose replay has paused for want of a setting. And a
@@ -233,7 +234,7 @@ holder_stopped(struct core *core, struct effect_list *fx)
             vacate_begin(core, fx, 0, "its data were replaced by another member's");
         } else if (!may_promote(core, core->pg.control_timeline)) {
             vacate_begin(core, fx, 0, "its WAL is not part of the cluster's history");
-        } else if (core->server.start_failures >= START_FAILURES_MAX && may_give_up(core)) {
+        } else if (core->server.start_failures >= START_FAILURES_MAX && holder_may_give_up(core)) {
             vacate_begin(core, fx, 0, "PostgreSQL does not start");
         } else {
             if (core->server.start_failures >= START_FAILURES_MAX) {
@@ -308,7 +309,9 @@ explain_obstacle(struct core *core, struct effect_list *fx)
 static void
 explain_serving(struct core *core, struct effect_list *fx)
 {
-    if (core->sync.is_closed) {
+    if (site_sees_primary(core)) {
+        core_explain(core, fx, RULE_SITE_BOTH_WRITE, core->site.seen.address);
+    } else if (core->sync.is_closed) {
         core_explain(core, fx, RULE_CLIENTS_WAIT);
     } else if (core->sync.phase == SYNC_PHASE_FOREIGN) {
         core_explain(core, fx, RULE_SYNC_NAMES_CHANGED);
@@ -365,6 +368,21 @@ watch_followers(struct core *core, struct effect_list *fx)
     }
 }
 
+void
+holder_settle(struct core *core, struct effect_list *fx)
+{
+    const struct state *s = &core->state;
+
+    if (s->settled_generation != s->members_generation &&
+        core->durable_saved.opened_generation == s->members_generation) {
+        struct command c = {.type = COMMAND_SETTLE};
+
+        c.settle.generation = s->members_generation;
+        c.settle.holder = core->durable.id;
+        (void)effect_propose(core, fx, &c);
+    }
+}
+
 /* PostgreSQL runs as the primary, under a lease. */
 static void
 serve(struct core *core, struct effect_list *fx)
@@ -389,14 +407,7 @@ serve(struct core *core, struct effect_list *fx)
         propose_opened(core, fx);
         return;
     }
-    if (s->settled_generation != s->members_generation &&
-        core->durable_saved.opened_generation == s->members_generation) {
-        struct command c = {.type = COMMAND_SETTLE};
-
-        c.settle.generation = s->members_generation;
-        c.settle.holder = core->durable.id;
-        (void)effect_propose(core, fx, &c);
-    }
+    holder_settle(core, fx);
     watch_followers(core, fx);
     if (!sick_holder_step(core, fx)) {
         explain_serving(core, fx);

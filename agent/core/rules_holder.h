@@ -14,4 +14,10 @@ void holder_watch_operation(struct core *core, struct effect_list *fx);
 /* Another reign has begun. */
 void holder_on_reign(struct core *core);
 
+/* Another member may and can take the reign from a server that cannot run. */
+bool holder_may_give_up(const struct core *core);
+
+/* Under a lease: ends a change of members, once it has had one under the new ones. */
+void holder_settle(struct core *core, struct effect_list *fx);
+
 #endif

@@ -200,6 +200,9 @@ take_answer(struct core *core, struct effect_list *fx)
         if (core->server.is_page_revoked) {
             return;
         }
+        if (state_is_following(&core->state)) {
+            return; /* INV-13: the fence stays closed, also to a promotion by hand */
+        }
         e = effect_push(fx, EFFECT_LEASE);
         e->lease.deadline = deadline;
         e->lease.sent_at = q->sent_at;

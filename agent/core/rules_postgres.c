@@ -17,6 +17,7 @@
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/rules_restart.h"
 #include "agent/core/rules_sick.h"
+#include "agent/core/rules_site.h"
 #include "agent/core/rules_slots.h"
 #include "agent/core/rules_standby.h"
 #include "agent/core/rules_stop.h"
@@ -163,6 +164,30 @@ explain_recovery(struct core *core, struct effect_list *fx)
     }
 }
 
+static void
+act_by_role(struct core *core, struct effect_list *fx)
+{
+    const bool is_handing_over = core->handover.machine.state != HANDOVER_NONE;
+
+    if (core_is_holder(core) && !core_is_standby_leader(core)) {
+        holder_watch_operation(core, fx);
+        if (serves_in_operation(core) && sick_holder_step(core, fx)) {
+            return;
+        }
+        if ((is_handing_over || !is_busy(core)) && !site_ends_reign(core, fx)) {
+            holder_step(core, fx);
+        }
+        return;
+    }
+    rebuild_yield(core, fx);
+    standby_watch_start(core, fx);
+    if (core_is_standby_leader(core) && (is_handing_over || !is_busy(core))) {
+        site_leader_step(core, fx);
+    } else if (!is_busy(core)) {
+        standby_step(core, fx);
+    }
+}
+
 void
 rules_postgres(struct core *core, struct effect_list *fx)
 {
@@ -177,6 +202,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
         cascade_watch(core);
         delay_step(core, fx);
         slots_step(core, fx);
+        site_watch(core, fx);
     }
     restart_step(core, fx);
     if (ending_step(core, fx)) {
@@ -203,19 +229,5 @@ rules_postgres(struct core *core, struct effect_list *fx)
         return;
     }
     explain_recovery(core, fx);
-    if (core_is_holder(core)) {
-        holder_watch_operation(core, fx);
-        if (serves_in_operation(core) && sick_holder_step(core, fx)) {
-            return;
-        }
-        if (core->handover.machine.state != HANDOVER_NONE || !is_busy(core)) {
-            holder_step(core, fx);
-        }
-        return;
-    }
-    rebuild_yield(core, fx);
-    standby_watch_start(core, fx);
-    if (!is_busy(core)) {
-        standby_step(core, fx);
-    }
+    act_by_role(core, fx);
 }

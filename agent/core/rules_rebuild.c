@@ -18,6 +18,7 @@
 #include "agent/core/rejoin.h"
 #include "agent/core/rules_survey.h"
 #include "agent/core/server.h"
+#include "agent/core/site.h"
 #include "base/require.h"
 #include "store/sync.h"
 
@@ -87,11 +88,12 @@ rebuild_note_stream(struct core *core, struct effect_list *fx, bool is_cut_off)
     }
 }
 
-/* One that shows "streaming" at this very moment is looked at again a second later. */
+/* One that shows "streaming" just now is looked at again a second later. A standby leader
+ * is not copied over a long line on a guess: only if the WAL is gone, or if an operator says so. */
 static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
-    if (from == REBUILD_CUT_OFF && core->pg.is_streaming) {
+    if (from == REBUILD_CUT_OFF && (core->pg.is_streaming || core_is_standby_leader(core))) {
         move(core, fx, REBUILD_CUT_OFF);
         machine_excuse(&core->rebuild.machine, AGAIN_MS - CUT_OFF_MS);
     } else if (from == REBUILD_CUT_OFF) {
@@ -122,7 +124,7 @@ put_on_record(struct core *core, struct effect_list *fx, uint8_t rung)
 {
     struct command c = {.type = COMMAND_REBUILD};
 
-    REQUIRE(rung == REBUILD_NONE || !core_is_holder(core),
+    REQUIRE(rung == REBUILD_NONE || !core_is_holder(core) || core_is_standby_leader(core),
             "INV-7: the holder's data are not replaced");
     c.rebuild.member = core->durable.id;
     c.rebuild.reign = rung == REBUILD_NONE ? 0 : core->state.reign;
@@ -131,16 +133,22 @@ put_on_record(struct core *core, struct effect_list *fx, uint8_t rung)
     return effect_propose(core, fx, &c);
 }
 
-/* The holder as it says it is: writable under this reign. */
+/* The holder by its own word: writable under this reign, or a standby leader on the newest recorded
+ * timeline. For that one itself it is the other site's primary. */
 bool
 rebuild_sees_primary(const struct core *core)
 {
     const struct peer_view *p = core_peer(core, core->state.holder);
 
+    if (core_is_standby_leader(core)) {
+        return site_source(core) != NULL && site_sees_primary(core);
+    }
     return core->state.is_opened && !core->state.is_vacant && peer_is_fresh(core, p) &&
            p->status.id == core->state.holder && p->status.reign == core->state.reign &&
-           p->status.lease_left_ms > 0 && p->status.pg.run == PG_RUN_UP &&
-           !p->status.pg.is_in_recovery && p->status.pg.sysid == core->state.sysid;
+           p->status.lease_left_ms > 0 && core_suits_holder(core, &p->status.pg) &&
+           p->status.pg.sysid == core->state.sysid &&
+           (!p->status.pg.is_in_recovery || (p->status.pg.timeline == core->state.timeline &&
+                                             p->status.pg.lineage == core->state.lineage));
 }
 
 bool
@@ -164,7 +172,7 @@ refusal(const struct core *core)
     if (core_self(core) == NULL) {
         return "this agent belongs to no cluster yet";
     }
-    if (core_is_holder(core)) {
+    if (core_is_holder(core) && !core_is_standby_leader(core)) {
         return "it is the primary: declare another one first";
     }
     if (!rebuild_sees_primary(core)) {
@@ -255,6 +263,7 @@ static bool
 wants_a_replica(const struct core *core)
 {
     return (core->config.clone_from[0] != 0 || is_any_tagged(core)) &&
+           !core_is_standby_leader(core) &&
            (core->state.sync_set & sync_bit(&core->state, core->durable.id)) == 0;
 }
 
@@ -324,8 +333,9 @@ rebuild_on_request(struct core *core, struct effect_list *fx, uint64_t token)
         rebuild_on_surveyed(core, fx, token, why);
     } else {
         const struct member *holder = state_member(&core->state, core->state.holder);
+        const char *primary = core_is_standby_leader(core) ? site_source(core) : holder->address;
 
-        survey_ask(core, fx, source(core, holder->address), token);
+        survey_ask(core, fx, source(core, primary), token);
     }
 }
 
@@ -386,7 +396,8 @@ rebuild_step(
 {
     const bool is_empty = core->pg.data == PG_DATA_EMPTY; /* there is nothing to lose */
 
-    REQUIRE(!core_is_holder(core) && core->pg.run == PG_RUN_STOPPED,
+    REQUIRE((!core_is_holder(core) || core_is_standby_leader(core)) &&
+                core->pg.run == PG_RUN_STOPPED,
             "INV-7: a rebuild is for the stopped data of a standby");
     if (primary == NULL || !rebuild_sees_primary(core)) {
         core_explain(core, fx, RULE_NO_SOURCE, "a primary", why);

@@ -20,6 +20,7 @@
 #include "agent/core/rules_survey.h"
 #include "agent/core/rules_sync.h"
 #include "agent/core/server.h"
+#include "agent/core/site.h"
 #include "base/require.h"
 
 #define DIVERGED "it has WAL that is not in the cluster's history"
@@ -37,6 +38,9 @@ upstream(const struct core *core)
     const struct state *s = &core->state;
     const struct member *m = state_member(s, s->holder);
 
+    if (core_is_standby_leader(core)) {
+        return site_source(core);
+    }
     if (m == NULL || s->is_vacant || !s->is_opened || sync_is_frozen(core) ||
         strcmp(m->address, core->config.address) == 0) {
         return NULL;
@@ -203,6 +207,16 @@ streams_steadily(const struct core *core)
            mono_sub(core->now, core->standby.streamed_since) >= STEADY_MS;
 }
 
+/* A former standby leader may have more WAL than its successor, which has to get that first. */
+static bool
+is_ahead_of_leader(const struct core *core)
+{
+    const struct peer_view *p = core_peer(core, core->state.holder);
+
+    return state_is_following(&core->state) && p != NULL &&
+           !candidate_has_more(&p->status.pg, &core->pg);
+}
+
 /* The primary serves, this one does not stream: something is in the way for good. But PostgreSQL
  * asks for WAL only when it has replayed what it has: until then nothing is wrong with its data.
  * Nor is it when another standby does not send: the primary is tried then. */
@@ -216,8 +230,8 @@ note_unstreamed(struct core *core, struct effect_list *fx, bool follows_primary)
         core->standby.had_wal_at = core->now;
     }
     const int64_t replayed_ms = core->config.delay_ms != 0 ? DELAYED_MS : REPLAYED_MS;
-    const bool wants_wal =
-        follows_primary && mono_sub(core->now, core->standby.had_wal_at) >= replayed_ms;
+    const bool wants_wal = follows_primary && !is_ahead_of_leader(core) &&
+                           mono_sub(core->now, core->standby.had_wal_at) >= replayed_ms;
 
     if (!core->pg.is_streaming) {
         core->standby.streamed_since = (struct mono){0};
@@ -250,7 +264,9 @@ is_on_unopened(const struct core *core)
 static void
 explain_streaming(struct core *core, struct effect_list *fx, bool follows_primary)
 {
-    if (delay_why_not(core) != NULL) {
+    if (core_is_standby_leader(core)) {
+        site_explain(core, fx);
+    } else if (delay_why_not(core) != NULL) {
         core_explain(core, fx, RULE_DELAY_SUSPENDED, delay_why_not(core));
     } else if (cascade_why_not(core) != NULL) {
         core_explain(core, fx, RULE_CASCADE_FALLS_BACK, cascade_why_not(core));
@@ -277,7 +293,7 @@ explain_following(struct core *core, struct effect_list *fx, bool follows_primar
         core_explain(core, fx, RULE_REPLAY_DELAYED);
     } else if (core->pg.replay == PG_REPLAY_BLOCKED) {
         core_explain(core, fx, RULE_REPLAY_BLOCKED);
-    } else if (!core->pg.is_streaming && !is_waiting_out) {
+    } else if (!core->pg.is_streaming && !is_waiting_out && !core_is_standby_leader(core)) {
         core_explain(core, fx, RULE_NOT_STREAMING);
     } else if (core->pg.lacks_snapshot) {
         core_explain(core, fx, RULE_STANDBY_LACKS_SNAPSHOT);
@@ -312,11 +328,16 @@ follow(struct core *core, struct effect_list *fx)
         (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
         return;
     }
+    if (from == NULL && core_is_standby_leader(core)) {
+        rebuild_note_stream(core, fx, false);
+        explain_following(core, fx, true);
+        return;
+    }
     if (from == NULL) {
         core_explain(core, fx, RULE_NO_PRIMARY);
         return;
     }
-    const char *source = cascade_source(core, from);
+    const char *source = core_is_standby_leader(core) ? from : cascade_source(core, from);
 
     if (strcmp(core->pg.upstream, source) != 0) {
         core_explain(core, fx, RULE_FOLLOWING, source);
@@ -412,7 +433,7 @@ standby_up(struct core *core, struct effect_list *fx)
 void
 standby_step(struct core *core, struct effect_list *fx)
 {
-    REQUIRE(!core_is_holder(core), "the holder follows nobody");
+    REQUIRE(!core_is_holder(core) || core_is_standby_leader(core), "a primary follows nobody");
     if (core->pg.run == PG_RUN_STOPPED) {
         standby_stopped(core, fx);
     } else if (core->pg.run == PG_RUN_UP && core->pg.is_in_recovery) {
@@ -427,7 +448,8 @@ standby_watch_start(struct core *core, struct effect_list *fx)
 {
     const char *from = upstream(core);
 
-    REQUIRE(!core_is_holder(core), "the holder's start is not ended for another primary");
+    REQUIRE(!core_is_holder(core) || core_is_standby_leader(core),
+            "the holder's start is not ended for another primary");
     if (core->pg.run != PG_RUN_STARTING || !core->pg.waits_for_wal) {
         return;
     }

@@ -80,8 +80,8 @@ stop_begin(struct core *core, struct effect_list *fx, uint8_t status)
 static bool
 hand_over_first(struct core *core, struct effect_list *fx)
 {
-    const bool is_open = core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery &&
-                         core->state.is_opened && core_has_lease(core) && !core->server.is_killing;
+    const bool is_open = core_suits_holder(core, &core->pg) && core->state.is_opened &&
+                         core_has_lease(core) && !core->server.is_killing;
 
     if (core->config.on_stop != ON_STOP_HANDOVER || !core_is_holder(core)) {
         return false;

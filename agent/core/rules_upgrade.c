@@ -386,6 +386,9 @@ refuse_begin(const struct core *core, const struct upgrade_plan *plan)
 {
     const struct upgrade_record *r = &core->state.upgrade;
 
+    if (core->state.site.follows_from != 0) {
+        return "this is a standby cluster: upgrade the other site, then deploy this one again";
+    }
     if (upgrade_is_live(&core->state)) {
         return "an upgrade is under way: hactl upgrade shows it";
     }

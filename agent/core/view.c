@@ -61,6 +61,18 @@ core_is_holder(const struct core *core)
 }
 
 bool
+core_is_standby_leader(const struct core *core)
+{
+    return state_is_following(&core->state) && core_is_holder(core);
+}
+
+bool
+core_suits_holder(const struct core *core, const struct pg_facts *pg)
+{
+    return pg->run == PG_RUN_UP && pg->is_in_recovery == state_is_following(&core->state);
+}
+
+bool
 core_has_lease(const struct core *core)
 {
     return core_is_holder(core) && core->lease.reign == core->state.reign &&

@@ -67,6 +67,8 @@ struct core_config {
     uint64_t disk_reserve; /* HA_DISK_RESERVE: bytes; 0 = not watched */
     uint64_t majors;       /* bit N: it can start again with the programs of PostgreSQL N */
     struct member_key key; /* own */
+    bool is_standby_of;    /* STANDBY_OF: a cluster without data begins by following */
+    bool has_other_site;   /* that, or HA_OTHER_SITE, has addresses */
     bool is_nofailover;
     bool is_nosync;        /* HA_NOSYNC: no commit waits for this member */
     bool is_noloadbalance; /* HA_NOLOADBALANCE: no gateway sends reads here */
@@ -171,6 +173,7 @@ struct core {
     struct stop stop;
     struct restored restored;
     struct upgrade_part upgrade;
+    struct site site; /* rules_site.c */
 
     struct space state_disk; /* space.c */
 
@@ -199,7 +202,13 @@ bool peer_is_fresh(const struct core *core, const struct peer_view *peer);
 /* This member is the holder of the newest reign and has not given it back. */
 bool core_is_holder(const struct core *core);
 
-/* This member may let its PostgreSQL acknowledge writes at core->now. */
+/* It is that, and the reign follows another site: its PostgreSQL stays a standby (INV-13). */
+bool core_is_standby_leader(const struct core *core);
+
+/* That server is up in the role that the holder's has: a primary, or a standby leader. */
+bool core_suits_holder(const struct core *core, const struct pg_facts *pg);
+
+/* This member may let its PostgreSQL acknowledge writes at core->now, or lead the standbys. */
 bool core_has_lease(const struct core *core);
 
 /* The lease of its open reign ran out less than HA_LAPSE_MS ago, and nothing was being done to its

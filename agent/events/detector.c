@@ -380,8 +380,7 @@ is_serving(const struct look *l)
     const struct candidate *h = l->roster.holder;
 
     return s->is_opened && !s->is_vacant && h != NULL && h->is_fresh &&
-           h->status->lease_left_ms > 0 && h->status->pg.run == PG_RUN_UP &&
-           !h->status->pg.is_in_recovery;
+           h->status->lease_left_ms > 0 && core_suits_holder(l->core, &h->status->pg);
 }
 
 static void
@@ -411,7 +410,8 @@ watch_writes(const struct look *l, bool serves)
         outage_explain(&l->roster, &e);
         d->on_event(d->data, &e);
     } else {
-        report(d, &e, "%s accepts writes again", name);
+        name = state_is_following(s) ? "a member" : name;
+        report(d, &e, "%s %s again", name, state_is_following(s) ? "leads" : "accepts writes");
     }
 }
 
@@ -432,7 +432,7 @@ watch_guarantee(const struct look *l)
     const char *why = BREACHES[phase].why;
     struct detector *d = l->d;
 
-    if (l->core->state.declaration.sync == SYNC_OFF) {
+    if (l->core->state.declaration.sync == SYNC_OFF || state_is_following(&l->core->state)) {
         d->guarantee = (struct detector_condition){0};
         return;
     }

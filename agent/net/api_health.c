@@ -38,7 +38,7 @@ is_replica(const struct picture *p, const char *query)
     char value[32];
     uint64_t limit;
 
-    if (pg->run != PG_RUN_UP || !pg->is_in_recovery || pg->lacks_snapshot ||
+    if (pg->run != PG_RUN_UP || !pg->is_in_recovery || pg->lacks_snapshot || p->is_standby_leader ||
         !api_tags_pass(p, query) || is_kept_from_readers(p) ||
         !health_serves(p->view->core->sick.verdict)) {
         return false;
@@ -59,7 +59,7 @@ is_ready(const struct picture *p, const char *query)
     char value[32];
     bool is_write;
 
-    if (p->is_leader) {
+    if (p->is_leader || p->is_standby_leader) {
         return !health_bars_writes(core->sick.verdict);
     }
     if (core->raft.leader == 0 || core->pg.run != PG_RUN_UP || !core->pg.is_streaming ||
@@ -95,8 +95,6 @@ passes(const struct picture *p, const char *word, const char *query)
         {"master", false, true, NO},
         {"read-write", false, true, NO},
         {"leader", false, true, NO},
-        {"standby-leader", false, false, NO},
-        {"standby_leader", false, false, NO},
         {"replica", false, false, YES},
         {"read-only", false, true, YES},
         {"sync", true, false, IN_SET},
@@ -138,6 +136,12 @@ api_health_status(const struct picture *p, const char *word, const char *query)
     }
     if (strcmp(word, "readiness") == 0) {
         return is_ready(p, query) ? 200 : 503;
+    }
+    if (strcmp(word, "standby-leader") == 0 || strcmp(word, "standby_leader") == 0) {
+        return p->is_standby_leader ? 200 : 503;
+    }
+    if (p->is_standby_leader && (strcmp(word, "leader") == 0 || strcmp(word, "read-only") == 0)) {
+        return strcmp(word, "leader") == 0 || api_tags_pass(p, query) ? 200 : 503;
     }
     return passes(p, word, query) ? 200 : 503;
 }

@@ -7,6 +7,7 @@
 #include "agent/net/api_declared.h"
 #include "agent/net/api_drift.h"
 #include "agent/net/api_figures.h"
+#include "agent/net/api_site.h"
 #include "agent/net/api_upgrade.h"
 #include "agent/net/backup/backup_pages.h"
 #include "agent/net/metrics_page.h"
@@ -466,6 +467,7 @@ api_metrics_text(const struct picture *p)
     put_lease(&page, p, figures);
     put_raft(&page, view, figures);
     put_replication(&page, p);
+    api_site_put_metrics(&page, p);
     put_health(&page, view);
     put_problems(&page, p);
     put_hooks(&page, &view->hooks);

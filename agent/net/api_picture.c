@@ -61,6 +61,9 @@ role_of(const struct picture_member *m, const struct state *s)
     if (m->is_leader) {
         return "primary";
     }
+    if (m->is_standby_leader) {
+        return "standby leader";
+    }
     return m->id != 0 && m->id == s->holder && !s->is_vacant ? "holder" : "replica";
 }
 
@@ -140,11 +143,12 @@ find_peer(const struct core *core, const char *address)
 }
 
 static bool
-is_open(const struct picture_member *m, const struct state *s)
+is_open(const struct picture_member *m, const struct core *core)
 {
+    const struct state *s = &core->state;
+
     return m->is_fresh && m->id != 0 && m->id == s->holder && !s->is_vacant &&
-           m->status.lease_left_ms > 0 && m->status.pg.run == PG_RUN_UP &&
-           !m->status.pg.is_in_recovery;
+           m->status.lease_left_ms > 0 && core_suits_holder(core, &m->status.pg);
 }
 
 static void
@@ -181,7 +185,8 @@ add_member(struct picture *p, const char *address, uint8_t kind, uint64_t id, co
     m->name = name[0] != 0                            ? name
               : m->is_known && m->status.name[0] != 0 ? m->status.name
                                                       : address;
-    m->is_leader = is_open(m, &core->state);
+    m->is_leader = is_open(m, core) && !m->status.pg.is_in_recovery;
+    m->is_standby_leader = is_open(m, core) && m->status.pg.is_in_recovery && core->state.is_opened;
     m->role = role_of(m, &core->state);
     m->state = state_of(m, &core->state);
 }
@@ -223,7 +228,7 @@ static void
 measure_lags(struct picture *p)
 {
     const struct state *s = &p->view->core->state;
-    const struct picture_member *ahead = p->leader;
+    const struct picture_member *ahead = p->leader != NULL ? p->leader : p->standby_leader;
 
     for (size_t i = 0; ahead == NULL && i < p->n; i++) {
         const struct picture_member *m = &p->members[i];
@@ -257,8 +262,9 @@ picture_make(struct picture *p, const struct api_view *view)
     p->n = 0;
     p->self = NULL;
     p->leader = NULL;
+    p->standby_leader = NULL;
     p->has_lease = core_has_lease(core) && mono_before(view->now, core->lease.deadline);
-    p->is_leader = p->has_lease && core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery;
+    p->is_leader = p->has_lease && core_suits_holder(core, &core->pg) && !core->pg.is_in_recovery;
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         const struct member *m = &core->state.members[i];
 
@@ -277,7 +283,11 @@ picture_make(struct picture *p, const struct api_view *view)
         if (p->members[i].is_leader) {
             p->leader = &p->members[i];
         }
+        if (p->members[i].is_standby_leader) {
+            p->standby_leader = &p->members[i];
+        }
     }
+    p->is_standby_leader = p->self != NULL && p->self->is_standby_leader;
     measure_lags(p);
 }
 

@@ -21,11 +21,12 @@ struct picture_member {
     bool is_fresh;
     int64_t age_ms; /* since then */
     struct status status;
-    bool is_leader; /* the lease is live and its PostgreSQL is a primary that is up */
-    bool has_lag;   /* its lag behind the leader (or the last one) is known */
-    uint64_t lag;   /* bytes, by what it received */
+    bool is_leader;         /* the lease is live and its PostgreSQL is a primary that is up */
+    bool is_standby_leader; /* the same in a cluster that follows: it is a standby */
+    bool has_lag;           /* its lag behind the leader (or the last one) is known */
+    uint64_t lag;           /* bytes, by what it received */
     uint64_t replay_lag;
-    const char *role;  /* primary, holder, replica, reader, witness */
+    const char *role;  /* primary, standby leader, holder, replica, reader, witness */
     const char *state; /* see docs/http-api.md */
 };
 
@@ -33,10 +34,12 @@ struct picture {
     const struct api_view *view;
     bool has_lease; /* this member, at view->now */
     bool is_leader; /* and its PostgreSQL is a primary that is up */
+    bool is_standby_leader;
     size_t n;
     struct picture_member members[HA_MEMBER_SLOTS]; /* by name, then address */
     const struct picture_member *self;              /* NULL: not among the members */
     const struct picture_member *leader;            /* or NULL */
+    const struct picture_member *standby_leader;    /* or NULL */
 };
 
 void picture_make(struct picture *picture, const struct api_view *view);

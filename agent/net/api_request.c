@@ -7,6 +7,7 @@
 #include "agent/net/api_answer.h"
 #include "agent/net/api_conditions.h"
 #include "agent/net/api_json.h"
+#include "agent/net/api_site.h"
 #include "agent/net/api_upgrade.h"
 
 static const struct {
@@ -24,6 +25,8 @@ static const struct {
     {"/hawser/expel", REQUEST_EXPEL},
     {"/hawser/readmit", REQUEST_READMIT},
     {"/hawser/upgrade", REQUEST_UPGRADE},
+    {"/hawser/promote-cluster", REQUEST_PROMOTE},
+    {"/hawser/demote-cluster", REQUEST_DEMOTE},
     {"/hawser/level/hold", REQUEST_LEVEL_HOLD},
     {"/hawser/level/release", REQUEST_LEVEL_RELEASE},
 };
@@ -189,7 +192,8 @@ api_parse_request(const struct api_view *view,
                          "no such request; there are POST /hawser/declare, /hawser/pause, "
                          "/hawser/resume, /hawser/restart, /hawser/reload, /hawser/reinit, "
                          "/hawser/recover, /hawser/accept, /hawser/level/hold, "
-                         "/hawser/level/release, /hawser/expel, /hawser/readmit and /hawser/plan");
+                         "/hawser/level/release, /hawser/expel, /hawser/readmit, "
+                         "/hawser/promote-cluster, /hawser/demote-cluster and /hawser/plan");
         return false;
     }
     body = api_request_object(request);
@@ -205,6 +209,8 @@ api_parse_request(const struct api_view *view,
         is_good = parse_accept(body, out, refusal);
     } else if (out->request.type == REQUEST_UPGRADE) {
         is_good = api_upgrade_parse(body, out, refusal);
+    } else if (out->request.type == REQUEST_PROMOTE || out->request.type == REQUEST_DEMOTE) {
+        is_good = api_site_parse(body, out, refusal);
     } else if (out->request.type == REQUEST_RESTART) {
         is_good = parse_restart(view, body, refusal);
     } else if (out->request.type == REQUEST_EXPEL || out->request.type == REQUEST_READMIT) {

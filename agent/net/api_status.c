@@ -17,6 +17,7 @@
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
 #include "agent/net/api_settings.h"
+#include "agent/net/api_site.h"
 #include "agent/net/api_sync.h"
 #include "agent/net/api_tags.h"
 #include "agent/net/api_upgrade.h"
@@ -402,6 +403,7 @@ api_status_json(const struct picture *p)
     api_upgrade_put(o, core);
     (void)json_object_set_new(o, "gateways", api_gateways_json(p));
     api_hold_put(o, p->view);
+    api_site_put(o, p);
     schedule_put_all(o, p);
     backup_put_status(o, p);
     return o;

@@ -20,6 +20,8 @@ static const struct {
     {"/hawser/accept", HTTP_ROLE_BREAKGLASS},
     {"/hawser/expel", HTTP_ROLE_BREAKGLASS},
     {"/hawser/readmit", HTTP_ROLE_BREAKGLASS},
+    {"/hawser/promote-cluster", HTTP_ROLE_BREAKGLASS},
+    {"/hawser/demote-cluster", HTTP_ROLE_BREAKGLASS},
     {"/hawser/stream", HTTP_ROLE_POOLER},
     {"/hawser/quiet", HTTP_ROLE_POOLER},
     {"/hawser/certificate", HTTP_ROLE_POOLER},

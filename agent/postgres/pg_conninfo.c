@@ -1,9 +1,22 @@
 #include "agent/postgres/pg_conninfo.h"
 
+#include <string.h>
+
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_tls.h"
+
+bool
+pg_conninfo_is_of_other_site(const struct postgres *pg)
+{
+    for (size_t i = 0; i < pg->config.n_other_site; i++) {
+        if (strcmp(pg->config.other_site[i], pg->settings.follow) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
 
 void
 pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_text *text)
@@ -28,6 +41,8 @@ pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_te
     text->has_failed |= info.has_failed;
     pg_text_add(text, "primary_conninfo = ");
     pg_text_add_conf(text, info.data == NULL ? "" : info.data);
-    pg_text_add(text, "\nprimary_slot_name = '%s'\n", name);
+    pg_text_add(text,
+                "\nprimary_slot_name = '%s'\n",
+                pg_conninfo_is_of_other_site(pg) ? PG_SITE_SLOT : name);
     pg_text_free(&info);
 }

@@ -12,4 +12,7 @@ struct postgres;
 /* Adds both settings, for the member that is followed. They name the passfile, never a password. */
 void pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_text *text);
 
+/* The server that this one is told to follow is no member, but at the other site. */
+bool pg_conninfo_is_of_other_site(const struct postgres *pg);
+
 #endif

@@ -25,6 +25,15 @@ near_address(const struct postgres *pg, size_t i)
     return i < pg->hba.n_members ? pg->hba.members[i] : NULL;
 }
 
+/* The same, and before them the other site's servers. */
+static const char *
+replicating_address(const struct postgres *pg, size_t i)
+{
+    const size_t n = pg->config.n_other_site;
+
+    return i < n ? pg->config.other_site[i] : near_address(pg, i - n);
+}
+
 /* The end of a line that lets somebody in. */
 static void
 add_address(struct pg_text *text, const char *address)
@@ -43,7 +52,7 @@ add_replication(const struct postgres *pg, const char *role, struct pg_text *tex
     const char *const type = pg->tls.verify_with[0] != '\0' ? "hostssl" : "host";
     const char *address;
 
-    for (size_t i = 0; (address = near_address(pg, i)) != NULL; i++) {
+    for (size_t i = 0; (address = replicating_address(pg, i)) != NULL; i++) {
         pg_text_add(text, "%s replication," PG_USUAL_DATABASE "," PG_SPARE_DATABASE " ", type);
         pg_text_add_name(text, role);
         add_address(text, address);

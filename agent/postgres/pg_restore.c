@@ -2,6 +2,7 @@
 
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_log.h"
+#include "agent/postgres/pg_site.h"
 #include "agent/postgres/pg_state.h"
 #include "fence/pulse_layout.h"
 
@@ -15,7 +16,8 @@ pg_restore_on_beat(struct postgres *pg, const struct pulse *beat)
     const bool has_primary = pg->settings.follow[0] != '\0' && pg->op.type != PG_OP_PROMOTE;
     struct pg_restore *r = &pg->restore;
 
-    if (beat->replay != PULSE_REPLAY_RESTORING) {
+    /* There one slow command follows the other, and nothing is won by leaving it out. */
+    if (beat->replay != PULSE_REPLAY_RESTORING || pg_site_has_only_archive(pg)) {
         r->since_ms = 0;
     } else if (r->since_ms == 0 || r->lsn != beat->replayed_lsn) {
         r->since_ms = now;

@@ -9,4 +9,7 @@
 /* Name of the physical slot and application name of a member: "hawser_10_0_0_7". */
 void pg_slot_name(const char *address, char out[PG_SLOT_NAME_MAX]);
 
+/* That of a cluster which follows this one, whichever of its members leads. */
+#define PG_SITE_SLOT "other_site"
+
 #endif

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "agent/postgres/pg_archive.h"
+#include "agent/postgres/pg_conninfo.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
@@ -57,7 +58,8 @@ struct pg_slots_control {
     uint64_t rests_until_lsn; /* and need not be moved before this is replayed */
     uint64_t users_at_ms;
     bool was_in_recovery;
-    bool is_lost_due; /* promoted: the logical slots that are not here are to be named */
+    bool is_following; /* the cluster has no primary: its standby leader has the users' slots */
+    bool is_lost_due;  /* promoted: the logical slots that are not here are to be named */
     bool is_loaded;
     bool is_known_own; /* the last primary was this server: its slots are here until dropped */
     size_t n_known;    /* the cluster's, as the last primary had them; also in a file */
@@ -434,8 +436,9 @@ on_upstream_users(void *data, const struct pg_answer *answer)
     struct user_slot list[USER_SLOTS_MAX];
     size_t n;
 
-    if (is_primarys(answer) && pg->facts.run == PG_RUN_UP && pg->facts.is_in_recovery &&
-        !pg_session_is_busy(s->users)) {
+    if ((is_primarys(answer) ||
+         (answer->rc == HA_OK && s->is_following && !pg_conninfo_is_of_other_site(pg))) &&
+        pg->facts.run == PG_RUN_UP && pg->facts.is_in_recovery && !pg_session_is_busy(s->users)) {
         n = take_users(answer, list);
         memcpy(s->next, list, n * sizeof *list);
         s->n_next = n;
@@ -527,6 +530,12 @@ pg_slots_set(struct postgres *pg, const struct pg_slots *wish)
     if (!is_same) {
         s->care_at_ms = s->rests_until_ms = 0;
     }
+}
+
+void
+pg_slots_set_following(struct postgres *pg, bool is_following)
+{
+    pg->slots->is_following = is_following;
 }
 
 bool

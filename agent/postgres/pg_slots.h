@@ -12,6 +12,7 @@
 struct postgres;
 
 void pg_slots_set(struct postgres *pg, const struct pg_slots *wish);
+void pg_slots_set_following(struct postgres *pg, bool is_following);
 /* The voter of that slot is heard of, and up in the history that the cluster follows. */
 bool pg_slots_is_heard(const struct postgres *pg, const char *name);
 

@@ -154,3 +154,35 @@ pg_history_before(const char *text, uint32_t timeline, size_t *len)
     }
     return false;
 }
+
+bool
+pg_history_list(const char *text, uint64_t sysid, uint32_t timeline, struct site_history *out)
+{
+    struct site_history h = {.sysid = sysid, .n = 1, .at = {{.lineage = LINEAGE_FIRST}}};
+
+    while (*text != '\0') {
+        const char *line = text + strspn(text, " \t\r");
+        struct site_timeline *parent = &h.at[h.n - 1];
+        struct site_timeline next = {0};
+
+        text += strcspn(text, "\n");
+        text += *text == '\n' ? 1 : 0;
+        if (*line == '\n' || *line == '\0' || *line == '#') {
+            continue;
+        }
+        if (!history_parse_line(line, &parent->timeline, &next.fork_lsn)) {
+            return false;
+        }
+        next.lineage = lineage_extend(parent->lineage, parent->timeline, next.fork_lsn);
+        if (h.n == SITE_TIMELINES_MAX) {
+            memmove(h.at, h.at + 1, --h.n * sizeof h.at[0]);
+        }
+        h.at[h.n++] = next;
+    }
+    h.at[h.n - 1].timeline = timeline;
+    if (!site_history_is_valid(&h)) {
+        return false;
+    }
+    *out = h;
+    return true;
+}

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "store/site.h"
 
 #define PG_HISTORY_NAME_MAX 17 /* "0000000A.history" with its NUL */
 
@@ -37,5 +38,8 @@ int pg_history_parse(const char *text, struct pg_history *out, struct err *err) 
  * bytes. False when it is none, or the text no history file up to there.
  */
 bool pg_history_before(const char *text, uint32_t timeline, size_t *len);
+
+/* The newest timelines up to `timeline`, whose history file is `text`. False when it is none. */
+bool pg_history_list(const char *text, uint64_t sysid, uint32_t timeline, struct site_history *out);
 
 #endif

@@ -38,6 +38,7 @@
 #include "agent/postgres/pg_running.h"
 #include "agent/postgres/pg_server.h"
 #include "agent/postgres/pg_settings.h"
+#include "agent/postgres/pg_site.h"
 #include "agent/postgres/pg_slots.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_stop.h"
@@ -91,6 +92,7 @@ static const struct pg_part PARTS[] = {
      .add_defaults = pg_backup_add_defaults, .add_settings = pg_backup_add_settings},
     {.open = pg_running_open, .start = pg_running_start, .on_look = pg_running_on_look, .stop = pg_running_start, .free = pg_running_free},
     {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
+    {.open = pg_site_open, .close = pg_site_close, .free = pg_site_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
     {.open = pg_upgrade_open, .close = pg_upgrade_close, .free = pg_upgrade_free},
@@ -386,6 +388,13 @@ void
 postgres_set_slots(struct postgres *pg, const struct pg_slots *wish)
 {
     pg_slots_set(pg, wish);
+}
+
+void
+postgres_set_site(struct postgres *pg, const struct site_wish *wish)
+{
+    pg_site_set(pg, wish);
+    pg_slots_set_following(pg, wish->is_following);
 }
 
 void

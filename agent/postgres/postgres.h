@@ -23,6 +23,7 @@
 #include "agent/core/pg_probe.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
+#include "agent/core/site_facts.h"
 #include "agent/core/upgrade_facts.h"
 #include "base/err.h"
 
@@ -44,6 +45,8 @@ struct postgres_callbacks {
     void (*on_sync)(void *data, const struct pg_sync *seen);
     /* A job of upgrade/pg_upgrade.h has ended. */
     void (*on_upgrade)(void *data, const struct upgrade_facts *facts);
+    /* What the other site has answered; needed only after postgres_set_site(). */
+    void (*on_site)(void *data, const struct site_facts *facts);
 };
 
 struct postgres_config {
@@ -92,6 +95,8 @@ struct postgres_config {
     /* docs/backups.md; "" = not set. With restore_from, the first data are restored, not made. */
     const char *backup_program, *backup_repository;
     const char *restore_from, *restore_to, *restore_cluster;
+    char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* its database members, on the same port */
+    size_t n_other_site;
     struct postgres_callbacks callbacks;
 };
 
@@ -168,6 +173,9 @@ void postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 /* Takes client_networks, sick_ms, keep_old and clone_rate of `config`, and nothing else. A base
  * backup that runs keeps its rate. */
 void postgres_tune(struct postgres *pg, const struct postgres_config *config);
+
+/* Whether the other site is asked for its primary, and whether this cluster follows it. */
+void postgres_set_site(struct postgres *pg, const struct site_wish *wish);
 
 /* The data stream: what they replaced is not needed any more. */
 void postgres_discard(struct postgres *pg);

@@ -34,6 +34,8 @@ static const struct {
     {"found", 0, "cluster"},
     {"level", 0, "cluster"},
     {"upgrade", 0, "cluster"},
+    {"promote_cluster", 0, "cluster"},
+    {"demote_cluster", 0, "cluster"},
     {"restored", 0, "cluster"},
     {"member_add", 0, "cluster"},
     {"member_remove", 0, "cluster"},

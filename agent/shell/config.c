@@ -5,6 +5,7 @@
 
 #include "agent/net/key.h"
 #include "agent/shell/config_internal.h"
+#include "agent/shell/config_site.h"
 #include "store/sync.h"
 
 #define RUN_DIR_DEFAULT "/run/hawser"
@@ -384,6 +385,7 @@ read_all(struct config *out, config_self_fn ask, struct err *err)
         (rc = config_read_secrets(out, err)) != HA_OK || (rc = read_server(out, err)) != HA_OK ||
         (rc = config_read_host(out, err)) != HA_OK || (rc = config_read_tls(out, err)) != HA_OK ||
         (rc = config_read_backup(out, err)) != HA_OK ||
+        (rc = config_read_site(out, err)) != HA_OK ||
         (rc = check_sync(&out->core.declaration, err)) != HA_OK) {
         return rc;
     }

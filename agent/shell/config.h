@@ -96,8 +96,10 @@ struct config {
     uid_t uid;                             /* to run PostgreSQL as; never 0 for a database member */
     gid_t gid;
     uint16_t port_database;
-    uint64_t clone_rate; /* bytes a second; 0 = any */
-    unsigned keep_old;   /* data directories that were replaced */
+    uint64_t clone_rate;                             /* bytes a second; 0 = any */
+    unsigned keep_old;                               /* data directories that were replaced */
+    char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* STANDBY_OF or HA_OTHER_SITE */
+    size_t n_other_site;
     struct config_backup backup;
 
     /* For peer_open() and the HTTP API. */

@@ -221,6 +221,14 @@ run_pg_replay(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_pg_site(struct agent *agent, const struct effect *e)
+{
+    if (agent->postgres != NULL) {
+        postgres_set_site(agent->postgres, &e->pg_site);
+    }
+}
+
+static void
 run_pg_discard(struct agent *agent, const struct effect *e)
 {
     (void)e;
@@ -415,6 +423,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_GATE] = run_pg_gate,
     [EFFECT_PG_SLOTS] = run_pg_slots,
     [EFFECT_PG_REPLAY] = run_pg_replay,
+    [EFFECT_PG_SITE] = run_pg_site,
     [EFFECT_PG_DISCARD] = run_pg_discard,
     [EFFECT_PG_BALLAST] = run_pg_ballast,
     [EFFECT_PG_CUT_STOP] = run_pg_cut_stop,

@@ -223,6 +223,14 @@ on_sync(void *data, const struct pg_sync *seen)
 }
 
 static void
+on_site(void *data, const struct site_facts *facts)
+{
+    const struct event e = {.type = EVENT_SITE, .site = *facts};
+
+    agent_event(data, &e);
+}
+
+static void
 on_postgres_log(void *data, int level, const char *event, const char *text)
 {
     const struct agent *agent = data;
@@ -254,5 +262,6 @@ agent_postgres_callbacks(struct agent *agent)
                                        .has_log_room = log_has_room,
                                        .on_probe = on_probe,
                                        .on_sync = on_sync,
-                                       .on_upgrade = on_upgrade};
+                                       .on_upgrade = on_upgrade,
+                                       .on_site = on_site};
 }

@@ -220,7 +220,7 @@ start_core(struct agent *agent, struct err *err)
 static struct postgres_config
 postgres_config_of(const struct config *c)
 {
-    return (struct postgres_config){
+    struct postgres_config config = {
         .bin_dir = c->pg_bin,
         .pgdata = c->pgdata,
         .run_dir = c->run_dir,
@@ -265,7 +265,11 @@ postgres_config_of(const struct config *c)
         .restore_from = c->backup.restore_from,
         .restore_to = c->backup.restore_to,
         .restore_cluster = c->backup.restore_cluster,
-        .clone_rate = c->clone_rate};
+        .clone_rate = c->clone_rate,
+        .n_other_site = c->n_other_site};
+
+    memcpy(config.other_site, c->other_site, sizeof config.other_site);
+    return config;
 }
 
 static int

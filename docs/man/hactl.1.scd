@@ -103,6 +103,16 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	_NODE_ and wait until writes continue. Newer data that return are rewound. It needs a
 	majority, and is refused while the primary serves.
 
+*demote-cluster* [*--force*]
+	Stop all writes to this cluster, make it follow the other site, and print the
+	*promote-cluster* command that loses nothing there. With *--force*, give up the writes
+	that the other site's primary lacks.
+
+*promote-cluster* [*--after* _TIMELINE_:_LSN_ | *--force*] [*--candidate* _NODE_]
+	Make a standby cluster take writes. With *--after*, wait for the last record of the
+	demoted site. Without it, show what is lost and exit with 4; with *--force*, do it.
+	Nothing but you keeps the other site from taking writes.
+
 *expel* _NODE_
 	Shut out a member that is in other hands: nobody hears its address or streams to it,
 	and it is removed. The other members must be a majority. It still knows the secrets:
@@ -279,7 +289,10 @@ A verb refuses an option that it does not take; *hactl* _VERB_ *--help* lists it
 
 *--force*
 	Do not ask. *accept* and *failover* *--dead* require it. *restart* *--at* replaces a
-	schedule with it.
+	schedule with it. *promote-cluster* and *demote-cluster* may lose writes with it.
+
+*--after* _TIMELINE_:_LSN_
+	promote-cluster: the other site's last record, as its *demote-cluster* has printed it.
 
 *--candidate* _NODE_, *--leader* _NODE_
 	switchover, failover: the member that takes over; the member that must be the primary

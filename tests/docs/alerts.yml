@@ -609,3 +609,29 @@ tests:
             exp_annotations:
               summary: "t has differed from its declaration for an hour"
               description: "The lines Drift of hactl status say what to do."
+
+  - name: a standby cluster needs no primary, but another site that it follows
+    interval: 15s
+    input_series:
+      - {series: 'patroni_primary{scope="s",instance="a"}', values: '0+0x40'}
+      - {series: 'patroni_standby_leader{scope="s",instance="a"}', values: '1+0x40'}
+      - {series: 'hawser_site_lag_bytes{scope="s",instance="a"}', values: '0+0x40'}
+      - {series: 'hawser_rule{scope="s",instance="a"}', values: '775+0x12 778+0x28'}
+      - {series: 'hawser_rule{scope="t",instance="b"}', values: '331 787+0x40'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HawserNoPrimary}
+      - {eval_time: 4m, alertname: HawserSiteFallsBehind}
+      - eval_time: 7m
+        alertname: HawserSiteFallsBehind
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "s does not follow the other site, or is far behind"
+              description: "hactl status says why. A loss of the other site would lose what it writes meanwhile."
+      - eval_time: 1m
+        alertname: HawserBothSitesWrite
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: t, instance: b}
+            exp_annotations:
+              summary: "t takes writes, and so does the other site"
+              description: "Run hactl demote-cluster at the site that clients are not to use (rule 787)."

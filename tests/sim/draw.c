@@ -147,7 +147,7 @@ plan_for_readers(struct sim *sim, unsigned n_first, int64_t from)
 }
 
 struct sim *
-sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers)
+sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers, bool has_site)
 {
     struct sim *sim = sim_make(seed);
     static const struct {
@@ -171,7 +171,8 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers)
     sim->on_fault = faults_on_event;
     shape = sim_below(sim, HA_COUNT_OF(SHAPES));
     /* Large ones cost as much as ten others. */
-    sim->n = seed % 101 == 7 || seed % 101 == 9 ? (uint8_t)(seed % 101) : SHAPES[shape].n;
+    sim->n =
+        !has_site && (seed % 101 == 7 || seed % 101 == 9) ? (uint8_t)(seed % 101) : SHAPES[shape].n;
     if (has_readers) {
         sim->n = seed % 100 == 0 ? LARGE_VOTERS : seed % 100 == 9 ? HA_VOTERS_MAX : SHAPES[shape].n;
     }
@@ -206,7 +207,11 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers)
         sim->nodes[i].config.level_pause_ms = (uint32_t)(seed % 8) * 500;
     }
     faults_plan(sim, from, from + faults_ms * SIM_MS);
-    draw_rest(sim, from);
+    if (!has_site) {
+        draw_rest(sim, from);
+    } else if (seed % 2 == 0) {
+        draw_options(sim);
+    }
     if (has_readers) {
         plan_for_readers(sim, n_first, from);
     }

@@ -10,7 +10,8 @@
 
 /* The world of that seed: nodes, clocks, policy and the plan of its faults. In a mixed one an
  * update is under way for as long as they last. */
-struct sim *sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers);
+struct sim *
+sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers, bool has_site);
 
 /* ---- faults.c ---- */
 
@@ -69,6 +70,12 @@ void settings_begin(struct sim *sim, const struct sim_fault *f);
 /* Of a whole cluster: true when each server runs with what is configured, or a standby with what
  * its primary demands. Else `why` names one, and it is restarted: the primary first. */
 bool settings_put_in_force(struct sim *sim, char why[160]);
+
+/* ---- site.c ---- */
+
+/* Runs the faults in a cluster that begins by following another one, and goes on until all follow
+ * again. True if the cluster is promoted instead: then it is to become whole like any other. */
+bool site_run(struct sim *sim, int64_t faults_end_at);
 
 /* ---- operator.c ---- */
 

@@ -6,6 +6,7 @@
  *   sim --seeds A..B [--faults-ms MS]         many, each in a process of its own
  *   sim --mixed ...                           of two versions side by side (-Dtest_next_level=true)
  *   sim --readers ...                         with readers; 32 members where the seed ends in 00
+ *   sim --sites ...                           of a cluster that follows another, and changes roles
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -39,6 +40,7 @@ struct options {
     bool is_quiet;
     bool is_mixed;
     bool has_readers;
+    bool has_site;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
 };
@@ -86,7 +88,7 @@ may_need_person(const struct sim *sim, uint16_t rule)
 static void
 settle(struct sim *sim, struct result *r)
 {
-    const bool is_helped = sim->seed % 2 != 0 || sim->is_mixed;
+    const bool is_helped = sim->seed % 2 != 0 || sim->is_mixed || sim->other_site != NULL;
     const int64_t begin = sim->now;
     struct person person = {0};
     int64_t helped_at = begin;
@@ -129,7 +131,7 @@ settle(struct sim *sim, struct result *r)
 static void
 run_one(const struct options *o, uint64_t seed, struct result *r)
 {
-    struct sim *sim = sim_new(seed, o->faults_ms, o->is_mixed, o->has_readers);
+    struct sim *sim = sim_new(seed, o->faults_ms, o->is_mixed, o->has_readers, o->has_site);
     int64_t end = 0;
 
     sim->is_trace = o->is_trace;
@@ -148,7 +150,8 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
               sim->declaration.failover == FAILOVER_AUTO ? "auto" : "declared",
               sim->declaration.lease_ms,
               sim->has_guardian ? "with guardian" : "without guardian");
-    if (sim_run(sim, end > sim->faults_end ? end : sim->faults_end)) {
+    end = end > sim->faults_end ? end : sim->faults_end;
+    if (o->has_site ? site_run(sim, end) : sim_run(sim, end)) {
         faults_end(sim);
         settle(sim, r);
         if (o->is_mixed && !sim->is_broken) {
@@ -279,6 +282,7 @@ run_many(const struct options *o, struct result *r)
                    o->faults_ms,
                    o->is_mixed      ? " --mixed"
                    : o->has_readers ? " --readers"
+                   : o->has_site    ? " --sites"
                                     : "");
             (void)fflush(stdout);
         }
@@ -364,6 +368,8 @@ parse(struct options *o, int argc, char **argv)
             o->is_mixed = true;
         } else if (strcmp(argv[i], "--readers") == 0) {
             o->has_readers = true;
+        } else if (strcmp(argv[i], "--sites") == 0) {
+            o->has_site = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {
             o->is_quiet = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value) {

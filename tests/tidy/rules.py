@@ -18,7 +18,7 @@ PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_histo
               "apply_recover", "command", "declaration_codec", "document", "document_history",
               "document_mask", "durable_record", "pins", "snapshot", "state", "state_check", "sync",
               "command_settings", "tag", "upgrade", "upgrade_record",
-              "apply_members", "voters"}
+              "apply_members", "voters", "apply_site", "site"}
 
 # Who may include whose headers, by folder; the longest prefix counts. A name that ends in "/" is
 # a folder, else a file. Nothing points upward.
@@ -31,6 +31,7 @@ ARROWS = {
     "agent/net": ["base/", "trust/", "store/", "agent/net/"],
     "agent/postgres": ["base/", "store/", "agent/postgres/", "agent/core/pg_facts.h",
                        "agent/net/pooler_login.h", "agent/core/upgrade_facts.h",
+                       "agent/core/site_facts.h",
                        "agent/core/pg_op.h", "agent/core/pg_probe.h", "agent/core/pg_slots.h",
                        "agent/core/pg_sync.h", "fence/pulse_page.h", "fence/pulse_layout.h"],
     "agent/audit": ["base/", "store/", "agent/audit/"],

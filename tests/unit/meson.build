@@ -29,6 +29,7 @@ unit_tests = {
   'core_pins': [corelab_dep],
   'core_tags': [corelab_dep],
   'core_upgrade': [corelab_dep],
+  'site': [corelab_dep],
   'core_cluster': [corelab_dep],
   'core_promote': [corelab_dep],
   'core_hold': [corelab_dep],

@@ -43,6 +43,35 @@ fill(char *text, size_t size, char with)
 }
 
 /* A command of each type; every field holds a value of its own. */
+static void
+sample_site(struct command *c)
+{
+    if (c->type == COMMAND_SITE) {
+        c->site.changes = 48;
+        c->site.reign = 49;
+        c->site.member = 50;
+        c->site.data.fork_lsn = 51;
+        c->site.data.lineage = 52;
+        c->site.data.timeline = 53;
+        c->site.after_lsn = 54;
+        c->site.wall_ms = 55;
+        c->site.change = SITE_PROMOTE;
+        c->site.is_forced = true;
+        return;
+    }
+    c->followed.reign = 56;
+    c->followed.holder = 57;
+    c->followed.wall_ms = 58;
+    c->followed.is_primary = true;
+    c->followed.history.sysid = 59;
+    c->followed.history.n = SITE_TIMELINES_MAX;
+    for (uint32_t i = 0; i < SITE_TIMELINES_MAX; i++) {
+        c->followed.history.at[i].fork_lsn = 60 + i;
+        c->followed.history.at[i].lineage = 80 + i;
+        c->followed.history.at[i].timeline = 100 + i;
+    }
+}
+
 static struct command
 sample(enum command_type type)
 {
@@ -117,6 +146,8 @@ sample(enum command_type type)
         fill(c.upgrade.why, sizeof c.upgrade.why, 'y');
     } else if (type == COMMAND_PINS) {
         c.pins = (struct pins){43, 44, 45, 46, 47, PIN_BIT(PIN_COUNT) - 1};
+    } else if (type == COMMAND_SITE || type == COMMAND_FOLLOWED) {
+        sample_site(&c);
     } else if (type == COMMAND_SETTINGS) {
         c.settings.lease_ms = 25;
         c.settings.max_lag = 26;
@@ -399,8 +430,9 @@ static void
 the_commands_of_each_level_are_read_for_ever(void **unused)
 {
     (void)unused;
-    for (int type = 1; type <= COMMAND_PINS; type++) {
-        const uint8_t level = type < COMMAND_KEY ? 1 : type < COMMAND_DOCUMENT ? 2 : 3;
+    for (int type = 1; type <= COMMAND_FOLLOWED; type++) {
+        const uint8_t level = (uint8_t)(1 + (type >= COMMAND_KEY) + (type >= COMMAND_DOCUMENT) +
+                                        (type > COMMAND_PINS));
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX];
         const size_t len = command_encode(&c, level, bytes, sizeof bytes);

@@ -549,6 +549,8 @@ static const struct {
     {{GOOD, "REPLICAS_IP=10.0.0.2,010.0.0.3"}, "REPLICAS_IP=010.0.0.3: not the IP address"},
     {{GOOD, "REPLICAS_IP=10.0.0.2,10.0.0.2"}, "REPLICAS_IP: 10.0.0.2 is listed twice; allowed:"},
     {{GOOD, "REPLICAS_IP=fd00::2,fd00:0::2"}, "REPLICAS_IP: fd00::2 is listed twice; allowed:"},
+    {{GOOD, "STANDBY_OF=10.0.1.1,10.0.0.3"}, "STANDBY_OF: 10.0.0.3 is a member of this cluster"},
+    {{GOOD, "STANDBY_OF=10.0.1.1", "HA_OTHER_SITE=10.0.1.2"}, "STANDBY_OF and HA_OTHER_SITE both"},
     {{GOOD, "WITNESS_IPS=10.0.0.3"}, "WITNESS_IPS: 10.0.0.3 is listed in another variable"},
     {{GOOD, "WITNESS_IPS=10.0.1.1 10.0.1.2 10.0.1.3 10.0.1.4 10.0.1.5 10.0.1.6 10.0.1.7"},
      "WITNESS_IPS: too many members"},

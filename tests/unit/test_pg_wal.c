@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -162,6 +163,29 @@ a_history_holds_its_ancestors_histories(void **state)
 }
 
 static void
+a_long_history_is_listed_by_its_newest_timelines(void **state)
+{
+    char text[1024] = "# a comment\n";
+    struct pg_history whole;
+    struct site_history h;
+
+    (void)state;
+    assert_true(pg_history_list("", 7, 1, &h));
+    assert_true(h.n == 1 && h.at[0].lineage == LINEAGE_FIRST);
+    for (unsigned t = 1; t <= 20; t++) {
+        const size_t len = strlen(text);
+
+        (void)snprintf(text + len, sizeof text - len, "%u\t0/%X\twhy\n\n", 2 * t, 0x100 * t);
+    }
+    assert_false(pg_history_list(text, 7, 40, &h));
+    assert_false(pg_history_list("junk\n", 7, 2, &h));
+    assert_true(pg_history_list(text, 7, 50, &h));
+    assert_int_equal(pg_history_parse(text, &whole, NULL), HA_OK);
+    assert_true(h.n == SITE_TIMELINES_MAX && h.at[h.n - 1].lineage == whole.lineage);
+    assert_true(h.at[h.n - 1].fork_lsn == 0x1400 && h.at[h.n - 2].timeline == 40);
+}
+
+static void
 history_files_are_named_in_capital_hexadecimal(void **state)
 {
     char name[PG_HISTORY_NAME_MAX];
@@ -181,6 +205,7 @@ main(void)
         cmocka_unit_test(histories_with_another_fork_anywhere_differ),
         cmocka_unit_test(a_damaged_history_is_refused),
         cmocka_unit_test(a_history_holds_its_ancestors_histories),
+        cmocka_unit_test(a_long_history_is_listed_by_its_newest_timelines),
         cmocka_unit_test(history_files_are_named_in_capital_hexadecimal),
     };
 

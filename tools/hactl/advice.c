@@ -335,7 +335,7 @@ advice_make(const struct answers *answers,
     struct view v = {.picture = best, .words = words};
 
     memset(out, 0, sizeof *out);
-    if (picture_leader(best)[0] != 0) {
+    if (picture_head(best)[0] != 0) {
         return false;
     }
     v.holder = picture_member(best, picture_text(best, "reign.holder"));

@@ -20,6 +20,7 @@
 #include "tools/hactl/restart.h"
 #include "tools/hactl/schedule.h"
 #include "tools/hactl/settings.h"
+#include "tools/hactl/site.h"
 #include "tools/hactl/switchover.h"
 #include "tools/hactl/tags.h"
 #include "tools/hactl/upgrade.h"
@@ -42,6 +43,8 @@ static const struct verb VERBS[] = {
     {"failover", "[TO]", "with --candidate: a switchover, also without a primary; with --force and --dead: make TO the primary without those members", "hactl failover n2 --force --dead n1", 0, 1, verb_failover},
     {"recover", "[NODE]", "continue with NODE without the members that --dead names; a primary on NODE stays", "hactl recover n1 --dead n2", 0, 1, verb_recover},
     {"accept", "NODE", "show what is lost by continuing from the data of NODE; with --force, do it", "hactl accept n3", 1, 1, verb_accept},
+    {"demote-cluster", "[CLUSTER]", "stop all writes and follow the other site; with --force, give up the writes that it lacks", "hactl demote-cluster", 0, 1, verb_demote_cluster},
+    {"promote-cluster", "[CLUSTER]", "show what is lost if this standby cluster takes writes; with --after or --force, do it", "hactl promote-cluster --after 2:0/3000148", 0, 1, verb_promote_cluster},
     {"plan", "PRIMARY", "show what a switchover to PRIMARY (or pause, resume) would do; change nothing", "hactl plan n2", 1, 1, verb_plan},
     {"settings", "[list|set|unset|edit|show|apply|adopt|history|revert ...]", "list PostgreSQL's settings; or set NAME=VALUE..., unset NAME..., edit, show, apply FILE, adopt, history, revert VERSION", "hactl settings set work_mem=8MB", 0, HACTL_WORDS_MAX, verb_settings},
     {"show-config", "[CLUSTER]", "print the settings under Patroni's names, as YAML", "hactl show-config", 0, 1, verb_show_config},
@@ -84,8 +87,6 @@ static const struct {
     const char *why;
 } MISSING[] = {
     {"remove", "there is no DCS to remove a cluster from: remove the stack and its volumes"},
-    {"demote-cluster", "there are no standby clusters"},
-    {"promote-cluster", "there are no standby clusters"},
 };
 
 const struct verb *

@@ -200,7 +200,7 @@ change_look(struct change *ch, struct answers *answers, bool is_patient)
 static bool
 is_overtaken(const json_t *picture, const char *primary)
 {
-    return picture_leader(picture)[0] != 0 &&
+    return picture_head(picture)[0] != 0 &&
            strcmp(picture_text(picture, "declaration.primary"), primary) == 0 &&
            strcmp(picture_text(picture, "declaration.failover"), "auto") == 0 &&
            picture_int(picture, "declaration.acted_generation") ==
@@ -221,8 +221,8 @@ change_wait_open(struct change *ch, const char *primary, bool or_any)
 
         client_ask_majority(&ch->context->agents, &answers);
         best = picture_best(&answers);
-        is_open = best != NULL && picture_leader(best)[0] != 0 &&
-                  (or_any || strcmp(picture_leader(best), primary) == 0);
+        is_open = best != NULL && picture_head(best)[0] != 0 &&
+                  (or_any || strcmp(picture_head(best), primary) == 0);
         if (!is_open && best != NULL) {
             const int64_t reign = picture_int(best, "reign.reign");
 

@@ -109,8 +109,8 @@ check_primary(struct doctor *d)
     find(d,
          OK,
          "%s (%s) since %.19s (%s)",
-         picture_word(picture_member(d->picture, picture_leader(d->picture)), "name"),
-         picture_leader(d->picture),
+         picture_word(picture_member(d->picture, picture_head(d->picture)), "name"),
+         picture_head(d->picture),
          picture_word(d->picture, "reign.since"),
          picture_word(d->picture, "reign.why"));
 }
@@ -435,7 +435,7 @@ check_logs(struct doctor *d)
 static void
 check_postgres(struct doctor *d)
 {
-    const char *leader = picture_leader(d->picture);
+    const char *leader = picture_head(d->picture);
     struct err err = {.text = "there is no primary"};
     json_t *result = NULL;
 

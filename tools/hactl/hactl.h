@@ -93,6 +93,7 @@ struct options {
     bool with_postgres;
     const char *member;
     const char *candidate;
+    const char *after; /* TIMELINE:LSN */
     const char *leader;
     const char *pg_version;
     const char *config_file;

@@ -189,7 +189,7 @@ print_footer(const json_t *picture, const json_t *page, FILE *to)
             (void)fprintf(to, " Missed: %s\n", picture_word(json_array_get(scheduled, i), "text"));
         }
     }
-    if (picture_leader(picture)[0] == 0) {
+    if (picture_head(picture)[0] == 0) {
         (void)fputs(" No primary: hactl status says why, and what to do\n", to);
     } else if (json_is_false(json_object_get(json_object_get(picture, "readiness"), "is_ready"))) {
         (void)fprintf(

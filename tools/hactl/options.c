@@ -181,7 +181,7 @@ static const struct option_row ROWS[] = {
     {"json", 'j', NULL, NULL, IN(is_json), "print JSON"},
     {"url", 'u', "URL[,URL]", NULL, IN(url), "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
     {"timeout", 0, "SECONDS", NULL, BY(take_timeout), "total time to wait (default 60)"},
-    {"force", 0, NULL, NULL, IN(is_forced), "do not ask. Required by accept and by failover --dead, which may lose writes; declare records a lower --number; restart --at replaces a schedule"},
+    {"force", 0, NULL, NULL, IN(is_forced), "do not ask. Required by accept and by failover --dead, which may lose writes, as promote-cluster and demote-cluster then may; declare records a lower --number; restart --at replaces a schedule"},
     {"color", 0, "auto|always|never", NULL, BY(take_color), "when to use colors"},
     {"help", 'h', NULL, NULL, IN(wants_help), "print this text, or the help of a verb"},
     {"version", 'V', NULL, NULL, IN(wants_version), "print the version of hactl"},
@@ -197,7 +197,8 @@ static const struct option_row ROWS[] = {
     {"tail", 0, "N", "log events", IN(tail), "only the last N"},
     {"postgres", 0, NULL, "log", IN(with_postgres), "with PostgreSQL's lines; needs the operator's secret"},
 
-    {"candidate", 0, "NODE", MOVES, IN(candidate), "the member that takes over"},
+    {"candidate", 0, "NODE", MOVES " promote-cluster", IN(candidate), "the member that takes over"},
+    {"after", 0, "TIMELINE:LSN", "promote-cluster", IN(after), "the other site's last record, as its demote-cluster has printed it: nothing is lost"},
     {"leader", 0, "NODE", MOVES, IN(leader), "only if this member is the primary"},
     {"primary", 0, "NODE", MOVES, IN(leader), NULL},
     {"master", 0, "NODE", MOVES, IN(leader), NULL},

@@ -99,8 +99,10 @@ static bool
 is_better(const json_t *a, const json_t *b)
 {
     static const char *const figures[] = {"reign.reign", "declaration.generation"};
-    const bool has_a = picture_text(a, "leader")[0] != 0;
-    const bool has_b = picture_text(b, "leader")[0] != 0;
+    const bool has_a =
+        picture_text(a, "leader")[0] != 0 || picture_text(a, "site.standby_leader")[0] != 0;
+    const bool has_b =
+        picture_text(b, "leader")[0] != 0 || picture_text(b, "site.standby_leader")[0] != 0;
 
     if (picture_int(a, figures[0]) != picture_int(b, figures[0])) {
         return picture_int(a, figures[0]) > picture_int(b, figures[0]);
@@ -254,6 +256,14 @@ picture_leader(const json_t *picture)
     return picture_bool(picture, "sync.is_closed") ? "" : picture_text(picture, "leader");
 }
 
+const char *
+picture_head(const json_t *picture)
+{
+    const char *standby_leader = picture_text(picture, "site.standby_leader");
+
+    return standby_leader[0] != 0 ? standby_leader : picture_leader(picture);
+}
+
 const json_t *
 picture_member(const json_t *picture, const char *who)
 {
@@ -355,6 +365,7 @@ picture_successor(const json_t *picture)
         const json_t *m = json_array_get(members, i);
         const bool is_fit = is_first || (picture_text(m, "unfit")[0] == 0 &&
                                          strcmp(picture_text(m, "role"), "holder") != 0 &&
+                                         strcmp(picture_text(m, "role"), "standby leader") != 0 &&
                                          strcmp(picture_text(m, "role"), "primary") != 0);
 
         if (is_fit && picture_bool(m, "is_fresh") && !picture_bool(m, "is_reader") &&

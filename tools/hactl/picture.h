@@ -36,6 +36,9 @@ const char *picture_lacks(const json_t *json);
 /* The address of who takes writes; "" while nobody does, or lets no client in yet. */
 const char *picture_leader(const json_t *picture);
 
+/* The same, or the standby leader of a cluster that follows another one. */
+const char *picture_head(const json_t *picture);
+
 /* The object `agent` in the answer of that very agent; NULL if it has not answered. */
 json_t *picture_primary_agent(const struct answers *answers);
 

@@ -74,12 +74,19 @@ state_text(const json_t *m, char *out, size_t size)
     }
 }
 
+static bool
+is_head(const json_t *m)
+{
+    return strcmp(picture_text(m, "role"), "primary") == 0 ||
+           strcmp(picture_text(m, "role"), "standby leader") == 0;
+}
+
 static const char *
 color_of(const json_t *m)
 {
     const char *state = picture_text(m, "state");
 
-    if (strcmp(picture_text(m, "role"), "primary") == 0) {
+    if (is_head(m)) {
         return GREEN;
     }
     if (picture_is_unwatched(m)) {
@@ -156,8 +163,9 @@ print_reign(const json_t *p, FILE *to)
                   picture_word(p, "reign.holder"),
                   picture_word(p, "reign.since"),
                   picture_word(p, "reign.why"),
-                  picture_bool(p, "reign.is_vacant")    ? ", ended"
-                  : picture_text(p, "leader")[0] == 0   ? ", without a live lease"
+                  picture_bool(p, "reign.is_vacant") ? ", ended"
+                  : picture_text(p, "leader")[0] == 0 && picture_head(p)[0] == 0
+                      ? ", without a live lease"
                   : !picture_bool(p, "reign.is_opened") ? ", being opened"
                                                         : "");
     if (picture_text(p, "reign.handover")[0] != 0) {
@@ -198,7 +206,8 @@ render_drift(const json_t *p, FILE *to)
         return;
     }
     /* "None" is no word for a cluster without its primary. */
-    if (json_array_size(list) == 0 && picture_text(p, "leader")[0] != 0) {
+    if (json_array_size(list) == 0 &&
+        (picture_text(p, "leader")[0] != 0 || picture_head(p)[0] != 0)) {
         (void)fputs("Drift: none\n", to);
     }
     for (size_t i = 0; i < json_array_size(list); i++) {
@@ -376,10 +385,9 @@ print_below(const json_t *members, const char *upstream, unsigned depth, size_t 
     for (size_t i = 0; i < json_array_size(members) && depth < 9 && *n_left > 0; i++) {
         const json_t *m = json_array_get(members, i);
         const bool is_root = upstream[0] == 0;
-        const bool is_primary = strcmp(picture_text(m, "role"), "primary") == 0;
         const char *from = picture_bool(m, "is_streaming") ? picture_text(m, "upstream") : "";
 
-        if (is_root ? !is_primary : strcmp(from, upstream) != 0) {
+        if (is_root ? !is_head(m) : strcmp(from, upstream) != 0) {
             continue;
         }
         (void)fprintf(to,
@@ -389,7 +397,7 @@ print_below(const json_t *members, const char *upstream, unsigned depth, size_t 
                       depth == 0 ? "" : "+ ",
                       picture_word(m, "name"),
                       picture_word(m, "address"),
-                      depth == 0 ? "primary" : "streaming");
+                      depth == 0 ? picture_text(m, "role") : "streaming");
         --*n_left;
         print_below(members, picture_text(m, "address"), depth + 1, n_left, to);
     }
@@ -405,7 +413,7 @@ render_topology(const json_t *picture, FILE *to)
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
 
-        if (strcmp(picture_text(m, "role"), "primary") != 0 && !picture_bool(m, "is_streaming")) {
+        if (!is_head(m) && !picture_bool(m, "is_streaming")) {
             (void)fprintf(to,
                           "- %s (%s) %s, %s\n",
                           picture_word(m, "name"),

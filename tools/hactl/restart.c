@@ -43,7 +43,7 @@ is_live_database(const json_t *m)
 static bool
 is_primary(const json_t *picture, const json_t *m)
 {
-    return strcmp(picture_leader(picture), picture_text(m, "address")) == 0;
+    return strcmp(picture_head(picture), picture_text(m, "address")) == 0;
 }
 
 static const char *
@@ -75,7 +75,7 @@ judge(struct rolling *r, const json_t *picture)
 {
     const json_t *members = json_object_get(picture, "members");
     struct change *ch = &r->ch;
-    enum exit_status status = picture_leader(picture)[0] != 0 ? EXIT_YES : EXIT_NO;
+    enum exit_status status = picture_head(picture)[0] != 0 ? EXIT_YES : EXIT_NO;
 
     (void)snprintf(ch->text, sizeof ch->text, "no primary accepts writes; see hactl status");
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -142,7 +142,7 @@ wait_for_rest(struct rolling *r)
 static enum exit_status
 wait_for_replay(struct rolling *r, const char *address)
 {
-    const json_t *primary = picture_member(r->picture, picture_leader(r->picture));
+    const json_t *primary = picture_member(r->picture, picture_head(r->picture));
     const uint64_t lsn = picture_lsn_bytes(picture_text(primary, "lsn"));
     const int64_t until_ms = client_now_ms() + REPLAY_MS;
     enum exit_status status = EXIT_YES;
@@ -305,7 +305,7 @@ static const json_t *
 choose(const struct rolling *r)
 {
     const json_t *members = json_object_get(r->picture, "members");
-    const json_t *primary = picture_member(r->picture, picture_leader(r->picture));
+    const json_t *primary = picture_member(r->picture, picture_head(r->picture));
     const bool is_primary_due = !r->is_primary_done && pending_of(primary)[0] != 0;
 
     for (size_t i = 0; i < json_array_size(members); i++) {

@@ -9,6 +9,7 @@
 #include "tools/hactl/list.h"
 #include "tools/hactl/render.h"
 #include "tools/hactl/selection.h"
+#include "tools/hactl/site.h"
 #include "tools/hactl/story.h"
 #include "tools/hactl/stranger.h"
 #include "tools/hactl/uri.h"
@@ -57,6 +58,8 @@ no_primary(const struct context *c, const struct answers *answers, const json_t 
 
     if (advise(answers, best, &advice)) {
         (void)fprintf(c->err, "hactl: no primary, writes wait: %s. %s\n", advice.why, advice.act);
+    } else {
+        (void)fputs("hactl: no primary: this cluster follows another one\n", c->err);
     }
     return EXIT_NO;
 }
@@ -166,6 +169,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
             }
             render(best, c->out);
             render_certificates(&answers, c->out);
+            site_print(&answers, best, c->out);
             render_settings_problems(&answers, c->out);
             render_audit_problems(&answers, c->out);
             story_print_hook_problems(&answers, c->out);

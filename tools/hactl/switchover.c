@@ -5,7 +5,8 @@
 #include "tools/hactl/schedule.h"
 
 struct move {
-    char from[64]; /* the primary's address; "" = there is none */
+    const char *role; /* that moves */
+    char from[64];    /* the primary's address; "" = there is none */
     char to[64];
     char to_name[64];
     bool is_named; /* the candidate is the operator's choice */
@@ -27,7 +28,8 @@ choose(struct change *ch, const json_t *picture, struct move *move)
     const struct options *o = &ch->context->options;
     const int first = selection_skip_cluster(o, o->n_words, picture);
     const char *who = first < o->n_words ? o->words[first] : o->candidate;
-    const bool has_primary = picture_text(picture, "leader")[0] != 0;
+    const bool has_primary =
+        picture_text(picture, "leader")[0] != 0 || picture_head(picture)[0] != 0;
     const json_t *m = move->to[0] != 0 ? picture_member(picture, move->to)
                       : who != NULL    ? picture_member(picture, who)
                       : has_primary    ? picture_best_standby(picture)
@@ -93,7 +95,12 @@ look(struct change *ch, struct move *move)
     if (best == NULL) {
         return change_report(ch, EXIT_UNREACHABLE, "");
     }
-    (void)snprintf(move->from, sizeof move->from, "%s", picture_text(best, "leader"));
+    (void)snprintf(move->from,
+                   sizeof move->from,
+                   "%s",
+                   picture_head(best)[0] != 0 ? picture_head(best) : picture_text(best, "leader"));
+    move->role =
+        strcmp(picture_text(best, "site.role"), "standby") == 0 ? "standby leader" : "primary";
     const bool is_good = choose(ch, best, move) && is_allowed(ch, best, move);
 
     move->reign = picture_int(best, "reign.reign");
@@ -119,7 +126,7 @@ verb_switchover(struct context *c)
     }
     if (status == EXIT_YES && !move.is_there && change_asks(c)) {
         /* The cluster may have changed while the operator was thinking. */
-        status = change_confirm(&ch, "Make %s (%s) the primary?", move.to_name, move.to)
+        status = change_confirm(&ch, "Make %s (%s) the %s?", move.to_name, move.to, move.role)
                      ? look(&ch, &move)
                      : EXIT_NO;
     }
@@ -127,14 +134,15 @@ verb_switchover(struct context *c)
         return status;
     }
     if (move.is_there) {
-        (void)snprintf(done, sizeof done, "%s is the primary already", move.to);
+        (void)snprintf(done, sizeof done, "%s is the %s already", move.to, move.role);
         return change_report(&ch, EXIT_YES, done);
     }
     status = change_switch_over(&ch, move.to, move.reign);
     (void)snprintf(done,
                    sizeof done,
-                   "%s is the primary, after %.2f s",
+                   "%s is the %s, after %.2f s",
                    move.to,
+                   move.role,
                    (double)(client_now_ms() - ch.begun_ms) / 1000);
     return change_report(&ch, status, done);
 }

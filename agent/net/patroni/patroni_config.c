@@ -47,7 +47,7 @@ static const struct {
     {"master_stop_timeout", JSON_NULL, "a primary that does not stop is fenced by its lease"},
     {"failsafe_mode", JSON_FALSE, "there is no separate DCS that could fail"},
     {"check_timeline", JSON_TRUE, "timelines are always checked"},
-    {"standby_cluster", JSON_NULL, "there are no standby clusters"},
+    {"standby_cluster", JSON_NULL, "see STANDBY_OF and hactl promote-cluster"},
     {"slots", JSON_NULL, "create replication slots with SQL"},
     {"ignore_slots", JSON_NULL, "the agents drop no slot on the primary but their own"},
     {"postgresql.use_slots", JSON_TRUE, "every standby has a slot"},

@@ -38,6 +38,9 @@ patroni_role(const struct picture *p)
 {
     const struct core *core = p->view->core;
 
+    if (p->is_standby_leader) {
+        return "standby_leader";
+    }
     return p->is_leader || (core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery) ? "primary"
                                                                                    : "replica";
 }
@@ -136,7 +139,7 @@ patroni_node_json(const struct picture *p)
     if (core->state.is_paused) {
         put_bool(object, "pause", true);
     }
-    if (p->leader == NULL) {
+    if (p->leader == NULL && p->standby_leader == NULL) {
         put_bool(object, "cluster_unlocked", true);
     }
     put_u64(object, "dcs_last_seen", patroni_dcs_last_seen(p));
@@ -200,7 +203,11 @@ cluster_member_json(const struct picture *p, const struct picture_member *m)
                    m->address,
                    p->view->port_http);
     put_text(object, "name", m->name);
-    put_text(object, "role", m->is_leader ? "leader" : SYNC_ROLES[patroni_sync_of(p, m)]);
+    put_text(object,
+             "role",
+             m->is_leader           ? "leader"
+             : m->is_standby_leader ? "standby_leader"
+                                    : SYNC_ROLES[patroni_sync_of(p, m)]);
     put_text(object,
              "state",
              !m->is_known || !m->is_fresh               ? m->state
@@ -215,7 +222,7 @@ cluster_member_json(const struct picture *p, const struct picture_member *m)
     }
     schedule_put_restart(object, p, m->address);
     api_tags_put(object, p, m, false);
-    if (!m->is_leader) {
+    if (!m->is_leader && !m->is_standby_leader) {
         put_lag(object, m);
     }
     return object;

@@ -167,6 +167,9 @@ function clusterNotice(status) {
     if (isSwitching(status)) {
         return null;
     }
+    if (status.site?.standby_leader) {
+        return null;
+    }
     return status.leader ? switchoverNotice(status) : vacancyNotice(status);
 }
 
@@ -217,6 +220,11 @@ export function verdict(status, found) {
     if (isSwitching(status)) {
         return ["busy", "Switching over", `${nameAt(status, status.reign.holder)} hands over to ` +
             `${nameAt(status, status.reign.handover)}; writes stop for a moment.`];
+    }
+    if (status.site?.standby_leader) {
+        return [found.length > 0 ? "warn" : "good", "Standby cluster",
+            `${nameAt(status, status.site.standby_leader)} follows the other site; ` +
+            "no server here accepts writes."];
     }
     if (!status.leader) {
         return verdictWithoutPrimary(status);

@@ -163,6 +163,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         postgres_discard(n);
         break;
     case EFFECT_PG_SLOTS:
+    case EFFECT_PG_SITE:
     case EFFECT_GUARANTEE:
     case EFFECT_PG_BALLAST:
     case EFFECT_PG_CUT_STOP:

@@ -198,6 +198,13 @@ check_clone(struct sim_node *n, const char *from)
     if (n->pg.data == PG_DATA_EMPTY) {
         return;
     }
+    if (state_is_following(s)) {
+        if (!s->is_opened || s->is_vacant || core_self(&n->core)->rebuild != s->reign ||
+            (source == sim->other_site) != core_is_holder(&n->core) || n->pg.sysid != s->sysid) {
+            sim_violation(sim, n, "a standby cluster's data are copied over without the interlock");
+        }
+        return;
+    }
     if (!s->is_opened || s->is_vacant || holder == NULL ||
         (strcmp(holder->address, from) != 0 && (source == NULL || !source->config.is_clonefrom)) ||
         s->holder == n->core.durable.id || s->reign >= SIM_REIGNS_MAX ||
@@ -281,6 +288,9 @@ oracle_on_effect(struct sim_node *n, const struct effect *e)
         if (n->sim->has_readers) {
             check_quorum(n);
         }
+        if (state_is_following(&n->core.state)) {
+            sim_violation(n->sim, n, "INV-13: the fence of a standby leader is opened");
+        }
     } else if (e->type == EFFECT_LOG) {
         n->sim->has_fired[e->log.rule] = true;
     } else if (e->type == EFFECT_PG) {
@@ -316,6 +326,9 @@ oracle_on_ack(struct sim_node *n, uint64_t lsn)
     }
     sim->n_acks++;
     upgrade_check_ack(n);
+    if (sim->other_site != NULL && !sim->may_write && !sim->has_hidden_pauses) {
+        sim_violation(sim, n, "INV-13: a cluster that follows acknowledges a write");
+    }
     if (is_ack_out_of_turn(sim, n, reign)) {
         sim_violation(sim,
                       n,
@@ -368,6 +381,11 @@ oracle_on_promoted(struct sim_node *n)
     }
     sim_trace(sim, n, "is promoted to timeline %u", sim->branches[n->pg.branch].timeline);
     check_synchronous(n, s);
+    if (strcmp(row->why, "the cluster is promoted") == 0 && sim->site_last.lsn != 0 &&
+        !postgres_is_prefix(
+            sim, n->pg.branch, n->pg.lsn, sim->site_last.branch, sim->site_last.lsn)) {
+        sim_violation(sim, n, "a switchover between the sites lost acknowledged writes");
+    }
     if ((strcmp(row->why, "handover") == 0 ||
          strcmp(row->why, "planned shutdown of the primary") == 0) &&
         sim->last_ack[before].lsn != 0 &&

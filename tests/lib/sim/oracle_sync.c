@@ -64,7 +64,7 @@ check_choice(struct sim_node *n, const struct state *before, const struct reign_
     const uint64_t alive = sync_alive(before);
     unsigned heard = 0;
 
-    if (strcmp(row->why, "handover") == 0 ||
+    if (strcmp(row->why, "handover") == 0 || strcmp(row->why, "the cluster is demoted") == 0 ||
         strcmp(row->why, "planned shutdown of the primary") == 0) {
         return;
     }

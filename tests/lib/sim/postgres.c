@@ -707,7 +707,9 @@ pull_once(struct sim_node *n)
         }
         pg->branch = up->pg.branch;
         pg->lsn = up->pg.lsn;
-        sync_on_flush(up, n->self, pg->lsn);
+        if (up != sim->other_site) {
+            sync_on_flush(up, n->self, pg->lsn);
+        }
     } else {
         sync_on_leave(n);
     }
@@ -752,4 +754,63 @@ postgres_on_event(struct sim_node *n, const struct sim_event *e)
         pull_once(n);
         push_of_node(n, SIM_PG_PULL, PULL_US, 0);
     }
+}
+
+/* ---- the other site ---- */
+
+void
+postgres_history(const struct sim_node *n, struct site_history *out)
+{
+    const struct sim *sim = n->sim;
+    size_t at = SITE_TIMELINES_MAX;
+
+    for (int b = n->pg.branch; b >= 0 && at > 0; b = sim->branches[b].parent) {
+        const struct sim_branch *x = &sim->branches[b];
+
+        if (x->parent < 0 || sim->branches[x->parent].timeline != x->timeline) {
+            out->at[--at] = (struct site_timeline){.fork_lsn = x->parent < 0 ? 0 : x->fork,
+                                                   .lineage = lineage_of(sim, b),
+                                                   .timeline = x->timeline};
+        }
+    }
+    out->sysid = n->pg.sysid;
+    out->n = (uint32_t)(SITE_TIMELINES_MAX - at);
+    memmove(out->at, out->at + at, out->n * sizeof out->at[0]);
+}
+
+void
+postgres_other_begin(struct sim_node *other)
+{
+    other->pg = (struct sim_pg){.run = PG_RUN_UP,
+                                .data = PG_DATA_PRIMARY,
+                                .sysid = ++other->sim->sysids,
+                                .branch = branch_make(other->sim, 1, -1, FIRST_LSN),
+                                .lsn = FIRST_LSN};
+}
+
+void
+postgres_other_write(struct sim_node *other, uint64_t bytes)
+{
+    write_wal(other, bytes);
+}
+
+void
+postgres_other_copy(struct sim_node *other, const struct sim_node *from)
+{
+    take_data(&other->pg, from);
+    other->pg.run = PG_RUN_UP;
+}
+
+void
+postgres_other_promote(struct sim_node *other, uint32_t step, bool loses)
+{
+    struct sim_pg *pg = &other->pg;
+    const uint64_t lost = (pg->lsn - branch_of(other)->fork) / 2;
+
+    pg->lsn -= loses ? lost : 0;
+    pg->branch = branch_make(other->sim, branch_of(other)->timeline + step, pg->branch, pg->lsn);
+    pg->run = PG_RUN_UP;
+    pg->is_in_recovery = false;
+    write_wal(other, 0x40);
+    sim_trace(other->sim, NULL, "the other site begins timeline %u", branch_of(other)->timeline);
 }

@@ -39,6 +39,9 @@ sim_node_at(struct sim *sim, const char *address)
         len < 2 || address[len - 2] == '.' ? 0 : (unsigned)(address[len - 2] - '0');
     const unsigned i = len == 0 ? sim->n : 10 * tens + (unsigned)(address[len - 1] - '1');
 
+    if (sim->other_site != NULL && strcmp(sim->other_site->address, address) == 0) {
+        return sim->other_site;
+    }
     return i < sim->n && strcmp(sim->nodes[i].address, address) == 0 ? &sim->nodes[i] : NULL;
 }
 

@@ -403,6 +403,14 @@ struct sim {
     unsigned n_records;
     struct sim_record records[SIM_RECORDS_MAX];
 
+    struct sim_node *other_site; /* a server without an agent, or NULL: tests/sim/site.c */
+    bool may_write;              /* with one: an operator has begun to promote this cluster, */
+    bool is_site_forced;         /* or to demote it by force */
+    struct {
+        int branch;
+        uint64_t lsn;
+    } site_last; /* the end of the other site's WAL, if it was demoted; else 0 */
+
     struct effect_list effects;
 
     /* What the oracle knows. */
@@ -514,6 +522,15 @@ void postgres_facts(const struct sim_node *n, struct pg_facts *facts);
 bool postgres_is_live(const struct sim_node *n);
 /* True when position (b, l) lies in the history that ends at (of, end). */
 bool postgres_is_prefix(const struct sim *sim, int of, uint64_t end, int b, uint64_t l);
+
+/* The timelines of its data, as their history file has them. */
+void postgres_history(const struct sim_node *n, struct site_history *out);
+/* The other site's server: its first data, its writes, a copy of a member's data. */
+void postgres_other_begin(struct sim_node *other);
+void postgres_other_write(struct sim_node *other, uint64_t bytes);
+void postgres_other_copy(struct sim_node *other, const struct sim_node *from);
+/* It begins a timeline with a number that is so much higher; `loses`: before its newest WAL. */
+void postgres_other_promote(struct sim_node *other, uint32_t step, bool loses);
 
 /* ---- settings.c: the hot-standby settings ---- */
 
