@@ -231,6 +231,12 @@ groups:
         annotations:
           summary: "the last {{ $labels.kind }} of {{ $labels.scope }} has failed"
           description: "hactl status says why, and what to do (rules 730, 732, 733)."
+      - alert: HawserCollationDiffers
+        expr: hawser_collation_differs == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sorts text with another library than its indexes"
+          description: "Indexes on text may give wrong answers there. hactl status says what to do (rules 765 and 766)."
 
       - alert: HawserStateDiskLow
         expr: hawser_state_disk_low == 1

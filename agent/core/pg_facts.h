@@ -155,6 +155,9 @@ struct pg_facts {
     uint32_t archiver_waiting;
     char archiver_fails_at[PG_PENDING_MAX];
 
+    /* "DATABASE (VERSION, here VERSION)" of a collation that differs from the record. Not sent. */
+    char stale_collation[PG_PENDING_MAX];
+
     /* While it starts: rate and rest of its replay, for people; "" = not known. Not sent. */
     char recovery[PG_PENDING_MAX];
 

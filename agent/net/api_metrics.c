@@ -316,6 +316,10 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   "1 if the agent keeps its former settings, because the new ones are wrong here.",
                   p->view->settings_problem != NULL);
     metrics_gauge(page,
+                  "hawser_collation_differs",
+                  "1 if this server's library is not the one that sorted the indexes on text.",
+                  core->pg.stale_collation[0] != 0);
+    metrics_gauge(page,
                   "hawser_audit_problem",
                   "1 if the audit cannot be written.",
                   p->view->audit_problem != NULL);

@@ -343,6 +343,15 @@ database_of(const struct pg_session *s)
     return (s->detours & PG_DETOUR_DATABASE) != 0 ? PG_SPARE_DATABASE : PG_USUAL_DATABASE;
 }
 
+/* A login warns of a collation's version before client_min_messages applies. libpq would write that
+ * to stderr, past the log; the server's own log has it. */
+static void
+drop_notice(void *data, const char *message)
+{
+    (void)data;
+    (void)message;
+}
+
 /* Every setting is given. For those that are empty libpq asks the environment all the same, out of
  * which config_env.c has taken its variables. */
 static void
@@ -408,6 +417,7 @@ connect_begin(struct pg_session *s)
         return;
     }
     (void)PQsetErrorVerbosity(s->conn, PQERRORS_VERBOSE);
+    (void)PQsetNoticeProcessor(s->conn, drop_notice, NULL);
     /* The first wait is for writing, before any PQconnectPoll: so says its manual. */
     if (!poll_arm(s, UV_WRITABLE)) {
         session_fail(s, HA_EUNREACHABLE, "the socket cannot be watched");

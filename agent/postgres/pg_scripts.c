@@ -29,6 +29,7 @@ static const char RUN[] =
     "set -Eeo pipefail\n"
     "umask 022\n"
     "export PATH=$2:$PATH\n"
+    "export PG_MAJOR=${PG_MAJOR:-$(<\"$PGDATA/PG_VERSION\")}\n"
     "readonly hawser_data=$PGDATA hawser_bin=$2\n"
     "file_env() {\n"
     "    local hawser_file=$1_FILE\n"

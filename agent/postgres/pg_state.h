@@ -75,6 +75,7 @@ struct postgres {
     struct pg_backup *backup;           /* pg_backup.c */
     struct pg_collector *collector;     /* log/pg_collector.c */
     struct pg_canary *canary;           /* pg_canary.c */
+    struct pg_collation *collation;     /* pg_collation.c */
     struct pg_work *work;               /* pg_work.c */
     struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */

@@ -46,6 +46,13 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	can log in as *query* does, also the primary's connections, transactions, slots and
 	archive. It prints no secret. Exit 1 if a finding is a problem, not for a warning.
 
+*reindex*
+	After a change of the C library or of ICU: in each database of the primary whose collation
+	versions differ from the record, build the affected indexes again, then record the new
+	versions. It logs in as *query* does, and prints each statement; with *--dry-run* it runs
+	none. A table takes no writes while one of its indexes is built. Exit 1 if a statement
+	fails: the old versions of that database stay recorded, and the other databases are done.
+
 *members*
 	List the members of the cluster, and whether they answer.
 
@@ -324,7 +331,7 @@ A verb refuses an option that it does not take; *hactl* _VERB_ *--help* lists it
 
 *-c*, *--command* _SQL_, *-f*, *--file* _FILE_, *--delimiter* _TEXT_, *--password*
 	query: the statements; a file with them; what separates the columns of tsv; ask for
-	the password, also for doctor.
+	the password, also for doctor and reindex.
 
 *--config-file* _FILE_
 	Also *-c* before the verb. Accepted for the sake of habit; a warning says that the
@@ -362,8 +369,8 @@ A verb refuses an option that it does not take; *hactl* _VERB_ *--help* lists it
 	jdbc or npgsql.
 
 *--user* _ROLE_, *--database* _NAME_
-	uri, query, doctor: the defaults are those of *POSTGRES_USER* and *POSTGRES_DB*. Also
-	*-U* and *-d*, and for query *--username* and *--dbname*.
+	uri, query, doctor, reindex: the defaults are those of *POSTGRES_USER* and *POSTGRES_DB*.
+	Also *-U* and *-d*, and for query *--username* and *--dbname*.
 
 *--ca-file* _PATH_, *--sslmode* _MODE_
 	uri: where the client has the output of *hactl ca*, and how it uses TLS; by

@@ -196,6 +196,20 @@ tests:
               summary: "WAL archiving fails or hangs on a"
               description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
 
+  - name: one member has another C library
+    interval: 15s
+    input_series:
+      - {series: 'hawser_collation_differs{scope="s",instance="a"}', values: '0 1+0x8'}
+      - {series: 'hawser_collation_differs{scope="s",instance="b"}', values: '0+0x9'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserCollationDiffers
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "a sorts text with another library than its indexes"
+              description: "Indexes on text may give wrong answers there. hactl status says what to do (rules 765 and 766)."
+
   - name: nobody takes writes, an agent is silent, the others miss it
     interval: 15s
     input_series:

@@ -45,7 +45,7 @@ ARROWS = {
     "fence/ha_fence": ["fence/ha_fence/", "fence/lease_view.h", "fence/pulse_layout.h",
                        "fence/stderr_nowait.h"],
     "tools": ["base/", "trust/", "tools/", "agent/core/gateway_plan.h", "agent/core/rules.h",
-              "agent/pcp/pcp_facts.h",
+              "agent/pcp/pcp_facts.h", "agent/postgres/pg_collation_sql.h",
               "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
               "agent/net/address.h", "agent/net/http_access.h",
               "agent/net/secrets.h", "agent/net/pooler_login.h", "agent/net/timestamp.h"],

@@ -17,6 +17,7 @@
 #include "tools/hactl/node.h"
 #include "tools/hactl/options.h"
 #include "tools/hactl/query.h"
+#include "tools/hactl/reindex.h"
 #include "tools/hactl/restart.h"
 #include "tools/hactl/schedule.h"
 #include "tools/hactl/settings.h"
@@ -71,6 +72,7 @@ static const struct verb VERBS[] = {
     {"dsn", "[CLUSTER]", "print connection parameters of the primary", "psql \"$(hactl dsn) dbname=app\"", 0, 1, verb_dsn},
     {"uri", "", "print one URI that always leads to the primary", "psql \"$(hactl uri)\"", 0, 0, verb_uri},
     {"query", "[CLUSTER]", "run SQL on the primary, or on another member", "hactl query -r replica -c 'SELECT now()'", 0, 1, verb_query},
+    {"reindex", "", "after a change of the C library or ICU: build the indexes on text again, in every database", "hactl reindex --dry-run", 0, 0, verb_reindex},
     {"audit", "[NODE]", "list who asked for what, and every forced act, fence and reinit", "hactl audit n2 --json", 0, 1, verb_audit},
     {"events", "", "list what has happened to the cluster, from all agents in one order", "hactl events --tail 20", 0, 0, verb_events},
     {"log", "", "print the newest lines of all agents' logs in one order", "hactl log -f --node n2", 0, 0, verb_log},

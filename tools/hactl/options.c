@@ -215,7 +215,7 @@ static const struct option_row ROWS[] = {
 
     {"full", 0, NULL, "backup", IN(is_full), "copy all files, not only those that have changed"},
 
-    {"dry-run", 0, NULL, "settings tags hba ident roles databases", IN(is_dry_run), "check the change and show it, but do not make it"},
+    {"dry-run", 0, NULL, "settings tags hba ident roles databases reindex", IN(is_dry_run), "check the change and show it, but do not make it"},
     {"on", 0, "NODE", "settings", IN(on), "for this member only"},
     {"role", 0, "primary|standby", "settings", IN(role), "for the primary only, or for each standby"},
     {"set", 's', "NAME=VALUE", "edit-config", BY(take_set), "set a key, such as ttl=4; the value null removes it"},
@@ -236,10 +236,10 @@ static const struct option_row ROWS[] = {
     {"file", 'f', "FILE", "query", IN(query.file), "a file with the statements; - is standard input"},
     {"format", 0, "pretty|tsv|json|yaml", "query", BY(take_format), "how to print the rows (default tsv)"},
     {"delimiter", 0, "TEXT", "query", IN(query.delimiter), "between the columns of tsv"},
-    {"password", 0, NULL, "query doctor", IN(query.asks_password), "ask for the role's password"},
-    {"user", 'U', "ROLE", "uri query doctor", IN(uri.user), "the role (default: POSTGRES_USER, else postgres)"},
+    {"password", 0, NULL, "query doctor reindex", IN(query.asks_password), "ask for the role's password"},
+    {"user", 'U', "ROLE", "uri query doctor reindex", IN(uri.user), "the role (default: POSTGRES_USER, else postgres)"},
     {"username", 0, "ROLE", "query", IN(uri.user), NULL},
-    {"database", 'd', "NAME", "uri query doctor", IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres)"},
+    {"database", 'd', "NAME", "uri query doctor reindex", IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres)"},
     {"dbname", 0, "NAME", "query", IN(uri.database), NULL},
     {"format", 0, "libpq|jdbc|npgsql", "uri", IN(uri.format), "for which driver (default libpq)"},
     {"ca-file", 0, "FILE", "uri", IN(uri.ca_file), "where the client has the output of hactl ca"},

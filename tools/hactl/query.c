@@ -154,17 +154,12 @@ result_json(PGresult *r)
 }
 
 int
-query_run(struct context *c,
-          const json_t *picture,
-          const json_t *member,
-          const char *sql,
-          json_t **result,
-          struct err *err)
+query_connect(
+    struct context *c, const json_t *picture, const json_t *member, PGconn **conn, struct err *err)
 {
     char address[64];
-    int rc = HA_OK;
 
-    *result = NULL;
+    *conn = NULL;
     if (!address_normalise(picture_text(member, "address"), address)) {
         return err_set(err, HA_EUNREACHABLE, "the agents name a server that has no IP address");
     }
@@ -173,24 +168,52 @@ query_run(struct context *c,
     if (ca_fd < 0) {
         return HA_EUNREACHABLE;
     }
-    PGconn *conn = log_in(c, address, picture_int(picture, "port_database"), ca_fd);
-
+    *conn = log_in(c, address, picture_int(picture, "port_database"), ca_fd);
     (void)close(ca_fd);
-    if (PQstatus(conn) != CONNECTION_OK) {
-        rc = fail(err, HA_EUNREACHABLE, PQerrorMessage(conn));
-    } else {
-        PGresult *r = PQexec(conn, sql);
-        const ExecStatusType status = PQresultStatus(r);
+    return PQstatus(*conn) == CONNECTION_OK ? HA_OK
+                                            : fail(err, HA_EUNREACHABLE, PQerrorMessage(*conn));
+}
 
-        if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
-            *result = result_json(r);
-        } else {
-            rc = fail(err,
-                      HA_EFAILED,
-                      PQerrorMessage(conn)[0] != 0 ? PQerrorMessage(conn)
-                                                   : "there is no statement, or it is a COPY");
-        }
-        PQclear(r);
+int
+query_ask(PGconn *conn, const char *sql, json_t **result, struct err *err)
+{
+    PGresult *r = PQexec(conn, sql);
+    const ExecStatusType status = PQresultStatus(r);
+    int rc = HA_OK;
+
+    *result = NULL;
+    if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
+        *result = result_json(r);
+    } else {
+        rc = fail(err,
+                  HA_EFAILED,
+                  PQerrorMessage(conn)[0] != 0 ? PQerrorMessage(conn)
+                                               : "there is no statement, or it is a COPY");
+    }
+    PQclear(r);
+    return rc;
+}
+
+void
+query_close(PGconn *conn)
+{
+    PQfinish(conn);
+}
+
+int
+query_run(struct context *c,
+          const json_t *picture,
+          const json_t *member,
+          const char *sql,
+          json_t **result,
+          struct err *err)
+{
+    PGconn *conn;
+    int rc = query_connect(c, picture, member, &conn, err);
+
+    *result = NULL;
+    if (rc == HA_OK) {
+        rc = query_ask(conn, sql, result, err);
     }
     PQfinish(conn);
     return rc;
