@@ -4,40 +4,29 @@
 #   docker build --target pgpool -t hawser-pgpool .
 #   docker build --target pgbouncer -t hawser-pgbouncer .
 #
-# --build-arg DEBIAN=trixie --build-arg PG_MAJOR=17 makes them of Debian 13: PostgreSQL 17,
-# Pgpool-II 4.6, PgBouncer 1.24, libraft 0.22.
+# They are made of Debian 13: PostgreSQL 17, Pgpool-II 4.6, PgBouncer 1.24. docs/extensions.md
+# explains the build arguments:
+#
+#   DEBIAN=bookworm               Debian 12: PostgreSQL 15, Pgpool-II 4.3, PgBouncer 1.18
+#   BASE=postgres:16              on top of another image that is based on Debian
+#   EXTENSIONS="postgis pgvector" more packages; LOCALES=de_DE.UTF-8, JIT=on
 #
 # --build-arg BASE=debian@sha256:DIGEST pins the base image, and `--target sbom --output DIRECTORY`
 # writes the images' bills of materials: docs/hardening.md.
 #
 # If the build's network has no name service, add --network host.
 
-ARG DEBIAN=bookworm
+ARG DEBIAN=trixie
 ARG BASE=debian:${DEBIAN}-slim
 # For the target `upgrade` alone: the database image that runs now.
 ARG OLD_IMAGE=scratch
 
 # ---- the programs ----
 FROM ${BASE} AS tools
-ARG PG_MAJOR=15
-ENV DEBIAN_FRONTEND=noninteractive
-# Packages that are unpacked without what they depend on: of the server's only the headers are wanted
-# (it asks for a whole LLVM); Debian 12 has llhttp as four files of C in a package of Node.js only.
-RUN set -eux; \
-    apt-get update; \
-    llhttp="$(apt-cache search --names-only '^libllhttp-dev$' | cut -d ' ' -f 1)"; \
-    apt-get install -y --no-install-recommends \
-        gcc libc6-dev meson pkg-config \
-        libcurl4-openssl-dev libjansson-dev libkrb5-dev libpq-dev libraft-dev libssl-dev \
-        libsmartcols-dev libuv1-dev libyaml-dev $llhttp; \
-    mkdir /tmp/unpack; cd /tmp/unpack; \
-    apt-get download "postgresql-server-dev-${PG_MAJOR}" "postgresql-client-${PG_MAJOR}"; \
-    [ -n "$llhttp" ] || apt-get download node-llhttp; \
-    find . -name 'node-llhttp_*.deb' -exec dpkg-deb --show --showformat \
-        '${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}\n' {} ';' \
-        >/linked-packages; \
-    for package in *.deb; do dpkg -x "$package" /; done; \
-    rm -rf /tmp/unpack /var/lib/apt/lists/*
+USER root
+ARG PG_MAJOR
+COPY container/common.sh container/install-tools /tmp/container/
+RUN /tmp/container/install-tools
 
 FROM tools AS build
 WORKDIR /src
@@ -59,35 +48,33 @@ RUN set -eux; \
 
 # ---- database: agent and PostgreSQL ----
 FROM ${BASE} AS database-packages
-ARG PG_MAJOR=15
-ENV DEBIAN_FRONTEND=noninteractive
-# The user has the number that it has in the official image, so that its volumes fit. So do the
-# locale and the directories; but the volume is root's and sticky, so that this user cannot move the
-# agent's state away. A tmpfs on /run/postgresql gets the mode of that directory, not its owner.
+USER root
+ARG PG_MAJOR
+ARG EXTENSIONS=""
+ARG LOCALES=""
+ARG JIT=off
+COPY container/common.sh container/install-database /tmp/container/
+RUN /tmp/container/install-database && rm -r /tmp/container
+
+# Only the files of BASE are taken. The official image declares a volume at /var/lib/postgresql/data,
+# which nothing can undo: each new container would get an empty one there, on top of the data.
+FROM scratch AS database
+COPY --from=database-packages / /
+ARG BASE
+ARG VERSION=0.1.0
+ARG REVISION=unknown
+# The locale and the directories are those of the official image; but the volume is root's and
+# sticky, so that PostgreSQL's user cannot move the agent's state away. A tmpfs on /run/postgresql
+# gets the mode of that directory, not its owner.
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/lib/hawser/postgresql \
+    LANG=en_US.utf8 \
+    PGDATA=/var/lib/postgresql/data \
+    HA_STATE_DIR=/var/lib/postgresql/hawser
 RUN set -eux; \
-    groupadd -r postgres --gid=999; \
-    useradd -r -g postgres --uid=999 --home-dir=/var/lib/postgresql --shell=/bin/bash postgres; \
-    install -d -o postgres -g postgres /var/lib/postgresql; \
-    apt-get update; \
-    apt-get install -y --no-install-recommends postgresql-common; \
-    sed -ri 's/^#?create_main_cluster *=.*$/create_main_cluster = false/' \
-        /etc/postgresql-common/createcluster.conf; \
-    libraries="$(apt-cache depends libraft-dev libllhttp-dev 2>/dev/null | \
-        sed -n 's/^ *Depends: \(lib\(raft\|llhttp\)[0-9].*\)/\1/p')"; \
-    apt-get install -y --no-install-recommends \
-        "postgresql-${PG_MAJOR}" libcurl4 libjansson4 libuv1 $libraries tini xz-utils zstd \
-        ca-certificates curl libsmartcols1 libyaml-0-2; \
-    localedef -i en_US -c -f UTF-8 -A /usr/share/locale/locale.alias en_US.UTF-8; \
-    rm -rf /var/lib/apt/lists/* "/usr/lib/postgresql/${PG_MAJOR}/lib/bitcode"; \
+    find /var/lib/postgresql -mindepth 1 -delete; \
     install -d -o root -g postgres -m 1775 /var/lib/postgresql; \
     install -d -o postgres -g postgres -m 3777 /run/postgresql; \
     install -d /docker-entrypoint-initdb.d
-
-FROM database-packages AS database
-ARG BASE
-ARG PG_MAJOR=15
-ARG VERSION=0.1.0
-ARG REVISION=unknown
 COPY --from=build /out/usr/sbin/haagent /usr/sbin/
 COPY --from=build /out/usr/bin/hactl /usr/bin/
 COPY --from=build /out/hactl.bash /usr/share/bash-completion/completions/hactl
@@ -96,11 +83,6 @@ COPY --from=build /out/usr/share/postgresql /usr/share/postgresql
 COPY --from=build /src/tools/write-sbom /linked-packages /usr/share/hawser/
 RUN /usr/share/hawser/write-sbom hawser-database "$VERSION" "$REVISION" "$BASE" \
     /usr/share/hawser/linked-packages >/usr/share/hawser/sbom.spdx.json
-ENV PATH=$PATH:/usr/lib/postgresql/${PG_MAJOR}/bin \
-    LANG=en_US.utf8 \
-    PG_MAJOR=${PG_MAJOR} \
-    PGDATA=/var/lib/postgresql/data \
-    HA_STATE_DIR=/var/lib/postgresql/hawser
 # One volume holds data and the agent's own state: they are lost together or not at all.
 VOLUME /var/lib/postgresql
 EXPOSE 5432 7420 8008
@@ -114,22 +96,20 @@ HEALTHCHECK --interval=10s --timeout=30s --start-period=120s --retries=6 \
 ENTRYPOINT ["/usr/bin/tini", "--"]
 CMD ["/usr/sbin/haagent"]
 LABEL org.opencontainers.image.title="hawser-database" \
-      org.opencontainers.image.description="PostgreSQL ${PG_MAJOR} with Hawser's agent" \
+      org.opencontainers.image.description="PostgreSQL with Hawser's agent" \
+      org.opencontainers.image.base.name="${BASE}" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
 
 # ---- pgpool: the gateway ----
 FROM ${BASE} AS pgpool-packages
-ARG PG_MAJOR=15
-ENV DEBIAN_FRONTEND=noninteractive
-RUN set -eux; \
-    apt-get update; \
-    apt-get install -y --no-install-recommends \
-        pgpool2 "postgresql-client-${PG_MAJOR}" libcurl4 libjansson4 tini; \
-    rm -rf /var/lib/apt/lists/*
+COPY container/common.sh container/install-gateway /tmp/container/
+RUN /tmp/container/install-gateway pgpool2 && rm -r /tmp/container
 
-FROM pgpool-packages AS pgpool
+# As one layer, so that a library of BASE that was upgraded does not count twice.
+FROM scratch AS pgpool
+COPY --from=pgpool-packages / /
 ARG BASE
 ARG VERSION=0.1.0
 ARG REVISION=unknown
@@ -149,22 +129,18 @@ ENTRYPOINT ["/usr/bin/tini", "--"]
 CMD ["/usr/sbin/hapool"]
 LABEL org.opencontainers.image.title="hawser-pgpool" \
       org.opencontainers.image.description="Pgpool-II that follows Hawser's primary" \
+      org.opencontainers.image.base.name="${BASE}" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
 
 # ---- pgbouncer: the gateway that holds its clients through a switchover ----
 FROM ${BASE} AS pgbouncer-packages
-ARG PG_MAJOR=15
-ENV DEBIAN_FRONTEND=noninteractive
-# psql is there for the admin console.
-RUN set -eux; \
-    apt-get update; \
-    apt-get install -y --no-install-recommends \
-        pgbouncer "postgresql-client-${PG_MAJOR}" libcurl4 libjansson4 tini; \
-    rm -rf /var/lib/apt/lists/*
+COPY container/common.sh container/install-gateway /tmp/container/
+RUN /tmp/container/install-gateway pgbouncer && rm -r /tmp/container
 
-FROM pgbouncer-packages AS pgbouncer
+FROM scratch AS pgbouncer
+COPY --from=pgbouncer-packages / /
 ARG BASE
 ARG VERSION=0.1.0
 ARG REVISION=unknown
@@ -183,6 +159,7 @@ ENTRYPOINT ["/usr/bin/tini", "--"]
 CMD ["/usr/sbin/hapool"]
 LABEL org.opencontainers.image.title="hawser-pgbouncer" \
       org.opencontainers.image.description="PgBouncer that follows Hawser's primary" \
+      org.opencontainers.image.base.name="${BASE}" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"

@@ -231,6 +231,7 @@ groups:
         annotations:
           summary: "the last {{ $labels.kind }} of {{ $labels.scope }} has failed"
           description: "hactl status says why, and what to do (rules 730, 732, 733)."
+
       - alert: HawserCollationDiffers
         expr: hawser_collation_differs == 1
         labels: {severity: critical}

@@ -13,6 +13,7 @@ from stack import NAME, labs
 def haproxy_leads_to_the_primary(stack, note, _is_full):
     """The other gateway: port 5000 writes, 5001 reads, after a switchover as well."""
     primary = stack.wait_healthy()
+    stack.builder.base_image("bookworm")
     stack.build_and_load(os.path.join(os.path.dirname(__file__), "haproxy"), "haproxy")
     stack.manager().docker("service", "rm", f"{NAME}_pgpool")
     stack.primary = primary

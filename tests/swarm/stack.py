@@ -23,7 +23,7 @@ APP, APP_PASSWORD = "app", "an 'app': p\u00e4ss 3"  # a role of an application
 SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret", "operator_secret",
            "breakglass_secret", "pooler_secret", "pcp_pass")
 GATEWAY_PORT = 9999
-TRIXIE = ("DEBIAN=trixie", "PG_MAJOR=17")
+BOOKWORM = ("DEBIAN=bookworm",)
 IMAGES = ("hawser-database:test", "hawser-pgpool:test")
 
 
@@ -367,7 +367,7 @@ def image_size(host, image):
 
 
 def build_images(builder, args=()):
-    builder.base_image(dict(a.split("=") for a in args).get("DEBIAN", "bookworm"))
+    builder.base_image(dict(a.split("=") for a in args).get("DEBIAN", "trixie"))
     # PgBouncer's is loaded later; its packages are installed while the programs compile.
     builds = [pages.build(builder, line, args) for line in pages.blocks("2.")[0][1].splitlines()]
     for b in builds:
