@@ -1,7 +1,7 @@
 # Man pages, where scdoc is there to make them.
 scdoc = find_program('scdoc', required: false)
 if scdoc.found()
-  foreach page : ['hactl.1', 'haagent.8']
+  foreach page : ['hactl.1', 'haagent.8', 'hapool.8', 'hawser-node.8']
     custom_target(page,
       input: 'man' / page + '.scd',
       output: page,

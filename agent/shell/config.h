@@ -211,4 +211,7 @@ int config_print_secret(const char *name);
 /* Overwrites the secrets. */
 void config_wipe(struct config *config);
 
+/* notify_open(), if systemd has started this agent. */
+void config_open_notify(void);
+
 #endif

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/net/key.h"
+#include "agent/net/notify.h"
 #include "base/names.h"
 
 #define NAME_WITH_FILE_MAX 64
@@ -74,6 +75,13 @@ int
 config_env_secrets(struct secrets *out, unsigned wanted, struct err *err)
 {
     return secrets_read(out, wanted, getenv, err);
+}
+
+/* They stay in the environment: an agent that starts itself again is still the same service. */
+void
+config_open_notify(void)
+{
+    notify_open(get("NOTIFY_SOCKET"), get("WATCHDOG_USEC"));
 }
 
 /* Overwrites the value in the process's environment and takes the variable out. */

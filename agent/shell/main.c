@@ -377,6 +377,7 @@ run(struct agent *agent)
               agent->config.core.name);
     REQUIRE(uv_loop_init(&agent->loop) == 0, "an event loop can be made");
     agent->run_effects = agent_run_effects;
+    config_open_notify();
     if (agent_certificates_load(&agent->config, &agent->trust, &err) != HA_OK ||
         prepare(agent, &err) != HA_OK) {
         log_write(LOG_LEVEL_ERROR, "start_failed", "%s", err.text);

@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/core/rules.h"
+#include "agent/net/notify.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
 
@@ -77,6 +79,27 @@ arm_timer(struct agent *agent)
     }
 }
 
+/* Only the steps that would renew a lease feed systemd's watchdog. It waits for the lease and its
+ * lapse: until then this agent could wake up and go on with the same server. */
+static void
+notify_manager(const struct core *core)
+{
+    const uint32_t declared = core->state.declaration.lease_ms;
+    const uint64_t lease_ms = declared != 0 ? declared : core->config.declaration.lease_ms;
+    char status[80];
+
+    if (!notify_is_due(core->now.ms)) {
+        return;
+    }
+    (void)snprintf(status,
+                   sizeof status,
+                   "%s%s",
+                   core_has_lease(core) ? "primary" : "not the primary",
+                   rule_waits_for_operator(core->rule) ? "; waits for an operator: hactl status"
+                                                       : "");
+    notify_alive(core->now.ms, lease_ms + core->config.lapse_ms, status);
+}
+
 void
 agent_event(struct agent *agent, const struct event *event)
 {
@@ -98,6 +121,7 @@ agent_event(struct agent *agent, const struct event *event)
     }
     agent->is_stepping = false;
     arm_timer(agent);
+    notify_manager(&agent->core);
 }
 
 void

@@ -66,6 +66,13 @@ Others
 	Ignored and logged (_ev=signal_), including *SIGQUIT*: PostgreSQL ends with the
 	agent, so no other signal should stop the agent by accident.
 
+# SYSTEMD
+
+As a service of _Type=notify_, the agent reports that it is ready when it listens, and
+then once a second that it is alive. If the unit has _WatchdogSec=_, the agent adds
+*HA_LEASE_MS* and *HA_LAPSE_MS* to that time. Debian's package has such a unit,
+_hawser-agent.service_.
+
 # FILES
 
 _/var/lib/hawser_
@@ -89,4 +96,4 @@ Otherwise there was an error, and the last line of the log describes it.
 
 # SEE ALSO
 
-*hactl*(1), *postgres*(1)
+*hactl*(1), *hapool*(8), *hawser-node*(8), *postgres*(1)

@@ -418,10 +418,13 @@ A verb refuses an option that it does not take; *hactl* _VERB_ *--help* lists it
 	A client certificate, and its key unless that is in the same file. With the cluster
 	secret, hactl makes one by itself when an agent demands it.
 
-*HACTL_AS*, *HACTL_START*
+*HACTL_AS*, *HACTL_START*, *HACTL_SERVICE*
 	For scripts that run hactl: the command that an operator types instead of
-	_hactl_, and the one that starts a node again (its address follows). Only the
-	printed advice uses them.
+	_hactl_, the one that starts a node again (its address follows), and the service of
+	systemd that runs the agents (docker). Only the printed advice uses them.
+
+Installed from Debian's package, hactl also gets the variables of
+_/etc/hawser/hawser.env_, and the secrets that the caller may read: *hawser-node*(8).
 
 *NO_COLOR*, *TERM*, *VISUAL*, *EDITOR*, *TMPDIR*
 	As usual.

@@ -47,7 +47,7 @@ ARROWS = {
     "tools": ["base/", "trust/", "tools/", "agent/core/gateway_plan.h", "agent/core/rules.h",
               "agent/pcp/pcp_facts.h", "agent/postgres/pg_collation_sql.h",
               "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
-              "agent/net/address.h", "agent/net/http_access.h",
+              "agent/net/address.h", "agent/net/http_access.h", "agent/net/notify.h",
               "agent/net/secrets.h", "agent/net/pooler_login.h", "agent/net/timestamp.h"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/net/timestamp.h",
                        "agent/postgres/pg_wal.h"],

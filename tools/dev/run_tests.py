@@ -65,6 +65,7 @@ SUITES = [
     ("security", "attacks on real agents, servers and gateways: each fails", 1200),
     ("swarm", "the stack on three real Docker engines, sentence by sentence", 1800),
     ("images", "sizes, other bases and extensions of the images; deploy/compose.yml", 1200),
+    ("packages", "Debian packages: built, linted, and run by systemd on three machines", 2400),
     ("chaos", "seeded faults on real nodes; every attempt accounted for", 900),
     ("mutants", "the simulator notices deliberate breaks of what it runs", 600),
     ("sanitizers", "the unit suite under ASan and UBSan", 420),

@@ -129,7 +129,10 @@ add_start(const struct view *v, struct advice *out)
     if (v->words->start != NULL) {
         add(out, "Type: %s %.*s", v->words->start, (int)strcspn(v->away, ","), v->away);
     } else {
-        add(out, "Start %s again (on that machine: systemctl start docker)", v->away);
+        add(out,
+            "Start %s again (on that machine: systemctl start %s)",
+            v->away,
+            v->words->service != NULL ? v->words->service : "docker");
     }
 }
 

@@ -15,8 +15,9 @@ struct advice {
 
 /* How commands are typed where hactl runs; see environment.c. */
 struct advice_words {
-    const char *hactl; /* "hactl" */
-    const char *start; /* what starts a node again, its address follows; NULL = no such command */
+    const char *hactl;   /* "hactl" */
+    const char *start;   /* what starts a node again, its address follows; NULL = no such command */
+    const char *service; /* of systemd, that runs the agents; NULL = docker */
 };
 
 /* False while somebody takes writes. `best` is the picture_best() of the answers. */

@@ -149,6 +149,7 @@ environment_words(struct advice_words *out)
 
     out->hactl = hactl == NULL ? "hactl" : hactl;
     out->start = get("HACTL_START");
+    out->service = get("HACTL_SERVICE");
 }
 
 int

@@ -21,7 +21,7 @@ void environment_login(struct uri_options *options);
 /* POSTGRES_PASSWORD, if `user` is the superuser and PGPASSWORD is not set. The caller wipes it. */
 bool environment_password(const char *user, struct secret_text *out);
 
-/* HACTL_AS and HACTL_START: what whoever calls hactl types in the place of both. */
+/* HACTL_AS, HACTL_START and HACTL_SERVICE: how commands are typed where hactl is called. */
 void environment_words(struct advice_words *out);
 
 /* Those of the roles that hactl can have, and the cluster secret; none of them has to be there. */

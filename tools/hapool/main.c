@@ -17,6 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/net/notify.h"
 #include "tools/hapool/env.h"
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"
@@ -49,7 +50,9 @@ static int
 drop_rights(struct hapool *h, struct err *err)
 {
     const struct hapool_config *config = &h->config;
-    const struct passwd *pw = getpwnam("postgres");
+    /* Debian's package makes this user: there, postgres owns the data of the same machine. */
+    const struct passwd *own = getpwnam("hawser-gateway");
+    const struct passwd *pw = own != NULL ? own : getpwnam("postgres");
 
     if (mkdir(config->run_dir, 0700) != 0 && errno != EEXIST) {
         return err_set(err, HA_EIO, "HAPOOL_RUN_DIR=%s: %s", config->run_dir, strerror(errno));
@@ -66,7 +69,7 @@ drop_rights(struct hapool *h, struct err *err)
     }
     if (chown(config->run_dir, pw->pw_uid, pw->pw_gid) != 0 || setgroups(0, NULL) != 0 ||
         setgid(pw->pw_gid) != 0 || setresuid(pw->pw_uid, pw->pw_uid, 0) != 0) {
-        return err_set(err, HA_EFAILED, "cannot become postgres: %s", strerror(errno));
+        return err_set(err, HA_EFAILED, "cannot become %s: %s", pw->pw_name, strerror(errno));
     }
     h->is_root = true;
     return HA_OK;
@@ -80,6 +83,11 @@ wait_signal(struct hapool *h, int ms)
                          {.fd = h->wake.fd, .events = POLLIN}};
     struct signalfd_siginfo info;
 
+    if (notify_is_due(hapool_now_ms())) {
+        notify_alive(hapool_now_ms(),
+                     (uint64_t)STANDSTILL_S * 1000,
+                     h->child != 0 ? "the pooler runs" : "waits for a primary");
+    }
     h->has_news = hapool_agents_poll(h->agents, p, h->wake.fd < 0 ? 1 : 2, ms);
     if (p[1].revents != 0) {
         h->wake.at = 0;
@@ -284,6 +292,7 @@ run(struct hapool *h)
     (void)sigaddset(&set, SIGPIPE); /* from a write to an agent that is gone */
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
     h->wake.fd = -1;
+    notify_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"));
     h->signals = signalfd(-1, &set, SFD_CLOEXEC);
     secrets_warn(&h->config.secrets, warn, NULL);
     h->agents = hapool_agents_open(&h->config);

@@ -1,0 +1,47 @@
+hapool(8)
+
+# NAME
+
+hapool - run a PgBouncer or Pgpool-II that follows Hawser's primary
+
+# SYNOPSIS
+
+*hapool* [*--check* | *--health*]
+
+# DESCRIPTION
+
+*hapool* writes the configuration of a pooler, waits until the agents report a primary,
+starts the pooler, and keeps it pointed at the primary. It is configured by environment
+variables. *HA_GATEWAY* is pgbouncer or pgpool. *PRIMARY_IP*, *REPLICAS_IP*,
+*HA_POOLER_SECRET_FILE* and, for Pgpool-II, *PCP_PASSWORD_FILE* must be as the agents have
+them. Hawser's pages pgbouncer.md and gateway.md list the others.
+
+Debian's package runs it as _hawser-pgbouncer.service_ or _hawser-pgpool.service_. There
+it reports to systemd that it is ready while it still waits for a primary, and adds 30
+seconds to the unit's _WatchdogSec=_. The pooler runs as the user hawser-gateway if there
+is one, and otherwise as postgres.
+
+# OPTIONS
+
+*--check*
+	Check the environment, and start nothing.
+
+*--health*
+	Exit 0 if the pooler answers, and print where it leads.
+
+# SIGNALS
+
+*SIGTERM*, *SIGINT*, *SIGQUIT*
+	Stop, after clients have had *PGBOUNCER_DRAIN_MS* or *PGPOOL_DRAIN_MS* to leave.
+
+*SIGHUP*
+	Read the files of secrets and certificates again, and reload the pooler.
+
+# FILES
+
+_/run/hapool_
+	The pooler's configuration and sockets (*HAPOOL_RUN_DIR*).
+
+# SEE ALSO
+
+*haagent*(8), *hactl*(1), *hawser-node*(8), *pgbouncer*(1), *pgpool*(8)
