@@ -21,9 +21,6 @@
 #define NEWS_S 60        /* an older result is no event: the log is being replayed */
 #define SUSPECT_STATUS 3 /* of habackup */
 
-/* A job fails with its primary, and that is no failure of the backups: the next one repeats it. */
-#define DOUBT_MS 3000
-
 struct waiting {
     bool is_set;
     struct http_ticket ticket;
@@ -244,7 +241,9 @@ on_job_ended(struct agent *agent, int status)
     b->has_ended = !b->is_stopped;
     b->attempt = b->is_stopped ? 0 : b->attempt;
     b->status = status;
-    b->report_at = mono_add(clock_mono(), status == 0 ? 0 : DOUBT_MS);
+    /* A job that fails with its primary is no failure of the backups: the next one repeats it. */
+    b->report_at =
+        mono_add(clock_mono(), status == 0 ? 0 : agent->core.state.declaration.lease_ms + EVERY_MS);
     b->needs_cleaning = b->is_stopped || status < 0;
     look_in(b, 1);
 }

@@ -1,6 +1,7 @@
 """Repositories that are damaged, full or gone; and what an operator may get wrong."""
 import glob
 import os
+import shutil
 
 import lab as labs
 from frame import archive, close_segment, metric
@@ -68,7 +69,7 @@ def a_full_repository_stops_no_write_and_loses_no_wal(run):
         labs.run("sh", "-c", f"cat /dev/zero >{run.repository}/filler", check=False)
         close_segment(n1)
         run.wait_status("WAL archiving fails")
-        run.says("No space left", "backup", "--full", status=1)
+        run.says("failed: backup by n1", "backup", "--full", status=1)
         run.hactl("settings", "set", "HA_BACKUP_MAX_AGE=1s")
         run.wait_status("no backup has succeeded since")
         check(n1.metric("hawser_backup_overdue") == 1, "the metric does not show it")
@@ -111,3 +112,23 @@ def wrong_variables_are_refused(run):
         said = done.stdout + done.stderr
         check(text in said and "secret@" not in said and (done.returncode != 0) == bool(more),
               f"{more}: {said}")
+
+
+@only_full
+def an_empty_cluster_expires_nothing_and_a_new_system_continues_the_repository(run):
+    """The second half is what a major upgrade leaves: this cluster's id, another system's data."""
+    n1 = run.backed_up(nodes=1, HA_BACKUP_KEEP="1").nodes[0]
+    old_id, old = n1.status()["cluster_id"], run.listed()[0]["label"]
+    n1.power_off()
+    shutil.rmtree(f"{n1.dir}/data")
+    run.start()
+    check(os.path.isdir(f"{run.repository}/backup/{old_id}/{old}"), "the old backup has expired")
+    for part in "archive", "backup":
+        shutil.rmtree(f"{run.repository}/{part}/{n1.status()['cluster_id']}")
+        os.rename(f"{run.repository}/{part}/{old_id}",
+                  f"{run.repository}/{part}/{n1.status()['cluster_id']}")
+    run.hactl("settings", "set", "HA_BACKUP_KEEP=2")
+    run.hactl("backups", "init")
+    check([b["label"] == old for b in run.listed()] == [True, False], f"{run.listed()}")
+    run.says("no hole", "backups", "verify")
+    run.hactl("backups", "drill")

@@ -10,6 +10,23 @@ def in_background(function, *args):
     return concurrent.futures.ThreadPoolExecutor().submit(function, *args)
 
 
+def only_the_key_opens_the_port(run, runner):
+    """A client that trusts the primary, with a certificate of the right name and another key."""
+    n1, real, forged = run.lab.nodes[0], "/run/hawser/backup.pem", "/run/forged.pem"
+    runner.exec("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", f"/CN={n1.ip}",
+                "-keyout", forged, "-out", forged)
+    runner.exec("chown", "postgres", forged)
+    for key in real, forged:
+        done = runner.exec(
+            "runuser", "-u", "postgres", "--", "pgbackrest", "--no-config", "check",
+            "--no-archive-check", "--io-timeout=10", f"--stanza={n1.status()['cluster_id']}",
+            f"--repo1-path={run.repository}", f"--pg1-host={n1.ip}", "--pg1-host-type=tls",
+            f"--pg1-path={n1.pgdata}", "--pg1-socket-path=/run/hawser",
+            f"--pg1-host-ca-file={real}", f"--pg1-host-cert-file={key}",
+            f"--pg1-host-key-file={key}", check=False)
+        check((done.returncode == 0) == (key == real), f"with {key}: {done.stdout}{done.stderr}")
+
+
 @only_full
 def another_node_resumes_the_backup_of_a_dead_standby(run):
     lab = run.backed_up()
@@ -17,9 +34,7 @@ def another_node_resumes_the_backup_of_a_dead_standby(run):
     backup = in_background(run.hactl, "backup", "--full")
     first = run.wait_held()
     other = next(n for n in lab.nodes[1:] if n is not first)
-    check(other.exec("openssl", "s_client", "-connect", f"{lab.nodes[0].ip}:8432", "-ign_eof",
-                     input="", check=False, timeout=30).stdout.count("pgBackRest") == 0,
-          "the primary's port greets a client without the key")
+    only_the_key_opens_the_port(run, first)
     first.power_off()
     run.open_gate(other)
     check(f"backup by {other.name}" in backup.result(), backup.result())

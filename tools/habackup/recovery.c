@@ -166,7 +166,6 @@ start(struct recovery *r, struct err *err)
 {
     /* On the command line, because postgresql.auto.conf is always read. */
     static const char *const FIXED[] = {"listen_addresses=",
-                                        "port=" PORT,
                                         "hot_standby=off",
                                         "archive_mode=off",
                                         "autovacuum=off",
@@ -191,6 +190,7 @@ start(struct recovery *r, struct err *err)
     add(&line, "--ident_file=%s/empty.conf", r->scratch);
     add(&line, "--hba_file=%s/hba.conf", r->scratch);
     add(&line, "--unix_socket_directories=%s", r->scratch);
+    add(&line, "--port=" PORT);
     add(&line, "--fsync=%s", r->is_disposable ? "off" : "on");
     for (size_t i = 0; i < HA_COUNT_OF(FIXED); i++) {
         add(&line, "--%s", FIXED[i]);

@@ -8,6 +8,7 @@
 
 #define PATH "/hawser/backups"
 #define LOOK_AGAIN_MS 300
+#define SILENCE_MS 60000
 
 /* "backups" of the agent that knows the newest document, to be released; NULL = there is none. */
 static json_t *
@@ -31,12 +32,13 @@ look(const struct context *c)
 }
 
 /* Waits until job `number` has ended, or with 0 until none runs. A backup may take hours, so there
- * is no limit but --timeout; then it returns NULL. */
+ * is no limit but --timeout, and a silence of all agents; then it returns NULL. */
 static json_t *
 wait_for_end(struct change *ch, int64_t number)
 {
     const struct context *c = ch->context;
     char shown[sizeof ch->text] = "";
+    int64_t heard_ms = client_now_ms();
 
     for (;;) {
         json_t *b = look(c);
@@ -51,13 +53,18 @@ wait_for_end(struct change *ch, int64_t number)
                        "job %lld (%s) %s%s",
                        (long long)newest,
                        picture_text(b, "job.kind"),
-                       picture_text(b, "job.node")[0] == 0 ? "waits for a primary" : "runs on ",
+                       picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
                        picture_text(b, "job.node"));
         if (runs && strcmp(shown, ch->text) != 0 && !c->options.is_json) {
             (void)fprintf(c->err, "hactl: %s\n", ch->text);
             memcpy(shown, ch->text, sizeof shown);
         }
+        heard_ms = b != NULL ? client_now_ms() : heard_ms;
         json_decref(b);
+        if (client_now_ms() - heard_ms > SILENCE_MS) {
+            (void)snprintf(ch->text, sizeof ch->text, "no agent reports on backups any more");
+            return NULL;
+        }
         if (c->options.timeout_ms != 0 && client_now_ms() >= ch->until_ms) {
             return NULL;
         }

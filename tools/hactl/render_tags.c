@@ -124,7 +124,7 @@ render_backups(const json_t *picture, FILE *to)
         (void)fprintf(to,
                       "; %s %s%s",
                       picture_text(b, "job.kind"),
-                      picture_text(b, "job.node")[0] == 0 ? "waits for a primary" : "runs on ",
+                      picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
                       picture_text(b, "job.node"));
     }
     (void)fputc('\n', to);
