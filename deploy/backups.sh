@@ -29,6 +29,25 @@ file_of_backups() {
     echo "-c $scratch/backups.yml"
 }
 
+# Whether the stack was deployed by `restore`, and is not known to have data.
+is_restoring() {
+    local said
+    [ -n "$(service_env "${STACK}_database" HA_RESTORE_FROM || true)" ] || return 1
+    said=$(ask_agents hactl status 2>&1) || true
+    [[ $said != *"Restored: "* && $said != *"nothing was restored"* ]]
+}
+
+# Without these variables the tasks would restart, and found an empty cluster.
+keep_restore() {
+    local name
+    if [ -z "$restore_to${HA_RESTORE_FROM:-}" ] && is_restoring; then
+        for name in HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER; do
+            export "$name=$(service_env "${STACK}_database" "$name")"
+        done
+        say "note: the restore from $HA_RESTORE_FROM has not ended, and goes on" >&2
+    fi
+}
+
 # A restore takes as long as its data need, so only an outcome ends this.
 wait_restored() {
     local said silent_since=$SECONDS
@@ -41,7 +60,7 @@ wait_restored() {
                 "allowed: another STACK, or remove the stack and the volume ${STACK}_database of each node"
         elif grep -m 1 -o 'initdb fails: .*' <<<"$said" >&2; then
             die "the restore fails, and is tried again every 30 s. The whole reason: $(me logs)." \
-                "For other options: docker stack rm $STACK, and remove the volume ${STACK}_database of each node"
+                "Repeat this command with other options or variables"
         elif [[ $said = *"Cluster: "* ]]; then
             silent_since=$SECONDS
         elif [ $((SECONDS - silent_since)) -ge 600 ]; then
@@ -57,7 +76,7 @@ restore() {
         die "restore --from REPOSITORY, with --time TIME, --lsn LSN or --latest"
     words=(deploy) # all that is checked for a deployment
     prepare
-    ! docker service inspect "${STACK}_database" >/dev/null 2>&1 ||
+    ! docker service inspect "${STACK}_database" >/dev/null 2>&1 || is_restoring ||
         die "the stack $STACK exists, and a restore founds a new cluster; allowed: another STACK, or" \
             "remove this stack first"
     export HA_RESTORE_FROM=$from HA_RESTORE_TO=$restore_to HA_RESTORE_CLUSTER=$restore_cluster

@@ -20,15 +20,15 @@ def a_hole_and_a_lost_repository_are_reported(run):
     run.says(f"the archive lacks {hole}", "backups", "verify", status=1)
     run.wait_status("What to do: Run `hactl backup --full`")
     check(metric(n1, "hawser_backup_failures", "verify") == 1, "the metric does not show it")
-    run.hactl("backup", "--full")
+    run.says(f"before it the archive lacks {hole}", "backup", "--full")
     run.says(f"before that the archive lacks {hole}", "backups", "verify")
 
     os.rename(run.repository, f"{run.dir}/gone")
     run.says("failed: backup by n1: pgbackrest", "backup", status=1)
     check(not os.path.exists(run.repository), "a new repository was made without a question")
-    events = wait_for("the hook", lambda: run.events("backup_failed")[1:] and
+    events = wait_for("the hook", lambda: run.events("backup_failed")[2:] and
                       run.events("backup_failed"))
-    check([(e["rule"], e["subject"]) for e in events] == [(732, "n1"), (730, "n1")], f"{events}")
+    check([e["rule"] for e in events] == [732, 732, 730], f"{events}")
     os.mkdir(run.repository)
     os.chown(run.repository, os.stat(n1.pgdata).st_uid, -1)
     run.says("(full)", "backups", "init")
@@ -37,7 +37,7 @@ def a_hole_and_a_lost_repository_are_reported(run):
 
 
 @only_full
-def damaged_files_and_pages_are_found(run):
+def damaged_files_are_found(run):
     lab = run.backed_up(nodes=1)
     n1 = lab.nodes[0]
     last = archive(n1)
@@ -51,12 +51,26 @@ def damaged_files_and_pages_are_found(run):
     run.says("files are damaged or missing", "backups", "verify", status=1)
     run.hactl("backups", "drill", status=1)
 
+
+@only_full
+def damaged_pages_expire_nothing_and_are_not_restored(run):
+    lab = run.backed_up(nodes=1, HA_BACKUP_KEEP="1", HA_BACKUP_DRILL_SQL=(
+        "SELECT n = 7 AND NOT rolsuper FROM marks, pg_roles WHERE rolname = session_user"))
+    n1 = lab.nodes[0]
+    n1.sql("CREATE SUBSCRIPTION s CONNECTION 'host=/nowhere' PUBLICATION p WITH (connect = false)",
+           "ALTER SUBSCRIPTION s ENABLE")
+    close_segment(n1, 7)
     path = n1.sql("CHECKPOINT", "SELECT pg_relation_filepath('marks')")
     with open(f"{n1.pgdata}/{path}", "r+b") as f:
         f.seek(4000)
         f.write(b"rot")
     run.hactl("backup", "--full")
     run.wait_status("pages with wrong checksums")
+    check([b["has_bad_pages"] for b in run.listed()] == [False, True], f"{run.listed()}")
+    run.hactl("backups", "drill")
+    run.found_again("latest")
+    run.wait_status("subscriptions disabled: 1", 120)
+    check(n1.sql("SELECT n, subenabled FROM marks, pg_subscription") == "7|f", "it subscribes")
 
 
 @only_full

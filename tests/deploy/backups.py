@@ -30,6 +30,12 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
             os.mkdir(f"{swarm.dir}/services")
             extras.write(swarm, "status", f"{status}\n")
             swarm.hawser("restore --from /mnt/old --lsn 0/3000060", refusal)
+        extras.write(swarm, "variables", "HA_RESTORE_FROM=/mnt/old\nHA_RESTORE_TO=0/3000060\n")
+        swarm.hawser("deploy")
+        check("/mnt/old" not in merged(), "a restore that has ended is deployed again")
+        extras.write(swarm, "status", "Drift: n1: initdb fails: restore: x\n")
+        swarm.hawser("restore --from /mnt/old --latest", "the restore fails")
+        swarm.hawser("deploy")
         for wanted in ("HA_RESTORE_FROM: /mnt/old", "HA_RESTORE_TO: 0/3000060",
                        "source: /mnt/new target: /mnt/new", "target: /mnt/old read_only: true",
                        "mode: host target: 8432", "mode: host target: 7420",

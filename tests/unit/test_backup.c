@@ -144,6 +144,17 @@ a_backup_of_damaged_pages_is_reported_and_not_repeated(void **state)
 }
 
 static void
+an_inherited_hole_is_followed_by_one_backup(void **state)
+{
+    (void)state;
+    core.pg.has_archive_hole = true;
+    record.reign--;
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_INCR);
+    finish(4 * HOUR_S, BACKUP_DONE);
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_NONE);
+}
+
+static void
 another_system_or_repository_begins_with_a_full_backup(void **state)
 {
     (void)state;
@@ -162,6 +173,7 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(an_inherited_hole_is_followed_by_one_backup, after_first_backup),
         cmocka_unit_test_setup(each_night_has_one_backup_and_each_week_a_full_one,
                                after_first_backup),
         cmocka_unit_test_setup(a_job_moves_only_with_its_runner_or_its_reign, after_first_backup),

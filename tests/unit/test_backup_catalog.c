@@ -83,11 +83,11 @@ a_backup_beyond_a_fork_or_the_target_is_never_chosen(void **state)
     (void)state;
     load(SIZE_MAX);
     assert_string_equal(catalog_choose(&c, CATALOG_LATEST)->label, "last");
-    assert_string_equal(catalog_choose(&c, (struct catalog_target){300, UINT64_MAX})->label,
+    assert_string_equal(catalog_choose(&c, (struct catalog_target){300, UINT64_MAX, false})->label,
                         "first");
-    assert_string_equal(catalog_choose(&c, (struct catalog_target){999, 0x1030000FF})->label,
+    assert_string_equal(catalog_choose(&c, (struct catalog_target){999, 0x1030000FF, false})->label,
                         "first");
-    assert_null(catalog_choose(&c, (struct catalog_target){100, UINT64_MAX}));
+    assert_null(catalog_choose(&c, (struct catalog_target){100, UINT64_MAX, false}));
     catalog_free(&c);
 }
 

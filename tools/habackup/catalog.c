@@ -274,7 +274,8 @@ catalog_choose(const struct catalog *c, struct catalog_target target)
     for (size_t i = c->n_backups; i-- > 0;) {
         const struct catalog_backup *b = &c->backups[i];
 
-        if (b->stop_s < target.before_s && b->stop_lsn <= target.lsn && catalog_is_ancestor(c, b)) {
+        if (b->stop_s < target.before_s && b->stop_lsn <= target.lsn &&
+            !(target.needs_good_pages && b->has_bad_pages) && catalog_is_ancestor(c, b)) {
             return b;
         }
     }

@@ -64,9 +64,10 @@ struct catalog {
 struct catalog_target {
     int64_t before_s; /* a backup must have ended before this second */
     uint64_t lsn;     /* and not after this position */
+    bool needs_good_pages;
 };
 
-#define CATALOG_LATEST ((struct catalog_target){INT64_MAX, UINT64_MAX})
+#define CATALOG_LATEST ((struct catalog_target){INT64_MAX, UINT64_MAX, false})
 
 /* What lies between a backup and the end of the archive. */
 struct catalog_walk {

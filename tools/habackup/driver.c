@@ -186,6 +186,7 @@ driver_backup(const struct task *task, const char *type, struct err *err)
         TOOL, "backup", "--exclude=.hawser.new", "--exclude=.hawser.old", NULL};
 
     set("TYPE", "%s", type);
+    set("EXPIRE_AUTO", "n");
     set("REPO1_RETENTION_FULL", "%lu", strtoul(task->keep, NULL, 10));
     set("REPO1_RETENTION_FULL_TYPE", strchr(task->keep, 'd') != NULL ? "time" : "count");
     if (task->primary[0] != '\0' && set_primary(task, err) != HA_OK) {
@@ -197,6 +198,14 @@ driver_backup(const struct task *task, const char *type, struct err *err)
     set("PG2_HOST", "%s", "");
     set("PG2_PATH", "%s", "");
     return rc;
+}
+
+int
+driver_expire(struct err *err)
+{
+    const char *const argv[] = {TOOL, "expire", NULL};
+
+    return process_run(argv, NULL, err);
 }
 
 /* ---- reading ---- */
@@ -283,7 +292,13 @@ int
 driver_restore(const char *label, const char *into, const char *tablespaces, struct err *err)
 {
     const char *const argv[] = {TOOL, "restore", "--type=none", "--set", label, NULL};
+    /* With these it could write through a link into live data, or leave databases out. */
+    static const char *const UNSAFE[] = {
+        "DELTA", "FORCE", "LINK_ALL", "LINK_MAP", "TABLESPACE_MAP", "DB_INCLUDE", "DB_EXCLUDE"};
 
+    for (size_t i = 0; i < HA_COUNT_OF(UNSAFE); i++) {
+        set(UNSAFE[i], "%s", "");
+    }
     set("PG1_PATH", "%s", into);
     set("TABLESPACE_MAP_ALL", "%s", tablespaces == NULL ? "" : tablespaces);
     return process_run(argv, NULL, err);

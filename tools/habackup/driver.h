@@ -28,8 +28,11 @@ int driver_prepare(struct err *err) HA_MUST_CHECK;
 /* Archives the history file of the newest timeline, which may have begun before the archive. */
 int driver_push_history(const struct task *task, struct err *err) HA_MUST_CHECK;
 
-/* `type` is full or incr. Afterwards it removes what the retention does not keep. */
+/* `type` is full or incr. */
 int driver_backup(const struct task *task, const char *type, struct err *err) HA_MUST_CHECK;
+
+/* After a backup: removes what the retention does not keep. */
+int driver_expire(struct err *err) HA_MUST_CHECK;
 
 /* Reads every file, and compares its checksum. */
 int driver_verify(struct err *err) HA_MUST_CHECK;

@@ -54,7 +54,17 @@ back_up(const struct task *task, struct err *said)
         driver_backup(task, is_first ? "full" : type, said) != HA_OK) {
         return said->code;
     }
-    if (read_newest(task, &b, said) != HA_OK) {
+    /* A damaged backup must not take the place of a good one. */
+    if (read_newest(task, &b, said) != HA_OK || driver_expire(said) != HA_OK) {
+        return EXIT_SUSPECT;
+    }
+    const struct catalog_backup *before = catalog_choose(
+        &catalog, (struct catalog_target){.before_s = INT64_MAX, .lsn = b->start_lsn});
+    const struct catalog_walk walk = catalog_walk(&catalog, before != NULL ? before : b, 0);
+
+    if (walk.has_hole) {
+        (void)err_set(
+            said, HA_OK, "%s is good, but before it the archive lacks %s", b->label, walk.missing);
         return EXIT_SUSPECT;
     }
     return err_set(said,
@@ -124,12 +134,13 @@ list(const struct task *task, struct err *said)
         timestamp_format(b->stop_s, ended);
         lsn_format(b->stop_lsn, lsn);
         /* clang-format off */
-        json_t *o = json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:I}",
+        json_t *o = json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:I, s:b}",
                               "label", b->label, "type", b->type, "ended", ended,
                               "seconds", (json_int_t)(b->stop_s - b->start_s),
                               "major", (json_int_t)b->major, "timeline", (json_int_t)b->timeline,
                               "lsn", lsn, "data_bytes", (json_int_t)b->data_bytes,
-                              "stored_bytes", (json_int_t)b->stored_bytes);
+                              "stored_bytes", (json_int_t)b->stored_bytes,
+                              "has_bad_pages", b->has_bad_pages);
         /* clang-format on */
 
         (void)json_dumpf(o, stdout, JSON_COMPACT);

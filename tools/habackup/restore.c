@@ -19,6 +19,21 @@ static const char REACHED_SQL[] =
     "pg_catalog.to_char(pg_catalog.pg_last_xact_replay_timestamp(),"
     " 'YYYY-MM-DD HH24:MI:SS.USOF'), 'before the backup'))";
 
+/* A copy next to a living cluster would take that one's changes from the publisher's slot. */
+static const char UNSUBSCRIBE_SQL[] =
+    "WITH s AS (UPDATE pg_catalog.pg_subscription SET subenabled = false WHERE subenabled"
+    " RETURNING 1) SELECT pg_catalog.count(*) FROM s";
+
+/* The operator's query may call anybody's functions, so it is not a superuser's. */
+#define READER "hawser_drill"
+static const char READER_SQL[] =
+    "SET search_path = pg_catalog; CREATE ROLE " READER " LOGIN BYPASSRLS;"
+    "DO $$DECLARE d name; BEGIN"
+    " IF to_regrole('pg_read_all_data') IS NOT NULL THEN GRANT pg_read_all_data TO " READER
+    "; END IF;"
+    " FOR d IN SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 LOOP"
+    "  EXECUTE format('GRANT CONNECT ON DATABASE %I TO " READER "', d); END LOOP; END$$";
+
 struct plan {
     struct catalog catalog;
     struct catalog_target target;
@@ -125,7 +140,13 @@ make_plan(const struct task *task, const char *target, struct plan *p, struct er
         driver_list_archive(c, &c->backups[n - 1], timeline, err) != HA_OK) {
         return err->code;
     }
+    /* An older backup and its WAL may lead past the damage. */
+    p->target.needs_good_pages = true;
     p->backup = catalog_choose(c, p->target);
+    if (p->backup == NULL || catalog_walk(c, p->backup, 0).has_hole) {
+        p->target.needs_good_pages = false;
+        p->backup = catalog_choose(c, p->target);
+    }
     if (p->backup == NULL) {
         return refuse_too_early(c, err);
     }
@@ -186,8 +207,9 @@ finish(const struct plan *p, struct recovery *r, int rc, struct err *said)
     if (rc == HA_OK && stopped == HA_OK) {
         (void)err_set(said,
                       HA_OK,
-                      "backup %s of cluster %s, replayed to %s",
+                      "backup %s%s of cluster %s, replayed to %s",
                       p->backup->label,
+                      p->backup->has_bad_pages ? ", WITH DAMAGED PAGES," : "",
                       p->catalog.cluster,
                       reached);
     }
@@ -204,7 +226,17 @@ restore_primary(const struct task *task, struct err *said)
     if (make_plan(task, task->target, &p, said) != HA_OK || recover(&p, &r, NULL, said) != HA_OK) {
         return said->code;
     }
-    return finish(&p, &r, HA_OK, said);
+    char *n_disabled = NULL;
+    const int rc =
+        finish(&p, &r, recovery_ask(&r, "template1", UNSUBSCRIBE_SQL, &n_disabled, said), said);
+    const size_t len = strlen(said->text);
+
+    if (rc == HA_OK && n_disabled != NULL && strcmp(n_disabled, "0") != 0) {
+        (void)snprintf(
+            said->text + len, sizeof said->text - len, "; subscriptions disabled: %s", n_disabled);
+    }
+    free(n_disabled);
+    return rc;
 }
 
 int
@@ -213,7 +245,13 @@ restore_standby(const struct task *task, struct err *said)
     static struct plan p;
     struct recovery r = {.task = task, .data = task->into};
 
-    if (make_plan(task, task->lsn, &p, said) != HA_OK || recover(&p, &r, NULL, said) != HA_OK) {
+    if (make_plan(task, task->lsn, &p, said) != HA_OK) {
+        return said->code;
+    }
+    if (p.backup->has_bad_pages) {
+        return err_set(said, HA_ECORRUPT, "%s has pages with wrong checksums", p.backup->label);
+    }
+    if (recover(&p, &r, NULL, said) != HA_OK) {
         return said->code;
     }
     return err_set(said, HA_OK, "backup %s, replayed to %s", p.backup->label, task->lsn);
@@ -243,13 +281,19 @@ check_room(const struct task *task, const struct catalog_backup *backup, struct 
 static int
 ask_own_question(const struct recovery *r, struct err *err)
 {
+    struct recovery as_reader = *r;
+    struct task task = *r->task;
     char *answer = NULL;
-    int rc = recovery_ask(r, r->task->database, r->task->sql, &answer, err);
+    int rc = recovery_ask(r, "template1", READER_SQL, &answer, err);
 
-    if (rc != HA_OK) {
-        return err_prefix(err, "HA_BACKUP_DRILL_SQL");
-    }
-    if (strcmp(answer, "t") != 0) { /* not shown: the status is open, and the data are not */
+    free(answer);
+    answer = NULL;
+    task.user = READER;
+    as_reader.task = &task;
+    /* Neither answer nor error is shown: the status is open, and the data are not. */
+    if (rc == HA_OK && recovery_ask(&as_reader, task.database, task.sql, &answer, err) != HA_OK) {
+        rc = err_set(err, HA_EFAILED, "HA_BACKUP_DRILL_SQL fails: see that node's log");
+    } else if (rc == HA_OK && strcmp(answer, "t") != 0) {
         rc = err_set(err, HA_EFAILED, "HA_BACKUP_DRILL_SQL does not return true");
     }
     free(answer);

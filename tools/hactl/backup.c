@@ -167,7 +167,11 @@ print_list(const json_t *rows, FILE *to)
 
         table_row(&t, NULL);
         table_cell(&t, 0, "%s", picture_word(row, "label"));
-        table_cell(&t, 1, "%s", picture_word(row, "type"));
+        table_cell(&t,
+                   1,
+                   "%s%s",
+                   picture_word(row, "type"),
+                   picture_bool(row, "has_bad_pages") ? ", damaged pages" : "");
         table_cell(&t, 2, "%.19s", picture_word(row, "ended"));
         table_cell(&t, 3, "%s", picture_number(row, "seconds"));
         table_cell(&t, 4, "%s", picture_number(row, "major"));

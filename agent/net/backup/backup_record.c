@@ -30,6 +30,7 @@ static const struct field OF_RECORD[] = {
     NUMBER(backup_record, since_s),
     NUMBER(backup_record, sysid),
     NUMBER(backup_record, full_s),
+    NUMBER(backup_record, reign),
     NUMBER(backup_record, max_age_s),
     NUMBER(backup_record, is_restore_ignored),
     TEXT(backup_record, origin),

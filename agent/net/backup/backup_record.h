@@ -61,6 +61,7 @@ struct backup_record {
     int64_t since_s;
     int64_t sysid;  /* of the system that the repository has a backup of */
     int64_t full_s; /* when the last full backup began */
+    int64_t reign;  /* of the last good backup */
     int64_t max_age_s;
     int64_t is_restore_ignored;
     char origin[BACKUP_TEXT_MAX]; /* of a cluster that was restored */

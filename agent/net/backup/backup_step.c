@@ -131,7 +131,12 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
     }
     r->max_age_s = repository == 0 ? 0 : me->plan->max_age_s;
     if (repository != 0 && job->kind == BACKUP_NONE) {
-        begin_job(r, kind_due(me->plan, r, now_s));
+        /* Nothing behind the hole that this primary has inherited can be restored until then. */
+        const bool is_urgent = p->view->core->pg.has_archive_hole &&
+                               r->reign != (int64_t)s->reign &&
+                               r->results[TOPIC_BACKUP].n_failures == 0;
+
+        begin_job(r, is_urgent ? BACKUP_INCR : kind_due(me->plan, r, now_s));
     }
     if (job->kind == BACKUP_NONE || (job->runner[0] != '\0' && job->reign == (int64_t)s->reign &&
                                      job->sysid == (int64_t)s->sysid && !me->is_runner_lost)) {
@@ -183,6 +188,7 @@ backup_finish(struct backup_record *r,
         memcpy(r->results[TOPIC_VERIFY].node, result->node, sizeof result->node);
         memcpy(r->results[TOPIC_VERIFY].text, result->text, sizeof result->text);
     }
+    r->reign = is_good && topic == TOPIC_BACKUP ? job->reign : r->reign;
     if (is_good && (job->kind == BACKUP_INIT || job->kind == BACKUP_FULL)) {
         r->full_s = job->begun_s;
         r->sysid = job->sysid;
