@@ -121,10 +121,12 @@ promote_after(struct state *s, const struct command *c)
     return HA_OK;
 }
 
-/* The cluster goes on from one member's data, as after `accept`. */
+/* The cluster goes on from one member's data, as after `accept`. If both sites do so from one last
+ * record, the one that wrote it skips more: else they would write the same timeline. */
 static int
 promote_by_force(struct state *s, const struct command *c)
 {
+    const uint64_t gap = site_wrote_last(s) ? 2 * SITE_TIMELINE_GAP : SITE_TIMELINE_GAP;
     struct command accept = {.type = COMMAND_ACCEPT};
     struct reign_row *row;
 
@@ -139,7 +141,7 @@ promote_by_force(struct state *s, const struct command *c)
     if (apply_accept(s, &accept) != HA_OK) {
         return HA_EREFUSED;
     }
-    s->reign += SITE_TIMELINE_GAP; /* timelines are numbered by reigns */
+    s->reign += gap; /* timelines are numbered by reigns */
     row = &s->history[s->n_history - 1];
     row->reign = s->reign;
     memset(row->why, 0, sizeof row->why);

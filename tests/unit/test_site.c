@@ -206,6 +206,25 @@ own_writes_are_given_up_by_force_only(void **unused)
     assert_verdict(&s, history(1, 0x4000, 0), true, SITE_NEWS);
 }
 
+static void
+two_forced_promotions_begin_different_timelines(void **unused)
+{
+    struct state demoted;
+    struct state follower;
+
+    (void)unused;
+    cluster_demoted(&demoted, true);
+    cluster_founded(&follower);
+    raise_level(&follower);
+    SAID(&follower, role(&follower, SITE_FOUND, false));
+    SAID(&follower, appoint(1, id_of(&follower, IP_A)));
+    SAID(&follower, followed(&follower, history(1, 0, 0), true));
+    SAID(&demoted, role(&demoted, SITE_PROMOTE, true));
+    SAID(&follower, role(&follower, SITE_PROMOTE, true));
+    assert_true(state_next_timeline(&demoted) >=
+                state_next_timeline(&follower) + SITE_TIMELINE_GAP);
+}
+
 /* ---- the cores ---- */
 
 static struct lab lab;
@@ -401,6 +420,7 @@ main(void)
         cmocka_unit_test(a_late_command_changes_no_role),
         cmocka_unit_test(a_standby_cluster_follows_forward_only),
         cmocka_unit_test(own_writes_are_given_up_by_force_only),
+        cmocka_unit_test(two_forced_promotions_begin_different_timelines),
         cmocka_unit_test(a_planned_promotion_waits_for_the_last_record),
         cmocka_unit_test(no_environment_changes_the_role),
         cmocka_unit_test(a_primarys_data_are_not_replaced_for_an_environment),
