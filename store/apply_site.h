@@ -15,6 +15,6 @@ int apply_site(struct state *state, const struct command *command);
 
 /* After any command that was accepted. */
 void
-check_site(const struct state *before, const struct command *command, const struct state *after);
+check_site(const struct state *a, const struct command *c, const struct state *b);
 
 #endif

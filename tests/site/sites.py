@@ -1,5 +1,6 @@
 """Two clusters, each on a switch of its own, and a long line between them (chaos/wire.c)."""
 import os
+import re
 import shutil
 import subprocess
 
@@ -124,3 +125,12 @@ def takes_no_writes(lab):
     for n in on(lab):
         check(n.sql("INSERT INTO marks VALUES ('forbidden') RETURNING 1", check=False) is None,
               f"{n.name} has acknowledged a write")
+
+
+def switch(old, new):
+    """The two commands of a planned switchover. -> the new primary"""
+    after = re.search(r"hactl promote-cluster --after (\S+)", hactl(old, "demote-cluster"))
+    check(after, "demote-cluster names no last record")
+    takes_no_writes(old)
+    check("nothing is lost" in hactl(new, "promote-cluster", "--after", after[1]), "a loss")
+    return new.wait_primary()
