@@ -20,7 +20,9 @@ def absences(lab, since):
     found = []
     for machine in lab.nodes:
         log = machine.says(f"journalctl -q -o short-unix --since @{since} -u hawser-agent")
-        times = re.findall(r"^([\d.]+) .*: (?:Stopping|Started) hawser-agent", log, re.M)
+        # A stand-in that hands back finds a newer fence for its standby, and ends by itself.
+        times = re.findall(r"^([\d.]+) .*(?:: (?:Stopping|Started) hawser-agent|ev=fence_replaced)",
+                           log, re.M)
         check(len(times) == 2, f"{machine.name} was not restarted exactly once: {times}")
         found.append((*map(float, times), machine.name))
     return sorted(found)
