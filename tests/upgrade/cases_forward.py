@@ -80,7 +80,7 @@ def tablespaces_and_a_mounted_data_directory_with_synchronous_commits(run):
     says(upgrade(lab, "--finish", status=4), "not every member runs the new version")
     n3.start()
     up.wait_whole(lab, NEW, sums)
-    clusters.wait_commits(lab, "synchronous")
+    clusters.wait_commits(lab, "held")
     check(all(n.has_old_data() for n in lab.nodes), "old data were removed unasked")
     upgrade(lab, "--finish")
     wait_for("the old data to go", lambda: not any(

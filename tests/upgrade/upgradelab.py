@@ -59,6 +59,9 @@ def provide(major):
         if os.path.exists(f"{build_dir()}/{module}"):
             return prefix, f"{build_dir()}/{module}"
         if not os.path.exists(f"{build}/build.ninja"):
+            # conda-forge builds with a glibc that still had this header, now part of locale.h.
+            with open(f"{prefix}/include/server/xlocale.h", "w", encoding="ascii") as f:
+                f.write("#include <locale.h>\n")
             labs.run("meson", "setup", build, ROOT, "-Dtests=false", "-Dbuildtype=debug",
                      f"-Dpg_config={prefix}/bin/pg_config")
         labs.run("ninja", "-C", build, module)
