@@ -5,8 +5,8 @@ import re
 import mixed
 from clusters import labs, no_two_primaries_and_none_lost
 from harness import check, scenario
-from mixed import (cluster, fail_over, hactl_does, level_is, start, switch_over, update, wait_level,
-                   wait_whole)
+from mixed import (LEVEL, cluster, fail_over, hactl_does, level_is, start, switch_over, update,
+                   wait_level, wait_whole)
 
 SOON = {"HA_LEVEL_PAUSE_MS": "2000"}
 EXIT_LEVEL = 3  # AGENT_EXIT_LEVEL in agent/shell/agent.h
@@ -19,15 +19,15 @@ def a_held_level_keeps_the_way_back_open(run):
     lab, w = cluster(run, env=SOON)
     hactl_does(lab, "level", "hold")
     update(lab, lab.nodes, lab.programs.new)
-    labs.holds_for("the level is held", lambda: level_is(lab, 3), 5)
+    labs.holds_for("the level is held", lambda: level_is(lab, LEVEL), 5)
     fail_over(lab, w)
     update(lab, lab.nodes, lab.programs.old)
     hactl_does(lab, "level", "release")
     fail_over(lab, w)
     update(lab, lab.nodes[:2], lab.programs.new)
-    labs.holds_for("one has the old image", lambda: level_is(lab, 3), 4)
+    labs.holds_for("one has the old image", lambda: level_is(lab, LEVEL), 4)
     update(lab, lab.nodes[2:], lab.programs.new)
-    wait_level(lab, 4)
+    wait_level(lab, LEVEL + 1)
     fail_over(lab, w)
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     run.note(f"{len(acks)} acknowledged, 0 lost")
@@ -41,7 +41,7 @@ def refused(lab, node):
     check(labs.ends(p, 60), f"an old program runs on {node.name}")
     check(p.returncode == EXIT_LEVEL, f"it ended with {p.returncode}")
     text = node.log_text()[said:]
-    for word in ("-next", "level 4", "image"):
+    for word in ("-next", f"level {LEVEL + 1}", "image"):
         check(word in text, f"its log lacks {word!r}: {text[-800:]}")
     check("postgres_log" not in text, "it started PostgreSQL")
 
@@ -54,7 +54,7 @@ def told_to_update(lab, node):
     node.haagent = lab.programs.old
     node.start()
     labs.wait_for("it to say which version it needs", lambda: re.search(
-        r"level 4 needs version \S+-next", node.log_text()[said:]))
+        rf"level {LEVEL + 1} needs version \S+-next", node.log_text()[said:]))
     check(not os.path.exists(node.pgdata), "it made data")
 
 
@@ -63,7 +63,7 @@ def an_old_program_is_refused_once_the_level_is_raised(run):
     """On the primary's node, on a standby, on a new disk: writes go on without it, and the new
     program heals it."""
     lab, w = cluster(run, env=SOON, is_new=True)
-    wait_level(lab, 4)
+    wait_level(lab, LEVEL + 1)
     for refuse, pick in ((refused, 0), (refused, 1), (told_to_update, 1)):
         primary = wait_whole(lab)
         n = [primary, *(m for m in lab.nodes if m is not primary)][pick]
@@ -79,7 +79,8 @@ def an_old_program_is_refused_once_the_level_is_raised(run):
     run.note(f"{len(acks)} acknowledged, 0 lost")
 
 
-ASKS = {"status": "Level 4 waits for", "version": "-next", "level": "-next", "members": "",
+ASKS = {"status": f"Level {LEVEL + 1} waits for", "version": "-next", "level": "-next",
+        "members": "",
         "topology": "", "history": "", "explain": "", "guarantee": "", "leader": "", "uri": ""}
 
 

@@ -6,7 +6,8 @@ import mixed
 from cases_level import EXIT_LEVEL, SOON
 from clusters import labs, no_two_primaries_and_none_lost
 from harness import Skip, check, only_full, scenario
-from mixed import cluster, fail_over, hactl_does, start, switch_over, update, wait_level, wait_whole
+from mixed import (LEVEL, cluster, fail_over, hactl_does, start, switch_over, update, wait_level,
+                   wait_whole)
 
 
 @only_full
@@ -24,7 +25,7 @@ def a_machine_that_is_put_back_to_before_its_update(run):
         n.power_off()
     start(n)
     update(lab, [m for m in lab.nodes if m is not n] + [n], lab.programs.new)
-    wait_level(lab, 4)
+    wait_level(lab, LEVEL + 1)
 
     n.power_off()
     labs.shutil.rmtree(state)
@@ -33,7 +34,7 @@ def a_machine_that_is_put_back_to_before_its_update(run):
     n.haagent = lab.programs.old
     p = n.start()
     check(labs.ends(p, 60) and p.returncode == EXIT_LEVEL, f"the old program: {p.returncode}")
-    for word in ("ev=raft_failed", "level 4", "-next"):
+    for word in ("ev=raft_failed", f"level {LEVEL + 1}", "-next"):
         check(word in n.log_text()[said:], f"its log lacks {word!r}")
     w.wait_acks(labs.boottime_ns())
 
@@ -79,7 +80,7 @@ def the_previous_release_is_updated_and_rolled_back(run):
     update(lab, lab.nodes, lab.programs.old)
     lab.hactl_scheme = "https"
     hactl_does(lab, "level", "release")
-    wait_level(lab, 3)
+    wait_level(lab, LEVEL)
     labs.wait_for("each member's key to be recorded", lambda: all(
         m.get("has_key") for m in lab.nodes[0].status()["members"]))
     fail_over(lab, w)

@@ -1,5 +1,6 @@
 """What the cases of two versions share: the other build, an update, who has which role."""
 import os
+import re
 import signal
 import sys
 
@@ -10,6 +11,8 @@ from harness import check
 sys.path.insert(0, f"{harness.ROOT}/tools/dev")
 import run_tests  # noqa: E402
 
+LEVEL = int(re.search(r"#define LEVEL_CURRENT (\d+)",
+                      harness.read(f"{harness.ROOT}/base/level.h"))[1])
 NEXT = f"{harness.ROOT}/build-next"
 PROGRAMS = ["agent/shell/haagent", "tools/hactl/hactl", "fence/haguard",
             f"fence/ha_fence/ha_fence_{os.path.basename(os.path.dirname(labs.BIN))}.so"]
