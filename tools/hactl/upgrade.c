@@ -293,7 +293,7 @@ follow(struct upgrade *u)
     struct context *c = u->ch.context;
 
     u->ch.until_ms += c->options.timeout_ms == 0 ? FOLLOW_MS : 0;
-    while (client_now_ms() < u->ch.until_ms) {
+    do { /* once at least: a held upgrade is released from here */
         struct answers answers;
 
         client_ask_all(&c->agents, "/hawser/status", &answers);
@@ -314,7 +314,7 @@ follow(struct upgrade *u)
         answers_free(&answers);
         (void)fflush(progress(u));
         client_sleep_ms(LOOK_MS);
-    }
+    } while (client_now_ms() < u->ch.until_ms);
     (void)snprintf(
         u->ch.text, sizeof u->ch.text, "the agents go on; hactl upgrade shows where it stands");
     return change_report(&u->ch, EXIT_NO, "");
