@@ -12,7 +12,7 @@ in_new_image() { docker run --rm --network none "$HAWSER_DATABASE_IMAGE" "$@"; }
 
 check_image_fits() {
     local id major old new image="HAWSER_DATABASE_IMAGE=$HAWSER_DATABASE_IMAGE"
-    contains "${words[0]}" check deploy || return 0
+    contains "${words[0]}" check deploy rotate || return 0
     id=$(docker ps -q -f "name=/${STACK}_database\\.") || no_answer
     id=${id%%$'\n'*}
     [ -n "$id" ] || return 0
@@ -24,7 +24,8 @@ check_image_fits() {
         old=$(docker exec "$id" sh -c "$ASK_LIBRARIES" 2>/dev/null) || return 0
     if ! in_new_image test -x "/usr/lib/postgresql/$major/bin/postgres"; then
         fault "$image: the data are of PostgreSQL $major, which this image lacks; allowed: an image with that" \
-            "major (docs/extensions.md). docs/operating.md describes the upgrade to another one"
+            "major (docs/extensions.md). If the running stack has this tag, build it again now: a task that" \
+            "restarts would not start. docs/upgrading.md describes the upgrade to another major"
         return
     fi
     new=$(in_new_image sh -c "$ASK_LIBRARIES") || no_answer

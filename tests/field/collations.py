@@ -11,6 +11,7 @@ SCHEMA = """
     CREATE TABLE t (n int PRIMARY KEY, plain text, named text COLLATE english, c text COLLATE "C");
     CREATE UNIQUE INDEX "it's plain" ON t (plain); CREATE INDEX named ON t (named);
     CREATE INDEX c ON t (c); CREATE INDEX partial ON t (n) WHERE plain < 'm';
+    CREATE TABLE j (body jsonb); CREATE INDEX documents ON j (body);
     INSERT INTO t VALUES (1, 'a');
     UPDATE pg_index SET indisunique = false WHERE indexrelid = '"it''s plain"'::regclass"""
 DUPLICATE = """
@@ -42,7 +43,8 @@ def collation_version_differs(case):
     check(standby.metric("hawser_collation_differs") == 1, "the metric does not say it")
     before = files()
     said = reindex("--dry-run")
-    check(said == (0, ["REINDEX INDEX public.named", "REINDEX INDEX public.partial",
+    check(said == (0, ["REINDEX INDEX public.documents", "REINDEX INDEX public.named",
+                       "REINDEX INDEX public.partial",
                        "ALTER COLLATION public.english REFRESH VERSION"]), said)
     check(files() == before, "a dry run has built an index")
 

@@ -23,8 +23,8 @@ def check_images(machine, note, major, tag="latest", args=()):
                   f"{image} has no label {name}")
         check("--health" in about["Config"]["Healthcheck"]["Test"], f"{image} has no health check")
         # What was left out must not keep a derived image from installing packages.
-        programs = ("pgbackrest version >/dev/null; postgres -V" if target == "database"
-                    else "psql -V")
+        programs = ("test -e /usr/share/zoneinfo/US/Eastern && pgbackrest version >/dev/null && "
+                    "postgres -V" if target == "database" else "psql -V")
         said = machine.run_in(image, f"dpkg --audit; apt-get -qq check; {programs}")
         check(re.fullmatch(rf"\w+ \(PostgreSQL\) {major}\..*", said), f"{image}: {said}")
 

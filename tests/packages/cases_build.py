@@ -2,12 +2,12 @@
 import glob
 import re
 
-from harness import ROOT, check, only_full, read, scenario
+from harness import ROOT, check, only_full, read
 import debs
 import lab as labs
 
 
-@scenario
+@only_full
 def the_packages_build_and_lintian_finds_nothing(run):
     """No error, no warning, and no override; the version is that of the programs."""
     place = run.packages()

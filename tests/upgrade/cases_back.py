@@ -6,11 +6,11 @@ import shutil
 import clusters
 import lab as labs
 import upgradelab as up
-from harness import check, only_full, scenario, wait_for
+from harness import check, only_full, wait_for
 from upgradelab import NEW, OLD, says, upgrade
 
 
-@scenario
+@only_full
 def a_held_upgrade_is_undone(run):
     """Also after pg_upgrade --link and a loss of power; no server accepts a write meanwhile."""
     lab = up.cluster(run, nodes=2)

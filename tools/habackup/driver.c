@@ -41,6 +41,7 @@ driver_open(const struct task *task, struct err *err)
         {"PGBACKREST_START_FAST", "y"},
         {"PGBACKREST_LOG_LEVEL_FILE", "off"},
         {"PGBACKREST_LOG_TIMESTAMP", "n"},
+        {"PGBACKREST_SPOOL_PATH", "/tmp/pgbackrest-spool"}, /* /var is read-only in the image */
     };
     const bool is_s3 = strncmp(task->repository, S3, strlen(S3)) == 0;
     const char *bucket = task->repository + (is_s3 ? strlen(S3) : 0);

@@ -14,7 +14,8 @@
 /*
  * The statements that repair a database, in their order: a version is recorded only after all that
  * it stands for is built. An expression or a predicate may compare text, whatever the index's own
- * columns are. The catalogs' indexes have the collation C, and 100 is the default collation.
+ * columns are. So may jsonb, and a user's range or composite type, for which an index records no
+ * collation. The catalogs' indexes have the collation C, and 100 is the default collation.
  */
 /* clang-format off */
 #define PLAN(stale)                                                                                \
@@ -25,7 +26,9 @@
     "  JOIN pg_class c ON c.oid = indexrelid"                                                      \
     "  WHERE relkind = 'i' AND relpersistence <> 't' AND indisvalid AND c.oid >= 16384"            \
     "  AND EXISTS (SELECT FROM affected a WHERE a.oid = ANY (indcollation)"                        \
-    "   OR indexprs IS NOT NULL OR indpred IS NOT NULL)"                                           \
+    "   OR indexprs IS NOT NULL OR indpred IS NOT NULL"                                            \
+    "   OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY (indkey)"   \
+    "    AND (atttypid IN ('jsonb'::regtype, 'jsonb[]'::regtype) OR atttypid >= 16384)))"          \
     " UNION ALL SELECT format('ALTER COLLATION %s.%I REFRESH VERSION',"                            \
     "  collnamespace::regnamespace, collname), 2 FROM pg_collation JOIN stale USING (oid)"         \
     " UNION ALL SELECT format('ALTER DATABASE %I REFRESH COLLATION VERSION', current_database()),"  \
