@@ -127,7 +127,9 @@ def ask_honest_agent(run, node):
     done = hactl(lab, node.ip, "members")
     check(done.returncode == 0 and "not verified" in done.stderr, f"no warning: {done.stderr}")
     digest = labs.run("openssl", "x509", "-in", ca, "-noout", "-fingerprint", "-sha256").stdout
-    check(digest.split("=")[1] in hactl(lab, node.ip, "ca").stderr, "no fingerprint to compare")
+    labs.wait_for("a fingerprint to compare",
+                  lambda: digest.split("=")[1] in hactl(lab, node.ip, "ca").stderr, 30,
+                  saw=lambda: hactl(lab, node.ip, "ca").stderr)
     for name, path in (("HA_TLS_CA_FILE", node.log), ("HA_TLS_CA_FILE", "/none"),
                        ("HA_TLS_CERT_FILE", "/none")):
         done = hactl(lab, node.ip, "members", **{name: path})
