@@ -14,7 +14,6 @@ void command_site_get(struct codec_reader *r, struct command *command);
 int apply_site(struct state *state, const struct command *command);
 
 /* After any command that was accepted. */
-void
-check_site(const struct state *a, const struct command *c, const struct state *b);
+void check_site(const struct state *a, const struct command *c, const struct state *b);
 
 #endif
