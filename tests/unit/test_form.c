@@ -331,8 +331,10 @@ static void
 the_next_level_is_written_when_it_is_in_force(void **unused)
 {
     struct fs_mem *const disk = member_disk(LEVEL_HIGHEST);
+    char wanted[32];
 
     (void)unused;
+    (void)snprintf(wanted, sizeof wanted, "is of level %d", LEVEL_HIGHEST);
     check_member(disk, LEVEL_HIGHEST);
     level_pretend(LEVEL_CURRENT);
     for (size_t i = 0; i < N_FILES; i++) {
@@ -342,7 +344,7 @@ the_next_level_is_written_when_it_is_in_force(void **unused)
         assert_int_equal(fs_mem_bytes(disk, path_of(FILES[i].name), &len)[FORM_KIND_BYTES],
                          LEVEL_HIGHEST);
         assert_int_equal(read_file(disk, FILES[i].name, &err), HA_EVERSION);
-        assert_non_null(strstr(err.text, "is of level 4"));
+        assert_non_null(strstr(err.text, wanted));
     }
     level_pretend(LEVEL_HIGHEST);
     fs_mem_free(disk);
