@@ -84,8 +84,10 @@ put_upgrade(struct codec_writer *w, struct state *s, unsigned n)
 {
     struct command c = {.type = COMMAND_UPGRADE, .origin = s->holder};
 
-    c.upgrade = (struct upgrade_command){
-        .number = s->upgrade.number + 1, .reign = s->reign, .sysid = n + 1, .plan = {15, 17}};
+    c.upgrade = (struct upgrade_command){.number = s->upgrade.number + 1,
+                                         .reign = s->reign,
+                                         .sysid = n + 1,
+                                         .plan = {.from = 15, .to = 17}};
     for (c.upgrade.step = 0; c.upgrade.step < UPGRADE_STEP_COUNT; c.upgrade.step++) {
         const bool is_switch = c.upgrade.step == UPGRADE_STEP_SWITCH;
 
