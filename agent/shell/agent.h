@@ -208,7 +208,7 @@ struct agent {
     size_t n_shunned; /* expelled addresses that are left out of them */
 
     bool is_ending;
-    bool is_again;      /* when all is closed, the process begins anew */
+    bool is_again;      /* when all is closed, the process starts again */
     uint8_t next_major; /* with this HA_PG_MAJOR; 0 = as it is */
     int exit_status;
     unsigned n_closing;

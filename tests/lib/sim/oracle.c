@@ -255,7 +255,7 @@ check_promises(struct sim_node *n, const struct effect *e)
     }
 }
 
-/* Counted anew, from the kinds alone: no lease rests on less than its share of the voters. */
+/* Counted again, from the kinds alone: no lease rests on less than its share of the voters. */
 static void
 check_quorum(struct sim_node *n)
 {
