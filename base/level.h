@@ -23,7 +23,8 @@
 #define LEVEL_VERIFIED 2 /* members have keys of their own, and their servers verified TLS */
 #define LEVEL_DOCUMENT 3 /* the replicated document: store/document.h */
 #define LEVEL_LIFE 4     /* major upgrades, a second site, members without a vote */
-#define LEVEL_CURRENT 4  /* the highest that is not made up */
+#define LEVEL_MILE 5     /* what a dead server left of its WAL is on record */
+#define LEVEL_CURRENT 5  /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
 #define LEVEL_HIGHEST (LEVEL_CURRENT + 1)
