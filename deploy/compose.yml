@@ -38,7 +38,7 @@ x-database: &database
     HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
     HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
-  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID]
+  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, IPC_LOCK, KILL, SETGID, SETUID, SYS_NICE]
   shm_size: 256m
   tmpfs: ["/run/hawser:size=16m", "/run/postgresql:size=1m", "/tmp:size=256m"]
   stop_grace_period: 120s

@@ -107,10 +107,11 @@ services:
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
       - {source: pcp_pass, target: pcp_pass, mode: 0400}
     # All that the agent may do beyond its user's rights: it gives files to PostgreSQL's user, reads
-    # and changes that user's files, starts programs as that user and ends them. The tests and ./demo
-    # read the list here, and run agents with exactly these.
+    # and changes that user's files, starts programs as that user and ends them. IPC_LOCK and
+    # SYS_NICE keep it on time on a busy machine; it works without them. The tests and ./demo read
+    # the list here, and run agents with exactly these.
     cap_drop: [ALL]
-    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID]
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, IPC_LOCK, KILL, SETGID, SETUID, SYS_NICE]
     # Swarm ignores security_opt, so the programs set no-new-privileges themselves.
     read_only: true
     # First those without a source, by target, then the volumes: the order in which `docker service

@@ -48,9 +48,9 @@ services:
       - {source: operator_secret, target: operator_secret, mode: 0400}
       - {source: breakglass_secret, target: breakglass_secret, mode: 0400}
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
-    # An older volume belongs to PostgreSQL's user, and nothing else is to be done here.
+    # An older volume belongs to PostgreSQL's user. The other two keep the agent on time.
     cap_drop: [ALL]
-    cap_add: [DAC_OVERRIDE]
+    cap_add: [DAC_OVERRIDE, IPC_LOCK, SYS_NICE]
     read_only: true
     volumes:
       - {type: tmpfs, target: /run/hawser, tmpfs: {size: 1048576}}

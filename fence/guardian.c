@@ -46,6 +46,7 @@
 #include "fence/lease_view.h"
 #include "fence/proc_tree.h"
 #include "fence/stderr_nowait.h"
+#include "fence/urgency.h"
 
 #define LOOK_EVERY_MS 100
 #define LAPSE_LOOK_MS 10 /* a lease that is renewed late may be short */
@@ -471,6 +472,10 @@ main(int argc, char **argv)
         return 1;
     }
     stderr_nowait(); /* only now: the server must not inherit that */
+    if (g.lease != NULL) {
+        (void)urgency_raise_priority();
+        (void)urgency_lock_memory();
+    }
     guard_run(&g);
     return guard_finish(&g);
 }

@@ -43,6 +43,7 @@ store_disk_lib = static_library('store_disk',
   'log_view.c',
   'log_vote.c',
   'slots.c',
+  'span.c',
   'state_cache.c',
   dependencies: store_dep)
 store_disk_dep = declare_dependency(link_with: store_disk_lib, dependencies: store_dep)

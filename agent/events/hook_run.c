@@ -1,7 +1,6 @@
 #include "agent/events/hook_run.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -117,8 +116,8 @@ hook_run_start(struct hook_run *run, const char *const argv[], const char *input
     if (fd < 0) {
         return err_set(err, HA_EIO, "no memory for its input: %s", strerror(errno));
     }
-    const struct passwd *user = getpwuid(host->uid);
-    char **env = pg_child_server_env(host->server_env, user == NULL ? "/" : user->pw_dir, err);
+    char **env =
+        pg_child_server_env(host->server_env, pg_child_user(host->uid, host->gid)->home, err);
     const struct pg_child_spec spec = {.loop = host->loop,
                                        .argv = pg_guard_argv(&guard, argv, &guarded),
                                        .env = env,

@@ -14,6 +14,15 @@
 
 #define API_FIGURES_PERIOD_MS 60000
 
+/* Why the event loop was late. */
+enum api_stall {
+    API_STALL_CPU,
+    API_STALL_WORK,
+    API_STALL_MEMORY,
+    API_STALL_BLOCKED,
+    API_STALL_COUNT,
+};
+
 struct api_figures {
     uint64_t n_elections;
     uint64_t led_term; /* the newest that had a leader */
@@ -29,6 +38,11 @@ struct api_figures {
         struct mono since; /* {0} = unused */
         int64_t least_ms;
     } margins[2]; /* of this period, and of the one before */
+
+    uint64_t n_stalls[API_STALL_COUNT]; /* these four by agent/shell/stall.c */
+    int64_t last_stall_ms;
+    bool has_priority;
+    bool is_memory_locked;
 };
 
 /* Call it after each step of the core, with that step's event and effects. */

@@ -290,6 +290,30 @@ put_gateways(struct metrics_page *page, const struct core *core)
 }
 
 static void
+put_loop(struct metrics_page *page, const struct api_figures *f)
+{
+    static const char *const CAUSES[API_STALL_COUNT] = {
+        [API_STALL_CPU] = ",cause=\"cpu\"",
+        [API_STALL_WORK] = ",cause=\"work\"",
+        [API_STALL_MEMORY] = ",cause=\"memory\"",
+        [API_STALL_BLOCKED] = ",cause=\"blocked\"",
+    };
+
+    metrics_head(
+        page, "hawser_loop_stalls_total", "counter", "Times that the event loop was 250 ms late.");
+    for (size_t i = 0; i < API_STALL_COUNT; i++) {
+        metrics_sample(page, "hawser_loop_stalls_total", CAUSES[i], f->n_stalls[i]);
+    }
+    metrics_seconds(page,
+                    "hawser_loop_stall_last_seconds",
+                    "How late it was last time.",
+                    us_of(f->last_stall_ms));
+    metrics_gauge(page, "hawser_loop_priority", "1 if it has a raised priority.", f->has_priority);
+    metrics_gauge(
+        page, "hawser_memory_locked", "1 if the agent cannot be swapped out.", f->is_memory_locked);
+}
+
+static void
 put_queues(struct metrics_page *page, const struct api_view *view)
 {
     metrics_gauge(
@@ -479,6 +503,7 @@ api_metrics_text(const struct picture *p)
     put_settings(&page, &view->core->pg.settings);
     put_gateways(&page, view->core);
     put_hold(&page, &view->core->hold);
+    put_loop(&page, figures);
     put_queues(&page, view);
     put_http(&page, view->http);
     put_secrets(&page, view);

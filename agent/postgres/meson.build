@@ -89,6 +89,6 @@ pg_lib = static_library('pg',
   'postgres.c',
   'upgrade/pg_upgrade.c',
   'upgrade/upgrade_dirs.c',
-  include_directories: root_inc, dependencies: [base_dep, store_dep, lease_dep, uv, libpq, openssl])
+  include_directories: root_inc, dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq, openssl])
 pg_dep = declare_dependency(link_with: pg_lib, include_directories: root_inc,
-  dependencies: [base_dep, store_dep, lease_dep, uv, libpq])
+  dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq])

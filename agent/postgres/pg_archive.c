@@ -13,6 +13,7 @@
 #include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "base/lsn.h"
+#include "store/span.h"
 
 #define EVERY_MS 1000
 #define TIMEOUT_MS 5000
@@ -158,6 +159,15 @@ pg_archive_kept_lsn(const struct postgres *pg)
     return is_on(pg) && pg->archive->heard.lsn != 0 ? pg->archive->heard.lsn : UINT64_MAX;
 }
 
+static void
+mark_at_once(void (*mark)(struct pg_archive_job *job), struct pg_archive_job *job)
+{
+    const int64_t begun = span_begin();
+
+    mark(job);
+    span_end(begun, "reading pg_wal/archive_status");
+}
+
 void
 pg_archive_inherit(struct postgres *pg)
 {
@@ -171,7 +181,7 @@ pg_archive_inherit(struct postgres *pg)
         (void)uv_cancel((uv_req_t *)&pg->archive->work);
     }
     pg->archive->at_ms = 0;
-    pg_archive_marks_follow(&job);
+    mark_at_once(pg_archive_marks_follow, &job);
     pg->archive->is_hole_new = job.has_hole;
     if (job.has_hole) {
         lsn_format(job.unarchived.lsn, lsn);
@@ -194,7 +204,7 @@ pg_archive_stop(struct postgres *pg)
         !pg->op.is_canceled && pg->facts.run == PG_RUN_STOPPING) {
         struct pg_archive_job job = job_of(pg);
 
-        pg_archive_marks_lead(&job);
+        mark_at_once(pg_archive_marks_lead, &job);
         pg_report_unarchived(pg, &job.unarchived, pg->facts.has_archive_hole);
     }
 }

@@ -18,12 +18,12 @@
 #include "agent/postgres/log/pg_reader.h"
 #include "agent/postgres/pg_proc.h"
 #include "base/names.h"
+#include "store/span.h"
 
 #define ESCALATE_MS 200         /* from the quit signal to the kill */
 #define ESCALATE_GUARDED_MS 400 /* the guardian does the same, after 100 ms, and reaps */
 #define GRACE_MS 1000           /* for descendants that outlive a child which ended well */
 #define RETRY_MS 50
-#define GROUPS_MAX 64
 #define FD_SCAN_MAX 4096
 #ifndef CLOSE_RANGE_CLOEXEC
 #define CLOSE_RANGE_CLOEXEC (1U << 2)
@@ -135,8 +135,7 @@ struct exec_plan {
     int life_fd;
     pid_t parent;
     bool is_root;
-    gid_t groups[GROUPS_MAX];
-    int n_groups;
+    const struct pg_child_user *user;
 };
 
 static _Noreturn void
@@ -220,7 +219,7 @@ exec_child(const struct exec_plan *plan)
     if (chdir("/") != 0) {
         exec_failed("chdir");
     }
-    if (plan->is_root && (setgroups((size_t)plan->n_groups, plan->groups) != 0 ||
+    if (plan->is_root && (setgroups((size_t)plan->user->n_groups, plan->user->groups) != 0 ||
                           setgid(spec->gid) != 0 || setuid(spec->uid) != 0)) {
         exec_failed("becoming PostgreSQL's user");
     }
@@ -415,18 +414,23 @@ init_handles(struct pg_child *child, int output_fd, int life_fd)
     return rc;
 }
 
-static void
-plan_groups(struct exec_plan *plan)
+const struct pg_child_user *
+pg_child_user(uid_t uid, gid_t gid)
 {
-    const struct passwd *pw = getpwuid(plan->spec->uid);
+    static struct pg_child_user user;
 
-    plan->is_root = geteuid() == 0 && !plan->spec->is_guardian;
-    plan->groups[0] = plan->spec->gid;
-    plan->n_groups = GROUPS_MAX;
-    if (pw == NULL ||
-        getgrouplist(pw->pw_name, plan->spec->gid, plan->groups, &plan->n_groups) < 0) {
-        plan->n_groups = 1;
+    if (user.n_groups != 0 && user.uid == uid && user.gid == gid) {
+        return &user;
     }
+    const struct passwd *pw = getpwuid(uid);
+
+    user = (struct pg_child_user){.uid = uid, .gid = gid, .n_groups = PG_CHILD_GROUPS_MAX};
+    (void)snprintf(user.home, sizeof user.home, "%s", pw == NULL ? "/" : pw->pw_dir);
+    if (pw == NULL || getgrouplist(pw->pw_name, gid, user.groups, &user.n_groups) < 0) {
+        user.groups[0] = gid;
+        user.n_groups = 1;
+    }
+    return &user;
 }
 
 int
@@ -448,15 +452,19 @@ pg_child_start(const struct pg_child_spec *spec, struct pg_child **out, struct e
     child->spec = *spec;
     plan.output_fd = output[1];
     plan.life_fd = life[1];
-    plan_groups(&plan);
+    plan.is_root = geteuid() == 0 && !spec->is_guardian;
+    plan.user = pg_child_user(spec->uid, spec->gid);
     /* Both pipes' other ends must be watched before the first byte can come; a loop that cannot
      * take their handles is out of memory or descriptors, and nothing was started yet. */
     const int rc = init_handles(child, output[0], life[0]);
     ENSURE(rc == 0, "the loop takes the handles of a child");
+    const int64_t begun = span_begin();
+
     child->pid = fork();
     if (child->pid == 0) {
         exec_child(&plan);
     }
+    span_end(begun, "starting %s", spec->argv[0]);
     (void)close(output[1]);
     (void)close(life[1]);
     if (child->pid < 0) {

@@ -56,6 +56,20 @@ char **pg_child_env(const char *const *extra, bool is_script, struct err *err) H
  * HOME unless that is among them. */
 char **pg_child_server_env(const char *wanted, const char *home, struct err *err) HA_MUST_CHECK;
 
+#define PG_CHILD_GROUPS_MAX 64
+
+struct pg_child_user {
+    uid_t uid;
+    gid_t gid;
+    char home[1024];
+    gid_t groups[PG_CHILD_GROUPS_MAX];
+    int n_groups;
+};
+
+/* The name service may be across a network, so it is asked once: by the first call, which comes
+ * before the loop runs. */
+const struct pg_child_user *pg_child_user(uid_t uid, gid_t gid);
+
 int pg_child_start(const struct pg_child_spec *spec,
                    struct pg_child **out,
                    struct err *err) HA_MUST_CHECK;

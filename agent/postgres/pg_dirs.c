@@ -3,13 +3,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_state.h"
@@ -17,14 +17,10 @@
 static bool
 is_in_group(const struct postgres *pg, gid_t group)
 {
-    gid_t groups[64];
-    int n = (int)HA_COUNT_OF(groups);
+    const struct pg_child_user *user = pg_child_user(pg->config.uid, pg->config.gid);
 
-    if (getgrouplist(pg->paths.os_user, pg->config.gid, groups, &n) < 0) {
-        return group == pg->config.gid;
-    }
-    for (int i = 0; i < n; i++) {
-        if (groups[i] == group) {
+    for (int i = 0; i < user->n_groups; i++) {
+        if (user->groups[i] == group) {
             return true;
         }
     }

@@ -13,6 +13,8 @@
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "base/require.h"
+#include "store/span.h"
 
 #define TREE_DEPTH_MAX 64
 #define READ_MAX (1024 * 1024)
@@ -123,6 +125,7 @@ write_file(const struct postgres *pg,
            bool is_synced,
            struct err *err)
 {
+    const int64_t begun = span_begin();
     const char *name;
     const int dir = pg_file_open_parent(path, is_among_data(pg, path) ? pg->config.uid : 0, &name);
     int rc = HA_OK;
@@ -136,6 +139,7 @@ write_file(const struct postgres *pg,
         (void)close(dir);
     }
     pg_text_free(text);
+    span_end(begun, "writing %s", path);
     return rc;
 }
 
@@ -183,6 +187,7 @@ open_to_read(const char *path)
 int
 pg_file_read(const char *path, char **out, struct err *err)
 {
+    const int64_t begun = span_begin();
     char *data = malloc(READ_MAX + 1);
     size_t len = 0;
     ssize_t n = 1;
@@ -202,6 +207,7 @@ pg_file_read(const char *path, char **out, struct err *err)
         len += n > 0 ? (size_t)n : 0;
     }
     (void)close(fd);
+    span_end(begun, "reading %s", path);
     data[len] = '\0';
     if (n != 0) {
         free(data);
@@ -209,6 +215,49 @@ pg_file_read(const char *path, char **out, struct err *err)
     }
     *out = data;
     return HA_OK;
+}
+
+struct late_sync {
+    uv_work_t work;
+    char path[PG_PATH_MAX + 32];
+};
+
+static void
+sync_and_close(int fd)
+{
+    if (fd >= 0) {
+        (void)fsync(fd);
+        (void)close(fd);
+    }
+}
+
+static void
+sync_in_pool(uv_work_t *work)
+{
+    const struct late_sync *s = work->data;
+    const char *name;
+
+    sync_and_close(open_to_read(s->path));
+    sync_and_close(pg_file_open_parent(s->path, 0, &name));
+}
+
+static void
+on_synced(uv_work_t *work, int status)
+{
+    (void)status;
+    free(work->data);
+}
+
+void
+pg_file_sync_later(const struct postgres *pg, const char *path)
+{
+    struct late_sync *s = malloc(sizeof *s);
+
+    REQUIRE(s != NULL, "there is memory");
+    s->work.data = s;
+    (void)snprintf(s->path, sizeof s->path, "%s", path);
+    REQUIRE(uv_queue_work(pg->config.loop, &s->work, sync_in_pool, on_synced) == 0,
+            "the pool takes work");
 }
 
 /* --- what a data directory says by having a file --- */

@@ -27,6 +27,9 @@ int pg_file_write(const struct postgres *pg,
                   struct pg_text *text,
                   struct err *err) HA_MUST_CHECK;
 
+/* Has the thread pool sync a file that was put, and its directory. From the loop only. */
+void pg_file_sync_later(const struct postgres *pg, const char *path);
+
 /*
  * Opens a directory in which root is about to create something for `user`, who may have replaced
  * any part of the path with a link. Fails with EACCES unless the directory is that user's, or is

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_judge.h"
@@ -53,6 +54,7 @@ check_user(struct postgres *pg, struct err *err)
     }
     (void)snprintf(pg->paths.os_user, sizeof pg->paths.os_user, "%s", pw->pw_name);
     (void)snprintf(pg->paths.os_home, sizeof pg->paths.os_home, "%s", pw->pw_dir);
+    (void)pg_child_user(pg->config.uid, pg->config.gid);
     return HA_OK;
 }
 

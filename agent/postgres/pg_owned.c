@@ -95,13 +95,19 @@ say_removed(struct postgres *pg, const char *path, const char *name, const char 
            path);
 }
 
+/* While a server runs, a lease may depend on the loop, which then waits for no disk. */
+static bool
+may_wait(const struct postgres *pg)
+{
+    return pg->postmaster.child == NULL;
+}
+
 /* Puts the new file in place, unless ALTER SYSTEM was there meanwhile: that is judged next. */
 static int
 replace(struct postgres *pg,
         const char *path,
         const struct pg_file_mark *old,
         struct pg_text *text,
-        bool is_synced,
         struct err *err)
 {
     char side[PG_PATH_MAX + 48];
@@ -109,7 +115,7 @@ replace(struct postgres *pg,
     int rc;
 
     (void)snprintf(side, sizeof side, "%s.hawser", path);
-    rc = (is_synced ? pg_file_write : pg_file_put)(pg, side, text, err);
+    rc = (may_wait(pg) ? pg_file_write : pg_file_put)(pg, side, text, err);
     if (rc != HA_OK) {
         return rc;
     }
@@ -118,6 +124,9 @@ replace(struct postgres *pg,
         rc = err_set(err, HA_EIO, "%s: it cannot be replaced", path);
     }
     (void)unlink(side);
+    if (!may_wait(pg)) {
+        pg_file_sync_later(pg, path);
+    }
     return rc;
 }
 
@@ -176,7 +185,7 @@ scrub(struct postgres *pg, const char *pgdata, const struct pg_user_conf *also, 
         pg_text_free(&kept);
         return HA_OK;
     }
-    return replace(pg, path, &mark, &kept, also == NULL, err);
+    return replace(pg, path, &mark, &kept, err);
 }
 
 int
@@ -231,7 +240,12 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
         pg_text_free(&text);
         return HA_OK;
     }
-    return pg_file_write(pg, path, &text, err);
+    if (may_wait(pg)) {
+        return pg_file_write(pg, path, &text, err);
+    }
+    rc = pg_file_put(pg, path, &text, err);
+    pg_file_sync_later(pg, path);
+    return rc;
 }
 
 int

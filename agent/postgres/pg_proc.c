@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/span.h"
+
 #define TITLE "postgres: " /* of each process that knows what it is for */
 #define ORPHAN_LOOKS_MAX 100
 
@@ -127,6 +129,7 @@ kill_holders(const char *target, pid_t spare, bool is_orphans_only)
 size_t
 pg_proc_kill_holders(ino_t pipe, pid_t spare, uid_t uid, gid_t gid)
 {
+    const int64_t begun = span_begin();
     char target[64];
     size_t n;
 
@@ -134,6 +137,7 @@ pg_proc_kill_holders(ino_t pipe, pid_t spare, uid_t uid, gid_t gid)
     look_as(uid, gid);
     n = kill_holders(target, spare, false);
     look_as(0, getegid());
+    span_end(begun, "searching /proc for what is left of a child");
     return n;
 }
 

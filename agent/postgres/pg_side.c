@@ -16,6 +16,7 @@
 #include "agent/postgres/pg_place.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "store/span.h"
 
 #define INSIDE_PREFIX ".hawser."
 #define HIDDEN "pgsql_tmp.data" /* base backups and pg_rewind skip what begins with pgsql_tmp */
@@ -180,12 +181,14 @@ pg_side_make(struct postgres *pg, const char *side, const char *word, struct err
 int
 pg_side_sync(const char *path, struct err *err)
 {
+    const int64_t begun = span_begin();
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const int rc = fd < 0 || fsync(fd) != 0 ? pg_side_fail(err, "fsync", path) : HA_OK;
 
     if (fd >= 0) {
         (void)close(fd);
     }
+    span_end(begun, "syncing %s", path);
     return rc;
 }
 

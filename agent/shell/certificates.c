@@ -8,6 +8,7 @@
 #include "agent/postgres/pg_tls.h"
 #include "agent/shell/clock.h"
 #include "base/level.h"
+#include "store/span.h"
 
 #define LOOK_MS 1000
 
@@ -104,7 +105,10 @@ refresh(struct agent *agent)
 static void
 on_timer(uv_timer_t *timer)
 {
+    const int64_t begun = span_begin();
+
     refresh(timer->data);
+    span_end(begun, "checking the certificates");
 }
 
 void

@@ -28,6 +28,7 @@
 #include "agent/shell/place.h"
 #include "agent/shell/self.h"
 #include "agent/shell/self_search.h"
+#include "agent/shell/stall.h"
 #include "base/level.h"
 #include "store/durable.h"
 #include "store/lock.h"
@@ -394,6 +395,7 @@ run(struct agent *agent)
     } else {
         agent_tick(agent);
     }
+    stall_watch(agent);
     (void)uv_run(&agent->loop, UV_RUN_DEFAULT);
     lease_page_close(&agent->page);
     liveness_unpin(agent->config.run_dir);

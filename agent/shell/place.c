@@ -16,7 +16,7 @@
 #include "agent/shell/own_dir.h"
 #include "base/require.h"
 
-/* deploy/stack.yml gives these and no others. */
+/* deploy/stack.yml gives these, and two that the agent can do without. */
 static const struct {
     unsigned number;
     const char *name;
@@ -140,6 +140,7 @@ place_drop_privileges(void)
     struct __user_cap_data_struct keeps[_LINUX_CAPABILITY_U32S_3] = {{0}};
     uint32_t used = 1U << CAP_NET_BIND_SERVICE; /* where it was given: for a port below 1024 */
 
+    used |= 1U << CAP_SYS_NICE | 1U << CAP_IPC_LOCK; /* fence/urgency.h */
     for (size_t i = 0; i < HA_COUNT_OF(NEEDED); i++) {
         used |= 1U << NEEDED[i].number;
     }

@@ -6,6 +6,7 @@
 #include "agent/net/notify.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
+#include "store/span.h"
 
 /* An event with copies of what it borrows, for those that come while a step runs. */
 struct queued_event {
@@ -50,6 +51,7 @@ enqueue(struct agent *agent, const struct event *event)
 static void
 step(struct agent *agent, const struct event *event)
 {
+    const int64_t begun = span_begin();
     struct event e = *event;
 
     e.now = clock_mono();
@@ -58,6 +60,7 @@ step(struct agent *agent, const struct event *event)
     decide_step(&agent->core, &e, &agent->effects);
     api_figures_observe(&agent->figures, &agent->core, &e, &agent->effects);
     agent->run_effects(agent, &agent->effects);
+    span_end(begun, "a step under rule %u", (unsigned)agent->core.rule);
 }
 
 static void

@@ -30,6 +30,7 @@
 #include "agent/shell/stream.h"
 #include "agent/shell/watch.h"
 #include "agent/ui/ui.h"
+#include "store/span.h"
 
 static struct api_server
 server_now(const struct agent *agent)
@@ -316,9 +317,8 @@ serves_browser(struct agent *agent,
 }
 
 static void
-on_request(void *data, const struct http_request *request, struct http_exchange *exchange)
+serve(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
 {
-    struct agent *agent = data;
     struct api_view view;
 
     if (!meets_demands(agent, request, exchange)) {
@@ -348,6 +348,17 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     }
     view = view_now(agent);
     http_answer(exchange, api_cache_get(&agent->pages, &view, request));
+}
+
+static void
+on_request(void *data, const struct http_request *request, struct http_exchange *exchange)
+{
+    const int64_t begun = span_begin();
+    char remote[HTTP_ADDRESS_MAX];
+
+    memcpy(remote, request->remote, sizeof remote); /* the answer may end the connection */
+    serve(data, request, exchange);
+    span_end(begun, "an HTTP request from %s", remote);
 }
 
 static void

@@ -11,8 +11,8 @@ import lab as labs
 
 CONF = "/etc/hawser/hawser.env"
 LEASE_S, LAPSE_S, MARGIN_S = 2, 5, 10  # the default, frame.SETTINGS, WatchdogSec=
-CAPABILITIES = ["CHOWN", "DAC_OVERRIDE", "DAC_READ_SEARCH", "FOWNER", "FSETID", "KILL", "SETGID",
-                "SETUID"]  # by their numbers
+CAPABILITIES = {"CHOWN": 0, "DAC_OVERRIDE": 1, "FOWNER": 3, "KILL": 5, "SETGID": 6, "SETUID": 7,
+                "IPC_LOCK": 14, "SYS_NICE": 23}
 
 
 def status_of(process, field):
@@ -73,7 +73,7 @@ def the_service_may_do_what_the_container_may(run):
     machine = lab.nodes[0]
     stack = re.search(r"cap_add: \[(.*)\]", read(f"{ROOT}/deploy/stack.yml"))[1].split(", ")
     agent, = machine.named("haagent")
-    check(int(status_of(agent, "CapBnd"), 16) == sum(1 << CAPABILITIES.index(c) for c in stack),
+    check(int(status_of(agent, "CapBnd"), 16) == sum(1 << CAPABILITIES[c] for c in stack),
           f"the capabilities are not those of the stack: {status_of(agent, 'CapBnd')}")
     check(int(status_of(machine.named("postgres")[0], "CapEff"), 16) == 0, "PostgreSQL has some")
     machine.shell("install -d -o postgres /srv/open /opt/open")

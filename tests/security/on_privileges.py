@@ -7,8 +7,9 @@ import clusters
 from clusters import labs
 from harness import check, only_full, read, scenario
 
-# CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID, and NET_BIND_SERVICE where it is given.
-CAPABILITIES = 0x4eb
+# CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID, IPC_LOCK, SYS_NICE, and NET_BIND_SERVICE where
+# it is given.
+CAPABILITIES = 0x8044eb
 
 
 def by_sql(n, command):

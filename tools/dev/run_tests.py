@@ -57,6 +57,7 @@ SUITES = [
     ("api", "Patroni's pages, metrics and requests, and who may send them", 600),
     ("events", "events, hooks, the webhook and the log", 900),
     ("backup", "backups, the WAL archive and restores, with pgBackRest", 1800),
+    ("starve", "the event loop stays on time when others take the machine", 900),
     ("site", "a second site behind a long, lossy line: following, and changing roles", 900),
     ("ui", "the status page in a real Chromium", 600),
     ("versions", "two versions next to each other: updates, and the way back", 900),

@@ -1,0 +1,100 @@
+"""The audit of the event loop: every call in the agent that waits for a disk, a name service or a
+program, and why no lease suffers by it. A new one fails until it has a row; so does a row that is
+not needed any more. tests/starve watches the loop of real agents.
+"""
+
+import rules
+from source import Tree
+
+BLOCKING = """fsync fdatasync syncfs posix_fallocate statvfs pg_file_write pg_side_sync fs_replace
+    pg_file_write_standby_signal durable_save state_cache_save document_file_save
+    opendir fdopendir scandir nftw glob pg_file_remove_tree
+    getpwuid getpwnam getgrgid getgrnam getgrouplist getaddrinfo gethostbyname
+    fork popen pg_judge_run pg_judge_ask PQconnectdb PQconnectdbParams PQexec PQcancel""".split()
+FOLDERS = ("agent/", "raft/", "trust/")  # store/ has no loop; its callers are listed
+
+# Files are named from agent/ on.
+AUDIT = {
+    "in another thread, or before the loop runs": """
+        audit/trail.c fs_replace
+        events/hook_files.c scandir
+        postgres/access/access_judge.c pg_file_remove_tree pg_judge_run
+        postgres/access/pg_access.c pg_file_remove_tree pg_file_write
+        postgres/pg_archive_marks.c fsync
+        postgres/pg_archiver.c opendir
+        postgres/pg_child.c getgrouplist getpwuid
+        postgres/pg_find.c getpwuid pg_judge_ask
+        postgres/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
+        postgres/pg_judge_run.c fork pg_judge_ask pg_judge_run
+        postgres/pg_probe_host.c opendir posix_fallocate statvfs
+        postgres/pg_room.c nftw
+        postgres/pg_scripts.c pg_judge_ask
+        postgres/pg_swap_old.c pg_file_remove_tree
+        shell/config_find.c getpwnam
+        shell/config_members.c getaddrinfo
+        shell/config_passed.c opendir
+        shell/document.c document_file_save
+        shell/identity.c fs_replace
+        shell/main.c durable_save
+        shell/memory.c durable_save state_cache_save statvfs
+        shell/own_dir.c opendir""",
+    "helpers, whose callers are listed": """
+        postgres/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
+        postgres/pg_file.c pg_file_write_standby_signal""",
+    "on the loop while no server runs: small files that must be durable before the next step": """
+        postgres/pg_backup.c pg_file_write
+        postgres/pg_clone.c pg_file_write_standby_signal
+        postgres/pg_history.c pg_file_write
+        postgres/pg_initdb.c pg_file_write
+        postgres/pg_owned.c pg_file_write
+        postgres/pg_rewind.c pg_file_write_standby_signal
+        postgres/pg_room.c statvfs
+        postgres/pg_server.c pg_file_write_standby_signal
+        postgres/pg_settings.c statvfs
+        postgres/pg_side.c fsync pg_file_write pg_side_sync
+        postgres/pg_swap.c pg_side_sync""",
+    "on the loop: a few entries are read or removed; whole trees go in the pool or in a job": """
+        postgres/pg_adopt.c scandir
+        postgres/pg_dirs.c opendir
+        postgres/pg_least.c opendir
+        postgres/pg_scripts.c opendir
+        postgres/pg_side.c opendir pg_file_remove_tree
+        postgres/pg_tblspc.c opendir pg_file_remove_tree""",
+    "on the loop: no disk; the agent is small, and the child is not waited for": """
+        postgres/pg_child.c fork
+        postgres/pg_proc.c opendir""",
+    "on the loop at a promotion and at a clean stop; the pool keeps the directory in the cache": """
+        postgres/pg_archive_marks.c fdopendir""",
+    "on the loop of a holder, once for each stage of a major upgrade: a known gap": """
+        postgres/upgrade/upgrade_dirs.c pg_file_write pg_side_sync""",
+}
+
+
+def differences(root, audit):
+    tree = Tree(root)
+    rows = [row.split() for text in audit.values() for row in text.strip().splitlines()]
+    listed = {(f"agent/{row[0]}", name) for row in rows for name in row[1:]}
+    found = {(path, name): line for path in tree.named(".c") if path.startswith(FOLDERS)
+             for line, name in rules.calls(tree, path, BLOCKING)}
+    for (path, name), line in sorted(found.items()):
+        if (path, name) not in listed:
+            yield (f"{path}:{line}: blocking: {name} may stall the event loop; use the thread "
+                   "pool, and list it in tests/tidy/blocking.py")
+    for path, name in sorted(listed - set(found)):
+        yield f"tests/tidy/blocking.py:1: blocking: {path} does not call {name}"
+
+
+def check_blocking(tally, root):
+    found = list(differences(root, AUDIT))
+    for text in found:
+        print(text)
+    tally.fail(f"blocking: {len(found)}") if found else tally.ok()
+
+
+def check_blocking_bites(tally, root):
+    found = "\n".join(differences(root, {"": "shell/step.c fsync"}))
+    bites = "fork may stall" in found and "step.c does not call fsync" in found
+    tally.ok() if bites else tally.fail("blocking-bite")
+
+
+CHECKS = {"blocking": check_blocking, "blocking-bite": check_blocking_bites}
