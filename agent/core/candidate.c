@@ -275,6 +275,43 @@ candidates_say_lapsed(const struct core *core, const struct candidate *list, siz
     return n_lapsed >= core_majority(core);
 }
 
+bool
+candidates_are_in_boot_grace(const struct core *core, const struct candidate *list, size_t n)
+{
+    unsigned n_young = 0;
+
+    if (core->was_holder_live) {
+        return false; /* it came back already, and is lost again */
+    }
+    for (size_t i = 0; i < n; i++) {
+        n_young += list[i].is_fresh && list[i].status->uptime_ms < core->config.boot_grace_ms;
+    }
+    return n_young >= core_majority(core);
+}
+
+/* A false alarm must cost nothing. With synchronous commits it would: there a freeze is on disk,
+ * and holds up commits until the log has another epoch. docs/protocol.md, section 4. */
+bool
+candidates_may_freeze_early(const struct core *core, const struct candidate *list, size_t n)
+{
+    const struct state *s = &core->state;
+    const struct candidate *d = candidate_declared(core, list, n);
+    unsigned n_expecting = 0;
+
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (c->is_fresh && c->status->reign == s->reign && c->status->expects_lapse) {
+            n_expecting++;
+        } else if (c->is_fresh && c->status->pg.is_streaming) {
+            return false;
+        }
+    }
+    if (n_expecting < core_majority(core) || s->sync_count != 0 || s->is_paused) {
+        return false;
+    }
+    return s->declaration.failover == FAILOVER_AUTO ? !candidates_are_in_boot_grace(core, list, n)
+                                                    : d != NULL && d->member->id != s->holder;
+}
+
 static bool
 is_silent(const struct core *core, const struct member *m)
 {

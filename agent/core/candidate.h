@@ -36,6 +36,13 @@ bool core_lacks_grants(const struct core *core);
 /* A majority says that its promise to the holder has run out: then it holds no lease. */
 bool candidates_say_lapsed(const struct core *core, const struct candidate *list, size_t n);
 
+/* After a start of the whole cluster the last primary has the newest writes: with HA_FAILOVER=auto
+ * it gets HA_BOOT_GRACE_MS to come back before a standby takes over. */
+bool candidates_are_in_boot_grace(const struct core *core, const struct candidate *list, size_t n);
+
+/* The holder's lease is over, a failover follows when the promises are, and no WAL arrives. */
+bool candidates_may_freeze_early(const struct core *core, const struct candidate *list, size_t n);
+
 /* The Raft leader has not heard of it for a minute. */
 bool candidate_is_long_gone(const struct core *core, const struct candidate *c);
 

@@ -457,8 +457,10 @@ core_wakeup_at(const struct core *core)
             at = core->lease.deadline;
         }
     }
-    if (mono_before(core->now, core->promise.until) && mono_before(core->promise.until, at)) {
-        at = core->promise.until;
+    for (int64_t before_ms = 0; before_ms <= LEASE_KILL_MS; before_ms += LEASE_KILL_MS) {
+        const struct mono due = mono_add(core->promise.until, -before_ms);
+
+        at = mono_before(core->now, due) && mono_before(due, at) ? due : at;
     }
     if (core->is_watched && mono_sub(at, core->now) > 10) {
         at = mono_add(core->now, 10);

@@ -31,6 +31,17 @@
 #define DEMOTED_PATIENCE_MS 15000 /* the same where no client waits: the old primary has it */
 #define HANDOVERS_OFF_MAX 7       /* that count: the longest pause is about ten minutes */
 #define TRANSFER_EVERY_MS 5000
+#define LEASE_FIRST_MS 1000
+
+static void
+freeze(struct core *core)
+{
+    if (core->governor.freeze_reign != core->state.reign) {
+        core->governor.freeze_reign = core->state.reign;
+        core->governor.freeze_at = core->now;
+        core->governor.freeze_generation = core->state.generation;
+    }
+}
 
 /* The standbys may follow the holder again: nobody is being chosen any more. */
 static void
@@ -143,22 +154,6 @@ is_frozen(const struct core *core, const struct candidate *list, size_t n)
         }
     }
     return true;
-}
-
-/* After a start of the whole cluster the last primary has the newest writes: with HA_FAILOVER=auto
- * it gets HA_BOOT_GRACE_MS to come back before a standby takes over. */
-static bool
-is_boot_grace(const struct core *core, const struct candidate *list, size_t n)
-{
-    unsigned n_young = 0;
-
-    if (core->was_holder_live) {
-        return false; /* it came back already, and is lost again */
-    }
-    for (size_t i = 0; i < n; i++) {
-        n_young += list[i].is_fresh && list[i].status->uptime_ms < core->config.boot_grace_ms;
-    }
-    return n_young >= core_majority(core);
 }
 
 /* After a planned stop it is known what the successor must have: no need to freeze anybody. */
@@ -445,15 +440,12 @@ governor_fail_over(struct core *core, struct effect_list *fx)
         governor_explain(core, fx, RULE_PRIMARY_LOST, d->member->address);
         return;
     }
-    if (s->declaration.failover == FAILOVER_AUTO && !s->is_vacant && is_boot_grace(core, list, n)) {
+    if (s->declaration.failover == FAILOVER_AUTO && !s->is_vacant &&
+        candidates_are_in_boot_grace(core, list, n)) {
         governor_explain(core, fx, RULE_BOOT_GRACE);
         return;
     }
-    if (core->governor.freeze_reign != s->reign) {
-        core->governor.freeze_reign = s->reign;
-        core->governor.freeze_at = core->now;
-        core->governor.freeze_generation = s->generation;
-    }
+    freeze(core);
     choose(core, fx, list, n);
 }
 
@@ -474,9 +466,11 @@ static void
 move_leadership(struct core *core, struct effect_list *fx)
 {
     const bool is_removed = !is_voting_member(core, core->durable.id);
-    /* A switchover that finds Raft without a leader is called off. */
-    const bool is_due =
-        (core_is_holder(core) && core->state.handover == 0) || core_is_stopping(core);
+    /* A switchover that finds Raft without a leader is called off. And the first lease of a reign
+     * would wait for the disks behind the votes. */
+    const bool is_due = (core_is_holder(core) && core->state.handover == 0 &&
+                         mono_sub(core->now, core->reign_seen_at) >= LEASE_FIRST_MS) ||
+                        core_is_stopping(core);
     struct effect *e;
 
     if (!(is_removed || (is_due && core_majority(core) >= 2)) || core->raft.is_changing ||
@@ -560,6 +554,11 @@ governor_step(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->state.reign != 0 && !core->state.is_vacant && !candidates_say_lapsed(core, list, n)) {
+        if (candidates_may_freeze_early(core, list, n)) {
+            freeze(core);
+            governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+            return;
+        }
         thaw(core);
         governor_keep_or_hand_over(core, fx, list, n);
         return;

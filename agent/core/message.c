@@ -198,6 +198,7 @@ put_status(struct codec_writer *w, const struct status *s)
     codec_put_u64(w, s->upstream_id);
     codec_put_u8(w, s->depth);
     codec_put_u64(w, s->readers_lsn);
+    codec_put_bool(w, s->expects_lapse);
 }
 
 static void
@@ -256,6 +257,7 @@ get_status(struct codec_reader *r, struct status *s)
         s->depth = codec_get_u8(r);
         s->readers_lsn = codec_get_u64(r);
     }
+    s->expects_lapse = codec_has_more(r) && codec_get_bool(r);
 }
 
 size_t

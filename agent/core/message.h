@@ -121,6 +121,8 @@ struct status {
     uint64_t upstream_id; /* the member that its tag `upstream` names */
     uint8_t depth; /* 1 = it streams from the holder, 2 = from one that does, ...; 0 = neither */
     uint64_t readers_lsn; /* of the holder: every reader that has a slot has the WAL up to here */
+    /* No lease of `reign` rests on its promise any more, and it gets no WAL; not said: false. */
+    bool expects_lapse;
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */

@@ -112,7 +112,7 @@ struct vacate {
     struct machine machine;
     uint64_t reign; /* 0 = none */
     uint64_t final_lsn;
-    struct mono planned_at; /* when a reign was last given back after a clean stop; 0 = never */
+    struct mono begun_at; /* when a reign was last given back; 0 = never */
     char why[HA_WHY_MAX];
 };
 
@@ -191,6 +191,7 @@ struct standby {
     struct mono streamed_since; /* 0 = it does not */
     uint64_t replay_lsn;        /* as it was seen last */
     struct mono had_wal_at;     /* when it last had WAL left to replay */
+    struct mono received_at;    /* when it last got more WAL */
     uint64_t frozen_reign;
     uint64_t started_reign;            /* the newest when its server was started, */
     char started_from[HA_ADDRESS_MAX]; /* and the member that it was to follow */

@@ -35,6 +35,7 @@ postgres_on_facts(struct core *core, struct effect_list *fx, const struct pg_fac
         core->pg.data != PG_DATA_EMPTY) {
         core_explain(core, fx, RULE_NO_ROOM_FOR_BOTH);
     }
+    standby_on_facts(core, facts);
     core->pg = *facts;
     if (facts->run == PG_RUN_STOPPED) {
         server_on_stopped(core);

@@ -69,17 +69,17 @@ start(struct core *core, struct effect_list *fx, const char *from)
 }
 
 /*
- * Clients wait during a handover, and a start holds up the agent's loop with the vacancy behind it.
- * So the old primary starts when it has a primary to follow. If commits will wait for it, it starts
- * as soon as the vacancy is recorded.
+ * Clients wait for a successor, and a start holds up the agent's loop with the vacancy behind it.
+ * So the old primary starts when it has a primary to follow, and knows whether its data can. If
+ * commits will wait for it, it starts as soon as the vacancy is recorded.
  */
 static bool
 yields_to_successor(const struct core *core)
 {
     const struct state *s = &core->state;
 
-    if (core->vacate.planned_at.ms == 0 ||
-        mono_sub(core->now, core->vacate.planned_at) >= SUCCESSOR_FIRST_MS) {
+    if (core->vacate.begun_at.ms == 0 ||
+        mono_sub(core->now, core->vacate.begun_at) >= SUCCESSOR_FIRST_MS) {
         return false;
     }
     if (s->sync_count != 0) {
@@ -260,6 +260,17 @@ is_on_unopened(const struct core *core)
            strcmp(core->pg.upstream, m->address) == 0;
 }
 
+/* The leader's status ends the freeze, and can be here before the appointment is. A successor that
+ * turned to the old primary again would take more of its WAL, and be promoted later. */
+static bool
+awaits_appointment(const struct core *core)
+{
+    const struct peer_view *p = core_peer(core, core->raft.leader);
+
+    return core->pg.upstream[0] == 0 && peer_is_fresh(core, p) &&
+           p->status.reign > core->state.reign;
+}
+
 /* Nothing is wrong with it. */
 static void
 explain_streaming(struct core *core, struct effect_list *fx, bool follows_primary)
@@ -335,7 +346,7 @@ follow(struct core *core, struct effect_list *fx)
         explain_following(core, fx, true);
         return;
     }
-    if (from == NULL) {
+    if (from == NULL || awaits_appointment(core)) {
         core_explain(core, fx, RULE_NO_PRIMARY);
         return;
     }
@@ -464,6 +475,14 @@ standby_watch_start(struct core *core, struct effect_list *fx)
     } else if (core->pg.misses_wal && rebuild_sees_primary(core) && !rebuild_is_put_off(core)) {
         rebuild_make_due(core, fx, WAL_REMOVED);
         effect_pg_kill(core, fx, WAL_REMOVED);
+    }
+}
+
+void
+standby_on_facts(struct core *core, const struct pg_facts *facts)
+{
+    if (facts->lsn != core->pg.lsn) {
+        core->standby.received_at = core->now;
     }
 }
 

@@ -11,6 +11,9 @@ void standby_step(struct core *core, struct effect_list *fx);
 /* In every step, also during an operation. */
 void standby_watch_start(struct core *core, struct effect_list *fx);
 
+/* Before they become core->pg. */
+void standby_on_facts(struct core *core, const struct pg_facts *facts);
+
 /* No process of PostgreSQL is left: it follows nobody, and has promised nothing. */
 void standby_on_stopped(struct core *core);
 

@@ -48,7 +48,7 @@ begin(struct core *core, uint64_t final_lsn, const char *why)
 {
     core->vacate.reign = core->state.reign;
     core->vacate.final_lsn = final_lsn;
-    core->vacate.planned_at = final_lsn != 0 ? core->now : (struct mono){0};
+    core->vacate.begun_at = core->now;
     (void)snprintf(core->vacate.why, sizeof core->vacate.why, "%s", why);
 }
 

@@ -45,6 +45,19 @@ has_lapsed(const struct core *core)
            promise_has_lapsed(&core->promise, s->reign, s->holder, core->now);
 }
 
+/* The last LEASE_KILL_MS of a promise are for the end of the old server: every lease that rests on
+ * it is over by then. A stream that still brings WAL is left alone for that time. */
+static bool
+expects_lapse(const struct core *core)
+{
+    const struct promise *p = &core->promise;
+    const struct state *s = &core->state;
+
+    return s->reign != 0 && p->reign == s->reign && p->released_at.ms == 0 &&
+           mono_sub(p->until, core->now) <= LEASE_KILL_MS &&
+           mono_sub(core->now, core->standby.received_at) >= s->declaration.lease_ms / 4;
+}
+
 /* HA_ON_STOP=stop keeps its reign: nobody is asked to take it. */
 static bool
 is_leaving(const struct core *core)
@@ -85,6 +98,7 @@ fill(const struct core *core, struct status *st)
     st->reign = s->reign;
     st->holder = s->holder;
     st->lapsed_reign = has_lapsed(core) ? s->reign : 0;
+    st->expects_lapse = expects_lapse(core);
     st->lease_left_ms = lease_left_ms(core);
     st->frozen_reign = core->standby.frozen_reign;
     st->frozen_epoch = core->durable_saved.frozen_epoch;
@@ -138,7 +152,7 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->freeze_reign != st->freeze_reign || old->fetch_member != st->fetch_member ||
            old->fetch_from != st->fetch_from || old->fetch_lsn != st->fetch_lsn ||
            old->vacated_lsn != st->vacated_lsn || old->is_nofailover != st->is_nofailover ||
-           old->is_nosync != st->is_nosync ||
+           old->is_nosync != st->is_nosync || old->expects_lapse != st->expects_lapse ||
            (old->lease_left_ms == 0) != (st->lease_left_ms == 0) || old->pg.run != st->pg.run ||
            old->pg.data != st->pg.data || old->pg.is_in_recovery != st->pg.is_in_recovery ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/postgres/pg_wal.h"
+#include "base/crc32c.h"
 
 #define VALUE_MAX 128
 
@@ -141,18 +142,43 @@ struct head {
     uint64_t checkpoint_lsn;
 };
 
+/* The whole file of PostgreSQL 13 to 18, in this machine's byte order and alignment. */
+struct file {
+    struct head head;
+    uint64_t redo_lsn;
+    uint32_t timeline;
+    uint32_t checkpoint_rest[19];
+    uint64_t unlogged_lsn;
+    uint64_t min_recovery_lsn;
+    uint32_t min_recovery_timeline;
+    uint64_t backup_lsn[2];
+    uint32_t flags[3];
+    uint32_t least[PG_LEAST_COUNT];
+    uint32_t rest[22];
+    uint32_t crc[2]; /* of all before it; 18 has one more field, and so the second */
+};
+
 #define STATE_SHUT_DOWN 1
 #define STATE_SHUT_DOWN_IN_RECOVERY 2
+#define STATE_IN_ARCHIVE_RECOVERY 5
+#define STATE_IN_PRODUCTION 6
 
+static bool
+is_shut_down(const struct head *head)
+{
+    return head->state == STATE_SHUT_DOWN || head->state == STATE_SHUT_DOWN_IN_RECOVERY;
+}
+
+/* What the file lacks stays as it is. */
 static int
-head_read(const char *pgdata, struct head *head, struct err *err)
+file_read(const char *pgdata, struct file *file, struct err *err)
 {
     char path[4096];
     ssize_t len;
     int fd;
 
     (void)snprintf(path, sizeof path, "%s/global/pg_control", pgdata);
-    fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0) {
         return err_set(err,
                        errno == ENOENT || errno == ENOTDIR ? HA_ENOTFOUND : HA_EIO,
@@ -160,22 +186,49 @@ head_read(const char *pgdata, struct head *head, struct err *err)
                        path,
                        strerror(errno));
     }
-    len = pread(fd, head, sizeof *head, 0);
+    len = pread(fd, file, sizeof *file, 0);
     (void)close(fd);
-    if (len < (ssize_t)offsetof(struct head, state) || head->sysid == 0) {
+    if (len < (ssize_t)offsetof(struct head, state) || file->head.sysid == 0) {
         return err_set(err, HA_ECORRUPT, "%s: no system identifier in it", path);
     }
     return HA_OK;
 }
 
+bool
+pg_control_read(const char *pgdata, struct pg_control *out)
+{
+    struct file f = {0};
+
+    if (file_read(pgdata, &f, NULL) != HA_OK ||
+        (f.head.version != 1300 && f.head.version != 1700 && f.head.version != 1800)) {
+        return false;
+    }
+    const size_t at = f.head.version == 1800;
+
+    if (f.crc[at] != crc32c(0, &f, offsetof(struct file, crc) + at * sizeof *f.crc) ||
+        f.head.state > STATE_IN_PRODUCTION) {
+        return false;
+    }
+    *out = (struct pg_control){
+        .sysid = f.head.sysid,
+        .is_shut_down = is_shut_down(&f.head),
+        .was_primary = f.head.state != STATE_SHUT_DOWN_IN_RECOVERY &&
+                       f.head.state != STATE_IN_ARCHIVE_RECOVERY,
+        .timeline = f.min_recovery_timeline > f.timeline ? f.min_recovery_timeline : f.timeline,
+        .checkpoint_lsn = f.head.checkpoint_lsn,
+        .min_recovery_lsn = f.min_recovery_lsn};
+    memcpy(out->least, f.least, sizeof out->least);
+    return true;
+}
+
 int
 pg_control_read_sysid(const char *pgdata, uint64_t *sysid, struct err *err)
 {
-    struct head head = {0};
-    const int rc = head_read(pgdata, &head, err);
+    struct file f = {0};
+    const int rc = file_read(pgdata, &f, err);
 
     if (rc == HA_OK) {
-        *sysid = head.sysid;
+        *sysid = f.head.sysid;
     }
     return rc;
 }
@@ -183,18 +236,16 @@ pg_control_read_sysid(const char *pgdata, uint64_t *sysid, struct err *err)
 uint32_t
 pg_control_read_catalog(const char *pgdata)
 {
-    struct head head = {0};
+    struct file f = {0};
 
-    return head_read(pgdata, &head, NULL) == HA_OK ? head.catalog : 0;
+    return file_read(pgdata, &f, NULL) == HA_OK ? f.head.catalog : 0;
 }
 
 uint64_t
 pg_control_read_shutdown(const char *pgdata)
 {
-    struct head head = {0};
+    struct file f = {0};
 
-    return head_read(pgdata, &head, NULL) == HA_OK &&
-                   (head.state == STATE_SHUT_DOWN || head.state == STATE_SHUT_DOWN_IN_RECOVERY)
-               ? head.checkpoint_lsn
-               : 0;
+    return file_read(pgdata, &f, NULL) == HA_OK && is_shut_down(&f.head) ? f.head.checkpoint_lsn
+                                                                         : 0;
 }

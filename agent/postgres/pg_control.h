@@ -1,12 +1,11 @@
 /*
  * pg_control.h - what the control file of a stopped server says.
  *
- * The text comes from pg_controldata of the data directory's own major version,
- * run with LC_ALL=C: the file's layout differs between majors. Only its first
- * 40 bytes (system identifier, versions, state, time, last checkpoint) are the same
- * in all, and are read directly.
+ * The file's layout differs between majors. Those of 13 to 18 are read directly; for any other,
+ * pg_controldata of the data directory's own major version is run with LC_ALL=C. The first 40 bytes
+ * (system identifier, versions, state, time, last checkpoint) are the same in all.
  *
- * pg_control_parse() is pure and fit for hostile input.
+ * All of it is fit for hostile input.
  */
 #ifndef HA_POSTGRES_PG_CONTROL_H
 #define HA_POSTGRES_PG_CONTROL_H
@@ -29,6 +28,10 @@ struct pg_control {
     uint64_t min_recovery_lsn; /* 0 = none */
     uint32_t least[PG_LEAST_COUNT];
 };
+
+/* From the file itself. False if its layout is unknown or its checksum wrong: pg_controldata then
+ * knows more. */
+bool pg_control_read(const char *pgdata, struct pg_control *out);
 
 /* Takes the output of pg_controldata apart. HA_ECORRUPT names the line that misses or is bad. */
 int pg_control_parse(const char *text, struct pg_control *out, struct err *err) HA_MUST_CHECK;

@@ -32,33 +32,40 @@ look_done(struct postgres *pg)
 }
 
 static void
+take_control(struct postgres *pg, const struct pg_control *control)
+{
+    struct pg_facts f;
+
+    memcpy(&f, &pg->facts, sizeof f);
+    if (control->sysid != 0) {
+        f.sysid = control->sysid;
+    }
+    pg_least_take_control(pg, control->least);
+    f.is_shut_down = control->is_shut_down;
+    f.control_timeline = control->timeline;
+    f.checkpoint_lsn = control->checkpoint_lsn;
+    f.min_recovery_lsn = control->min_recovery_lsn;
+    f.was_primary = control->was_primary && !pg_file_has_backup_label(pg->config.pgdata);
+    pg_history_read(pg->config.pgdata, control->timeline, &f);
+    pg_report_take(pg, &f);
+    look_done(pg);
+}
+
+static void
 on_controldata(struct postgres *pg, int status)
 {
     struct pg_control control = {0};
     struct err err = {0};
-    struct pg_facts f;
 
-    memcpy(&f, &pg->facts, sizeof f);
     if (status != 0) {
         (void)err_set(
             &err, HA_ECORRUPT, "pg_controldata ended with %d: %.300s", status, pg->tool.output);
     }
     if (status != 0 || pg_control_parse(pg->tool.output, &control, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_ERROR, "damaged", "%s: %s", pg->config.pgdata, err.text);
-        f.data = PG_DATA_DAMAGED;
+        pg_report_data(pg, PG_DATA_DAMAGED);
     }
-    if (control.sysid != 0) {
-        f.sysid = control.sysid;
-    }
-    pg_least_take_control(pg, control.least);
-    f.is_shut_down = control.is_shut_down;
-    f.control_timeline = control.timeline;
-    f.checkpoint_lsn = control.checkpoint_lsn;
-    f.min_recovery_lsn = control.min_recovery_lsn;
-    f.was_primary = control.was_primary && !pg_file_has_backup_label(pg->config.pgdata);
-    pg_history_read(pg->config.pgdata, control.timeline, &f);
-    pg_report_take(pg, &f);
-    look_done(pg);
+    take_control(pg, &control);
 }
 
 void
@@ -67,6 +74,7 @@ pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
     const char *const pgdata = pg->config.pgdata;
     char program[PG_PATH_MAX + 32];
     const char *const argv[] = {program, "-D", pgdata, NULL};
+    struct pg_control control;
     struct err err = {0};
     struct pg_facts f;
 
@@ -97,7 +105,9 @@ pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
     f.data = pg_file_has_standby_signal(pgdata) ? PG_DATA_STANDBY : PG_DATA_PRIMARY;
     (void)snprintf(program, sizeof program, "%s/pg_controldata", pg->paths.bin_dir);
     pg_report_take(pg, &f);
-    if (pg_tool_capture(pg, argv, on_controldata, &err) != HA_OK) {
+    if (pg_control_read(pgdata, &control)) {
+        take_control(pg, &control);
+    } else if (pg_tool_capture(pg, argv, on_controldata, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_ERROR, "damaged", "%s", err.text);
         pg_report_data(pg, PG_DATA_DAMAGED);
         look_done(pg);

@@ -1,5 +1,5 @@
 /*
- * replay.c - what replay waits for; and that no query makes a promotion wait.
+ * replay.c - what replay waits for; and that nothing makes a promotion wait.
  *
  * PostgreSQL replays all WAL before it promotes, and gives a query that is in the way of a record
  * max_standby_streaming_delay: 30 s by default, and without end at -1. Meanwhile the cluster has no
@@ -89,13 +89,19 @@ end_transactions(void)
     }
 }
 
-/* The startup process removes the file when it notices it, which it does not while it waits. */
+/* The startup process removes the file when it notices it, which it does not while it waits for a
+ * query. If it notices it while it waits for a stream, it takes that for a failure of the stream,
+ * and sleeps for the rest of wal_retrieve_retry_interval. */
 void
 fence_replay_clear_way(void)
 {
     static uint64_t since_ns = 0;
+    const enum pulse_replay replay = RecoveryInProgress() ? fence_replay_look() : PULSE_REPLAY_BUSY;
 
-    if (!RecoveryInProgress() || fence_replay_look() != PULSE_REPLAY_BLOCKED ||
+    if (replay == PULSE_REPLAY_AT_END && PromoteIsTriggered()) {
+        WakeupRecovery();
+    }
+    if (replay != PULSE_REPLAY_BLOCKED ||
         (!PromoteIsTriggered() && access(PROMOTE_SIGNAL_FILE, F_OK) != 0)) {
         return;
     }

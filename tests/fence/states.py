@@ -7,6 +7,7 @@ Method: real servers; pages spoilt byte by byte; each fault has its own text in 
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import time
 
@@ -92,6 +93,26 @@ def a_promotion_with_a_lease_opens_at_once(bench):
         stub.hold()
         assert agent.value("SELECT pg_promote(true, 20)") == "t"
         assert agent.query("CREATE TABLE t (i int); INSERT INTO t VALUES (1)").kind() == "ok"
+
+
+def a_promotion_does_not_sleep_until_the_next_try_to_stream(bench):
+    """It comes while the WAL receiver connects to a primary that is silent."""
+    server = bench.server()
+    server.initdb()
+    make_standby(server)
+    server.start(wal_retrieve_retry_interval="1h")
+    waits = "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'"
+    with server.session() as agent, socket.socket(socket.AF_UNIX) as silent:
+        silent.bind(f"{server.root}/.s.PGSQL.1")
+        os.chmod(f"{server.root}/.s.PGSQL.1", 0o777)
+        silent.listen()
+        bench.stub(server).hold()
+        wait_for("recovery to sleep", lambda: agent.value(waits) == "RecoveryRetrieveRetryInterval")
+        agent.query(f"ALTER SYSTEM SET primary_conninfo = 'host={server.root} port=1'")
+        agent.query("SELECT pg_reload_conf()")
+        wait_for("it to wait for the stream", lambda: agent.value(waits) == "RecoveryWalStream")
+        assert agent.value("SELECT pg_promote(false)") == "t"
+        wait_for("the promotion", lambda: agent.value("SELECT pg_is_in_recovery()") == "f")
 
 
 def who_looked_before_the_page_came_is_answered_right_after_a_promotion(bench):
@@ -436,6 +457,7 @@ TESTS = [initdb_and_single_user_mode_need_no_lease,
          pg_upgrade_runs_through_without_a_lease,
          a_standby_needs_no_lease_and_a_promotion_by_hand_is_closed,
          a_promotion_with_a_lease_opens_at_once,
+         a_promotion_does_not_sleep_until_the_next_try_to_stream,
          who_looked_before_the_page_came_is_answered_right_after_a_promotion,
          a_server_without_a_page_starts_and_is_closed_until_one_comes,
          each_fault_of_the_page_closes_and_names_itself,

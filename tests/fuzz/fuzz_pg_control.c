@@ -21,6 +21,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     REQUIRE(pg_control_read_sysid(dir, &control.sysid, &err) != HA_OK ||
                 len >= sizeof control.sysid,
             "an identifier is read whole");
+    (void)pg_control_read(dir, &control);
     (void)pg_control_read_catalog(dir);
     (void)pg_control_read_shutdown(dir);
     free(text);

@@ -13,9 +13,13 @@ def declare(lab, node):
 
 @scenario
 def switchovers_in_a_row_lose_nothing(run):
-    """Switchovers under 8 writers, the role going around: no acknowledged write is missing."""
+    """Switchovers under 8 writers, the role going around: no acknowledged write is missing.
+    Each costs one start of a server, and no other program."""
     lab = run.cluster()
     w = run.writers(lab)
+    before = {node: len(node.log_text()) for node in lab.nodes}
+    for node in lab.nodes:
+        node.exec("mount", "--bind", "/bin/false", f"{labs.BIN}/pg_controldata")
     n = 20 if run.is_full else 4
     outages = []
     for i in range(n):
@@ -28,6 +32,9 @@ def switchovers_in_a_row_lose_nothing(run):
         lab.wait_healthy()
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     check(len({a.timeline for a in acks}) == n + 1, "a switchover without a new timeline")
+    said = "".join(node.log_text()[at:] for node, at in before.items())
+    check("ev=postgres_kill" not in said, "a server was killed")
+    check(said.count("LOG:  starting PostgreSQL") == n, "a server was started in vain")
     run.note(f"{n} switchovers, {len(acks)} acknowledged, outage ms "
              + " ".join(f"{o:.0f}" for o in outages))
 

@@ -399,6 +399,46 @@ out_of_sight(struct core *core)
     silence(core, N1);
 }
 
+/* Its lease is over, and the promises are about to be. */
+static inline void
+nearly_lost(struct core *core)
+{
+    silence(core, N1);
+    for (unsigned i = N2; i <= W; i++) {
+        status_of(core, i)->expects_lapse = true;
+    }
+}
+
+static inline void
+nearly_lost_to_half(struct core *core)
+{
+    nearly_lost(core);
+    status_of(core, W)->expects_lapse = false;
+}
+
+static inline void
+nearly_lost_and_one_gets_wal(struct core *core)
+{
+    nearly_lost(core);
+    scene_peer(core, N1)->heard_at = core->now;
+    status_of(core, N1)->expects_lapse = true;
+    status_of(core, N3)->expects_lapse = false;
+}
+
+static inline void
+nearly_lost_and_paused(struct core *core)
+{
+    nearly_lost(core);
+    core->state.is_paused = true;
+}
+
+static inline void
+nearly_lost_under_declared(struct core *core)
+{
+    nearly_lost(core);
+    policy(core, FAILOVER_DECLARED);
+}
+
 static inline void
 lost_and_paused(struct core *core)
 {

@@ -791,6 +791,21 @@ one_that_was_removed_founds_nothing(void **state)
     assert_int_equal(core.durable.joined, 6);
 }
 
+static void
+a_leader_that_was_appointed_gets_its_lease_before_it_hands_raft_on(void **state)
+{
+    (void)state;
+    begin(N2);
+    core.leader_since = mono_ms(core.now.ms - 1000);
+    core.state.holder = core.durable.id;
+    core.reign_seen_at = mono_ms(core.now.ms - 999);
+    governor_step(&core, &fx);
+    assert_null(effect_of(EFFECT_RAFT_TRANSFER));
+    core.reign_seen_at.ms--;
+    governor_step(&core, &fx);
+    assert_non_null(effect_of(EFFECT_RAFT_TRANSFER));
+}
+
 int
 main(void)
 {
@@ -819,6 +834,7 @@ main(void)
         cmocka_unit_test(
             no_old_word_no_word_of_another_cluster_and_none_about_itself_removes_anybody),
         cmocka_unit_test(one_that_was_removed_founds_nothing),
+        cmocka_unit_test(a_leader_that_was_appointed_gets_its_lease_before_it_hands_raft_on),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,6 +16,7 @@
 #include "agent/core/machines.h"
 #include "agent/core/rules_handover.h"
 #include "agent/core/rules_standby.h"
+#include "agent/core/rules_vacate.h"
 #include "base/err.h"
 #include "tests/unit/governor_scenes.h"
 
@@ -119,6 +120,14 @@ the_old_primary_starts_when_the_new_one_is_open_or_late(void **state)
     core.state.sync_count = 1;
     assert_false(is_started());
     appoint_successor();
+    assert_true(is_started());
+    begin(); /* after a crash, too: its data may have to be rewound first */
+    core.pg.data = PG_DATA_PRIMARY;
+    core.pg.is_shut_down = false;
+    core.pg.control_timeline = core.state.timeline;
+    vacate_begin(&core, &fx, 0, "PostgreSQL ended on the primary");
+    assert_false(is_started());
+    core.now = mono_add(core.now, 1000);
     assert_true(is_started());
 }
 

@@ -35,7 +35,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_7",
+    [MESSAGE_STATUS] = "message_status_8",
 };
 
 /* As the program before the made-up level, in a build that has it. */
@@ -96,7 +96,8 @@ a_status(void)
                        .delay_ms = 28,
                        .upstream_id = 61,
                        .depth = 62,
-                       .readers_lsn = 63};
+                       .readers_lsn = 63,
+                       .expects_lapse = true};
 
     s.pg = (struct pg_facts){.run = PG_RUN_STARTING,
                              .data = PG_DATA_STANDBY,
@@ -218,6 +219,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.is_clonefrom = m.status.is_cascaded = false;
             m.status.delay_ms = 0;
             m.status.upstream_id = m.status.readers_lsn = m.status.depth = 0;
+            m.status.expects_lapse = false;
         }
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);

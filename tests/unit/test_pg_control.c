@@ -1,6 +1,8 @@
 /*
  * Goal:   what pg_controldata prints is read exactly; a missing line is an error, never a zero.
- * Method: the output of a real server, then the same with one thing changed.
+ *         The file itself says the same.
+ * Method: the output of a real server, then the same with one thing changed; real control files of
+ *         four majors, with what their pg_controldata printed.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,10 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "agent/postgres/pg_control.h"
+#include "tests/unit/golden.h"
 
 static const char OUTPUT[] = "pg_control version number:            1300\n"
                              "Catalog version number:               202209061\n"
@@ -136,6 +141,76 @@ every_cut_of_the_output_is_an_error_or_the_truth(void **state)
     }
 }
 
+static bool
+read_as_file(const unsigned char *bytes, size_t len, struct pg_control *out)
+{
+    char dir[] = "/tmp/hawser-control-XXXXXX";
+    char global[64];
+    char path[96];
+
+    assert_non_null(mkdtemp(dir));
+    (void)snprintf(global, sizeof global, "%s/global", dir);
+    (void)snprintf(path, sizeof path, "%s/pg_control", global);
+    assert_int_equal(mkdir(global, 0700), 0);
+    FILE *file = fopen(path, "we");
+
+    assert_non_null(file);
+    assert_int_equal(fwrite(bytes, 1, len, file), len);
+    assert_int_equal(fclose(file), 0);
+    const bool is_read = pg_control_read(dir, out);
+
+    assert_true(unlink(path) == 0 && rmdir(global) == 0 && rmdir(dir) == 0);
+    return is_read;
+}
+
+static void
+check_major(unsigned major)
+{
+    struct pg_control printed = {0};
+    struct pg_control c = {0};
+    unsigned char bytes[512];
+    char name[32];
+    char path[512];
+
+    (void)snprintf(name, sizeof name, "pg_control/%u.txt", major);
+    char *text = golden_read(name);
+
+    assert_int_equal(pg_control_parse(text, &printed, NULL), HA_OK);
+    free(text);
+    (void)snprintf(path, sizeof path, GOLDEN_DIR "/pg_control/%u.bin", major);
+    FILE *file = fopen(path, "re");
+
+    assert_non_null(file);
+    assert_int_equal(fread(bytes, 1, sizeof bytes, file), sizeof bytes);
+    assert_int_equal(fclose(file), 0);
+    assert_true(read_as_file(bytes, sizeof bytes, &c));
+    assert_true(c.sysid == printed.sysid && c.timeline == printed.timeline);
+    assert_true(c.is_shut_down == printed.is_shut_down && c.was_primary == printed.was_primary);
+    assert_int_equal(c.checkpoint_lsn, printed.checkpoint_lsn);
+    assert_int_equal(c.min_recovery_lsn, printed.min_recovery_lsn);
+    assert_memory_equal(c.least, printed.least, sizeof c.least);
+    assert_false(read_as_file(bytes, 200, &c));
+    for (size_t at = 0; at < 292; at += 7) {
+        bytes[at] ^= 1;
+        assert_false(read_as_file(bytes, sizeof bytes, &c));
+        bytes[at] ^= 1;
+    }
+}
+
+/* The files are of a little-endian machine with 64 bits. */
+static void
+the_file_says_what_pg_controldata_prints_or_nothing(void **state)
+{
+    (void)state;
+    if (sizeof(void *) != 8 || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__) {
+        skip();
+    }
+    check_major(13);
+    check_major(15);
+    check_major(17);
+    check_major(18);
+}
+
 int
 main(void)
 {
@@ -144,6 +219,7 @@ main(void)
         cmocka_unit_test(only_the_two_shut_down_states_count_as_such),
         cmocka_unit_test(a_missing_or_malformed_line_is_an_error),
         cmocka_unit_test(every_cut_of_the_output_is_an_error_or_the_truth),
+        cmocka_unit_test(the_file_says_what_pg_controldata_prints_or_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -212,6 +212,24 @@ who_streams_lets_go_of_a_holder_whose_new_reign_is_not_open(void **unused)
     assert_string_equal(follows(), core.state.members[HOLDER].address);
 }
 
+/* Raft's leader has applied the appointment, and its status says so first. */
+static void
+who_is_frozen_does_not_return_to_a_primary_that_is_replaced(void **unused)
+{
+    const unsigned other = 0 + 1 + 2 - SELF - HOLDER;
+    struct peer_view *leader = core_peer_at(&core, core.state.members[other].address);
+
+    (void)unused;
+    core.raft.leader = leader->status.id = other + 1;
+    leader->is_heard = true;
+    leader->heard_at = core.now;
+    leader->status.reign = core.state.reign + 1;
+    core.pg.upstream[0] = 0;
+    assert_string_equal(follows(), "");
+    leader->status.reign = core.state.reign; /* a false alarm */
+    assert_string_equal(follows(), core.state.members[HOLDER].address);
+}
+
 int
 main(void)
 {
@@ -228,6 +246,7 @@ main(void)
         cmocka_unit_test_setup(one_that_streams_after_a_refusal_is_left_alone, set_up),
         cmocka_unit_test_setup(one_whose_wal_is_gone_gets_a_copy_at_once, set_up),
         cmocka_unit_test_setup(without_a_primary_nobody_gets_a_copy, set_up),
+        cmocka_unit_test_setup(who_is_frozen_does_not_return_to_a_primary_that_is_replaced, set_up),
     };
 
     return cmocka_run_group_tests_name("standby", tests, NULL, NULL);
