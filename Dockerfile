@@ -92,8 +92,9 @@ STOPSIGNAL SIGTERM
 # and Swarm kills what is not.
 HEALTHCHECK --interval=10s --timeout=30s --start-period=120s --retries=6 \
     CMD ["/usr/sbin/haagent", "--health"]
-# tini reaps what PostgreSQL's children leave behind. When the agent dies, all else does.
-ENTRYPOINT ["/usr/bin/tini", "--"]
+# hainit reaps what PostgreSQL's children leave behind. When the agent dies, all else does: after
+# its guardian has sent the death certificate, which tini would not wait for.
+ENTRYPOINT ["/usr/lib/hawser/hainit"]
 CMD ["/usr/sbin/haagent"]
 LABEL org.opencontainers.image.title="hawser-database" \
       org.opencontainers.image.description="PostgreSQL with Hawser's agent" \

@@ -3,6 +3,7 @@
  *
  *   haguard --parent-pid N [--lease PATH] [--uid N --gid N] [--cgroup DIR] [--quit-ms N]
  *           -- /path/to/postgres args...
+ *   haguard --certify PATH
  *
  * Starts the postmaster as its child and lives as long as any process of it. Ends it
  *   - when a lease that it has once seen live is live no more (during a lapse, which
@@ -15,8 +16,12 @@
  * or by the same signal; 1 = could not start it.
  *
  * It has a session of its own, so what stops the agent's process group does not stop it.
- * It is the second layer: no safety argument rests on it. Inherited descriptors (the lock
- * of the volume) are handed on and closed by the end of the last process.
+ * It is the second layer: no safety argument rests on it ending the server. Inherited descriptors
+ * (the lock of the volume) are handed on and closed by the end of the last process.
+ *
+ * When the agent has died and the last process is reaped, it sends the death certificate that lies
+ * next to the lease page (death_send.h). --certify does that for a guardian that was killed, too;
+ * its exit status is 1 while the volume is locked.
  *
  * The agent starts only a haguard of its own LEASE_PAGE_VERSION, which stands for the options, too.
  */
@@ -43,6 +48,8 @@
 #include <unistd.h>
 
 #include "base/require.h"
+#include "fence/death_file.h"
+#include "fence/death_send.h"
 #include "fence/lease_view.h"
 #include "fence/proc_tree.h"
 #include "fence/stderr_nowait.h"
@@ -79,7 +86,7 @@ struct guard {
     uint64_t reign;   /* seen live; 0 = none yet */
     struct lease_view view;
     sigset_t old_mask;
-    int signal_fd, timer_fd, parent_fd;
+    int signal_fd, timer_fd, parent_fd, death_fd;
 };
 
 /* The agent that reads our standard error may be frozen: never wait for it. */
@@ -331,6 +338,9 @@ child_drop(const struct guard *g)
 static _Noreturn void
 child_exec(const struct guard *g, pid_t guard_pid, char *const *command)
 {
+    if (g->death_fd >= 0) {
+        (void)close(g->death_fd); /* before this process is PostgreSQL's user's */
+    }
     cgroup_write(g, "cgroup.procs", "0");
     child_drop(g);
     /* After the change of user, which clears it. */
@@ -369,6 +379,8 @@ guard_start(struct guard *g, char *const *command)
         prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
         return -1;
     }
+    /* If the agent lives after this, the file is its own and not that of a later one. */
+    g->death_fd = death_file_open(g->lease);
     if (getppid() != g->parent) {
         errno = ESRCH;
         return -1;
@@ -461,10 +473,18 @@ main(int argc, char **argv)
 {
     struct guard g = {.quit_ms = QUIT_MS};
 
+    if (argc == 3 && strcmp(argv[1], "--certify") == 0) {
+        if (!death_send_if_unlocked(argv[2])) {
+            say("no death certificate is sent: an agent or its server still runs");
+            return 1;
+        }
+        return 0;
+    }
     if (!parse(&g, argc, argv)) {
         (void)fprintf(stderr,
                       "usage: haguard --parent-pid N [--lease PATH] [--uid N --gid N] "
-                      "[--cgroup DIR] [--quit-ms N] -- command args...\n");
+                      "[--cgroup DIR] [--quit-ms N] -- command args...\n"
+                      "       haguard --certify PATH\n");
         return 2;
     }
     if (guard_start(&g, argv + optind) != 0) {
@@ -477,5 +497,9 @@ main(int argc, char **argv)
         (void)urgency_lock_memory();
     }
     guard_run(&g);
+    /* An agent that lives may start another server under the same lease. */
+    if (getppid() != g.parent) {
+        death_send(g.death_fd, g.lease);
+    }
     return guard_finish(&g);
 }

@@ -379,6 +379,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
     case EVENT_SITE:
         site_on_facts(core, &event->site);
         break;
+    case EVENT_DEATH:
+        lease_on_death(core, fx, &event->death);
+        break;
     case EVENT_TICK:
     case EVENT_TYPE_COUNT:
     default:

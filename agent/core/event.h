@@ -44,6 +44,7 @@ enum event_type {
     EVENT_UPGRADE, /* a job of a major upgrade ended */
     EVENT_CONFIG,  /* this member's tags or settings changed */
     EVENT_SITE,    /* the servers of the other site were asked */
+    EVENT_DEATH,   /* anybody has shown a death certificate */
     EVENT_TYPE_COUNT,
 };
 
@@ -125,6 +126,7 @@ struct event {
         struct pg_sync pg_sync;
         struct upgrade_facts upgrade;
         struct site_facts site;
+        struct death_seal death; /* that it opens */
         struct {
             uint64_t free_bytes;
             uint64_t total_bytes;

@@ -301,6 +301,7 @@ agent_message_encode(const struct message *m, void *out, size_t size)
         codec_put_u64(&w, m->lease_request.members_generation);
         codec_put_u32(&w, m->lease_request.lease_ms);
         codec_put_u8(&w, m->lease_request.level);
+        codec_put_bytes(&w, &m->lease_request.seal, sizeof m->lease_request.seal);
         break;
     case MESSAGE_LEASE_GRANT:
         codec_put_u64(&w, m->lease_grant.reign);
@@ -377,6 +378,9 @@ agent_message_decode(struct message *m, uint8_t type, const void *bytes, size_t 
         m->lease_request.members_generation = codec_get_u64(&r);
         m->lease_request.lease_ms = codec_get_u32(&r);
         m->lease_request.level = codec_get_u8(&r);
+        if (codec_has_more(&r)) {
+            codec_get_bytes(&r, &m->lease_request.seal, sizeof m->lease_request.seal);
+        }
         break;
     case MESSAGE_LEASE_GRANT:
         m->lease_grant.reign = codec_get_u64(&r);

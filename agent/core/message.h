@@ -21,6 +21,7 @@
 
 #include "agent/core/health.h"
 #include "agent/core/pg_facts.h"
+#include "base/death.h"
 #include "base/err.h"
 #include "store/state.h"
 
@@ -162,6 +163,7 @@ struct lease_request {
     uint64_t members_generation;
     uint32_t lease_ms;
     uint8_t level;
+    struct death_seal seal; /* whose certificate ends what is promised for it; not said: none */
 };
 
 struct lease_grant {

@@ -59,6 +59,7 @@ peer_note_status(struct core *core, const char *address, const struct status *st
                      status->era == core->durable.era),
                 "a status of another cluster or era is never used");
         p->is_heard = true;
+        p->is_dead = false;
         p->heard_at = core->now;
         p->status = *status;
     }
@@ -97,6 +98,16 @@ peer_note_unknown(struct core *core, const char *address)
 
     if (p != NULL) {
         p->n_unknown++;
+    }
+}
+
+void
+peer_note_death(struct core *core, const char *address)
+{
+    struct peer_view *p = core_peer_at(core, address);
+
+    if (p != NULL) {
+        p->is_dead = true;
     }
 }
 

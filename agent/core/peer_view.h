@@ -19,6 +19,7 @@ struct core;
 struct peer_view {
     char address[HA_ADDRESS_MAX]; /* "" = free entry */
     bool is_heard;
+    bool is_dead; /* its death certificate came after its last status */
     struct mono heard_at;
     struct status status;
     bool has_answered; /* a probe */
@@ -52,6 +53,9 @@ void peer_note_status(struct core *core, const char *address, const struct statu
 void peer_note_probe(struct core *core, const char *address, const struct probe *probe);
 void peer_note_answer(struct core *core, const char *address, const struct probe_answer *answer);
 void peer_note_unknown(struct core *core, const char *address);
+
+/* The agent there is proven dead. */
+void peer_note_death(struct core *core, const char *address);
 
 /* The governor sent a probe there. */
 void peer_note_asked(struct core *core, const char *address);

@@ -1,5 +1,7 @@
 #include "agent/core/promise.h"
 
+#include <string.h>
+
 #include "base/level.h"
 #include "base/require.h"
 
@@ -20,6 +22,12 @@ promise_init(struct promise *p, const struct durable *durable, struct mono now)
 {
     *p = (struct promise){0};
     p->quiet_until = mono_add(now, durable->promised_ms);
+}
+
+static bool
+has_seal(const struct promise *p, const struct death_seal *seal)
+{
+    return memcmp(&p->seal, seal, sizeof *seal) == 0;
 }
 
 /* Only the newest reign that is known here, and only for its holder: each member promises one reign
@@ -63,6 +71,9 @@ promise_refusal(const struct promise *p,
     }
     if (rq->lease_ms < HA_LEASE_MS_MIN || rq->lease_ms > HA_LEASE_MS_MAX) {
         return "the lease is out of bounds";
+    }
+    if (p->is_dead && has_seal(p, &rq->seal)) {
+        return "the agent that asked has died since";
     }
     if (rq->members_generation != state->members_generation) {
         return "the member list is another one here";
@@ -132,6 +143,11 @@ promise_grant(struct promise *p, const struct lease_request *rq, struct mono now
         p->until = until;
         p->seq = rq->seq;
     }
+    if (!has_seal(p, &rq->seal)) {
+        p->seal = rq->seal;
+        p->others_until = before;
+        p->is_dead = false;
+    }
     p->reign = rq->reign;
     p->holder = rq->holder;
     p->released_at = (struct mono){0};
@@ -156,6 +172,23 @@ promise_release(struct promise *p, const struct release *release, struct mono no
         p->until = now;
         p->released_at = now;
     }
+}
+
+/* A late request of a dead run may have been granted after one of the next run, whose lease then
+ * rests on this promise, too. */
+bool
+promise_take_death(struct promise *p, const struct death_seal *seal, struct mono now)
+{
+    const struct mono end = mono_before(now, p->others_until) ? p->others_until : now;
+
+    if (p->is_dead || !has_seal(p, seal) || has_seal(p, &(struct death_seal){0})) {
+        return false;
+    }
+    p->is_dead = true;
+    if (mono_before(end, p->until)) {
+        p->until = end;
+    }
+    return true;
 }
 
 /* Quiet after a restart, it may have forgotten a promise, and so cannot say that there is none. */

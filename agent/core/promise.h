@@ -30,6 +30,11 @@ struct promise {
     struct mono released_at; /* {0} = it was not */
     struct mono quiet_until; /* after a start: may have forgotten a promise */
 
+    /* A death certificate ends only what was promised to requests with its seal. */
+    struct death_seal seal;   /* of the request that was granted last */
+    struct mono others_until; /* the end of what was promised before that seal came */
+    bool is_dead;             /* its certificate was shown */
+
     /* A request that waits until the durable record names its reign. */
     bool is_waiting;
     struct lease_request waiting;
@@ -71,6 +76,10 @@ void promise_grant(struct promise *p, const struct lease_request *rq, struct mon
 
 /* The holder's PostgreSQL is dead: frees a promise given up to that seq. */
 void promise_release(struct promise *p, const struct release *release, struct mono now);
+
+/* The run of an agent with that seal is dead, and so is its server: frees what was promised to it.
+ * True the first time, if the last grant went to that run. */
+bool promise_take_death(struct promise *p, const struct death_seal *seal, struct mono now);
 
 /* True when no promise to that holder of that reign runs, nor may have been forgotten. */
 bool promise_has_lapsed(const struct promise *p, uint64_t reign, uint64_t holder, struct mono now);

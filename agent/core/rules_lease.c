@@ -89,6 +89,29 @@ lease_on_release(struct core *core, const char *from, const struct release *rele
     }
 }
 
+/* The last status of the dead agent is no news either: nobody must wait for its next one. */
+void
+lease_on_death(struct core *core, struct effect_list *fx, const struct death_seal *seal)
+{
+    const struct member *holder = state_member(&core->state, core->promise.holder);
+    const int64_t left_ms = mono_sub(core->promise.until, core->now);
+
+    if (!promise_take_death(&core->promise, seal, core->now) || holder == NULL || left_ms <= 0) {
+        return;
+    }
+    peer_note_death(core, holder->address);
+    effect_log(
+        fx,
+        LOG_LEVEL_WARN,
+        0,
+        "death_certificate",
+        "the agent of %s and its PostgreSQL are dead; the promise for reign %llu had %lld ms "
+        "left",
+        holder->address,
+        (unsigned long long)core->promise.reign,
+        (long long)left_ms);
+}
+
 /* ---- holder ---- */
 
 void
@@ -147,6 +170,7 @@ ask(struct core *core, struct effect_list *fx)
     m.lease_request.members_generation = core->state.members_generation;
     m.lease_request.lease_ms = core->state.declaration.lease_ms;
     m.lease_request.level = state_level(&core->state);
+    m.lease_request.seal = core->config.seal;
     REQUIRE(core->state.reign > core->durable.released_reign,
             "INV-5: no lease is asked for of a reign that is given back");
     lease_ask(&core->lease, &m.lease_request, core->now);

@@ -19,6 +19,7 @@ void lease_on_grant(struct core *core, const char *from, const struct lease_gran
 bool lease_asks_at(const struct core *core, struct mono *at);
 
 void lease_on_release(struct core *core, const char *from, const struct release *release);
+void lease_on_death(struct core *core, struct effect_list *fx, const struct death_seal *seal);
 
 void lease_on_persisted(struct core *core, struct effect_list *fx);
 

@@ -28,20 +28,22 @@ lease_left_ms(const struct core *core)
 #define REST_WAL_BYTES 65536 /* with more since the last status, the others need to know the lag */
 #define NEXT_KIND_EVERY 15   /* statuses, in the tests of two versions */
 
-/* A new holder gets the length of one promise before anybody reports its reign as lapsed. One that
- * released it gets some time to say so in the log, which tells more: where its last record is. */
+/* A new holder gets the length of one promise before anybody reports its reign as lapsed, unless it
+ * is dead. One that released it gets some time to say so in the log, which tells more: where its
+ * last record is. */
 static bool
 has_lapsed(const struct core *core)
 {
     const struct state *s = &core->state;
     const struct mono patient_until =
         mono_add(core->reign_seen_at, promise_length_ms(s->declaration.lease_ms));
+    const bool is_dead = core->promise.reign == s->reign && core->promise.is_dead;
 
     if (core->promise.reign == s->reign && core->promise.released_at.ms != 0 &&
         mono_sub(core->now, core->promise.released_at) < VACATE_PATIENCE_MS) {
         return false;
     }
-    return s->reign != 0 && mono_reached(core->now, patient_until) &&
+    return s->reign != 0 && (is_dead || mono_reached(core->now, patient_until)) &&
            promise_has_lapsed(&core->promise, s->reign, s->holder, core->now);
 }
 

@@ -48,7 +48,8 @@ core_founder_nonce(const struct core *core, const char *address)
 bool
 peer_is_fresh(const struct core *core, const struct peer_view *peer)
 {
-    return peer != NULL && peer->is_heard && mono_sub(core->now, peer->heard_at) <= STATUS_FRESH_MS;
+    return peer != NULL && peer->is_heard && !peer->is_dead &&
+           mono_sub(core->now, peer->heard_at) <= STATUS_FRESH_MS;
 }
 
 bool

@@ -84,6 +84,7 @@ struct core_config {
     bool is_rewind_off;   /* HA_REWIND=off: always a copy */
     char clone_from[HA_ADDRESS_MAX]; /* HA_CLONE_FROM: "" = the primary, "replica" = any */
     uint64_t random;                 /* for the id of a cluster that this member founds; never 0 */
+    struct death_seal seal;          /* of this run's death certificate */
 };
 
 /* What is no part of its own is changed in core.c, but for what says another file. */

@@ -452,6 +452,7 @@ peer_open(const struct peer_config *config, struct peer_link **out, struct err *
     }
     link->env.loop = config->loop;
     link->env.tls = link->tls;
+    link->env.callbacks = &link->callbacks;
     link->env.data = link;
     link->env.on_up = on_up;
     link->env.on_message = on_message;

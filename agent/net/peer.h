@@ -5,7 +5,8 @@
  * what it accepted it only reads. TLS 1.3 with an external PSK per ordered pair of
  * members, derived from the cluster secret, so that nothing is parsed before both
  * ends have shown that they know the secret and who they are. Then each shows its own key
- * (peer_proof.h).
+ * (peer_proof.h). The one exception is a death certificate (base/death.h): 40 bytes in place of a
+ * handshake, which prove themselves.
  *
  * Delivery: in order per pair while a connection lasts, else lost. Nobody is told:
  *           every protocol above repeats itself.
@@ -55,6 +56,8 @@ struct peer_callbacks {
     /* Two agents may call themselves by one address; see peer_calls.h. All is borrowed. */
     void (*on_message)(
         void *data, const struct peer_sender *from, uint8_t type, const void *body, size_t len);
+    /* Anybody has shown these DEATH_SECRET_BYTES as a death certificate. May be NULL. */
+    void (*on_death)(void *data, const uint8_t *secret);
     /* The outgoing connection to `to` is up (true) or went down (false). */
     void (*on_connected)(void *data, const char *to, bool is_connected);
     /* One line for the log, already limited: a stranger is told of once a minute at most.

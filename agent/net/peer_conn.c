@@ -9,7 +9,9 @@
 #include <sys/socket.h>
 
 #include "agent/net/listen.h"
+#include "agent/net/peer.h"
 #include "agent/net/peer_proof.h"
+#include "base/death.h"
 
 #define KEEPALIVE_S 2
 #define USER_TIMEOUT_MS 2500 /* unacknowledged for so long: the way is gone */
@@ -305,6 +307,21 @@ give_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     *buf = uv_buf_init(conn->env->bytes, sizeof conn->env->bytes);
 }
 
+/* The first bytes of an accepted connection. A certificate that arrives in pieces is not taken. */
+static bool
+take_death(struct peer_conn *conn, const char *bytes, size_t len)
+{
+    const struct peer_callbacks *owner = conn->env->callbacks;
+    const uint8_t *secret = death_decode((const uint8_t *)bytes, len);
+
+    if (secret == NULL || owner->on_death == NULL) {
+        return false;
+    }
+    peer_conn_close(conn, PEER_EVENT_DEATH, "it shows a death certificate");
+    owner->on_death(owner->data, secret);
+    return true;
+}
+
 static void
 after_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
@@ -319,6 +336,9 @@ after_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         return;
     }
     conn->received_ms = uv_now(conn->env->loop);
+    if (conn->tls == NULL && take_death(conn, buf->base, (size_t)n)) {
+        return;
+    }
     if (conn->tls == NULL && peer_tls_new(conn->env->tls, NULL, &conn->tls) != HA_OK) {
         peer_conn_close(conn, PEER_EVENT_ACCEPT_FAILED, "out of memory");
         return;

@@ -31,6 +31,7 @@ enum peer_conn_state {
     PEER_CONN_CLOSING,
 };
 
+struct peer_callbacks;
 struct peer_conn;
 
 /* What all connections of one link share. */
@@ -38,7 +39,8 @@ struct peer_conn_env {
     uv_loop_t *loop;
     struct peer_tls_context *tls;
     bool has_key;
-    uint8_t key[KEY_BYTES]; /* own, private */
+    uint8_t key[KEY_BYTES];                 /* own, private */
+    const struct peer_callbacks *callbacks; /* of the link's owner */
     void *data;
     /* The handshake is done. */
     void (*on_up)(void *data, struct peer_conn *conn);

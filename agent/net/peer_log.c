@@ -26,6 +26,7 @@ static const struct {
     [PEER_EVENT_SLOW] = {LOG_LEVEL_WARN, 1, "peer_slow_handshake"},
     [PEER_EVENT_CLOSED_EARLY] = {LOG_LEVEL_INFO, 1, "peer_closed_early"},
     [PEER_EVENT_CROWDED] = {LOG_LEVEL_WARN, 1, "peer_crowded"},
+    [PEER_EVENT_DEATH] = {LOG_LEVEL_INFO, 1, "peer_death"},
     [PEER_EVENT_ACCEPT_FAILED] = {LOG_LEVEL_ERROR, 1, "peer_accept_failed"},
 };
 

@@ -33,6 +33,7 @@ enum peer_event {
     PEER_EVENT_SLOW,         /* no handshake in time */
     PEER_EVENT_CLOSED_EARLY, /* gone before the handshake was over */
     PEER_EVENT_CROWDED,      /* too many at the door: the one that waited longest was sent away */
+    PEER_EVENT_DEATH,        /* a death certificate, true or not */
     PEER_EVENT_ACCEPT_FAILED,
     PEER_EVENT_COUNT,
 };

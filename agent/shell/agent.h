@@ -27,6 +27,7 @@
 #include "agent/postgres/postgres.h"
 #include "agent/shell/config.h"
 #include "agent/shell/log.h"
+#include "fence/death_file.h"
 #include "fence/lease_page.h"
 #include "raft/consensus.h"
 
@@ -36,6 +37,7 @@
 #define AGENT_TOKEN_SCHEDULE (AGENT_REPLIES_MAX + 3) /* a proposal of schedule.c */
 #define AGENT_TOKEN_SCHEDULED_RESTART (AGENT_REPLIES_MAX + 4)
 #define AGENT_TOKEN_BACKUP (AGENT_REPLIES_MAX + 9) /* a proposal of backup.c */
+#define AGENT_LOCK_FILE "lock"                     /* in the state directory */
 #define AGENT_SIGNALS_MAX 64
 #define AGENT_WATCHERS_MAX 16
 
@@ -177,6 +179,7 @@ struct agent {
     uint64_t page_reign;
     char lease_path[CONFIG_PATH_MAX + 16];
     char pulse_path[CONFIG_PATH_MAX + 16];
+    struct death_file death; /* death.c */
     int lock_fds[3];
     unsigned n_locks;
 

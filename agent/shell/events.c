@@ -6,6 +6,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
 #include "agent/shell/certificates.h"
+#include "agent/shell/death.h"
 #include "agent/shell/document.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/log.h"
@@ -106,8 +107,11 @@ on_log(void *data, int level, const char *event, const char *text)
 struct peer_callbacks
 agent_peer_callbacks(struct agent *agent)
 {
-    return (struct peer_callbacks){
-        .data = agent, .on_message = on_message, .on_connected = on_connected, .on_log = on_log};
+    return (struct peer_callbacks){.data = agent,
+                                   .on_message = on_message,
+                                   .on_death = agent_death_take,
+                                   .on_connected = on_connected,
+                                   .on_log = on_log};
 }
 
 /* ---- Raft ---- */

@@ -21,6 +21,7 @@
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/config_live.h"
+#include "agent/shell/death.h"
 #include "agent/shell/document_consumers.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/link.h"
@@ -138,7 +139,7 @@ lock_volumes(struct agent *agent, struct err *err)
     char path[CONFIG_PATH_MAX + 16];
     int rc;
 
-    (void)snprintf(path, sizeof path, "%s/lock", agent->config.state_dir);
+    (void)snprintf(path, sizeof path, "%s/" AGENT_LOCK_FILE, agent->config.state_dir);
     rc = take_lock(agent, path, &agent->lock_fds[0], err);
     if (rc == HA_OK) {
         agent->n_locks = 1;
@@ -355,6 +356,7 @@ prepare(struct agent *agent, struct err *err)
     }
     if (rc == HA_OK) {
         audit_open(agent);
+        agent_death_prepare(agent);
         rc = start_core(agent, err);
     }
     return rc == HA_OK ? open_world(agent, err) : rc;
@@ -547,6 +549,7 @@ main(int argc, char **argv)
         return 1;
     }
     status = run(&agent);
+    death_file_remove(&agent.death, agent.lease_path);
     journal_close(&agent);
     audit_close(&agent);
     config_wipe(&agent.config);

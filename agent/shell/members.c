@@ -45,6 +45,7 @@ agent_follow_members(struct agent *agent)
         addresses[i] = agent->members[i];
     }
     peer_set_members(agent->link, addresses, agent->n_members);
+    death_file_set_members(&agent->death, addresses, agent->n_members);
     for (size_t i = 0; i < agent->n_members; i++) {
         /* Readers have little to say to each other, and their connections would be the square. */
         peer_set_dormant(agent->link,

@@ -14,6 +14,7 @@ fuzz_targets = {
   'backup': [api_dep, habackup_catalog_dep],
   'certificate': [trust_dep],
   'core': [corelab_dep],
+  'death': [lease_dep],
   'document': [store_dep],
   'document_edit': [api_dep, hactl_dep],
   'durable': [store_disk_dep, fs_mem_dep],

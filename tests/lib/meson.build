@@ -43,6 +43,7 @@ sim_world_deps = [core_dep, raft_node_dep, fs_mem_dep]
 sim_world_lib = static_library('sim_world',
   'sim/agent.c',
   'sim/ailments.c',
+  'sim/death.c',
   'sim/document.c',
   'sim/network.c',
   'sim/oracle.c',

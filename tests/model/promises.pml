@@ -18,6 +18,7 @@
  *   RESTARTS         how many restarts a run may have; unbounded by default
  *   SKEW             1: in any W ticks one clock may stand still or jump by one tick
  *   LAPSE            a server outlives its lease, fenced, and may be leased again
+ *   DEATH            so many runs of member 0 have a death certificate (2 at most)
  *   TWO_LOGS         two logs name two holders of one reign
  *   CHANGES          how many changes of members the log may hold (sets: see SET)
  *
@@ -102,6 +103,10 @@ typedef member {
     unsigned promise_late : 1;   /* its seq is beyond the one in the holder's release */
     unsigned promise_left : 3;   /* ticks */
     unsigned quiet : 3;          /* ticks */
+#ifdef DEATH
+    unsigned seal : 2;           /* of the request that was granted last, 0 = none */
+    unsigned others_left : 3;    /* ticks of what was promised before that seal came */
+#endif
     unsigned ask : 2;            /* reign of the request under way, 0 = none */
     unsigned ask_set : 2;        /* its members generation */
     unsigned ask_joint : 1;      /* a change of members was under way: both sets must open */
@@ -146,6 +151,16 @@ byte holder1[REIGNS + 1];
 
 #ifdef RESTARTS
 byte restarts;
+#endif
+#ifdef DEATH
+/* A run of member 0 has its number as its seal; those after the first DEATH have none. */
+byte run_now = 1;
+byte run_lease[DEATH + 2]; /* ticks, of that run's server: no lock keeps two of them apart here */
+byte sealed;               /* EXACT: the seals with which a request was sent */
+byte certified;            /* the seals whose certificate was sent */
+#define SEAL(h) (((h) == 0 && run_now <= DEATH) * run_now)
+#else
+#define SEAL(h) 0
 #endif
 byte steady; /* ticks for which all clocks must run true: rates differ by a bounded amount */
 
@@ -262,8 +277,16 @@ inline check_claims(r)
 #define GRANTS(i, h, r, g) \
     (NEWEST(i, h, r) && SAME_MEMBERS(i, g) && NOT_QUIET(i, h, r) && IS_FREE(i, h, r))
 
-inline promise_give(i, h, r, is_late, length)
+inline promise_give(i, h, r, is_late, length, its_seal)
 {
+#ifdef DEATH
+    m[i].others_left = (m[i].seal == its_seal -> m[i].others_left : m[i].promise_left);
+#ifndef EXACT
+    m[i].others_left = LARGER(m[i].others_left, m[i].quiet);
+#endif
+    m[i].seal = its_seal;
+    m[i].others_left = (m[i].seal == 0 -> 0 : m[i].others_left);
+#endif
 #ifdef SEQ_NEVER_BACK
     m[i].promise_late = (m[i].promise_left > 0 && m[i].promise_late) || is_late;
 #else
@@ -292,6 +315,10 @@ inline promise_drop(i)
     m[i].promise_holder = 0;
     m[i].promise_late = 0;
     m[i].promise_left = 0;
+#ifdef DEATH
+    m[i].seal = 0;
+    m[i].others_left = 0;
+#endif
 }
 
 /* The request under way arrives: the grant answers it. */
@@ -300,7 +327,7 @@ inline promise_drop(i)
 #define FRESH_ARRIVES(h) \
     :: d_step { \
         m[h].ask > 0 && GRANTS(_pid, h, m[h].ask, m[h].ask_set) -> \
-        promise_give(_pid, h, m[h].ask, m[h].late, m[h].ask_length); \
+        promise_give(_pid, h, m[h].ask, m[h].late, m[h].ask_length, SEAL(h)); \
         m[h].grants = m[h].grants | (1 << _pid); \
         printf("member %d grants reign %d to member %d, its promise: %d ticks\n", _pid, \
             m[h].ask, h, m[_pid].promise_left) \
@@ -325,7 +352,7 @@ inline promise_drop(i)
     :: d_step { \
         WAS_SENT(h, r, g, length, is_late) && is_late <= m[h].late && \
             (!IS_FRESH(h, r, g, length) || is_late < m[h].late) && GRANTS(_pid, h, r, g) -> \
-        promise_give(_pid, h, r, is_late, length); \
+        promise_give(_pid, h, r, is_late, length, SEAL(h)); \
         printf("member %d grants reign %d to member %d, an old request, its promise: %d ticks\n", \
             _pid, r, h, m[_pid].promise_left) \
     }
@@ -343,6 +370,68 @@ inline promise_drop(i)
         promise_drop(_pid); \
         printf("member %d: reign %d of member %d is released\n", _pid, r, h) \
     }
+
+#ifdef DEATH
+/* A request of an earlier run arrives. The program refuses it after its certificate; not so here. */
+#ifdef EXACT
+#define WAS_SEALED(seal, r) ((sealed & (1 << seal)) && (m[0].sent & MESSAGE(r, 0)))
+#else
+#define WAS_SEALED(seal, r) true
+#endif
+#define EARLIER_RUN_ASKS(k, r) \
+    :: d_step { \
+        k < run_now && k <= DEATH && WAS_SEALED(k, r) && GRANTS(_pid, 0, r, 0) -> \
+        promise_give(_pid, 0, r, 0, L, k); \
+        printf("member %d grants reign %d to run %d of member 0, which is over\n", _pid, r, k) \
+    }
+
+#ifdef SEAL_NOT_COMPARED
+#define IS_CERTIFIED(i) (m[i].seal > 0 && certified != 0)
+#else
+#define IS_CERTIFIED(i) (certified & (1 << m[i].seal))
+#endif
+#ifdef FREES_OTHER_RUNS
+#define KEPT(i) 0
+#else
+#define KEPT(i) m[i].others_left
+#endif
+
+inline certificate_take(i)
+{
+    m[i].promise_left = KEPT(i);
+    if
+    :: m[i].promise_left == 0 -> promise_drop(i)
+    :: else
+    fi;
+    printf("member %d takes a death certificate, its promise: %d ticks\n", i, m[i].promise_left)
+}
+
+/* The agent of run k is dead, its server is killed and reaped, and only then the others are told. */
+#ifdef SENT_WHILE_AGENT_LIVES
+#define CAN_CERTIFY(k) (k <= run_now && k <= DEATH && !(certified & (1 << k)))
+#else
+#define CAN_CERTIFY(k) (k < run_now && k <= DEATH && !(certified & (1 << k)))
+#endif
+
+inline certificate_send(k)
+{
+#ifndef SENT_BEFORE_LAST_PROCESS
+    run_lease[k] = 0;
+    m[0].lease = LARGER(run_lease[1], LARGER(run_lease[DEATH], run_lease[DEATH + 1]));
+#endif
+    certified = certified | (1 << k);
+    printf("member 0: the guardian of run %d sends the death certificate\n", k)
+}
+
+inline run_leases_less(by)
+{
+    run_lease[1] = (run_lease[1] > by -> run_lease[1] - by : 0);
+    run_lease[2] = (run_lease[2] > by -> run_lease[2] - by : 0);
+#if DEATH > 1
+    run_lease[3] = (run_lease[3] > by -> run_lease[3] - by : 0);
+#endif
+}
+#endif
 
 /* -------------------------------------------------------------------- the holder */
 
@@ -389,6 +478,9 @@ inline ask_send(i, length)
 #if defined(EXACT) && !defined(NO_REPEATS)
     m[i].sent = m[i].sent | (m[i].late -> 0 : MESSAGE(m[i].ask, m[i].ask_set));
     m[i].sent_late = m[i].sent_late | (m[i].late -> MESSAGE(m[i].ask, m[i].ask_set) : 0);
+#ifdef DEATH
+    sealed = sealed | (1 << SEAL(i));
+#endif
     m[i].sent_short = (length != L || m[i].sent_short);
 #endif
     printf("member %d asks for %d ticks of reign %d\n", i, length, m[i].ask);
@@ -464,6 +556,9 @@ inline lease_begin(i)
 #else
     m[i].lease = m[i].ask_left; /* up to send time + L */
 #endif
+#ifdef DEATH
+    run_lease[run_now] = (i == 0 -> m[0].lease : run_lease[run_now]);
+#endif
     printf("member %d leases reign %d, %d ticks are left\n", i, m[i].ask, m[i].lease);
     check_claims(m[i].ask);
 #ifdef REACH
@@ -485,6 +580,9 @@ inline release_send(i)
 #ifndef RELEASE_WHILE_ALIVE
     m[i].lease = 0;
     m[i].server = 0;
+#ifdef DEATH
+    run_leases_less((i == 0) * L);
+#endif
 #endif
     m[i].released = KNOWN(i);
     m[i].gave_back = m[i].gave_back | (1 << m[i].released);
@@ -532,6 +630,9 @@ inline restart(i)
     m[i].quiet = W;
 #endif
     m[i].applied = AFTER_START(i);
+#ifdef DEATH
+    run_now = (i == 0 && run_now <= DEATH -> run_now + 1 : run_now);
+#endif
 #ifdef RESTARTS
     restarts++;
 #endif
@@ -580,6 +681,13 @@ active [N] proctype agent()
     :: d_step { CAN_ASK(_pid) -> ask_send(_pid, SHORT) }
 #endif
     PER_MEMBER(REQUESTS_ARRIVE)
+#ifdef DEATH
+    PER_REIGN(EARLIER_RUN_ASKS, 1)
+    PER_REIGN(EARLIER_RUN_ASKS, 2)
+    :: d_step { IS_CERTIFIED(_pid) && KEPT(_pid) < m[_pid].promise_left -> certificate_take(_pid) }
+    :: d_step { _pid == 0 && CAN_CERTIFY(1) -> certificate_send(1) }
+    :: d_step { _pid == 0 && CAN_CERTIFY(2) -> certificate_send(2) }
+#endif
     :: d_step { m[_pid].ask > 0 && ENOUGH(_pid) -> lease_begin(_pid) }
 #ifdef AGAIN_WITHOUT_QUORUM
     :: d_step { IS_LAPSED(_pid) && m[_pid].grants != 0 -> lease_begin(_pid) }
@@ -612,6 +720,10 @@ inline clock_run(i, by)
 {
     LESS(m[i].lease, by);
     LESS(m[i].quiet, by);
+#ifdef DEATH
+    LESS(m[i].others_left, by);
+    run_leases_less((i == 0) * by);
+#endif
     LESS(m[i].promise_left, by);
     if
     :: m[i].promise_left == 0 -> promise_drop(i)

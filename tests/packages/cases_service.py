@@ -120,6 +120,7 @@ def nothing_outlives_a_killed_agent(run):
     first.named("haagent")[0].kill()
     labs.wait_for("the end of its server", lambda: not any(p.alive() for p in servers), 20)
     writers.wait_acks(labs.boottime_ns(), seconds=120)
+    lab.nodes[1].wait_logged("ev=peer_death")  # the death certificate, from ExecStopPost=
     check("ev=orphans" not in first.log_text(), "systemd left the server to the next agent")
     frame.whole(lab)
     first.power_off()

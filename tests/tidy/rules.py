@@ -40,7 +40,7 @@ ARROWS = {
     "agent/ui": ["agent/ui/", "agent/net/http.h"],
     "agent/pcp": ["base/", "agent/pcp/", "agent/core/"],
     "agent/shell": ["base/", "trust/", "store/", "agent/", "raft/", "fence/lease_page.h",
-                    "fence/pulse_page.h", "fence/urgency.h"],
+                    "fence/pulse_page.h", "fence/urgency.h", "fence/death_file.h"],
     "fence": ["base/", "fence/"],
     "fence/ha_fence": ["fence/ha_fence/", "fence/lease_view.h", "fence/pulse_layout.h",
                        "fence/stderr_nowait.h"],

@@ -25,6 +25,7 @@ unit_tests = {
   'text': [base_dep],
   'command': [store_dep, golden_dep],
   'core_accept': [corelab_dep],
+  'core_death': [corelab_dep],
   'core_lapse': [corelab_dep],
   'core_freeze': [corelab_dep],
   'core_pins': [corelab_dep],

@@ -34,7 +34,8 @@ begin(unsigned n)
 static void
 ask(uint64_t seq, int64_t now)
 {
-    const struct lease_request rq = {4, 1, seq, state.members_generation, 2000, LEVEL_LOWEST};
+    const struct lease_request rq = {
+        4, 1, seq, state.members_generation, 2000, LEVEL_LOWEST, {{0}}};
 
     lease_ask(&lease, &rq, mono_ms(now));
 }

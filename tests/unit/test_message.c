@@ -36,6 +36,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_STATUS] = "message_status_8",
+    [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
 /* As the program before the made-up level, in a build that has it. */
@@ -153,7 +154,7 @@ a_message(uint8_t type)
             (struct probe_answer){1, 2, 3, 4, false, true, 5, 6, 7, 8, 9, true, "0.1.0", 1};
         break;
     case MESSAGE_LEASE_REQUEST:
-        m.lease_request = (struct lease_request){1, 2, 3, 4, 2000, 1};
+        m.lease_request = (struct lease_request){1, 2, 3, 4, 2000, 1, {{5, [31] = 6}}};
         break;
     case MESSAGE_LEASE_GRANT:
         m.lease_grant = (struct lease_grant){1, 2, 3, 4, 1};
@@ -206,6 +207,9 @@ what_the_first_version_wrote_is_read(void **state)
         uint8_t bytes[MESSAGE_BYTES_MAX];
         const size_t len = golden_read_level(1, NAMES[type], bytes, sizeof bytes);
 
+        if (type == MESSAGE_LEASE_REQUEST) {
+            m.lease_request.seal = (struct death_seal){0};
+        }
         if (type == MESSAGE_STATUS) {
             m.status.pg.replay = PG_REPLAY_RUNS;
             m.status.pg.lacks_snapshot = false;

@@ -22,6 +22,7 @@
 static struct state state;
 static struct durable disk;
 static struct promise p;
+static struct death_seal seal; /* of the requests */
 
 static void
 begin(uint64_t reign, uint64_t holder)
@@ -31,13 +32,14 @@ begin(uint64_t reign, uint64_t holder)
     state.holder = holder;
     state.members_generation = 3;
     disk = (struct durable){.nonce = 1, .boots = 1};
+    seal = (struct death_seal){0};
     promise_init(&p, &disk, mono_ms(1000));
 }
 
 static struct lease_request
 ask(uint64_t reign, uint64_t holder, uint64_t seq)
 {
-    return (struct lease_request){reign, holder, seq, 3, L, LEVEL_LOWEST};
+    return (struct lease_request){reign, holder, seq, 3, L, LEVEL_LOWEST, seal};
 }
 
 static const char *
@@ -275,6 +277,66 @@ the_holder_has_stopped_before_the_grantor_is_free(void **s)
     }
 }
 
+static const struct death_seal NO_SEAL = {{0}};
+static const struct death_seal FIRST_RUN = {{1}};
+static const struct death_seal NEXT_RUN = {{2}};
+
+static void
+a_death_certificate_frees_the_promise_to_its_run_alone(void **s)
+{
+    (void)s;
+    begin(5, A);
+    grant(5, A, 1, 1000);
+    assert_false(promise_take_death(&p, &NO_SEAL, mono_ms(1001)));
+    seal = FIRST_RUN;
+    grant(5, A, 2, 10000);
+    assert_false(promise_take_death(&p, &NEXT_RUN, mono_ms(10001)));
+    assert_false(promise_has_lapsed(&p, 5, A, mono_ms(10001)));
+    assert_true(promise_take_death(&p, &FIRST_RUN, mono_ms(10002)));
+    assert_true(promise_has_lapsed(&p, 5, A, mono_ms(10002)));
+    assert_non_null(refusal(5, A, 3, 10003)); /* it was on its way */
+
+    seal = NEXT_RUN;
+    grant(5, A, 4, 10004);
+    assert_false(promise_take_death(&p, &FIRST_RUN, mono_ms(10005)));
+    assert_false(promise_has_lapsed(&p, 5, A, mono_ms(10005)));
+    assert_true(promise_take_death(&p, &NEXT_RUN, mono_ms(10006)));
+    assert_true(promise_has_lapsed(&p, 5, A, mono_ms(10006)));
+}
+
+static void
+a_late_request_and_its_certificate_leave_the_next_runs_promise(void **s)
+{
+    const int64_t w = promise_length_ms(L);
+
+    (void)s;
+    begin(5, A);
+    seal = NEXT_RUN;
+    grant(5, A, 9, 1000);
+    seal = FIRST_RUN;
+    grant(5, A, 1, 1100);
+    assert_true(promise_take_death(&p, &FIRST_RUN, mono_ms(1200)));
+    assert_false(promise_has_lapsed(&p, 5, A, mono_ms(1000 + w - 1)));
+    assert_true(promise_has_lapsed(&p, 5, A, mono_ms(1000 + w)));
+}
+
+static void
+a_death_certificate_does_not_end_the_quiet_time(void **s)
+{
+    (void)s;
+    begin(5, A);
+    grant(5, A, 1, 1000);
+    promise_init(&p, &disk, mono_ms(2000));
+    seal = FIRST_RUN;
+    grant(5, A, 2, 2001);
+    assert_true(promise_take_death(&p, &FIRST_RUN, mono_ms(2002)));
+    state.reign = 6;
+    state.holder = B;
+    seal = NEXT_RUN;
+    assert_non_null(refusal(6, B, 1, 2003));
+    assert_null(refusal(6, B, 1, 2000 + promise_length_ms(L)));
+}
+
 int
 main(void)
 {
@@ -287,6 +349,9 @@ main(void)
         cmocka_unit_test(renewals_extend_and_never_shorten),
         cmocka_unit_test(after_a_start_it_is_quiet_but_for_what_the_disk_names),
         cmocka_unit_test(a_release_frees_only_grants_up_to_its_seq),
+        cmocka_unit_test(a_death_certificate_frees_the_promise_to_its_run_alone),
+        cmocka_unit_test(a_late_request_and_its_certificate_leave_the_next_runs_promise),
+        cmocka_unit_test(a_death_certificate_does_not_end_the_quiet_time),
         cmocka_unit_test(the_disk_must_name_reign_holder_and_length_before_a_grant),
         cmocka_unit_test(the_length_on_disk_shrinks_when_the_longer_promise_is_over),
         cmocka_unit_test(lapsed_means_no_promise_runs_nor_may_be_forgotten),

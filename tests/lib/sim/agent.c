@@ -371,6 +371,9 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
     case SIM_MESSAGE:
         give_message(n, e);
         break;
+    case SIM_DEATH:
+        death_on_event(n, e);
+        break;
     case SIM_TIMER:
         on_timer(n, e);
         break;
@@ -459,6 +462,7 @@ agent_die(struct sim_node *n, bool with_power)
         (void)rc; /* nobody hears of it */
     }
     n->is_on = false;
+    n->is_killed = !with_power && !n->is_ending && n->pg.run != PG_RUN_STOPPED;
     /* A pause that stops the clock sets it back by its whole length when it begins. */
     const int64_t set_back_ms = n->core.now.ms - sim_local_ms(n);
     n->promised_until =
@@ -577,6 +581,7 @@ agent_boot(struct sim_node *n)
     n->pg.delay_ms = 0;
     memcpy(n->config.key.bytes, &durable.nonce, sizeof durable.nonce);
     n->config.random = sim_random(n->sim) | 1;
+    death_on_boot(n);
     postgres_set_page(n, 0, 0);
     core_init(&n->core,
               &n->config,

@@ -737,6 +737,7 @@ postgres_on_event(struct sim_node *n, const struct sim_event *e)
             postgres_stop_dirty(n, 0, false);
             if (!n->is_on) {
                 postgres_set_page(n, 0, 0);
+                death_send(n);
             }
         }
     } else if (e->kind == SIM_PG_GUARD) {

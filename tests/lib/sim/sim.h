@@ -42,6 +42,7 @@ enum sim_event_kind {
     /* of the agent: wait while it is frozen, void when it died */
     SIM_MESSAGE = 0,
     SIM_RAFT_MESSAGE,
+    SIM_DEATH,
     SIM_TIMER,
     SIM_RAFT_TICK,
     SIM_RAFT_TURN,
@@ -218,6 +219,7 @@ struct sim_node {
     bool is_wanted; /* someone starts it again when it ends */
     bool is_on;     /* the agent lives */
     bool is_ending;
+    bool is_killed;     /* and its guardian has the death certificate still */
     bool is_restarting; /* stops by plan, comes back with another environment */
     uint64_t life;
     uint8_t level;   /* the highest that its program speaks */
@@ -492,6 +494,14 @@ void network_init(struct sim_node *n);
 bool network_raft_start(struct sim_node *n, const struct effect *e);
 void network_raft_end(struct sim_node *n, bool with_power);
 void network_on_event(struct sim_node *n, const struct sim_event *e);
+
+/* ---- death.c: the death certificate ---- */
+
+/* The seal of the run that begins. */
+void death_on_boot(struct sim_node *n);
+/* By the guardian, if the agent was killed. */
+void death_send(struct sim_node *n);
+void death_on_event(struct sim_node *n, const struct sim_event *e);
 
 /* ---- versions.c: which version of the program runs where ---- */
 

@@ -1,0 +1,121 @@
+#include "fence/death_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/require.h"
+
+static bool
+path_of(const char *lease_path, char out[DEATH_PATH_MAX])
+{
+    const int len = snprintf(out, DEATH_PATH_MAX, "%s.death", lease_path);
+
+    return len > 0 && len < DEATH_PATH_MAX;
+}
+
+static bool
+write_record(const struct death_file *file)
+{
+    return pwrite(file->fd, &file->record, sizeof file->record, 0) == (ssize_t)sizeof file->record;
+}
+
+int
+death_file_create(struct death_file *file,
+                  const char *lease_path,
+                  const char *lock_path,
+                  const char *self,
+                  uint16_t port,
+                  struct err *err)
+{
+    struct death_record *r = &file->record;
+    char path[DEATH_PATH_MAX];
+
+    memset(file, 0, sizeof *file);
+    if (!path_of(lease_path, path) || strlen(lock_path) >= sizeof r->lock) {
+        return err_set(err, HA_EINVAL, "the path of the lease page or of the lock is too long");
+    }
+    (void)unlink(path);
+    file->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (file->fd < 0) {
+        return err_set(err, HA_EIO, "cannot create %s: %s", path, strerror(errno));
+    }
+    REQUIRE(getrandom(r->secret, sizeof r->secret, 0) == (ssize_t)sizeof r->secret,
+            "the kernel has random numbers");
+    r->magic = DEATH_FILE_MAGIC;
+    r->port = port;
+    (void)snprintf(r->lock, sizeof r->lock, "%s", lock_path);
+    (void)snprintf(r->self, sizeof r->self, "%s", self);
+    if (!write_record(file)) {
+        const int rc = err_set(err, HA_EIO, "cannot write %s: %s", path, strerror(errno));
+
+        death_file_remove(file, lease_path);
+        return rc;
+    }
+    return HA_OK;
+}
+
+void
+death_file_set_members(struct death_file *file, const char *const addresses[], size_t n)
+{
+    struct death_record *r = &file->record;
+    bool has_changed = r->n_members != n;
+
+    REQUIRE(n <= DEATH_MEMBERS_MAX, "members are bounded");
+    r->n_members = (uint32_t)n;
+    for (size_t i = 0; i < n; i++) {
+        has_changed = has_changed || strcmp(r->members[i], addresses[i]) != 0;
+        (void)snprintf(r->members[i], sizeof r->members[i], "%s", addresses[i]);
+    }
+    if (has_changed && r->magic != 0) {
+        (void)write_record(file);
+    }
+}
+
+void
+death_file_remove(struct death_file *file, const char *lease_path)
+{
+    char path[DEATH_PATH_MAX];
+
+    if (file->record.magic != 0 && path_of(lease_path, path)) {
+        (void)unlink(path);
+        (void)close(file->fd);
+    }
+    memset(file, 0, sizeof *file);
+}
+
+int
+death_file_open(const char *lease_path)
+{
+    char path[DEATH_PATH_MAX];
+    struct stat st;
+    int fd;
+
+    if (lease_path == NULL || !path_of(lease_path, path)) {
+        return -1;
+    }
+    fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd >= 0 && (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_uid != geteuid())) {
+        (void)close(fd);
+        return -1;
+    }
+    return fd;
+}
+
+bool
+death_file_read(int fd, struct death_record *out)
+{
+    bool is_whole = pread(fd, out, sizeof *out, 0) == (ssize_t)sizeof *out &&
+                    out->magic == DEATH_FILE_MAGIC && out->port <= UINT16_MAX &&
+                    out->n_members <= DEATH_MEMBERS_MAX && out->lock[DEATH_PATH_MAX - 1] == '\0' &&
+                    out->self[DEATH_ADDRESS_MAX - 1] == '\0';
+
+    for (size_t i = 0; is_whole && i < out->n_members; i++) {
+        is_whole = out->members[i][DEATH_ADDRESS_MAX - 1] == '\0';
+    }
+    return is_whole;
+}
