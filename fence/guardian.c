@@ -15,6 +15,9 @@
  * SIGUSR1 and SIGUSR2 are handed on. Ends as the postmaster ended: with its exit status,
  * or by the same signal; 1 = could not start it.
  *
+ * It looks at the lease page every 100 ms, and at the deadline. SIGRTMIN says that the page is new
+ * or revoked; an agent that has sent it once does so each time, and a look a second is enough.
+ *
  * It has a session of its own, so what stops the agent's process group does not stop it.
  * It is the second layer: no safety argument rests on it ending the server. Inherited descriptors
  * (the lock of the volume) are handed on and closed by the end of the last process.
@@ -56,6 +59,7 @@
 #include "fence/urgency.h"
 
 #define LOOK_EVERY_MS 100
+#define TOLD_LOOK_MS 1000
 #define LAPSE_LOOK_MS 10 /* a lease that is renewed late may be short */
 #define KILL_EVERY_MS 10
 #define STRAYS_MS 500 /* after a clean end: the log collector and the like end by themselves */
@@ -82,6 +86,7 @@ struct guard {
     int status;
     bool is_over; /* the postmaster was reaped */
     bool is_orphan;
+    bool is_told;     /* of each new or revoked page */
     uint64_t cut_for; /* the deadline after which the clients were cut last */
     uint64_t reign;   /* seen live; 0 = none yet */
     struct lease_view view;
@@ -188,6 +193,7 @@ guard_cut(struct guard *g)
 static void
 guard_look_at_lease(struct guard *g)
 {
+    const int64_t every_ms = g->is_told ? TOLD_LOOK_MS : LOOK_EVERY_MS;
     enum lease_fault fault = lease_view_check(&g->view, g->reign);
 
     if (fault != LEASE_LIVE && g->lease != NULL && lease_view_is_stale(&g->view, g->lease)) {
@@ -206,13 +212,19 @@ guard_look_at_lease(struct guard *g)
             say("guards the server under reign %llu", (unsigned long long)g->view.at->reign);
         }
         g->reign = g->view.at->reign;
-        guard_wake_in(g, rest < LOOK_EVERY_MS ? rest : LOOK_EVERY_MS);
+        /* The page's other clock may run faster: the last stretch is a short one. */
+        const int64_t most = rest > 2 * LOOK_EVERY_MS ? rest - 2 * LOOK_EVERY_MS : 0;
+        const int64_t wait = most < LOOK_EVERY_MS ? LOOK_EVERY_MS
+                             : most < every_ms    ? most
+                                                  : every_ms;
+
+        guard_wake_in(g, rest < wait ? rest : wait);
     } else if (g->reign != 0 && lease_view_is_lapse(&g->view, fault)) {
         guard_cut(g);
     } else if (g->reign != 0) {
         guard_end(g, lease_fault_text(fault));
     } else {
-        guard_wake_in(g, LOOK_EVERY_MS);
+        guard_wake_in(g, every_ms);
     }
 }
 
@@ -283,6 +295,9 @@ guard_on_signal(struct guard *g)
             /* The kernel says this also when only the thread that started us has ended. */
             if (getppid() != g->parent) {
                 guard_on_parent_death(g);
+            } else if (g->phase == PHASE_GUARD) {
+                g->is_told = true;
+                guard_look_at_lease(g);
             }
         } else if (signum == SIGQUIT) {
             guard_end(g, "asked to");

@@ -160,7 +160,17 @@ struct pulse {
     struct pulse_fenced fenced;
 
     uint64_t obstacle; /* enum pulse_obstacle */
+
+    uint64_t slots_sum; /* changes with the slots of users; its lower half is not 0 */
 };
+
+/* The byte with which the agent asks for a beat. */
+enum pulse_ask {
+    PULSE_ASK_NOW = 0,
+    PULSE_ASK_AT_REST, /* and it needs no other one before it asks again, within PULSE_REST_MS */
+};
+
+#define PULSE_REST_MS 350
 
 /*
  * The list of settings lies in the same file, at PULSE_SETTINGS_AT, and is written after each

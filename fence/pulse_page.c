@@ -135,10 +135,12 @@ pulse_page_next_setting(const char *list, size_t len, size_t *at, struct pulse_e
 }
 
 void
-pulse_page_ask(const struct pulse_page *page)
+pulse_page_ask(const struct pulse_page *page, enum pulse_ask ask)
 {
+    const char byte = (char)ask;
+
     if (page->ask_fd >= 0) {
-        (void)!write(page->ask_fd, "", 1); /* a pipe that is full asks already */
+        (void)!write(page->ask_fd, &byte, 1); /* a pipe that is full asks already */
     }
 }
 

@@ -53,7 +53,7 @@ struct pulse_entry {
 bool pulse_page_next_setting(const char *list, size_t len, size_t *at, struct pulse_entry *out);
 
 /* Asks for a beat now instead of within 100 ms. It comes some time later, or never. */
-void pulse_page_ask(const struct pulse_page *page);
+void pulse_page_ask(const struct pulse_page *page, enum pulse_ask ask);
 
 /* The files stay. */
 void pulse_page_close(struct pulse_page *page);

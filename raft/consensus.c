@@ -103,6 +103,12 @@ consensus_receive(struct consensus *c, const char *from, uint8_t type, const voi
     raft_node_receive(c->node, from, type, body, len);
 }
 
+void
+consensus_tick_early(struct consensus *c, unsigned next_ms, bool is_leader)
+{
+    env_uv_tick_early(&c->env, next_ms, is_leader);
+}
+
 int
 consensus_propose(struct consensus *c,
                   const struct command *command,

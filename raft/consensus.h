@@ -94,4 +94,8 @@ int consensus_reader_add(struct consensus *c, uint64_t id, const char *address);
 
 void consensus_get_view(const struct consensus *c, struct raft_view *view);
 
+/* Ticks now, and by itself again after `next_ms`; does nothing if that is two heartbeats or more.
+ * Not from within a callback. */
+void consensus_tick_early(struct consensus *c, unsigned next_ms, bool is_leader);
+
 #endif

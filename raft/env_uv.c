@@ -144,6 +144,20 @@ env_uv_open(struct env_uv *e, struct raft_node *node)
     (void)uv_check_start(&e->check, on_check);
 }
 
+/* Followers that went on ticking at the same moments would often split their votes. */
+void
+env_uv_tick_early(struct env_uv *e, unsigned next_ms, bool is_leader)
+{
+    const uint64_t every_ms = uv_timer_get_repeat(&e->tick);
+
+    if (uv_is_active((const uv_handle_t *)&e->tick) != 0 && next_ms < 2 * every_ms) {
+        const uint64_t apart_ms = is_leader ? 0 : env_random(&e->env) % every_ms;
+
+        (void)uv_timer_start(&e->tick, on_tick, next_ms + apart_ms, every_ms);
+        raft_node_tick(e->node);
+    }
+}
+
 static void
 on_closed(uv_handle_t *handle)
 {

@@ -33,6 +33,9 @@ void env_uv_init(struct env_uv *e, uv_loop_t *loop, struct peer_link *link);
 /* Creates the handles. Before the node is used. */
 void env_uv_open(struct env_uv *e, struct raft_node *node);
 
+/* See consensus_tick_early(). */
+void env_uv_tick_early(struct env_uv *e, unsigned next_ms, bool is_leader);
+
 /* The node is gone. */
 void env_uv_close(struct env_uv *e, void (*closed)(void *data), void *data);
 

@@ -117,8 +117,9 @@ struct pg_facts {
     /* A standby that follows and can be promoted, but lets no client in: it does not know yet which
      * transactions run on the primary. Not said: false. */
     bool lacks_snapshot;
-    bool rejects_clients;            /* it lacks its declared pg_hba lines; not said: false */
-    bool has_only_member_slots;      /* no user has made one; not said: false, and standbys ask */
+    bool rejects_clients;       /* it lacks its declared pg_hba lines; not said: false */
+    bool has_only_member_slots; /* no user has made one; not said: false, and standbys ask */
+    uint32_t slots_sum; /* changes with the users' slots; not said: 0, and standbys keep asking */
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
 

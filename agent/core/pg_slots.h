@@ -17,6 +17,7 @@
 
 struct pg_slots {
     bool is_nothing_to_copy;         /* the primary says that no user has a slot there */
+    uint32_t slots_sum;              /* of the primary's: see struct pg_facts */
     struct pg_unarchived unarchived; /* as the newest primary has said it: that WAL is kept too */
     char primary[HA_ADDRESS_MAX];    /* whose users' slots a cascaded standby copies; else "" */
     uint32_t n;

@@ -17,7 +17,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/rules_found.h"
 
-#define HERE_MS 1000 /* a member says something at least every 200 ms */
+#define HERE_MS 1000 /* a member says something at least every 300 ms */
 
 /* 0 = any. */
 static uint64_t

@@ -148,8 +148,10 @@ slots_step(struct core *core, struct effect_list *fx)
         if (m->id == core->state.holder && core->config.upstream[0] != 0) {
             memcpy(wish.primary, m->address, sizeof wish.primary);
         }
-        wish.is_nothing_to_copy |= m->id == core->state.holder && wish.at[wish.n].lsn != 0 &&
-                                   p != NULL && p->status.pg.has_only_member_slots;
+        if (m->id == core->state.holder && wish.at[wish.n].lsn != 0 && p != NULL) {
+            wish.is_nothing_to_copy = p->status.pg.has_only_member_slots;
+            wish.slots_sum = p->status.pg.slots_sum;
+        }
         if (p != NULL && p->status.pg.unarchived.lsn != 0 &&
             p->status.pg.timeline == core->state.timeline) {
             wish.unarchived = p->status.pg.unarchived;
@@ -160,7 +162,8 @@ slots_step(struct core *core, struct effect_list *fx)
     is_same = core->slots.is_said && wish.n == core->slots.sent.n &&
               wish.unarchived.lsn == core->slots.sent.unarchived.lsn &&
               wish.unarchived.timeline == core->slots.sent.unarchived.timeline &&
-              wish.is_nothing_to_copy == core->slots.sent.is_nothing_to_copy;
+              wish.is_nothing_to_copy == core->slots.sent.is_nothing_to_copy &&
+              wish.slots_sum == core->slots.sent.slots_sum;
     for (uint32_t i = 0; is_same && i < wish.n; i++) {
         is_same = strcmp(wish.at[i].address, core->slots.sent.at[i].address) == 0 &&
                   wish.at[i].is_elsewhere == core->slots.sent.at[i].is_elsewhere;

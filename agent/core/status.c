@@ -1,5 +1,5 @@
 /*
- * The status message: every 100 ms, half as often while the cluster is at rest, and at once when
+ * The status message: every 100 ms, once a beat while the cluster is at rest, and at once when
  * something changed that somebody else waits for.
  */
 #include "agent/core/status.h"
@@ -13,6 +13,7 @@
 #include "agent/core/rules_declare.h"
 #include "agent/core/rules_slots.h"
 #include "agent/core/tags.h"
+#include "base/beat.h"
 #include "base/next_level.h"
 #include "base/require.h"
 #include "base/text.h"
@@ -26,7 +27,9 @@ lease_left_ms(const struct core *core)
 
 #define VACATE_PATIENCE_MS 1000
 #define REST_WAL_BYTES 65536 /* with more since the last status, the others need to know the lag */
-#define NEXT_KIND_EVERY 15   /* statuses, in the tests of two versions */
+#define REST_AFTER_MS 1000
+#define SAME_BEAT_MS 150   /* the holder's messages within this time get one status in return */
+#define NEXT_KIND_EVERY 15 /* statuses, in the tests of two versions */
 
 /* A new holder gets the length of one promise before anybody reports its reign as lapsed, unless it
  * is dead. One that released it gets some time to say so in the log, which tells more: where its
@@ -193,23 +196,61 @@ is_lease_renewed(const struct core *core)
     return peer_is_fresh(core, p) && p->status.lease_left_ms > half_ms;
 }
 
-/* The primary renews its lease in time, nothing is under way, and little WAL is written. */
+/* Nobody waits for these, but more may follow. */
 static bool
-is_at_rest(const struct core *core)
+is_stirring(const struct status *old, const struct status *st)
+{
+    return old->raft_applied != st->raft_applied || old->rule != st->rule ||
+           old->sync != st->sync || old->pg.settings.is_read != st->pg.settings.is_read ||
+           st->pg.lsn - old->pg.lsn >= REST_WAL_BYTES ||
+           st->pg.replay_lsn - old->pg.replay_lsn >= REST_WAL_BYTES;
+}
+
+bool
+status_is_at_rest(const struct core *core)
 {
     const struct state *s = &core->state;
 
     return s->is_opened && !s->is_vacant && s->handover == 0 && core->raft.leader != 0 &&
            is_lease_renewed(core) && core->server.op == PG_OP_NONE && !core->is_watched &&
-           !core_is_stopping(core) && core->pg.lsn - core->status.pg.lsn < REST_WAL_BYTES &&
-           core->pg.replay_lsn - core->status.pg.replay_lsn < REST_WAL_BYTES &&
+           !core_is_stopping(core) && mono_reached(core->now, core->rests_from) &&
            hears_all_voters(core);
+}
+
+/* The holder sets the beat, and its status goes with each request for the lease. */
+static struct mono
+holder_beats_at(const struct core *core)
+{
+    const bool has_asked = mono_before(core->status_at, core->lease.asked_at);
+
+    return has_asked && core->state.declaration.lease_ms / 4 >= BEAT_EVERY_MS
+               ? core->lease.asked_at
+               : mono_add(core->status_at, BEAT_EVERY_MS);
+}
+
+/* The others speak when the holder has woken them: with their grant, or after its status. */
+static struct mono
+follower_beats_at(const struct core *core)
+{
+    const struct peer_view *holder = core_peer(core, core->state.holder);
+    const struct mono next_beat = mono_add(core->status_at, SAME_BEAT_MS);
+    const struct mono granted_at =
+        mono_add(core->promise.until, -promise_length_ms(core->state.declaration.lease_ms));
+
+    if (mono_reached(granted_at, next_beat) ||
+        (holder != NULL && mono_reached(holder->heard_at, next_beat))) {
+        return next_beat;
+    }
+    return mono_add(core->status_at, BEAT_EVERY_MS + BEAT_LATE_MS);
 }
 
 struct mono
 status_due_at(const struct core *core)
 {
-    return mono_add(core->status_at, is_at_rest(core) ? STATUS_AT_REST_MS : STATUS_EVERY_MS);
+    if (!status_is_at_rest(core)) {
+        return mono_add(core->status_at, STATUS_EVERY_MS);
+    }
+    return core_is_holder(core) ? holder_beats_at(core) : follower_beats_at(core);
 }
 
 /* In the tests of two versions: a kind of message that the version before does not know. */
@@ -230,8 +271,12 @@ rules_status(struct core *core, struct effect_list *fx)
     struct message m = {.type = MESSAGE_STATUS, .status = {0}};
 
     fill(core, &m.status);
-    if (core->status_at.ms != 0 && mono_before(core->now, status_due_at(core)) &&
-        !is_news(core, &core->status, &m.status)) {
+    const bool has_news = is_news(core, &core->status, &m.status);
+
+    if (has_news || is_stirring(&core->status, &m.status)) {
+        core->rests_from = mono_add(core->now, REST_AFTER_MS);
+    }
+    if (core->status_at.ms != 0 && mono_before(core->now, status_due_at(core)) && !has_news) {
         return;
     }
     fill_rest(core, &m.status);

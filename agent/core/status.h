@@ -7,7 +7,10 @@
 #include "agent/core/view.h"
 
 #define STATUS_EVERY_MS 100
-#define STATUS_AT_REST_MS 200 /* a third of STATUS_FRESH_MS, which all versions share */
+
+/* The primary renews its lease in time, little WAL is written, and nothing has happened for a
+ * second. Then a status is sent once in each beat (base/beat.h). */
+bool status_is_at_rest(const struct core *core);
 
 /* When the next status is sent at the latest. It is also the tick of the core. */
 struct mono status_due_at(const struct core *core);

@@ -180,9 +180,10 @@ struct core {
 
     bool is_exiting; /* effects.c */
 
-    struct status status;  /* the own one, as last sent: status.c */
-    struct mono status_at; /* status.c */
-    uint16_t rule;         /* what this member is doing, and why: effects.c */
+    struct status status;   /* the own one, as last sent: status.c */
+    struct mono status_at;  /* status.c */
+    struct mono rests_from; /* not sooner, for something has happened: status.c */
+    uint16_t rule;          /* what this member is doing, and why: effects.c */
     char why[HA_WHY_MAX];
     uint16_t governor_rule; /* what it would decide while it leads Raft: effects.c */
     char governor_why[HA_WHY_MAX];

@@ -87,7 +87,9 @@ write_log(void *data, int level, const char *event, const char *text)
 {
     struct peer_link *link = data;
 
-    link->callbacks.on_log(link->callbacks.data, level, event, text);
+    if (link->callbacks.on_log != NULL) {
+        link->callbacks.on_log(link->callbacks.data, level, event, text);
+    }
 }
 
 /* Frees the link when libuv has let go of the last handle. */
@@ -371,15 +373,6 @@ sweep(uv_timer_t *timer)
     peer_log_sweep(&link->log, now);
 }
 
-static void
-ignore_log(void *data, int level, const char *event, const char *text)
-{
-    (void)data;
-    (void)level;
-    (void)event;
-    (void)text;
-}
-
 /* What may fail and needs no loop to be undone. */
 static int
 prepare(struct peer_link *link, const struct peer_config *config, int *fd, struct err *err)
@@ -437,9 +430,6 @@ peer_open(const struct peer_config *config, struct peer_link **out, struct err *
     /* A write to a connection that the other side closed must be an error, not the end. */
     (void)signal(SIGPIPE, SIG_IGN);
     link->callbacks = config->callbacks;
-    if (link->callbacks.on_log == NULL) {
-        link->callbacks.on_log = ignore_log;
-    }
     link->calls.data = link;
     link->calls.is_listed = is_listed;
     link->log.data = link;
@@ -573,6 +563,17 @@ peer_set_secret(struct peer_link *link, const struct secret *secret)
     for (size_t i = 0; i < link->n_peers; i++) {
         close_if_outdated(link->peers[i].conn);
         link->peers[i].retry_at_ms = 0;
+    }
+}
+
+void
+peer_hold(struct peer_link *link, bool is_holding)
+{
+    link->env.is_holding = is_holding;
+    for (size_t i = 0; !is_holding && i < link->n_peers; i++) {
+        if (link->peers[i].conn != NULL) {
+            peer_conn_flush(link->peers[i].conn);
+        }
     }
 }
 

@@ -95,6 +95,10 @@ void peer_set_dormant(struct peer_link *link, const char *address, bool is_dorma
 /* The generations of the cluster secret from now on. Connections of any other one are closed. */
 void peer_set_secret(struct peer_link *link, const struct secret *secret);
 
+/* While it holds, messages are collected; afterwards each member gets its own in one write. The
+ * caller ends that before the loop waits again. */
+void peer_hold(struct peer_link *link, bool is_holding);
+
 /* False when nothing was queued: unknown address, not connected, or the queue is full. */
 bool peer_send(struct peer_link *link, const char *to, uint8_t type, const void *body, size_t len);
 

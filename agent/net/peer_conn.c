@@ -449,9 +449,17 @@ peer_conn_send(struct peer_conn *conn, uint8_t type, const void *body, size_t le
         uv_stream_get_write_queue_size((uv_stream_t *)&conn->tcp) + len > PEER_QUEUE_MAX) {
         return false;
     }
-    if (encrypt(conn, type, body, len) != HA_OK || !flush(conn)) {
+    if (encrypt(conn, type, body, len) != HA_OK || (!conn->env->is_holding && !flush(conn))) {
         peer_conn_close(conn, PEER_EVENT_DOWN, "cannot write: %s", peer_tls_why(conn->tls));
         return false;
     }
     return true;
+}
+
+void
+peer_conn_flush(struct peer_conn *conn)
+{
+    if (conn->state == PEER_CONN_UP && !flush(conn)) {
+        peer_conn_close(conn, PEER_EVENT_DOWN, "cannot write");
+    }
 }

@@ -38,6 +38,7 @@ struct peer_conn;
 struct peer_conn_env {
     uv_loop_t *loop;
     struct peer_tls_context *tls;
+    bool is_holding; /* what is sent waits for peer_conn_flush() */
     bool has_key;
     uint8_t key[KEY_BYTES];                 /* own, private */
     const struct peer_callbacks *callbacks; /* of the link's owner */
@@ -92,6 +93,9 @@ void peer_conn_accept(struct peer_conn *conn, uv_stream_t *listening);
 
 /* False when the queue is full, or the connection is not up. Never closes at once. */
 bool peer_conn_send(struct peer_conn *conn, uint8_t type, const void *body, size_t len);
+
+/* Writes what was held. It may be closing on return. */
+void peer_conn_flush(struct peer_conn *conn);
 
 /* Closes for a reason; a connection that is closing already stays as it is. */
 void peer_conn_close(struct peer_conn *conn, enum peer_event why, const char *fmt, ...)

@@ -38,7 +38,9 @@ static const char REFUSED_SQL[] =
 struct pg_archive {
     struct pg_session *session;
     uv_work_t work;
-    struct pg_archive_job job;
+    struct pg_archive_job asked;
+    struct pg_archive_job job; /* with its answer, which stands while the marks are as before */
+    uint64_t stamp;
     bool is_job_running;
     bool is_job_primarys;
     bool is_hole_new; /* found before the promotion, and not noted yet */
@@ -80,6 +82,10 @@ job_run(uv_work_t *work)
 {
     const struct postgres *pg = work->data;
 
+    if (pg_archive_marks_are_as_before(pg->config.pgdata, &pg->archive->stamp)) {
+        return;
+    }
+    pg->archive->job = pg->archive->asked;
     if (pg->archive->is_job_primarys) {
         pg_archive_marks_lead(&pg->archive->job);
     } else {
@@ -122,6 +128,14 @@ job_done(uv_work_t *work, int status)
     }
 }
 
+static bool
+asks_the_same(const struct pg_archive_job *a, const struct pg_archive_job *b)
+{
+    return a->timeline == b->timeline && a->lsn / b->segment_bytes == b->lsn / b->segment_bytes &&
+           a->unarchived.lsn == b->unarchived.lsn &&
+           a->unarchived.timeline == b->unarchived.timeline && !b->has_hole && b->refused[0] == 0;
+}
+
 void
 pg_archive_on_look(struct postgres *pg)
 {
@@ -137,10 +151,15 @@ pg_archive_on_look(struct postgres *pg)
         return;
     }
     a->at_ms = now + EVERY_MS;
-    a->job = job_of(pg);
-    memcpy(a->job.refused, a->refused, sizeof a->refused);
+    struct pg_archive_job job = job_of(pg);
+
+    memcpy(job.refused, a->refused, sizeof a->refused);
     a->refused[0] = '\0';
-    a->job.has_hole = a->is_hole_new;
+    job.has_hole = a->is_hole_new;
+    if (a->is_job_primarys != is_primary || !asks_the_same(&a->asked, &job)) {
+        a->stamp = 0;
+    }
+    a->asked = job;
     a->is_job_primarys = is_primary;
     a->is_job_running = uv_queue_work(pg->config.loop, &a->work, job_run, job_done) == 0;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agent/postgres/pg_file.h"
@@ -15,6 +16,7 @@
 #define SEGMENT_DIGITS 24
 #define TIMELINE_DIGITS 8
 #define TIMELINES_AHEAD 64
+#define COARSE_S 2 /* two changes within this time may have one time stamp */
 #define HOLE "hole"
 #define MARK_MAX (PG_ARCHIVE_NAME_MAX + 16)
 
@@ -125,6 +127,20 @@ since_ns(DIR *dir, const char *name, const char *state)
         return 0;
     }
     return (uint64_t)st.st_ctim.tv_sec * 1000000000 + (uint64_t)st.st_ctim.tv_nsec;
+}
+
+bool
+pg_archive_marks_are_as_before(const char *pgdata, uint64_t *stamp)
+{
+    const uint64_t before = *stamp;
+    char path[PG_PATH_MAX + 32];
+    struct stat st;
+
+    (void)snprintf(path, sizeof path, "%s/pg_wal/archive_status", pgdata);
+    *stamp = stat(path, &st) == 0 && time(NULL) - st.st_ctim.tv_sec >= COARSE_S
+                 ? (uint64_t)st.st_ctim.tv_sec * 1000000000 + (uint64_t)st.st_ctim.tv_nsec
+                 : 0;
+    return before != 0 && before == *stamp;
 }
 
 /* --- a standby --- */

@@ -34,6 +34,10 @@ struct pg_archive_job {
     bool is_given_up;   /* primary: `refused` counts as archived now */
 };
 
+/* True if the directory is as it was at the last call with this `stamp`, which begins as 0.
+ * A failing archive leaves thousands of files a day there. */
+bool pg_archive_marks_are_as_before(const char *pgdata, uint64_t *stamp);
+
 /* On a standby: .ready is what the archive lacks, .done what it has. */
 void pg_archive_marks_follow(struct pg_archive_job *job);
 

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "agent/postgres/pg_archive_marks.h"
 #include "agent/postgres/pg_backup.h"
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_log.h"
@@ -41,22 +42,17 @@ struct pg_archiver {
     uint64_t at_ms;       /* of the next job */
     uint32_t overdue_s;   /* for the job */
     struct backlog found; /* the job's, while it runs */
+    uint64_t stamp;       /* of the directory that `found` tells of */
     struct backlog known;
 };
 
 static void
-job_run(uv_work_t *work)
+read_backlog(const char *path, struct backlog *b)
 {
-    const struct postgres *pg = work->data;
-    struct backlog *b = &pg->archiver->found;
-    char path[PG_PATH_MAX + 32];
     const struct dirent *entry;
-    struct stat st;
-    DIR *dir;
+    DIR *dir = opendir(path);
 
     memset(b, 0, sizeof *b);
-    (void)snprintf(path, sizeof path, "%s/pg_wal/archive_status", pg->config.pgdata);
-    dir = opendir(path);
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         const size_t len = strlen(entry->d_name) - strlen(READY);
 
@@ -70,11 +66,26 @@ job_run(uv_work_t *work)
         }
     }
     if (dir != NULL) {
-        (void)snprintf(path, sizeof path, "%s" READY, b->first);
-        b->is_overdue = b->n > 0 && fstatat(dirfd(dir), path, &st, 0) == 0 &&
-                        time(NULL) - st.st_mtime > pg->archiver->overdue_s;
         (void)closedir(dir);
     }
+}
+
+static void
+job_run(uv_work_t *work)
+{
+    const struct postgres *pg = work->data;
+    struct pg_archiver *a = pg->archiver;
+    char path[PG_PATH_MAX + PG_PENDING_MAX + 32];
+    struct stat st;
+
+    if (!pg_archive_marks_are_as_before(pg->config.pgdata, &a->stamp)) {
+        (void)snprintf(path, sizeof path, "%s/pg_wal/archive_status", pg->config.pgdata);
+        read_backlog(path, &a->found);
+    }
+    (void)snprintf(
+        path, sizeof path, "%s/pg_wal/archive_status/%s" READY, pg->config.pgdata, a->found.first);
+    a->found.is_overdue =
+        a->found.n > 0 && stat(path, &st) == 0 && time(NULL) - st.st_mtime > a->overdue_s;
 }
 
 static void

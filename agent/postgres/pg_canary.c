@@ -361,6 +361,7 @@ pg_canary_start(struct postgres *pg)
     c->done_ms = uv_now(pg->config.loop);
     if (!c->is_job_running) {
         c->job.ino = 0;
+        c->job.due.n = c->job.due.n_before = 0;
         memset(c->job.suspects, 0, sizeof c->job.suspects);
     }
     pg_session_reset(c->session);

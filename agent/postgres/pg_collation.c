@@ -1,7 +1,8 @@
 /*
  * A round lists the databases and enters one after the other, until one has a collation that
  * differs. The library does not change under a running server, but the record does, so rounds are
- * repeated. Between them there is no session.
+ * repeated; once all databases were found right, each enters only the next few. Between them there
+ * is no session.
  */
 #include "agent/postgres/pg_collation.h"
 
@@ -19,6 +20,7 @@
 #define SELDOM_MS 300000
 #define SOON_MS 5000     /* while somebody may be repairing it, and after the first failure */
 #define DATABASE_MS 1000 /* is added to a pause for each database that was entered */
+#define FEW 4
 #define DOUBLINGS_MAX 6
 #define TIMEOUT_MS 10000
 #define NO_WAITING "SET lock_timeout = '1s';"
@@ -28,7 +30,9 @@ struct pg_collation {
     struct pg_session *session; /* NULL = no round is under way */
     char (*databases)[NAME_BYTES];
     size_t n_databases;
-    size_t n_entered;
+    size_t next;      /* of them */
+    size_t n_entered; /* in this round */
+    bool are_all_right;
     const char *sql;     /* for this server's major */
     bool has_failed;     /* a database of this round did not answer */
     unsigned n_failures; /* such rounds in a row */
@@ -73,6 +77,7 @@ end_round(struct postgres *pg, const char *found)
     c->n_failures = is_known ? 0 : c->n_failures + (c->n_failures < DOUBLINGS_MAX);
     c->at_ms = uv_now(pg->config.loop) + pause_ms + c->n_entered * DATABASE_MS;
     if (is_known) {
+        c->are_all_right = found[0] == '\0';
         set_fact(pg, found);
     }
 }
@@ -117,7 +122,7 @@ on_collations(void *data, const struct pg_answer *answer)
     (void)snprintf(found,
                    sizeof found,
                    "%.18s (%.12s, here %.12s)",
-                   c->databases[c->n_entered - 1],
+                   c->databases[c->next - 1],
                    pg_answer_get(answer, 0, 2),
                    pg_answer_get(answer, 0, 3));
     make_plain(found);
@@ -137,10 +142,12 @@ enter_next(struct postgres *pg)
 {
     struct pg_collation *c = pg->collation;
 
-    if (c->n_entered == c->n_databases) {
+    if (c->n_entered == c->n_databases || (c->are_all_right && c->n_entered == FEW)) {
         end_round(pg, "");
     } else {
-        ask(pg, c->databases[c->n_entered++], c->sql, on_collations);
+        c->next = c->next < c->n_databases ? c->next : 0;
+        c->n_entered++;
+        ask(pg, c->databases[c->next++], c->sql, on_collations);
     }
 }
 
@@ -173,6 +180,10 @@ pg_collation_on_look(struct postgres *pg)
         return;
     }
     c->n_entered = 0;
+    if (!c->are_all_right) {
+        /* The one that differs comes first, and ends the round until it is repaired. */
+        c->next = pg->facts.stale_collation[0] != '\0' && c->next > 0 ? c->next - 1 : 0;
+    }
     ask(pg, PG_ANY_DATABASE, NO_WAITING SQL_OPEN_DATABASES, on_databases);
 }
 
@@ -183,6 +194,8 @@ pg_collation_stop(struct postgres *pg)
     struct pg_collation *c = pg->collation;
 
     leave(c);
+    c->are_all_right = false;
+    c->next = 0;
     c->n_failures = 0;
     c->at_ms = 0;
 }

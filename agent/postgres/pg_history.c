@@ -12,6 +12,8 @@
 #include "agent/postgres/pg_wal.h"
 #include "store/state.h"
 
+#define TIMELINES_AHEAD 64 /* that a standby may have received without a restartpoint between */
+
 /* So far back files are completed: who comes from longer ago is copied (HA_HISTORY_MAX reigns). */
 #define COMPLETE_MAX 1024
 
@@ -153,4 +155,33 @@ pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known)
                    t);
         }
     }
+}
+
+uint32_t
+pg_history_timeline_of_wal(const char *pgdata, const struct pg_facts *f, uint64_t segment_bytes)
+{
+    const uint64_t segment = f->replay_lsn == 0 ? 0 : (f->replay_lsn - 1) / segment_bytes;
+    const uint64_t per_id = 0x100000000ULL / segment_bytes;
+    uint32_t timeline = f->timeline;
+
+    for (uint32_t t = f->timeline + 1; t <= f->timeline + TIMELINES_AHEAD; t++) {
+        char path[PG_PATH_MAX + 64];
+        struct pg_facts of_t = {0};
+
+        (void)snprintf(path,
+                       sizeof path,
+                       "%s/pg_wal/%08X%08X%08X",
+                       pgdata,
+                       (unsigned)t,
+                       (unsigned)(segment / per_id),
+                       (unsigned)(segment % per_id));
+        if (access(path, F_OK) != 0) {
+            continue;
+        }
+        pg_history_read(pgdata, t, &of_t);
+        if (of_t.timeline_before >= timeline && f->replay_lsn > of_t.fork_lsn) {
+            timeline = t;
+        }
+    }
+    return timeline;
 }

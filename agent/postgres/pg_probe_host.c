@@ -258,28 +258,32 @@ weigh(struct pg_probe_job *job, pid_t pid, char state)
     }
 }
 
-/* Calls `each` for every child. */
-static void
-each_child(pid_t parent,
-           struct pg_probe_job *job,
-           void (*each)(struct pg_probe_job *job, pid_t child))
+/* At most `max` of them, after the first `skip`. */
+static size_t
+list_children(pid_t parent, size_t skip, pid_t *out, size_t max)
 {
     char path[80];
+    size_t n = 0;
     FILE *file;
     int pid;
 
     (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)parent, (int)parent);
     file = fopen(path, "re");
     if (file == NULL) {
-        return;
+        return 0;
     }
-    while (fscanf(file, "%d", &pid) == 1) { /* NOLINT(cert-err34-c): the kernel writes numbers */
-        each(job, (pid_t)pid);
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
+    for (size_t i = 0; n < max && fscanf(file, "%d", &pid) == 1; i++) {
+        if (i >= skip) {
+            out[n++] = (pid_t)pid;
+        }
     }
     (void)fclose(file);
+    return n;
 }
 
-static void
+/* Returns its state. */
+static char
 look_at_process(struct pg_probe_job *job, pid_t pid)
 {
     const char state = state_of(pid);
@@ -287,26 +291,39 @@ look_at_process(struct pg_probe_job *job, pid_t pid)
     if (state == 'D' || is_stopped(state)) {
         weigh(job, pid, state);
     }
+    return state;
 }
 
+/* Its children take turns, so that thousands of sessions cost no more than a few. */
 static void
 look_at_postmaster(struct pg_probe_job *job, pid_t pid)
 {
-    job->probe.is_postmaster_stopped |= is_stopped(state_of(pid));
-    look_at_process(job, pid);
-    each_child(pid, job, look_at_process);
+    job->probe.is_postmaster_stopped = is_stopped(look_at_process(job, pid));
+    if (job->due.n == 0) {
+        job->due.n = list_children(pid, job->due.n_before, job->due.at, PG_PROBE_LISTED_MAX);
+        job->due.n_before = job->due.n == PG_PROBE_LISTED_MAX ? job->due.n_before + job->due.n : 0;
+    }
+    for (size_t i = 0; i < PG_PROBE_AT_ONCE && job->due.n > 0; i++) {
+        (void)look_at_process(job, job->due.at[--job->due.n]);
+    }
+    for (size_t i = 0; i < PG_PROBE_SUSPECTS_MAX; i++) {
+        if (job->suspects[i].pid != 0 && !job->suspects[i].is_seen) {
+            (void)look_at_process(job, job->suspects[i].pid);
+        }
+    }
 }
 
 static void
 look_at_processes(struct pg_probe_job *job)
 {
+    pid_t postmaster = job->root;
+
     for (size_t i = 0; i < PG_PROBE_SUSPECTS_MAX; i++) {
         job->suspects[i].is_seen = false;
     }
-    if (job->root != 0 && job->is_guarded) {
-        each_child(job->root, job, look_at_postmaster);
-    } else if (job->root != 0) {
-        look_at_postmaster(job, job->root);
+    /* A guardian's first child; orphans that it has adopted come later. */
+    if (job->root != 0 && (!job->is_guarded || list_children(job->root, 0, &postmaster, 1) == 1)) {
+        look_at_postmaster(job, postmaster);
     }
     for (size_t i = 0; i < PG_PROBE_SUSPECTS_MAX; i++) {
         if (!job->suspects[i].is_seen) {

@@ -15,6 +15,8 @@
 #include "agent/core/pg_probe.h"
 
 #define PG_PROBE_SUSPECTS_MAX 32
+#define PG_PROBE_AT_ONCE 16 /* of the postmaster's children, besides the suspects */
+#define PG_PROBE_LISTED_MAX 512
 
 /* A process that was seen in a state that it should leave soon. */
 struct pg_suspect {
@@ -38,6 +40,11 @@ struct pg_probe_job {
     dev_t dev;
     ino_t ino;
     struct pg_suspect suspects[PG_PROBE_SUSPECTS_MAX];
+    struct {
+        pid_t at[PG_PROBE_LISTED_MAX];
+        size_t n;
+        size_t n_before; /* the next list begins after so many children */
+    } due;               /* children whose turn is still to come */
 
     /* Out. */
     struct pg_probe probe;

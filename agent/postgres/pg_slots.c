@@ -15,13 +15,13 @@
 
 #include "agent/postgres/pg_archive.h"
 #include "agent/postgres/pg_conninfo.h"
-#include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_passfile.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_slot_name.h"
+#include "agent/postgres/pg_slots_known.h"
 #include "agent/postgres/pg_slots_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
@@ -34,17 +34,10 @@
 #define RETRY_MS 1000
 #define TIMEOUT_MS 5000
 #define USERS_MS 2000
-#define USER_SLOTS_MAX 64
 #define CONNECT_MS 3000
 #define NO_LEASE_STATE "25006"
 #define LOGICAL_ON_STANDBY 16 /* from this major on a standby can have logical slots of its own */
 #define LOGICAL_COPIED 17     /* and from this one PostgreSQL copies the primary's: pg_logical.c */
-
-struct user_slot {
-    char name[PG_SLOT_NAME_MAX];
-    bool is_logical;
-    uint64_t lsn; /* 0 = it reserves nothing */
-};
 
 struct pg_slots_control {
     struct pg_slots wish;
@@ -57,109 +50,16 @@ struct pg_slots_control {
     uint64_t rests_until_ms;  /* the members' slots were as wished, */
     uint64_t rests_until_lsn; /* and need not be moved before this is replayed */
     uint64_t users_at_ms;
+    uint64_t users_rest_ms; /* until then the users' slots need no care, while these two hold: */
+    uint32_t own_sum;
+    uint32_t primary_sum;
     bool was_in_recovery;
     bool is_following; /* the cluster has no primary: its standby leader has the users' slots */
     bool is_lost_due;  /* promoted: the logical slots that are not here are to be named */
-    bool is_loaded;
-    bool is_known_own; /* the last primary was this server: its slots are here until dropped */
-    size_t n_known;    /* the cluster's, as the last primary had them; also in a file */
-    struct user_slot known[USER_SLOTS_MAX];
+    struct known_slots known;
     size_t n_next; /* what is known once this standby's slots are like that */
     struct user_slot next[USER_SLOTS_MAX];
 };
-
-/* --- the file that remembers names --- */
-
-static void
-known_path(const struct postgres *pg, char out[PG_PATH_MAX + 16])
-{
-    (void)snprintf(out, PG_PATH_MAX + 16, "%s/slots", pg->config.state_dir);
-}
-
-static bool
-is_slot_name(const char *name)
-{
-    const size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_");
-
-    return len > 0 && len < PG_SLOT_NAME_MAX && name[len] == '\0';
-}
-
-/* Lines of "p NAME" and "l NAME", and "own" where they are this server's. */
-static void
-known_load(struct postgres *pg)
-{
-    struct pg_slots_control *s = pg->slots;
-    char path[PG_PATH_MAX + 16];
-    char *text;
-    char *rest;
-    char *line;
-
-    s->is_loaded = true;
-    known_path(pg, path);
-    if (pg_file_read(path, &text, NULL) != HA_OK) {
-        return;
-    }
-    for (rest = text; (line = strtok_r(rest, "\n", &rest)) != NULL;) {
-        s->is_known_own = s->is_known_own || strcmp(line, "own") == 0;
-        if (s->n_known < USER_SLOTS_MAX && (line[0] == 'p' || line[0] == 'l') && line[1] == ' ' &&
-            is_slot_name(line + 2)) {
-            struct user_slot *k = &s->known[s->n_known++];
-
-            memset(k, 0, sizeof *k);
-            k->is_logical = line[0] == 'l';
-            (void)snprintf(k->name, sizeof k->name, "%s", line + 2);
-        }
-    }
-    free(text);
-}
-
-static void
-known_save(struct postgres *pg)
-{
-    const struct pg_slots_control *s = pg->slots;
-    char path[PG_PATH_MAX + 16];
-    struct pg_text text = {0};
-    struct err err = {0};
-
-    known_path(pg, path);
-    pg_text_add(&text, "%s", s->is_known_own ? "own\n" : "");
-    for (size_t i = 0; i < s->n_known; i++) {
-        pg_text_add(&text, "%c %s\n", s->known[i].is_logical ? 'l' : 'p', s->known[i].name);
-    }
-    if (pg_file_put(pg, path, &text, &err) != HA_OK) {
-        pg_log(pg, LOG_LEVEL_WARN, "slots", "%s", err.text);
-    }
-}
-
-static const struct user_slot *
-find(const struct user_slot *list, size_t n, const char *name)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(list[i].name, name) == 0) {
-            return &list[i];
-        }
-    }
-    return NULL;
-}
-
-static void
-known_set(struct postgres *pg, const struct user_slot *list, size_t n, bool is_own)
-{
-    struct pg_slots_control *s = pg->slots;
-    bool is_same = n == s->n_known && is_own == s->is_known_own;
-
-    for (size_t i = 0; is_same && i < n; i++) {
-        const struct user_slot *k = find(s->known, s->n_known, list[i].name);
-
-        is_same = k != NULL && k->is_logical == list[i].is_logical;
-    }
-    memcpy(s->known, list, n * sizeof *list);
-    s->n_known = n;
-    s->is_known_own = is_own;
-    if (!is_same) {
-        known_save(pg);
-    }
-}
 
 /* --- the members' slots --- */
 
@@ -231,8 +131,8 @@ may_rest(const struct postgres *pg, uint64_t now)
 {
     const struct pg_slots_control *s = pg->slots;
 
-    return pg->facts.has_only_member_slots && pg->look.n_member_slots == s->wish.n &&
-           now < s->rests_until_ms && movable_lsn(pg) < s->rests_until_lsn;
+    return pg->look.beats != 0 && pg->look.n_member_slots == s->wish.n && now < s->rests_until_ms &&
+           movable_lsn(pg) < s->rests_until_lsn;
 }
 
 /* pg_hba.conf keeps out new sessions only. */
@@ -296,7 +196,7 @@ take_users(const struct pg_answer *answer, struct user_slot list[USER_SLOTS_MAX]
     for (int i = 0; i < answer->n_rows && n < USER_SLOTS_MAX; i++) {
         struct user_slot *u = &list[n];
 
-        if (!is_slot_name(pg_answer_get(answer, i, 1))) {
+        if (!user_slot_is_name(pg_answer_get(answer, i, 1))) {
             continue; /* the first row, which says whether this is a primary */
         }
         memset(u, 0, sizeof *u);
@@ -325,19 +225,20 @@ on_own_users(void *data, const struct pg_answer *answer)
 
     if (is_primarys(answer)) {
         n = take_users(answer, list);
-        for (size_t i = 0; s->is_lost_due && i < s->n_known; i++) {
-            if (find(list, n, s->known[i].name) == NULL) {
+        for (size_t i = 0; s->is_lost_due && i < s->known.n; i++) {
+            if (user_slot_find(list, n, s->known.at[i].name) == NULL) {
                 pg_log(pg,
                        LOG_LEVEL_ERROR,
                        "slot_lost",
                        "the %s slot \"%s\" of the previous primary does not exist here: its "
                        "consumer must be set up again",
-                       s->known[i].is_logical ? "logical" : "physical",
-                       s->known[i].name);
+                       s->known.at[i].is_logical ? "logical" : "physical",
+                       s->known.at[i].name);
             }
         }
         s->is_lost_due = false;
-        known_set(pg, list, n, true);
+        s->users_rest_ms = uv_now(pg->config.loop) + REST_MS;
+        known_slots_set(pg, &s->known, list, n, true);
     }
     pg_session_reset(s->users);
 }
@@ -358,7 +259,13 @@ on_mirrored(void *data, const struct pg_answer *answer)
                pg_answer_get(answer, i, 0));
     }
     if (answer->rc == HA_OK) {
-        known_set(pg, pg->slots->next, pg->slots->n_next, false);
+        pg->slots->users_rest_ms = uv_now(pg->config.loop) + REST_MS;
+        for (size_t i = 0; i < pg->slots->n_next; i++) {
+            if (pg->slots->next[i].lsn > pg->facts.replay_lsn) {
+                pg->slots->users_rest_ms = 0; /* its copy has stopped where replay is */
+            }
+        }
+        known_slots_set(pg, &pg->slots->known, pg->slots->next, pg->slots->n_next, false);
     }
     pg_session_reset(pg->slots->users);
 }
@@ -376,9 +283,9 @@ add_drops(const struct postgres *pg, const struct user_slot *list, size_t n, str
     const bool has_copies = pg->facts.version >= LOGICAL_COPIED;
 
     pg_text_add(sql, SLOTS_DROP "NOT temporary AND (" SLOT_IS_PHYSICAL " AND " SLOT_IS_AMONG);
-    for (size_t i = 0; i < s->n_known; i++) {
-        if (!s->known[i].is_logical && find(list, n, s->known[i].name) == NULL) {
-            pg_text_add(sql, ",'%s'", s->known[i].name);
+    for (size_t i = 0; i < s->known.n; i++) {
+        if (!s->known.at[i].is_logical && user_slot_find(list, n, s->known.at[i].name) == NULL) {
+            pg_text_add(sql, ",'%s'", s->known.at[i].name);
         }
     }
     if (pg->facts.version < LOGICAL_ON_STANDBY) {
@@ -389,9 +296,9 @@ add_drops(const struct postgres *pg, const struct user_slot *list, size_t n, str
                 "]) OR " SLOT_IS_LOGICAL " AND %s (%s " SLOT_IS_AMONG,
                 has_copies ? "NOT synced AND" : "",
                 has_copies ? "failover OR" : "");
-    for (size_t i = 0; s->is_known_own && i < s->n_known; i++) {
-        if (s->known[i].is_logical) {
-            pg_text_add(sql, ",'%s'", s->known[i].name);
+    for (size_t i = 0; s->known.is_own && i < s->known.n; i++) {
+        if (s->known.at[i].is_logical) {
+            pg_text_add(sql, ",'%s'", s->known.at[i].name);
         }
     }
     pg_text_add(sql, "])))");
@@ -470,26 +377,37 @@ users_care(struct postgres *pg)
     struct pg_slots_control *s = pg->slots;
     const uint64_t now = uv_now(pg->config.loop);
 
-    if (!s->is_loaded) {
-        known_load(pg);
+    if (!s->known.is_loaded) {
+        known_slots_load(pg, &s->known);
     }
     if (s->was_in_recovery && !pg->facts.is_in_recovery) {
         s->is_lost_due = true;
-        s->users_at_ms = 0;
+        s->users_at_ms = s->users_rest_ms = 0;
     }
     s->was_in_recovery = pg->facts.is_in_recovery;
     if (now < s->users_at_ms || pg_session_is_busy(s->users) || pg->look.is_refused) {
         return;
     }
-    if (s->n_known == 0 && !s->is_lost_due && pg->facts.has_only_member_slots &&
+    if (s->known.n == 0 && !s->is_lost_due && pg->facts.has_only_member_slots &&
         (!pg->facts.is_in_recovery || s->wish.is_nothing_to_copy)) {
         return;
     }
+    const uint32_t primary_sum = pg->facts.is_in_recovery ? s->wish.slots_sum : pg->facts.slots_sum;
+
+    if (now < s->users_rest_ms && primary_sum != 0 && primary_sum == s->primary_sum &&
+        pg->facts.slots_sum != 0 && pg->facts.slots_sum == s->own_sum) {
+        return;
+    }
+    if (pg->facts.is_in_recovery && s->upstream != NULL && pg_session_is_busy(s->upstream)) {
+        return;
+    }
+    s->users_rest_ms = 0;
+    s->primary_sum = primary_sum;
+    s->own_sum = pg->facts.slots_sum;
     s->users_at_ms = now + USERS_MS;
     if (!pg->facts.is_in_recovery) {
         (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_own_users, pg);
-    } else if (pg->settings.follow[0] != '\0' && pg->facts.is_streaming &&
-               !(s->upstream != NULL && pg_session_is_busy(s->upstream)) && upstream_open(pg)) {
+    } else if (pg->settings.follow[0] != '\0' && pg->facts.is_streaming && upstream_open(pg)) {
         (void)pg_session_ask(s->upstream, SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
     }
 }
@@ -508,7 +426,7 @@ pg_slots_stop(struct postgres *pg)
 {
     struct pg_slots_control *s = pg->slots;
 
-    s->care_at_ms = s->rests_until_ms = s->users_at_ms = 0;
+    s->care_at_ms = s->rests_until_ms = s->users_at_ms = s->users_rest_ms = 0;
     s->was_in_recovery = s->is_lost_due = false;
     pg_session_close(s->upstream);
     s->upstream = NULL;

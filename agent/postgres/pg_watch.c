@@ -1,16 +1,17 @@
 /*
- * The steady look at a running server, every 100 ms, or 2 to 5 ms while somebody waits. It reads
- * the server's pulse page, which needs no session (docs/decisions/0011). Only where no page tells,
- * the server is asked over SQL.
+ * The steady look at a running server, every 100 ms, once a beat at rest, or every 2 to 5 ms while
+ * somebody waits. It reads the server's pulse page, which needs no session (docs/decisions/0011).
+ * Only where no page tells, the server is asked over SQL.
  */
 #include "agent/postgres/pg_watch.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/postgres/pg_ask.h"
+#include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_history.h"
 #include "agent/postgres/pg_least.h"
@@ -23,12 +24,13 @@
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_restore.h"
 #include "agent/postgres/pg_state.h"
+#include "base/beat.h"
 #include "fence/pulse_page.h"
 
-#define TIMELINES_AHEAD 64 /* that a standby may have received without a restartpoint between */
 #define LOOK_MS 100
 #define LOOK_HURRIED_MS 5
 #define LOOK_OPERATION_MS 2
+#define ANSWER_MS 3 /* for a beat that was asked for */
 #define LOOK_TIMEOUT_MS 2000
 #define CONNECT_RETRY_MS 20
 #define SILENT_MS 2000 /* without a beat: then it is asked */
@@ -45,6 +47,8 @@ struct pg_watch {
     uv_timer_t timer;
     bool is_running;
     bool is_fast;
+    bool is_at_rest;
+    pid_t guardian;         /* has had a server that answered, so it is ready for signals */
     bool is_lost;           /* the last look failed and the log has it */
     bool is_end_known;      /* since its start the server has shown where its WAL ends */
     uint64_t judged_lsn;    /* up to where the timeline of the WAL was looked at */
@@ -64,41 +68,6 @@ static uint32_t
 max_of(uint32_t a, uint32_t b)
 {
     return a > b ? a : b;
-}
-
-/*
- * Over SQL, nothing shows on which timeline a standby is that was started again and streams from
- * nobody: its control file names the one of its last restartpoint. Recovery reads a segment from
- * the newest timeline of its history that has a file for it; so what it has replayed beyond the
- * fork of a timeline, out of a segment of that timeline, is of that timeline.
- */
-static uint32_t
-timeline_of_wal(const struct postgres *pg, const struct pg_facts *f, uint64_t segment_bytes)
-{
-    const uint64_t segment = f->replay_lsn == 0 ? 0 : (f->replay_lsn - 1) / segment_bytes;
-    const uint64_t per_id = 0x100000000ULL / segment_bytes;
-    uint32_t timeline = f->timeline;
-
-    for (uint32_t t = f->timeline + 1; t <= f->timeline + TIMELINES_AHEAD; t++) {
-        char path[PG_PATH_MAX + 64];
-        struct pg_facts of_t = {0};
-
-        (void)snprintf(path,
-                       sizeof path,
-                       "%s/pg_wal/%08X%08X%08X",
-                       pg->config.pgdata,
-                       (unsigned)t,
-                       (unsigned)(segment / per_id),
-                       (unsigned)(segment % per_id));
-        if (access(path, F_OK) != 0) {
-            continue;
-        }
-        pg_history_read(pg->config.pgdata, t, &of_t);
-        if (of_t.timeline_before >= timeline && f->replay_lsn > of_t.fork_lsn) {
-            timeline = t;
-        }
-    }
-    return timeline;
 }
 
 /* Between two of its waits a look may find replay busy. A delay lets the position move on, and
@@ -154,7 +123,7 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     f->timeline = max_of(f->timeline, newest);
     if (is_asked && p->received_timeline == 0 && p->segment_bytes != 0 &&
         f->replay_lsn != pg->watch->judged_lsn && p->replay == PULSE_REPLAY_AT_END) {
-        const uint32_t of_wal = timeline_of_wal(pg, f, p->segment_bytes);
+        const uint32_t of_wal = pg_history_timeline_of_wal(pg->config.pgdata, f, p->segment_bytes);
 
         pg->watch->judged_lsn = f->replay_lsn;
         is_new = is_new || of_wal > f->timeline;
@@ -212,6 +181,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     f.data = f.is_in_recovery ? PG_DATA_STANDBY : PG_DATA_PRIMARY;
     f.sysid = p->sysid;
     f.has_only_member_slots = p->has_only_member_slots != 0;
+    f.slots_sum = (uint32_t)p->slots_sum;
     last->n_member_slots = p->n_member_slots;
     last->segment_bytes = p->segment_bytes;
     last->archives_as_primary = p->archives_as_primary != 0;
@@ -287,6 +257,17 @@ look_later(struct postgres *pg)
     }
 }
 
+static void
+on_rest_over(uv_timer_t *timer)
+{
+    struct postgres *pg = timer->data;
+
+    pg->look.asked++;
+    pg->watch->asked_ns = uv_hrtime();
+    pulse_page_ask(&pg->watch->page, PULSE_ASK_AT_REST);
+    (void)uv_timer_start(timer, on_timer, ANSWER_MS, 0);
+}
+
 /* --- the look --- */
 
 /* The edge only: a server that is starting or stopping refuses many looks in a row. */
@@ -332,7 +313,10 @@ look_answered(struct postgres *pg, const struct pulse *p, bool is_refused, const
     pg->look.is_refused = is_refused;
     pg->look.misfit = misfit;
     pg->look.answered = pg->look.asked;
-    pg->look.n++;
+    if (pg->look.n++ == 0 && pg->config.guardian[0] != '\0' && pg->postmaster.child != NULL) {
+        pg->watch->guardian = pg_child_pid(pg->postmaster.child);
+        pg_watch_tell_lease(pg);
+    }
     if (pg->facts.run == PG_RUN_STARTING) {
         pg_report_run(pg, PG_RUN_UP);
     }
@@ -430,10 +414,15 @@ look(struct postgres *pg)
     }
     if (w->page.fd >= 0 && look_at_page(pg)) {
         if (w->is_running && w->asked_ns == 0) {
+            if (w->is_at_rest && look_pause(pg) == LOOK_MS) {
+                (void)uv_timer_start(
+                    &w->timer, on_rest_over, BEAT_EVERY_MS + BEAT_LATE_MS, BEAT_EVERY_MS);
+                return;
+            }
             pg->look.asked++;
             w->asked_ns = uv_hrtime();
             if (look_pause(pg) < LOOK_MS) {
-                pulse_page_ask(&w->page);
+                pulse_page_ask(&w->page, PULSE_ASK_NOW);
             }
         }
         look_later(pg);
@@ -462,6 +451,27 @@ pg_watch_set_fast(struct postgres *pg, bool is_fast)
         pg->watch->is_fast = is_fast;
         pg_watch_look_now(pg);
     }
+}
+
+void
+pg_watch_set_rest(struct postgres *pg, bool is_at_rest)
+{
+    if (pg->watch->is_at_rest && !is_at_rest) {
+        pulse_page_ask(&pg->watch->page, PULSE_ASK_NOW);
+        pg_watch_look_now(pg);
+    }
+    pg->watch->is_at_rest = is_at_rest;
+}
+
+void
+pg_watch_tell_lease(struct postgres *pg)
+{
+    struct pg_child *child = pg->postmaster.child;
+
+    if (child != NULL && pg_child_pid(child) == pg->watch->guardian) {
+        pg_child_signal(child, SIGRTMIN);
+    }
+    pulse_page_ask(&pg->watch->page, PULSE_ASK_NOW);
 }
 
 struct pulse_about
@@ -506,6 +516,7 @@ pg_watch_start(struct postgres *pg)
     pg->watch->fenced_before = pg_watch_figures(pg).fenced;
     pg->watch->fenced = (struct pulse_fenced){0};
     pg->watch->is_running = true;
+    pg->watch->guardian = 0;
     pg->watch->is_end_known = false;
     pg->watch->judged_lsn = 0;
     pg->watch->consistent_ms = 0;

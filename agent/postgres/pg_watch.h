@@ -60,6 +60,13 @@ struct pg_look {
 void pg_watch_set_fast(struct postgres *pg, bool is_fast);
 void pg_watch_look_now(struct postgres *pg);
 
+/* At rest there is one look in each beat (base/beat.h). */
+void pg_watch_set_rest(struct postgres *pg, bool is_at_rest);
+
+/* The lease page is new, or was revoked. Guardian and worker look at it now, and seldom otherwise;
+ * a deadline they keep by themselves. */
+void pg_watch_tell_lease(struct postgres *pg);
+
 /* What the server has last said of itself for monitors; all zero until it has answered. */
 struct pulse_about pg_watch_about(const struct postgres *pg);
 

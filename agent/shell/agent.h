@@ -184,6 +184,8 @@ struct agent {
     unsigned n_locks;
 
     uv_timer_t timer;
+    uv_timer_t beat_timer;
+    struct mono beat_at;                    /* of the status that was sent last */
     uv_signal_t signals[AGENT_SIGNALS_MAX]; /* signal n is at n - 1 */
     uv_work_t persist_work;
     struct durable persist_record;

@@ -7,6 +7,7 @@
 #include "agent/core/readers.h"
 #include "agent/core/rules_sync.h"
 #include "agent/postgres/pg_slot_name.h"
+#include "agent/postgres/pg_watch.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
@@ -94,13 +95,14 @@ write_guarantee(struct agent *agent)
 static void
 run_lease(struct agent *agent, const struct effect *e)
 {
+    const bool is_first = agent->page_reign != e->lease.reign;
     struct err err = {0};
 
     if (e->lease.deadline.ms == 0) {
         agent_revoke_lease(agent);
         return;
     }
-    if (agent->page_reign != e->lease.reign) {
+    if (is_first) {
         lease_page_close(&agent->page);
         agent->page_reign = 0;
         if (lease_page_create(&agent->page, agent->lease_path, e->lease.reign, &err) != HA_OK) {
@@ -113,6 +115,9 @@ run_lease(struct agent *agent, const struct effect *e)
         write_guarantee(agent);
     }
     lease_page_set(&agent->page, e->lease.deadline, e->lease.sent_at);
+    if (is_first && agent->postgres != NULL) {
+        pg_watch_tell_lease(agent->postgres);
+    }
 }
 
 static void

@@ -1,4 +1,5 @@
 /* The end of an agent: no lease from now on, then everything is closed, PostgreSQL first. */
+#include "agent/postgres/pg_watch.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/log.h"
@@ -10,6 +11,9 @@ agent_revoke_lease(struct agent *agent)
 {
     if (agent->page_reign != 0) {
         lease_page_revoke(&agent->page);
+    }
+    if (agent->page_reign != 0 && agent->postgres != NULL) {
+        pg_watch_tell_lease(agent->postgres);
     }
 }
 

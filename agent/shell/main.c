@@ -18,6 +18,7 @@
 #include "agent/shell/again.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/audit.h"
+#include "agent/shell/beat.h"
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/config_live.h"
@@ -297,6 +298,7 @@ open_world(struct agent *agent, struct err *err)
 
     REQUIRE(uv_timer_init(&agent->loop, &agent->timer) == 0, "a timer can be made");
     agent->timer.data = agent;
+    beat_open(agent);
     agent_signals_open(agent);
     rc = agent_link_open(agent, err);
     if (rc == HA_OK && agent->config.core.kind == MEMBER_DATABASE) {

@@ -5,6 +5,7 @@
 #include "agent/core/rules.h"
 #include "agent/net/notify.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/beat.h"
 #include "agent/shell/clock.h"
 #include "store/span.h"
 
@@ -58,6 +59,7 @@ step(struct agent *agent, const struct event *event)
     e.wall_ms = clock_wall_ms();
     api_cache_expire(&agent->pages);
     decide_step(&agent->core, &e, &agent->effects);
+    beat_follow(agent);
     api_figures_observe(&agent->figures, &agent->core, &e, &agent->effects);
     agent->run_effects(agent, &agent->effects);
     span_end(begun, "a step under rule %u", (unsigned)agent->core.rule);

@@ -83,7 +83,8 @@ void fence_init_worker(void);
 /* process.c: for each process of the module. It ends while it waits, never in the middle of a step,
  * and takes over changed settings. */
 void fence_process_begin(void);
-void fence_process_wait(long ms, int wake_fd); /* wakes it when it is readable; -1 = nothing does */
+void fence_process_wait(long ms,
+                        int wake_fd); /* always the same one, or -1; wakes it if readable */
 void fence_process_reload(void);
 extern uint64_t fence_process_reloads; /* of this process */
 uint64_t fence_now_ns(void);           /* CLOCK_MONOTONIC */
@@ -96,7 +97,7 @@ void fence_replay_clear_way(void);
 /* pulse.c: what the agent sees of this server. Nothing here blocks. */
 extern char *fence_pulse_file; /* "" = nobody looks */
 void fence_pulse_open(void);
-void fence_pulse_beat(void);
+bool fence_pulse_beat(void);  /* true if the agent says that it is at rest */
 int fence_pulse_ask_fd(void); /* readable when the agent wants a beat now; -1 = it never does */
 
 #endif

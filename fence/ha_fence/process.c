@@ -13,6 +13,7 @@
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "utils/guc.h"
+#include "utils/memutils.h"
 #if PG_VERSION_NUM >= 140000
 #include "utils/wait_event.h"
 #endif
@@ -52,15 +53,34 @@ fence_process_reload(void)
     }
 }
 
+/* WaitLatchOrSocket() would make and close an epoll descriptor for each wait. */
+static WaitEventSet *
+make_events(int wake_fd)
+{
+#if PG_VERSION_NUM >= 170000
+    WaitEventSet *events = CreateWaitEventSet(NULL, 3);
+#else
+    WaitEventSet *events = CreateWaitEventSet(TopMemoryContext, 3);
+#endif
+
+    (void)AddWaitEventToSet(events, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
+    (void)AddWaitEventToSet(events, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL, NULL);
+    if (wake_fd >= 0) {
+        (void)AddWaitEventToSet(events, WL_SOCKET_READABLE, wake_fd, NULL, NULL);
+    }
+    return events;
+}
+
 void
 fence_process_wait(long ms, int wake_fd)
 {
-    (void)WaitLatchOrSocket(MyLatch,
-                            WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH |
-                                (wake_fd < 0 ? 0 : WL_SOCKET_READABLE),
-                            wake_fd < 0 ? PGINVALID_SOCKET : wake_fd,
-                            ms,
-                            PG_WAIT_EXTENSION);
+    static WaitEventSet *events = NULL;
+    WaitEvent event;
+
+    if (events == NULL) {
+        events = make_events(wake_fd);
+    }
+    (void)WaitEventSetWait(events, ms, &event, 1, PG_WAIT_EXTENSION);
     ResetLatch(MyLatch);
     if (ShutdownRequestPending) {
         proc_exit(1); /* after 0 the postmaster would not start it again */

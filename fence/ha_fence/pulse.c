@@ -1,9 +1,9 @@
 /*
  * pulse.c - tells the agent how this server fares, without a session (see fence/pulse_layout.h).
  *
- * The worker of the fence calls it ten times a second, from the start of the postmaster on, so also
- * during a crash recovery. The same worker ends a server without a lease: nothing here waits for a
- * disk or for a lock that others hold for longer than some instructions. What does wait, the
+ * The worker of the fence calls it up to ten times a second, from the postmaster's start on, so
+ * also during a crash recovery. The same worker ends a server without a lease: nothing here waits
+ * for a disk or for a lock that others hold for longer than some instructions. What does wait, the
  * canary, is a process of its own and leaves its figures in shared memory.
  */
 #include "postgres.h"
@@ -46,6 +46,8 @@ static const char mark[] __attribute__((used)) =
     PULSE_WRITER_MARK TEXT_OF(PULSE_PAGE_VERSION) " (" HAWSER_VERSION ")";
 
 #define MEMBER_SLOT_PREFIX "hawser_"
+#define LOGINS_AT_ONCE 128
+#define LOGINS_BEATS_MAX 8
 #define OPENS_WITHIN_NS 20000000
 
 char *fence_pulse_file = NULL;
@@ -200,17 +202,42 @@ look_at_sender(struct pulse *p, const ReplicationSlot *slot, uint32_t at)
     }
 }
 
-/* Clients have the first places. One that has no database yet is logging in. */
+/* Clients have the first places. One that has no database yet is logging in. Of many places, a beat
+ * looks at a part, and the next one at the same part if a login waits there. */
 static void
 look_at_logins(struct pulse *p)
 {
-    for (int i = 0; i < MaxConnections; i++) {
+    static int first = 0;
+    const int n = Max(LOGINS_AT_ONCE, MaxConnections / LOGINS_BEATS_MAX + 1);
+    const int end = Min(first + n, MaxConnections);
+
+    for (int i = first; i < end; i++) {
         const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
 
         if (proc->waitLock != NULL && proc->databaseId == InvalidOid) {
             p->n_locked_logins++;
         }
     }
+    if (p->n_locked_logins == 0) {
+        first = end < MaxConnections ? end : 0;
+    }
+}
+
+/* What a standby's copy of it depends on. One that is in use moves all the time, and its copy may
+ * hold some WAL more. */
+static uint64_t
+sum_of_slot(const ReplicationSlot *slot)
+{
+    const bool is_active = slot->active_pid != 0;
+    const struct {
+        NameData name;
+        uint64 database, is_active, lsn;
+    } of = {slot->data.name,
+            slot->data.database,
+            is_active,
+            SlotIsLogical(slot) ? 0 : slot->data.restart_lsn / (is_active ? wal_segment_size : 1)};
+
+    return pulse_settings_sum((const char *)&of, sizeof of);
 }
 
 /* Without their lock: a slot that is being made may be miscounted in one beat. */
@@ -231,8 +258,10 @@ look_at_slots(struct pulse *p)
             look_at_sender(p, slot, p->n_member_slots++);
         } else {
             p->has_only_member_slots = 0;
+            p->slots_sum += sum_of_slot(slot);
         }
     }
+    p->slots_sum = (p->slots_sum ^ p->slots_sum >> 32) | 1;
 }
 
 /* The postmaster opens right after the end of recovery, or when a standby has become consistent:
@@ -250,17 +279,30 @@ is_open(const struct pulse *p)
     return since_ns != 0 && p->began_ns - since_ns >= OPENS_WITHIN_NS;
 }
 
-void
+/* The last one counts. */
+static enum pulse_ask
+take_asks(void)
+{
+    enum pulse_ask last = PULSE_ASK_NOW;
+    unsigned char asked[64];
+    ssize_t n = sizeof asked;
+
+    while (ask_fd >= 0 && n == (ssize_t)sizeof asked &&
+           (n = read(ask_fd, asked, sizeof asked)) > 0) {
+        last = asked[n - 1] == PULSE_ASK_AT_REST ? PULSE_ASK_AT_REST : PULSE_ASK_NOW;
+    }
+    return last;
+}
+
+bool
 fence_pulse_beat(void)
 {
     struct pulse *p = &page.facts;
     const uint64_t beats = p->beats + 1;
-    char asked[64];
+    const enum pulse_ask ask = take_asks();
 
     if (page_fd < 0) {
-        return;
-    }
-    while (ask_fd >= 0 && read(ask_fd, asked, sizeof asked) == (ssize_t)sizeof asked) {
+        return false;
     }
     memset(p, 0, sizeof *p);
     p->beats = beats;
@@ -287,6 +329,7 @@ fence_pulse_beat(void)
     page.sum = pulse_sum(&page, sizeof page);
     /* In memory, and in one piece: a reader that comes in between finds a wrong sum. */
     (void)!pwrite(page_fd, &page, sizeof page, 0);
+    return ask == PULSE_ASK_AT_REST;
 }
 
 /* With an end to write to of its own the pipe never looks closed. */

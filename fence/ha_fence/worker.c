@@ -22,6 +22,7 @@
 #include "storage/ipc.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/pulse_layout.h"
 
 #define LOOK_EVERY_MS 100
 #define ESCALATE_AFTER_MS 1000
@@ -114,7 +115,7 @@ ha_fence_worker(Datum arg)
     fence_process_begin();
     fence_pulse_open();
     for (;;) {
-        long wait_ms = LOOK_EVERY_MS;
+        long wait_ms = PULSE_REST_MS;
 
         if (fence_is_active()) {
             const enum lease_fault fault = fence_look();
@@ -123,6 +124,7 @@ ha_fence_worker(Datum arg)
             if (fault == LEASE_LIVE) {
                 wait_ms = Min(wait_ms, (long)lease_view_rest_ms(&view));
             } else if (fence_is_lapse(fault)) {
+                wait_ms = LOOK_EVERY_MS;
                 if (lease_view_has_expired_again(&view, &cut_for)) {
                     signal_others(LEASE_CUT_SIGNAL);
                 }
@@ -131,7 +133,9 @@ ha_fence_worker(Datum arg)
             }
         }
         fence_replay_clear_way();
-        fence_pulse_beat();
+        if (!fence_pulse_beat()) {
+            wait_ms = Min(wait_ms, LOOK_EVERY_MS);
+        }
         fence_process_wait(Max(wait_ms, 1), fence_pulse_ask_fd());
     }
 }

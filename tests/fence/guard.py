@@ -102,6 +102,24 @@ def expiry_ends_the_server(bench):
     assert "the lease expired" in server.read_log()
 
 
+def a_guardian_that_is_told_looks_seldom_and_keeps_the_deadline(bench):
+    def sleeps():
+        with open(f"/proc/{guardian.pid}/status", encoding="utf-8") as file:
+            return int(file.read().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+    def rests():
+        before = sleeps()
+        time.sleep(1)
+        return sleeps() - before <= 3
+    server, guardian, stub = guarded(bench)
+    stub.hold(60000)
+    send(signal.SIGRTMIN, guardian.pid)
+    wait_for("the guardian to rest", rests)
+    stub.hold(1500)
+    guardian.process.wait(120 * stretch())
+    assert "the lease expired" in server.read_log()
+
+
 def a_revoked_page_ends_the_server(bench):
     _server, guardian, stub = guarded(bench)
     stub.revoke()
@@ -253,6 +271,7 @@ def a_cgroup_of_its_own_is_killed_at_once(bench):
 TESTS = [it_hands_signals_on_and_ends_as_the_postmaster,
          a_killed_postmaster_takes_all_its_processes_along,
          expiry_ends_the_server,
+         a_guardian_that_is_told_looks_seldom_and_keeps_the_deadline,
          a_revoked_page_ends_the_server,
          a_page_of_another_reign_ends_the_server,
          without_a_live_lease_ever_seen_it_leaves_the_server_alone,

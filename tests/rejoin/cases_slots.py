@@ -5,7 +5,7 @@ import time
 
 from rejoinlab import Since, cluster, wait_ready
 from clusters import labs
-from harness import Skip, check, scenario
+from harness import Skip, check, only_full, scenario
 
 
 def slots(node):
@@ -32,9 +32,12 @@ def slots_outlive_a_switchover(run):
         labs.wait_for(f"{n.name} to have the slot where it is",
                       lambda n=n: slots(n).get("archive") == at, 30)
     begun = n2.sql("SELECT pg_last_wal_replay_lsn()")
-    labs.wait_for("a standby's slot for another one to follow it", lambda: n2.sql(
-        f"SELECT restart_lsn >= '{begun}' FROM pg_replication_slots"
-        f" WHERE slot_name = '{of[n3]}'", check=False) == "t", 30)
+
+    def follows():
+        n1.sql("SELECT pg_logical_emit_message(true, 'filler', repeat('x', 8 << 20))")
+        return n2.sql(f"SELECT restart_lsn >= '{begun}' FROM pg_replication_slots"
+                      f" WHERE slot_name = '{of[n3]}'", check=False) == "t"
+    labs.wait_for("a standby's slot for another one to follow it after 16 MB", follows, 30, every=2)
     log = Since(n2)
     done = lab.hactl("declare", n2.ip)
     check(done.returncode == 0, f"hactl declare: {done.stdout}{done.stderr}")
@@ -58,6 +61,34 @@ def slots_outlive_a_switchover(run):
     n3.start()
     labs.wait_for("it to be back", lambda: of[n3] in slots(n1) and of[n3] in slots(n2), 60)
     lab.wait_healthy()
+
+
+@only_full
+def slots_of_people_cost_nothing_at_rest(run):
+    """Nobody asks for them and the agents seldom wake up; a change is copied all the same."""
+    def wake_ups():
+        woken = []
+        for n in lab.nodes:
+            with open(f"/proc/{n.agent.pid}/status", encoding="utf-8") as f:
+                woken.append(int(f.read().split("\nvoluntary_ctxt_switches:")[1].split()[0]))
+        return woken
+
+    def logins():
+        return n1.log_text().count("connection authorized: user=replicator")
+
+    def rests():
+        before, begun = (logins(), wake_ups()), time.monotonic()
+        labs.let_pass(8)
+        most = max(a - b for a, b in zip(wake_ups(), before[1])) / (time.monotonic() - begun)
+        return logins() == before[0] and most < 20
+    lab = cluster(run, env={"POSTGRESQL_CONF": "log_connections=on"})
+    n1, n2, _ = lab.nodes
+    n1.sql("SELECT pg_create_physical_replication_slot('first', true)")
+    labs.wait_for("the standby to have the slot", lambda: "first" in slots(n2), 30)
+    check(logins() > 0, "the log does not show the standbys' sessions")
+    labs.wait_for("eight seconds of rest", rests, 120)
+    n1.sql("SELECT pg_create_physical_replication_slot('second', true)")
+    labs.wait_for("the standby to have the next one", lambda: "second" in slots(n2), 30)
 
 
 class Subscriber:

@@ -90,6 +90,7 @@ unit_tests = {
   'pg_initdb_args': [pg_dep],
   'pg_judge_run': [pg_dep],
   'pg_links': [pg_dep],
+  'pg_many': [pg_dep],
   'pg_record': [pg_dep],
   'pg_owned': [pg_dep],
   'pg_pins': [pg_dep],

@@ -1,6 +1,6 @@
 /*
- * Goal:   a cluster at rest says its status half as often, and loses no time by it when the primary
- *         falls silent.
+ * Goal:   a cluster at rest says its status once a beat, all members together, and loses no time by
+ *         it when something happens.
  * Method: real cores on virtual time (tests/lib/corelab.h).
  */
 #include <setjmp.h>
@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "agent/core/status.h"
+#include "base/beat.h"
 #include "tests/lib/corelab.h"
 
 static struct lab lab;
@@ -42,11 +43,34 @@ count_statuses(unsigned node, unsigned ms)
 }
 
 static void
-at_rest_the_status_is_sent_half_as_often(void **state)
+at_rest_the_status_is_sent_once_a_beat(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(count_statuses(i, 10 * STATUS_AT_REST_MS), 10);
+        assert_in_range(count_statuses(i, 20 * BEAT_EVERY_MS), 19, 21);
+    }
+}
+
+static void
+statuses_go_with_requests_and_grants(void **state)
+{
+    (void)state;
+    lab_freeze(&lab, 0, 130); /* whatever was in step by chance is so no more */
+    lab_run(&lab, 5000);
+    for (unsigned ms = 0; ms < 2000; ms++) {
+        struct mono until[3];
+
+        for (unsigned i = 0; i < 3; i++) {
+            until[i] = lab.nodes[i].core.promise.until;
+        }
+        lab_run(&lab, 1);
+        for (unsigned i = 0; i < 3; i++) {
+            const struct core *core = &lab.nodes[i].core;
+
+            if (core->promise.until.ms != until[i].ms) {
+                assert_in_range(mono_sub(core->now, core->status_at), 0, 1);
+            }
+        }
     }
 }
 
@@ -65,9 +89,12 @@ much_wal_ends_the_rest(void **state)
     const struct core *primary = &lab.nodes[0].core;
 
     (void)state;
-    assert_int_equal(mono_sub(status_due_at(primary), primary->status_at), STATUS_AT_REST_MS);
+    assert_true(status_is_at_rest(primary));
     lab.nodes[0].core.status.pg.lsn -= 1 << 20;
-    assert_int_equal(mono_sub(status_due_at(primary), primary->status_at), STATUS_EVERY_MS);
+    lab_run(&lab, BEAT_EVERY_MS);
+    assert_in_range(count_statuses(0, 5 * STATUS_EVERY_MS), 5, 6);
+    lab_run(&lab, 1000);
+    assert_true(status_is_at_rest(primary));
 }
 
 static void
@@ -87,7 +114,8 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(at_rest_the_status_is_sent_half_as_often, begin),
+        cmocka_unit_test_setup(at_rest_the_status_is_sent_once_a_beat, begin),
+        cmocka_unit_test_setup(statuses_go_with_requests_and_grants, begin),
         cmocka_unit_test_setup(a_silent_member_ends_the_rest, begin),
         cmocka_unit_test_setup(much_wal_ends_the_rest, begin),
         cmocka_unit_test_setup(an_expired_promise_is_reported_at_once, begin),

@@ -126,6 +126,7 @@ a_status(void)
                              .lacks_snapshot = true,
                              .rejects_clients = true,
                              .has_only_member_slots = true,
+                             .slots_sum = 77,
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -215,6 +216,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.lacks_snapshot = false;
             m.status.pg.rejects_clients = false;
             m.status.pg.has_only_member_slots = false;
+            m.status.pg.slots_sum = 0;
             m.status.pg.unarchived = (struct pg_unarchived){0};
             m.status.pg.settings = (struct pg_settings_facts){0};
             m.status.is_quiet = false;

@@ -207,10 +207,10 @@ asking_is_one_byte_in_a_pipe_and_never_blocks(void **state)
     page_new();
     fd = open(ask, O_RDWR | O_NONBLOCK | O_CLOEXEC);
     assert_true(fd >= 0);
-    pulse_page_ask(&page);
+    pulse_page_ask(&page, PULSE_ASK_NOW);
     assert_int_equal(read(fd, bytes, sizeof bytes), 1);
     for (int i = 0; i < 100000; i++) {
-        pulse_page_ask(&page); /* the server reads nothing for two hours */
+        pulse_page_ask(&page, PULSE_ASK_NOW); /* the server reads nothing for two hours */
     }
     assert_int_equal(read(fd, bytes, sizeof bytes), sizeof bytes);
     (void)close(fd);
