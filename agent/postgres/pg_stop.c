@@ -18,7 +18,7 @@
 #include "agent/postgres/pg_state.h"
 
 #define COMMAND_MS 1500
-#define LOOK_MS 25
+#define LOOK_MS 5      /* clients wait, and those that try again hold the postmaster up */
 #define LINGER_MS 1000 /* a receiver that is no member has this long for the last WAL */
 
 /* How far the postmaster's children are below the agent's child. */

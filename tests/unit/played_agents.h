@@ -36,6 +36,7 @@ struct agent {
     const char *plan; /* the golden page that /hawser/plan answers with */
     bool is_deaf;
     bool knows_status_alone; /* other pages are of a later version */
+    unsigned n_looks;        /* at its status */
     unsigned n_posts;
     unsigned n_unsigned;
     char posted[4][160]; /* path and body */
@@ -157,6 +158,7 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     } else if (agent->status == NULL) {
         http_answer(exchange, &nothing);
     } else if (strcmp(request->path, "/hawser/status") == 0) {
+        agent->n_looks++;
         answer_json(exchange, 200, agent->status);
     } else if (agent->knows_status_alone) {
         json = json_pack("{s:s}", "text", "no such page");
@@ -222,6 +224,7 @@ show(struct agent *agent, const char *golden)
     agent->post_status = 200;
     agent->is_deaf = false;
     agent->knows_status_alone = false;
+    agent->n_looks = 0;
     agent->n_posts = 0;
     agent->n_unsigned = 0;
     memset(agent->posted, 0, sizeof agent->posted);

@@ -355,9 +355,12 @@ waiting_has_an_end(void **state)
     agents[0].is_deaf = true; /* the words are taken, and nothing comes of them */
     ASK(&said, "declare", "n2", "--wait", "--timeout", "0.2");
     check_status(&said, EXIT_YES); /* they were no news, and there is a primary */
-    ASK(&said, "switchover", "n2", "--timeout", "0.2");
+    agents[0].n_looks = agents[1].n_looks = 0;
+    ASK(&said, "switchover", "n2", "--timeout", "0.4");
     check_status(&said, EXIT_NO);
     assert_memory_equal(said.err, "hactl: not yet: ", 16);
+    /* Before the request, after it, and at the end: in between one agent is enough. */
+    assert_true(agents[0].n_looks <= 3 || agents[1].n_looks <= 3);
     show(&agents[0], "status_founding.json");
     show(&agents[1], "status_founding.json");
     ASK(&said, "declare", "n1", "--wait", "--timeout", "0.2");

@@ -13,6 +13,7 @@
 
 #define TIMEOUT_MS 60000
 #define LOOK_AGAIN_MS 50
+#define ALL_AGAIN_MS 500
 
 enum exit_status
 change_init(struct change *ch, struct context *c)
@@ -207,6 +208,35 @@ is_overtaken(const json_t *picture, const char *primary)
                picture_int(picture, "declaration.generation");
 }
 
+static bool
+is_open_under(const json_t *picture, const char *primary, bool or_any)
+{
+    return picture != NULL && picture_head(picture)[0] != 0 &&
+           (or_any || strcmp(picture_head(picture), primary) == 0);
+}
+
+/* Clients wait for the agents now. Whoever answers after a majority loses its connection, and has a
+ * handshake for the next question. So between two questions to all, only the i-th agent is asked. */
+static void
+watch_one(struct change *ch, size_t i, const char *primary, bool or_any)
+{
+    const int64_t until_ms = client_now_ms() + ALL_AGAIN_MS;
+    struct agents one = {.n = 1, .client = ch->context->agents.client};
+    bool is_news = false;
+
+    memcpy(one.urls[0], ch->context->agents.urls[i], sizeof one.urls[0]);
+    while (!is_news && has_time(ch) && client_now_ms() < until_ms) {
+        struct answers answers;
+
+        client_sleep_ms(LOOK_AGAIN_MS);
+        client_ask_all(&one, "/hawser/status", &answers);
+        const json_t *picture = picture_best(&answers);
+
+        is_news = picture == NULL || is_open_under(picture, primary, or_any);
+        answers_free(&answers);
+    }
+}
+
 /*
  * Waits until `primary` holds a live lease and is open; with `or_any`, until anybody does: words
  * that were no news do not undo a failover that came after they were first said.
@@ -217,12 +247,15 @@ change_wait_open(struct change *ch, const char *primary, bool or_any)
     for (;;) {
         struct answers answers;
         const json_t *best;
+        size_t at = 0;
         bool is_open;
 
         client_ask_majority(&ch->context->agents, &answers);
         best = picture_best(&answers);
-        is_open = best != NULL && picture_head(best)[0] != 0 &&
-                  (or_any || strcmp(picture_head(best), primary) == 0);
+        is_open = is_open_under(best, primary, or_any);
+        while (best != NULL && answers.at[at].json != best) {
+            at++;
+        }
         if (!is_open && best != NULL) {
             const int64_t reign = picture_int(best, "reign.reign");
 
@@ -239,7 +272,7 @@ change_wait_open(struct change *ch, const char *primary, bool or_any)
         if (!has_time(ch)) {
             return EXIT_NO;
         }
-        client_sleep_ms(LOOK_AGAIN_MS);
+        watch_one(ch, at, primary, or_any);
     }
 }
 
