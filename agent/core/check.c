@@ -30,7 +30,8 @@ check_promise(const struct core *core)
            "INV-1: the quiet time after a restart covers every promise");
     ENSURE(p->released_at.ms == 0 || mono_reached(core->now, p->until),
            "INV-5: a promise that was released is over");
-    ENSURE(!p->is_waiting || core->durable.promised_reign >= p->waiting.reign,
+    ENSURE(!p->is_waiting || core->durable.promised_reign >= p->waiting.reign ||
+               p->waiting.reign > core->state.reign,
            "INV-4: a request that waits for the disk is in the record that is written");
 }
 

@@ -175,6 +175,9 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
     }
     durable_note_cluster(core, state->cluster_id);
     durable_note_level(core, state_level(state));
+    if (state->reign != reign) {
+        lease_answer_waiting(core, fx);
+    }
 }
 
 static void
@@ -341,7 +344,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         break;
     case EVENT_PERSISTED:
         if (durable_on_persisted(core, fx, event->persisted.rc)) {
-            lease_on_persisted(core, fx);
+            lease_answer_waiting(core, fx);
         }
         break;
     case EVENT_REQUEST:

@@ -35,7 +35,7 @@ struct promise {
     struct mono others_until; /* the end of what was promised before that seal came */
     bool is_dead;             /* its certificate was shown */
 
-    /* A request that waits until the durable record names its reign. */
+    /* A request that waits until the log and the durable record name its reign. */
     bool is_waiting;
     struct lease_request waiting;
 };

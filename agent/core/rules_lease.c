@@ -37,6 +37,10 @@ answer_request(struct core *core, struct effect_list *fx, const struct lease_req
     core->promise.is_waiting = false;
     if (core_self(core) == NULL || holder == NULL ||
         promise_refusal(&core->promise, &core->state, &core->durable, rq, core->now) != NULL) {
+        /* A holder that leads Raft knows of its reign first. To keep its request until the log
+         * tells of that is no more than a slow network does. */
+        core->promise.waiting = *rq;
+        core->promise.is_waiting = rq->reign > core->state.reign;
         return;
     }
     if (!promise_is_recorded(&core->durable_saved, rq)) {
@@ -72,7 +76,7 @@ lease_on_request(struct core *core,
 }
 
 void
-lease_on_persisted(struct core *core, struct effect_list *fx)
+lease_answer_waiting(struct core *core, struct effect_list *fx)
 {
     if (core->promise.is_waiting) {
         const struct lease_request rq = core->promise.waiting;

@@ -21,7 +21,8 @@ bool lease_asks_at(const struct core *core, struct mono *at);
 void lease_on_release(struct core *core, const char *from, const struct release *release);
 void lease_on_death(struct core *core, struct effect_list *fx, const struct death_seal *seal);
 
-void lease_on_persisted(struct core *core, struct effect_list *fx);
+/* The disk or the log has news, for which a request may have waited. */
+void lease_answer_waiting(struct core *core, struct effect_list *fx);
 
 /* This member leases nothing any more: the fence refuses writes from now on. */
 void lease_revoke(struct core *core, struct effect_list *fx);

@@ -2,9 +2,11 @@
 no time: a fault is known at once, and no program is started while clients wait."""
 import contextlib
 import os
+import pwd
 import select
 import shutil
 import signal
+import subprocess
 
 import lab as labs
 import plain
@@ -75,6 +77,19 @@ class ByHandLab(plain.PlainLab):
         plain.append(f"{node.pgdata}/promote", "")
         self.postmasters[node].kill(signal.SIGUSR1)
         signal_until_gone(startup, signal.SIGUSR2, WAKE_S)
+
+    def send_after(self, node, primary):
+        """Without waiting for it, as an agent does while clients log in."""
+        self.point(node, primary)
+        if self.postmasters[node].alive():
+            self.postmasters[node].kill(signal.SIGHUP)
+            return
+        user = pwd.getpwnam("postgres")
+        with open(node.log, "ab") as log:
+            self.popen.append(subprocess.Popen(
+                [*node.enter(), "-S", str(user.pw_uid), "-G", str(user.pw_gid),
+                 f"{labs.BIN}/postgres", "-D", node.pgdata], stdin=subprocess.DEVNULL, stdout=log,
+                stderr=log, env={"PATH": os.environ["PATH"]}, start_new_session=True))
 
     def rejoin(self, node, primary, may_be_ahead):
         node.power_on()

@@ -13,8 +13,10 @@
 
 #include <cmocka.h>
 
+#include "agent/core/core.h"
 #include "agent/core/machines.h"
 #include "agent/core/rules_handover.h"
+#include "agent/core/rules_lease.h"
 #include "agent/core/rules_standby.h"
 #include "agent/core/rules_vacate.h"
 #include "base/err.h"
@@ -239,6 +241,31 @@ one_that_was_called_off_is_taken_back_in_the_log(void **state)
     assert_int_equal(core.handover.machine.state, HANDOVER_CHECKPOINT);
 }
 
+static void
+a_request_that_overtakes_the_appointment_is_granted_after_it(void **state)
+{
+    static struct state next;
+    struct event e = {.type = EVENT_STATE, .state = {.state = &next, .index = 1000}};
+    struct lease_request rq = {.lease_ms = 2000, .seq = 1};
+
+    (void)state;
+    scene_healthy(&core, N3);
+    next = core.state;
+    rq.reign = ++next.reign;
+    rq.holder = next.holder = next.members[N2].id;
+    next.is_opened = false;
+    rq.members_generation = next.members_generation;
+    rq.level = state_level(&next);
+    fx.n = 0;
+    lease_on_request(&core, &fx, SCENE_IPS[N2], &rq);
+    assert_true(fx.n == 0 && core.durable.promised_reign < rq.reign);
+    e.now = core.now;
+    decide_step(&core, &e, &fx);
+    assert_true(core.promise.reign < rq.reign); /* the disk comes first */
+    decide_step(&core, &(struct event){.type = EVENT_PERSISTED, .now = core.now}, &fx);
+    assert_int_equal(core.promise.reign, rq.reign);
+}
+
 int
 main(void)
 {
@@ -251,6 +278,7 @@ main(void)
         cmocka_unit_test(withdrawn_it_serves_again_at_once),
         cmocka_unit_test(nothing_is_stopped_while_raft_has_no_leader),
         cmocka_unit_test(one_that_was_called_off_is_taken_back_in_the_log),
+        cmocka_unit_test(a_request_that_overtakes_the_appointment_is_granted_after_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
