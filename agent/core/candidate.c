@@ -289,8 +289,8 @@ candidates_are_in_boot_grace(const struct core *core, const struct candidate *li
     return n_young >= core_majority(core);
 }
 
-/* A false alarm must cost nothing. With synchronous commits it would: there a freeze is on disk,
- * and holds up commits until the log has another epoch. docs/protocol.md, section 4. */
+/* A holder that is heard may still send WAL, or renew. With synchronous commits a freeze is on disk,
+ * and a false alarm would hold up commits until the log has another epoch. docs/protocol.md. */
 bool
 candidates_may_freeze_early(const struct core *core, const struct candidate *list, size_t n)
 {
@@ -301,7 +301,7 @@ candidates_may_freeze_early(const struct core *core, const struct candidate *lis
     for (const struct candidate *c = list; c < list + n; c++) {
         if (c->is_fresh && c->status->reign == s->reign && c->status->expects_lapse) {
             n_expecting++;
-        } else if (c->is_fresh && c->status->pg.is_streaming) {
+        } else if (c->is_fresh && (c->status->pg.is_streaming || c->member->id == s->holder)) {
             return false;
         }
     }

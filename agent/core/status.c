@@ -51,7 +51,8 @@ has_lapsed(const struct core *core)
 }
 
 /* The last LEASE_KILL_MS of a promise are for the end of the old server: every lease that rests on
- * it is over by then. A stream that still brings WAL is left alone for that time. */
+ * it is over by then. A stream that still brings WAL is left alone for that time: where a
+ * node was lost, it has been silent for three quarters of a lease, less the time to notice. */
 static bool
 expects_lapse(const struct core *core)
 {
@@ -60,7 +61,8 @@ expects_lapse(const struct core *core)
 
     return s->reign != 0 && p->reign == s->reign && p->released_at.ms == 0 &&
            mono_sub(p->until, core->now) <= LEASE_KILL_MS &&
-           mono_sub(core->now, core->standby.received_at) >= s->declaration.lease_ms / 4;
+           (core->pg.upstream[0] == 0 ||
+            mono_sub(core->now, core->standby.received_at) >= s->declaration.lease_ms * 5 / 8);
 }
 
 /* HA_ON_STOP=stop keeps its reign: nobody is asked to take it. */

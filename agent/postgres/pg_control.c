@@ -10,6 +10,7 @@
 
 #include "agent/postgres/pg_wal.h"
 #include "base/crc32c.h"
+#include "store/span.h"
 
 #define VALUE_MAX 128
 
@@ -173,6 +174,7 @@ is_shut_down(const struct head *head)
 static int
 file_read(const char *pgdata, struct file *file, struct err *err)
 {
+    const int64_t begun = span_begin();
     char path[4096];
     ssize_t len;
     int fd;
@@ -188,6 +190,7 @@ file_read(const char *pgdata, struct file *file, struct err *err)
     }
     len = pread(fd, file, sizeof *file, 0);
     (void)close(fd);
+    span_end(begun, "reading %s", path);
     if (len < (ssize_t)offsetof(struct head, state) || file->head.sysid == 0) {
         return err_set(err, HA_ECORRUPT, "%s: no system identifier in it", path);
     }

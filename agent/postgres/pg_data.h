@@ -12,7 +12,7 @@
 struct postgres;
 
 struct pg_data_look {
-    bool is_running; /* pg_controldata runs: never cut short, its answer counts */
+    bool is_running; /* it is never cut short, not even if pg_controldata has to run */
     void (*done)(struct postgres *pg);
 };
 

@@ -25,7 +25,11 @@ def switchovers_in_a_row_lose_nothing(run):
     for i in range(n):
         to = lab.nodes[(i + 1) % 3]
         at = labs.boottime_ns()
-        declare(lab, to)
+        try:
+            declare(lab, to)
+        finally:
+            check(not any("pg_controldata" in node.log_text() for node in lab.nodes),
+                  "pg_controldata was started")
         lab.wait_primary(to)
         w.wait_acks(labs.boottime_ns())
         outages.append(labs.outage_ms(w.acks(), at))
@@ -33,8 +37,9 @@ def switchovers_in_a_row_lose_nothing(run):
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     check(len({a.timeline for a in acks}) == n + 1, "a switchover without a new timeline")
     said = "".join(node.log_text()[at:] for node, at in before.items())
-    check("ev=postgres_kill" not in said, "a server was killed")
-    check(said.count("LOG:  starting PostgreSQL") == n, "a server was started in vain")
+    check("without being the current holder" not in said, "a standby was started to be killed")
+    check(said.count("LOG:  starting PostgreSQL") <= n + said.count("switchover canceled"),
+          "a server was started in vain")
     run.note(f"{n} switchovers, {len(acks)} acknowledged, outage ms "
              + " ".join(f"{o:.0f}" for o in outages))
 

@@ -426,6 +426,13 @@ nearly_lost_and_one_gets_wal(struct core *core)
 }
 
 static inline void
+nearly_lost_and_still_heard(struct core *core)
+{
+    nearly_lost(core);
+    scene_peer(core, N1)->heard_at = core->now;
+}
+
+static inline void
 nearly_lost_and_paused(struct core *core)
 {
     nearly_lost(core);

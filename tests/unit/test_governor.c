@@ -93,6 +93,7 @@ static const struct row ROWS[] = {
     {"nearly lost: the standbys freeze, nobody is appointed", nearly_lost, 234, 0, 0, ""},
     {"nearly lost, to half of them", nearly_lost_to_half, 200, 0, 0, ""},
     {"nearly lost, and one still gets WAL", nearly_lost_and_one_gets_wal, 200, 0, 0, ""},
+    {"nearly lost, and still heard", nearly_lost_and_still_heard, 200, 0, 0, ""},
     {"nearly lost, and paused", nearly_lost_and_paused, 200, 0, 0, ""},
     {"nearly lost, and it is the declared one", nearly_lost_under_declared, 200, 0, 0, ""},
     {"out of sight is not lost", out_of_sight, 200, 0, 0, ""},

@@ -164,20 +164,20 @@ read_as_file(const unsigned char *bytes, size_t len, struct pg_control *out)
 }
 
 static void
-check_major(unsigned major)
+check_file(const char *which)
 {
     struct pg_control printed = {0};
     struct pg_control c = {0};
     unsigned char bytes[512];
-    char name[32];
+    char name[48];
     char path[512];
 
-    (void)snprintf(name, sizeof name, "pg_control/%u.txt", major);
+    (void)snprintf(name, sizeof name, "pg_control/%s.txt", which);
     char *text = golden_read(name);
 
     assert_int_equal(pg_control_parse(text, &printed, NULL), HA_OK);
     free(text);
-    (void)snprintf(path, sizeof path, GOLDEN_DIR "/pg_control/%u.bin", major);
+    (void)snprintf(path, sizeof path, GOLDEN_DIR "/pg_control/%s.bin", which);
     FILE *file = fopen(path, "re");
 
     assert_non_null(file);
@@ -205,10 +205,13 @@ the_file_says_what_pg_controldata_prints_or_nothing(void **state)
     if (sizeof(void *) != 8 || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__) {
         skip();
     }
-    check_major(13);
-    check_major(15);
-    check_major(17);
-    check_major(18);
+    check_file("13");
+    check_file("15");
+    check_file("15-standby");
+    check_file("15-promoted"); /* before its first checkpoint */
+    check_file("15-restored"); /* its checkpoint names two timelines */
+    check_file("17");
+    check_file("18");
 }
 
 int

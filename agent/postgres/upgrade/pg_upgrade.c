@@ -120,7 +120,7 @@ end(struct postgres *pg, int rc, struct err *err)
         note_failure(pg, rc, err);
         u->facts.disk.stage = job == JOB_CONVERT ? STAGE_CONVERTING : u->facts.disk.stage;
     }
-    /* The programs here cannot read the control file of another version. */
+    /* Data of another version are for the agent that starts next. */
     if (has_changed_data && pg->tool.child == NULL &&
         (u->facts.disk.data_major == 0 || u->facts.disk.data_major == pg->paths.major)) {
         pg_data_look(pg, tell);
