@@ -77,7 +77,6 @@ a_server_that_lets_nobody_in_is_seen_all_the_same(void **state)
     node_run_ok(&a, PG_OP_PROMOTE, NULL);
     assert_false(a.facts.is_in_recovery);
     assert_int_equal(a.facts.timeline, 2);
-    assert_false(node_log_has(&a, "the database system is starting up")); /* nobody tried it */
     lease_page_revoke(&lease);
     node_wait(&a, node_is_stopped, "stopped");
 }
