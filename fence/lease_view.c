@@ -142,22 +142,10 @@ lease_view_open(struct lease_view *view, const char *path)
     return LEASE_LIVE;
 }
 
-LEASE_HOT static bool
-clock_is_before(clockid_t clock, uint64_t deadline_ns)
-{
-    struct timespec ts;
-
-    if (clock_gettime(clock, &ts) != 0) {
-        return false;
-    }
-    return (uint64_t)ts.tv_sec * NS_PER_S + (uint64_t)ts.tv_nsec < deadline_ns;
-}
-
 enum lease_fault
 lease_view_check(const struct lease_view *view, uint64_t reign)
 {
-    uint64_t boot;
-    uint64_t raw;
+    struct lease_words words;
 
     if (view->at == NULL) {
         return LEASE_NO_FILE;
@@ -165,18 +153,11 @@ lease_view_check(const struct lease_view *view, uint64_t reign)
     if (reign != 0 && view->at->reign != reign) {
         return LEASE_OTHER_REIGN;
     }
-    boot = __atomic_load_n(&view->at->valid_until_boot_ns, __ATOMIC_ACQUIRE);
-    raw = __atomic_load_n(&view->at->valid_until_raw_ns, __ATOMIC_ACQUIRE);
-    /* The clock is read after the words. Both are loads; the kernel's way to the clock keeps its
-     * reading behind loads that came before it. */
-    __atomic_thread_fence(__ATOMIC_ACQUIRE);
-    if (boot == 0 || raw == 0) {
+    words = lease_words_load(view->at);
+    if (words.boot_ns == 0 || words.raw_ns == 0) {
         return LEASE_REVOKED;
     }
-    /* Each clock can run late in its own way (lease_layout.h), so the earlier deadline counts. */
-    return clock_is_before(CLOCK_MONOTONIC_RAW, raw) && clock_is_before(CLOCK_BOOTTIME, boot)
-               ? LEASE_LIVE
-               : LEASE_EXPIRED;
+    return lease_words_lie_ahead(words) ? LEASE_LIVE : LEASE_EXPIRED;
 }
 
 int64_t
@@ -208,7 +189,7 @@ lease_view_is_lapse(const struct lease_view *view, enum lease_fault fault)
     }
     boot = __atomic_load_n(&view->at->valid_until_boot_ns, __ATOMIC_SEQ_CST);
     ms = __atomic_load_n(&view->at->lapse_ms, __ATOMIC_SEQ_CST);
-    return boot != 0 && ms != 0 && clock_is_before(CLOCK_BOOTTIME, boot + ms * NS_PER_MS);
+    return boot != 0 && ms != 0 && lease_clock_is_before(CLOCK_BOOTTIME, boot + ms * NS_PER_MS);
 }
 
 bool

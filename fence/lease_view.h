@@ -16,6 +16,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <time.h>
 
 #include "fence/lease_layout.h"
 
@@ -50,6 +51,43 @@ struct lease_view {
     uint64_t inode;
 };
 
+/* The two deadlines. What follows is inline, because it runs twice in each statement. */
+struct lease_words {
+    uint64_t boot_ns;
+    uint64_t raw_ns;
+};
+
+static inline struct lease_words
+lease_words_load(const struct lease_layout *page)
+{
+    struct lease_words words;
+
+    words.boot_ns = __atomic_load_n(&page->valid_until_boot_ns, __ATOMIC_ACQUIRE);
+    words.raw_ns = __atomic_load_n(&page->valid_until_raw_ns, __ATOMIC_ACQUIRE);
+    /* The clock is read after the words. Both are loads; the kernel's way to the clock keeps its
+     * reading behind loads that came before it. */
+    __atomic_thread_fence(__ATOMIC_ACQUIRE);
+    return words;
+}
+
+static inline bool
+lease_clock_is_before(clockid_t clock, uint64_t deadline_ns)
+{
+    struct timespec ts;
+
+    return clock_gettime(clock, &ts) == 0 &&
+           (uint64_t)ts.tv_sec * 1000000000 + (uint64_t)ts.tv_nsec < deadline_ns;
+}
+
+/* Each clock can run late in its own way (lease_layout.h), so the earlier deadline counts. No clock
+ * is before a revoked one. */
+static inline bool
+lease_words_lie_ahead(struct lease_words words)
+{
+    return lease_clock_is_before(CLOCK_MONOTONIC_RAW, words.raw_ns) &&
+           lease_clock_is_before(CLOCK_BOOTTIME, words.boot_ns);
+}
+
 /* A sentence part for messages: "the lease expired". Of LEASE_BAD_VERSION it names the versions of
  * the page that was opened last, and what to do. */
 const char *lease_fault_text(enum lease_fault fault);
@@ -65,7 +103,7 @@ enum lease_fault lease_view_open(struct lease_view *view, const char *path);
  * Is the lease live now? `reign` is the only one to obey, 0 for any. Loads the words FIRST and
  * reads the clocks SECOND: a freeze in between then makes it expired, never live.
  */
-LEASE_HOT enum lease_fault lease_view_check(const struct lease_view *view, uint64_t reign);
+enum lease_fault lease_view_check(const struct lease_view *view, uint64_t reign);
 
 /* The earlier of "BOOTTIME deadline" and now, in ms until then; 0 when there is no live lease. */
 int64_t lease_view_rest_ms(const struct lease_view *view);

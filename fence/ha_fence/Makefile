@@ -7,6 +7,7 @@ EXTENSION = ha_fence
 DATA = ha_fence--1.0.sql
 EXTRA_CLEAN = ha_fence.control
 PG_CPPFLAGS = -I$(CURDIR)/../..
+PG_CFLAGS = -fno-plt
 SHLIB_LINK = -Wl,-Bsymbolic-functions
 
 PG_CONFIG ?= pg_config

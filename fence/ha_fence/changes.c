@@ -18,6 +18,7 @@
 static ProcessUtility_hook_type prev_process_utility = NULL;
 static bool has_changed_access = false;
 static bool has_changed_lookup = false;
+static bool is_watching = false; /* for the ends of transactions */
 
 static bool
 changes_access(const Node *node)
@@ -73,30 +74,6 @@ changes_lookup(const Node *node, const char *text)
     }
 }
 
-static void
-changes_process_utility(PlannedStmt *stmt,
-                        const char *text,
-#if PG_VERSION_NUM >= 140000
-                        bool is_read_only_tree,
-#endif
-                        ProcessUtilityContext context,
-                        ParamListInfo params,
-                        QueryEnvironment *env,
-                        DestReceiver *dest,
-                        QueryCompletion *completion)
-{
-    const ProcessUtility_hook_type next =
-        prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
-
-    has_changed_access |= changes_access(stmt->utilityStmt);
-    has_changed_lookup |= changes_lookup(stmt->utilityStmt, text);
-#if PG_VERSION_NUM >= 140000
-    next(stmt, text, is_read_only_tree, context, params, env, dest, completion);
-#else
-    next(stmt, text, context, params, env, dest, completion);
-#endif
-}
-
 /* At XACT_EVENT_COMMIT other sessions see the change already. */
 static void
 changes_xact(XactEvent event, void *arg)
@@ -113,10 +90,46 @@ changes_xact(XactEvent event, void *arg)
     }
 }
 
+FENCE_RARE static void
+note(const Node *node, const char *text)
+{
+    has_changed_access |= changes_access(node);
+    has_changed_lookup |= changes_lookup(node, text);
+    /* Only now, so that the transactions of other sessions do not pay for it. */
+    if (!is_watching && (has_changed_access || has_changed_lookup)) {
+        RegisterXactCallback(changes_xact, NULL);
+        is_watching = true;
+    }
+}
+
+static void
+changes_process_utility(PlannedStmt *stmt,
+                        const char *text,
+#if PG_VERSION_NUM >= 140000
+                        bool is_read_only_tree,
+#endif
+                        ProcessUtilityContext context,
+                        ParamListInfo params,
+                        QueryEnvironment *env,
+                        DestReceiver *dest,
+                        QueryCompletion *completion)
+{
+    const ProcessUtility_hook_type next =
+        prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
+
+    if (!IsA(stmt->utilityStmt, TransactionStmt)) {
+        note(stmt->utilityStmt, text);
+    }
+#if PG_VERSION_NUM >= 140000
+    next(stmt, text, is_read_only_tree, context, params, env, dest, completion);
+#else
+    next(stmt, text, context, params, env, dest, completion);
+#endif
+}
+
 void
 fence_init_changes(void)
 {
-    RegisterXactCallback(changes_xact, NULL);
     prev_process_utility = ProcessUtility_hook;
     ProcessUtility_hook = changes_process_utility;
 }

@@ -181,10 +181,10 @@ needs_lease(Node *node)
     return IsA(node, NotifyStmt) || GetCommandLogLevel(node) < LOGSTMT_ALL;
 }
 
-static void
-require_for(Node *node)
+static inline void
+require_for(Node *node, bool is_end)
 {
-    if (is_two_phase_end(node)) {
+    if (is_end) {
         /* Its record is written before the surrounding transaction's PRE_COMMIT. */
         fence_require();
     } else if (needs_lease(node)) {
@@ -206,7 +206,7 @@ fence_process_utility(PlannedStmt *stmt,
     Node *node = stmt->utilityStmt;
     const bool is_end = is_two_phase_end(node);
 
-    require_for(node);
+    require_for(node, is_end);
     (prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility)(
         stmt, text, is_read_only_tree, context, params, env, dest, completion);
     if (is_end) {
@@ -227,7 +227,7 @@ fence_process_utility(PlannedStmt *stmt,
     Node *node = stmt->utilityStmt;
     const bool is_end = is_two_phase_end(node);
 
-    require_for(node);
+    require_for(node, is_end);
     (prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility)(
         stmt, text, context, params, env, dest, completion);
     if (is_end) {

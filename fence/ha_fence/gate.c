@@ -16,18 +16,22 @@
 
 #include "fence/ha_fence/ha_fence.h"
 
+/* For a function that has nothing on its stack but a reading of the clock. */
+#define NO_BUFFER __attribute__((no_stack_protector))
+
 char *fence_lease_file = NULL;
 bool fence_reads = false;
 bool fence_is_off = false;
+bool fence_was_active = false;
 struct fence_shared *fence_shared = NULL;
 bool fence_is_leaving = false;
+volatile sig_atomic_t fence_is_cut = false;
 
 static struct lease_view view;
 static enum lease_fault open_fault = LEASE_NO_FILE;
-static volatile sig_atomic_t is_cut = false;
 static uint64_t known_reign = 0; /* fence_shared's, which is set once */
 
-/* The last look that found the lease live: the tick of the coarse clock, and the words. */
+/* The last look at the start of a statement that found the lease live: its tick, and the words. */
 static struct {
     int64_t tick_ns;
     uint64_t boot_ns;
@@ -35,15 +39,11 @@ static struct {
 } seen;
 
 bool
-fence_is_active(void)
+fence_has_become_active(void)
 {
-    return IsUnderPostmaster && !IsBinaryUpgrade && !fence_is_off && !RecoveryInProgress();
-}
-
-bool
-fence_is_cut(void)
-{
-    return is_cut;
+    fence_was_active =
+        IsUnderPostmaster && !IsBinaryUpgrade && !fence_is_off && !RecoveryInProgress();
+    return fence_was_active;
 }
 
 bool
@@ -70,21 +70,13 @@ coarse_ns(void)
     return (int64_t)ts.tv_sec * 1000000000 + ts.tv_nsec;
 }
 
-LEASE_HOT static void
-note_live(void)
-{
-    seen.tick_ns = coarse_ns();
-    seen.boot_ns = __atomic_load_n(&view.at->valid_until_boot_ns, __ATOMIC_RELAXED);
-    seen.raw_ns = __atomic_load_n(&view.at->valid_until_raw_ns, __ATOMIC_RELAXED);
-}
-
 LEASE_HOT static bool
-was_live_just_now(void)
+was_live_in(int64_t tick_ns)
 {
-    return view.at != NULL && seen.boot_ns != 0 && seen.raw_ns != 0 &&
+    return seen.tick_ns == tick_ns && tick_ns != INT64_MAX && seen.boot_ns != 0 &&
+           seen.raw_ns != 0 &&
            seen.boot_ns == __atomic_load_n(&view.at->valid_until_boot_ns, __ATOMIC_RELAXED) &&
-           seen.raw_ns == __atomic_load_n(&view.at->valid_until_raw_ns, __ATOMIC_RELAXED) &&
-           seen.tick_ns != INT64_MAX && seen.tick_ns == coarse_ns();
+           seen.raw_ns == __atomic_load_n(&view.at->valid_until_raw_ns, __ATOMIC_RELAXED);
 }
 
 /*
@@ -109,7 +101,7 @@ look_up(void)
 }
 
 /* The first reign that a primary sees live is its own until it is restarted. */
-LEASE_HOT static enum lease_fault
+static enum lease_fault
 check_reign(void)
 {
     enum lease_fault fault;
@@ -132,23 +124,32 @@ check_reign(void)
     return fault;
 }
 
-enum lease_fault
-fence_look(void)
+FENCE_RARE static enum lease_fault
+look_closely(void)
 {
-    enum lease_fault fault;
-
     if (fence_shared == NULL) {
         return LEASE_NO_FILE;
     }
-    if (view.at != NULL) {
-        fault = check_reign();
-        if (fault == LEASE_LIVE) {
-            note_live();
-            return fault;
-        }
+    if (view.at != NULL && check_reign() == LEASE_LIVE) {
+        return LEASE_LIVE;
     }
     look_up();
     return view.at != NULL ? check_reign() : open_fault;
+}
+
+static inline bool
+is_ahead(void)
+{
+    return lease_words_lie_ahead(lease_words_load(view.at));
+}
+
+NO_BUFFER enum lease_fault
+fence_look(void)
+{
+    if (view.at != NULL && view.at->reign == known_reign && is_ahead()) {
+        return LEASE_LIVE;
+    }
+    return look_closely();
 }
 
 bool
@@ -201,18 +202,9 @@ deadline_text(void)
     return text;
 }
 
-void
-fence_require(void)
+FENCE_RARE static void
+refuse(enum lease_fault fault)
 {
-    enum lease_fault fault;
-
-    if (!fence_is_active()) {
-        return;
-    }
-    fault = fence_look();
-    if (fault == LEASE_LIVE) {
-        return;
-    }
     __atomic_add_fetch(&fence_shared->refused, 1, __ATOMIC_RELAXED);
     /* With reads open, the session is still of use. */
     fence_is_leaving = !fence_reads && fence_has_client();
@@ -227,13 +219,40 @@ fence_require(void)
                      "that is.")));
 }
 
+static inline void
+require_live(void)
+{
+    const enum lease_fault fault = fence_look();
+
+    if (fault != LEASE_LIVE) {
+        refuse(fault);
+    }
+}
+
+void
+fence_require(void)
+{
+    if (fence_is_active()) {
+        require_live();
+    }
+}
+
 /* Who comes here is asked again before anything is durable, and before anything leaves: one answer
  * for all statements of a tick spares the clocks, which are a good part of what a read costs. */
-void
+NO_BUFFER void
 fence_require_early(void)
 {
-    if (!was_live_just_now()) {
-        fence_require();
+    int64_t tick_ns;
+
+    if (!fence_is_active()) {
+        return;
+    }
+    tick_ns = coarse_ns();
+    if (!was_live_in(tick_ns)) {
+        require_live();
+        seen.tick_ns = tick_ns;
+        seen.boot_ns = __atomic_load_n(&view.at->valid_until_boot_ns, __ATOMIC_RELAXED);
+        seen.raw_ns = __atomic_load_n(&view.at->valid_until_raw_ns, __ATOMIC_RELAXED);
     }
 }
 
@@ -241,10 +260,10 @@ fence_require_early(void)
 static bool
 cut_client(void)
 {
-    if (is_cut || MyProcPort == NULL) {
+    if (fence_is_cut || MyProcPort == NULL) {
         return false;
     }
-    is_cut = true;
+    fence_is_cut = true;
     __atomic_add_fetch(&fence_shared->cut, 1, __ATOMIC_RELAXED);
     /*
      * An ERROR, a FATAL or proc_exit() after the commit record ends in PANIC. So do what

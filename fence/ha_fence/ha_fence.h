@@ -14,8 +14,13 @@
 #ifndef HA_FENCE_HA_FENCE_H
 #define HA_FENCE_HA_FENCE_H
 
+#include <signal.h>
+
 #include "fence/lease_view.h"
 #include "fence/pulse_layout.h"
+
+/* Stays out of its caller, which runs in every statement and would save registers for it. */
+#define FENCE_RARE __attribute__((noinline, cold))
 
 /* Survives a crash-restart of the server: mapped by the postmaster, inherited by fork(). */
 struct fence_shared {
@@ -31,6 +36,9 @@ struct fence_shared {
     struct pulse_changes changes; /* changes.c */
 };
 
+/* PostgreSQL calls none of these by name, so they are reached without a table. */
+#pragma GCC visibility push(hidden)
+
 /* gate.c: the question, and the two ways to say no. The others ask it, and it asks none of them. */
 
 extern char *fence_lease_file; /* both settings; ha_fence.c defines them for PostgreSQL */
@@ -39,8 +47,16 @@ extern bool fence_is_off; /* the lease file is PULSE_ONLY */
 extern struct fence_shared *fence_shared;
 extern bool fence_is_leaving; /* the session got a refusal: it ends when the error has been sent */
 
-/* Must a lease be asked for here and now at all? */
-LEASE_HOT bool fence_is_active(void);
+extern bool fence_was_active;
+FENCE_RARE bool fence_has_become_active(void);
+
+/* Must a lease be asked for here and now at all? Once yes, always: recovery does not begin again. */
+static inline bool
+fence_is_active(void)
+{
+    return fence_was_active || fence_has_become_active();
+}
+
 /* The state of the lease; LEASE_LIVE = go on. Where it is not live, the file is looked up again. */
 LEASE_HOT enum lease_fault fence_look(void);
 /* One line for people: state, reign, rest, counters. */
@@ -48,7 +64,7 @@ const char *fence_describe(void);
 const struct lease_layout *fence_page(void);
 /* ERROR 25006 unless the lease is live, 0A000 where its page has another version (the agent ends
  * such a server). Never where a commit record may have been written. */
-void fence_require(void);
+LEASE_HOT void fence_require(void);
 /*
  * The same at the beginning of a statement, where a refusal is an error that people understand.
  * What it lets pass is stopped later, so an answer of this tick of the coarse clock (10 ms at most)
@@ -60,7 +76,7 @@ LEASE_HOT void fence_require_early(void);
 bool fence_is_lapse(enum lease_fault fault);
 /* The client hears nothing more; the backend leaves at its next chance. Never raises an error. */
 void fence_cut(const char *why);
-LEASE_HOT bool fence_is_cut(void);
+extern volatile sig_atomic_t fence_is_cut; /* also by a signal */
 /* Is there somebody who would take our silence for success? */
 bool fence_has_client(void);
 void fence_init_gate(void);
@@ -99,5 +115,7 @@ extern char *fence_pulse_file; /* "" = nobody looks */
 void fence_pulse_open(void);
 bool fence_pulse_beat(void);  /* true if the agent says that it is at rest */
 int fence_pulse_ask_fd(void); /* readable when the agent wants a beat now; -1 = it never does */
+
+#pragma GCC visibility pop
 
 #endif

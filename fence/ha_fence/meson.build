@@ -24,7 +24,7 @@ foreach pg_config : run_command('sh', '-c',
   install_dir = get_option('prefix') / get_option('libdir') / 'hawser'
   module = shared_module(name, module_sources, lease_view_sources,
     name_prefix: '',
-    c_args: ['-isystem', pg_include, module_c_args],
+    c_args: ['-isystem', pg_include, '-fno-plt', module_c_args],
     link_args: '-Wl,-Bsymbolic-functions',
     include_directories: root_inc,
     override_options: ['c_std=gnu11', 'b_sanitize=none', 'b_coverage=false'],

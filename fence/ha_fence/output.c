@@ -32,31 +32,36 @@
 #define RECHECK_MS 100 /* how long a client that reads nothing keeps a fenced backend */
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
-static const PQcommMethods *core = NULL;
+static PQcommMethods core;
 static PQcommMethods ours;
 
-static bool is_result_waiting = false; /* in the buffer, unchecked */
-static bool is_ack_expected = false;
+enum {
+    RESULT_WAITS = 1, /* in the buffer, unchecked */
+    ACK_EXPECTED = 2,
+    READY_PUT = 4, /* a ReadyForQuery is in the buffer */
+};
+
+static uint8 marks = 0;
+static uint8 marks_of[256]; /* what a message of each type adds */
 static bool is_in_noblock = false;
 static bool is_flushing = false;
-static bool is_ready_put = false; /* a ReadyForQuery is in the buffer */
-static size_t fill = 0;           /* at most so many bytes are in the buffer */
+static size_t fill = 0; /* at most so many bytes are in the buffer */
 
 void
 fence_expect_ack(void)
 {
-    is_ack_expected = true;
+    marks |= ACK_EXPECTED;
 }
 
-LEASE_HOT static bool
+LEASE_HOT static inline bool
 may_leave(void)
 {
     enum lease_fault fault;
 
-    if (fence_is_cut()) {
+    if (fence_is_cut) {
         return false;
     }
-    if ((!is_result_waiting && !is_ack_expected) || !fence_is_active()) {
+    if ((marks & (RESULT_WAITS | ACK_EXPECTED)) == 0 || !fence_is_active()) {
         return true;
     }
     fault = fence_look();
@@ -67,25 +72,25 @@ may_leave(void)
     return false;
 }
 
-/* After a flush: what has left needs no check any more. */
-LEASE_HOT static void
+/* After a flush: what has left needs no check any more. True if that was all. */
+LEASE_HOT static inline bool
 settle(void)
 {
-    if (core->is_send_pending()) {
-        return;
+    if (core.is_send_pending()) {
+        return false;
     }
     fill = 0;
-    is_result_waiting = false;
-    if (is_ready_put) {
-        /* Until then more may follow that tells of the commit. */
-        is_ack_expected = false;
+    if ((marks & READY_PUT) == 0) {
+        marks &= ACK_EXPECTED; /* more may follow that tells of the commit */
+        return true;
     }
-    if (fence_is_leaving && is_ready_put) {
+    marks = 0;
+    if (fence_is_leaving) {
         /* A pooler would keep a session that can do nothing: 57P01 follows the error. */
         ProcDiePending = true;
         InterruptPending = true;
     }
-    is_ready_put = false;
+    return true;
 }
 
 LEASE_HOT static int
@@ -96,13 +101,13 @@ fence_flush_if_writable(void)
     if (!may_leave()) {
         return EOF;
     }
-    rc = core->flush_if_writable();
-    settle();
+    rc = core.flush_if_writable();
+    (void)settle();
     return rc;
 }
 
 /* As secure_write() waits, for a while. */
-static void
+FENCE_RARE static void
 await_client(void)
 {
     const int event =
@@ -128,8 +133,12 @@ fence_flush(void)
     }
     is_flushing = true;
     for (;;) {
-        rc = fence_flush_if_writable();
-        if (rc != 0 || !core->is_send_pending()) {
+        if (!may_leave()) {
+            rc = EOF;
+            break;
+        }
+        rc = core.flush_if_writable();
+        if (settle() || rc != 0) {
             break;
         }
         await_client();
@@ -145,68 +154,70 @@ static void
 fence_comm_reset(void)
 {
     is_flushing = false;
-    core->comm_reset();
+    core.comm_reset();
 }
 
 LEASE_HOT static bool
 fence_is_send_pending(void)
 {
-    return !fence_is_cut() && core->is_send_pending();
+    return !fence_is_cut && core.is_send_pending();
 }
 
-LEASE_HOT static void
-mark(char type)
+/* Neither variable changes during a session. */
+static void
+choose_marks(void)
 {
-    switch (type) {
-    case 'd': /* CopyData: rows, and the WAL that a walsender ships */
-    case 'C': /* CommandComplete */
-    case 'D': /* DataRow */
-    case 'V': /* FunctionCallResponse */
-        if (!fence_reads || am_walsender) {
-            is_result_waiting = true;
-        }
-        break;
-    case 'A': /* NotificationResponse: tells of a commit */
-        is_result_waiting = true;
-        break;
-    case 'Z': /* ReadyForQuery */
-        is_ready_put = true;
-        break;
-    default:
-        break;
+    if (!fence_reads || am_walsender) {
+        marks_of['d'] = RESULT_WAITS; /* CopyData: rows, and the WAL that a walsender ships */
+        marks_of['C'] = RESULT_WAITS; /* CommandComplete */
+        marks_of['D'] = RESULT_WAITS; /* DataRow */
+        marks_of['V'] = RESULT_WAITS; /* FunctionCallResponse */
     }
+    marks_of['A'] = RESULT_WAITS; /* NotificationResponse: tells of a commit */
+    marks_of['Z'] = READY_PUT;
+}
+
+FENCE_RARE static int
+put_into_full_buffer(char type, const char *body, size_t len)
+{
+    const size_t size = len + MESSAGE_HEADER_SIZE;
+
+    if (fence_flush() != 0) {
+        return EOF;
+    }
+    marks |= marks_of[(uint8)type];
+    if (size > SEND_BUFFER_SIZE && !may_leave()) {
+        return EOF;
+    }
+    fill += size;
+    return core.putmessage(type, body, len);
 }
 
 LEASE_HOT static int
 fence_putmessage(char type, const char *body, size_t len)
 {
-    const size_t size = len + MESSAGE_HEADER_SIZE;
+    const size_t filled = fill + len + MESSAGE_HEADER_SIZE;
 
-    if (fence_is_cut()) {
+    if (fence_is_cut) {
         return 0;
     }
     /* The noblock variant comes here too, after it made the buffer big enough. */
-    if (!is_in_noblock && fill + size > SEND_BUFFER_SIZE) {
-        if (fence_flush() != 0) {
-            return EOF;
-        }
+    if (filled > SEND_BUFFER_SIZE && !is_in_noblock) {
+        return put_into_full_buffer(type, body, len);
     }
-    mark(type);
-    if (!is_in_noblock && size > SEND_BUFFER_SIZE && !may_leave()) {
-        return EOF;
-    }
-    fill += size;
-    return core->putmessage(type, body, len);
+    marks |= marks_of[(uint8)type];
+    fill = filled;
+    return core.putmessage(type, body, len);
 }
 
 static void
 fence_putmessage_noblock(char type, const char *body, size_t len)
 {
-    if (fence_is_cut()) {
+    if (fence_is_cut) {
         return;
     }
     is_in_noblock = true;
-    core->putmessage_noblock(type, body, len);
+    core.putmessage_noblock(type, body, len);
     is_in_noblock = false;
 }
 
@@ -216,7 +227,7 @@ fence_authentication(Port *port, int status)
     if (prev_authentication != NULL) {
         prev_authentication(port, status);
     }
-    if (status != STATUS_OK || core != NULL || !IsUnderPostmaster || IsBinaryUpgrade) {
+    if (status != STATUS_OK || core.flush != NULL || !IsUnderPostmaster || IsBinaryUpgrade) {
         return;
     }
     /* With this code a client that knows several hosts tries the next one. */
@@ -227,8 +238,9 @@ fence_authentication(Port *port, int status)
             (errcode(ERRCODE_CANNOT_CONNECT_NOW),
              errmsg("this server accepts no connections: its lease as the primary has expired")));
     }
-    core = PqCommMethods;
-    ours = *core; /* 13 has two members more */
+    choose_marks();
+    core = *PqCommMethods;
+    ours = core; /* 13 has two members more */
     ours.comm_reset = fence_comm_reset;
     ours.flush = fence_flush;
     ours.flush_if_writable = fence_flush_if_writable;
