@@ -208,6 +208,14 @@ groups:
           summary: "the audit of {{ $labels.instance }} is only in memory"
           description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
 
+      - alert: HawserRestartWaits
+        expr: hawser_restart_waits == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} still runs the programs or variables from before"
+          description: "hactl status says why the cluster cannot spare it for a restart."
+
       - alert: HawserArchiverFails
         expr: hawser_archiver_failing == 1
         for: 1m

@@ -81,6 +81,7 @@ struct api_view {
     uint64_t certificate_expiry_s;     /* wall clock; 0 = there is none */
     const char *audit_problem;         /* NULL = none */
     const char *certificate_problem;   /* NULL = none */
+    const char *restart_waits;         /* why hawser-node does not restart it; NULL = none */
     struct api_declared declared;
     struct api_hooks hooks;
     const char *settings_problem; /* why the agent keeps its former settings; NULL = it does not */

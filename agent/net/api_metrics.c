@@ -348,6 +348,10 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   "1 if the audit cannot be written.",
                   p->view->audit_problem != NULL);
     metrics_gauge(page,
+                  "hawser_restart_waits",
+                  "1 while hawser-node waits until it can restart this agent.",
+                  p->view->restart_waits != NULL);
+    metrics_gauge(page,
                   "hawser_access_problem",
                   "1 if lines of pg_hba or pg_ident were refused.",
                   p->view->declared.access_problem != NULL);

@@ -86,6 +86,9 @@ agent_json(const struct picture *p)
     if (p->view->certificate_problem != NULL) {
         put_text(o, "certificate_problem", p->view->certificate_problem);
     }
+    if (p->view->restart_waits != NULL) {
+        put_text(o, "restart_waits", p->view->restart_waits);
+    }
     api_declared_put(o, &p->view->declared);
     return o;
 }

@@ -2,15 +2,19 @@
  * The HTTP port: reads are answered from the core's picture, changes are checked
  * for their sender's role, given to the core, and answered when it replies.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/net/api.h"
 #include "agent/net/api_answer.h"
 #include "agent/net/api_certificate.h"
 #include "agent/net/api_upgrade.h"
+#include "agent/net/backup/backup_record.h"
 #include "agent/net/liveness.h"
 #include "agent/net/patroni/patroni_config.h"
+#include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_watch.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/access.h"
@@ -31,6 +35,8 @@
 #include "agent/shell/watch.h"
 #include "agent/ui/ui.h"
 #include "store/span.h"
+
+#define RESTART_NOTE_S 120
 
 static struct api_server
 server_now(const struct agent *agent)
@@ -76,6 +82,26 @@ hooks_now(const struct agent *agent)
                               .n_waiting = figures.n_waiting};
 }
 
+/* hawser-node writes this file again and again while it waits; an old one is of a killed script. */
+static const char *
+restart_waits(const struct agent *agent)
+{
+    static char why[200];
+    char path[CONFIG_PATH_MAX + 16];
+    char *text = NULL;
+    struct stat st;
+
+    (void)snprintf(path, sizeof path, "%s/restart-waits", agent->config.run_dir);
+    if (lstat(path, &st) != 0 || st.st_uid != 0 ||
+        (int64_t)(clock_wall_ms() / 1000) - st.st_mtime > RESTART_NOTE_S ||
+        pg_file_read(path, &text, NULL) != HA_OK) {
+        return NULL;
+    }
+    backup_text_copy(why, sizeof why, text);
+    free(text);
+    return why;
+}
+
 static struct api_view
 view_now(const struct agent *agent)
 {
@@ -107,6 +133,7 @@ view_now(const struct agent *agent)
                              .secrets_fault =
                                  agent->rotation.fault[0] == 0 ? NULL : agent->rotation.fault,
                              .audit_problem = agent->audit_problem,
+                             .restart_waits = restart_waits(agent),
                              .declared = agent_declared_view(agent),
                              .document = agent_document(agent),
                              .settings_problem = untuned[0] != '\0' ? untuned : NULL,

@@ -219,6 +219,21 @@ def findings(run, status):
 
 
 @scenario
+def the_status_shows_a_restart_that_waits(run):
+    """With hawser-node's own function; tests/packages has the rest of that script."""
+    lab = run.shared()
+    node = roles(lab)[1]
+    function = re.search(r"^note_wait\(\).*?^}$", read("debian/local/hawser-node"), re.M | re.S)[0]
+    line = f"Restart waits: {node.name}: not in service: 192.0.2.13. To restart at once"
+    for then, is_shown in ((":", True), ("touch -d -5min /run/hawser/restart-waits", False),
+                           (":", True), ("note_wait ''", False)):
+        node.exec("bash", "-ec",
+                  f"scratch=/run; {function}; note_wait 'not in service: 192.0.2.13'; {then}")
+        labs.wait_for(f"the status after {then}", lambda is_shown=is_shown: is_shown == (
+            line in lab.hactl("status").stdout) == node.metric("hawser_restart_waits"), every=0.3)
+
+
+@scenario
 def the_doctor_finds_what_is_wrong_and_shows_no_secret(run):
     lab = run.shared()
     primary, a, _ = roles(lab)

@@ -122,6 +122,20 @@ tests:
               summary: "the audit of a is only in memory"
               description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
 
+  - name: one member waits long for its restart
+    interval: 1m
+    input_series:
+      - {series: 'hawser_restart_waits{scope="s",instance="a"}', values: '1+0x70'}
+      - {series: 'hawser_restart_waits{scope="s",instance="b"}', values: '0+0x60 1+0x10'}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: HawserRestartWaits
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a still runs the programs or variables from before"
+              description: "hactl status says why the cluster cannot spare it for a restart."
+
   - name: somebody speaks under a false name, and a member is expelled
     interval: 15s
     input_series:

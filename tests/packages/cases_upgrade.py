@@ -84,11 +84,15 @@ def an_upgrade_waits_for_a_member_and_can_be_taken_back(run):
     first.give(debs.files(run.packages(is_next=True)))
     first.shell(debs.blocks("Upgrades")[0])
     first.wait_logged(f"waiting (not in service: {third.ip})", seconds=60)
+    waits = f"Restart waits: {first.name}: not in service: {third.ip}"
+    labs.wait_for("the status of another machine to show it",
+                  lambda: waits in second.says("hactl status || true"), 60, every=1)
     writers.wait_acks(labs.boottime_ns(), first.ip)
     check(first.unit("InvocationID") == before, "restarted although the majority needed it")
     third.shell("systemctl start hawser-agent")
     wait_restarted(first, before)
     frame.whole(lab)
+    check("Restart waits" not in second.says("hactl status || true"), "the wait is still shown")
     check(versions(second) == [True, False, False], f"the versions are {versions(second)}")
     for machine, primary in ((first, second), (third, first)):  # each version's hactl
         machine.shell(f"hactl switchover {primary.ip}")

@@ -325,6 +325,7 @@ check_security(struct doctor *d)
     find_lines(d, PROBLEM, NULL, render_certificates);
     find_lines(d, PROBLEM, NULL, render_audit_problems);
     find_lines(d, WARNING, NULL, render_secrets);
+    find_lines(d, WARNING, NULL, render_restart_waits);
     for (size_t i = 0; i < d->explains.n; i++) {
         const int64_t expiry_s = picture_int(d->explains.at[i].json, "certificate_expiry_s");
 

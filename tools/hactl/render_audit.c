@@ -51,6 +51,23 @@ render_audit_problems(const struct answers *answers, FILE *to)
     }
 }
 
+void
+render_restart_waits(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *why = picture_text(page, "agent.restart_waits");
+
+        if (why[0] != 0) {
+            (void)fprintf(to,
+                          "Restart waits: %s: %s. To restart at once, type there: systemctl "
+                          "restart hawser-agent\n",
+                          picture_word(page, "agent.node"),
+                          why);
+        }
+    }
+}
+
 /* Each agent knows only its own. */
 void
 render_secrets(const struct answers *answers, FILE *to)

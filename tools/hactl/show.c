@@ -176,6 +176,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
             (void)render_access_problems(&answers, c->out);
             render_catalog_problems(&answers, c->out);
             render_secrets(&answers, c->out);
+            render_restart_waits(&answers, c->out);
             tell_waiting(c, &answers);
         }
     }
