@@ -50,6 +50,16 @@ check_same_gateway() {
 
 # The functions below share the variables of rotate().
 
+# Roles are replicated, and the servers of one site verify those of the other.
+keep_sites_in_step() {
+    [ -n "${STANDBY_OF:-}${HA_OTHER_SITE:-}" ] && [ -z "$undo" ] &&
+        contains "$purpose" superuser replication pooler cluster || return 0
+    [ -n "$from" ] || { [ -n "$begun" ] && has_secret "$new"; } ||
+        die "the other site needs the same $purpose secret; allowed: --from FILE, at both sites (docs/sites.md)"
+    one_step=1
+    say "note: make each step at both sites before the next one, first where writes are taken"
+}
+
 begin_rotation() {
     local n
     [ -z "$undo" ] || die "no rotation is under way"
@@ -135,6 +145,7 @@ rotate() {
     read -r begun old new <<<"$begun"
     [ "${begun:-$purpose}" = "$purpose" ] || die "another rotation is under way; first: $(me rotate "$begun")"
     check_same_gateway
+    keep_sites_in_step
     is_said=1 # a rotation declares no primary
     [ "$resolve" != always ] || resolve=changed # and brings no other image
     check

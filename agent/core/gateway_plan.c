@@ -73,7 +73,10 @@ add_detaches(const struct gateway_wish *wish,
         for (uint32_t i = 0; i < view->n_nodes; i++) {
             const struct gateway_node *node = &view->nodes[i];
 
-            const bool is_away = wish->nodes[i].want == GATEWAY_WANT_AWAY ||
+            /* After a demotion. It comes back as a standby. */
+            const bool is_demoted = !wish->has_primary && node->is_primary &&
+                                    wish->nodes[i].want == GATEWAY_WANT_STANDBY;
+            const bool is_away = wish->nodes[i].want == GATEWAY_WANT_AWAY || is_demoted ||
                                  (is_searching && wish->nodes[i].is_suspect);
 
             if (node->state == GATEWAY_NODE_UP && node->is_primary == (primaries == 1) && is_away &&
@@ -233,6 +236,9 @@ gateway_make_plan(const struct gateway_wish *wish,
         add_detaches(wish, view, false, plan);
         if (wish->has_primary) {
             gateway_explain(plan, RULE_GATEWAY_LACKS_PRIMARY);
+        } else { /* only a standby cluster has standbys that are wanted without a primary */
+            forget_what_helped(view, tries, now);
+            add_attaches(wish, view, tries, now, false, plan);
         }
     } else if (view->nodes[primary].state != GATEWAY_NODE_UP) {
         add_detaches(wish, view, true, plan);

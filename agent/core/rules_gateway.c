@@ -2,8 +2,8 @@
  * The gateways: a ready Raft leader makes every Pgpool see what is. Rules 4xx.
  *
  * Wanted: the holder that may write is the primary, verified standbys are attached, all
- * others are detached. Only differences are told, and what was told is read back: Pgpool
- * acknowledges what it queued, not what it did.
+ * others are detached; the holder of a standby cluster is one more standby. Only differences are
+ * told, and what was told is read back: Pgpool acknowledges what it queued, not what it did.
  */
 #include "agent/core/rules_gateway.h"
 
@@ -14,6 +14,7 @@
 #include "agent/core/effects.h"
 #include "agent/core/gateway_plan.h"
 #include "agent/core/health.h"
+#include "agent/core/view.h"
 #include "base/require.h"
 #include "store/voters.h"
 
@@ -29,13 +30,13 @@
 /* ---- what is wanted ---- */
 
 static bool
-may_write(const struct core *core, const struct candidate *c)
+is_open_holder(const struct core *core, const struct candidate *c)
 {
     const struct state *s = &core->state;
 
     return c->is_fresh && c->member->id == s->holder && !s->is_vacant &&
            c->status->reign == s->reign && c->status->lease_left_ms > 0 &&
-           c->status->pg.run == PG_RUN_UP && !c->status->pg.is_in_recovery && !c->status->is_closed;
+           core_suits_holder(core, &c->status->pg) && !c->status->is_closed;
 }
 
 static bool
@@ -85,14 +86,14 @@ judge(const struct core *core,
         is_up && c->status->pg.is_in_recovery && health_serves(c->status->health);
     const bool is_unwanted =
         is_standby && (c->status->is_noloadbalance || c->status->pg.lacks_snapshot);
-    const bool is_good =
-        is_standby && !is_unwanted && holder != NULL && streams_from(core, c, holder);
-    const bool is_stray =
-        is_standby && holder != NULL && (!c->status->pg.is_streaming || !is_near(core, c, holder));
+    const bool is_good = is_standby && !is_unwanted && holder != NULL &&
+                         (c == holder || streams_from(core, c, holder));
+    const bool is_stray = is_standby && holder != NULL && c != holder &&
+                          (!c->status->pg.is_streaming || !is_near(core, c, holder));
 
     note_since(core, &t->good_since, is_good);
     note_since(core, &t->bad_since, !is_standby || is_stray || is_unwanted);
-    if (c == holder) {
+    if (c == holder && !c->status->pg.is_in_recovery) {
         t->bad_since.ms = 0;
         return GATEWAY_WANT_PRIMARY;
     }
@@ -169,7 +170,7 @@ update_targets(struct core *core)
 
     forget_gone(core);
     for (size_t i = 0; i < n; i++) {
-        holder = may_write(core, &list[i]) ? &list[i] : holder;
+        holder = is_open_holder(core, &list[i]) ? &list[i] : holder;
     }
     update_expectation(core, list, n, holder != NULL);
     for (size_t i = 0; i < n; i++) {

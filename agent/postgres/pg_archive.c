@@ -10,6 +10,7 @@
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_site.h"
 #include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "base/lsn.h"
@@ -143,7 +144,8 @@ pg_archive_on_look(struct postgres *pg)
     const uint64_t now = uv_now(pg->config.loop);
     const bool is_primary = !pg->facts.is_in_recovery;
 
-    if (is_primary) {
+    /* After a demotion nobody archives, and the last primary's word would keep all later WAL. */
+    if (is_primary || pg_site_is_following(pg)) {
         a->heard = (struct pg_unarchived){0};
     }
     if (!is_on(pg) || a->is_job_running || now < a->at_ms || pg_session_is_busy(a->session) ||

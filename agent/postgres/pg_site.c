@@ -310,6 +310,12 @@ on_timer(uv_timer_t *timer)
 }
 
 bool
+pg_site_is_following(const struct postgres *pg)
+{
+    return pg->site->wish.is_following;
+}
+
+bool
 pg_site_has_only_archive(const struct postgres *pg)
 {
     return pg->site->wish.is_asked && pg->site->wish.is_following && !pg->site->had_primary;

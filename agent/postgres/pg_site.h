@@ -14,6 +14,9 @@ struct postgres;
 
 void pg_site_set(struct postgres *pg, const struct site_wish *wish);
 
+/* This cluster follows another one. */
+bool pg_site_is_following(const struct postgres *pg);
+
 /* This is a standby leader, and no primary answers at the other site. */
 bool pg_site_has_only_archive(const struct postgres *pg);
 

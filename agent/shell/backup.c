@@ -485,6 +485,11 @@ on_timer(uv_timer_t *timer)
         agent->core.state.handover == 0 && !core_is_stopping(&agent->core) && !b->is_proposing) {
         log_problems(b, &view);
         lead(agent, &picture);
+    } else if (picture.is_standby_leader && b->record.repository != 0 && !b->is_proposing) {
+        struct backup_record record = b->record;
+
+        backup_rest(&record);
+        propose(agent, &record, false);
     }
 }
 

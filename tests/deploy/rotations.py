@@ -106,5 +106,35 @@ def a_first_step_is_undone_and_an_old_stack_gets_its_agents_first():
             yield f"the order of an update: {order}"
 
 
-CHECKS = (a_rotation_is_safe_at_each_step_and_goes_on_after_any,
+def the_image_that_swarm_would_pull_is_the_one_that_is_checked():
+    """Its tag has moved to another major version, and this manager still has the former image."""
+    with deployed() as swarm:
+        for name, text in (("env", f"{MEMBERS}HAWSER_DATABASE_IMAGE=example.org/database\n"),
+                           ("image", "17\n"), ("registry", "18\n")):
+            with open(f"{swarm.dir}/{name}", "w", encoding="ascii") as f:
+                f.write(text)
+        swarm.hawser("check --resolve-image never")
+        before = list(swarm.states())
+        for words in ("deploy", "rotate pooler"):
+            swarm.hawser(words, "the data are of PostgreSQL 17, which this image lacks")
+        if list(swarm.states()) != before:
+            yield "it was deployed all the same"
+
+
+def a_secret_of_two_sites_is_rotated_in_single_steps_to_a_given_value():
+    with deployed() as swarm:
+        with open(f"{swarm.dir}/env", "a", encoding="ascii") as f:
+            f.write("HA_OTHER_SITE=198.51.100.11\n")
+        swarm.hawser("rotate pooler", "--from FILE, at both sites")
+        swarm.hawser(f"rotate pooler --from {swarm.dir}/env")
+        if swarm.now()["database"]["pooler_secret"] != OLD:
+            yield "the new secret is used before the other site accepts it"
+        swarm.hawser("rotate pooler")
+        if swarm.now()["database"].get("pooler_secret.other") != OLD:
+            yield f"after the second step: {swarm.now()}"
+
+
+CHECKS = (the_image_that_swarm_would_pull_is_the_one_that_is_checked,
+          a_secret_of_two_sites_is_rotated_in_single_steps_to_a_given_value,
+          a_rotation_is_safe_at_each_step_and_goes_on_after_any,
           a_first_step_is_undone_and_an_old_stack_gets_its_agents_first)

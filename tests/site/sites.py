@@ -17,11 +17,12 @@ ENV = {"POSTGRES_INITDB_ARGS": "--wal-segsize=1", "HA_BOOT_GRACE_MS": "2000"}
 class Sites:
     """`a` has nodes n1, n2, ... and `b` those from n6 on. Nothing is started."""
 
-    def __init__(self, run, n_a, n_b, env=None):
+    def __init__(self, run, n_a, n_b, env=None, make_a=labs.Lab):
         self.wire = None
         self.a, self.b = (
-            labs.Lab(f"{run.dir}/{name}", nodes=n, failover="auto", env={**ENV, **(env or {})},
-                     prefix=labs.own_prefix() + name) for name, n in (("a", n_a), ("b", n_b)))
+            make(f"{run.dir}/{name}", nodes=n, failover="auto", env={**ENV, **(env or {})},
+                 prefix=labs.own_prefix() + name)
+            for make, name, n in ((make_a, "a", n_a), (labs.Lab, "b", n_b)))
         self.b.nodes = [labs.Node(self.b, 6 + i) for i in range(n_b)]
         self.b.primary_ip = self.b.nodes[0].ip
         self.a.env["HA_OTHER_SITE"] = addresses(self.b)

@@ -90,6 +90,8 @@ differences_are_told_in_the_measured_order(void **state)
         {"AkK", "PSS", "D1 D0 ", 412}, /* its detach searches */
         {"AKA", "P-S", "D2 ", 412},    /* the last one stays: Pgpool would serve nobody */
         {"AAA", "-S-", "", 400},
+        {"SSA", "S--", "A1 ", 411}, /* a standby cluster */
+        {"SSS", "PSS", "D0 ", 412}, /* that was demoted */
     };
 
     (void)state;

@@ -62,7 +62,8 @@ back_up(const struct task *task, struct err *said)
         &catalog, (struct catalog_target){.before_s = INT64_MAX, .lsn = b->start_lsn});
     const struct catalog_walk walk = catalog_walk(&catalog, before != NULL ? before : b, 0);
 
-    if (walk.has_hole) {
+    /* A first backup continues nothing: the cluster may have followed another site meanwhile. */
+    if (walk.has_hole && !is_first) {
         (void)err_set(
             said, HA_OK, "%s is good, but before it the archive lacks %s", b->label, walk.missing);
         return EXIT_SUSPECT;

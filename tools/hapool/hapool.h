@@ -78,9 +78,10 @@ struct hapool_fact {
     uint64_t reign;                      /* 0 = nothing is known */
     char primary[HAPOOL_ADDRESS_MAX];    /* "" = nobody may write */
     bool is_opened;                      /* the primary lets clients in */
+    bool has_standby_leader;             /* instead: the cluster follows another one */
     uint64_t hold_id;                    /* 0 = no hold is asked for */
     int64_t hold_until;                  /* hapool_now_ms() */
-    bool is_standby[HAPOOL_NODES_MAX];   /* streams from the primary, close enough */
+    bool is_standby[HAPOOL_NODES_MAX];   /* streams, close enough; or the standby leader */
     bool is_harmful[HAPOOL_NODES_MAX];   /* a primary that is none, or it hangs: never attached */
     bool is_away[HAPOOL_NODES_MAX];      /* who leads Raft wants it detached; it may be gone */
     bool has_left[HAPOOL_NODES_MAX];     /* it is no member, so the agents say nothing of it */

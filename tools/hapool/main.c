@@ -201,7 +201,19 @@ is_stop(int number)
     return number == SIGTERM || number == SIGINT || number == SIGQUIT;
 }
 
-/* The pooler starts when somebody may write; false when hapool is to end before. */
+static bool
+serves_reads_only(const struct hapool *h)
+{
+    bool has_standby = false;
+
+    for (unsigned i = 0; i < h->config.n_nodes; i++) {
+        has_standby |= h->fact.is_standby[i];
+    }
+    return h->fact.has_standby_leader && has_standby;
+}
+
+/* The pooler starts when somebody may write, or a standby cluster serves reads; false when hapool
+ * is to end before. */
 static bool
 wait_primary(struct hapool *h)
 {
@@ -217,12 +229,17 @@ wait_primary(struct hapool *h)
                        (unsigned long long)h->fact.reign);
             return true;
         }
+        if (serves_reads_only(h) && h->tls.is_complete) {
+            hapool_say("start", "a standby cluster: reads only, until it is promoted");
+            return true;
+        }
         if (hapool_now_ms() >= say_at) {
             say_at = hapool_now_ms() + WAIT_SAID_MS;
             hapool_say("wait",
-                       h->fact.reign == 0   ? "no agent answers yet on port %u"
-                       : !h->fact.is_opened ? "the agents know no primary yet (port %u)"
-                                            : "no agent has issued a certificate yet (port %u)",
+                       h->fact.reign == 0 ? "no agent answers yet on port %u"
+                       : !h->fact.is_opened && !serves_reads_only(h)
+                           ? "the agents know no primary yet (port %u)"
+                           : "no agent has issued a certificate yet (port %u)",
                        h->config.port_http);
         }
     } while (!is_stop(wait_signal(h, FILES_MS)));

@@ -118,6 +118,13 @@ start_over(struct backup_record *r, int64_t repository, int64_t now_s)
 }
 
 void
+backup_rest(struct backup_record *r)
+{
+    start_over(r, 0, 0);
+    r->max_age_s = 0;
+}
+
+void
 backup_lead(const struct picture *p, const struct backup_primary *me, struct backup_record *r)
 {
     const struct state *s = &p->view->core->state;
@@ -205,7 +212,7 @@ const char *
 backup_ask(struct backup_record *r, enum backup_kind kind)
 {
     if (r->repository == 0) {
-        return "the primary has no HA_BACKUP, or there was no primary yet: see docs/backups.md";
+        return "the primary has no HA_BACKUP, or this cluster has no primary: see docs/backups.md";
     }
     if ((kind == BACKUP_NONE) == (r->job.kind == BACKUP_NONE)) {
         return kind == BACKUP_NONE ? "no job is running"

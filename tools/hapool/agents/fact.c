@@ -36,6 +36,22 @@ find_primary(const json_t *root)
     return NULL;
 }
 
+/* The holder of a cluster that follows another one. */
+static const json_t *
+find_standby_leader(const json_t *root)
+{
+    size_t i;
+    json_t *m;
+
+    json_array_foreach(json_object_get(root, "members"), i, m)
+    {
+        if (strcmp(text_of(m, "role"), "standby leader") == 0 && is_true(m, "is_in_recovery")) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
 bool
 hapool_is_address(const char *text)
 {
@@ -105,22 +121,24 @@ is_close(const json_t *m, const json_t *primary, const json_t *max_lag)
             json_integer_value(lag) <= json_integer_value(max_lag));
 }
 
+/* `head` is the primary or the standby leader. */
 static void
 take_member(const struct hapool_config *config,
             const json_t *m,
-            const json_t *primary,
+            const json_t *head,
             const json_t *max_lag,
             struct hapool_fact *out)
 {
     for (unsigned i = 0; i < config->n_nodes; i++) {
-        if (strcmp(config->nodes[i], text_of(m, "address")) != 0 || m == primary) {
+        if (strcmp(config->nodes[i], text_of(m, "address")) != 0 ||
+            (m == head && !out->has_standby_leader)) {
             continue;
         }
-        out->is_standby[i] = primary != NULL && is_true(m, "is_fresh") &&
+        out->is_standby[i] = head != NULL && is_true(m, "is_fresh") &&
                              is_false(m, "is_noloadbalance") && !is_true(m, "is_closed") &&
-                             is_useful(m) && is_close(m, primary, max_lag);
+                             is_useful(m) && (m == head || is_close(m, head, max_lag));
         out->is_harmful[i] =
-            primary != NULL && is_up(m) &&
+            head != NULL && is_up(m) &&
             (is_useless(m) || (is_false(m, "is_in_recovery") && is_false(m, "is_streaming")));
     }
 }
@@ -141,6 +159,7 @@ bool
 hapool_fact_read(const struct hapool_config *config, const json_t *picture, struct hapool_fact *out)
 {
     const json_t *primary = find_primary(picture);
+    const json_t *head = primary != NULL ? primary : find_standby_leader(picture);
     const json_t *reign = json_object_get(picture, "reign");
     const json_t *raft = json_object_get(picture, "raft");
     const json_t *max_lag = json_object_get(json_object_get(picture, "declaration"), "max_lag");
@@ -150,6 +169,7 @@ hapool_fact_read(const struct hapool_config *config, const json_t *picture, stru
     memset(out, 0, sizeof *out);
     out->reign = (uint64_t)int_of(reign, "reign");
     out->is_opened = primary != NULL && is_true(reign, "is_opened");
+    out->has_standby_leader = head != primary;
     out->authorities = (uint64_t)int_of(picture, "authorities");
     out->led_term = is_true(raft, "is_ready") ? (uint64_t)int_of(raft, "term") : 0;
     (void)snprintf(out->primary, sizeof out->primary, "%s", text_of(primary, "address"));
@@ -159,7 +179,7 @@ hapool_fact_read(const struct hapool_config *config, const json_t *picture, stru
     json_array_foreach(json_object_get(picture, "members"), i, m)
     {
         take_wish(config, m, out);
-        take_member(config, m, primary, max_lag, out);
+        take_member(config, m, head, max_lag, out);
         note_new(config, m, out);
     }
     return out->reign > 0;

@@ -40,11 +40,15 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
         hapool_say("config", "pool_mode=session: a planned switchover ends the clients' sessions");
     }
     aim_update(&gateway.aims, config, fact, hapool_now_ms());
-    if (gateway.aims.primary == 0) {
+    if (gateway.aims.primary == 0 && !fact->has_standby_leader) {
         return err_set(err, HA_ENOTFOUND, "the primary %s is not among the nodes", fact->primary);
     }
     for (unsigned i = 0; i < AIM_SIDES; i++) {
-        if (pool_start(&gateway.pools[i], config, ports[i], &gateway.aims.of[i], err) != HA_OK) {
+        struct aim aim = gateway.aims.of[i];
+
+        /* PgBouncer needs a host. The first follow() makes the clients wait. */
+        aim.hosts = aim.hosts != 0 ? aim.hosts : aim_node(config, config->nodes[0]);
+        if (pool_start(&gateway.pools[i], config, ports[i], &aim, err) != HA_OK) {
             return -1;
         }
     }
