@@ -87,6 +87,8 @@ def unsettled(status, primary, has_canary):
     if status["members_generation"] != status["settled_generation"]:
         yield "the members are changing"
     for m in members:
+        if m.get("is_reader"):
+            continue  # not every agent hears it, and it is never fit
         if not m["is_fresh"] or (has_canary and m.get("health") == "unknown"):
             yield f"the health of {m['address']} is not known"
         elif m["kind"] == "database" and m["address"] != primary.ip and (

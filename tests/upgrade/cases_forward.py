@@ -1,11 +1,13 @@
 """Upgrades that are made."""
+import glob
 import os
 import re
+import shutil
 
 import clusters
 import lab as labs
 import upgradelab as up
-from harness import check, only_full, scenario, wait_for
+from harness import Skip, check, only_full, scenario, wait_for
 from upgradelab import NEW, OLD, says, upgrade
 
 
@@ -101,19 +103,72 @@ def an_empty_member_takes_the_version_of_the_primary(run):
     up.wait_whole(lab, OLD, sums)
 
 
-def other_versions(run, old, new):
-    lab = up.cluster(run, nodes=2, old=old, new=new)
-    sums = up.checksums(lab.primary())
-    upgrade(lab, new)
-    up.wait_whole(lab, new, sums).sql("CREATE TABLE afterwards ()")
+def last_backup(node):
+    return node.status().get("backups", {}).get("backup", {})
 
 
 @only_full
-def from_13_to_15(run):
-    other_versions(run, 13, 15)
+def from_13_to_15_with_a_reader_and_backups(run):
+    """The reader is copied too; the new data get a backup, with nothing of the old ones in it."""
+    repository = f"{run.dir}/repository"
+    os.mkdir(repository)
+    shutil.chown(repository, "postgres", "postgres")
+    lab = up.cluster(run, nodes=2, readers=1, old=13, new=15, is_data_mounted=True,
+                     env={"HA_BACKUP": repository, "POSTGRES_INITDB_ARGS": "--wal-segsize=1"})
+    n1, _, reader = lab.nodes
+    sums = up.checksums(n1)
+    first = wait_for("the first backup", lambda: last_backup(n1), 120, every=0.5)
+    upgrade(lab, 15)
+    up.wait_whole(lab, 15, sums)
+    check(reader.is_reader and reader.has_old_data(), "the reader has not kept its old data")
+    wait_for("a backup of the new data", lambda: last_backup(n1).get("job", 0) > first["job"] and
+             last_backup(n1)["is_good"], 180, every=0.5, saw=lambda: last_backup(n1))
+    with open(max(glob.glob(f"{repository}/backup/*/*F/backup.manifest")), encoding="utf-8") as f:
+        manifest = f.read()
+    check('db-version="15"' in manifest and "pg_data/.hawser.before-upgrade/" not in manifest,
+          "a restored cluster would believe that it has data from before an upgrade")
+    says(lab.hactl("backups", "drill", check=True, seconds=240).stdout, "replayed to")
+
+
+@only_full
+def in_clone_mode_the_old_data_stay_whole(run):
+    """On XFS; on a file system without reflinks the check refuses."""
+    if not shutil.which("mkfs.xfs"):
+        raise Skip("xfsprogs is not installed")
+    lab = up.make(f"{run.dir}/c0", nodes=2)
+    run.labs.append(lab)
+    lab.up()
+    n1, n2 = lab.nodes
+    disk = f"{run.dir}/xfs"
+    labs.run("mkfs.xfs", "-q", "-d", f"file,name={disk},size=1g")
+    for n in lab.nodes:
+        n.power_on()
+    n2.exec("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", f"{n2.dir}/data")
+    if n1.exec("mount", "-o", "loop", disk, f"{n1.dir}/data", check=False).returncode != 0:
+        raise Skip("this kernel mounts no XFS")
+    lab.start()
+    clusters.wait_settled(lab).sql("CREATE DATABASE shop")
+    n1.sql(*up.SHOP, database="shop")
+    sums, path = up.checksums(n1), n1.sql("SELECT pg_relation_filepath('item')", database="shop")
+
+    lab.hactl("switchover", n2.name, check=True)
+    clusters.wait_settled(lab)
+    says(upgrade(lab, NEW, "--mode", "clone", "--check", status=1), "clone")
+    lab.hactl("switchover", n1.name, check=True)
+    clusters.wait_settled(lab)
+    upgrade(lab, NEW, "--mode", "clone")
+    up.wait_whole(lab, NEW, sums)
+    old = f"{n1.side('before-upgrade')}/data"
+    check("shared" in n1.exec("filefrag", "-v", f"{old}/{path}").stdout, "no block is shared")
+    before = n1.exec("md5sum", f"{old}/{path}").stdout
+    n1.sql("DELETE FROM item", "CHECKPOINT", database="shop")
+    check(n1.exec("md5sum", f"{old}/{path}").stdout == before, "a write has changed the old data")
 
 
 @only_full
 def from_15_to_18(run):
     """18 has checksums by default, and these data have none."""
-    other_versions(run, 15, 18)
+    lab = up.cluster(run, nodes=2, new=18)
+    sums = up.checksums(lab.primary())
+    upgrade(lab, 18)
+    up.wait_whole(lab, 18, sums).sql("CREATE TABLE afterwards ()")

@@ -111,10 +111,14 @@ def make(directory, old=OLD, new=NEW, env=None, **more):
         shutil.copy(module, f"{directory}/lib")
         os.symlink(prefix, f"{directory}/majors/{major}")
     shutil.copy(f"{build_dir()}/fence/haguard", f"{directory}/lib")
+    shutil.copy(f"{build_dir()}/tools/habackup/habackup", f"{directory}/lib")
     shutil.copy(f"{build_dir()}/agent/shell/upgrade-job", f"{directory}/lib/real-job")
     with open(f"{directory}/lib/upgrade-job", "w", encoding="utf-8") as f:
         f.write(BREAKPOINTS.format(dir=f"{directory}/pauses", program=f"{directory}/lib/real-job"))
+    readers = [n.number for n in lab.nodes if n.is_reader]
     lab.nodes = [Node(lab, n.number) for n in lab.nodes]
+    for n in lab.nodes:
+        n.is_reader = n.number in readers
     return lab
 
 

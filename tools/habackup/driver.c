@@ -183,8 +183,13 @@ int
 driver_backup(const struct task *task, const char *type, struct err *err)
 {
     /* What the agent keeps in a PGDATA that is a mount point (agent/postgres/pg_side.h). */
-    const char *const argv[] = {
-        TOOL, "backup", "--exclude=.hawser.new", "--exclude=.hawser.old", NULL};
+    const char *const argv[] = {TOOL,
+                                "backup",
+                                "--exclude=.hawser.new",
+                                "--exclude=.hawser.old",
+                                "--exclude=.hawser.upgrade",
+                                "--exclude=.hawser.before-upgrade",
+                                NULL};
 
     set("TYPE", "%s", type);
     set("EXPIRE_AUTO", "n");
