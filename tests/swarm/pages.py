@@ -12,22 +12,24 @@ import engines
 import lab as labs
 
 DEPLOYING = "docs/deploying.md"
+OPERATING = "docs/operating.md"
 # A status may say "no primary" (1) or "not ready" (5); the scenarios look at its text.
-MAY_FAIL = {"deploy/hawser status": (1, 5)}
+MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,)}
 
 
 def blocks(heading, document=DEPLOYING):
     """(language, text) of each fenced block below the heading that begins so."""
-    section = read(f"{ROOT}/{document}").split(f"\n## {heading}")[1].split("\n## ")[0]
+    level, _, section = re.split(rf"\n(###?) ({re.escape(heading)})", read(f"{ROOT}/{document}"))[1:4]
+    section = re.split(rf"\n(?:##|{level}) ", section)[0]
     return re.findall(r"^```(\w*)\n(.*?)^```$", section, re.M | re.S)
 
 
-def build(builder, command, args=()):
-    """Begins a page's `docker build`. The image also gets the tag `test`."""
+def build(builder, command, args=(), tag="test"):
+    """Begins a page's `docker build`. The image also gets that tag."""
     target = re.search(r"--target (\w+)", command)[1]
     options = " ".join(f"--build-arg {a}" for a in args)
     command = command.replace("docker build", f"{engines.BUILD_DOCKER} build --progress plain "
-                              f"--network host -t hawser-{target}:test {options}")
+                              f"--network host -t hawser-{target}:{tag} {options}")
     return builder.begin(["bash", "-c", command], target, cwd=ROOT)
 
 
@@ -42,6 +44,7 @@ class Reader:
         self.todo = []
         shutil.copytree(f"{ROOT}/deploy", f"{self.dir}/deploy")
         labs.write_private(f"{self.dir}/shell", "")
+        self.functions = ""  # of the reader's shell
 
     def open(self, heading, document=DEPLOYING, machines=None):
         check(not self.todo, f"these blocks of the page were left out: {self.todo}")
@@ -60,11 +63,11 @@ class Reader:
         """The next block, each command once. -> what they printed"""
         return "".join(self.shell(line) for line in self.next_block("").splitlines())
 
-    def shell(self, command, machine=None):
+    def shell(self, command, machine=None, seconds=400):
         done = self.lab.client(
-            "bash", "-c", f"set -ae -o pipefail; . ./shell; {command}\n"
+            "bash", "-c", f"set -ae -o pipefail; . ./shell; {self.functions}{command}\n"
             "declare -p password PGPASSWORD >shell 2>/dev/null || true",
-            check=False, timeout=400, cwd=self.dir,
+            check=False, timeout=seconds, cwd=self.dir,
             env={"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "HOME": self.dir,
                  "DOCKER_HOST": f"unix://{(machine or self.machines[0]).dir}/docker.sock"})
         check(done.returncode in (0, *MAY_FAIL.get(command, ())),

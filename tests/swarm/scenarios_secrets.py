@@ -2,16 +2,15 @@
 import contextlib
 import os
 import re
-import shutil
 import time
 
 from company import Company
-from harness import check, only_full, read
+from harness import check, only_full
 import pooler_login
 import stack as stacks
 from scenarios_pgbouncer import VARIABLES as PGBOUNCER
-from shared import (app_logs_in, mounted_secrets, other, task_ids, wait_gateways, wait_replaced,
-                    wait_update)
+from shared import (app_logs_in, copy_at_a_quick_pace, mounted_secrets, other, task_ids,
+                    wait_gateways, wait_replaced, wait_update)
 from stack import APP, GATEWAY_PORT, NAME, USER, labs
 
 TLS_DIR = "/run/company"  # each node has its own /run
@@ -59,8 +58,7 @@ def rotate(stack, purpose):
 
 @contextlib.contextmanager
 def at_a_quick_pace(stack):
-    """A copy of deploy/ in which Swarm checks the health more often and pauses less between two
-    tasks. At the pace of the stack, nineteen updates take more than half an hour."""
+    """At the pace of the stack, nineteen updates take more than half an hour."""
     def deploy():
         old = task_ids(stack).values()
         stack.deploy(stack.wait_ready())
@@ -68,12 +66,7 @@ def at_a_quick_pace(stack):
         wait_update(stack, "completed")
 
     copy = f"{stack.dir}/quick"
-    shutil.copytree(f"{stacks.ROOT}/deploy", copy, dirs_exist_ok=True)
-    text, n = re.subn(r"(delay|monitor): 15s", r"\1: 2s", read(f"{copy}/stack.yml"))
-    check(n == 2, "stack.yml has another pace")
-    with open(f"{copy}/stack.yml", "w", encoding="utf-8") as f:
-        f.write(text.replace("    stop_grace_period:",
-                             "    healthcheck: {interval: 2s}\n    stop_grace_period:"))
+    copy_at_a_quick_pace(copy)
     shipped, stack.program = stack.program, f"{copy}/hawser"
     try:
         deploy()

@@ -1,7 +1,9 @@
 """What several scenarios on a Swarm do."""
 import os
+import re
+import shutil
 
-from harness import check
+from harness import check, read
 import stack as stacks
 from stack import APP, NAME, labs
 
@@ -10,6 +12,16 @@ NEXT = "hawser-database:next"  # what a rolling update brings in; the service ma
 
 def other(stack, *nodes):
     return next(n for n in stack.members if n not in nodes and n.is_on())
+
+
+def copy_at_a_quick_pace(copy, health_s=2):
+    """Of deploy/: Swarm checks the health more often, and pauses less between two tasks."""
+    shutil.copytree(f"{stacks.ROOT}/deploy", copy, dirs_exist_ok=True)
+    text, n = re.subn(r"(delay|monitor): 15s", r"\1: 2s", read(f"{copy}/stack.yml"))
+    check(n == 2, "stack.yml has another pace")
+    with open(f"{copy}/stack.yml", "w", encoding="utf-8") as f:
+        f.write(text.replace("    stop_grace_period:",
+                             f"    healthcheck: {{interval: {health_s}s}}\n    stop_grace_period:"))
 
 
 def task_ids(stack, name="database"):

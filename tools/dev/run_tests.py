@@ -343,7 +343,12 @@ def parse_arguments(known):
     parser.add_argument("suites", nargs="*", metavar="SUITE", help="all of them when none is named")
     parser.add_argument("--list", action="store_true", help="name the suites and stop")
     parser.add_argument("--full", action="store_true", help="run them at full size (hours)")
+    parser.add_argument("--compose", action="store_true",
+                        help="with swarm: deploy/compose.yml instead, which is the suite images")
     args = parser.parse_args()
+    if args.compose and "swarm" not in args.suites:
+        parser.error("--compose: allowed: with the suite swarm")
+    args.suites = ["images" if args.compose and s == "swarm" else s for s in args.suites]
     for name in args.suites:
         if name not in known:
             parser.error(f"unknown suite {name!r}; there are: {' '.join(known)}")
