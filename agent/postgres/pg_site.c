@@ -332,6 +332,7 @@ pg_site_set(struct postgres *pg, const struct site_wish *wish)
     s->wish = *wish;
     s->ended_ms = 0;
     s->had_primary = false;
+    s->logged[0] = '\0';
     s->best = (struct site_facts){0};
     (void)uv_timer_stop(&s->timer);
     if (wish->is_asked && !pg->closing.is_begun) {

@@ -8,14 +8,14 @@
 #define AGAIN_MS 100
 #define DONE_MAX 400
 
-/* What the standby leader has found at the other site, or NULL. */
+/* What the holder has found at the other site, or NULL. Without data it is no standby leader. */
 static const json_t *
 other_site(const struct answers *answers, const json_t *best)
 {
-    const char *leader = picture_text(best, "site.standby_leader");
+    const char *holder = picture_text(best, "reign.holder");
 
-    for (size_t i = 0; i < answers->n && leader[0] != 0; i++) {
-        if (strcmp(picture_text(answers->at[i].json, "agent.address"), leader) == 0) {
+    for (size_t i = 0; i < answers->n && holder[0] != 0; i++) {
+        if (strcmp(picture_text(answers->at[i].json, "agent.address"), holder) == 0) {
             return json_object_get(json_object_get(answers->at[i].json, "site"), "other");
         }
     }
