@@ -250,7 +250,7 @@ def start_other_site(stack, node, ours):
                for variable, file in (labs.SECRETS[p] for p in ("superuser", "replication",
                                                                 "cluster", "pooler"))}
     env = {"PRIMARY_IP": node.ip, "NODE_IP": node.ip, "POSTGRES_USER": USER, "HA_LEASE_MS": "8000",
-           "HA_OTHER_SITE": ",".join(n.ip for n in ours), **secrets}
+           "HA_OTHER_SITE": ",".join(n.ip for n in ours), "REPLICATION_USER": "repuser", **secrets}
     node.docker("run", "--detach", "--rm", "--name", "other_site", "--network", "host",
                 *[w for name in env for w in ("--env", name)], stacks.IMAGES[0], env=env)
     labs.wait_for("the other site", lambda: stack.sql(
@@ -269,7 +269,8 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
     reader = stack.reader
     first, second, far = stack.lab.nodes[:3]
     stack.build_and_load(ROOT, "pgbouncer", stack.build_args)
-    start_over(stack, 2, STANDBY_OF=far.ip, HA_BACKUP=repository(stack, "backups"), **PGBOUNCER)
+    start_over(stack, 2, STANDBY_OF=far.ip, HA_BACKUP=repository(stack, "backups"),
+               **PGBOUNCER | {"HA_WAIT_MS": None})
     reader.shell("deploy/hawser deploy --gateway both")
     wait_replaced(stack, "database", 2)
     try:
