@@ -352,6 +352,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses or delays many HTTP clients: {{ $labels.reason }}"
 
+      - alert: HawserWalLeftBehind
+        expr: max by (scope) (hawser_last_mile_left_bytes > 0 and changes(hawser_reign[1h]) > 0)
+        labels: {severity: warning}
+        annotations:
+          summary: "a failover of {{ $labels.scope }} has lost WAL of the old primary: hactl history"
+
       - alert: HawserHookFails
         expr: increase(hawser_hook_failures_total[15m]) > 0
         labels: {severity: warning}

@@ -41,6 +41,8 @@ services:
       HA_FAILOVER: ${HA_FAILOVER:-declared}
       HA_LEASE_MS: ${HA_LEASE_MS:-2000}
       HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
+      HA_LAST_MILE: ${HA_LAST_MILE:-}
+      HA_LAST_MILE_MS: ${HA_LAST_MILE_MS:-}
       HA_ON_CRASH: ${HA_ON_CRASH:-default}
       HA_ON_STOP: ${HA_ON_STOP:-handover}
       HA_PAUSE_MS: ${HA_PAUSE_MS:-}

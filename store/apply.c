@@ -58,6 +58,9 @@ history_add(struct state *s, const struct command *c, const struct member *holde
     row->wall_ms = c->appoint.wall_ms;
     memcpy(row->holder_address, holder->address, sizeof row->holder_address);
     memcpy(row->why, c->appoint.why, sizeof row->why);
+    if (s->level >= LEVEL_MILE) {
+        row->mile = c->appoint.mile;
+    }
 }
 
 static int

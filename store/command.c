@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/require.h"
 #include "store/apply_site.h"
+#include "store/command_appoint.h"
 #include "store/command_settings.h"
 #include "store/declaration_codec.h"
 #include "store/upgrade.h"
@@ -106,16 +107,6 @@ put_register(struct codec_writer *w, const struct command *c)
 }
 
 static void
-put_appoint(struct codec_writer *w, const struct command *c)
-{
-    codec_put_u64(w, c->appoint.reign);
-    codec_put_u64(w, c->appoint.holder);
-    codec_put_u64(w, c->appoint.epoch);
-    codec_put_u64(w, c->appoint.wall_ms);
-    codec_put_text(w, c->appoint.why);
-}
-
-static void
 put_vacate(struct codec_writer *w, const struct command *c)
 {
     codec_put_u64(w, c->vacate.reign);
@@ -204,7 +195,7 @@ put_later(struct codec_writer *w, const struct command *c)
 }
 
 static void
-put_body(struct codec_writer *w, const struct command *c)
+put_body(struct codec_writer *w, const struct command *c, uint8_t level)
 {
     switch (c->type) {
     case COMMAND_FOUND:
@@ -229,7 +220,7 @@ put_body(struct codec_writer *w, const struct command *c)
         put_settle(w, c);
         break;
     case COMMAND_APPOINT:
-        put_appoint(w, c);
+        command_appoint_put(w, c, level);
         break;
     case COMMAND_HANDOVER:
         put_handover(w, c);
@@ -296,16 +287,6 @@ get_register(struct codec_reader *r, struct command *c)
     codec_get_text(r, c->member_register.name, sizeof c->member_register.name);
     c->member_register.nonce = codec_get_u64(r);
     c->member_register.level = codec_get_u8(r);
-}
-
-static void
-get_appoint(struct codec_reader *r, struct command *c)
-{
-    c->appoint.reign = codec_get_u64(r);
-    c->appoint.holder = codec_get_u64(r);
-    c->appoint.epoch = codec_get_u64(r);
-    c->appoint.wall_ms = codec_get_u64(r);
-    codec_get_text(r, c->appoint.why, sizeof c->appoint.why);
 }
 
 static void
@@ -422,7 +403,7 @@ get_body(struct codec_reader *r, struct command *c)
         get_settle(r, c);
         break;
     case COMMAND_APPOINT:
-        get_appoint(r, c);
+        command_appoint_get(r, c);
         break;
     case COMMAND_HANDOVER:
         get_handover(r, c);
@@ -519,7 +500,7 @@ command_encode(const struct command *command, uint8_t level, void *out, size_t s
     codec_put_u8(&w, command->type);
     codec_put_u64(&w, command->origin);
     codec_put_u64(&w, command->counter);
-    put_body(&w, command);
+    put_body(&w, command, level);
     codec_put_padding(&w, 8);
     ENSURE(w.failed || w.len % 8 == 0, "libraft 0.15 corrupts any other length");
     return w.failed ? 0 : w.len;

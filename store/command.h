@@ -94,6 +94,7 @@ struct command {
             uint64_t epoch; /* = sync_epoch: what the choice of this holder rests on */
             uint64_t wall_ms;
             char why[HA_WHY_MAX];
+            struct reign_mile mile;
         } appoint;
         struct {
             uint64_t reign;

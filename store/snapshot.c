@@ -215,6 +215,10 @@ put_later_levels(struct codec_writer *w,
         upgrade_put_record(w, &s->upgrade);
         put_more_members(w, s);
     }
+    for (size_t i = 0; s->level >= LEVEL_MILE && i < s->n_history; i++) {
+        codec_put_u64(w, s->history[i].mile.end_lsn);
+        codec_put_u64(w, s->history[i].mile.carried_bytes);
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_put_u64(w, s->next_said);
@@ -247,6 +251,10 @@ get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *d
         s->site.is_forced = codec_get_bool(r);
         upgrade_get_record(r, &s->upgrade);
         get_more_members(r, s);
+    }
+    for (size_t i = 0; s->level >= LEVEL_MILE && i < s->n_history; i++) {
+        s->history[i].mile.end_lsn = codec_get_u64(r);
+        s->history[i].mile.carried_bytes = codec_get_u64(r);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {

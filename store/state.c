@@ -323,6 +323,14 @@ declaration_fault(const struct declaration *d)
     return "the primary is not one of the members";
 }
 
+uint64_t
+state_timeline_writer(const struct state *state)
+{
+    const struct reign_row *row = state_reign(state, state->opened_reign);
+
+    return row == NULL ? 0 : row->holder;
+}
+
 bool
 state_is_accepting(const struct state *state)
 {

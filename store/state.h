@@ -132,6 +132,12 @@ struct member {
     struct member_key key;  /* who speaks under this id must have it; from level 2 on */
 };
 
+/* What an appointment knew of the WAL of the primary before; from level 5 on. */
+struct reign_mile {
+    uint64_t end_lsn;       /* of the last whole record on its disk; 0 = not known */
+    uint64_t carried_bytes; /* that its agent has given to the successor */
+};
+
 /* One reign, as history keeps it. */
 struct reign_row {
     uint64_t reign;
@@ -142,6 +148,7 @@ struct reign_row {
     uint64_t lineage;  /* of that timeline, see lineage_extend(); 0 until opened */
     uint32_t timeline; /* 0 until opened */
     char why[HA_WHY_MAX];
+    struct reign_mile mile;
 };
 
 /* The cluster's role between two sites: see site.h. All zero where it has never followed. */
@@ -257,6 +264,18 @@ uint32_t state_next_timeline(const struct state *state);
 
 /* The row of the reign that began that timeline, or NULL. */
 const struct reign_row *state_timeline(const struct state *state, uint32_t timeline);
+
+/* The id of the holder of the newest opened reign, or 0. */
+uint64_t state_timeline_writer(const struct state *state);
+
+/* WAL of the primary before that the reign's timeline is known to lack; 0 until it is opened. */
+static inline uint64_t
+reign_left_bytes(const struct reign_row *row)
+{
+    return row->timeline != 0 && row->mile.end_lsn > row->fork_lsn
+               ? row->mile.end_lsn - row->fork_lsn
+               : 0;
+}
 
 /* The newest reign is that of an `accept`: nobody was appointed since. */
 bool state_is_accepting(const struct state *state);

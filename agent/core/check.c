@@ -104,6 +104,9 @@ check_postgres(const struct core *core)
     ENSURE(!core->sick.is_killed || core->server.is_killing,
            "a sick server is killed until it is gone");
     ENSURE(!core->ending.is_stuck || core->ending.since.ms != 0, "what does not end was to end");
+    ENSURE(core->mile.job != MILE_JOB_WRITE || core->server.op != PG_OP_PROMOTE ||
+               mono_sub(core->server.op_at, core->mile.job_at) > MILE_WRITE_BEGINS_MS,
+           "INV-10: no WAL is written into a server that is being promoted");
 }
 
 static void

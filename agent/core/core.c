@@ -25,6 +25,7 @@
 #include "agent/core/rules_hold.h"
 #include "agent/core/rules_holder.h"
 #include "agent/core/rules_lease.h"
+#include "agent/core/rules_mile.h"
 #include "agent/core/rules_postgres.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/rules_recover.h"
@@ -262,6 +263,10 @@ on_message(struct core *core, struct effect_list *fx, const struct event *event)
     case MESSAGE_RELEASE:
         lease_on_release(core, from, &m->release);
         break;
+    case MESSAGE_MILE_ASK:
+    case MESSAGE_MILE_PIECE:
+        mile_on_message(core, fx, event);
+        break;
     case MESSAGE_UNKNOWN:
         on_unknown(core, fx, from);
         break;
@@ -385,6 +390,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
     case EVENT_DEATH:
         lease_on_death(core, fx, &event->death);
         break;
+    case EVENT_MILE:
+        mile_on_result(core, fx, &event->mile);
+        break;
     case EVENT_TICK:
     case EVENT_TYPE_COUNT:
     default:
@@ -441,6 +449,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         governor_step(core, fx);
         rules_sync(core, fx);
         rules_postgres(core, fx);
+        rules_mile(core, fx);
         rules_hold(core, fx);
     }
     rules_fence(core, fx);

@@ -11,6 +11,7 @@
 
 #include "agent/core/gateway_facts.h"
 #include "agent/core/message.h"
+#include "agent/core/mile_facts.h"
 #include "agent/core/pg_op.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
@@ -42,6 +43,7 @@ enum effect_type {
     EFFECT_PG_REPLAY,   /* how it replays as a standby */
     EFFECT_UPGRADE,     /* begin a job of a major upgrade, or end the one that runs */
     EFFECT_PG_SITE,     /* whether the other site is asked */
+    EFFECT_PG_MILE,     /* begin a job of the last mile */
     EFFECT_RAFT_START,  /* start Raft as this member, founding first or not */
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,
@@ -84,6 +86,7 @@ struct effect {
         struct pg_slots pg_slots;
         struct upgrade_order upgrade;
         struct site_wish pg_site;
+        struct mile_job pg_mile;
         struct {
             uint32_t delay_ms; /* recovery_min_apply_delay; 0 = as the settings say */
             bool is_aside;     /* tagged delay or upstream: it is not kept ready for a promotion */

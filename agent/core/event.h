@@ -14,6 +14,7 @@
 #include "agent/core/health.h"
 #include "agent/core/hold_facts.h"
 #include "agent/core/message.h"
+#include "agent/core/mile_facts.h"
 #include "agent/core/pg_sync.h"
 #include "agent/core/raft_facts.h"
 #include "agent/core/site_facts.h"
@@ -45,6 +46,7 @@ enum event_type {
     EVENT_CONFIG,  /* this member's tags or settings changed */
     EVENT_SITE,    /* the servers of the other site were asked */
     EVENT_DEATH,   /* anybody has shown a death certificate */
+    EVENT_MILE,    /* a job of the last mile ended */
     EVENT_TYPE_COUNT,
 };
 
@@ -127,6 +129,7 @@ struct event {
         struct upgrade_facts upgrade;
         struct site_facts site;
         struct death_seal death; /* that it opens */
+        struct mile_result mile;
         struct {
             uint64_t free_bytes;
             uint64_t total_bytes;

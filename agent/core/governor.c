@@ -15,6 +15,7 @@
 #include "agent/core/governor_handover.h"
 #include "agent/core/governor_level.h"
 #include "agent/core/governor_members.h"
+#include "agent/core/governor_mile.h"
 #include "agent/core/governor_sync.h"
 #include "agent/core/governor_timeline.h"
 #include "agent/core/max_lag.h"
@@ -66,6 +67,7 @@ appoint(struct core *core, struct effect_list *fx, const struct candidate *c, co
     cmd.appoint.holder = c->member->id;
     cmd.appoint.epoch = core->state.sync_epoch;
     cmd.appoint.wall_ms = core->wall_ms;
+    cmd.appoint.mile = governor_mile_record(core, c);
     (void)snprintf(cmd.appoint.why, sizeof cmd.appoint.why, "%s", why);
     if (effect_propose(core, fx, &cmd)) {
         governor_explain(core, fx, RULE_APPOINTING, c->member->address, why);
@@ -262,13 +264,13 @@ choose_declared(struct core *core,
                          d == NULL ? "it is not a member" : d->unfit);
         return;
     }
-    if (!fetches(core, fx, d, best)) {
+    if (!fetches(core, fx, d, best) && !governor_mile_waits(core, fx, d)) {
         appoint(core, fx, d, "the primary is gone; this one is declared");
     }
 }
 
 /* HA_FAILOVER=auto appoints the standby with the most WAL, unless that one lacks more than
- * HA_MAX_LAG of what the old primary is known to have. */
+ * HA_MAX_LAG of what the old primary is known to have, even after the last mile. */
 static void
 choose_best(struct core *core,
             struct effect_list *fx,
@@ -282,18 +284,21 @@ choose_best(struct core *core,
     const bool is_wanted = core->state.generation > core->governor.freeze_generation &&
                            core->state.generation != core->state.acted_generation &&
                            strcmp(to->member->address, core->state.declaration.primary) == 0;
-    const uint64_t lag = is_wanted ? 0 : max_lag_exceeded_by(core, best, old);
 
     REQUIRE(core->state.sync_count == 0,
             "INV-9: the most WAL decides alone where commits waited for nobody");
-    if (lag != 0) {
-        governor_explain(
-            core, fx, RULE_LAGS_TOO_MUCH, best->member->address, (unsigned long long)lag);
+    if (fetches(core, fx, to, fullest(core, list, n, best)) || governor_mile_waits(core, fx, to)) {
         return;
     }
-    if (!fetches(core, fx, to, fullest(core, list, n, best))) {
-        appoint(core, fx, to, "the primary is gone; this one has the most WAL");
+    const uint64_t lag = is_wanted ? 0 : max_lag_exceeded_by(core, to, old);
+
+    if (lag != 0) {
+        governor_mile_insists(core, to);
+        governor_explain(
+            core, fx, RULE_LAGS_TOO_MUCH, to->member->address, (unsigned long long)lag);
+        return;
     }
+    appoint(core, fx, to, "the primary is gone; this one has the most WAL");
 }
 
 /* Commits were synchronous: nobody is chosen who might lack an acknowledged write. */
@@ -329,7 +334,9 @@ choose_synchronous(struct core *core,
         governor_explain(core, fx, RULE_FREEZING_STANDBYS);
         return;
     }
-    appoint(core, fx, to, "the primary is gone; this one has every acknowledged write");
+    if (!governor_mile_waits(core, fx, to)) {
+        appoint(core, fx, to, "the primary is gone; this one has every acknowledged write");
+    }
 }
 
 /* The standbys restart after an accept. The member whose data were accepted is waited for. */
@@ -521,6 +528,7 @@ governor_step(struct core *core, struct effect_list *fx)
     struct candidate list[HA_MEMBER_SLOTS];
     size_t n;
 
+    governor_mile_rest(core);
     if (!core->raft.is_ready || !mono_reached(core->now, core->tilt_until) ||
         core->durable.is_recovering) {
         thaw(core);

@@ -6,8 +6,8 @@
 
 #include "agent/core/candidate.h"
 
-/* The bytes that `best` lacks of what the old primary (or NULL) last reported, if they are more
- * than HA_MAX_LAG; else 0. */
+/* The bytes that `best` lacks of what the old primary (or NULL) last reported, or has left on its
+ * disk, if they are more than HA_MAX_LAG; else 0. */
 uint64_t max_lag_exceeded_by(const struct core *core,
                              const struct candidate *best,
                              const struct candidate *old);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/core/message_mile.h"
 #include "base/codec.h"
 #include "base/next_level.h"
 #include "base/raft_role.h"
@@ -201,6 +202,7 @@ put_status(struct codec_writer *w, const struct status *s)
     codec_put_u8(w, s->depth);
     codec_put_u64(w, s->readers_lsn);
     codec_put_bool(w, s->expects_lapse);
+    message_mile_put_status(w, s);
 }
 
 static void
@@ -260,6 +262,28 @@ get_status(struct codec_reader *r, struct status *s)
         s->readers_lsn = codec_get_u64(r);
     }
     s->expects_lapse = codec_has_more(r) && codec_get_bool(r);
+    if (codec_has_more(r)) {
+        message_mile_get_status(r, s);
+    }
+}
+
+static void
+put_probe_answer(struct codec_writer *w, const struct probe_answer *a)
+{
+    codec_put_u64(w, a->asked);
+    codec_put_u64(w, a->cluster_id);
+    codec_put_u64(w, a->nonce);
+    codec_put_u64(w, a->digest);
+    codec_put_bool(w, a->is_empty);
+    codec_put_bool(w, a->is_bootstrapped);
+    codec_put_u64(w, a->founded);
+    codec_put_u64(w, a->era);
+    codec_put_u64(w, a->members_generation);
+    codec_put_u64(w, a->your_id);
+    codec_put_u64(w, a->your_nonce);
+    codec_put_bool(w, a->is_server);
+    codec_put_text(w, a->version);
+    codec_put_u8(w, a->level);
 }
 
 size_t
@@ -281,20 +305,7 @@ agent_message_encode(const struct message *m, void *out, size_t size)
         codec_put_u8(&w, m->probe.level_highest);
         break;
     case MESSAGE_PROBE_ANSWER:
-        codec_put_u64(&w, m->probe_answer.asked);
-        codec_put_u64(&w, m->probe_answer.cluster_id);
-        codec_put_u64(&w, m->probe_answer.nonce);
-        codec_put_u64(&w, m->probe_answer.digest);
-        codec_put_bool(&w, m->probe_answer.is_empty);
-        codec_put_bool(&w, m->probe_answer.is_bootstrapped);
-        codec_put_u64(&w, m->probe_answer.founded);
-        codec_put_u64(&w, m->probe_answer.era);
-        codec_put_u64(&w, m->probe_answer.members_generation);
-        codec_put_u64(&w, m->probe_answer.your_id);
-        codec_put_u64(&w, m->probe_answer.your_nonce);
-        codec_put_bool(&w, m->probe_answer.is_server);
-        codec_put_text(&w, m->probe_answer.version);
-        codec_put_u8(&w, m->probe_answer.level);
+        put_probe_answer(&w, &m->probe_answer);
         break;
     case MESSAGE_LEASE_REQUEST:
         codec_put_u64(&w, m->lease_request.reign);
@@ -317,6 +328,10 @@ agent_message_encode(const struct message *m, void *out, size_t size)
         codec_put_u64(&w, m->release.holder);
         codec_put_u64(&w, m->release.seq);
         codec_put_u8(&w, m->release.level);
+        break;
+    case MESSAGE_MILE_ASK:
+    case MESSAGE_MILE_PIECE:
+        message_mile_put(&w, m);
         break;
     case MESSAGE_TYPE_COUNT: /* the made-up kind of the next level */
         if (!next_level_is_spoken()) {
@@ -397,6 +412,10 @@ agent_message_decode(struct message *m, uint8_t type, const void *bytes, size_t 
         m->release.seq = codec_get_u64(&r);
         m->release.level = codec_get_u8(&r);
         break;
+    case MESSAGE_MILE_ASK:
+    case MESSAGE_MILE_PIECE:
+        message_mile_get(&r, m);
+        break;
     case MESSAGE_TYPE_COUNT:
         if (next_level_is_spoken()) {
             break;
@@ -426,6 +445,10 @@ agent_message_sender_id(const struct message *message)
         return message->lease_grant.grantor;
     case MESSAGE_RELEASE:
         return message->release.holder;
+    case MESSAGE_MILE_ASK:
+        return message->mile_ask.asker;
+    case MESSAGE_MILE_PIECE:
+        return message->mile_piece.source;
     default:
         return 0;
     }

@@ -10,7 +10,7 @@
  *           added is skipped; a value of an enum that only it knows reads as the one that is named
  *           UNKNOWN or UNCLEAR, and a kind that only it knows as MESSAGE_UNKNOWN.
  *
- * Memory: plain data.
+ * Memory: plain data, but for the WAL of a piece.
  */
 #ifndef HA_CORE_MESSAGE_H
 #define HA_CORE_MESSAGE_H
@@ -25,7 +25,7 @@
 #include "base/err.h"
 #include "store/state.h"
 
-#define MESSAGE_BYTES_MAX 2048
+#define MESSAGE_BYTES_MAX 2048 /* MESSAGE_MILE_PIECE takes the bytes of its WAL more */
 #define MESSAGE_VERSION_MAX 24 /* the text of a program's version, with its NUL */
 
 /* Numbers on the wire: they equal enum peer_type's of the same name. */
@@ -37,6 +37,8 @@ enum message_type {
     MESSAGE_LEASE_REQUEST,
     MESSAGE_LEASE_GRANT,
     MESSAGE_RELEASE,
+    MESSAGE_MILE_ASK,
+    MESSAGE_MILE_PIECE,
     MESSAGE_TYPE_COUNT,
 };
 
@@ -52,6 +54,29 @@ enum sync_phase {
     SYNC_PHASE_UNASKED,  /* synchronous_commit of the whole server waits for no standby's disk */
     SYNC_PHASE_UNCLEAR,  /* what a later version says: nothing is promised by it; never sent */
     SYNC_PHASE_COUNT,
+};
+
+/* The last mile: the WAL of a primary that is dead, as its agent offers it. */
+struct mile_offer {
+    uint64_t reign; /* that it was opened under; 0 = nothing is offered */
+    uint32_t timeline;
+    uint64_t end_lsn;    /* of its last whole record; 0 = not known yet */
+    uint64_t most_bytes; /* HA_LAST_MILE, also without an offer; 0 = off, or it cannot be read */
+    uint32_t most_ms;    /* HA_LAST_MILE_MS */
+    bool is_final;       /* the reign is over: no server will write more of that timeline */
+};
+
+/* Which standby shall get that WAL, and up to where; 0 = none. */
+struct mile_order {
+    uint64_t member;
+    uint64_t lsn;
+};
+
+/* What a standby was given of it. */
+struct mile_taken {
+    uint64_t lsn; /* its WAL is on disk up to here, replayed or not; 0 = it was given none */
+    uint64_t bytes;
+    uint64_t failed_reign; /* under which it could not write a piece */
 };
 
 /*
@@ -124,6 +149,11 @@ struct status {
     uint64_t readers_lsn; /* of the holder: every reader that has a slot has the WAL up to here */
     /* No lease of `reign` rests on its promise any more, and it gets no WAL; not said: false. */
     bool expects_lapse;
+
+    /* The last mile; not said: 0. The order is part of the leader's directive. */
+    struct mile_offer mile_offer;
+    struct mile_order mile_order;
+    struct mile_taken mile_taken;
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */
@@ -181,6 +211,22 @@ struct release {
     uint8_t level;
 };
 
+struct mile_ask {
+    uint64_t reign; /* of the offer */
+    uint64_t asker;
+    uint64_t from_lsn;
+    uint64_t to_lsn;
+};
+
+struct mile_piece {
+    uint64_t reign;
+    uint64_t source;
+    uint64_t end_lsn;
+    bool is_last;         /* the offer ends there */
+    const uint8_t *bytes; /* borrowed: after agent_message_decode() from its bytes */
+    uint32_t len;         /* at most MILE_PIECE_MAX */
+};
+
 struct message {
     uint8_t type; /* enum message_type */
     union {
@@ -190,6 +236,8 @@ struct message {
         struct lease_request lease_request;
         struct lease_grant lease_grant;
         struct release release;
+        struct mile_ask mile_ask;
+        struct mile_piece mile_piece;
     };
 };
 

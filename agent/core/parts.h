@@ -16,6 +16,8 @@
 
 #include "agent/core/hold_facts.h"
 #include "agent/core/machine.h"
+#include "agent/core/message.h"
+#include "agent/core/mile_facts.h"
 #include "agent/core/pg_slots.h"
 #include "agent/core/pg_sync.h"
 #include "agent/core/site_facts.h"
@@ -289,6 +291,34 @@ struct upgrade_part {
     char failed_why[UPGRADE_WHY_MAX];
     char problem[UPGRADE_WHY_MAX]; /* of a job that is tried again; "" = none */
     struct mono retry_at;
+};
+
+/* The last mile, as its source and as its successor. */
+struct mile {
+    uint8_t job; /* enum mile_job_kind in flight */
+    struct mono job_at;
+    bool is_job_void; /* what it is about has changed since */
+
+    struct mile_offer dead;  /* the own dead primary, until its WAL is touched */
+    struct mile_offer offer; /* the same while its timeline is the newest */
+    struct mile_job measure; /* until it has begun */
+    char asker[HA_ADDRESS_MAX];
+
+    struct mile_taken taken;
+    uint32_t taken_timeline;
+    struct mono ask_at;
+    uint64_t writes_from_lsn; /* of the piece in flight */
+    bool writes_last;
+    struct mono replayed_at; /* replay last moved, since the newest piece; 0 = none has come */
+    uint64_t replay_lsn;
+    uint64_t told_reign;
+};
+
+/* The Raft leader waits for the last mile. */
+struct mile_wait {
+    uint64_t reign;
+    struct mono since;
+    struct mile_order order;
 };
 
 /* What the log refused, until something else of that kind is said. */

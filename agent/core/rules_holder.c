@@ -11,6 +11,7 @@
 #include "agent/core/proposer.h"
 #include "agent/core/rejoin.h"
 #include "agent/core/rules_handover.h"
+#include "agent/core/rules_mile.h"
 #include "agent/core/rules_settings.h"
 #include "agent/core/rules_sick.h"
 #include "agent/core/rules_sync.h"
@@ -463,6 +464,10 @@ holder_step(struct core *core, struct effect_list *fx)
         }
         if (!sync_is_ready(core, fx)) {
             core_explain(core, fx, RULE_SYNC_SET_UNCONFIRMED);
+            return;
+        }
+        if (mile_is_replaying(core)) {
+            core_explain(core, fx, RULE_MILE_REPLAYING);
             return;
         }
         promote(core, fx);

@@ -14,6 +14,7 @@
 #include "agent/core/rules_ending.h"
 #include "agent/core/rules_handover.h"
 #include "agent/core/rules_holder.h"
+#include "agent/core/rules_mile.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/rules_restart.h"
 #include "agent/core/rules_sick.h"
@@ -121,7 +122,7 @@ is_busy(const struct core *core)
 {
     return core->server.op != PG_OP_NONE || core->server.is_killing ||
            core->pg.run == PG_RUN_UNKNOWN || core->pg.run == PG_RUN_STOPPING ||
-           core->restart.machine.state == RESTART_QUIET ||
+           core->restart.machine.state == RESTART_QUIET || mile_is_writing(core) ||
            !mono_reached(core->now, core->server.retry_at);
 }
 
@@ -148,6 +149,7 @@ watch(struct core *core, struct effect_list *fx)
                 core->state.reign != 0 && !core_is_reader(core);
     }
     is_on = is_on || (core->state.handover != 0 && core->state.handover == core->durable.id);
+    is_on = is_on || mile_is_replaying(core);
     if (is_on != core->is_watched) {
         core->is_watched = is_on;
         effect_push(fx, EFFECT_PG_WATCH)->pg_watch.is_on = is_on;

@@ -14,6 +14,7 @@
 #include "agent/core/readers.h"
 #include "agent/core/rejoin.h"
 #include "agent/core/rules_holder.h"
+#include "agent/core/rules_mile.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/rules_settings.h"
 #include "agent/core/rules_sick.h"
@@ -88,6 +89,20 @@ yields_to_successor(const struct core *core)
     return upstream(core) == NULL;
 }
 
+/* The control file of a server that crashed does not say where its WAL ends. */
+static enum rejoin_verdict
+judge(const struct core *core, const char **why)
+{
+    const enum rejoin_verdict verdict =
+        rejoin_judge(&core->state, &core->pg, core->config.address, why);
+
+    if (verdict == REJOIN_REWIND && mile_left_nothing(core)) {
+        *why = "it was a primary, and its successor has all its WAL";
+        return REJOIN_STREAM;
+    }
+    return verdict;
+}
+
 /* Data that are a prefix of the cluster's history stream on. Data that went beyond are rewound or
  * copied. Those of another cluster, and unreadable ones, are left to an operator. */
 static void
@@ -103,7 +118,7 @@ standby_stopped(struct core *core, struct effect_list *fx)
         rebuild_step(core, fx, REBUILD_COPY, from, "the data directory is empty");
         return;
     }
-    switch (rejoin_judge(&core->state, &core->pg, core->config.address, &why)) {
+    switch (judge(core, &why)) {
     case REJOIN_STREAM:
         if (rebuild_is_due(core) && !rebuild_is_put_off(core)) {
             rebuild_step(core, fx, REBUILD_COPY, from, due_why(core));
@@ -223,7 +238,7 @@ is_ahead_of_leader(const struct core *core)
 static void
 note_unstreamed(struct core *core, struct effect_list *fx, bool follows_primary)
 {
-    REQUIRE(!rejoin_has_diverged(&core->state, &core->pg),
+    REQUIRE(!mile_has_diverged(core),
             "INV-10: only data of the cluster's history wait for a stream");
     if (core->pg.replay != PG_REPLAY_RUNS || core->pg.replay_lsn != core->standby.replay_lsn) {
         core->standby.replay_lsn = core->pg.replay_lsn;
@@ -327,7 +342,7 @@ follow(struct core *core, struct effect_list *fx)
     const char *from = upstream(core);
 
     core->standby.frozen_reign = 0;
-    if (rejoin_has_diverged(&core->state, &core->pg)) {
+    if (mile_has_diverged(core)) {
         if (from != NULL && core->survey.obstacle[0] != 0) {
             survey_explain_obstacle(core, fx);
         } else {
@@ -375,7 +390,7 @@ follow(struct core *core, struct effect_list *fx)
 static bool
 must_stop(struct core *core, struct effect_list *fx)
 {
-    const bool has_diverged = rejoin_has_diverged(&core->state, &core->pg);
+    const bool has_diverged = mile_has_diverged(core);
     const char *why = has_diverged ? DIVERGED : due_why(core);
 
     REQUIRE(rebuild_sees_primary(core),
@@ -417,7 +432,7 @@ standby_up(struct core *core, struct effect_list *fx)
     }
     /* Forks may lie on one timeline, where neither end of a stream can tell: it would say that it
      * has what it has not, and commits would be acknowledged because of it. */
-    if (core->pg.upstream[0] != 0 && rejoin_has_diverged(&core->state, &core->pg)) {
+    if (core->pg.upstream[0] != 0 && mile_has_diverged(core)) {
         core_explain(core, fx, RULE_DISCONNECTING, core->pg.upstream, DIVERGED);
         (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
         return;

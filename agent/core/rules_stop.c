@@ -144,16 +144,21 @@ may_another_take_over(const struct core *core)
 }
 
 /* While the cluster is paused nobody would be appointed, and this member never again. Of an
- * unopened reign the timeline is on no record: only it can go on with it. */
+ * unopened reign the timeline is on no record: only it can go on with it. After a stop that was not
+ * clean it is given back for the sake of the last mile. */
 static void
 give_back(struct core *core, struct effect_list *fx)
 {
     REQUIRE(!is_server_there(core),
             "INV-5: an agent that stops gives its reign back after its server");
     if (core_is_holder(core) && core->config.on_stop == ON_STOP_HANDOVER &&
-        may_another_take_over(core) && !core->state.is_paused && core->pg.is_shut_down &&
-        core->state.is_opened) {
-        vacate_begin(core, fx, core->pg.checkpoint_lsn, "the agent is stopping");
+        may_another_take_over(core) && !core->state.is_paused && core->state.is_opened) {
+        if (core->pg.is_shut_down) {
+            vacate_begin(core, fx, core->pg.checkpoint_lsn, "the agent is stopping");
+        } else if (core->config.mile_bytes != 0 && core->stop.status == 0 &&
+                   core_has_successor(core)) {
+            vacate_begin(core, fx, 0, "the agent is stopping, and PostgreSQL did not stop cleanly");
+        }
     }
     if (core->vacate.reign != 0 && core->vacate.reign == core->state.reign) {
         core->stop.vacated = core->vacate.reign;
@@ -176,6 +181,7 @@ await_successor(struct core *core, struct effect_list *fx)
     }
     if (core->stop.machine.state == STOP_RELEASE) {
         move(core, fx, STOP_SUCCESSOR);
+        machine_excuse(&core->stop.machine, core->mile.offer.reign != 0 ? core->config.mile_ms : 0);
     }
     if ((s->reign > core->stop.vacated && s->is_opened) || !core_has_successor(core)) {
         move(core, fx, STOP_END);

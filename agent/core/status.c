@@ -134,6 +134,13 @@ fill(const struct core *core, struct status *st)
     st->level = s->level;
     st->is_quiet = mono_before(core->now, core->promise.quiet_until);
     st->vacated_lsn = vacated_lsn(core);
+    st->mile_offer = core->mile.offer;
+    if (st->mile_offer.reign == 0) { /* what it would offer */
+        st->mile_offer.most_bytes = core->config.mile_bytes;
+        st->mile_offer.most_ms = core->config.mile_ms;
+    }
+    st->mile_order = core->mile_wait.order;
+    st->mile_taken = core->mile.taken;
 }
 
 /* What is never news, and so is needed only in a status that is sent. */
@@ -148,6 +155,18 @@ fill_rest(struct core *core, struct status *st)
     st->readers_lsn = slots_of_readers_lsn(core);
 }
 
+static bool
+is_mile_news(const struct status *old, const struct status *st)
+{
+    return old->mile_offer.reign != st->mile_offer.reign ||
+           old->mile_offer.end_lsn != st->mile_offer.end_lsn ||
+           old->mile_offer.most_bytes != st->mile_offer.most_bytes ||
+           old->mile_offer.is_final != st->mile_offer.is_final ||
+           old->mile_order.member != st->mile_order.member ||
+           old->mile_taken.lsn != st->mile_taken.lsn ||
+           old->mile_taken.failed_reign != st->mile_taken.failed_reign;
+}
+
 /* True when somebody may be waiting for the difference. */
 static bool
 is_news(const struct core *core, const struct status *old, const struct status *st)
@@ -160,8 +179,9 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->fetch_from != st->fetch_from || old->fetch_lsn != st->fetch_lsn ||
            old->vacated_lsn != st->vacated_lsn || old->is_nofailover != st->is_nofailover ||
            old->is_nosync != st->is_nosync || old->expects_lapse != st->expects_lapse ||
-           (old->lease_left_ms == 0) != (st->lease_left_ms == 0) || old->pg.run != st->pg.run ||
-           old->pg.data != st->pg.data || old->pg.is_in_recovery != st->pg.is_in_recovery ||
+           is_mile_news(old, st) || (old->lease_left_ms == 0) != (st->lease_left_ms == 0) ||
+           old->pg.run != st->pg.run || old->pg.data != st->pg.data ||
+           old->pg.is_in_recovery != st->pg.is_in_recovery ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||
            old->pg.replay != st->pg.replay || strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
            (core->is_watched &&

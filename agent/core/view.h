@@ -65,6 +65,8 @@ struct core_config {
         start_ms; /* HA_START_TIMEOUT_MS: a start without progress for so long is ended; 0 = 60 s */
     uint32_t lapse_ms; /* HA_LAPSE_MS: a fenced primary outlives its lease so long; 0 = no fence */
     uint64_t disk_reserve; /* HA_DISK_RESERVE: bytes; 0 = not watched */
+    uint64_t mile_bytes;   /* HA_LAST_MILE; 0 = off */
+    uint32_t mile_ms;      /* HA_LAST_MILE_MS */
     uint64_t majors;       /* bit N: it can start again with the programs of PostgreSQL N */
     struct member_key key; /* own */
     bool is_standby_of;    /* STANDBY_OF: a cluster without data begins by following */
@@ -151,6 +153,8 @@ struct core {
     struct proposer proposer;
     struct recover recover;
     struct governor governor;
+    struct mile mile;
+    struct mile_wait mile_wait;    /* governor_mile.c */
     struct gateways_view gateways; /* rules_gateway.c */
 
     struct pg_facts pg; /* rules_postgres.c */

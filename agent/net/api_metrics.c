@@ -47,6 +47,21 @@ put_readers(struct metrics_page *page, const struct picture *p)
 }
 
 static void
+put_mile(struct metrics_page *page, const struct state *s)
+{
+    const struct reign_row *row = state_reign(s, s->opened_reign);
+
+    metrics_gauge(page,
+                  "hawser_last_mile_carried_bytes",
+                  "WAL that the newest primary got from the disk of the one before.",
+                  row == NULL ? 0 : row->mile.carried_bytes);
+    metrics_gauge(page,
+                  "hawser_last_mile_left_bytes",
+                  "WAL on that disk that the newest primary is known to lack.",
+                  row == NULL ? 0 : reign_left_bytes(row));
+}
+
+static void
 put_cluster(struct metrics_page *page, const struct picture *p)
 {
     const struct core *core = p->view->core;
@@ -103,6 +118,7 @@ put_cluster(struct metrics_page *page, const struct picture *p)
                     n_unknown);
     json_decref(drift);
     put_readers(page, p);
+    put_mile(page, s);
 }
 
 static void

@@ -152,6 +152,10 @@ reign_row_json(const struct picture *p, const struct reign_row *row)
         put_int(o, "timeline", row->timeline);
         put_lsn(o, "fork_lsn", row->fork_lsn);
     }
+    if (row->timeline != 0 && row->mile.end_lsn != 0) {
+        put_u64(o, "carried_bytes", row->mile.carried_bytes);
+        put_u64(o, "left_bytes", reign_left_bytes(row));
+    }
     return o;
 }
 

@@ -9,6 +9,7 @@
 
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
+#include "base/level.h"
 #include "store/sync.h"
 
 static const char *const PHASES[SYNC_PHASE_COUNT] = {
@@ -48,6 +49,19 @@ say_asynchronous(const struct picture *p, const char *because, char *out, size_t
 
     if (p->leader == NULL) {
         (void)snprintf(out, size, "%sno primary acknowledges writes now", because);
+    } else if (least_lag(p, &lag) && lag < p->leader->status.mile_offer.most_bytes &&
+               p->view->core->state.level >= LEVEL_MILE) {
+        (void)snprintf(out,
+                       size,
+                       "%sif only the primary's PostgreSQL dies, a failover loses nothing as long "
+                       "as its agent can hand over the rest of its WAL (up to %llu bytes in %u "
+                       "ms). If its node, disk, "
+                       "agent or network is lost, a failover may lose the newest acknowledged "
+                       "writes; the closest standby is %llu bytes behind now",
+                       because,
+                       (unsigned long long)p->leader->status.mile_offer.most_bytes,
+                       p->leader->status.mile_offer.most_ms,
+                       (unsigned long long)lag);
     } else if (least_lag(p, &lag)) {
         (void)snprintf(out,
                        size,
@@ -154,7 +168,7 @@ put_guarantee(json_t *o, const struct picture *p)
     const struct state *s = &p->view->core->state;
     const uint8_t phase = p->leader == NULL ? (uint8_t)SYNC_PHASE_NONE : p->leader->status.sync;
     char members[HA_MEMBER_SLOTS * (HA_ADDRESS_MAX + 2) + 32];
-    char text[sizeof members + 320];
+    char text[sizeof members + 400];
 
     if (say_overridden(p, text, sizeof text)) {
         put_text(o, "guarantee", text);

@@ -34,6 +34,8 @@ enum peer_type {
     PEER_LEASE_REQUEST,
     PEER_LEASE_GRANT,
     PEER_RELEASE,
+    PEER_MILE_ASK,
+    PEER_MILE_PIECE,
     PEER_RAFT = 32, /* raft/: one libraft message */
     PEER_PROPOSE,   /* raft/: a command for the leader, */
     PEER_PROPOSED,  /* and what became of it */

@@ -168,6 +168,40 @@ is_for_archive(DIR *dir, const struct pg_archive_job *job, const struct mark *m)
     return m->lsn + job->segment_bytes <= job->lsn;
 }
 
+/* No WAL receiver has marked the segments that the last mile has completed. */
+static void
+mark_unmarked(DIR *dir, const struct pg_archive_job *job)
+{
+    const uint64_t size = job->segment_bytes;
+    struct stat st;
+
+    for (uint64_t end = job->lsn - job->lsn % size; end > job->unarchived.lsn; end -= size) {
+        char file[MARK_MAX];
+        char mark[MARK_MAX];
+        const char *name = file + strlen("../");
+
+        (void)snprintf(file,
+                       sizeof file,
+                       "../%08X%08X%08X",
+                       (unsigned)job->timeline,
+                       (unsigned)((end - size) >> 32),
+                       (unsigned)((uint32_t)(end - size) / size));
+        if (fstatat(dirfd(dir), file, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+            return;
+        }
+        if (since_ns(dir, name, "ready") != 0 || since_ns(dir, name, "done") != 0) {
+            continue;
+        }
+        const int fd =
+            openat(dirfd(dir), mark_name(name, "ready", mark), O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+        if (fd >= 0) {
+            (void)!fchown(fd, st.st_uid, st.st_gid);
+            (void)close(fd);
+        }
+    }
+}
+
 void
 pg_archive_marks_follow(struct pg_archive_job *job)
 {
@@ -178,6 +212,8 @@ pg_archive_marks_follow(struct pg_archive_job *job)
         return;
     }
     (void)unlinkat(dirfd(dir), HOLE, 0); /* pg_rewind brings the primary's */
+    mark_unmarked(dir, job);
+    rewinddir(dir);
     job->has_hole = job->unarchived.lsn + job->segment_bytes < job->lsn;
     while (next_mark(dir, job, &m)) {
         const bool is_archived =

@@ -82,6 +82,7 @@ struct postgres {
     struct pg_running *running;         /* pg_running.c */
     struct pg_passfile *passfile;       /* pg_passfile.c */
     struct pg_roles *roles;             /* pg_roles.c */
+    struct pg_mile *mile;               /* pg_mile.c */
     struct pg_site *site;               /* pg_site.c */
     struct pg_pooler *pooler;           /* pg_pooler.c */
     struct pg_access *access;           /* access/pg_access.c */

@@ -23,6 +23,7 @@
 #include "agent/postgres/pg_initdb.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_logical.h"
+#include "agent/postgres/pg_mile.h"
 #include "agent/postgres/pg_operation.h"
 #include "agent/postgres/pg_owned.h"
 #include "agent/postgres/pg_parts.h"
@@ -93,6 +94,7 @@ static const struct pg_part PARTS[] = {
      .add_defaults = pg_backup_add_defaults, .add_settings = pg_backup_add_settings},
     {.open = pg_running_open, .start = pg_running_start, .on_look = pg_running_on_look, .stop = pg_running_start, .free = pg_running_free},
     {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
+    {.open = pg_mile_open, .close = pg_mile_close, .free = pg_mile_free},
     {.open = pg_site_open, .close = pg_site_close, .free = pg_site_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},

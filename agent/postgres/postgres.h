@@ -18,6 +18,7 @@
 #include <sys/types.h>
 #include <uv.h>
 
+#include "agent/core/mile_facts.h"
 #include "agent/core/pg_facts.h"
 #include "agent/core/pg_op.h"
 #include "agent/core/pg_probe.h"
@@ -47,6 +48,8 @@ struct postgres_callbacks {
     void (*on_upgrade)(void *data, const struct upgrade_facts *facts);
     /* What the other site has answered; needed only after postgres_set_site(). */
     void (*on_site)(void *data, const struct site_facts *facts);
+    /* A job of pg_mile.h has ended. */
+    void (*on_mile)(void *data, const struct mile_result *result);
 };
 
 struct postgres_config {

@@ -20,6 +20,8 @@
 #define START_MS 60000
 #define SICK_MS_LEAST 2000
 #define DISK_RESERVE (64ULL << 20)
+#define MILE_BYTES (256ULL << 20)
+#define MILE_MS 2000
 
 static int
 read_path(const char *name, const char *fallback, char out[CONFIG_PATH_MAX], struct err *err)
@@ -171,6 +173,26 @@ read_health(struct core_config *core, struct err *err)
                : config_parse_bytes("HA_DISK_RESERVE", reserve, &core->disk_reserve, err);
 }
 
+/* How much of a dead primary's WAL a failover waits for. */
+static int
+read_mile(struct core_config *core, struct err *err)
+{
+    const char *bytes = config_env("HA_LAST_MILE");
+    uint64_t ms;
+
+    if (read_number("HA_LAST_MILE_MS", MILE_MS, 0, MILE_MS_MAX, &ms, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    core->mile_ms = (uint32_t)ms;
+    core->mile_bytes = MILE_BYTES;
+    if (bytes != NULL &&
+        config_parse_bytes("HA_LAST_MILE", bytes, &core->mile_bytes, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    core->mile_bytes = ms == 0 ? 0 : core->mile_bytes;
+    return HA_OK;
+}
+
 /* How planned work treats the clients of gateways. */
 static int
 read_hold(struct core_config *core, struct err *err)
@@ -240,7 +262,8 @@ read_policy(struct config *out, struct err *err)
             HA_OK ||
         read_number("HA_DECLARATION", 0, 0, INT64_MAX, &d->number, err) != HA_OK ||
         read_max_lag(d, err) != HA_OK || read_sync(d, err) != HA_OK ||
-        read_health(core, err) != HA_OK || config_read_rebuild(out, err) != HA_OK) {
+        read_health(core, err) != HA_OK || read_mile(core, err) != HA_OK ||
+        config_read_rebuild(out, err) != HA_OK) {
         return HA_EINVAL;
     }
     d->lease_ms = (uint32_t)lease;

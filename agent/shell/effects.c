@@ -2,10 +2,12 @@
  * The effect table: one function per effect, in the order of effect.h.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/core/readers.h"
 #include "agent/core/rules_sync.h"
+#include "agent/postgres/pg_mile.h"
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_watch.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
@@ -22,9 +24,27 @@
 #include "raft/election.h"
 
 static void
+send_piece(struct agent *agent, const struct effect *e)
+{
+    const size_t size = MESSAGE_BYTES_MAX + (size_t)e->send.message.mile_piece.len;
+    uint8_t *bytes = malloc(size);
+
+    REQUIRE(bytes != NULL, "an agent without memory ends, and its database with it");
+    const size_t len = agent_message_encode(&e->send.message, bytes, size);
+
+    (void)peer_send(agent->link, e->send.to, MESSAGE_MILE_PIECE, bytes, len);
+    free(bytes);
+}
+
+static void
 run_send(struct agent *agent, const struct effect *e)
 {
     uint8_t bytes[MESSAGE_BYTES_MAX];
+
+    if (e->send.message.type == MESSAGE_MILE_PIECE) {
+        send_piece(agent, e);
+        return;
+    }
     const size_t len = agent_message_encode(&e->send.message, bytes, sizeof bytes);
 
     REQUIRE(len > 0, "every message fits MESSAGE_BYTES_MAX");
@@ -234,6 +254,14 @@ run_pg_site(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_pg_mile(struct agent *agent, const struct effect *e)
+{
+    if (agent->postgres != NULL) {
+        pg_mile_begin(agent->postgres, &e->pg_mile);
+    }
+}
+
+static void
 run_pg_discard(struct agent *agent, const struct effect *e)
 {
     (void)e;
@@ -429,6 +457,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_SLOTS] = run_pg_slots,
     [EFFECT_PG_REPLAY] = run_pg_replay,
     [EFFECT_PG_SITE] = run_pg_site,
+    [EFFECT_PG_MILE] = run_pg_mile,
     [EFFECT_PG_DISCARD] = run_pg_discard,
     [EFFECT_PG_BALLAST] = run_pg_ballast,
     [EFFECT_PG_CUT_STOP] = run_pg_cut_stop,

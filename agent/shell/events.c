@@ -235,6 +235,14 @@ on_site(void *data, const struct site_facts *facts)
 }
 
 static void
+on_mile(void *data, const struct mile_result *result)
+{
+    const struct event e = {.type = EVENT_MILE, .mile = *result};
+
+    agent_event(data, &e);
+}
+
+static void
 on_postgres_log(void *data, int level, const char *event, const char *text)
 {
     const struct agent *agent = data;
@@ -267,5 +275,6 @@ agent_postgres_callbacks(struct agent *agent)
                                        .on_probe = on_probe,
                                        .on_sync = on_sync,
                                        .on_upgrade = on_upgrade,
-                                       .on_site = on_site};
+                                       .on_site = on_site,
+                                       .on_mile = on_mile};
 }

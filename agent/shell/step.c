@@ -27,6 +27,9 @@ enqueue(struct agent *agent, const struct event *event)
 
     REQUIRE(q != NULL, "an agent without memory ends, and its database with it");
     q->event = *event;
+    REQUIRE(event->type != EVENT_MILE && (event->type != EVENT_MESSAGE ||
+                                          event->message.message->type != MESSAGE_MILE_PIECE),
+            "WAL is borrowed, and comes from the loop itself");
     if (event->type == EVENT_STATE) {
         q->state = *event->state.state;
         q->event.state.state = &q->state;

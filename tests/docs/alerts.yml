@@ -29,6 +29,20 @@ tests:
             exp_annotations:
               summary: "s still keeps the data from before its major upgrade: hactl upgrade"
 
+  - name: a failover has left WAL behind; an hour later that is history
+    interval: 1m
+    input_series:
+      - {series: 'hawser_reign{scope="s",instance="a"}', values: '1 1 2+0x90'}
+      - {series: 'hawser_last_mile_left_bytes{scope="s",instance="a"}', values: '0 0 4096+0x90'}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: HawserWalLeftBehind}
+      - eval_time: 5m
+        alertname: HawserWalLeftBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s}
+            exp_annotations:
+              summary: "a failover of s has lost WAL of the old primary: hactl history"
+
   - name: a cluster that is well says nothing; a lag that is small does not either
     interval: 15s
     input_series:

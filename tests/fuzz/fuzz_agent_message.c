@@ -8,17 +8,19 @@
 #include <string.h>
 
 #include "agent/core/message.h"
+#include "agent/core/mile_facts.h"
 #include "base/require.h"
 #include "tests/fuzz/fuzz.h"
 
 #define LATER_BYTES 9
+#define BYTES_MAX (MESSAGE_BYTES_MAX + MILE_PIECE_MAX)
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     static struct message m;
-    uint8_t first[MESSAGE_BYTES_MAX + LATER_BYTES];
-    uint8_t second[MESSAGE_BYTES_MAX];
+    static uint8_t first[BYTES_MAX + LATER_BYTES];
+    static uint8_t second[BYTES_MAX];
     size_t n;
 
     if (len == 0 || agent_message_decode(&m, data[0], data + 1, len - 1) != HA_OK) {
@@ -28,7 +30,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (m.type == MESSAGE_UNKNOWN) {
         return 0;
     }
-    n = agent_message_encode(&m, first, MESSAGE_BYTES_MAX);
+    n = agent_message_encode(&m, first, BYTES_MAX);
     REQUIRE(n > 0, "what was read can be said");
     memset(first + n, 0xee, LATER_BYTES);
     for (size_t more = 0; more <= LATER_BYTES; more += LATER_BYTES) {
@@ -72,6 +74,8 @@ fuzz_seed(unsigned n, uint8_t *out, size_t size)
         m.probe = (struct probe){.id = 1, .nonce = 2, .digest = 3, .name = "node1"};
     } else if (m.type == MESSAGE_PROBE_ANSWER) {
         m.probe_answer = (struct probe_answer){.asked = 1, .your_id = 2, .is_server = true};
+    } else if (m.type == MESSAGE_MILE_PIECE) {
+        m.mile_piece = (struct mile_piece){1, 2, 3, true, (const uint8_t *)"WAL", 3};
     }
     out[0] = m.type;
     return 1 + agent_message_encode(&m, out + 1, size - 1);

@@ -32,6 +32,7 @@ fuzz_targets = {
   'pg_control': [pg_dep],
   'pg_history': [pg_dep],
   'pg_record': [pg_dep],
+  'pg_wal_end': [pg_dep, wal_writer_dep],
   'pooler_word': [api_dep],
   'peer_proof': [net_dep],
   'pooler_settings': [hapool_dep],

@@ -14,6 +14,9 @@ fs_mem_lib = static_library('fs_mem',
   dependencies: base_dep)
 fs_mem_dep = declare_dependency(link_with: fs_mem_lib, dependencies: base_dep)
 
+wal_writer_lib = static_library('wal_writer', 'wal_writer.c', dependencies: base_dep)
+wal_writer_dep = declare_dependency(link_with: wal_writer_lib, dependencies: base_dep)
+
 log_script_lib = static_library('log_script',
   'log_script.c',
   dependencies: store_disk_dep)
@@ -45,6 +48,7 @@ sim_world_lib = static_library('sim_world',
   'sim/ailments.c',
   'sim/death.c',
   'sim/document.c',
+  'sim/mile.c',
   'sim/network.c',
   'sim/oracle.c',
   'sim/outdate.c',

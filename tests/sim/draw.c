@@ -82,10 +82,13 @@ static void
 draw_rest(struct sim *sim, int64_t from)
 {
     static const uint32_t LAPSES[] = {0, 3000, 20000};
+    static const uint32_t MILES[] = {1U << 20, 0x200, 1U << 20, 0};
     const uint32_t lapse_ms = LAPSES[sim_below(sim, HA_COUNT_OF(LAPSES))];
 
     for (unsigned i = 0; i < sim->n; i++) {
         sim->nodes[i].config.lapse_ms = lapse_ms;
+        sim->nodes[i].config.mile_bytes = MILES[sim->seed / 10 % HA_COUNT_OF(MILES)];
+        sim->nodes[i].config.mile_ms = 2000;
     }
     if (sim_below(sim, 2) == 0) {
         draw_options(sim);

@@ -320,6 +320,7 @@ begin(struct sim *sim, const struct sim_fault *f)
         break;
     case FAULT_PG_CRASH:
         if (n->pg.run != PG_RUN_STOPPED && n->node_frozen_until <= sim->now) {
+            postgres_write(n, n->config.mile_bytes == 0 ? 0 : f->other * 3U); /* not streamed */
             postgres_stop_dirty(n, -11, true);
         }
         break;

@@ -26,6 +26,7 @@ AUDIT = {
         postgres/pg_find.c getpwuid pg_judge_ask
         postgres/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
         postgres/pg_judge_run.c fork pg_judge_ask pg_judge_run
+        postgres/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
         postgres/pg_probe_host.c opendir posix_fallocate statvfs
         postgres/pg_room.c nftw
         postgres/pg_scripts.c pg_judge_ask

@@ -17,7 +17,7 @@ PURE_HEADERS = {"limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "st
 PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_history", "apply_level",
               "apply_recover", "command", "declaration_codec", "document", "document_history",
               "document_mask", "durable_record", "pins", "snapshot", "state", "state_check", "sync",
-              "command_settings", "tag", "upgrade", "upgrade_record",
+              "command_appoint", "command_settings", "tag", "upgrade", "upgrade_record",
               "apply_members", "voters", "apply_site", "site"}
 
 # Who may include whose headers, by folder; the longest prefix counts. A name that ends in "/" is
@@ -33,7 +33,8 @@ ARROWS = {
                        "agent/net/pooler_login.h", "agent/core/upgrade_facts.h",
                        "agent/core/site_facts.h",
                        "agent/core/pg_op.h", "agent/core/pg_probe.h", "agent/core/pg_slots.h",
-                       "agent/core/pg_sync.h", "fence/pulse_page.h", "fence/pulse_layout.h"],
+                       "agent/core/pg_sync.h", "agent/core/mile_facts.h", "fence/pulse_page.h",
+                       "fence/pulse_layout.h"],
     "agent/audit": ["base/", "store/", "agent/audit/"],
     "agent/events": ["base/", "store/", "agent/core/", "agent/events/", "agent/audit/record.h",
                      "agent/postgres/pg_child.h", "agent/postgres/pg_tool.h"],

@@ -230,7 +230,7 @@ every_truncation_and_every_excess_is_corrupt(void **unused)
 static void
 another_format_is_told_apart_from_damage(void **unused)
 {
-    const struct command c = sample(COMMAND_APPOINT);
+    const struct command c = sample(COMMAND_VACATE); /* it has one form at all levels */
     uint8_t bytes[COMMAND_BYTES_MAX];
     const size_t len = command_encode(&c, LEVEL_LOWEST, bytes, sizeof bytes);
     struct command back;

@@ -31,6 +31,8 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_LEASE_REQUEST] = "message_lease_request",
     [MESSAGE_LEASE_GRANT] = "message_lease_grant",
     [MESSAGE_RELEASE] = "message_release",
+    [MESSAGE_MILE_ASK] = "message_mile_ask",
+    [MESSAGE_MILE_PIECE] = "message_mile_piece",
 };
 
 /* Where a message has grown since: the file of what is written today. */
@@ -133,6 +135,9 @@ a_status(void)
                                           .fault = PG_SETTINGS_UNSAFE,
                                           .faulty = "fsync",
                                           .pending = "shared_buffers"}};
+    s.mile_offer = (struct mile_offer){70, 71, 72, 73, 74, true};
+    s.mile_order = (struct mile_order){75, 76};
+    s.mile_taken = (struct mile_taken){77, 78, 79};
     return s;
 }
 
@@ -159,6 +164,12 @@ a_message(uint8_t type)
         break;
     case MESSAGE_LEASE_GRANT:
         m.lease_grant = (struct lease_grant){1, 2, 3, 4, 1};
+        break;
+    case MESSAGE_MILE_ASK:
+        m.mile_ask = (struct mile_ask){1, 2, 3, 4};
+        break;
+    case MESSAGE_MILE_PIECE:
+        m.mile_piece = (struct mile_piece){1, 2, 3, true, (const uint8_t *)"some WAL", 8};
         break;
     default:
         m.release = (struct release){1, 2, 3, 1};
@@ -226,6 +237,9 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.delay_ms = 0;
             m.status.upstream_id = m.status.readers_lsn = m.status.depth = 0;
             m.status.expects_lapse = false;
+            m.status.mile_offer = (struct mile_offer){0};
+            m.status.mile_order = (struct mile_order){0};
+            m.status.mile_taken = (struct mile_taken){0};
         }
         assert_int_equal(agent_message_decode(&got, type, bytes, len), HA_OK);
         assert_same(&m, &got);

@@ -174,6 +174,18 @@ print_reign(const json_t *p, FILE *to)
 }
 
 static void
+print_mile(const json_t *p, FILE *to)
+{
+    if (picture_int(p, "reign.left_bytes") > 0) {
+        (void)fprintf(
+            to,
+            "The last failover left %lld bytes of the old primary's WAL behind (rule %d)\n",
+            (long long)picture_int(p, "reign.left_bytes"),
+            RULE_MILE_LEFT_BEHIND);
+    }
+}
+
+static void
 print_sync(const json_t *p, FILE *to)
 {
     const char *commits = picture_text(p, "sync.commits");
@@ -308,6 +320,7 @@ render_status(const json_t *picture, bool has_color, FILE *to)
     print_declaration(picture, to);
     print_reign(picture, to);
     print_sync(picture, to);
+    print_mile(picture, to);
     render_tags(picture, to);
     render_backups(picture, to);
     render_drift(picture, to);
@@ -451,7 +464,16 @@ render_history(const json_t *page, FILE *to)
             table_cell(&t, 3, "%lld", (long long)picture_int(r, "timeline"));
         }
         table_cell(&t, 4, "%s", picture_text(r, "fork_lsn"));
-        table_cell(&t, 5, "%s", picture_text(r, "why"));
+        if (picture_int(r, "left_bytes") > 0 || picture_int(r, "carried_bytes") > 0) {
+            table_cell(&t,
+                       5,
+                       "%s (last mile: %lld bytes carried, %lld left behind)",
+                       picture_text(r, "why"),
+                       (long long)picture_int(r, "carried_bytes"),
+                       (long long)picture_int(r, "left_bytes"));
+        } else {
+            table_cell(&t, 5, "%s", picture_text(r, "why"));
+        }
     }
     table_print(&t, to);
 }

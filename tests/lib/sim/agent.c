@@ -159,6 +159,9 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_UPGRADE:
         upgrade_begin_job(n, &e->upgrade);
         break;
+    case EFFECT_PG_MILE:
+        mile_begin_job(n, &e->pg_mile);
+        break;
     case EFFECT_PG_DISCARD:
         postgres_discard(n);
         break;
@@ -401,6 +404,9 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
         break;
     case SIM_UPGRADE:
         upgrade_end_job(n);
+        break;
+    case SIM_MILE:
+        mile_end_job(n);
         break;
     case SIM_STOP:
         agent_give(n, &(struct event){.type = EVENT_STOP});

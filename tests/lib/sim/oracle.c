@@ -175,6 +175,9 @@ check_send(struct sim_node *n, const struct message *m)
                       "grants reign %llu before its disk names it",
                       (unsigned long long)m->lease_grant.reign);
     }
+    if (m->type == MESSAGE_STATUS) {
+        mile_check_offer(n, &m->status.mile_offer);
+    }
     if (m->type != MESSAGE_RELEASE) {
         return;
     }
@@ -381,6 +384,7 @@ oracle_on_promoted(struct sim_node *n)
     }
     sim_trace(sim, n, "is promoted to timeline %u", sim->branches[n->pg.branch].timeline);
     check_synchronous(n, s);
+    mile_check_promoted(n, row);
     if (strcmp(row->why, "the cluster is promoted") == 0 && sim->site_last.lsn != 0 &&
         !postgres_is_prefix(
             sim, n->pg.branch, n->pg.lsn, sim->site_last.branch, sim->site_last.lsn)) {

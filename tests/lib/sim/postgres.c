@@ -406,6 +406,7 @@ take_data(struct sim_pg *pg, const struct sim_node *from)
     pg->sysid = from->pg.sysid;
     pg->branch = from->pg.branch;
     pg->lsn = from->pg.lsn;
+    pg->given.lsn = 0;
     pg->checkpoint_lsn = from->pg.lsn;
     pg->is_shut_down = false;
     pg->is_in_recovery = true;
@@ -473,6 +474,7 @@ end_promote(struct sim_node *n)
     const uint32_t number = pg->promote_to > timeline ? pg->promote_to : timeline + 1;
 
     pg->is_paused = false;
+    pg->given.lsn = 0; /* at worst recovery has read ahead, and ends where it saw the end */
     pg->branch = branch_make(n->sim, number, pg->branch, pg->lsn);
     pg->is_in_recovery = false;
     pg->is_streaming = false;
@@ -603,6 +605,7 @@ end_op(struct sim_node *n)
         sync_on_start(n);
         settings_on_start(n);
         if (pg->is_in_recovery) {
+            mile_replay(n);
             (void)settings_replay(n);
         } else {
             announce_settings(n);
@@ -660,6 +663,14 @@ write_once(struct sim_node *n)
     }
 }
 
+void
+postgres_write(struct sim_node *n, unsigned n_clients)
+{
+    for (unsigned i = 0; i < n_clients; i++) {
+        write_once(n);
+    }
+}
+
 /* Its fence cuts WAL senders. */
 static bool
 is_in_lapse(const struct sim_node *n)
@@ -687,6 +698,9 @@ pull_once(struct sim_node *n)
         tell_facts(n);
         return;
     }
+    if (!pg->is_paused) {
+        mile_replay(n);
+    }
     struct sim_node *up = sim_node_at(sim, pg->upstream);
 
     pg->is_streaming =
@@ -705,6 +719,7 @@ pull_once(struct sim_node *n)
                           up->address);
             return;
         }
+        mile_check_stream(n, up);
         pg->branch = up->pg.branch;
         pg->lsn = up->pg.lsn;
         if (up != sim->other_site) {

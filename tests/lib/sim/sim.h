@@ -35,6 +35,7 @@
 #define SIM_LEAST_COUNT 5
 #define SIM_RECORDS_MAX 1024
 #define SIM_RECORD_BYTES 0x38
+#define SIM_PIECE_BYTES 0x400
 #define SIM_RULES_MAX 1000
 #define SIM_MS 1000 /* virtual time is in microseconds */
 
@@ -55,6 +56,7 @@ enum sim_event_kind {
     SIM_LOOK,
     SIM_PG_DONE,
     SIM_UPGRADE,
+    SIM_MILE,
     SIM_STOP,
     SIM_EXIT,
     SIM_OF_AGENT, /* ---- */
@@ -80,6 +82,11 @@ struct sim_branch {
     int parent;
     uint64_t fork;
     uint64_t end;
+};
+
+struct sim_place {
+    int branch;
+    uint64_t lsn;
 };
 
 /* A walsender, by what it read last. */
@@ -182,6 +189,8 @@ struct sim_pg {
     int64_t delayed_at;  /* it lost its stream: with a delay it asks for none for so long */
     bool has_unread_wal; /* and after a start it shows less WAL than it has */
     uint64_t unreplayed; /* of the WAL that a standby has */
+    /* The last mile lies in pg_wal up to here, and is not replayed yet; 0 = none does. */
+    struct sim_place given;
 };
 
 struct sim_document {
@@ -207,6 +216,14 @@ struct sim_upgrade {
     uint8_t failing_job; /* a test says so */
     uint8_t major;       /* of the programs that the agent runs with; 0 = the old one */
     uint64_t n_acks;     /* of all servers, when the data were converted */
+};
+
+struct sim_mile {
+    struct mile_job job;
+    int64_t asked_at;
+    int branch;    /* of the piece that is written */
+    uint8_t fails; /* a test says so of this kind of job, */
+    bool hangs;    /* or that none ends */
 };
 
 #define SIM_EXIT_LEVEL 3 /* as agent/shell's */
@@ -276,6 +293,7 @@ struct sim_node {
     struct sim_least altered;  /* and ALTER SYSTEM */
     struct sim_document document;
     struct sim_upgrade upgrade;
+    struct sim_mile mile;
     int64_t probed_at;
     int64_t bare_since; /* its primary runs without a lease, and the agent could end it; 0 = no */
     int64_t link_at[SIM_NODES_MAX]; /* when the newest ordered message to each arrives */
@@ -524,6 +542,8 @@ void postgres_end_op_in(struct sim_node *n, int64_t after);
 /* The operation that runs, or the next one, never ends by itself. */
 void postgres_hang(struct sim_node *n);
 void postgres_discard(struct sim_node *n);
+/* So many clients write at once. */
+void postgres_write(struct sim_node *n, unsigned n_clients);
 void postgres_kill_in(struct sim_node *n, int64_t after);
 void postgres_stop_dirty(struct sim_node *n, int exit_status, bool is_told);
 void postgres_set_page(struct sim_node *n, int64_t deadline_ms, uint64_t reign);
@@ -577,6 +597,17 @@ void upgrade_begin_job(struct sim_node *n, const struct upgrade_order *order);
 void upgrade_end_job(struct sim_node *n);
 /* The oracle, when that server acknowledges a write. */
 void upgrade_check_ack(struct sim_node *n);
+
+/* ---- mile.c ---- */
+
+void mile_begin_job(struct sim_node *n, const struct mile_job *job);
+void mile_end_job(struct sim_node *n);
+/* A standby replays what it was given. */
+void mile_replay(struct sim_node *n);
+/* The oracle: before it streams from `up`, after its promotion, and of each status. */
+void mile_check_stream(struct sim_node *n, const struct sim_node *up);
+void mile_check_promoted(struct sim_node *n, const struct reign_row *row);
+void mile_check_offer(struct sim_node *n, const struct mile_offer *offer);
 
 /* ---- ailments.c ---- */
 

@@ -1,0 +1,49 @@
+/*
+ * mile_facts.h - the work on pg_wal for the last mile: the core asks, agent/postgres does it.
+ *
+ * One job at a time, each with exactly one result. docs/decisions/0047.
+ *
+ * Memory: `bytes` is borrowed for the call.
+ */
+#ifndef HA_CORE_MILE_FACTS_H
+#define HA_CORE_MILE_FACTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Leases and statuses share the connection, and wait behind one piece at most. */
+#define MILE_PIECE_MAX (512 * 1024)
+
+#define MILE_MS_MAX 60000 /* of HA_LAST_MILE_MS */
+
+/* A write that has not begun so long after it was asked for is left out. */
+#define MILE_WRITE_BEGINS_MS 1000
+
+enum mile_job_kind {
+    MILE_JOB_NONE = 0,
+    MILE_JOB_MEASURE, /* where the last whole record ends */
+    MILE_JOB_READ,    /* a piece, which is synced first */
+    MILE_JOB_WRITE,   /* a piece, into the WAL of a running standby, synced */
+};
+
+struct mile_job {
+    uint8_t kind; /* enum mile_job_kind */
+    uint32_t timeline;
+    /* MEASURE: a record begins here. READ, WRITE: the standby has the WAL up to here. */
+    uint64_t from_lsn;
+    /* MEASURE: all up to here was flushed, or 0. READ: no further. WRITE: where the piece ends. */
+    uint64_t to_lsn;
+    bool is_last; /* WRITE: recovery is woken afterwards */
+    const uint8_t
+        *bytes; /* WRITE: those of from_lsn's page before it must equal the standby's own */
+    uint32_t len;
+};
+
+struct mile_result {
+    int rc;
+    uint64_t end_lsn;     /* of the WAL, or of the piece */
+    const uint8_t *bytes; /* READ */
+    uint32_t len;
+};
+
+#endif

@@ -1,0 +1,35 @@
+/*
+ * pg_wal_end.h - where the last whole record of a timeline ends, found from its pages.
+ *
+ * The layout of pages and record headers is that of PostgreSQL 13 to 18, with pages of 8 kB.
+ * Pure: no clock, no files, no allocation. Fit for hostile input.
+ */
+#ifndef HA_POSTGRES_PG_WAL_END_H
+#define HA_POSTGRES_PG_WAL_END_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define PG_WAL_PAGE_BYTES 8192
+
+struct pg_wal_pages {
+    void *data;
+    /* What lies where the page at `lsn` belongs; false when nothing does. */
+    bool (*read)(void *data, uint64_t lsn, uint8_t page[PG_WAL_PAGE_BYTES]);
+    uint32_t segment_bytes; /* a multiple of the page */
+};
+
+/* The page is the one at `lsn`, and not what a recycled segment had there. */
+bool pg_wal_page_is_at(const uint8_t page[PG_WAL_PAGE_BYTES], uint64_t lsn);
+
+/* The first page of a segment names that size, and that of PG_WAL_PAGE_BYTES. */
+bool pg_wal_has_sizes(const uint8_t page[PG_WAL_PAGE_BYTES], uint32_t segment_bytes);
+
+/*
+ * A record begins at `record_lsn`. All up to `flushed_lsn` is known to be whole, and is skipped; of
+ * each later record the length, the link to the one before and the CRC are checked, as recovery
+ * does. Returns 0 when not even the first record is whole.
+ */
+uint64_t pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flushed_lsn);
+
+#endif
