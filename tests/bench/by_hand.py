@@ -90,6 +90,7 @@ class ByHandLab(plain.PlainLab):
                 [*node.enter(), "-S", str(user.pw_uid), "-G", str(user.pw_gid),
                  f"{labs.BIN}/postgres", "-D", node.pgdata], stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, env={"PATH": os.environ["PATH"]}, start_new_session=True))
+        node.agent = labs.Process(self.popen[-1].pid)  # below which the postmaster is looked for
 
     def rejoin(self, node, primary, may_be_ahead):
         node.power_on()
