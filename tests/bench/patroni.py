@@ -24,6 +24,12 @@ def require():
         sys.exit(f"Patroni or etcd is missing: apt-get install --no-install-recommends {PACKAGES}")
 
 
+def describe(timing):
+    version = labs.run("patroni", "--version").stdout.split()[-1]
+    settings = ", ".join(f"`{k}` {v}" for k, v in TIMINGS[timing].items()) or "its defaults"
+    return f"Patroni {version} has {settings}, etcd on each node, and no watchdog device"
+
+
 def spawn(undo, log, *command):
     with open(log, "wb") as out:
         p = subprocess.Popen([*AS_POSTGRES, *command], stdout=out, stderr=out,
