@@ -167,6 +167,13 @@ on_read(struct core *core, struct effect_list *fx, const struct mile_result *res
 }
 
 bool
+mile_is_giving(const struct core *core)
+{
+    return core->mile.offer.reign != 0 && core->mile.asker[0] != 0 &&
+           mono_sub(core->now, core->mile.job_at) < 4 * ASK_AGAIN_MS;
+}
+
+bool
 mile_left_nothing(const struct core *core)
 {
     const struct mile_offer *dead = &core->mile.dead;

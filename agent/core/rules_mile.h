@@ -12,6 +12,9 @@ void rules_mile(struct core *core, struct effect_list *fx);
 void mile_on_message(struct core *core, struct effect_list *fx, const struct event *event);
 void mile_on_result(struct core *core, struct effect_list *fx, const struct mile_result *result);
 
+/* A successor has asked for a piece a moment ago. */
+bool mile_is_giving(const struct core *core);
+
 /* The stopped data are the dead primary's, and all their WAL is part of the cluster's history. */
 bool mile_left_nothing(const struct core *core);
 

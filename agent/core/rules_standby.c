@@ -79,6 +79,9 @@ yields_to_successor(const struct core *core)
 {
     const struct state *s = &core->state;
 
+    if (s->sync_count == 0 && mile_is_giving(core)) {
+        return true; /* once it is up, the server that has just failed would have the most WAL */
+    }
     if (core->vacate.begun_at.ms == 0 ||
         mono_sub(core->now, core->vacate.begun_at) >= SUCCESSOR_FIRST_MS) {
         return false;

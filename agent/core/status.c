@@ -29,7 +29,7 @@ lease_left_ms(const struct core *core)
 #define REST_WAL_BYTES 65536 /* with more since the last status, the others need to know the lag */
 #define REST_AFTER_MS 1000
 #define SAME_BEAT_MS 150   /* the holder's messages within this time get one status in return */
-#define NEXT_KIND_EVERY 15 /* statuses, in the tests of two versions */
+#define NEXT_KIND_EVERY 16 /* statuses, in the tests of two versions */
 
 /* A new holder gets the length of one promise before anybody reports its reign as lapsed, unless it
  * is dead. One that released it gets some time to say so in the log, which tells more: where its

@@ -170,7 +170,7 @@ what_is_beyond_the_bytes_is_left_said_and_rewound(void **unused)
     assert_int_equal(newest()->fork_lsn, had + 2048);
     assert_int_equal(reign_left_bytes(newest()), end - had - 2048);
     assert_true(lab.sim->has_fired[RULE_MILE_LEFT_BEHIND]);
-    assert_true(lab_run_until_healthy(&lab, 1, 20000));
+    assert_true(lab_run_until_healthy(&lab, lab_primary(&lab), 60000));
     assert_false(lab.sim->has_fired[RULE_STOPS_FOR_REBUILD]); /* it was not started in vain */
 }
 
@@ -190,6 +190,22 @@ a_disk_that_hangs_costs_the_time_and_one_that_fails_not_even_that(void **unused)
         (void)crash();
         assert_in_range(run_until_primary(), hangs ? MILE_MS : 0, (hangs ? MILE_MS : 0) + 900);
     }
+}
+
+static void
+the_dead_server_is_not_started_during_a_long_mile(void **unused)
+{
+    (void)unused;
+    begin(3, 100 * PLENTY, 0);
+    lab.nodes[0].pg.lsn += 500 * SIM_PIECE_BYTES;
+    (void)crash();
+    const struct mile_taken *taken = &lab.nodes[run_until_under_way()].core.mile.taken;
+
+    lab_run(&lab, 1500);
+    assert_true(taken->lsn < lab.nodes[0].pg.lsn);
+    assert_int_equal(lab.nodes[0].pg.run, PG_RUN_STOPPED);
+    (void)run_until_primary();
+    assert_true(lab_run_until_healthy(&lab, lab_primary(&lab), 60000));
 }
 
 static void
@@ -347,6 +363,7 @@ main(void)
         TEST(turned_off_it_carries_nothing),
         TEST(what_is_beyond_the_bytes_is_left_said_and_rewound),
         TEST(a_disk_that_hangs_costs_the_time_and_one_that_fails_not_even_that),
+        TEST(the_dead_server_is_not_started_during_a_long_mile),
         TEST(max_lag_judges_what_is_missing_after_the_mile),
         TEST(another_successor_gets_it_too),
         TEST(a_standby_with_an_unreplayed_mile_that_the_successor_lacks_does_not_follow),
