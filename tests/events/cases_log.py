@@ -135,6 +135,7 @@ def at_rest_nothing_is_logged(run):
         let_pass(1)
     since = {n: len(n.log_text()) for n in lab.nodes}
     let_pass(65)
-    said = "".join(n.log_text()[at:] for n, at in since.items())
+    said = "".join(line for n, at in since.items() for line in n.log_text()[at:].splitlines(True)
+                   if "ev=loop_stall" not in line)  # that speaks of the machine
     run.note(f"{len(said.splitlines())} lines of all three nodes")
     check(said.count("\n") <= 20 * (labs.stretch() - 1), said)

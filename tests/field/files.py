@@ -34,6 +34,7 @@ def copy_anew(case, node=None):
 
 def foreign_file_then_copy(case):
     """A file of root lies in the primary's PGDATA, and a standby is to be copied anew."""
+    case.wants_rewind = True
     path = leave(case.primary, "backup.sql", "root's")
     said = copy_anew(case)
     case.run.note(f"hactl reinit: {said}")
@@ -73,6 +74,7 @@ def old_wal_deleted(case):
 def signal_files_left(case):
     """recovery.signal and standby.signal of a restored backup lie in the primary's PGDATA; a
     restart."""
+    case.wants_rewind = True
     leave(case.primary, "recovery.signal", owner="postgres")
     leave(case.primary, "standby.signal", owner="postgres")
     restart(case)
@@ -163,6 +165,7 @@ def moved_to_another_disk(node, path):
 
 def data_moved(case):
     """The disk is small: PGDATA of a standby is moved to another one, and linked."""
+    case.wants_rewind = True
     n = case.standbys[0]
     moved_to_another_disk(n, n.pgdata)
     frame.wait_whole(case)
@@ -172,6 +175,7 @@ def data_moved(case):
 
 def wal_moved(case):
     """pg_wal of a standby is moved to another disk, and linked."""
+    case.wants_rewind = True
     n = case.standbys[0]
     moved_to_another_disk(n, f"{n.pgdata}/pg_wal")
     frame.wait_whole(case)

@@ -94,6 +94,7 @@ class Case:
         self.primary.sql("DROP TABLE IF EXISTS hawser_ledger")
         self.writers = run.writers(lab, threads=2)
         self.at = labs.boottime_ns()
+        self.wants_rewind = False  # of the primary whose power fails afterwards
 
     def latest(self):
         """Who acknowledged the newest write."""
@@ -274,6 +275,10 @@ def play(run, event, within_s, command, by_hand, not_ready, **cluster):
             wait_ready(case)
         outage = labs.outage_ms(case.writers.acks(), case.at)
         took = lose_primary(case)
+        for n in lab.nodes:  # with the last mile, an old primary that lost nothing streams on
+            if case.wants_rewind and not n.init:
+                n.start(HA_LAST_MILE=0)
+                del n.env["HA_LAST_MILE"]
         start_all(lab)
         back = labs.boottime_ns()
         if by_hand:

@@ -100,7 +100,9 @@ def fail_over(run, deed, undo=lambda lab: None, failover="auto", **more):
 @scenario
 def postmaster_killed(run):
     """kill -9 of the primary's postmaster, auto: another takes over, nothing is lost."""
-    fail_over(run, lambda lab, n: n.kill_postmaster())
+    lab, acks, _, _ = fail_over(run, lambda lab, n: n.kill_postmaster(),
+                                env={"HA_LAST_MILE_MS": "60000"})
+    check(not labs.lost(acks, lab), "acknowledged writes are lost")
 
 
 @scenario

@@ -25,7 +25,8 @@ def mount_volume(node, volume):
 @scenario
 def a_tablespace_inside_the_data_is_not_destroyed(run):
     """hactl reinit says why not; its standby can still take over; what it says to type works."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="auto", start=False)
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", start=False,
+                      env={"HA_LAST_MILE": "0"})  # or the old primary needs no rewind
     pgdata = same_pgdata(lab)
     lab.start()
     lab.wait_healthy()
