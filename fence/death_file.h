@@ -4,6 +4,7 @@
  * The file lies next to the lease page, and only the agent's user can read it. Each run of an agent
  * makes a new one, after it has locked its volume. So a descriptor stays with the run under which
  * it was opened, and whoever gets that lock after reading the file knows that its run is over.
+ * That is not true of a copy, so the file names the boot, the inode of the lock, and the address.
  *
  * Memory: the caller's structs. libc only.
  * Errors: without a certificate the others wait for the lease, so only the creation tells why.
@@ -17,6 +18,7 @@
 
 #include "base/death.h"
 #include "base/err.h"
+#include "fence/lease_layout.h"
 
 #define DEATH_FILE_MAGIC UINT64_C(0x3148544452535748) /* "HWSRDTH1"; another layout gets another */
 #define DEATH_MEMBERS_MAX 64
@@ -28,6 +30,10 @@ struct death_record {
     uint64_t magic;
     uint8_t secret[DEATH_SECRET_BYTES];
     char lock[DEATH_PATH_MAX]; /* held by the agent and by every process of its server */
+    uint64_t lock_device;
+    uint64_t lock_inode;
+    char boot_id[LEASE_BOOT_ID_MAX];
+    uint64_t has_self; /* 1: `self` was an address of this host; in a container it is not */
     char self[DEATH_ADDRESS_MAX];
     uint32_t port;
     uint32_t n_members;
@@ -57,10 +63,13 @@ void death_file_remove(struct death_file *file, const char *lease_path);
 
 /* ---- haguard ---- */
 
-/* A descriptor that closes at exec; -1 if there is no file of this process's user. */
+/* A descriptor that closes at exec; -1 and errno if there is no file of this process's user. */
 int death_file_open(const char *lease_path);
 
 /* False unless the file is a whole record of this layout, whose texts all end. */
 bool death_file_read(int fd, struct death_record *out);
+
+/* False on another boot, or on a host that lacks the address which the record's one had. */
+bool death_file_is_of_this_host(const struct death_record *record);
 
 #endif

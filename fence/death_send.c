@@ -5,8 +5,10 @@
 #include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -83,10 +85,11 @@ dial(const struct death_record *r, const char *address)
 /* A member closes the connection when it has read. That is waited for, because the network of a
  * container ends with its last process. True while the call goes on. */
 static bool
-advance(struct pollfd *call, const uint8_t wire[DEATH_WIRE_BYTES])
+advance(struct pollfd *call, const uint8_t wire[DEATH_WIRE_BYTES], size_t *n_sent)
 {
     if (call->revents == POLLOUT && send(call->fd, wire, DEATH_WIRE_BYTES, MSG_NOSIGNAL) > 0) {
         call->events = POLLIN;
+        (*n_sent)++;
     } else if (call->revents != 0) {
         (void)close(call->fd);
         call->fd = -1;
@@ -94,17 +97,21 @@ advance(struct pollfd *call, const uint8_t wire[DEATH_WIRE_BYTES])
     return call->fd >= 0;
 }
 
-static void
-show(const struct death_record *r, const char *lease_path)
+static int
+show(const struct death_record *r, const char *lease_path, struct err *err)
 {
     const int64_t end_ms = now_ms() + PATIENCE_MS;
     struct pollfd calls[DEATH_MEMBERS_MAX];
     uint8_t wire[DEATH_WIRE_BYTES];
     int64_t left_ms = PATIENCE_MS;
     size_t n_open = 0;
+    size_t n_sent = 0;
 
+    if (!death_file_is_of_this_host(r)) {
+        return err_set(err, HA_EREFUSED, "its file was copied from another host or boot");
+    }
     if (!revoke_page(lease_path)) {
-        return;
+        return err_set(err, HA_EIO, "cannot revoke %s: %s", lease_path, strerror(errno));
     }
     death_encode(r->secret, wire);
     for (size_t i = 0; i < r->n_members; i++) {
@@ -114,7 +121,7 @@ show(const struct death_record *r, const char *lease_path)
     while (n_open > 0 && left_ms > 0 && poll(calls, r->n_members, (int)left_ms) > 0) {
         n_open = 0;
         for (size_t i = 0; i < r->n_members; i++) {
-            n_open += advance(&calls[i], wire);
+            n_open += advance(&calls[i], wire, &n_sent);
         }
         left_ms = end_ms - now_ms();
     }
@@ -123,6 +130,11 @@ show(const struct death_record *r, const char *lease_path)
             (void)close(calls[i].fd);
         }
     }
+    if (n_sent < r->n_members) {
+        return err_set(
+            err, HA_EUNREACHABLE, "%zu of %u members were reached", n_sent, r->n_members);
+    }
+    return HA_OK;
 }
 
 void
@@ -131,7 +143,7 @@ death_send(int fd, const char *lease_path)
     struct death_record record;
 
     if (fd >= 0 && death_file_read(fd, &record)) {
-        show(&record, lease_path);
+        (void)show(&record, lease_path, NULL); /* nobody reads the log any more */
     }
 }
 
@@ -150,29 +162,44 @@ take_lock(int fd)
     return true;
 }
 
+static int
+show_under_lock(const struct death_record *r, int lock, const char *lease_path, struct err *err)
+{
+    struct stat st;
+
+    if (fstat(lock, &st) != 0 || st.st_dev != r->lock_device || st.st_ino != r->lock_inode) {
+        return err_set(err, HA_EREFUSED, "%s is not the file that the agent locked", r->lock);
+    }
+    if (!take_lock(lock)) {
+        return err_set(err, HA_EBUSY, "an agent or its server still runs");
+    }
+    return show(r, lease_path, err);
+}
+
 /* The file first, the lock second: the run that wrote the file had the lock by then. */
-bool
-death_send_if_unlocked(const char *lease_path)
+int
+death_send_if_unlocked(const char *lease_path, struct err *err)
 {
     struct death_record record;
     const int fd = death_file_open(lease_path);
     bool is_read;
-    bool is_free;
     int lock;
+    int rc;
 
     if (fd < 0) {
-        return true;
+        return errno == ENOENT ? HA_OK
+                               : err_set(err, HA_EIO, "cannot use its file: %s", strerror(errno));
     }
     is_read = death_file_read(fd, &record);
     (void)close(fd);
-    lock = is_read ? open(record.lock, O_RDWR | O_CLOEXEC) : -1;
+    if (!is_read) {
+        return err_set(err, HA_EVERSION, "its file is damaged, or of another version");
+    }
+    lock = open(record.lock, O_RDWR | O_CLOEXEC);
     if (lock < 0) {
-        return true;
+        return err_set(err, HA_EIO, "cannot open %s: %s", record.lock, strerror(errno));
     }
-    is_free = take_lock(lock);
-    if (is_free) {
-        show(&record, lease_path);
-    }
+    rc = show_under_lock(&record, lock, lease_path, err);
     (void)close(lock);
-    return is_free;
+    return rc;
 }

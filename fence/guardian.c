@@ -24,7 +24,7 @@
  *
  * When the agent has died and the last process is reaped, it sends the death certificate that lies
  * next to the lease page (death_send.h). --certify does that for a guardian that was killed, too;
- * its exit status is 1 while the volume is locked.
+ * its exit status is 1 if not all members got it.
  *
  * The agent starts only a haguard of its own LEASE_PAGE_VERSION, which stands for the options, too.
  */
@@ -489,8 +489,10 @@ main(int argc, char **argv)
     struct guard g = {.quit_ms = QUIT_MS};
 
     if (argc == 3 && strcmp(argv[1], "--certify") == 0) {
-        if (!death_send_if_unlocked(argv[2])) {
-            say("no death certificate is sent: an agent or its server still runs");
+        struct err err = {0};
+
+        if (death_send_if_unlocked(argv[2], &err) != HA_OK) {
+            say("the death certificate was not sent to all members: %s", err.text);
             return 1;
         }
         return 0;

@@ -225,7 +225,8 @@ class Cluster:
             first = self.successor(at, node, label)
             while boot_ns() < struck + still_s * 1_000_000_000:
                 time.sleep(0.05)
-            deadline = old.deadline_ns()
+            # The guardian of a killed agent revokes the page, before a successor can begin.
+            deadline = old.deadline_ns() or first
             old.wake(with_layers)
             if not with_layers and fault != "all_frozen":
                 self.refuses(node, label)  # where the agent woke, too, it is no primary any more

@@ -168,6 +168,32 @@ def an_old_certificate_ends_no_promise_to_the_next_run(run):
     check(len({a.timeline for a in acks}) == 1, "the reign has changed")
 
 
+@scenario
+def a_copy_of_a_machine_does_not_certify_the_original(run):
+    """Its lock is free while the agent lives. The boot and the address tell it, too."""
+    lab = run.cluster(nodes=1)
+    n1 = lab.nodes[0]
+    with open(f"/proc/{n1.agent.pid}/root{FILE}", "rb") as f:
+        record = f.read()
+    lock = f"{n1.dir}/data/state/lock"
+    boot_id = read("/proc/sys/kernel/random/boot_id").strip().encode()
+    certify = [program(n1, "haguard"), "--certify", f"{run.dir}/lease"]
+
+    def refuses(data, text, *command):
+        with open(f"{run.dir}/lease.death", "wb") as copy:
+            copy.write(data)
+        done = labs.run(*command, *certify, check=False)
+        check(done.returncode == 1 and text in done.stderr, f"a copy certifies: {done.stderr}")
+    labs.write_private(f"{run.dir}/lock", "")
+    refuses(record, "not the file that the agent locked", *n1.enter(), "unshare", "--mount", "sh",
+            "-c", f'mount --bind {run.dir}/lock {lock} && exec "$@"', "sh")
+    n1.kill_agent()
+    labs.run("flock", lock, "true", timeout=30)
+    refuses(record.replace(boot_id, boot_id[::-1]), "another host or boot", *n1.enter())
+    refuses(record, "another host or boot", "ip", "netns", "exec", f"{lab.prefix}-sw")
+    n1.exec(*certify)
+
+
 @only_full
 def the_unit_sends_the_certificate_of_a_killed_guardian(run):
     """All processes are killed at once, as by systemd; then ExecStopPost= of the unit runs."""

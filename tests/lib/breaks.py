@@ -24,7 +24,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 # What runs on a node, and its clients.
 ON_NODES = ("agent/shell/haagent", "fence/haguard", "tools/hactl/hactl", "tests/lib/writer",
             "tests/fence/lease_stub", "tests/fence/ackload", "tools/hapool/hapool",
-            "tools/habackup/habackup")
+            "tools/habackup/habackup", "fence/hainit")
 
 
 def read_list(path):
