@@ -50,7 +50,7 @@ extern bool fence_is_leaving; /* the session got a refusal: it ends when the err
 extern bool fence_was_active;
 FENCE_RARE bool fence_has_become_active(void);
 
-/* Must a lease be asked for here and now at all? Once yes, always: recovery does not begin again. */
+/* Must a lease be asked for here and now at all? Once yes, always: recovery is over. */
 static inline bool
 fence_is_active(void)
 {
