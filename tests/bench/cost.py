@@ -8,6 +8,7 @@ import lab as labs
 
 AGENT = ("agent, loop", "agent, other threads")
 ENDED = "sessions that ended"
+OURS = (*AGENT, "haguard", "ha_fence")
 
 
 def read(path):
