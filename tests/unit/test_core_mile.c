@@ -257,6 +257,22 @@ another_successor_gets_it_too(void **unused)
     }
 }
 
+static void
+the_promotion_waits_for_the_replay_of_the_mile(void **unused)
+{
+    (void)unused;
+    begin(3, PLENTY, 0);
+    lab.nodes[1].pg.is_paused = true;
+    const uint64_t end = crash();
+
+    assert_int_equal(run_until_under_way(), 1);
+    lab_run(&lab, 600);
+    lab.nodes[1].pg.is_paused = false;
+    (void)run_until_primary();
+    assert_nothing_lost(end);
+    assert_true(lab.sim->has_fired[RULE_MILE_REPLAYING]);
+}
+
 /* The oracle sees it if that standby streams. */
 static void
 a_standby_with_an_unreplayed_mile_that_the_successor_lacks_does_not_follow(void **unused)
@@ -366,6 +382,7 @@ main(void)
         TEST(the_dead_server_is_not_started_during_a_long_mile),
         TEST(max_lag_judges_what_is_missing_after_the_mile),
         TEST(another_successor_gets_it_too),
+        TEST(the_promotion_waits_for_the_replay_of_the_mile),
         TEST(a_standby_with_an_unreplayed_mile_that_the_successor_lacks_does_not_follow),
         TEST(a_server_that_runs_again_has_no_end_to_offer),
         TEST(an_agent_whose_stop_was_not_clean_stays_for_the_mile),
