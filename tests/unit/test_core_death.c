@@ -37,10 +37,11 @@ a_successor_serves_long_before_the_lease_ends(void **state)
     for (size_t i = 0; i < HA_COUNT_OF(SYNCS); i++) {
         begin(FAILOVER_AUTO, SYNCS[i]);
         agent_die(&lab.nodes[0], false);
-        lab_run(&lab, SOON_MS);
-        assert_true(lab_primary(&lab) > 0);
+        lab_run(&lab, 50);
         assert_false(peer_is_fresh(&lab.nodes[1].core,
                                    core_peer(&lab.nodes[1].core, lab.nodes[0].core.durable.id)));
+        lab_run(&lab, SOON_MS - 50);
+        assert_true(lab_primary(&lab) > 0);
         assert_int_equal(lab.violations, 0);
     }
 }
