@@ -1,7 +1,7 @@
 """The ten years of operating.md, held against the tests that each part names.
 
-A command counts as run if one of these tests takes its commands from below a heading that has it, or
-has all its verbs and options. The functions that it calls in its file or in engines.py count, too.
+A command counts as run if one of these tests takes its commands from below a heading that has it,
+or has all its verbs and options. What it calls in its file or in engines.py counts, too.
 """
 import glob
 import re

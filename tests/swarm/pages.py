@@ -19,7 +19,7 @@ MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,)}
 
 def blocks(heading, document=DEPLOYING):
     """(language, text) of each fenced block below the heading that begins so."""
-    level, _, section = re.split(rf"\n(###?) ({re.escape(heading)})", read(f"{ROOT}/{document}"))[1:4]
+    level, section = re.split(rf"\n(###?) {re.escape(heading)}", read(f"{ROOT}/{document}"))[1:3]
     section = re.split(rf"\n(?:##|{level}) ", section)[0]
     return re.findall(r"^```(\w*)\n(.*?)^```$", section, re.M | re.S)
 

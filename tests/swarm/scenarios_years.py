@@ -300,7 +300,7 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
     primary = stack.wait_healthy()
     wait_gateways(stack, primary)
     for port in (stacks.GATEWAY_PORT, 6432):
-        labs.wait_for(f"a write at port {port}", lambda port=port: any(stack.sql(
-            n.ip, "INSERT INTO marks VALUES (4) RETURNING n", port=port) for n in stack.lab.nodes[:3]
-        ), 120, 1)
+        labs.wait_for(f"a write at port {port}", lambda port=port: any(
+            stack.sql(n.ip, "INSERT INTO marks VALUES (4) RETURNING n", port=port)
+            for n in stack.lab.nodes[:3]), 120, 1)
     wait_backup(stack)

@@ -40,8 +40,8 @@ bool backup_is_fit(const struct picture *p, const char *address);
 /* On the primary: begins what is due, and finds a runner for a job that has none. */
 void backup_lead(const struct picture *p, const struct backup_primary *me, struct backup_record *r);
 
-/* On a standby leader. The other site's WAL never gets into this archive, so a promotion begins with
- * a full backup; until then none is overdue. */
+/* On a standby leader. The other site's WAL never gets into this archive, so a promotion begins
+ * with a full backup; until then none is overdue. */
 void backup_rest(struct backup_record *r);
 
 /* On the runner, whose name is `node`. */
