@@ -480,5 +480,11 @@ core_wakeup_at(const struct core *core)
     if (core->is_watched && mono_sub(at, core->now) > 10) {
         at = mono_add(core->now, 10);
     }
+    /* The governor reads this member's own status a step after it was made. */
+    if (core->raft.is_ready && core->status_at.ms == core->now.ms &&
+        (core->status.expects_lapse || core->status.lapsed_reign != 0 ||
+         core->status.frozen_reign != 0)) {
+        at = mono_add(core->now, 1);
+    }
     return at;
 }

@@ -266,6 +266,18 @@ a_request_that_overtakes_the_appointment_is_granted_after_it(void **state)
     assert_int_equal(core.promise.reign, rq.reign);
 }
 
+static void
+a_leader_whose_own_word_was_missing_waits_for_no_tick(void **state)
+{
+    (void)state;
+    scene_healthy(&core, N2);
+    core.status_at = core.now;
+    core.status.expects_lapse = true;
+    assert_int_equal(mono_sub(core_wakeup_at(&core), core.now), 1);
+    core.now.ms++; /* once */
+    assert_true(mono_sub(core_wakeup_at(&core), core.now) > 1);
+}
+
 int
 main(void)
 {
@@ -279,6 +291,7 @@ main(void)
         cmocka_unit_test(nothing_is_stopped_while_raft_has_no_leader),
         cmocka_unit_test(one_that_was_called_off_is_taken_back_in_the_log),
         cmocka_unit_test(a_request_that_overtakes_the_appointment_is_granted_after_it),
+        cmocka_unit_test(a_leader_whose_own_word_was_missing_waits_for_no_tick),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
