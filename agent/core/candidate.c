@@ -289,7 +289,7 @@ candidates_are_in_boot_grace(const struct core *core, const struct candidate *li
     return n_young >= core_majority(core);
 }
 
-/* A holder that is heard may still send WAL, or renew. With synchronous commits a freeze is on disk,
+/* A holder that is heard may send WAL, or renew. With synchronous commits a freeze is on disk,
  * and a false alarm would hold up commits until the log has another epoch. docs/protocol.md. */
 bool
 candidates_may_freeze_early(const struct core *core, const struct candidate *list, size_t n)

@@ -216,7 +216,7 @@ is_open_under(const json_t *picture, const char *primary, bool or_any)
 }
 
 /* Clients wait for the agents now. Whoever answers after a majority loses its connection, and has a
- * handshake for the next question. So between two questions to all, only the i-th agent is asked. */
+ * handshake for the next question. So between two questions to all, only agent i is asked. */
 static void
 watch_one(struct change *ch, size_t i, const char *primary, bool or_any)
 {
