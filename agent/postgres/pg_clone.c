@@ -202,7 +202,7 @@ copy_begin(struct postgres *pg, struct err *err)
     int rc;
 
     (void)snprintf(program, sizeof program, "%s/pg_basebackup", pg->paths.bin_dir);
-    pg_source_conninfo(pg, NULL, &info);
+    pg_source_conninfo(pg, NULL, "", &info);
     if (info.has_failed) {
         pg_text_free(&info);
         return err_set(err, HA_ENOMEM, "pg_basebackup: %s", err_code_text(HA_ENOMEM));
@@ -406,7 +406,7 @@ begin_trial(struct postgres *pg)
     struct err err = {0};
 
     (void)snprintf(program, sizeof program, "%s/pg_basebackup", pg->paths.bin_dir);
-    pg_source_conninfo(pg, NULL, &info);
+    pg_source_conninfo(pg, NULL, "", &info);
     const char *const argv[] = {program,
                                 "--target=blackhole",
                                 "-X",

@@ -6,6 +6,9 @@
  * recovery: a trial run, ended before it fetches the files, shows whether pg_rewind can do it. The
  * source is the primary, and must have made a checkpoint since its promotion: before that pg_rewind
  * takes it for what it was.
+ *
+ * The trial also tells how much there is to fetch. If a base backup is clearly less work, and has
+ * room beside these data, the rewind fails and the core orders one: docs/decisions/0051.
  */
 #include "agent/postgres/pg_rewind.h"
 
@@ -21,23 +24,29 @@
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_operation.h"
+#include "agent/postgres/pg_own_wal.h"
 #include "agent/postgres/pg_owned.h"
 #include "agent/postgres/pg_passfile.h"
 #include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_room.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_side.h"
 #include "agent/postgres/pg_source.h"
+#include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_survey.h"
 #include "agent/postgres/pg_swap.h"
 #include "agent/postgres/pg_tblspc.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_tool.h"
+#include "agent/postgres/pg_wal.h"
 
 #define CHECKPOINT_WAIT_MS 60000
 #define CHECKPOINT_PAUSE_MS 200
+#define QUESTION_MS 10000
+#define WEIGHED_FROM_MB 512 /* less takes seconds either way */
 
 static const char CHECKPOINT_SQL[] =
     "SELECT timeline_id, pg_catalog.concat('x', pg_catalog.left("
@@ -45,6 +54,16 @@ static const char CHECKPOINT_SQL[] =
     " pg_catalog.has_function_privilege(current_user,"
     "  'pg_catalog.pg_read_binary_file(pg_catalog.text, bigint, bigint, boolean)', 'EXECUTE')"
     " FROM pg_catalog.pg_control_checkpoint()";
+
+/* clang-format off */
+static const char WAL_SQL[] =
+    "SELECT pg_catalog.pg_current_wal_insert_lsn(),"
+    " pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size')),"
+    " (SELECT pg_catalog.string_agg(n, '' ORDER BY n COLLATE pg_catalog.\"C\")"
+    "  FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS n"
+    "  WHERE n" SQL_MATCHES "'^[0-9A-F]{24}$'),"
+    " (SELECT pg_catalog.count(*) FROM pg_catalog.pg_tablespace)";
+/* clang-format on */
 
 static const char *const C_LOCALE[] = {"LC_ALL=C", "LANG=C", NULL};
 
@@ -55,6 +74,12 @@ struct pg_rewind {
     bool is_unneeded; /* pg_rewind says that there is nothing to take back */
     uint64_t source_sysid;
     uint64_t asked_at_ms;
+    uint64_t source_lsn; /* 0 = not known */
+    bool has_tablespaces;
+    uint64_t fork_lsn; /* these three by the trial, which sees no WAL; 0 = not known */
+    uint64_t changed_mb;
+    uint64_t all_mb;
+    struct pg_own_wal wal;
 };
 
 void
@@ -65,6 +90,7 @@ pg_rewind_end(struct postgres *pg)
     }
     (void)unlink(pg->paths.clone_passfile);
     pg_survey_free(&pg->rewind->survey);
+    free(pg->rewind->wal.names);
     free(pg->rewind);
     pg->rewind = NULL;
     pg_source_progress_end(pg);
@@ -94,18 +120,21 @@ on_back(struct postgres *pg)
 }
 
 static void
-on_rewound(struct postgres *pg, int status)
+put_back(struct postgres *pg)
 {
     char data[PG_PATH_MAX];
     struct err err = {0};
-    int rc;
+    bool is_done;
+    int rc = pg_own_wal_restore(pg, &pg->rewind->wal, &is_done, &err);
 
-    if (status != 0) {
-        fail_tool(pg, "pg_rewind", status);
+    if (rc == HA_OK && !is_done) {
+        pg_op_step_after(pg, 1, put_back);
         return;
     }
     pg_side_old_data(pg, data);
-    rc = pg_file_write_standby_signal(pg, data, &err);
+    if (rc == HA_OK) {
+        rc = pg_file_write_standby_signal(pg, data, &err);
+    }
     if (rc == HA_OK) {
         rc = pg_owned_adapt(pg, data, &err);
     }
@@ -120,7 +149,36 @@ on_rewound(struct postgres *pg, int status)
     }
 }
 
+static void
+on_rewound(struct postgres *pg, int status)
+{
+    if (status != 0) {
+        fail_tool(pg, "pg_rewind", status);
+    } else {
+        put_back(pg);
+    }
+}
+
 /* --- pg_rewind --- */
+
+static uint64_t
+number_after(const char *line, const char *words)
+{
+    const char *at = strstr(line, words);
+
+    return at == NULL ? 0 : strtoull(at + strlen(words), NULL, 10);
+}
+
+static void
+note_fork(struct pg_rewind *r, const char *line)
+{
+    char lsn[18];
+
+    if (sscanf(line, "pg_rewind: servers diverged at WAL location %17s", lsn) == 1 &&
+        pg_lsn_parse(lsn, &r->fork_lsn)) {
+        pg_own_wal_fork(&r->wal, (uint32_t)number_after(line, "on timeline "), r->fork_lsn);
+    }
+}
 
 static void
 on_line(struct postgres *pg, const char *line)
@@ -130,7 +188,11 @@ on_line(struct postgres *pg, const char *line)
     } else if (pg->rewind != NULL && pg->rewind->is_trial && !pg->rewind->is_possible &&
                strstr(line, "need to copy") != NULL) {
         pg->rewind->is_possible = true;
+        pg->rewind->changed_mb = number_after(line, "need to copy ");
+        pg->rewind->all_mb = number_after(line, "directory size is ");
         pg_child_kill(pg->tool.child); /* it would fetch all of them, and throw them away */
+    } else if (pg->rewind != NULL && pg->rewind->is_trial) {
+        note_fork(pg->rewind, line);
     }
     pg_source_progress(pg, line);
 }
@@ -143,6 +205,7 @@ rewind_run(struct postgres *pg,
            struct err *err)
 {
     char program[PG_PATH_MAX + 32];
+    char setting[PG_OWN_WAL_SETTING_MAX];
     struct pg_text source = {0};
     const char *argv[10] = {program, "-D", data};
     size_t n = 3;
@@ -150,7 +213,8 @@ rewind_run(struct postgres *pg,
 
     (void)snprintf(program, sizeof program, "%s/pg_rewind", pg->paths.bin_dir);
     pg_text_add(&source, "--source-server=");
-    pg_source_conninfo(pg, "postgres", &source);
+    pg_own_wal_setting(is_trial ? NULL : &pg->rewind->wal, setting);
+    pg_source_conninfo(pg, "postgres", setting, &source);
     if (source.has_failed) {
         pg_text_free(&source);
         return err_set(err, HA_ENOMEM, "pg_rewind: %s", err_code_text(HA_ENOMEM));
@@ -170,11 +234,50 @@ rewind_run(struct postgres *pg,
 }
 
 static void
-on_tried(struct postgres *pg, int status)
+begin_rewind(struct postgres *pg)
 {
     char data[PG_PATH_MAX];
     struct err err = {0};
-    int rc;
+    bool is_done;
+
+    pg_own_wal_save(pg, &pg->rewind->wal, &is_done);
+    if (!is_done) {
+        pg_op_step_after(pg, 1, begin_rewind);
+        return;
+    }
+    pg_side_old_data(pg, data);
+    pg_dirs_remove_unwritable(pg, data);
+    if (rewind_run(pg, data, false, on_rewound, &err) != HA_OK) {
+        pg_op_finish_err(pg, &err);
+    }
+}
+
+static uint64_t
+new_wal_mb(const struct pg_rewind *r)
+{
+    return r->fork_lsn == 0 || r->source_lsn < r->fork_lsn ? 0
+                                                           : (r->source_lsn - r->fork_lsn) >> 20;
+}
+
+/* The WAL since the divergence counts twice: it is fetched, and replayed. A copy that would have to
+ * remove these data first is never preferred, nor one whose speed is limited. */
+static bool
+is_copy_cheaper(const struct postgres *pg)
+{
+    const struct pg_rewind *r = pg->rewind;
+    const uint64_t work_mb = r->changed_mb + 2 * new_wal_mb(r);
+    struct pg_room_disk disk = {.bytes = (r->all_mb + r->all_mb / 4 + WEIGHED_FROM_MB) << 20};
+
+    (void)snprintf(disk.path, sizeof disk.path, "%s", pg->config.pgdata);
+    return r->source_lsn != 0 && r->all_mb != 0 && work_mb > r->all_mb &&
+           work_mb > WEIGHED_FROM_MB && !r->has_tablespaces && pg->config.clone_rate == 0 &&
+           pg_room_missing(&disk) == 0;
+}
+
+static void
+on_tried(struct postgres *pg, int status)
+{
+    struct err err = {0};
 
     if (status != 0 && !pg->rewind->is_possible) {
         fail_tool(pg, "pg_rewind --dry-run", status);
@@ -187,15 +290,18 @@ on_tried(struct postgres *pg, int status)
                      pg->op.from);
         return;
     }
-    rc = pg_swap_aside(pg, &err);
-    pg_side_old_data(pg, data);
-    if (rc == HA_OK) {
-        pg_report_data(pg, PG_DATA_TORN);
-        pg_dirs_remove_unwritable(pg, data);
-        rc = rewind_run(pg, data, false, on_rewound, &err);
-    }
-    if (rc != HA_OK) {
+    if (is_copy_cheaper(pg)) {
+        pg_op_finish(pg,
+                     HA_EFAILED,
+                     "a base backup of %llu MB is less work than %llu MB and %llu MB of WAL",
+                     (unsigned long long)pg->rewind->all_mb,
+                     (unsigned long long)pg->rewind->changed_mb,
+                     (unsigned long long)new_wal_mb(pg->rewind));
+    } else if (pg_swap_aside(pg, &err) != HA_OK) {
         pg_op_finish_err(pg, &err);
+    } else {
+        pg_report_data(pg, PG_DATA_TORN);
+        begin_rewind(pg);
     }
 }
 
@@ -254,6 +360,27 @@ recover(struct postgres *pg, struct err *err)
 
 /* --- questions to the source --- */
 
+/* Without an answer nothing is weighed, and the old segments are fetched. */
+static void
+on_wal(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_rewind *r = pg->rewind;
+    struct err err = {0};
+
+    if (answer->rc == HA_OK && pg_lsn_parse(pg_answer_get(answer, 0, 0), &r->source_lsn)) {
+        pg_own_wal_list(&r->wal,
+                        pg_answer_get(answer, 0, 2),
+                        (uint32_t)strtoul(pg_answer_get(answer, 0, 1), NULL, 10));
+        r->has_tablespaces = strcmp(pg_answer_get(answer, 0, 3), "2") != 0;
+    }
+    if (pg->facts.is_shut_down) {
+        try_run(pg);
+    } else if (recover(pg, &err) != HA_OK) {
+        pg_op_finish_err(pg, &err);
+    }
+}
+
 static void ask_checkpoint(struct postgres *pg);
 
 static void
@@ -261,7 +388,6 @@ on_checkpoint(void *data, const struct pg_answer *answer)
 {
     struct postgres *pg = data;
     const uint64_t waited = uv_now(pg->config.loop) - pg->rewind->asked_at_ms;
-    struct err err = {0};
 
     if (answer->rc != HA_OK) {
         pg_op_finish(pg, answer->rc, "%s: %s", pg->op.from, answer->text);
@@ -272,10 +398,8 @@ on_checkpoint(void *data, const struct pg_answer *answer)
                      pg->config.replication_user,
                      pg->op.from);
     } else if (strcmp(pg_answer_get(answer, 0, 0), pg_answer_get(answer, 0, 1)) == 0) {
-        if (pg->facts.is_shut_down) {
-            try_run(pg);
-        } else if (recover(pg, &err) != HA_OK) {
-            pg_op_finish_err(pg, &err);
+        if (pg_session_ask(pg->op.session, WAL_SQL, QUESTION_MS, on_wal, pg) != HA_OK) {
+            pg_op_finish(pg, HA_EFAILED, "%s cannot be asked for its WAL", pg->op.from);
         }
     } else if (waited > CHECKPOINT_WAIT_MS) {
         pg_op_finish(

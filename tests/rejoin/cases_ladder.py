@@ -1,6 +1,7 @@
 """The ladder: stream on, else pg_rewind, else a copy; and whatever can go wrong on it."""
 import glob
 import os
+import re
 import shutil
 
 from rejoinlab import (Since, by_hand, check_same, cluster, fail_over, process, stall_after,
@@ -55,6 +56,81 @@ def each_rung_of_the_ladder(run):
     log.check_copied(r"rewind: .*(could not find previous WAL record|could not open file)")
     lab.wait_healthy()
     check_same(lab)
+
+
+def switch_wal(node, times):
+    """-> the names of the segments that were closed"""
+    return node.sql(*times * ["SELECT pg_walfile_name(pg_switch_wal())"
+                              " FROM pg_logical_emit_message(false, 'test', '')"],
+                    seconds=120).split()
+
+
+@scenario
+def a_rewind_fetches_only_the_wal_that_it_lacks(run):
+    """Not the segments from before the divergence, nor those that wait to be written. Replay begins
+    in the old ones, so the rows from there show that they are back."""
+    lab = cluster(run, nodes=2, witnesses=1, failover="auto")
+    old = lab.wait_primary()
+    old.sql("CHECKPOINT", "CREATE TABLE early AS SELECT generate_series(1, 1000) AS i")
+    names = switch_wal(old, 3)
+    old.sql("CREATE TABLE late (i int)")
+    wait_replayed(lab)
+    early = [f"{old.pgdata}/pg_wal/{name}" for name in names]
+    new = fail_over(lab, old)
+    unwritten = [f"pg_wal/0000000200000007000000{i:02X}" for i in range(3)]
+    for name in unwritten:
+        shutil.copy(early[0], f"{new.pgdata}/{name}")
+        shutil.chown(f"{new.pgdata}/{name}", "postgres")
+    write_by_hand(old)
+    written_at = [os.stat(path).st_mtime_ns for path in early]
+    log = Since(old)
+    old.start()
+    wait_back(lab, old)
+    log.check_rewound()
+    check([os.path.exists(path) and os.stat(path).st_mtime_ns for path in early] == written_at,
+          "segments from before the divergence were fetched, or are gone")
+    check(not any(os.path.exists(f"{old.pgdata}/{name}") for name in unwritten),
+          "segments without WAL were fetched")
+    fetched = re.findall(r"need to copy (\d+) MB", log.text())[-1]
+    run.note(f"fetched {fetched} MB")
+    check(int(fetched) < 64, f"{fetched} MB for the segment of the divergence on two timelines")
+    check(old.sql("SELECT count(*) FROM early") == "1000", "rows are missing")
+    for name in unwritten:
+        os.remove(f"{new.pgdata}/{name}")
+
+    early = [f"{new.pgdata}/pg_wal/{name}" for name in names]  # two timelines ago, next time
+    fail_over(lab, new)
+    write_by_hand(new)
+    written_at = [os.stat(path).st_mtime_ns for path in early]
+    log = Since(new)
+    new.start()
+    wait_back(lab, new)
+    log.check_rewound()
+    check([os.stat(path).st_mtime_ns for path in early] == written_at, "older ones were fetched")
+    check_same(lab)
+
+
+@only_full
+def a_copy_is_made_where_a_rewind_is_more_work(run):
+    """The primary has written much more WAL since than it has data. Where the copy may not fit
+    beside the old data, it stays a rewind."""
+    lab = cluster(run, nodes=2, witnesses=1, failover="auto")
+    for is_small in (False, True):
+        old = lab.wait_primary()
+        new = fail_over(lab, old)
+        write_by_hand(old)
+        if is_small:
+            old.exec("sh", "-ec", 'cd "$0"; mount -t tmpfs -o size=850m,mode=755 tmpfs "$0"; '
+                     'cp -a . "$0"', f"{old.dir}/data")
+        switch_wal(new, 18)
+        log = Since(old)
+        old.start()
+        wait_back(lab, old)
+        if is_small:
+            log.check_rewound()
+        else:
+            log.check_copied(r"a base backup of \d+ MB is less work")
+        check_same(lab)
 
 
 @scenario

@@ -47,6 +47,7 @@ AUDIT = {
         postgres/pg_clone.c pg_file_write_standby_signal
         postgres/pg_history.c pg_file_write
         postgres/pg_initdb.c pg_file_write
+        postgres/pg_own_wal.c pg_side_sync
         postgres/pg_owned.c pg_file_write
         postgres/pg_rewind.c pg_file_write_standby_signal
         postgres/pg_room.c statvfs

@@ -1,9 +1,11 @@
 #include "tools/habackup/driver.h"
 
+#include <sched.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "agent/postgres/pg_wal.h"
@@ -13,6 +15,7 @@
 #define TOOL "pgbackrest", "--no-config"
 #define S3 "s3://"
 #define NOT_IN_ARCHIVE 1
+#define RESTORE_PROCESSES_MAX 8
 #define ENDS_RECOVERY 200 /* PostgreSQL takes a status up to 125 for "there is no such file" */
 
 static void set(const char *option, const char *fmt, ...) HA_PRINTF(2, 3);
@@ -294,6 +297,20 @@ driver_list_archive(struct catalog *c,
     return rc;
 }
 
+/* A drill is nice to the server beside it. Any other restore has the node to itself. */
+static void
+use_all_processors(void)
+{
+    cpu_set_t own;
+
+    if (getenv("PGBACKREST_PROCESS_MAX") == NULL && getpriority(PRIO_PROCESS, 0) <= 0 &&
+        sched_getaffinity(0, sizeof own, &own) == 0) {
+        const int n = CPU_COUNT(&own);
+
+        set("PROCESS_MAX", "%d", n < RESTORE_PROCESSES_MAX ? n : RESTORE_PROCESSES_MAX);
+    }
+}
+
 int
 driver_restore(const char *label, const char *into, const char *tablespaces, struct err *err)
 {
@@ -305,6 +322,7 @@ driver_restore(const char *label, const char *into, const char *tablespaces, str
     for (size_t i = 0; i < HA_COUNT_OF(UNSAFE); i++) {
         set(UNSAFE[i], "%s", "");
     }
+    use_all_processors();
     set("PG1_PATH", "%s", into);
     set("TABLESPACE_MAP_ALL", "%s", tablespaces == NULL ? "" : tablespaces);
     return process_run(argv, NULL, err);
