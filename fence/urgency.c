@@ -5,17 +5,28 @@
 #include <sys/resource.h>
 
 #define NICENESS (-20)
+#define POLICY (SCHED_OTHER | SCHED_RESET_ON_FORK)
 
 bool
 urgency_raise_priority(void)
 {
     const struct sched_param none = {0};
 
-    if (sched_getscheduler(0) == SCHED_OTHER && getpriority(PRIO_PROCESS, 0) == 0 &&
-        sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &none) == 0) {
+    if (sched_getscheduler(0) == SCHED_OTHER && getpriority(PRIO_PROCESS, 0) == 0) {
+        (void)sched_setscheduler(0, POLICY, &none);
+    }
+    if (sched_getscheduler(0) == POLICY && getpriority(PRIO_PROCESS, 0) == 0) {
         (void)setpriority(PRIO_PROCESS, 0, NICENESS);
     }
     return getpriority(PRIO_PROCESS, 0) < 0;
+}
+
+void
+urgency_lower_priority(void)
+{
+    if (sched_getscheduler(0) == POLICY && getpriority(PRIO_PROCESS, 0) == NICENESS) {
+        (void)setpriority(PRIO_PROCESS, 0, 0);
+    }
 }
 
 /* A limit counts address space, and would make a later malloc() fail. With a limit of 0 the call

@@ -13,6 +13,9 @@
  * one afterwards. Needs CAP_SYS_NICE. */
 bool urgency_raise_priority(void);
 
+/* Takes back what that has done. */
+void urgency_lower_priority(void);
+
 /* Every page that the process has used stays in memory. Needs CAP_IPC_LOCK, or no limit of locked
  * memory. */
 bool urgency_lock_memory(void);

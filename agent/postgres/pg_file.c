@@ -217,10 +217,33 @@ pg_file_read(const char *path, char **out, struct err *err)
     return HA_OK;
 }
 
-struct late_sync {
+bool
+pg_file_append_line(const struct postgres *pg, const char *path, const struct pg_text *line)
+{
+    const int fd = open(path, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    struct pg_text text = {0};
+    struct stat st;
+
+    if (fd < 0) {
+        return false;
+    }
+    pg_text_add(&text, "\n%s\n", line->data == NULL ? "" : line->data);
+    const bool is_done = !line->has_failed && !text.has_failed && fstat(fd, &st) == 0 &&
+                         S_ISREG(st.st_mode) && st.st_uid == pg->config.uid &&
+                         write_all(fd, text.data, text.len);
+
+    (void)close(fd);
+    pg_text_free(&text);
+    return is_done;
+}
+
+/* One at a time: a disk that hangs must not take the threads that Raft's log needs. */
+static struct {
     uv_work_t work;
+    bool is_running;
     char path[PG_PATH_MAX + 32];
-};
+    char next[PG_PATH_MAX + 32]; /* "" = none */
+} late;
 
 static void
 sync_and_close(int fd)
@@ -234,30 +257,34 @@ sync_and_close(int fd)
 static void
 sync_in_pool(uv_work_t *work)
 {
-    const struct late_sync *s = work->data;
     const char *name;
 
-    sync_and_close(open_to_read(s->path));
-    sync_and_close(pg_file_open_parent(s->path, 0, &name));
+    (void)work;
+    sync_and_close(open_to_read(late.path));
+    sync_and_close(pg_file_open_parent(late.path, 0, &name));
 }
 
 static void
-on_synced(uv_work_t *work, int status)
+sync_next(uv_work_t *work, int status)
 {
     (void)status;
-    free(work->data);
+    late.is_running = late.next[0] != '\0';
+    if (late.is_running) {
+        memcpy(late.path, late.next, sizeof late.path);
+        late.next[0] = '\0';
+        REQUIRE(uv_queue_work(work->data, work, sync_in_pool, sync_next) == 0,
+                "the pool takes work");
+    }
 }
 
 void
 pg_file_sync_later(const struct postgres *pg, const char *path)
 {
-    struct late_sync *s = malloc(sizeof *s);
-
-    REQUIRE(s != NULL, "there is memory");
-    s->work.data = s;
-    (void)snprintf(s->path, sizeof s->path, "%s", path);
-    REQUIRE(uv_queue_work(pg->config.loop, &s->work, sync_in_pool, on_synced) == 0,
-            "the pool takes work");
+    (void)snprintf(late.next, sizeof late.next, "%s", path);
+    if (!late.is_running) {
+        late.work.data = pg->config.loop;
+        sync_next(&late.work, 0);
+    }
 }
 
 /* --- what a data directory says by having a file --- */

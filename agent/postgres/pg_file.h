@@ -27,8 +27,12 @@ int pg_file_write(const struct postgres *pg,
                   struct pg_text *text,
                   struct err *err) HA_MUST_CHECK;
 
-/* Has the thread pool sync a file that was put, and its directory. From the loop only. */
+/* Has the thread pool sync a file that was put, and its directory. From the loop only, and for
+ * one file only: of those that wait, the last one counts. */
 void pg_file_sync_later(const struct postgres *pg, const char *path);
+
+/* Not synced. False unless it is a plain file of PostgreSQL's user, and no link. */
+bool pg_file_append_line(const struct postgres *pg, const char *path, const struct pg_text *line);
 
 /*
  * Opens a directory in which root is about to create something for `user`, who may have replaced

@@ -200,7 +200,8 @@ pg_owned_drop(struct postgres *pg, const struct pg_user_conf *names, struct err 
     return scrub(pg, pg->config.pgdata, names, err);
 }
 
-/* The include line goes last, so that what it includes wins; an older one goes. */
+/* The include line goes last, so that what it includes wins; an older one goes. Under a running
+ * server it is only appended, which needs no sync. */
 static int
 put_include(struct postgres *pg, const char *pgdata, struct err *err)
 {
@@ -209,6 +210,7 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
     struct pg_text wanted = {0};
     char *old = NULL;
     bool is_up_to_date = false;
+    unsigned n_includes = 0;
     int rc;
 
     (void)snprintf(path, sizeof path, "%s/postgresql.conf", pgdata);
@@ -223,6 +225,7 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
         const size_t len = strcspn(line, "\n");
         const char *mark = memmem(line, len, INCLUDE_MARK, strlen(INCLUDE_MARK));
 
+        n_includes += mark != NULL;
         if (mark == NULL) {
             pg_text_add_bytes(&text, line, len);
             pg_text_add_bytes(&text, "\n", 1);
@@ -235,17 +238,15 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
     pg_text_add_bytes(&text, wanted.data == NULL ? "" : wanted.data, wanted.len);
     pg_text_add(&text, "\n");
     text.has_failed |= wanted.has_failed;
+    const bool is_done = may_wait(pg) ? is_up_to_date && n_includes == 1
+                                      : is_up_to_date || pg_file_append_line(pg, path, &wanted);
+
     pg_text_free(&wanted);
-    if (is_up_to_date) {
+    if (is_done) {
         pg_text_free(&text);
         return HA_OK;
     }
-    if (may_wait(pg)) {
-        return pg_file_write(pg, path, &text, err);
-    }
-    rc = pg_file_put(pg, path, &text, err);
-    pg_file_sync_later(pg, path);
-    return rc;
+    return pg_file_write(pg, path, &text, err);
 }
 
 int

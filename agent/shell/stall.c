@@ -15,6 +15,9 @@
 #define STALL_MS 250
 #define ACCOUNT_MS 1000    /* the account before a stall is this old at most, or one turn */
 #define LOG_EVERY_MS 10000 /* unless a stall is longer than the last one in the log */
+#define FAULT_MS 50        /* what reading a page in may take */
+#define SHARE 4            /* the loop has its priority for a quarter of a processor, */
+#define EXCESS_MS 500      /* and for so much beyond that */
 
 /* What the kernel has counted for the loop's thread. */
 struct account {
@@ -29,6 +32,7 @@ static struct {
     int schedstat_fd;
     struct mono due; /* when the loop has to be back */
     struct account account;
+    int64_t excess_ms;
     struct mono logged_at;
     int64_t logged_ms;
 } watch;
@@ -47,6 +51,26 @@ read_account(struct mono now)
     a.queued_ms = strtoll(rest, NULL, 10) / 1000000;
     a.n_faults = usage.ru_majflt;
     return a;
+}
+
+/* Strangers can keep the loop busy, and with its priority it would leave PostgreSQL nothing. */
+static void
+settle_account(struct api_figures *f, struct mono now)
+{
+    const struct account before = watch.account;
+    const bool was_greedy = watch.excess_ms > EXCESS_MS;
+
+    watch.account = read_account(now);
+    const int64_t excess_ms =
+        watch.excess_ms + watch.account.ran_ms - before.ran_ms - mono_sub(now, before.at) / SHARE;
+
+    watch.excess_ms = excess_ms < 0 ? 0 : excess_ms > 4 * EXCESS_MS ? 4 * EXCESS_MS : excess_ms;
+    if (watch.excess_ms > EXCESS_MS) {
+        urgency_lower_priority();
+        f->has_priority = false;
+    } else if (was_greedy) {
+        f->has_priority = urgency_raise_priority();
+    }
 }
 
 /* The share of the last ten seconds in which some task waited for it: of this container, or else of
@@ -81,7 +105,7 @@ cause_of(int64_t ms, const struct account *spent)
     if (2 * spent->ran_ms >= ms) {
         return API_STALL_WORK;
     }
-    return spent->n_faults > 0 ? API_STALL_MEMORY : API_STALL_BLOCKED;
+    return spent->n_faults * FAULT_MS >= ms ? API_STALL_MEMORY : API_STALL_BLOCKED;
 }
 
 static void
@@ -97,7 +121,7 @@ report(struct agent *agent, int64_t ms, const struct span *span, struct mono now
     const bool is_named = 2 * span->ms >= ms;
     char pressure[3][8];
 
-    watch.account = read_account(now);
+    settle_account(&agent->figures, now);
     const struct account spent = {.ran_ms = watch.account.ran_ms - before.ran_ms,
                                   .queued_ms = watch.account.queued_ms - before.queued_ms,
                                   .n_faults = watch.account.n_faults - before.n_faults};
@@ -139,7 +163,7 @@ on_turn(uv_prepare_t *prepare)
     if (!agent->is_ending && (late_ms >= STALL_MS || span.ms >= STALL_MS)) {
         report(agent, late_ms > span.ms ? late_ms : span.ms, &span, now);
     } else if (mono_sub(now, watch.account.at) >= ACCOUNT_MS) {
-        watch.account = read_account(now);
+        settle_account(&agent->figures, now);
     }
     watch.due = mono_add(now, (int64_t)uv_timer_get_due_in(&agent->timer));
 }

@@ -76,6 +76,8 @@ def the_service_may_do_what_the_container_may(run):
     check(int(status_of(agent, "CapBnd"), 16) == sum(1 << CAPABILITIES[c] for c in stack),
           f"the capabilities are not those of the stack: {status_of(agent, 'CapBnd')}")
     check(int(status_of(machine.named("postgres")[0], "CapEff"), 16) == 0, "PostgreSQL has some")
+    check(machine.metric("hawser_loop_priority") == machine.metric("hawser_memory_locked") == 1,
+          "the unit keeps the agent from its priority, or from locking its memory")
     machine.shell("install -d -o postgres /srv/open /opt/open")
     for program, works in (("touch /srv/open/file", True), ("touch /opt/open/file", False),
                            ("cat /etc/hawser/secrets/ha_secret", False)):

@@ -134,7 +134,8 @@ def proc_number(pid, file, name):
 
 def without_urgency(node):
     shipped = node.program()
-    node.program = lambda: ["setpriv", "--bounding-set=-sys_nice,-ipc_lock", *shipped]
+    node.program = lambda: ["prlimit", "--memlock=4194304", "--nice=0", "setpriv",
+                            "--bounding-set=-sys_nice,-ipc_lock", *shipped]
 
 
 def hogs_of(kinds, mount, n_hogs, is_swapping):
