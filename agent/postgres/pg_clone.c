@@ -76,6 +76,7 @@ pg_clone_end(struct postgres *pg)
 static void
 on_looked(struct postgres *pg)
 {
+    pg->is_copy_chosen = false;
     pg_op_finish(pg, HA_OK, "%s", "");
 }
 
@@ -451,6 +452,8 @@ on_sizes(void *data, const struct pg_answer *answer)
     pg_session_reset(pg->op.session);
     if (!is_known) {
         begin_copy(pg);
+    } else if (pg->is_copy_chosen && pg_room_lacks(&need) != NULL) {
+        pg_op_finish(pg, HA_EFAILED, "%s", "no room next to data that can be rewound");
     } else if (pg_swap_make_room(pg, &need, wants_trial ? begin_trial : NULL, begin_copy, &err) !=
                HA_OK) {
         pg_op_finish_err(pg, &err);

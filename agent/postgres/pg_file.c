@@ -228,10 +228,13 @@ pg_file_append_line(const struct postgres *pg, const char *path, const struct pg
         return false;
     }
     pg_text_add(&text, "\n%s\n", line->data == NULL ? "" : line->data);
-    const bool is_done = !line->has_failed && !text.has_failed && fstat(fd, &st) == 0 &&
-                         S_ISREG(st.st_mode) && st.st_uid == pg->config.uid &&
-                         write_all(fd, text.data, text.len);
+    const bool is_fit = !line->has_failed && !text.has_failed && fstat(fd, &st) == 0 &&
+                        S_ISREG(st.st_mode) && st.st_uid == pg->config.uid;
+    const bool is_done = is_fit && write_all(fd, text.data, text.len);
 
+    if (is_fit && !is_done) {
+        (void)!ftruncate(fd, st.st_size); /* half a line would be a syntax error */
+    }
     (void)close(fd);
     pg_text_free(&text);
     return is_done;

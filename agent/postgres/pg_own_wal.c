@@ -68,7 +68,14 @@ dirs_open(const struct postgres *pg, struct dirs *d)
     pg_side_paths(pg, &p);
     (void)snprintf(d->wal_path, sizeof d->wal_path, "%s/pg_wal", p.old_data);
     d->wal = pg_file_open_dir(d->wal_path, pg->config.uid);
-    d->side = pg_file_open_dir(p.old, pg->config.uid);
+    d->side = -1;
+    const int parent = pg_file_open_dir(p.old, pg->config.uid);
+
+    if (parent >= 0) {
+        (void)mkdirat(parent, PG_OWN_WAL_DIR, 0700);
+        d->side = openat(parent, PG_OWN_WAL_DIR, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        (void)close(parent);
+    }
 }
 
 static void
@@ -83,12 +90,18 @@ dirs_close(const struct dirs *d)
 }
 
 static bool
-save_one(const struct dirs *d, const struct pg_own_wal *wal, const char *name)
+is_whole(int dir, const struct pg_own_wal *wal, const char *name)
 {
     struct stat st;
 
-    return fstatat(d->wal, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode) &&
-           st.st_size == (off_t)wal->segment_bytes && linkat(d->wal, name, d->side, name, 0) == 0;
+    return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode) &&
+           st.st_size == (off_t)wal->segment_bytes;
+}
+
+static bool
+save_one(const struct dirs *d, const struct pg_own_wal *wal, const char *name)
+{
+    return is_whole(d->wal, wal, name) && linkat(d->wal, name, d->side, name, 0) == 0;
 }
 
 void
@@ -106,7 +119,8 @@ pg_own_wal_save(const struct postgres *pg, struct pg_own_wal *wal, bool *is_done
     dirs_close(&d);
 }
 
-/* Newer minor versions of pg_rewind leave the last few where they are. */
+/* Newer minor versions of pg_rewind leave the last few where they are. If the source lists them
+ * after all, and then removes one, pg_rewind has cut that one short. */
 int
 pg_own_wal_restore(const struct postgres *pg,
                    struct pg_own_wal *wal,
@@ -123,8 +137,8 @@ pg_own_wal_restore(const struct postgres *pg,
     }
     dirs_open(pg, &d);
     for (unsigned i = 0; i < AT_ONCE && wal->first < wal->end && rc == HA_OK; i++) {
-        if (linkat(d.side, name_of(wal, wal->first++, name), d.wal, name, 0) != 0 &&
-            errno != EEXIST) {
+        if (is_whole(d.side, wal, name_of(wal, wal->first++, name)) &&
+            linkat(d.side, name, d.wal, name, 0) != 0 && errno != EEXIST) {
             rc = pg_side_fail(err, "putting back", name);
         }
     }

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/pg_backup.h"
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_data.h"
 #include "agent/postgres/pg_dirs.h"
@@ -33,6 +34,7 @@
 #include "agent/postgres/pg_room.h"
 #include "agent/postgres/pg_settings.h"
 #include "agent/postgres/pg_side.h"
+#include "agent/postgres/pg_site.h"
 #include "agent/postgres/pg_source.h"
 #include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
@@ -110,6 +112,7 @@ fail_tool(struct postgres *pg, const char *what, int status)
 static void
 on_looked(struct postgres *pg)
 {
+    pg->is_copy_chosen = false;
     pg_op_finish(pg, HA_OK, "%s", "");
 }
 
@@ -259,19 +262,23 @@ new_wal_mb(const struct pg_rewind *r)
                                                            : (r->source_lsn - r->fork_lsn) >> 20;
 }
 
-/* The WAL since the divergence counts twice: it is fetched, and replayed. A copy that would have to
- * remove these data first is never preferred, nor one whose speed is limited. */
+/* The WAL since the divergence counts twice: it is fetched, and replayed. Only a plain base
+ * backup with room beside these data is preferred, and only once. */
 static bool
 is_copy_cheaper(const struct postgres *pg)
 {
     const struct pg_rewind *r = pg->rewind;
     const uint64_t work_mb = r->changed_mb + 2 * new_wal_mb(r);
     struct pg_room_disk disk = {.bytes = (r->all_mb + r->all_mb / 4 + WEIGHED_FROM_MB) << 20};
+    char link[PG_PATH_MAX];
 
+    if (pg->is_copy_chosen || r->has_tablespaces || pg_tblspc_wal_link(pg->config.pgdata, link) ||
+        pg->config.clone_rate != 0 || pg_backup_may_clone(pg) || pg_site_is_following(pg)) {
+        return false;
+    }
     (void)snprintf(disk.path, sizeof disk.path, "%s", pg->config.pgdata);
     return r->source_lsn != 0 && r->all_mb != 0 && work_mb > r->all_mb &&
-           work_mb > WEIGHED_FROM_MB && !r->has_tablespaces && pg->config.clone_rate == 0 &&
-           pg_room_missing(&disk) == 0;
+           work_mb > WEIGHED_FROM_MB && pg_room_missing(&disk) == 0;
 }
 
 static void
@@ -291,8 +298,9 @@ on_tried(struct postgres *pg, int status)
         return;
     }
     if (is_copy_cheaper(pg)) {
+        pg->is_copy_chosen = true;
         pg_op_finish(pg,
-                     HA_EFAILED,
+                     HA_ETOOBIG,
                      "a base backup of %llu MB is less work than %llu MB and %llu MB of WAL",
                      (unsigned long long)pg->rewind->all_mb,
                      (unsigned long long)pg->rewind->changed_mb,

@@ -12,6 +12,7 @@
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_operation.h"
+#include "agent/postgres/pg_own_wal.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_room.h"
 #include "agent/postgres/pg_side.h"
@@ -180,6 +181,11 @@ rest_work(uv_work_t *work)
             rename(older, r->paths.old) != 0) {
             r->stuck = errno;
         }
+    } else if (old == MARK_REWINDING) {
+        char links[PG_PATH_MAX + 32]; /* they would hold room that a copy needs */
+
+        (void)snprintf(links, sizeof links, "%s/" PG_OWN_WAL_DIR, r->paths.old);
+        pg_file_remove_tree(links);
     } else if (old == MARK_KEPT && r->is_rebuild) {
         rotate(r, r->keep > 0 ? r->keep : 1);
     }

@@ -67,8 +67,8 @@ def switch_wal(node, times):
 
 @scenario
 def a_rewind_fetches_only_the_wal_that_it_lacks(run):
-    """Not the segments from before the divergence, nor those that wait to be written. Replay begins
-    in the old ones, so the rows from there show that they are back."""
+    """Not the segments from before the divergence, nor those that wait to be written. The second
+    rewind shows that they are put back: pg_rewind spares only those since the last checkpoint."""
     lab = cluster(run, nodes=2, witnesses=1, failover="auto")
     old = lab.wait_primary()
     old.sql("CHECKPOINT", "CREATE TABLE early AS SELECT generate_series(1, 1000) AS i")
@@ -111,26 +111,22 @@ def a_rewind_fetches_only_the_wal_that_it_lacks(run):
 
 
 @only_full
-def a_copy_is_made_where_a_rewind_is_more_work(run):
-    """The primary has written much more WAL since than it has data. Where the copy may not fit
-    beside the old data, it stays a rewind."""
+def a_copy_is_tried_where_a_rewind_is_more_work(run):
+    """The primary has written much more WAL since than it has data. If that copy fails, here for a
+    link that a base backup skips, the data are rewound after all."""
     lab = cluster(run, nodes=2, witnesses=1, failover="auto")
-    for is_small in (False, True):
-        old = lab.wait_primary()
-        new = fail_over(lab, old)
-        write_by_hand(old)
-        if is_small:
-            old.exec("sh", "-ec", 'cd "$0"; mount -t tmpfs -o size=850m,mode=755 tmpfs "$0"; '
-                     'cp -a . "$0"', f"{old.dir}/data")
-        switch_wal(new, 18)
-        log = Since(old)
-        old.start()
-        wait_back(lab, old)
-        if is_small:
-            log.check_rewound()
-        else:
-            log.check_copied(r"a base backup of \d+ MB is less work")
-        check_same(lab)
+    old = lab.wait_primary()
+    new = fail_over(lab, old)
+    write_by_hand(old)
+    switch_wal(new, 18)
+    os.symlink("PG_VERSION", f"{new.pgdata}/base/1/link")
+    log = Since(old)
+    old.start()
+    log.wait(r"a base backup of \d+ MB is less work")
+    log.wait(r"clone: .*cannot send base/1/link", 120)
+    wait_back(lab, old)
+    log.check_rewound()
+    check_same(lab)
 
 
 @scenario
@@ -163,6 +159,7 @@ def a_rewind_that_is_killed_in_the_middle(run):
     labs.wait_for("what was replaced to be kept as the one before",
                   lambda: os.path.isdir(f"{old.pgdata}.old.1/data")
                   and not os.path.exists(f"{old.pgdata}.old"), 30)
+    check(not os.path.exists(f"{old.pgdata}.old.1/wal"), "the links to its WAL still hold room")
     lab.wait_healthy()
     check_same(lab)
 
