@@ -243,6 +243,9 @@ on_message(struct core *core, struct effect_list *fx, const struct event *event)
     const struct message *m = event->message.message;
     const char *from = event->message.from;
 
+    if (admission_refuses(core, fx, event) || double_speaks(core, fx, event)) {
+        return;
+    }
     REQUIRE(strcmp(from, core->config.address) != 0, "agent/net hears nobody by this address");
     switch ((enum message_type)m->type) {
     case MESSAGE_STATUS:
@@ -334,9 +337,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         proposer_on_raft(core, &event->raft);
         break;
     case EVENT_MESSAGE:
-        if (!admission_refuses(core, fx, event) && !double_speaks(core, fx, event)) {
-            on_message(core, fx, event);
-        }
+        on_message(core, fx, event);
         break;
     case EVENT_PG_FACTS:
         postgres_on_facts(core, fx, &event->pg);

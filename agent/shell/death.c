@@ -15,7 +15,7 @@ _Static_assert(DEATH_MEMBERS_MAX >= 2 * HA_MEMBERS_MAX, "all that the link knows
 static struct death_seal
 seal_of(const uint8_t *secret)
 {
-    struct death_seal seal;
+    struct death_seal seal = {0};
 
     if (key_derive(secret, DEATH_SECRET_BYTES, KEY_LABEL_DEATH, "", seal.bytes) != HA_OK) {
         return (struct death_seal){0};

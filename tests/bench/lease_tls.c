@@ -89,7 +89,7 @@ open_link(const char *self, uint16_t port)
                                        .port = port,
                                        .secret = (const uint8_t *)SECRET,
                                        .secret_len = strlen(SECRET),
-                                       .callbacks = {NULL, on_message, on_connected, on_log}};
+                                       .callbacks = {NULL, on_message, NULL, on_connected, on_log}};
     struct peer_link *link = NULL;
     struct err err = {0};
 

@@ -116,7 +116,7 @@ try_open(struct node *node, const char *self, const char *secret, struct err *er
         .port = port,
         .secret = (const uint8_t *)secret,
         .secret_len = strlen(secret),
-        .callbacks = {node, on_message, on_connected, on_log},
+        .callbacks = {node, on_message, NULL, on_connected, on_log},
     };
 
     memset(node, 0, sizeof *node);
