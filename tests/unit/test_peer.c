@@ -643,7 +643,7 @@ double_open(struct node *b)
         .port = port,
         .secret = (const uint8_t *)SECRET,
         .secret_len = strlen(SECRET),
-        .callbacks = {b, on_message, on_connected, on_log},
+        .callbacks = {b, on_message, NULL, on_connected, on_log},
     };
 
     memset(b, 0, sizeof *b);
