@@ -21,6 +21,8 @@
 #define CHECKPOINT_LEAVING_MS 5000
 #define CONFIRM_LEAVING_MS 3000
 
+#define CONFIRM_KILLED_MS 2000 /* what the successor lacks then is not on its way */
+
 #define OVER MACHINE_BIT(HANDOVER_NONE)
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
@@ -217,20 +219,50 @@ handover_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
     }
 }
 
-/* Stopped: does the successor have the shutdown checkpoint, the very last record? */
+/* Thousands of sessions need seconds to end, and a kill is no faster. An agent that was told to end
+ * has no more time to give. */
+static void
+follow_progress(struct core *core)
+{
+    const int64_t later_ms = mono_sub(core->server.machine.since, core->handover.machine.since);
+
+    if (core->server.machine.state == PG_OP_STOP_FAST && later_ms > 0 && !core_is_stopping(core)) {
+        machine_excuse(&core->handover.machine, later_ms);
+    }
+}
+
+/* A position within the stopped server's very last record; 0 = not known. That is the shutdown
+ * checkpoint, or after a kill the last one that crash recovery would replay (rules_mile.c). */
+static uint64_t
+last_record_lsn(const struct core *core)
+{
+    const struct mile_offer *offer = &core->mile.offer;
+
+    if (core->pg.is_shut_down) {
+        return core->pg.checkpoint_lsn;
+    }
+    return offer->reign == core->state.reign && offer->end_lsn != 0 &&
+                   !state_is_demoting(&core->state)
+               ? offer->end_lsn - 1
+               : 0;
+}
+
+/* Stopped: does the successor have the very last record? */
 static void
 confirm(struct core *core, struct effect_list *fx)
 {
     const struct peer_view *to = successor(core);
+    const uint64_t last_lsn = last_record_lsn(core);
+    const int64_t for_ms = mono_sub(core->now, core->handover.machine.since);
 
     if (core->state.is_paused) { /* nobody would be appointed */
         call_off(core, fx, "the cluster is paused");
         return;
     }
-    if (to != NULL && to->status.pg.timeline == core->state.timeline &&
-        to->status.pg.replay_lsn > core->pg.checkpoint_lsn) {
+    if (to != NULL && last_lsn != 0 && to->status.pg.timeline == core->state.timeline &&
+        to->status.pg.replay_lsn > last_lsn) {
         core_explain(core, fx, RULE_HANDOVER_RELEASE, to->address);
-        vacate_begin(core, fx, core->pg.checkpoint_lsn, "handover");
+        vacate_begin(core, fx, last_lsn, "handover");
         handover_end(core, fx);
         return;
     }
@@ -238,8 +270,11 @@ confirm(struct core *core, struct effect_list *fx)
         call_off(core, fx, "withdrawn");
         return;
     }
-    if (core_is_stopping(core) &&
-        mono_sub(core->now, core->handover.machine.since) > CONFIRM_LEAVING_MS) {
+    if (!core->pg.is_shut_down && for_ms > CONFIRM_KILLED_MS) {
+        call_off(core, fx, "PostgreSQL did not stop cleanly");
+        return;
+    }
+    if (core_is_stopping(core) && for_ms > CONFIRM_LEAVING_MS) {
         call_off(core, fx, "the successor did not confirm the last record");
         return;
     }
@@ -270,8 +305,13 @@ handover_step(struct core *core, struct effect_list *fx)
         if (is_stopped && core->pg.is_shut_down) {
             move(core, fx, HANDOVER_CONFIRM);
             confirm(core, fx);
+        } else if (is_stopped && core->handover.machine.state == HANDOVER_KILL &&
+                   !core_is_stopping(core)) {
+            move(core, fx, HANDOVER_CONFIRM); /* the end of its WAL is being looked for */
         } else if (is_stopped) {
             call_off(core, fx, "PostgreSQL did not stop cleanly");
+        } else if (core->handover.machine.state == HANDOVER_STOP) {
+            follow_progress(core);
         }
         break;
     case HANDOVER_CONFIRM:

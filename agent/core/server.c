@@ -10,6 +10,7 @@
 #define RETRY_MS 1000
 #define START_MS 60000 /* HA_START_TIMEOUT_MS, where it is not set */
 #define DOUBLINGS_MAX 6
+#define STOP_GOES_ON_MS 40000 /* later progress does not count: a session may spin for ever */
 
 #define ANY_OPERATION ((MACHINE_BIT(PG_OP_COUNT) - 1) & ~MACHINE_BIT(PG_OP_SURVEY))
 #define DONE MACHINE_BIT(PG_OP_NONE)
@@ -35,7 +36,7 @@ static const struct machine_row ROWS[] = {
     [PG_OP_CHECKPOINT] = MACHINE_WAITS("checkpoint", DONE | MACHINE_BIT(PG_OP_STOP_FAST), WAITS_FOR_OPERATION, PG_CHECKPOINT_MS + 5000, PG_OP_NONE),
     [PG_OP_RELOAD] = MACHINE_WAITS("reload", DONE, WAITS_FOR_OPERATION, 10000, PG_OP_NONE),
     /* A checkpoint came before; who waits longer is served by recovery. */
-    [PG_OP_STOP_FAST] = MACHINE_WAITS("stop", DONE, WAITS_FOR_OPERATION, 20000, SERVER_ENDING),
+    [PG_OP_STOP_FAST] = MACHINE_WAITS("stop", GOES_ON(PG_OP_STOP_FAST), WAITS_FOR_OPERATION, 20000, SERVER_ENDING),
     [PG_OP_REWIND] = MACHINE_WAITS("rewind", GOES_ON(PG_OP_REWIND), WAITS_FOR_OPERATION, 600000, SERVER_ENDING),
     /* Beside any other: rules_survey.c. */
     [PG_OP_SURVEY] = MACHINE_RESTS("survey", MACHINE_BIT(PG_OP_SURVEY)),
@@ -81,16 +82,25 @@ progress_of(const struct core *core)
     return core->pg.replay_lsn + core->pg.clone_done_bytes + core->pg.work;
 }
 
+/* A question has its whole time at once. A stop has nothing to do after its checkpoint. */
+static bool
+does_progress_count(const struct core *core, uint8_t op)
+{
+    if (op == PG_OP_STOP_FAST) {
+        return core->pg.lingers_lsn == 0 &&
+               mono_sub(core->now, core->server.op_at) <= STOP_GOES_ON_MS;
+    }
+    return op != PG_OP_NONE && op != SERVER_ENDING && op != PG_OP_CHECKPOINT &&
+           op != PG_OP_RELOAD && op != PG_OP_FOLLOW;
+}
+
 void
 server_watch(struct core *core, struct effect_list *fx)
 {
     const uint8_t op = core->server.machine.state;
     const uint64_t progress = progress_of(core);
 
-    /* A stop and a question have their whole time at once. */
-    if (progress != core->server.progress && op != PG_OP_NONE && op != SERVER_ENDING &&
-        op != PG_OP_STOP_FAST && op != PG_OP_CHECKPOINT && op != PG_OP_RELOAD &&
-        op != PG_OP_FOLLOW) {
+    if (progress != core->server.progress && does_progress_count(core, op)) {
         move(core, fx, op);
     }
     core->server.progress = progress;

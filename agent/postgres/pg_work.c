@@ -17,6 +17,7 @@
 #define YOUNG_S 2    /* a session that is tried and refused is no work */
 #define DEPTH_MAX 4  /* guardian, postmaster or tool, its processes, theirs */
 #define LITTLE_LOG 4 /* who only waits wakes up now and then: less than 16 ticks count as nothing */
+#define READ_IN_STOP 32 /* the oldest children, among them the checkpointer */
 
 struct pg_work {
     uv_timer_t timer;
@@ -72,9 +73,10 @@ work_of(int pid)
     return minor + major + user + system;
 }
 
-/* Of all below it; those above `from` levels do not count. */
+/* Of all below it; those above `from` levels do not count. Beyond `most` children of a process, it
+ * only counts that they are there. */
 static uint64_t
-work_below(int pid, int depth, int from)
+work_below(int pid, int depth, int from, size_t most)
 {
     uint64_t sum = depth >= from ? work_of(pid) : 0;
     char path[80];
@@ -89,29 +91,32 @@ work_below(int pid, int depth, int from)
     if (file == NULL) {
         return sum;
     }
-    while (fscanf(file, "%d", &child) == 1) { /* NOLINT(cert-err34-c): the kernel writes numbers */
-        sum += work_below(child, depth + 1, from);
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
+    for (size_t n = 0; fscanf(file, "%d", &child) == 1; n++) {
+        sum += n < most ? work_below(child, depth + 1, from, most) : UINT64_C(1) << LITTLE_LOG;
     }
     (void)fclose(file);
     return sum;
 }
 
-/* The postmaster forks for each session that is tried while it starts: that is no progress. */
+/* The postmaster forks for each session that is tried while it starts: that is no progress.
+ * While it stops, clients wait, and reading thousands of sessions would hold them up. */
 static void
 on_timer(uv_timer_t *timer)
 {
     struct postgres *pg = timer->data;
     const int guardian = pg->config.guardian[0] != '\0';
+    const size_t most = pg->op.type == PG_OP_STOP_FAST ? READ_IN_STOP : SIZE_MAX;
     uint64_t sum = 0;
 
     if (pg->op.type == PG_OP_NONE) {
         return;
     }
     if (pg->postmaster.child != NULL) {
-        sum += work_below((int)pg_child_pid(pg->postmaster.child), 0, guardian + 1);
+        sum += work_below((int)pg_child_pid(pg->postmaster.child), 0, guardian + 1, most);
     }
     if (pg->tool.child != NULL) {
-        sum += work_below((int)pg_child_pid(pg->tool.child), 0, guardian);
+        sum += work_below((int)pg_child_pid(pg->tool.child), 0, guardian, most);
     }
     pg->work->n_removals += pg->removal.is_running;
     pg_report_work(pg, (sum >> LITTLE_LOG) + pg->work->n_removals);

@@ -108,6 +108,33 @@ def a_stop_that_cannot_be_clean_loses_nothing(run):
 
 
 @only_full
+def a_slow_stop_is_waited_for_and_a_killed_one_hands_over(run):
+    """A switchover's sessions end one a second, the last one never: no crash recovery follows."""
+    lab = run.cluster(failover="declared")
+    old = wait_settled(lab)
+    new = next(n for n in lab.databases if n is not old)
+    for _ in range(45):
+        lab.client_popen(labs.PSQL, "-X", "-h", old.ip, "-U", lab.user, "-d", lab.database, "-c",
+                         "SELECT pg_sleep(3600)")
+    pids = labs.wait_for("the sessions", lambda: old.sql(
+        "SELECT string_agg(pid::text, ' ' ORDER BY pid) FROM pg_stat_activity "
+        "WHERE wait_event = 'PgSleep' HAVING count(*) = 45"), every=0.5).split()
+    old.sql("CREATE TABLE mile AS SELECT 1")
+    logged = len(old.log_text())
+    old.exec("sh", "-c", f"kill -STOP {' '.join(pids)}")
+    lab.hactl("declare", new.ip, check=True)
+    old.wait_logged("rule=351")
+    for pid in pids[-13:]:
+        labs.let_pass(1)
+        old.exec("sh", "-c", f"kill -CONT {pid}", check=False)
+        check("postgres_kill" not in old.log_text()[logged:], "a stop that goes on was killed")
+    check(lab.wait_successor(old) is new and new.sql("TABLE mile") == "1", "the row is lost")
+    said = old.log_text()[logged:]
+    check("postgres_kill" in said and "rule=355" not in said, "the switchover was called off")
+    lab.wait_healthy()
+
+
+@only_full
 def a_server_that_dies_of_a_full_disk_loses_nothing(run):
     """Its disk has no byte left, and the WAL ends with a torn record."""
     lab = run.cluster(failover="auto", env=ENV, start=False)

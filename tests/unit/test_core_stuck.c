@@ -184,6 +184,47 @@ a_switchover_whose_checkpoint_hangs_is_called_off(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
+/* The stop of a switchover lasts for `ms`, and makes progress. */
+static void
+stop_slowly(int64_t ms)
+{
+    begin(FAILOVER_DECLARED);
+    lab_request_declare(&lab, 1, 1);
+    hang_op(0, PG_OP_STOP_FAST);
+    for (; ms > 0 && lab.nodes[0].pg.op == PG_OP_STOP_FAST; ms -= 1000) {
+        lab.nodes[0].pg.work++;
+        lab_run(&lab, 1000);
+    }
+}
+
+static void
+a_stop_that_goes_on_has_more_time_but_not_all(void **state)
+{
+    (void)state;
+    stop_slowly(45000);
+    assert_int_equal(lab.nodes[0].core.handover.machine.state, HANDOVER_STOP);
+    assert_true(core_has_lease(&lab.nodes[0].core));
+    stop_slowly(55000);
+    assert_int_not_equal(lab.nodes[0].pg.op, PG_OP_STOP_FAST);
+    assert_int_equal(lab.violations, 0);
+}
+
+/* Nobody waits for its crash recovery. */
+static void
+a_stop_that_was_killed_hands_over_if_nothing_is_missing(void **state)
+{
+    (void)state;
+    stop_slowly(0);
+    lab.nodes[0].core.config.mile_bytes = 1 << 20;
+    for (unsigned ms = 0; lab_primary(&lab) != 1; ms++) {
+        assert_true(ms < 12000);
+        assert_int_not_equal(lab.nodes[0].pg.op, PG_OP_START_PRIMARY);
+        lab_run(&lab, 1);
+    }
+    assert_true(lab_run_until_healthy(&lab, 1, 20000));
+    assert_int_equal(lab.violations, 0);
+}
+
 /* The source is there and sends nothing. */
 static void
 a_copy_that_stands_still_is_ended_and_made_again(void **state)
@@ -324,6 +365,8 @@ main(void)
         cmocka_unit_test(who_cannot_serve_again_after_a_switchover_says_so_and_can_be_stopped),
         cmocka_unit_test(who_cannot_found_the_data_says_why_and_gives_way),
         cmocka_unit_test(a_switchover_whose_checkpoint_hangs_is_called_off),
+        cmocka_unit_test(a_stop_that_goes_on_has_more_time_but_not_all),
+        cmocka_unit_test(a_stop_that_was_killed_hands_over_if_nothing_is_missing),
         cmocka_unit_test(a_copy_that_stands_still_is_ended_and_made_again),
         cmocka_unit_test(a_copy_that_goes_on_is_left_alone),
         cmocka_unit_test(a_standby_that_does_not_finish_its_start_is_started_again),

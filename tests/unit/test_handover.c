@@ -164,6 +164,36 @@ a_stop_that_was_not_clean_gives_nothing_back(void **state)
     assert_int_equal(core.handover.machine.state, HANDOVER_STOP);
 }
 
+/* The server was killed; the successor has replayed up to LAST_LSN + 1. */
+static void
+kill_with_wal_up_to(uint64_t end_lsn)
+{
+    begin();
+    core.pg.is_shut_down = false;
+    core.pg.checkpoint_lsn = LAST_LSN - 0x100;
+    core.handover.machine.state = HANDOVER_KILL;
+    assert_false(is_given_back());
+    core.mile.offer = (struct mile_offer){.reign = core.state.reign, .end_lsn = end_lsn};
+}
+
+static void
+after_a_kill_the_end_of_the_wal_is_the_last_record(void **state)
+{
+    static const uint64_t UNPROVEN[] = {0, LAST_LSN + 2};
+
+    (void)state;
+    kill_with_wal_up_to(LAST_LSN + 1);
+    assert_true(is_given_back());
+    for (size_t i = 0; i < HA_COUNT_OF(UNPROVEN); i++) {
+        kill_with_wal_up_to(UNPROVEN[i]);
+        assert_false(is_given_back());
+        core.now = mono_add(core.now, 2001);
+        assert_false(is_given_back());
+        assert_int_equal(core.handover.machine.state, HANDOVER_NONE);
+        assert_int_equal(core.durable.released_reign, 0);
+    }
+}
+
 static void
 without_the_word_it_serves_again(void **state)
 {
@@ -286,6 +316,7 @@ main(void)
         cmocka_unit_test(the_old_primary_starts_when_the_new_one_is_open_or_late),
         cmocka_unit_test(nobody_elses_word_counts),
         cmocka_unit_test(a_stop_that_was_not_clean_gives_nothing_back),
+        cmocka_unit_test(after_a_kill_the_end_of_the_wal_is_the_last_record),
         cmocka_unit_test(without_the_word_it_serves_again),
         cmocka_unit_test(withdrawn_it_serves_again_at_once),
         cmocka_unit_test(nothing_is_stopped_while_raft_has_no_leader),
