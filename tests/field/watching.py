@@ -82,7 +82,8 @@ def fence_off(case):
 
 row(long_recovery, 4, full=True)
 row(no_session_at_rest, 0, full=True)
-row(roles_locked_for_long, 0, full=True)
+# With so many places, a beat of the pulse page looks at a part of them.
+row(roles_locked_for_long, 0, full=True, env={"POSTGRESQL_CONF": "max_connections=1100"})
 row(owned_setting_refused, 0, full=True)
 row(sockets_swept_declared, 4, full=True, failover="declared")
 row(fence_off, 0, full=True, env={"HA_FENCE": "off"})

@@ -14,8 +14,11 @@
 #include <cmocka.h>
 
 #include "agent/core/pg_probe.h"
+#include "agent/postgres/pg_collation.h"
 #include "fence/lease_page.h"
 #include "tests/integration/pg_fixture.h"
+
+#define LATER_MS 3600000
 
 static uv_loop_t loop;
 static struct node a;
@@ -56,8 +59,6 @@ a_server_that_lets_nobody_in_is_seen_all_the_same(void **state)
     uint64_t lsn;
 
     (void)state;
-    node_run_ok(&a, PG_OP_INITDB, NULL);
-    node_run_ok(&a, PG_OP_START_PRIMARY, NULL);
     /* The last session is this one. */
     node_sql(&a, "ALTER ROLE admin NOLOGIN", NULL, 0);
     node_run_ok(&a, PG_OP_STOP_FAST, NULL);
@@ -107,6 +108,64 @@ with_the_fence_off_it_is_seen_the_same_way(void **state)
     node_run_ok(&a, PG_OP_STOP_FAST, NULL);
 }
 
+static bool
+has_entered_the_oldest(struct node *node)
+{
+    char sessions[32];
+
+    node_sql(node, "SELECT sessions FROM pg_stat_database WHERE datname = 'd1'", sessions, 32);
+    return strcmp(sessions, "0") != 0;
+}
+
+static void
+bring_timer_back(uv_handle_t *handle, void *arg)
+{
+    uv_timer_t *timer = (uv_timer_t *)handle;
+
+    (void)arg;
+    if (handle->type == UV_TIMER && uv_is_active(handle) &&
+        uv_timer_get_due_in(timer) >= LATER_MS) {
+        (void)uv_timer_start(timer, timer->timer_cb, uv_timer_get_due_in(timer) - LATER_MS, 0);
+    }
+}
+
+/* A round that is not under way begins, as if its pause were over. */
+static bool
+finds_it_in_a_later_round(struct node *node)
+{
+    loop.time += LATER_MS;
+    pg_collation_on_look(node->pg);
+    loop.time -= LATER_MS;
+    uv_walk(&loop, bring_timer_back, NULL);
+    return node->facts.stale_collation[0] != '\0';
+}
+
+/* After the first round each enters four databases, and d1 is the fifth. */
+static void
+the_collations_of_every_database_have_their_turn(void **state)
+{
+    char sql[64];
+
+    (void)state;
+    node_sql(&a, "SHOW server_version_num", sql, sizeof sql);
+    if (strtol(sql, NULL, 10) < 150000) {
+        return; /* a database has no collation version */
+    }
+    node_sql(
+        &a, "CREATE DATABASE d1 TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE de", NULL, 0);
+    for (int i = 2; i <= 5; i++) {
+        (void)snprintf(sql, sizeof sql, "CREATE DATABASE d%d", i);
+        node_sql(&a, sql, NULL, 0);
+    }
+    node_run_ok(&a, PG_OP_STOP_FAST, NULL);
+    node_run_ok(&a, PG_OP_START_PRIMARY, NULL);
+    node_wait(&a, has_entered_the_oldest, "the first round");
+    node_sql(&a, "UPDATE pg_database SET datcollversion = '0.9' WHERE datname = 'd1'", NULL, 0);
+    node_wait(&a, finds_it_in_a_later_round, "the turn of d1");
+    assert_memory_equal(a.facts.stale_collation, "d1 (0.9", 7);
+    node_sql(&a, "DROP DATABASE d1 WITH (FORCE)", NULL, 0);
+}
+
 static int
 setup(void **state)
 {
@@ -130,6 +189,8 @@ setup(void **state)
         return -1;
     }
     lease_for(600000);
+    node_run_ok(&a, PG_OP_INITDB, NULL);
+    node_run_ok(&a, PG_OP_START_PRIMARY, NULL);
     return 0;
 }
 
@@ -147,6 +208,7 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_collations_of_every_database_have_their_turn),
         cmocka_unit_test(a_server_that_lets_nobody_in_is_seen_all_the_same),
         cmocka_unit_test(with_the_fence_off_it_is_seen_the_same_way),
     };
