@@ -54,6 +54,8 @@ check_same_gateway() {
 keep_sites_in_step() {
     [ -n "${STANDBY_OF:-}${HA_OTHER_SITE:-}" ] && [ -z "$undo" ] &&
         contains "$purpose" superuser replication pooler cluster || return 0
+    # With certificates of its own, a site shows the other one nothing that is derived from it.
+    [ "$purpose" != cluster ] || [ -z "${HA_TLS_DIR:-}" ] || return 0
     [ -n "$from" ] || { [ -n "$begun" ] && has_secret "$new"; } ||
         die "the other site needs the same $purpose secret; allowed: --from FILE, at both sites (docs/sites.md)"
     one_step=1

@@ -134,7 +134,20 @@ def a_secret_of_two_sites_is_rotated_in_single_steps_to_a_given_value():
             yield f"after the second step: {swarm.now()}"
 
 
-CHECKS = (the_image_that_swarm_would_pull_is_the_one_that_is_checked,
+def a_site_with_its_own_certificates_rotates_its_cluster_secret_alone():
+    with deployed() as swarm:
+        with open(f"{swarm.dir}/env", "a", encoding="ascii") as f:
+            f.write("HA_OTHER_SITE=198.51.100.11\n")
+            f.flush()
+            swarm.hawser("rotate cluster", "--from FILE, at both sites")
+            f.write("HA_TLS_DIR=/etc/hawser/tls\n")
+        swarm.hawser("rotate cluster")
+        if os.path.exists(f"{swarm.dir}/rotation"):
+            yield "it waits for the other site"
+
+
+CHECKS = (a_site_with_its_own_certificates_rotates_its_cluster_secret_alone,
+          the_image_that_swarm_would_pull_is_the_one_that_is_checked,
           a_secret_of_two_sites_is_rotated_in_single_steps_to_a_given_value,
           a_rotation_is_safe_at_each_step_and_goes_on_after_any,
           a_first_step_is_undone_and_an_old_stack_gets_its_agents_first)
