@@ -421,6 +421,34 @@ the_start_state_has_verified_servers_alone(void **state)
 }
 
 static void
+a_standby_leader_is_read_from_and_no_primary_is_searched_for(void **state)
+{
+    static const char STANDBY_CLUSTER[] =
+        "{\"reign\": {\"reign\": 7, \"is_opened\": true}, \"holder\": \"10.0.0.1\", \"members\": ["
+        "{\"address\": \"10.0.0.1\", \"role\": \"standby leader\", \"is_fresh\": true,"
+        " \"state\": \"streaming\", \"health\": \"well\", \"lease_left_ms\": 900,"
+        " \"is_in_recovery\": true, \"is_closed\": false, \"is_noloadbalance\": false}]}";
+    struct hapool_fact fact;
+    struct err err = {0};
+
+    (void)state;
+    begin();
+    assert_true(parse_text(STANDBY_CLUSTER, &fact));
+    assert_true(fact.has_standby_leader && fact.is_standby[0] && !fact.is_opened);
+    assert_string_equal(fact.primary, "");
+    config.wait_ms = 120000;
+    assert_true(hapool_render_note_role(&config, &fact));
+    assert_int_equal(hapool_render(&config, NULL, &err), HA_OK);
+    assert_non_null(strstr(slurp("pgpool.conf"), "\nsearch_primary_node_timeout = 1\n"));
+    fact.has_standby_leader = false; /* it is being replaced */
+    assert_false(hapool_render_note_role(&config, &fact));
+    fact.is_opened = true;
+    assert_true(hapool_render_note_role(&config, &fact));
+    assert_int_equal(hapool_render(&config, NULL, &err), HA_OK);
+    assert_non_null(strstr(slurp("pgpool.conf"), "\nsearch_primary_node_timeout = 120\n"));
+}
+
+static void
 only_an_address_tells_who_is_reached(void **state)
 {
     static const struct {
@@ -568,6 +596,7 @@ main(void)
         cmocka_unit_test(what_is_not_said_leads_nobody_anywhere),
         cmocka_unit_test(a_new_member_gets_the_next_number_and_no_other_changes),
         cmocka_unit_test(the_start_state_has_verified_servers_alone),
+        cmocka_unit_test(a_standby_leader_is_read_from_and_no_primary_is_searched_for),
         cmocka_unit_test(only_an_address_tells_who_is_reached),
         cmocka_unit_test(a_database_that_is_gone_makes_no_gateway_ill),
     };

@@ -43,11 +43,14 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     if (gateway.aims.primary == 0 && !fact->has_standby_leader) {
         return err_set(err, HA_ENOTFOUND, "the primary %s is not among the nodes", fact->primary);
     }
+    /* PgBouncer needs a host, and one that answers. The first follow() makes the clients wait. */
+    const uint32_t standby = gateway.aims.standbys & ~(gateway.aims.standbys - 1);
+    const uint32_t meanwhile = standby != 0 ? standby : aim_node(config, config->nodes[0]);
+
     for (unsigned i = 0; i < AIM_SIDES; i++) {
         struct aim aim = gateway.aims.of[i];
 
-        /* PgBouncer needs a host. The first follow() makes the clients wait. */
-        aim.hosts = aim.hosts != 0 ? aim.hosts : aim_node(config, config->nodes[0]);
+        aim.hosts = aim.hosts != 0 ? aim.hosts : meanwhile;
         if (pool_start(&gateway.pools[i], config, ports[i], &aim, err) != HA_OK) {
             return -1;
         }

@@ -24,6 +24,8 @@ static struct {
     int64_t until; /* 0 = no stop was asked for */
 } draining;
 
+static pid_t started;
+
 static int
 check(struct hapool_config *config, struct err *err)
 {
@@ -110,10 +112,12 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
         (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
     }
     (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
+    (void)hapool_render_note_role(config, fact);
     if (find_preload(config, preload, err) != HA_OK || hapool_render(config, fact, err) != HA_OK) {
         return -1;
     }
-    return hapool_spawn(argv, SIGINT, err);
+    started = hapool_spawn(argv, SIGINT, err);
+    return started;
 }
 
 static int
@@ -167,11 +171,15 @@ static struct hapool_wake
 follow(const struct hapool_config *config, const struct hapool_fact *fact)
 {
     static struct hapool_patience patience;
+    struct err err = {0};
     char text[256];
     int64_t ms;
 
     if (draining.until != 0) {
         return drain(config);
+    }
+    if (hapool_render_note_role(config, fact) && reload(config, started, &err) != HA_OK) {
+        hapool_say("reload", "%s", err.text);
     }
     ms = hapool_follow(config, &patience, fact, text, sizeof text);
     if (text[0] != 0) {

@@ -29,6 +29,9 @@ int hapool_render(const struct hapool_config *config,
                   const struct hapool_fact *fact,
                   struct err *err) HA_MUST_CHECK;
 
+/* render.c: notes whether the cluster follows another one. True if pgpool.conf changes by that. */
+bool hapool_render_note_role(const struct hapool_config *config, const struct hapool_fact *fact);
+
 /* When what is wrong is ours to repair. */
 struct hapool_patience {
     int64_t since; /* ms; what Pgpool sees has been wrong and the same since; 0 = it is right */

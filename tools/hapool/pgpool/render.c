@@ -118,6 +118,26 @@ put_settings(FILE *f, const struct settings *settings)
     }
 }
 
+/* In a standby cluster each search for the primary takes its whole time, and readers wait. */
+static bool is_search_vain;
+
+static unsigned
+search_seconds(const struct hapool_config *c)
+{
+    const unsigned seconds = (c->wait_ms + 999) / 1000;
+
+    return is_search_vain && seconds > 1 ? 1 : seconds;
+}
+
+bool
+hapool_render_note_role(const struct hapool_config *config, const struct hapool_fact *fact)
+{
+    const unsigned before = search_seconds(config);
+
+    is_search_vain = fact->has_standby_leader || (is_search_vain && !fact->is_opened);
+    return search_seconds(config) != before;
+}
+
 static int
 render_conf(const struct hapool_config *c, struct err *err)
 {
@@ -140,7 +160,7 @@ render_conf(const struct hapool_config *c, struct err *err)
         o.f,
         "# So long all new sessions wait when the primary is detached (5 minutes by default).\n"
         "search_primary_node_timeout = %u\n",
-        (c->wait_ms + 999) / 1000);
+        search_seconds(c));
     (void)fprintf(o.f, "load_balance_mode = %s\n", c->is_balancing ? "on" : "off");
     (void)fprintf(o.f,
                   "# For the search for the primary. The agent pins this role's search_path.\n"
