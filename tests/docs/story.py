@@ -1,7 +1,8 @@
 """The ten years of operating.md, held against the tests that each part names.
 
 A command counts as run if one of these tests takes its commands from below a heading that has it,
-or has all its verbs and options. What it calls in its file or in engines.py counts, too.
+or has its verbs and options in the strings of one line. What it calls in its file or in engines.py
+counts, too.
 """
 import glob
 import re
@@ -37,8 +38,11 @@ def is_typed(command, heading):
 def is_run(command, source):
     words = [w for w in command.split()[1:] if re.fullmatch(r"-*[a-z][a-z-]*", w)]
     headings = re.findall(r'(?:reader\.open|pages\.blocks)\("([^"]+)"', source)
-    return (any(is_typed(command, heading) for heading in headings) or
-            all(re.search(rf"(?<![\w-]){w}(?![\w-])", source) for w in words))
+    if any(is_typed(command, heading) for heading in headings):
+        return True
+    code = re.sub(r'""".*?"""|  # [^\n]*', "", source, flags=re.S)
+    lines = [" ".join(re.findall(r'"([^"]*)"', line)) for line in code.splitlines()]
+    return bool(words) and any(all(w in re.split(r"[\s;]+", line) for w in words) for line in lines)
 
 
 def check_part(text):

@@ -299,8 +299,9 @@ class Engines:
         if node is first:
             node.docker("swarm", "init", "--advertise-addr", node.ip)
             return
-        role = "manager" if self.nodes.index(node) < self.managers else "worker"
-        token = self.manager().docker("swarm", "join-token", "-q", role).stdout.strip()
+        is_manager = self.nodes.index(node) < self.managers
+        words = ("swarm", "join-token", "-q", "manager" if is_manager else "worker")
+        token = self.manager().docker(*words).stdout.strip()
         node.docker("swarm", "join", "--advertise-addr", node.ip, "--token", token,
                     f"{self.manager().ip}:2377")
 
