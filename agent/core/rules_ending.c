@@ -11,7 +11,8 @@
 
 #include "agent/core/effects.h"
 
-#define END_MS_MIN 1500 /* after a clean end the last children have a second for their own */
+#define END_MS_MIN 1500   /* after a clean end the last children have a second for their own */
+#define ARCHIVER_MS 10000 /* half of the time that a clean stop has */
 
 /* A clean stop keeps its lease: the last WAL leaves under it. Its own time is in server.c. */
 static bool
@@ -50,13 +51,21 @@ is_last_record_delivered(const struct core *core)
     return true;
 }
 
+/* After a demotion no next primary archives what this one leaves. */
+static bool
+waits_for_archiver(const struct core *core)
+{
+    return state_is_demoting(&core->state) && core->pg.unarchived.lsn != 0 &&
+           mono_sub(core->now, core->server.op_at) < ARCHIVER_MS;
+}
+
 void
 rules_ending(struct core *core, struct effect_list *fx)
 {
     const bool was_stuck = core->ending.is_stuck;
 
     if (core->server.op == PG_OP_STOP_FAST && core->pg.lingers_lsn != 0 &&
-        is_last_record_delivered(core)) {
+        is_last_record_delivered(core) && !waits_for_archiver(core)) {
         (void)effect_push(fx, EFFECT_PG_CUT_STOP);
     }
     if (!is_ending(core)) {

@@ -21,6 +21,7 @@
 
 #define LAST_RECORD_BYTES 256 /* more than a shutdown checkpoint and the header of a page */
 #define LOSS_TEXT_MAX 200
+#define SEGMENT_BYTES_MIN (1U << 20)
 
 /* ---- what the other site has ---- */
 
@@ -133,6 +134,26 @@ last_record(const struct core *core)
                : 0;
 }
 
+/* A server that archives closes its segment before the last record, which the other site's primary
+ * archives. Nobody archives what is left before that one. */
+static void
+vacate_demoted(struct core *core, struct effect_list *fx)
+{
+    const uint64_t last = last_record(core);
+    const uint64_t left = core->pg.unarchived.lsn;
+    char why[HA_WHY_MAX] = "the cluster is demoted";
+    char lsn[LSN_TEXT_MAX];
+
+    if (core->vacate.reign != core->state.reign && left != 0 &&
+        (last == 0 || last >= left + SEGMENT_BYTES_MIN)) {
+        lsn_format(left, lsn);
+        (void)snprintf(
+            why, sizeof why, "the cluster is demoted; its archive lacks the WAL from %s on", lsn);
+        effect_log(fx, LOG_LEVEL_ERROR, 0, "archive_hole", "%s", why);
+    }
+    vacate_begin(core, fx, last, why);
+}
+
 /* A promotion that is under way is finished first: its timeline may hold acknowledged writes. */
 bool
 site_ends_reign(struct core *core, struct effect_list *fx)
@@ -148,7 +169,7 @@ site_ends_reign(struct core *core, struct effect_list *fx)
         return false;
     }
     if (is_stopped && (s->is_opened || s->sysid == 0)) {
-        vacate_begin(core, fx, last_record(core), "the cluster is demoted");
+        vacate_demoted(core, fx);
         return true;
     }
     if (!s->is_opened || core->pg.run != PG_RUN_UP || !core_has_lease(core)) {

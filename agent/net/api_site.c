@@ -58,6 +58,9 @@ api_site_put(json_t *status, const struct picture *p)
     }
     if (s->site.last_lsn != 0 && site_wrote_last(s)) {
         put_lsn(o, "last_lsn", s->site.last_lsn);
+        if (core->vacate.final_lsn == s->site.last_lsn) {
+            put_text(o, "step_down", core->vacate.why);
+        }
     }
     if (core->site.wish.is_asked) {
         (void)json_object_set_new(o, "other", other_json(p));

@@ -128,9 +128,9 @@ def takes_no_writes(lab):
               f"{n.name} has acknowledged a write")
 
 
-def switch(old, new):
-    """The two commands of a planned switchover. -> the new primary"""
-    after = re.search(r"hactl promote-cluster --after (\S+)", hactl(old, "demote-cluster"))
+def switch(old, new, said=None):
+    """The two commands of a planned switchover, or the second after `said`. -> the new primary"""
+    after = re.search(r"hactl promote-cluster --after (\S+)", said or hactl(old, "demote-cluster"))
     check(after, "demote-cluster names no last record")
     takes_no_writes(old)
     check("nothing is lost" in hactl(new, "promote-cluster", "--after", after[1]), "a loss")

@@ -60,12 +60,17 @@ back_up(const struct task *task, struct err *said)
     }
     const struct catalog_backup *before = catalog_choose(
         &catalog, (struct catalog_target){.before_s = INT64_MAX, .lsn = b->start_lsn});
-    const struct catalog_walk walk = catalog_walk(&catalog, before != NULL ? before : b, 0);
-
     /* A first backup continues nothing: the cluster may have followed another site meanwhile. */
-    if (walk.has_hole && !is_first) {
-        (void)err_set(
-            said, HA_OK, "%s is good, but before it the archive lacks %s", b->label, walk.missing);
+    const struct catalog_walk walk =
+        catalog_walk(&catalog, before != NULL && !is_first ? before : b, 0);
+
+    if (walk.has_hole) {
+        (void)err_set(said,
+                      HA_OK,
+                      "%s is good, but %s it the archive lacks %s",
+                      b->label,
+                      walk.end_lsn < b->stop_lsn ? "before" : "after",
+                      walk.missing);
         return EXIT_SUSPECT;
     }
     return err_set(said,

@@ -83,11 +83,29 @@ is_demoted(const json_t *best, int64_t changes, char done[DONE_MAX])
         (void)snprintf(done,
                        DONE_MAX,
                        "demoted: this cluster takes no writes. Its primary did not stop cleanly, "
-                       "so the other site may lack some, and needs hactl promote-cluster --force");
+                       "so its archive and the other site may lack some. That site needs hactl "
+                       "promote-cluster --force");
     } else {
         (void)snprintf(done, DONE_MAX, "demoted: this cluster follows the other site");
     }
     return true;
+}
+
+/* Only the agent of the last primary knows it. */
+static void
+warn_of_archive(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const char *lack =
+            strstr(picture_text(answers->at[i].json, "site.step_down"), "archive lacks");
+
+        if (lack != NULL) {
+            (void)fprintf(to,
+                          "hactl: warning: this cluster's %s. No restore reaches its last writes "
+                          "until the other site has made a backup\n",
+                          lack);
+        }
+    }
 }
 
 /* What was forced is no switchover: the other site is the primary already. */
@@ -102,6 +120,9 @@ wait_demoted(struct change *ch, int64_t changes, char done[DONE_MAX])
 
         if (best != NULL) {
             is_done = is_demoted(best, changes, done);
+            if (is_done) {
+                warn_of_archive(&answers, ch->context->err);
+            }
             picture_reason(&answers, best, ch->text, sizeof ch->text);
             answers_free(&answers);
         }
