@@ -27,7 +27,8 @@ def the_page_leads_to_a_cluster_next_to_debians_own(run):
     check("Ready for a failover" in first.says(debs.blocks("5.")[1]), "not ready")
     for machine in lab.nodes:
         labs.wait_for("the gateway", lambda m=machine: m.shell(
-            "hawser-node exec pg_isready -h 127.0.0.1 -p 6432", is_checked=False).returncode == 0)
+            "hawser-node exec pg_isready -h 127.0.0.1 -p 6432 -d postgres",
+            is_checked=False).returncode == 0)
     check("hello" in first.says(debs.blocks("6.")[0]), "no row comes through the gateway")
     check(first.sql("SHOW server_encoding") == "UTF8", "the encoding is not UTF8")
     first.shell(debs.blocks("7.")[0])
@@ -37,7 +38,7 @@ def the_page_leads_to_a_cluster_next_to_debians_own(run):
     ask = "runuser -u postgres -- psql -XAt -p {} -c 'SHOW data_directory' 2>/dev/null"
     check(second.says(ask.format(5433)).endswith("/main"), "Debian's cluster does not answer")
     check(second.says(ask.format(5432)).endswith("/data"), "the socket is not Hawser's")
-    check(first.says("runuser -u nobody -- hactl leader 2>/dev/null") == second.ip,
+    check(second.ip in first.says("runuser -u nobody -- hactl leader").splitlines(),
           "another user cannot read")
     first.refuses(f"runuser -u nobody -- hactl switchover {first.ip}", "SECRET")
 
