@@ -245,16 +245,21 @@ static struct {
     uv_work_t work;
     bool is_running;
     char path[PG_PATH_MAX + 32];
-    char next[PG_PATH_MAX + 32]; /* "" = none */
+    char next[PG_PATH_MAX + 32];         /* "" = none */
+    int error;                           /* errno of the sync that has just ended */
+    struct postgres_callbacks callbacks; /* a copy: the work can outlast the struct postgres */
 } late;
 
-static void
+/* 0, or errno. */
+static int
 sync_and_close(int fd)
 {
+    const int error = fd < 0 || fsync(fd) != 0 ? errno : 0;
+
     if (fd >= 0) {
-        (void)fsync(fd);
         (void)close(fd);
     }
+    return error;
 }
 
 static void
@@ -263,14 +268,35 @@ sync_in_pool(uv_work_t *work)
     const char *name;
 
     (void)work;
-    sync_and_close(open_to_read(late.path));
-    sync_and_close(pg_file_open_parent(late.path, 0, &name));
+    late.error = sync_and_close(open_to_read(late.path));
+    if (late.error == 0) {
+        late.error = sync_and_close(pg_file_open_parent(late.path, 0, &name));
+    }
+}
+
+/* A second fsync() would prove nothing: the kernel forgets what it could not write. */
+static void
+report_sync(void)
+{
+    char text[sizeof late.path + 160];
+
+    if (late.error != 0 && late.error != ENOENT) {
+        (void)snprintf(text,
+                       sizeof text,
+                       "%s cannot be synced (%s), and may not survive a power failure: check the "
+                       "disk",
+                       late.path,
+                       strerror(late.error));
+        late.callbacks.on_log(late.callbacks.data, LOG_LEVEL_ERROR, "sync_failed", text);
+    }
+    late.error = 0;
 }
 
 static void
 sync_next(uv_work_t *work, int status)
 {
     (void)status;
+    report_sync();
     late.is_running = late.next[0] != '\0';
     if (late.is_running) {
         memcpy(late.path, late.next, sizeof late.path);
@@ -284,6 +310,7 @@ void
 pg_file_sync_later(const struct postgres *pg, const char *path)
 {
     (void)snprintf(late.next, sizeof late.next, "%s", path);
+    late.callbacks = pg->config.callbacks;
     if (!late.is_running) {
         late.work.data = pg->config.loop;
         sync_next(&late.work, 0);

@@ -28,7 +28,7 @@ int pg_file_write(const struct postgres *pg,
                   struct err *err) HA_MUST_CHECK;
 
 /* Has the thread pool sync a file that was put, and its directory. From the loop only, and for
- * one file only: of those that wait, the last one counts. */
+ * one file only: of those that wait, the last one counts. A failure is logged. */
 void pg_file_sync_later(const struct postgres *pg, const char *path);
 
 /* Not synced. False unless it is a plain file of PostgreSQL's user, and no link. */

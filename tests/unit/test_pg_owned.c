@@ -119,6 +119,28 @@ a_pipe_and_a_link_to_a_secret_are_not_read(void **state)
     assert_int_equal(pg_owned_adapt(&pg, pgdata, &err), HA_OK);
 }
 
+/* No file of /proc can be synced. */
+static void
+a_late_sync_that_fails_is_logged(void **state)
+{
+    uv_loop_t loop;
+    char path[64];
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    pg.config.loop = &loop;
+    becomes("work_mem = '1GB'\n", "work_mem = '1GB'\n", "");
+    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", pgdata);
+    pg_file_sync_later(&pg, path);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_string_equal(said, "");
+    pg_file_sync_later(&pg, "/proc/version");
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_non_null(strstr(said, "/proc/version cannot be synced"));
+    assert_int_equal(uv_loop_close(&loop), 0);
+    pg.config.loop = NULL;
+}
+
 int
 main(void)
 {
@@ -126,6 +148,7 @@ main(void)
         cmocka_unit_test(what_is_the_agents_goes),
         cmocka_unit_test(what_leaves_no_place_for_standbys_goes),
         cmocka_unit_test(a_pipe_and_a_link_to_a_secret_are_not_read),
+        cmocka_unit_test(a_late_sync_that_fails_is_logged),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
