@@ -163,3 +163,31 @@ def a_drill_checks_a_copy_and_leaves_nothing(run):
     for n in lab.nodes:
         check(not os.listdir(f"{n.dir}/data/state/hawser-drill"), f"{n.name} keeps the copy")
     check(n2.sql("SELECT count(*) FROM t") == "1", "the drill has touched the tablespace")
+
+
+@only_full
+def what_the_database_needs_of_its_settings_is_restored_without_them(run):
+    """More origins than PostgreSQL's default allows, commit timestamps, and an event trigger that
+    fails as one does whose library is not loaded."""
+    room = directory(f"{run.dir}/room")
+    lab = run.backed_up(nodes=1, POSTGRESQL_CONF="track_commit_timestamp=on",
+                        HA_BACKUP_DRILL_DIR=room)
+    n1 = lab.nodes[0]
+    when = "SELECT pg_xact_commit_timestamp(xmin) FROM marks WHERE n = 1"
+    n1.sql("SELECT pg_replication_origin_create('o' || i),"
+           " pg_replication_origin_advance('o' || i, '0/1') FROM generate_series(1, 11) i")
+    archive(n1, 1)
+    n1.sql("CREATE FUNCTION refuse() RETURNS event_trigger LANGUAGE plpgsql AS"
+           " $$ BEGIN RAISE 'must be preloaded'; END $$",
+           "CREATE EVENT TRIGGER refuse ON ddl_command_start EXECUTE FUNCTION refuse()")
+    run.hactl("backup", "--full")
+    wait_for("the hook to hear of both backups", lambda: len(run.events("backup_done")) >= 2)
+    committed = n1.sql(when)
+    run.hactl("settings", "set", "HA_BACKUP_DRILL_EVERY=1s")
+    drill = wait_for("a drill", lambda: run.result("drill"), 120, every=0.5, saw=run.backups)
+    check(drill["is_good"], f"the scheduled drill: {drill}")
+    check(os.listdir(room) == ["hawser-drill"], "the drill was made elsewhere")
+    run.found_again("latest")
+    lab.wait_primary(seconds=120)
+    check(n1.sql(when) == committed != "", f"committed at {committed}, now at {n1.sql(when)!r}")
+    check(n1.sql("SELECT count(*) FROM pg_replication_origin_status") == "11", "origins are lost")

@@ -91,12 +91,28 @@ a_backup_beyond_a_fork_or_the_target_is_never_chosen(void **state)
     catalog_free(&c);
 }
 
+/* It decides the major version and the archive: before an upgrade, these are others. */
+static void
+the_newest_backup_before_a_target_is_found_by_time_and_by_lsn(void **state)
+{
+    (void)state;
+    load(SIZE_MAX);
+    assert_ptr_equal(catalog_before(&c, CATALOG_LATEST), &c.backups[2]);
+    assert_ptr_equal(catalog_before(&c, (struct catalog_target){300, UINT64_MAX, false}),
+                     &c.backups[1]);
+    assert_ptr_equal(catalog_before(&c, (struct catalog_target){999, 0xFF000000, false}),
+                     &c.backups[0]);
+    assert_null(catalog_before(&c, (struct catalog_target){999, 1, false}));
+    catalog_free(&c);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_missing_segment_is_named),
         cmocka_unit_test(a_backup_beyond_a_fork_or_the_target_is_never_chosen),
+        cmocka_unit_test(the_newest_backup_before_a_target_is_found_by_time_and_by_lsn),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -268,14 +268,31 @@ catalog_is_ancestor(const struct catalog *c, const struct catalog_backup *backup
     return false;
 }
 
+static bool
+is_before(const struct catalog_backup *b, struct catalog_target target)
+{
+    return b->stop_s < target.before_s && b->stop_lsn <= target.lsn;
+}
+
+const struct catalog_backup *
+catalog_before(const struct catalog *c, struct catalog_target target)
+{
+    for (size_t i = c->n_backups; i-- > 0;) {
+        if (is_before(&c->backups[i], target)) {
+            return &c->backups[i];
+        }
+    }
+    return NULL;
+}
+
 const struct catalog_backup *
 catalog_choose(const struct catalog *c, struct catalog_target target)
 {
     for (size_t i = c->n_backups; i-- > 0;) {
         const struct catalog_backup *b = &c->backups[i];
 
-        if (b->stop_s < target.before_s && b->stop_lsn <= target.lsn &&
-            !(target.needs_good_pages && b->has_bad_pages) && catalog_is_ancestor(c, b)) {
+        if (is_before(b, target) && !(target.needs_good_pages && b->has_bad_pages) &&
+            catalog_is_ancestor(c, b)) {
             return b;
         }
     }

@@ -91,6 +91,10 @@ int catalog_read_history(struct catalog *c, uint32_t timeline, const char *text,
 /* False for a backup of another system, or of WAL that a failover has given up. */
 bool catalog_is_ancestor(const struct catalog *c, const struct catalog_backup *backup);
 
+/* The newest backup that ends before the target, or NULL. Its archive is the one to read: LSNs go
+ * on rising through a major upgrade. */
+const struct catalog_backup *catalog_before(const struct catalog *c, struct catalog_target target);
+
 /* The newest ancestor from which recovery can stop at the target, or NULL. */
 const struct catalog_backup *catalog_choose(const struct catalog *c, struct catalog_target target);
 

@@ -14,7 +14,8 @@
 #define SETTINGS_MAX 40
 #define COMPLAINTS_MAX 8192 /* a standby that cannot stream says so again and again */
 #define OPEN_DIRS_MAX 16
-#define PORT "5432" /* only a part of the socket's name */
+#define ORIGINS_MAX "1000" /* one a subscription; no server starts that has no room for all */
+#define PORT "5432"        /* only a part of the socket's name */
 
 struct command_line {
     const char *argv[SETTINGS_MAX + 4];
@@ -177,6 +178,8 @@ start(struct recovery *r, struct err *err)
                                         "session_preload_libraries=",
                                         "shared_buffers=128MB",
                                         "max_logical_replication_workers=0",
+                                        "session_replication_role=replica", /* no triggers */
+                                        "track_commit_timestamp=on", /* off would erase them */
                                         "recovery_min_apply_delay=0",
                                         "default_transaction_read_only=off",
                                         "statement_timeout=0",
@@ -195,6 +198,9 @@ start(struct recovery *r, struct err *err)
     for (size_t i = 0; i < HA_COUNT_OF(FIXED); i++) {
         add(&line, "--%s", FIXED[i]);
     }
+    add(&line,
+        "--%s=" ORIGINS_MAX,
+        r->major >= 18 ? "max_active_replication_origins" : "max_replication_slots");
     add_recovery(r, &line);
     return add_sizes(r, &line, err) == HA_OK ? process_start(&r->server, line.argv, err)
                                              : err->code;

@@ -15,6 +15,7 @@ struct recovery {
     const struct task *task;
     const struct catalog *catalog;
     const char *data;
+    unsigned major;
     const char *target; /* a setting such as recovery_target_lsn=0/3000060, or NULL */
     bool is_disposable; /* nothing is synced */
 

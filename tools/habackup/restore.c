@@ -124,20 +124,17 @@ make_plan(const struct task *task, const char *target, struct plan *p, struct er
 {
     struct catalog *c = &p->catalog;
     const uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
-    size_t n;
 
     if (read_target(target, p, err) != HA_OK || driver_list(task, c, err) != HA_OK) {
         return err->code;
     }
-    n = c->n_backups;
-    while (n > 0 && c->backups[n - 1].stop_s >= p->target.before_s) {
-        n--;
-    }
-    if (n == 0) {
+    const struct catalog_backup *newest = catalog_before(c, p->target);
+
+    if (newest == NULL) {
         return refuse_too_early(c, err);
     }
-    if (check_major(task, &c->backups[n - 1], err) != HA_OK ||
-        driver_list_archive(c, &c->backups[n - 1], timeline, err) != HA_OK) {
+    if (check_major(task, newest, err) != HA_OK ||
+        driver_list_archive(c, newest, timeline, err) != HA_OK) {
         return err->code;
     }
     /* An older backup and its WAL may lead past the damage. */
@@ -179,6 +176,7 @@ recover(const struct plan *p, struct recovery *r, const char *tablespaces, struc
         return refuse_hole(p, err);
     }
     r->catalog = &p->catalog;
+    r->major = p->backup->major;
     r->target = p->setting[0] == '\0' ? NULL : p->setting;
     if (driver_restore(p->backup->label, r->data, tablespaces, err) != HA_OK) {
         return err->code;
