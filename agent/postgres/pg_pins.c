@@ -22,6 +22,8 @@ static const struct {
     {"transaction_timeout=0", 17, false},
     {"standard_conforming_strings=on", 0, false},
     {"client_min_messages=error", 0, false},
+    {"row_security=off", 0, false},
+    {"lc_messages=C", 0, true},
     /* Where a kind of join is forbidden the planner reckons with 10^10 for one: each question,
      * however small, would be compiled, for a second of a processor. */
     {"jit=off", 0, false},

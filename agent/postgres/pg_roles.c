@@ -38,6 +38,7 @@ struct pg_roles {
     enum role role;   /* that is being looked at */
     bool is_outdated; /* `right` and the statement under way are of former passwords */
     uint64_t again_at_ms;
+    char *sent[ROLE_COUNT]; /* the verifier that was made last of the current password, or NULL */
 };
 
 static const char *
@@ -115,7 +116,8 @@ add_password(struct postgres *pg, struct pg_text *sql)
     }
     pg_text_add(sql, " PASSWORD ");
     pg_text_add_literal(sql, verifier);
-    free(verifier);
+    free(pg->roles->sent[pg->roles->role]);
+    pg->roles->sent[pg->roles->role] = verifier;
 }
 
 static void
@@ -155,8 +157,11 @@ is_right(const struct postgres *pg, const struct pg_answer *answer)
     if (role == ROLE_REPLICATION && pg_answer_get(answer, 0, COL_MAY_REPLICATE)[0] != 't') {
         return false;
     }
-    return role == ROLE_SPARE ||
-           pg_scram_matches(pg_answer_get(answer, 0, COL_PASSWORD), password_of(pg));
+    const char *stored = pg_answer_get(answer, 0, COL_PASSWORD);
+    const char *sent = pg->roles->sent[role]; /* right also where SASLprep changes the password */
+
+    return role == ROLE_SPARE || (sent != NULL && strcmp(stored, sent) == 0) ||
+           pg_scram_matches(stored, password_of(pg));
 }
 
 static void
@@ -212,9 +217,19 @@ pg_roles_check(struct postgres *pg)
     pg->roles->right &= ~ROLE_BIT(ROLE_REPLICATION);
 }
 
+static void
+forget_verifiers(struct pg_roles *r)
+{
+    for (size_t i = 0; r != NULL && i < ROLE_COUNT; i++) {
+        free(r->sent[i]);
+        r->sent[i] = NULL;
+    }
+}
+
 void
 pg_roles_renew(struct postgres *pg)
 {
+    forget_verifiers(pg->roles);
     pg->roles->is_outdated = true;
 }
 
@@ -236,6 +251,7 @@ pg_roles_close(struct postgres *pg)
 void
 pg_roles_free(struct postgres *pg)
 {
+    forget_verifiers(pg->roles);
     free(pg->roles);
     pg->roles = NULL;
 }

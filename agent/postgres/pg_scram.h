@@ -2,7 +2,7 @@
  * pg_scram.h - whether a role's stored verifier is that of a password.
  *
  * Pure. The password is taken as its bytes: what SASLprep would change does not match, and the
- * verifier is written anew then, which does no harm.
+ * verifier is written again then, once.
  */
 #ifndef HA_POSTGRES_PG_SCRAM_H
 #define HA_POSTGRES_PG_SCRAM_H

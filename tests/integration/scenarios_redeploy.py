@@ -1,6 +1,7 @@
 """A Swarm redeploy: tasks restart one by one with another environment, in any order."""
 import itertools
 import os
+import signal
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, only_full, scenario
@@ -103,6 +104,28 @@ def an_older_deploy_counter_never_wins(run):
     lab.hactl(*said.split(), check=True)
     lab.hactl("declare", n3.ip, "--number", "8", check=True)
     lab.wait_primary(n3)
+
+
+@only_full
+def a_password_that_saslprep_changes_is_set_once(run):
+    """While a standby does not stream, the primary's agent checks the role every four seconds."""
+    lab = run.cluster(nodes=2, start=False)
+    lab.write_secret("replication", "pa\u00aass\u00a0word")
+    lab.env.update(lab.secrets_env("replication"))
+    lab.start()
+    primary = wait_settled(lab)
+    verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'replicator'"
+    other, = (n for n in lab.nodes if n is not primary)
+    receiver = other.process("walreceiver")
+    startup = other.process("startup")
+    startup.kill(signal.SIGSTOP)  # it asks for no new receiver
+    receiver.kill(signal.SIGTERM)
+    labs.let_pass(5)
+    before = primary.sql(verifier)
+    labs.let_pass(9)
+    check(primary.sql(verifier) == before, "the password is set again and again")
+    startup.kill(signal.SIGCONT)
+    wait_settled(lab)
 
 
 @scenario
