@@ -181,6 +181,7 @@ struct server {
     struct mono retry_at;
     bool was_primary_up; /* under the current reign, and no stop by plan came since */
     uint32_t start_failures;
+    struct mono initdb_at;      /* none before this, after one has failed */
     char start_why[HA_WHY_MAX]; /* what PostgreSQL itself said of the last one */
 };
 

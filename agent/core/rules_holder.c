@@ -194,6 +194,9 @@ found_data(struct core *core, struct effect_list *fx)
     }
     if (core->server.start_failures != 0) {
         core_explain(core, fx, RULE_INITDB_FAILS, core->server.start_why);
+        if (!mono_reached(core->now, core->server.initdb_at)) {
+            return;
+        }
     } else {
         core_explain(core, fx, RULE_INITDB);
     }

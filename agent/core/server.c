@@ -8,7 +8,8 @@
 #include "base/require.h"
 
 #define RETRY_MS 1000
-#define START_MS 60000 /* HA_START_TIMEOUT_MS, where it is not set */
+#define INITDB_DOUBLINGS 5 /* a restore is an initdb too, and fetches a whole backup each time */
+#define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
 #define DOUBLINGS_MAX 6
 #define STOP_GOES_ON_MS 40000 /* later progress does not count: a session may spin for ever */
 
@@ -213,6 +214,10 @@ server_note_start(struct core *core, int rc, const char *text)
     }
     fatal = text == NULL ? NULL : strstr(text, "FATAL:");
     core->server.start_failures = rc == HA_OK ? 0 : core->server.start_failures + 1;
+    const uint32_t n = core->server.start_failures;
+
+    core->server.initdb_at =
+        mono_add(core->now, (RETRY_MS << (n < INITDB_DOUBLINGS ? n : INITDB_DOUBLINGS)) / 2);
     fatal = fatal == NULL ? text : fatal + strlen("FATAL:");
     fatal = fatal == NULL ? "see its log" : fatal + strspn(fatal, " ");
     (void)snprintf(core->server.start_why,

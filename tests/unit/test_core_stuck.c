@@ -154,6 +154,21 @@ who_cannot_found_the_data_says_why_and_gives_way(void **state)
     }
 }
 
+/* A restore is an initdb too, and fetches a whole backup each time. */
+static void
+an_initdb_that_fails_is_tried_less_and_less_often(void **state)
+{
+    (void)state;
+    lab_init(&lab, 1, 0, FAILOVER_DECLARED);
+    lab.nodes[0].is_start_broken = true;
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 300000);
+    assert_in_range(lab.nodes[0].core.server.start_failures, 10, 25);
+    lab.nodes[0].is_start_broken = false;
+    lab_run(&lab, 45000);
+    assert_int_equal(lab_primary(&lab), 0);
+}
+
 /* Runs until that operation has begun, and lets it hang. */
 static void
 hang_op(unsigned i, uint8_t op)
@@ -364,6 +379,7 @@ main(void)
         cmocka_unit_test(who_cannot_serve_again_after_a_switchover_is_replaced),
         cmocka_unit_test(who_cannot_serve_again_after_a_switchover_says_so_and_can_be_stopped),
         cmocka_unit_test(who_cannot_found_the_data_says_why_and_gives_way),
+        cmocka_unit_test(an_initdb_that_fails_is_tried_less_and_less_often),
         cmocka_unit_test(a_switchover_whose_checkpoint_hangs_is_called_off),
         cmocka_unit_test(a_stop_that_goes_on_has_more_time_but_not_all),
         cmocka_unit_test(a_stop_that_was_killed_hands_over_if_nothing_is_missing),
