@@ -90,9 +90,9 @@ _/run/hawser_
 
 # EXIT STATUS
 
-0 after a stop by a signal. 3 if the state directory, or what the other members write,
-is of another version that this program cannot read; the log names the image to start.
-Otherwise there was an error, and the last line of the log describes it.
+0 after a stop by a signal. 1 after an error, which the last line of the log describes.
+2 for wrong arguments. 3 if the state directory, or what the other members write, is of
+another version that this program cannot read; the log names the image to start.
 
 # SEE ALSO
 

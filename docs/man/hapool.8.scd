@@ -42,6 +42,11 @@ is one, and otherwise as postgres.
 _/run/hapool_
 	The pooler's configuration and sockets (*HAPOOL_RUN_DIR*).
 
+# EXIT STATUS
+
+0 after a stop by a signal. 1 after an error, which the last line describes. 2 for wrong
+arguments. If the pooler ends by itself, its status, or 128 plus the signal that killed it.
+
 # SEE ALSO
 
 *haagent*(8), *hactl*(1), *hawser-node*(8), *pgbouncer*(1), *pgpool*(8)
