@@ -96,7 +96,7 @@ class ByHandLab(plain.PlainLab):
         node.power_on()
         if may_be_ahead:
             plain.tool(node, "pg_ctl", "-D", node.pgdata, "stop", check=False)
-            plain.tool(node, "pg_rewind", "-D", node.pgdata, "--source-server",
+            plain.tool(node, "pg_rewind", "--no-sync", "-D", node.pgdata, "--source-server",
                        self.conninfo(primary))
         self.point(node, primary)
         if node.postmaster(check=False):
