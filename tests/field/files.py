@@ -1,5 +1,6 @@
 """What people and programs do to the files of a server, and to the places that it uses."""
 import os
+import re
 import shutil
 
 import frame
@@ -77,6 +78,31 @@ def signal_files_left(case):
     case.wants_rewind = True
     leave(case.primary, "recovery.signal", owner="postgres")
     leave(case.primary, "standby.signal", owner="postgres")
+    restart(case)
+    yield
+
+
+def leave_label(case, n):
+    """-> the WAL segment that it names"""
+    label = case.ask(n, "SELECT pg_backup_start('nightly', true)",
+                     "SELECT labelfile FROM pg_backup_stop(false)").partition("\n")[2]
+    leave(n, "backup_label", f"{label}\n", owner="postgres")
+    for _ in range(3):
+        case.ask(n, "SELECT pg_switch_wal()", "CHECKPOINT")
+    return re.search(r"file (\w{24})", label)[1]
+
+
+def backup_label_left(case):
+    """A backup script has put its label into the primary's PGDATA; a restart."""
+    leave_label(case, case.primary)
+    restart(case)
+    yield
+
+
+def old_backup_label_left(case):
+    """The same so long ago that its WAL is gone: PostgreSQL does not start with it."""
+    n = case.primary
+    os.unlink(f"{n.pgdata}/pg_wal/{leave_label(case, n)}")
     restart(case)
     yield
 
@@ -204,6 +230,8 @@ row(foreign_file_then_copy, 0)
 row(standby_deleted, 2)
 row(old_wal_deleted, 0, full=True)
 row(signal_files_left, 6)
+row(backup_label_left, 6, full=True)
+row(old_backup_label_left, 15, full=True)
 row(lock_file_left, 6, full=True)
 row(crash_dump_left, 2, full=True)
 row(rights_opened, 4)

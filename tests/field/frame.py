@@ -271,6 +271,7 @@ def play(run, event, within_s, command, by_hand, not_ready, **cluster):
         start_all(lab)
         if not_ready:
             case.says(f"^NOT READY.*{not_ready}")
+            labs.wait_for("the metric to agree", lambda: case.latest().metric("hawser_ready") == 0)
         else:
             wait_ready(case)
         outage = labs.outage_ms(case.writers.acks(), case.at)

@@ -1,4 +1,6 @@
 """What the agent sees of its server, and what it does not need a session for."""
+import time
+
 from clusters import labs
 from files import sweep
 from frame import APP, DBA, row
@@ -19,17 +21,24 @@ def long_recovery(case):
     n = case.standbys[0]
     slow = f"{case.lab.dir}/slow"
     labs.run("touch", slow)
-    case.alter(f"restore_command = 'test -f {slow} && sleep 0.5; false'", nodes=[n])
+    case.alter(f"restore_command = 'test -f {slow} && sleep 0.5; false'",
+               "log_connections = on", nodes=[n])
     # The standby is not consistent before the last table that it has dropped.
     case.ask(case.primary, *["SELECT pg_switch_wal()", "CREATE TABLE t (); DROP TABLE t"] * 100)
     end = case.ask(case.primary, "SELECT pg_current_wal_flush_lsn()")
     labs.wait_for("its replay",
                   lambda: case.ask(n, f"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t")
+    logged, begun = len(n.log_text()), time.monotonic()
     n.kill_postmaster()
     case.says(r"replays WAL: [\d.]+ MB/s, about \d\d+ MB and \d+ s left", 60)
     labs.wait_for("the log to say it", lambda: "replaying WAL: " in n.log_text(), 60)
+    knocks = n.log_text()[logged:].count("connection received: host=[local]")
+    seconds = time.monotonic() - begun
+    case.run.note(f"the agent connected {knocks} times in {seconds:.0f} s of recovery")
+    check("connection received" in n.log_text()[logged:], "not even the writers are logged")
+    check(knocks <= seconds, "a starting server was made to fork more than once a second")
     labs.run("rm", slow)
-    case.reset("restore_command", nodes=[n])
+    case.reset("restore_command", "log_connections", nodes=[n])
     yield
 
 

@@ -85,6 +85,16 @@ def a_killed_postmaster_loses_nothing(run):
 
 
 @only_full
+def a_process_that_the_kernel_kills_loses_nothing(run):
+    """Out of memory, the kernel takes a child of the postmaster; the whole server ends with it."""
+    lag = Lag(run.cluster(failover="auto", env=ENV))
+    lag.old.process("background writer").kill()
+    labs.wait_for("the server to end", lambda: not lag.postmaster.alive())
+    lag.release()
+    lag.check_nothing_lost(run)
+
+
+@only_full
 def a_hung_server_loses_nothing_once_it_is_killed(run):
     """SIGSTOP of the postmaster: its agent kills it, and hands its WAL over."""
     lag = Lag(run.cluster(failover="auto", env={**ENV, "HA_SICK_MS": "3000"}))

@@ -110,15 +110,31 @@ def a_rewind_fetches_only_the_wal_that_it_lacks(run):
     check_same(lab)
 
 
-@only_full
-def a_copy_is_tried_where_a_rewind_is_more_work(run):
-    """The primary has written much more WAL since than it has data. If that copy fails, here for a
-    link that a base backup skips, the data are rewound after all."""
+def far_behind(run):
+    """The new primary has written much more WAL than it has data. -> lab, old and new primary"""
     lab = cluster(run, nodes=2, witnesses=1, failover="auto")
     old = lab.wait_primary()
     new = fail_over(lab, old)
     write_by_hand(old)
     switch_wal(new, 18)
+    return lab, old, new
+
+
+@only_full
+def a_copy_is_made_where_a_rewind_is_more_work(run):
+    lab, old, _ = far_behind(run)
+    log = Since(old)
+    old.start()
+    log.wait(r"a base backup of \d+ MB is less work")
+    log.wait("clone: ok", 120)
+    wait_back(lab, old)
+    check_same(lab)
+
+
+@only_full
+def a_copy_is_tried_where_a_rewind_is_more_work(run):
+    """If it fails, here for a link that a base backup skips, the data are rewound after all."""
+    lab, old, new = far_behind(run)
     os.symlink("PG_VERSION", f"{new.pgdata}/base/1/link")
     log = Since(old)
     old.start()

@@ -577,6 +577,7 @@ static const struct {
     {{GOOD, "POSTGRES_PASWORD=" SECRET}, "POSTGRES_PASWORD: no such variable; is POSTGRES_PASSWORD meant?"},
     {{GOOD, "REPLICA_IP=10.0.0.4"}, "REPLICA_IP: no such variable; is REPLICAS_IP meant?"},
     {{GOOD, "HA_FAILOVER=yes"}, "HA_FAILOVER=yes: unknown; allowed: declared, auto"},
+    {{GOOD, "HA_START_TIMEOUT_MS=4999"}, "HA_START_TIMEOUT_MS=4999: out of bounds; allowed: 5000 to 86400000"},
     {{GOOD, "HA_LEASE_MS=499"}, "HA_LEASE_MS=499: out of bounds; allowed: 500 to 60000"},
     {{GOOD, "HA_LEASE_MS=99999999999999999999999"}, "HA_LEASE_MS=99999999999999999999999: out of bounds"},
     {{GOOD, "HA_ON_CRASH=panic"}, "HA_ON_CRASH=panic: unknown; allowed: default, failover, restart"},

@@ -7,6 +7,7 @@ import shutil
 import clusters
 import lab as labs
 import upgradelab as up
+from gateways import GatewayLab
 from harness import Skip, check, only_full, scenario, wait_for
 from upgradelab import NEW, OLD, says, upgrade
 
@@ -58,6 +59,23 @@ def three_members_are_upgraded_under_a_writer(run):
     clusters.wait_settled(lab)
     n1.power_off()
     check(up.checksums(lab.wait_successor(n1)) == sums, "the successor has other data")
+
+
+@only_full
+def clients_of_pgbouncer_wait_through_an_upgrade(run):
+    """None of them gets an error, and all their rows are there."""
+    lab = up.cluster(run, nodes=2, kind=GatewayLab, gateways=0, bouncers=1,
+                     env={"HA_PAUSE_MS": "30000"})
+    lab.bouncers[0].env["HA_WAIT_MS"] = "600000"
+    lab.start_gateways()
+    load = lab.bouncers[0].load()
+    load.wait_all()
+    upgrade(lab, NEW)
+    load.wait_all()
+    load.stop()
+    check(lab.primary().major() == NEW, "nothing was upgraded")
+    check(not load.errors and not load.lost(), f"lost {load.lost()}; {load.errors[:3]}")
+    run.note(f"{load.transactions} transactions; the longest wait was {load.stall_ms():.0f} ms")
 
 
 @only_full

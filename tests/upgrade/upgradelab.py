@@ -98,13 +98,13 @@ class Node(labs.Node):
         return int(self.sql("SHOW server_version_num")) // 10000
 
 
-def make(directory, old=OLD, new=NEW, env=None, **more):
+def make(directory, old=OLD, new=NEW, env=None, kind=labs.Lab, **more):
     """A lab that is not started, and will found its data with the version `old`."""
     provided = {major: provide(major) for major in (old, new)}
     # A starved machine must not end a reign, and with it the upgrade.
     more.setdefault("lease_ms", min(8000, int(2000 * labs.stretch())))
-    lab = labs.Lab(directory, env={"HA_LIB_DIR": f"{directory}/lib", "HA_PG_MAJOR": str(old),
-                                   **(env or {})}, **more)
+    lab = kind(directory, env={"HA_LIB_DIR": f"{directory}/lib", "HA_PG_MAJOR": str(old),
+                               **(env or {})}, **more)
     for name in ("lib", "majors", "pauses"):
         os.makedirs(f"{directory}/{name}")
     for major, (prefix, module) in provided.items():
