@@ -90,6 +90,17 @@ make_directory(const char *path, mode_t mode, struct err *err)
     return HA_OK;
 }
 
+/* The official image of PostgreSQL 18 has PGDATA two levels below its volume. */
+static int
+make_parent(const char *path, struct err *err)
+{
+    char parent[CONFIG_PATH_MAX];
+    const char *slash = strrchr(path, '/');
+
+    (void)snprintf(parent, sizeof parent, "%.*s", slash == NULL ? 0 : (int)(slash - path), path);
+    return make_directory(parent, 0755, err);
+}
+
 /* The guardian ends what belongs to an agent that dies. Where it could not, because it was stopped
  * or killed as well, this volume would stay locked by processes that nobody looks after. */
 static int
@@ -144,6 +155,9 @@ lock_volumes(struct agent *agent, struct err *err)
     rc = take_lock(agent, path, &agent->lock_fds[0], err);
     if (rc == HA_OK) {
         agent->n_locks = 1;
+    }
+    if (rc == HA_OK && agent->config.core.kind == MEMBER_DATABASE) {
+        rc = make_parent(agent->config.pgdata, err);
     }
     if (rc == HA_OK && agent->config.core.kind == MEMBER_DATABASE) {
         /* Beside PGDATA, not inside: initdb wants it empty, and a copy replaces it. */

@@ -2,7 +2,7 @@
 import os
 import subprocess
 
-from clusters import labs
+from clusters import labs, wait_settled
 from harness import check, scenario
 
 
@@ -163,6 +163,18 @@ def another_clusters_data(run):
     with open(f"{n3.pgdata}/global/pg_control", "rb") as f:
         check(f.read() == before, "the foreign data were touched")
     check(lab.wait_primary() is lab.nodes[0], "the cluster was disturbed")
+
+
+@scenario
+def the_directories_above_pgdata_are_made(run):
+    """The official image of PostgreSQL 18 has it two levels below an empty volume."""
+    lab = run.cluster(nodes=2, start=False)
+    for n in lab.nodes:
+        n.pgdata = f"{n.dir}/data/18/docker"
+    lab.start()
+    wait_settled(lab)
+    lab.hactl("reinit", "n2", check=True)
+    lab.wait_healthy()
 
 
 @scenario
