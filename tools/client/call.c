@@ -2,22 +2,23 @@
 
 #include <curl/curl.h>
 #include <errno.h>
-#include <openssl/ssl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 
+#include "tools/client/call_tls.h"
 #include "tools/client/greeting.h"
-#include "trust/subject.h"
 
 #define URL_MAX 2048
 #define CONNECT_MS 1000 /* for TCP alone; libcurl's limit would include the handshake */
+#define AWAIT_MS 50     /* for the CA that another call learns: its agent may be off */
 #define REUSE_S 2L      /* well before the agent closes an idle connection */
 
 /* A call skips the steps that it does not need. */
 enum step {
-    STEP_LEARN = 0, /* /hawser/ca without verification: only its proof counts */
+    STEP_AWAIT = 0, /* another call is learning, which saves this one a handshake */
+    STEP_LEARN,     /* /hawser/ca without verification: only its proof counts */
     STEP_GREET,     /* /hawser/ca, verified: whom to sign for */
     STEP_REQUEST,
     STEP_DONE,
@@ -42,6 +43,7 @@ struct call {
     bool has_learned;
     int64_t until_ms;
     int64_t connect_until_ms; /* 0 = no connection is being made */
+    int64_t await_until_ms;
     int socket;
     char nonce[HTTP_AUTH_NONCE_SIZE];
     char signature[HTTP_AUTH_HEADER_MAX];
@@ -219,59 +221,6 @@ is_late(struct call *call)
     return now_ms() >= call->until_ms;
 }
 
-static void
-set_pem(CURL *curl, CURLoption option, const char *pem)
-{
-    struct curl_blob blob = {.data = copy(pem), .len = strlen(pem), .flags = CURL_BLOB_COPY};
-
-    (void)curl_easy_setopt(curl, option, &blob);
-    key_wipe(blob.data, blob.len);
-    free(blob.data);
-}
-
-/* PostgreSQL's certificate has the same CA and address, and SQL can read its key. */
-static CURLcode
-expect_agent(CURL *curl, void *context, void *data)
-{
-    (void)curl;
-    (void)data;
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, trust_verify_agent);
-    return CURLE_OK;
-}
-
-static void
-set_tls(const struct call *call)
-{
-    const struct caller_config *config = call->caller->config;
-    const bool verifies = call->step != STEP_LEARN && has_ca(call->caller);
-    CURL *curl = call->curl;
-
-    (void)curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    (void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, verifies ? 1L : 0L);
-    (void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, verifies ? 2L : 0L);
-    (void)curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, verifies ? 0L : 1L);
-    /* The system's authorities do not count, and a file that changed does at once. */
-    (void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    (void)curl_easy_setopt(curl, CURLOPT_CAINFO, config->ca_file);
-    (void)curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
-    (void)curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
-    if (verifies) {
-        const CURLcode code = curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, expect_agent);
-
-        REQUIRE(code == CURLE_OK, "libcurl is built with OpenSSL");
-    }
-    if (verifies && config->ca_file == NULL) {
-        set_pem(curl, CURLOPT_CAINFO_BLOB, call->caller->ca);
-    }
-    if (config->cert_file != NULL) {
-        (void)curl_easy_setopt(curl, CURLOPT_SSLCERT, config->cert_file);
-        (void)curl_easy_setopt(curl, CURLOPT_SSLKEY, config->key_file);
-    } else if (config->cert_pem != NULL) {
-        set_pem(curl, CURLOPT_SSLCERT_BLOB, config->cert_pem);
-        set_pem(curl, CURLOPT_SSLKEY_BLOB, config->cert_pem);
-    }
-}
-
 static const char *
 method_of(const struct call *call)
 {
@@ -338,7 +287,10 @@ begin(struct call *call, enum step step)
     (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, call);
     (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, call->curl_error);
     if (is_tls(call)) {
-        set_tls(call);
+        call_tls_set(curl,
+                     call->caller->config,
+                     call->caller->ca,
+                     step != STEP_LEARN && has_ca(call->caller));
     }
     (void)curl_multi_add_handle(call->caller->multi, curl);
 }
@@ -454,6 +406,27 @@ after_answer(struct call *call)
     }
 }
 
+static bool
+is_anybody_learning(const struct caller *caller)
+{
+    const struct call *call = caller->calls;
+
+    while (call != NULL && call->step != STEP_LEARN) {
+        call = call->next;
+    }
+    return call != NULL;
+}
+
+static void
+end_awaiting(struct call *call)
+{
+    if (has_ca(call->caller)) {
+        begin_verified(call);
+    } else if (now_ms() >= call->await_until_ms || !is_anybody_learning(call->caller)) {
+        begin(call, STEP_LEARN);
+    }
+}
+
 static void
 advance(struct caller *caller)
 {
@@ -475,6 +448,9 @@ advance(struct caller *caller)
         }
     }
     for (struct call *call = caller->calls; call != NULL; call = call->next) {
+        if (call->step == STEP_AWAIT) {
+            end_awaiting(call);
+        }
         if (call->step != STEP_DONE && is_late(call)) {
             fail(call, "no answer in time", "");
         }
@@ -519,9 +495,10 @@ caller_poll(struct caller *caller, struct pollfd *fds, size_t n_fds, int timeout
                                   ((fds[i].events & POLLOUT) != 0 ? CURL_WAIT_POLLOUT : 0));
     }
     for (const struct call *call = caller->calls; call != NULL; call = call->next) {
-        const bool connects =
-            call->connect_until_ms != 0 && call->connect_until_ms < call->until_ms;
-        const int64_t left_ms = (connects ? call->connect_until_ms : call->until_ms) - now_ms();
+        const int64_t step_ms =
+            call->step == STEP_AWAIT ? call->await_until_ms : call->connect_until_ms;
+        const int64_t left_ms =
+            (step_ms != 0 && step_ms < call->until_ms ? step_ms : call->until_ms) - now_ms();
 
         if (call->step != STEP_DONE && left_ms < wait_ms) {
             wait_ms = left_ms;
@@ -552,6 +529,9 @@ call_start(struct caller *caller, const struct call_request *request)
     call->until_ms = now_ms() + request->timeout_ms;
     if (request->is_signed && caller->config->keys.n == 0) {
         fail(call, "there is no secret to sign the request with", "");
+    } else if (!has_ca(caller) && can_learn(call) && is_anybody_learning(caller)) {
+        call->step = STEP_AWAIT;
+        call->await_until_ms = now_ms() + AWAIT_MS;
     } else if (!has_ca(caller) && can_learn(call)) {
         begin(call, STEP_LEARN);
     } else if (!has_ca(caller) && is_tls(call) && !caller->config->allows_unverified) {

@@ -2,6 +2,7 @@
 client_deps = [net_auth_dep, trust_dep, jansson, dependency('libcurl', version: '>=7.87')]
 client_lib = static_library('client',
   'call.c',
+  'call_tls.c',
   'greeting.c',
   include_directories: root_inc,
   dependencies: client_deps)
