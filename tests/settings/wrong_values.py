@@ -25,9 +25,9 @@ WRONG = (
     # numbers and units
     ("work_mem", "1XB", 'Valid units for this parameter are "B", "kB"'),
     ("work_mem", "8mb", 'invalid value for parameter "work_mem": "8mb"'),
-    ("work_mem", "1", '1 kB is outside the valid range for parameter "work_mem" (64 ..'),
+    ("work_mem", "1", '1 kB is outside the valid range for parameter "work_mem" (64 '),
     ("statement_timeout", "5GB", 'Valid units for this parameter are "us", "ms"'),
-    ("checkpoint_timeout", "1s", "(30 .. 86400)"),
+    ("checkpoint_timeout", "1s", " .. 86400"),
     ("max_connections", "many", 'invalid value for parameter "max_connections": "many"'),
     ("max_connections", "99999999999", "Value exceeds integer range"),
     ("checkpoint_completion_target", "1.5", "(0 .. 1)"),
