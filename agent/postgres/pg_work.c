@@ -35,7 +35,7 @@ seconds_since_boot(void)
 
 /* Ticks of the processor and pages it touched first; 0 of one that is gone, or has just begun. */
 static uint64_t
-work_of(int pid)
+work_of(int pid, char *state)
 {
     unsigned long long minor = 0;
     unsigned long long major = 0;
@@ -60,13 +60,14 @@ work_of(int pid)
     if (end == NULL ||
         /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
         sscanf(end + 1,
-               " %*c %*d %*d %*d %*d %*d %*u %llu %*u %llu %*u %llu %llu %*d %*d %*d %*d %*d %*d "
+               " %c %*d %*d %*d %*d %*d %*u %llu %*u %llu %*u %llu %llu %*d %*d %*d %*d %*d %*d "
                "%llu",
+               state,
                &minor,
                &major,
                &user,
                &system,
-               &start) != 5 ||
+               &start) != 6 ||
         (double)start / (double)sysconf(_SC_CLK_TCK) + YOUNG_S > seconds_since_boot()) {
         return 0;
     }
@@ -74,16 +75,18 @@ work_of(int pid)
 }
 
 /* Of all below it; those above `from` levels do not count. Beyond `most` children of a process, it
- * only counts that they are there. */
+ * only counts that they are there. The sessions of a stopped postmaster go on, and lead nowhere. */
 static uint64_t
 work_below(int pid, int depth, int from, size_t most)
 {
-    uint64_t sum = depth >= from ? work_of(pid) : 0;
+    char state = '?';
+    const uint64_t own = work_of(pid, &state);
+    uint64_t sum = depth >= from ? own : 0;
     char path[80];
     FILE *file;
     int child;
 
-    if (depth >= DEPTH_MAX) {
+    if (depth >= DEPTH_MAX || state == 'T') {
         return sum;
     }
     (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", pid, pid);
