@@ -478,6 +478,9 @@ move_leadership(struct core *core, struct effect_list *fx)
     const bool is_due = (core_is_holder(core) && core->state.handover == 0 &&
                          mono_sub(core->now, core->reign_seen_at) >= LEASE_FIRST_MS) ||
                         core_is_stopping(core);
+    /* A state's index may count barriers behind its last command, and then no other reaches it. */
+    const bool is_overdue =
+        is_removed && mono_sub(core->now, core->leader_since) >= TRANSFER_EVERY_MS;
     struct effect *e;
 
     if (!(is_removed || (is_due && core_majority(core) >= 2)) || core->raft.is_changing ||
@@ -491,7 +494,8 @@ move_leadership(struct core *core, struct effect_list *fx)
 
         if (id != core->durable.id && core->raft.servers[i].is_voter &&
             is_voting_member(core, id) && peer_is_fresh(core, p) && p->status.id == id &&
-            !p->status.is_leaving && p->status.raft_applied >= core->state_index) {
+            !p->status.is_leaving &&
+            p->status.raft_applied >= (is_overdue ? 1 : core->state_index)) {
             core->governor.transfer_at = core->now;
             e = effect_push(fx, EFFECT_RAFT_TRANSFER);
             e->raft_server.id = id;

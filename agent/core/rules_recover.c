@@ -162,6 +162,8 @@ is_refused(const struct core *core, const struct event *event, char text[160])
                        "%s",
                        core_self(core)->kind == MEMBER_READER
                            ? "voters answer: use one of them, or stop them and name them dead"
+                       : !member_is_current(core_self(core))
+                           ? "this member is being removed: use one that stays"
                            : "a majority answers: wait for its election, then use a declaration");
     }
     return text[0] != 0;

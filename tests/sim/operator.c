@@ -71,6 +71,12 @@ find_best(struct sim_node *asked, bool with_readers)
     return best;
 }
 
+static bool
+is_going(const struct sim_node *n)
+{
+    return !member_is_current(core_self(&n->core));
+}
+
 /* The member with the newest log goes on without those that do not answer. */
 static void
 force(struct sim *sim)
@@ -82,7 +88,8 @@ force(struct sim *sim)
 
     for (struct sim_node *m = sim->nodes; m < sim->nodes + sim->n; m++) {
         if (m->is_on && core_self(&m->core) != NULL &&
-            (at == NULL || m->core.state_index > at->core.state_index)) {
+            (at == NULL || m->core.state_index > at->core.state_index ||
+             (m->core.state_index == at->core.state_index && is_going(at) && !is_going(m)))) {
             at = m;
         }
     }
