@@ -232,7 +232,7 @@ def an_older_deployment_never_wins(stack, _note, _is_full):
     old = stack.wait_healthy()
     stack.deploy(primary=old, HA_DECLARATION="7")
     done = stack.script("deploy", "--wait", PRIMARY_IP=other(stack, old).ip, HA_DECLARATION="6")
-    check("unchanged" in done.stdout, f"it says that it changed nothing: {done.stdout}")
+    check("no change" in done.stdout, f"it says that it changed nothing: {done.stdout}")
     check(stack.wait_primary() is old, "the older words moved the primary")
     stack.deploy(HA_DECLARATION="7")
     stack.wait_healthy(old)
