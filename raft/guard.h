@@ -27,6 +27,9 @@
  * G7 (voter)    One vote a term. The core gives the target of a leadership transfer a second one,
  *               as it never forgets a transfer that was under way when it lost the lead; the log
  *               refuses to write it, which would end the node. It does not hear the question.
+ * G8 (candidate) After three elections without a result it holds a pre-vote again. The core never
+ *               does: one with a short log and a short time-out begins term after term, each of
+ *               which sets back the timers of those who could win. See io_end_lost_elections().
  *
  * The other guard of docs/architecture.md, decision 1 - propose a barrier when elected and decide
  * nothing before it commits - is raft/node.c, node_poll().

@@ -9,6 +9,8 @@
 #include "raft/io_disk.h"
 #include "raft/node_internal.h"
 
+#define LOST_ELECTIONS_MAX 3 /* after a split vote, a pre-vote would only cost time */
+
 static int
 io_set_term(struct raft_io *io, raft_term term)
 {
@@ -60,6 +62,21 @@ io_time(struct raft_io *io)
     struct raft_node *node = io->impl;
 
     return (raft_time)node->env->now_ms(node->env);
+}
+
+void
+io_end_lost_elections(struct raft_node *node)
+{
+    struct raft *r = &node->raft;
+
+    if (r->state != RAFT_CANDIDATE || r->candidate_state.in_pre_vote) {
+        node->n_lost_elections = 0;
+    } else if (io_time(&node->io) - r->election_timer_start >=
+                   r->candidate_state.randomized_election_timeout &&
+               ++node->n_lost_elections >= LOST_ELECTIONS_MAX) {
+        r->candidate_state.in_pre_vote = true;
+        r->candidate_state.disrupt_leader = false;
+    }
 }
 
 static int

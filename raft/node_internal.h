@@ -245,7 +245,8 @@ struct raft_node {
     uint64_t barrier_term; /* of the leadership whose first entry is in the log; 0 = none */
     bool is_ready;
     uint64_t commit_seen;
-    struct raft_view view; /* as last told */
+    unsigned n_lost_elections; /* in a row, since the last pre-vote */
+    struct raft_view view;     /* as last told */
 
     struct proposals proposals;
     struct local local;
@@ -271,6 +272,8 @@ void io_init(struct raft_node *node);
 void io_receive(struct raft_node *node, const char *from, const void *body, size_t len);
 /* G6: before a tick, which may make a single voter the leader. */
 void io_begin_own_term(struct raft_node *node);
+/* G8: before a tick, which begins the next election if the time of this one is over. */
+void io_end_lost_elections(struct raft_node *node);
 
 /* io_send.c */
 void io_send_init(struct raft_node *node);

@@ -112,7 +112,10 @@ why_member_hinders(const struct core *core, const struct event *event, const str
     if (!is_it || !peer_is_fresh(core, p)) {
         return member_votes(m) ? "does not answer and is not named dead" : NULL;
     }
-    return p->status.raft_applied > core->state_index ? "has a newer log: force that one" : NULL;
+    return p->status.raft_applied > core->state_index
+               ? "has a newer log: force that one; if it is no member any more, stop it and name "
+                 "it dead"
+               : NULL;
 }
 
 /* Forcing a member breaks A + R > N, so everything that speaks against it counts: a majority that

@@ -48,6 +48,8 @@ void lasting_begin(struct sim *sim, const struct sim_fault *f);
 /* A fault waits for its moment: a SIM_FAULT_END whose `rc` is not 0. */
 void lasting_watch(struct sim *sim, const struct sim_event *e);
 void lasting_end(struct sim *sim, const struct sim_fault *f);
+/* It is off until lasting_bring_back(). */
+void lasting_lose(struct sim_node *n);
 /* The machines that are gone come back, with their old disks. False if there are none. */
 bool lasting_bring_back(struct sim *sim);
 

@@ -28,8 +28,8 @@ stays(const struct sim_fault *f)
     return f->number % 3 == 0;
 }
 
-static void
-lose(struct sim_node *n)
+void
+lasting_lose(struct sim_node *n)
 {
     sim_trace(n->sim, n, "IS GONE");
     n->is_gone = n->sim->has_lasting_fault = true;
@@ -65,7 +65,7 @@ lasting_watch(struct sim *sim, const struct sim_event *e)
 
     if (primary != NULL && primary->pg.page_reign > (uint64_t)e->rc &&
         (primary->core.state.is_opened || stays(&sim->plan[e->type]))) {
-        lose(primary);
+        lasting_lose(primary);
     } else if (!sim->is_calm) {
         again.at = sim->now + WATCH_US;
         sim_events_push(&sim->events, again);
@@ -103,8 +103,8 @@ lasting_begin(struct sim *sim, const struct sim_fault *f)
     } else if (f->kind == FAULT_TAGS) {
         tags_begin(sim, f);
     } else if (f->kind == FAULT_GONE && sim->acked_reign != 0) {
-        lose(n);
-        lose(&sim->nodes[f->other]);
+        lasting_lose(n);
+        lasting_lose(&sim->nodes[f->other]);
     } else if (f->kind == FAULT_SUCCESSOR_GONE && sim->acked_reign != 0) {
         sim_events_push(&sim->events,
                         (struct sim_event){.at = sim->now,

@@ -100,6 +100,11 @@ force(struct sim *sim)
     }
     n = candidates_list(&at->core, list);
     for (const struct candidate *c = list; c < list + n; c++) {
+        struct sim_node *other = sim_node_at(sim, c->member->address);
+
+        if (other->is_on && other->core.state_index > at->core.state_index) {
+            lasting_lose(other); /* it knows that it is no member: the refusal says to stop it */
+        }
         if (!c->is_fresh) {
             memcpy(e.request.dead[e.request.n_dead++], c->member->address, HA_ADDRESS_MAX);
         }

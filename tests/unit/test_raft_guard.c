@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "agent/net/peer.h"
+#include "raft/compat.h"
 #include "raft/guard.h"
 #include "raft/message.h"
 #include "tests/lib/raft_alone.h"
@@ -364,6 +365,32 @@ refused_pre_vote_tells_the_term(void **unused)
     alone_free(a);
 }
 
+/* G8: it has won one pre-vote, and nobody votes for it afterwards. */
+static void
+candidate_that_loses_stops_beginning_terms(void **unused)
+{
+    struct alone *a = alone_new(0);
+    struct raft_message asked;
+    struct raft_message m = {.type = RAFT_IO_REQUEST_VOTE_RESULT};
+
+    (void)unused;
+    const uint64_t term = view_of(a).term;
+    while (!alone_last_sent(a, 2, RAFT_IO_REQUEST_VOTE, &asked)) {
+        alone_wait(a, 1);
+    }
+    m.request_vote_result.vote_granted = true;
+    m.request_vote_result.term = term;
+    compat_set_pre_vote(&m.request_vote_result, PRE_VOTE_YES);
+    alone_hear(a, 2, &m);
+    for (int s = 0; s < 60; s++) {
+        alone_forget_sent(a);
+        alone_wait(a, 1000);
+    }
+    assert_int_equal(view_of(a).term, term + 3);
+    assert_int_equal(alone_win(a), term + 4);
+    alone_free(a);
+}
+
 /* What is not written is not said: the vote stays at home and the node stops. */
 static void
 vote_that_cannot_be_written_is_not_sent(void **unused)
@@ -567,6 +594,7 @@ main(void)
          &yes},
         cmocka_unit_test(forced_configuration_brings_a_lone_member_back),
         cmocka_unit_test(refused_pre_vote_tells_the_term),
+        cmocka_unit_test(candidate_that_loses_stops_beginning_terms),
         cmocka_unit_test(vote_that_cannot_be_written_is_not_sent),
         cmocka_unit_test(failed_append_stops_the_node_and_a_restart_recovers),
         cmocka_unit_test(message_of_a_wrong_identity_is_dropped),
