@@ -27,7 +27,10 @@ log_of_trial() {
     until said=$(timeout 10 docker service logs --raw "$1" 2>&1) && [ -n "$said" ] || [ "$SECONDS" -ge "$until" ]; do
         sleep 0.3
     done
-    echo "$said"
+    case $said in
+    '' | 'error from daemon'*) echo "haagent --check refuses it, and Docker does not deliver that task's log: $said" ;;
+    *) echo "$said" ;;
+    esac
 }
 
 wait_for_trials() {
