@@ -42,7 +42,9 @@ def damaged_files_are_found(run):
     n1 = lab.nodes[0]
     last = archive(n1)
     os.rename(run.segment(last), f"{run.dir}/last")
-    run.says(f"the archive lacks {last}", "backups", "verify", status=1)  # no later one shows it
+    # No later one shows it, only how far the archiver is, which the agent reads now and then.
+    wait_for("the check to miss it", lambda: lab.hactl("backups", "verify").returncode == 1, 20)
+    run.says(f"the archive lacks {last}", "backups", "verify", status=1)
     bundle = max(glob.glob(f"{run.repository}/backup/*/*F/bundle/*"), key=os.path.getsize)
     run.hactl("backup")
     with open(bundle, "r+b") as f:
