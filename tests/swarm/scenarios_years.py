@@ -258,9 +258,11 @@ def start_other_site(stack, node, ours):
 
 
 def wait_reads(stack, wanted):
+    """Swarm prefers the nodes without a database for PgBouncer."""
     for port in (stacks.GATEWAY_PORT, READ_PORT):
         labs.wait_for(f"a read at port {port}", lambda port=port: wanted in [
-            stack.sql(n.ip, "SELECT sum(n) FROM marks", port=port) for n in stack.on()], 180, 1)
+            stack.sql(n.ip, "SELECT sum(n) FROM marks", port=port)
+            for n in stack.lab.nodes], 180, 1)
 
 
 @only_full
@@ -302,5 +304,5 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
     for port in (stacks.GATEWAY_PORT, 6432):
         labs.wait_for(f"a write at port {port}", lambda port=port: any(
             stack.sql(n.ip, "INSERT INTO marks VALUES (4) RETURNING n", port=port)
-            for n in stack.lab.nodes[:3]), 120, 1)
+            for n in stack.lab.nodes), 120, 1)
     wait_backup(stack)
