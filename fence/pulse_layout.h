@@ -52,7 +52,7 @@ enum pulse_replay {
     PULSE_REPLAY_PAUSED,
     PULSE_REPLAY_DELAYED,   /* for the end of recovery_min_apply_delay */
     PULSE_REPLAY_BLOCKED,   /* for a query that still needs what the next record removes */
-    PULSE_REPLAY_RESTORING, /* for restore_command; PostgreSQL tells it from 15 on */
+    PULSE_REPLAY_RESTORING, /* for restore_command */
 };
 
 /* May a primary acknowledge? */

@@ -7,6 +7,7 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -59,6 +60,34 @@ replay_of(uint32 wait)
     }
 }
 
+/* Before 15 that wait has no event. But the startup process has a child only during a command. */
+static bool
+is_restoring_untold(void)
+{
+#if PG_VERSION_NUM >= 150000
+    return false;
+#else
+    const int pid = ((const volatile PROC_HDR *)ProcGlobal)->startupProcPid;
+    char path[64];
+    char first;
+    bool has_child;
+    int fd;
+
+    if (pid <= 0 || recoveryRestoreCommand == NULL || recoveryRestoreCommand[0] == '\0' ||
+        !RecoveryInProgress()) {
+        return false;
+    }
+    snprintf(path, sizeof path, "/proc/%d/task/%d/children", pid, pid);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    has_child = read(fd, &first, 1) == 1;
+    (void)close(fd);
+    return has_child;
+#endif
+}
+
 /* Of the auxiliary processes, which have their places behind all backends, only the startup process
  * waits for any of these. */
 enum pulse_replay
@@ -72,7 +101,7 @@ fence_replay_look(void)
             return replay;
         }
     }
-    return PULSE_REPLAY_BUSY;
+    return is_restoring_untold() ? PULSE_REPLAY_RESTORING : PULSE_REPLAY_BUSY;
 }
 
 /* Which of them is in the way shows only under locks. Sessions outside a transaction stay. */
