@@ -45,13 +45,32 @@ first_word(const char *path, char out[WORD_MAX])
     (void)snprintf(out, WORD_MAX, "%.*s", (int)strcspn(at, "/"), at);
 }
 
+/* `/readiness?of=cluster`. A misspelt value must not pass for the answer about one server. */
+static void
+answer_verdict(const struct picture *p, const char *of, struct api_answer *out)
+{
+    json_t *verdict;
+
+    if (strcmp(of, "cluster") != 0) {
+        api_answer_error(out, 400, "of: allowed: cluster");
+        return;
+    }
+    verdict = api_readiness_json(p);
+    api_answer_json(out, json_is_true(json_object_get(verdict, "is_ready")) ? 200 : 503, verdict);
+}
+
 static void
 answer_health(const struct picture *p, const struct http_request *request, struct api_answer *out)
 {
     char word[WORD_MAX];
+    char of[WORD_MAX];
     int status;
 
     first_word(request->path, word);
+    if (strcmp(word, "readiness") == 0 && http_query_get(request->query, "of", of, sizeof of)) {
+        answer_verdict(p, of, out);
+        return;
+    }
     status = api_health_status(p, word, request->query);
     if (strcmp(word, "liveness") == 0 || strcmp(word, "readiness") == 0) {
         api_answer_empty(out, status);

@@ -348,8 +348,8 @@ level_json(const struct core *core)
     return o;
 }
 
-static json_t *
-readiness_json(const struct picture *p)
+json_t *
+api_readiness_json(const struct picture *p)
 {
     json_t *o = json_object();
     struct readiness r;
@@ -400,7 +400,7 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "raft", raft_json(p));
     (void)json_object_set_new(o, "governor", governor_json(core));
     (void)json_object_set_new(o, "sync", api_sync_json(p));
-    (void)json_object_set_new(o, "readiness", readiness_json(p));
+    (void)json_object_set_new(o, "readiness", api_readiness_json(p));
     for (size_t i = 0; i < p->n; i++) {
         (void)json_array_append_new(members, member_json(p, &p->members[i]));
     }

@@ -11,6 +11,7 @@
 #include "agent/net/api_picture.h"
 
 json_t *api_status_json(const struct picture *picture);
+json_t *api_readiness_json(const struct picture *picture);
 json_t *api_reigns_json(const struct picture *picture);
 json_t *api_explain_json(const struct picture *picture);
 

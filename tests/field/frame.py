@@ -42,7 +42,8 @@ SETTINGS = {"HA_SYNC": "on", "HA_SICK_MS": "5000",
             "POSTGRES_INITDB_ARGS": "--wal-segsize=1"}  # a rewind copies all of pg_wal
 APP = "app"  # the clients' role and database
 DBA = "dba"  # a second superuser, for events that take the first one away
-PINS = ("statement_timeout = 0", "lock_timeout = 0", "idle_session_timeout = 0",
+PINS = ("statement_timeout = 0", "lock_timeout = 0",
+        *["idle_session_timeout = 0"] * (labs.PG_MAJOR >= 14),
         "idle_in_transaction_session_timeout = 0", "default_transaction_read_only = off",
         "default_transaction_isolation = 'read committed'", "search_path = public",
         "synchronous_commit = on",
@@ -206,6 +207,15 @@ def wait_ready(case):
                   saw=lambda: said[-1])
 
 
+def wait_agreed(case, is_ready):
+    """Monitors hear the verdict of `hactl status`."""
+    def heard():
+        node = case.latest()
+        return node.metric("hawser_ready"), node.http("/readiness?of=cluster")[0]
+    labs.wait_for("the metric and /readiness to agree",
+                  lambda: heard() == ((1, 200) if is_ready else (0, 503)), saw=heard)
+
+
 def wait_whole(case, seconds=60):
     """The primary sees all others stream, and a failover would lose nothing."""
     def streaming():
@@ -271,9 +281,9 @@ def play(run, event, within_s, command, by_hand, not_ready, **cluster):
         start_all(lab)
         if not_ready:
             case.says(f"^NOT READY.*{not_ready}")
-            labs.wait_for("the metric to agree", lambda: case.latest().metric("hawser_ready") == 0)
         else:
             wait_ready(case)
+        wait_agreed(case, not not_ready)
         outage = labs.outage_ms(case.writers.acks(), case.at)
         took = lose_primary(case)
         for n in lab.nodes:  # with the last mile, an old primary that lost nothing streams on

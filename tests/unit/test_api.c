@@ -192,6 +192,18 @@ without_a_leader_of_the_group_nobody_is_ready_but_the_holder(void **state)
 }
 
 static void
+the_verdict_on_the_cluster_is_not_that_on_its_primary(void **state)
+{
+    (void)state;
+    scene_healthy(&core, 0);
+    check_status("/readiness?of=cluster", 200);
+    memset(core.peers, 0, sizeof core.peers); /* nobody else is heard */
+    check_status("/readiness", 200);
+    check_status("/readiness?of=cluster", 503);
+    check_status("/readiness?of=clutser", 400);
+}
+
+static void
 a_standby_that_hangs_is_no_server_of_reads(void **state)
 {
     static const uint8_t useless[] = {HEALTH_HUNG, HEALTH_DATA_GONE};
@@ -597,6 +609,7 @@ main(int argc, char **argv)
         cmocka_unit_test(the_primary_check_fails_the_moment_the_lease_is_over),
         cmocka_unit_test(a_holder_whose_postgresql_is_not_open_is_no_primary),
         cmocka_unit_test(without_a_leader_of_the_group_nobody_is_ready_but_the_holder),
+        cmocka_unit_test(the_verdict_on_the_cluster_is_not_that_on_its_primary),
         cmocka_unit_test(a_standby_that_hangs_is_no_server_of_reads),
         cmocka_unit_test(a_loop_that_no_longer_tells_the_core_the_time_is_not_alive),
         cmocka_unit_test(pages_say_what_the_picture_says),
