@@ -94,6 +94,24 @@ _/run/hawser_
 2 for wrong arguments. 3 if the state directory, or what the other members write, is of
 another version that this program cannot read; the log names the image to start.
 
+The agent runs with three helpers, whose statuses appear in the log or as the container's:
+
+*hainit*
+	The container's first process. The agent's status, or 128 plus the signal that killed
+	it. 127 if it cannot be started. 2 for wrong arguments.
+
+*haguard*
+	Between the agent and PostgreSQL. It ends as the postmaster did, with its status or by
+	its signal. 1 if that cannot be started. 2 for wrong arguments. With *--certify*, 0 if
+	all members have the death certificate, and otherwise 1.
+
+*habackup*
+	Backups and the WAL archive. 0 for success. 1 after an error, which its last line
+	describes. 2 for wrong arguments. 3 if a backup was made, but has damaged pages, the
+	archive has a hole, or older backups could not be removed. As *archive_command* and
+	*restore_command* it ends with the status of *pgbackrest*(1). During a restore, 1 means
+	that the archive lacks the file, and 200 that it cannot be read, which ends recovery.
+
 # SEE ALSO
 
 *hactl*(1), *hapool*(8), *hawser-node*(8), *postgres*(1)
