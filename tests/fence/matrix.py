@@ -86,7 +86,29 @@ def roll_back_prepared(server):
 
 
 def each_kind_of_work_is_refused_and_leaves_nothing(bench):
-    server, stub = bench.fenced()
+    check_all_is_refused(*bench.fenced())
+
+
+def libraries_with_the_same_hooks_work_and_leave_the_fence_whole(bench):
+    """They hook the executor, utility statements and logins too: loaded before it, and after it."""
+    others = "pg_stat_statements,auto_explain,auth_delay"
+    for name, order in (("first", f"{bench.library},{others}"),
+                        ("last", f"{others},{bench.library}")):
+        server, stub = bench.fenced(name, shared_preload_libraries=order)
+        server.sql("CREATE EXTENSION pg_stat_statements")
+        check_all_is_refused(server, stub)
+        counted = server.sql("SELECT sum(calls) FROM pg_stat_statements WHERE query = 'TRUNCATE t'")
+        assert counted == str(len(REFUSED)), f"{name}: pg_stat_statements counts {counted}"
+        with server.session() as session:  # the hook of logins guards what is sent
+            want_a_standby(server)
+            session.start("INSERT INTO t VALUES (1)")
+            wait_for("the commit to wait", lambda s=server, p=session.pid: in_sync_wait(s, p))
+            send(signal.SIGINT, session.pid)
+            assert session.collect().kind() == "lost", f"{name}: a cancelled wait is acknowledged"
+        server.stop()
+
+
+def check_all_is_refused(server, stub):
     wrong = []
     for name, before, statement, look in REFUSED:
         stub.hold()
@@ -469,6 +491,7 @@ def an_ordinary_life_with_a_lease_is_not_disturbed(bench):
 
 
 TESTS = [each_kind_of_work_is_refused_and_leaves_nothing,
+         libraries_with_the_same_hooks_work_and_leave_the_fence_whole,
          the_refusal_names_reign_and_deadline,
          open_reads_are_answered_and_writes_are_not,
          rollback_ends_the_session_without_an_answer,

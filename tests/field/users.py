@@ -1,6 +1,9 @@
 """What users do to roles, databases, sessions and their settings: the agent needs none of it."""
+import math
+import time
+
 import frame
-from frame import DBA, labs, row
+from frame import DBA, check, labs, row
 
 POSTGRES = "postgres"  # the superuser of the environment, and the database of the same name
 
@@ -128,6 +131,26 @@ def changes_forbidden(case):
     yield
     case.ask(case.latest(), "DROP EVENT TRIGGER no_ddl", "DROP FUNCTION no_ddl()",
              database=POSTGRES)
+
+
+def grants_fail(case):
+    """A function that pg_rewind needs is renamed: the agent's GRANT fails, ever more rarely."""
+    def attempts():
+        return int(case.ask(case.primary, "SELECT xact_rollback FROM pg_stat_database "
+                            "WHERE datname = 'postgres'"))
+
+    def rename(node, old, new):
+        case.ask(node, f"ALTER FUNCTION pg_catalog.{old}(text, boolean) RENAME TO {new}",
+                 database=POSTGRES)
+    rename(case.primary, "pg_stat_file", "hidden")
+    before, begun = attempts(), time.monotonic()
+    case.hactl("restart", case.primary.name)
+    case.primary.wait_logged("ev=rewind_source")
+    labs.let_pass(20)
+    n, most = attempts() - before, 2 + math.log2(time.monotonic() - begun)
+    check(2 <= n <= most, f"{n} attempts; pauses that double from a second allow {most:.0f}")
+    rename(case.primary, "hidden", "pg_stat_file")
+    yield
 
 
 def logins_locked(case):
@@ -262,6 +285,7 @@ row(database_closed, 0, full=True)
 row(database_limited, 0, full=True)
 row(rights_revoked, 0, by_hand=True, full=True)
 row(changes_forbidden, 0)
+row(grants_fail, 4, full=True)
 row(logins_locked, 0, full=True)
 row(superuser_demoted, 0)
 row(superuser_put_right_as_printed, 0, full=True)

@@ -2,9 +2,9 @@
 import os
 import re
 
-from rejoinlab import Since, check_same, wait_back
-from clusters import labs
-from harness import check, only_full
+from rejoinlab import Since, check_same, fail_over, wait_back, wait_ready, write_by_hand
+from clusters import labs, no_two_primaries_and_none_lost
+from harness import Skip, check, only_full
 
 
 def status_says(lab, pattern):
@@ -78,3 +78,68 @@ def a_disk_that_is_too_small_is_named(run):
     check(log.said("rule=359"), "no rule says that the old data were removed")
     wait_back(lab, n2)
     check_same(lab)
+
+
+def mount_ext4(node, at):
+    """The node's own disk, made at the first call. A mount does not outlive the node's power."""
+    image = f"{node.dir}/disk.img"
+    node.power_on()
+    if not os.path.exists(image):
+        labs.run("mkfs.ext4", "-q", image, "1G")
+    mounted = node.exec("mount", "--mkdir", "-o", "loop", image, at, check=False)
+    if mounted.returncode != 0:
+        raise Skip(f"no loop device: {mounted.stderr.strip()}")
+
+
+@only_full
+def data_directories_are_disks_of_their_own(run):
+    """Each PGDATA is the root of an ext4, with lost+found: founded, copied, rewound, copied anew
+    with the old data kept, and copied from the server that keeps them."""
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", start=False,
+                      env={"HA_KEEP_OLD": "1", "HA_DISK_RESERVE": "16MB"})
+    old, new = lab.databases
+    for n in lab.databases:
+        mount_ext4(n, n.pgdata)
+    lab.start()
+    lab.wait_healthy()
+    fail_over(lab, old)
+    mount_ext4(old, old.pgdata)
+    old.exec("rm", f"{old.pgdata}/postmaster.pid")
+    write_by_hand(old)
+    log = Since(old)
+    old.start()
+    wait_back(lab, old)
+    log.check_rewound()
+    reinit(lab, old).wait("clone: ok", 120)
+    wait_ready(lab)
+    check(lab.hactl("switchover", old.name).returncode == 0, "no switchover")
+    reinit(lab, new).wait("clone: ok", 120)
+    wait_back(lab, new)
+    check_same(lab)
+    for n in lab.databases:
+        kept = n.exec("find", n.pgdata, "-name", "pg_control").stdout.split()
+        check(len(kept) == 2, f"{n.name} has not its data and one old copy: {kept}")
+
+
+@only_full
+def a_disk_that_is_frozen_for_a_snapshot_costs_no_lease(run):
+    """fsfreeze of the primary's data and state for three leases. That holds because the lease page
+    is in memory; an agent whose page lies on a disk says so."""
+    lab = run.cluster(failover="auto", start=False)
+    n1, _, n3 = lab.databases
+    mount_ext4(n1, f"{n1.dir}/data")
+    n3.power_on()
+    mount_ext4(n3, "/run/hawser")
+    lab.start()
+    wait_ready(lab)
+    n3.wait_logged("ev=lease_on_disk")
+    writers = run.writers(lab)
+    try:
+        n1.exec("fsfreeze", "--freeze", f"{n1.dir}/data")
+        labs.let_pass(3 * lab.lease_ms / 1000)
+    finally:
+        n1.exec("fsfreeze", "--unfreeze", f"{n1.dir}/data", check=False)
+    writers.wait_acks(labs.boottime_ns(), n1.ip)
+    check(n1.metric("hawser_lease_lapses_total") == 0, "the lease has lapsed")
+    check("ev=lease_on_disk" not in n1.log_text(), "a page in memory is taken for one on a disk")
+    no_two_primaries_and_none_lost(writers, lab)
