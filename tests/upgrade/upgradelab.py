@@ -3,7 +3,6 @@
 Both come from conda-forge, into /var/cache/hawser: the host's may be of a later minor release than
 conda-forge has of the other one, and pg_upgrade fails then. Only the nodes see them.
 """
-import fcntl
 import json
 import os
 import shutil
@@ -11,10 +10,9 @@ import subprocess
 
 import clusters
 import lab as labs
-from harness import ROOT, Skip, check, wait_for
+from harness import check, wait_for
+from majors import INSTALLED, build_dir, provide
 
-CACHE = "/var/cache/hawser"
-INSTALLED = "/usr/lib/postgresql"
 OLD, NEW = 15, 17
 
 # Before and after the real program, a job waits for as long as a file of that name exists.
@@ -35,37 +33,6 @@ SHOP = ("CREATE EXTENSION citext VERSION '1.4'",
         "CREATE TABLE picture AS SELECT lo_from_bytea(0, 'large') AS object")
 TABLES = ("SELECT oid::regclass FROM pg_class WHERE relkind = 'r' AND oid >= 16384"
           " AND relname <> 'hawser_ledger' ORDER BY relname")
-
-
-def build_dir():
-    return os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
-
-
-def provide(major):
-    """(the directory of that version, its ha_fence)"""
-    module = f"fence/ha_fence/ha_fence_{major}.so"
-    prefix, build = f"{CACHE}/postgresql-{major}", f"{build_dir()}/postgresql-{major}"
-    os.makedirs(CACHE, exist_ok=True)
-    with open(f"{prefix}.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(f"{prefix}/bin/pg_upgrade"):
-            if not shutil.which("micromamba"):
-                raise Skip(f"there is no micromamba to fetch PostgreSQL {major}")
-            done = labs.run("micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge",
-                            f"postgresql={major}", check=False, timeout=600, umask=0o022)
-            if done.returncode != 0:
-                shutil.rmtree(prefix, ignore_errors=True)
-                raise Skip(f"conda-forge gives no PostgreSQL {major}: {done.stderr[-200:]}")
-        if os.path.exists(f"{build_dir()}/{module}"):
-            return prefix, f"{build_dir()}/{module}"
-        if not os.path.exists(f"{build}/build.ninja"):
-            # conda-forge builds with a glibc that still had this header, now part of locale.h.
-            with open(f"{prefix}/include/server/xlocale.h", "w", encoding="ascii") as f:
-                f.write("#include <locale.h>\n")
-            labs.run("meson", "setup", build, ROOT, "-Dtests=false", "-Dbuildtype=debug",
-                     f"-Dpg_config={prefix}/bin/pg_config")
-        labs.run("ninja", "-C", build, module)
-    return prefix, f"{build}/{module}"
 
 
 class Node(labs.Node):

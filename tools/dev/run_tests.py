@@ -62,6 +62,7 @@ SUITES = [
     ("ui", "the status page in a real Chromium", 600),
     ("versions", "two versions next to each other: updates, and the way back", 900),
     ("upgrade", "major upgrades of PostgreSQL, the way back, and a failure at each step", 900),
+    ("majors", "the fence and ordinary events with the other major versions of PostgreSQL", 2400),
     ("gateway", "PgBouncer, Pgpool-II and HAProxy follow the primary", 1500),
     ("security", "attacks on real agents, servers and gateways: each fails", 1200),
     ("swarm", "the stack on three real Docker engines, sentence by sentence", 1800),
