@@ -1,5 +1,6 @@
 """What holds up a standby, a stop or a promotion: replay, queries, archives, backups, strangers."""
 import os
+import pathlib
 import re
 import subprocess
 import tempfile
@@ -140,10 +141,16 @@ def newest_wal_behind_closed_doors(case):
 
 def restore_command_hangs(case):
     """restore_command never ends, as with an archive whose server is gone; the primary dies."""
-    case.alter("restore_command = 'sleep 1000'", nodes=case.standbys)
+    gone = pathlib.Path(f"{case.lab.dir}/archive-is-gone")
+    case.alter(f"restore_command = 'test -e {gone} && sleep 1000'", nodes=case.standbys)
+    for n in case.standbys if labs.PG_MAJOR < 14 else ():  # a reload does not change it there
+        case.hactl("restart", n.ip)
+        frame.wait_whole(case)
+    gone.touch()
     case.primary.power_off()
     case.writers.wait_acks(labs.boottime_ns(), seconds=60)
     case.latest().wait_logged("ev=restore_hangs")
+    gone.unlink()
     case.reset("restore_command", nodes=case.standbys)
     frame.start_all(case.lab)
     frame.wait_whole(case)

@@ -29,12 +29,13 @@ def read_only_by_default(case):
 
 def impatient_time_outs(case):
     """Statements, locks, idle sessions and transactions end after a moment; then a switchover."""
-    case.alter("statement_timeout = '20ms'", "lock_timeout = '1ms'",
-               "idle_session_timeout = '20ms'", "idle_in_transaction_session_timeout = '1ms'")
+    limits_ms = {"statement_timeout": 20, "lock_timeout": 1,
+                 "idle_in_transaction_session_timeout": 1,
+                 **({"idle_session_timeout": 20} if labs.PG_MAJOR >= 14 else {})}
+    case.alter(*(f"{name} = {ms}" for name, ms in limits_ms.items()))
     case.hactl("switchover", case.standbys[0].ip)
     yield
-    case.reset("statement_timeout", "lock_timeout", "idle_session_timeout",
-               "idle_in_transaction_session_timeout")
+    case.reset(*limits_ms)
 
 
 def another_style(case):
