@@ -1,5 +1,6 @@
 /* A person who knows only what the status shows, and does what a rule says once it has stood for
  * 30 s. Machines that are gone are brought back only where the rules name nothing else. */
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/candidate.h"
@@ -114,29 +115,54 @@ force(struct sim *sim)
     type(at, e.request.is_failover ? "failover --force" : "recover", &e, REQUEST_RECOVER);
 }
 
+static bool
+advises(uint16_t rule, const char *words)
+{
+    return strcasestr(rule_to_do(rule), words) != NULL;
+}
+
+/* Of these rules the text begins or ends with the member that their advice is about. */
+static struct sim_node *
+find_named(struct sim_node *governor, uint16_t rule)
+{
+    const char *why = governor->core.governor_why;
+    char address[HA_ADDRESS_MAX];
+
+    if (rule == RULE_ONLY_READER_FIT || rule == RULE_ONLY_OTHER_TIMELINE) {
+        return sim_node_at(governor->sim, strrchr(why, ' ') + 1);
+    }
+    if (rule == RULE_LAGS_TOO_MUCH || rule == RULE_SOURCE_CLOSED) {
+        (void)snprintf(address, sizeof address, "%.*s", (int)strcspn(why, " "), why);
+        return sim_node_at(governor->sim, address);
+    }
+    return NULL;
+}
+
+/* The command is read from the rule's advice: one that names a wrong command, or none, does not
+ * help. */
 static void
 help_cluster(struct sim_node *governor, uint16_t rule)
 {
-    struct sim_node *best = find_best(governor, false);
-    struct event e = {.request.is_anew = true, .request.is_forced = true};
+    struct sim_node *named = find_named(governor, rule);
+    struct sim_node *best = named != NULL ? named : find_best(governor, false);
+    struct event e = {.request.is_anew = true};
 
-    if (rule == RULE_PAUSED) {
+    if (advises(rule, "`hactl resume`")) {
         type(governor, "resume", &e, REQUEST_RESUME);
-    } else if (rule == RULE_ONLY_READER_FIT) {
-        const char *named = strrchr(governor->core.governor_why, ' ') + 1;
-
+    } else if (advises(rule, "make that reader the PRIMARY_IP")) {
         if (!lasting_bring_back(governor->sim) || governor->sim->seed % 4 == 1) {
-            faults_declare_reader(governor->sim, sim_node_at(governor->sim, named));
+            faults_declare_reader(governor->sim, named);
         }
     } else if (best == NULL ||
                !declaration_may_lead(&governor->core.state.declaration, best->address)) {
-        if (!lasting_bring_back(governor->sim) && best != NULL && rule == RULE_DECLARED_UNFIT) {
+        if (!lasting_bring_back(governor->sim) && best != NULL &&
+            advises(rule, "put it back into `REPLICAS_IP`")) {
             faults_list_again(governor->sim, best);
         }
-    } else if (rule == RULE_NO_STANDBY_FIT || rule == RULE_COMMITS_UNACCOUNTED ||
-               rule == RULE_ONLY_OTHER_TIMELINE) {
+    } else if (advises(rule, "`hactl accept NODE`")) {
+        e.request.is_forced = true; /* as it says after it has shown what is lost */
         type(best, "accept --force", &e, REQUEST_ACCEPT);
-    } else {
+    } else if (advises(rule, "declare ") || advises(rule, "`hactl switchover NODE`")) {
         memcpy(e.request.primary, best->address, HA_ADDRESS_MAX);
         type(governor, "switchover", &e, REQUEST_DECLARE);
     }
@@ -194,9 +220,9 @@ operator_look(struct sim *sim, struct person *person, bool may_act)
     if (!is_due(sim, &person->of_cluster, rule)) {
         return 0;
     }
-    if (may_act && (governor == NULL || rule == RULE_GRANTS_MISSING)) {
+    if (may_act && advises(rule, "--dead A,B`")) {
         force(sim);
-    } else if (may_act) {
+    } else if (may_act && governor != NULL) {
         help_cluster(governor, rule);
     }
     return rule;
