@@ -67,7 +67,8 @@ is_restoring_untold(void)
 #if PG_VERSION_NUM >= 150000
     return false;
 #else
-    const int pid = ((const volatile PROC_HDR *)ProcGlobal)->startupProcPid;
+    /* It is the first auxiliary process. startupProcPid is set only after the first commands. */
+    const int pid = ((const volatile PGPROC *)&ProcGlobal->allProcs[MaxBackends])->pid;
     char path[64];
     char first;
     bool has_child;

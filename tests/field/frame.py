@@ -207,10 +207,9 @@ def wait_ready(case):
                   saw=lambda: said[-1])
 
 
-def wait_agreed(case, is_ready):
+def wait_agreed(node, is_ready):
     """Monitors hear the verdict of `hactl status`."""
     def heard():
-        node = case.latest()
         return node.metric("hawser_ready"), node.http("/readiness?of=cluster")[0]
     labs.wait_for("the metric and /readiness to agree",
                   lambda: heard() == ((1, 200) if is_ready else (0, 503)), saw=heard)
@@ -252,6 +251,8 @@ def lose_primary(case):
     at = labs.boottime_ns()
     old.power_off()
     if case.lab.failover == "declared":
+        for n in (n for n in case.lab.nodes if n is not old):
+            wait_agreed(n, False)
         type_command(case)
     begun = labs.wait_for("another node to acknowledge writes", lambda: [
         a.received for a in case.writers.acks() if a.sent > at and a.host != old.ip], 30)
@@ -283,7 +284,7 @@ def play(run, event, within_s, command, by_hand, not_ready, **cluster):
             case.says(f"^NOT READY.*{not_ready}")
         else:
             wait_ready(case)
-        wait_agreed(case, not not_ready)
+        wait_agreed(case.latest(), not not_ready)
         outage = labs.outage_ms(case.writers.acks(), case.at)
         took = lose_primary(case)
         for n in lab.nodes:  # with the last mile, an old primary that lost nothing streams on

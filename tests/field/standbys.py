@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 
 import frame
-from frame import DBA, labs, row
+from frame import DBA, check, labs, row
 from processes import title
 
 
@@ -139,17 +139,18 @@ def newest_wal_behind_closed_doors(case):
     case.ask(case.latest(), "DROP TABLE sub")
 
 
-def restore_command_hangs(case):
-    """restore_command never ends, as with an archive whose server is gone; the primary dies."""
+def lose_archive(case, nodes):
+    """From now on their restore_command never ends. -> a file; without it the command ends"""
     gone = pathlib.Path(f"{case.lab.dir}/archive-is-gone")
-    case.alter(f"restore_command = 'test -e {gone} && sleep 1000'", nodes=case.standbys)
-    for n in case.standbys if labs.PG_MAJOR < 14 else ():  # a reload does not change it there
+    case.alter(f"restore_command = 'test -e {gone} && sleep 1000'", nodes=nodes)
+    for n in nodes if labs.PG_MAJOR < 14 else ():  # a reload does not change it there
         case.hactl("restart", n.ip)
         frame.wait_whole(case)
     gone.touch()
-    case.primary.power_off()
-    case.writers.wait_acks(labs.boottime_ns(), seconds=60)
-    case.latest().wait_logged("ev=restore_hangs")
+    return gone
+
+
+def do_without_archive(case, gone):
     gone.unlink()
     case.reset("restore_command", nodes=case.standbys)
     frame.start_all(case.lab)
@@ -158,6 +159,27 @@ def restore_command_hangs(case):
     for n in case.lab.nodes:  # the next case may want to set it
         if "--restore_command" in title(n.postmaster().pid):
             case.hactl("restart", n.ip)
+
+
+def restore_command_hangs(case):
+    """restore_command never ends, as with an archive whose server is gone; the primary dies."""
+    gone = lose_archive(case, case.standbys)
+    case.primary.power_off()
+    case.writers.wait_acks(labs.boottime_ns(), seconds=60)
+    case.latest().wait_logged("ev=restore_hangs")
+    yield from do_without_archive(case, gone)
+
+
+def restore_command_hangs_at_a_start(case):
+    """The same on a standby whose container is restarted: it hangs before it reads any WAL."""
+    n = case.standbys[0]
+    gone = lose_archive(case, [n])
+    n.stop_agent()
+    said = len(n.log_text())
+    n.start()
+    labs.wait_for("it to stream without the command", n.is_streaming, 60)
+    check("ev=restore_hangs" in n.log_text()[said:], "it does not say what it has done")
+    yield from do_without_archive(case, gone)
 
 
 # ---- what a stop waits for ----
@@ -314,6 +336,7 @@ row(query_in_the_way, 0, not_ready="waits for a query")
 row(too_many_subtransactions, 4)
 row(newest_wal_behind_closed_doors, 20, command=True, full=True, failover="declared")
 row(restore_command_hangs, 30, full=True)
+row(restore_command_hangs_at_a_start, 2, full=True)
 row(backup_begun_by_sql, 3, full=True)
 row(idle_transaction, 3, full=True)
 row(prepared_transaction, 3, full=True)
