@@ -47,11 +47,12 @@ first_word(const char *path, char out[WORD_MAX])
 
 /* `/readiness?of=cluster`. A misspelt value must not pass for the answer about one server. */
 static void
-answer_verdict(const struct picture *p, const char *of, struct api_answer *out)
+answer_verdict(const struct picture *p, const char *query, struct api_answer *out)
 {
+    char of[WORD_MAX];
     json_t *verdict;
 
-    if (strcmp(of, "cluster") != 0) {
+    if (!http_query_get(query, "of", of, sizeof of) || strcmp(of, "cluster") != 0) {
         api_answer_error(out, 400, "of: allowed: cluster");
         return;
     }
@@ -63,12 +64,12 @@ static void
 answer_health(const struct picture *p, const struct http_request *request, struct api_answer *out)
 {
     char word[WORD_MAX];
-    char of[WORD_MAX];
     int status;
 
     first_word(request->path, word);
-    if (strcmp(word, "readiness") == 0 && http_query_get(request->query, "of", of, sizeof of)) {
-        answer_verdict(p, of, out);
+    if (strcmp(word, "readiness") == 0 &&
+        (strncmp(request->query, "of=", 3) == 0 || strstr(request->query, "&of=") != NULL)) {
+        answer_verdict(p, request->query, out);
         return;
     }
     status = api_health_status(p, word, request->query);

@@ -201,6 +201,7 @@ the_verdict_on_the_cluster_is_not_that_on_its_primary(void **state)
     check_status("/readiness", 200);
     check_status("/readiness?of=cluster", 503);
     check_status("/readiness?of=clutser", 400);
+    check_status("/readiness?lag=1&of=cluster%", 400);
 }
 
 static void
