@@ -311,6 +311,33 @@ a_primary_that_recovers_for_long_is_replaced(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
+/* HA_START_TIMEOUT_MS, shorter and longer than the default: for a start that stands still, and for
+ * one that goes on while somebody fit stands by. */
+static void
+the_time_for_a_start_is_the_one_that_is_set(void **state)
+{
+    (void)state;
+    for (uint32_t most = 10000; most < 200000; most *= 12) {
+        begin(FAILOVER_AUTO);
+        lab.nodes[2].core.config.start_ms = most;
+        lab_crash_postgres(&lab, 2);
+        hang_op(2, PG_OP_START_STANDBY);
+        lab_run(&lab, most - 1000);
+        assert_int_equal(lab.nodes[2].pg.op, PG_OP_START_STANDBY);
+        assert_true(lab_run_until_healthy(&lab, 0, 10000));
+
+        hang_the_start_of_the_primary(FAILOVER_AUTO);
+        lab.nodes[0].core.config.start_ms = most;
+        for (uint32_t ms = 0; ms < most; ms += 1000) {
+            assert_int_equal(lab.nodes[0].pg.op, PG_OP_START_PRIMARY);
+            lab.nodes[0].pg.work++;
+            lab_run(&lab, 1000);
+        }
+        lab_run(&lab, 3000);
+        assert_true(lab_primary(&lab) > 0);
+    }
+}
+
 static void
 a_primary_that_recovers_alone_has_all_the_time_while_it_goes_on(void **state)
 {
@@ -387,6 +414,7 @@ main(void)
         cmocka_unit_test(a_copy_that_goes_on_is_left_alone),
         cmocka_unit_test(a_standby_that_does_not_finish_its_start_is_started_again),
         cmocka_unit_test(a_primary_that_recovers_for_long_is_replaced),
+        cmocka_unit_test(the_time_for_a_start_is_the_one_that_is_set),
         cmocka_unit_test(a_primary_that_recovers_alone_has_all_the_time_while_it_goes_on),
         cmocka_unit_test(a_declaration_ends_a_recovery_that_lasts),
         cmocka_unit_test(a_standby_that_waits_for_wal_at_its_start_follows_the_next_primary),
