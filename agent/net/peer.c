@@ -31,9 +31,10 @@ struct peer {
     struct peer_conn *conn; /* NULL between two attempts */
     uint64_t retry_at_ms;
     uint64_t retry_ms;
-    bool offers_other;    /* generation of the secret */
-    bool is_failure_told; /* since it was up the last time */
-    bool is_dormant;      /* not dialled before it calls, or something is to be sent */
+    bool offers_other; /* generation of the secret */
+    /* Since it was last connected. A refusal is news: another machine may have its address now. */
+    enum { TOLD_NOTHING, TOLD_FAILURE, TOLD_REFUSAL } told;
+    bool is_dormant; /* not dialled before it calls, or something is to be sent */
 };
 
 struct peer_link {
@@ -157,8 +158,8 @@ tell_outgoing(struct peer_link *link, struct peer_conn *conn)
         if (link->callbacks.on_connected != NULL) {
             link->callbacks.on_connected(link->callbacks.data, conn->address, false);
         }
-    } else if (peer != NULL && !peer->is_failure_told) {
-        peer->is_failure_told = true;
+    } else if (peer != NULL && peer->told < (conn->is_refused ? TOLD_REFUSAL : TOLD_FAILURE)) {
+        peer->told = conn->is_refused ? TOLD_REFUSAL : TOLD_FAILURE;
         peer_log_say(&link->log,
                      link_now(link),
                      conn->why,
@@ -208,7 +209,7 @@ on_up(void *data, struct peer_conn *conn)
         return;
     }
     ENSURE(peer != NULL && peer->conn == conn, "only listed members are connected");
-    peer->is_failure_told = false;
+    peer->told = TOLD_NOTHING;
     peer_log_say(&link->log, link_now(link), PEER_EVENT_UP, "connected to %s", conn->address);
     if (link->callbacks.on_connected != NULL) {
         link->callbacks.on_connected(link->callbacks.data, conn->address, true);

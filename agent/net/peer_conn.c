@@ -176,7 +176,7 @@ refuse(struct peer_conn *conn)
                     events[peer_tls_refusal(conn->tls)],
                     "%s%s%s",
                     peer_tls_why(conn->tls),
-                    from[0] == '\0' ? "" : ", which claims to be ",
+                    from[0] == '\0' ? "" : "; it claims to be ",
                     from);
 }
 

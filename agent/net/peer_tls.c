@@ -234,6 +234,12 @@ find_session(SSL *ssl, const unsigned char *id, size_t id_len, SSL_SESSION **ses
     }
     if (strcmp(tls->to, config->self) != 0 || !config->is_listed(config->data, tls->from)) {
         tls->refusal = PEER_TLS_UNLISTED;
+        (void)snprintf(tls->why,
+                       sizeof tls->why,
+                       "%s refuses an agent that %s",
+                       config->self,
+                       strcmp(tls->to, config->self) != 0 ? "asks for another address"
+                                                          : "is no member of its cluster");
         return 1;
     }
     tls->refusal = PEER_TLS_WRONG_KEY; /* until the handshake shows otherwise */

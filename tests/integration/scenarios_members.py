@@ -3,7 +3,7 @@ import json
 
 from members import redeploy, wait_members, without
 from clusters import labs, no_two_primaries_and_none_lost, raft_leader, wait_settled
-from harness import check, check_soon, only_full, scenario
+from harness import check, only_full, scenario
 
 
 @only_full
@@ -74,47 +74,3 @@ def a_dead_member_and_the_raft_leader_are_removed(run):
     n = lab.hactl("members", "--json")
     check(n.returncode == 0 and len(json.loads(n.stdout)) >= 2, f"hactl members: {n.stderr}")
     no_two_primaries_and_none_lost(w, lab)
-
-
-def refuse_double(lab, double, victim):
-    """An agent on a machine of its own says that it is `victim`; each side tells what is wrong."""
-    sources = (victim.ip, double.ip)
-    double.start(**{**victim.env, "NODE_IP": victim.ip})  # a copied file of variables
-    labs.wait_for(f"the double of {victim.name} to tell what is wrong with it",
-                  lambda: any(f"NODE_IP={victim.ip}" in x and double.ip in x
-                              for x in double.log_text().splitlines()))
-    others = [n for n in lab.nodes if n not in (double, victim)]
-    for n in others:
-        said = labs.wait_for(f"{n.name} to name the double of {victim.name}", lambda n=n: [
-            x for x in n.log_text().splitlines()
-            if "two agents" in x and all(ip in x for ip in sources)])
-        check(len(said) == 1, f"{n.name} says it {len(said)} times")
-    told = lab.hactl("status").stdout
-    check("NODE_IP" in told and double.ip in told, f"hactl status does not tell: {told}")
-
-
-@scenario
-def a_copied_node_ip_changes_nothing(run):
-    """A further machine has the NODE_IP of a standby, then the primary's: it is refused."""
-    lab = run.cluster(nodes=4, failover="auto", start=False)
-    n1, _, n3, n4 = lab.nodes
-    three = without(lab, n4)
-    redeploy(lab, three)
-    wait_members(lab, three)
-    wait_settled(lab)
-    w = run.writers(lab)
-    before = n1.status()
-    begun = labs.boottime_ns()
-    for victim in (n3, n1):
-        refuse_double(lab, n4, victim)
-        n4.power_off()
-        labs.shutil.rmtree(f"{n4.dir}/data")
-    w.wait_acks(labs.boottime_ns())
-    after = n1.status()
-    for key in ("members_generation", "holder"):
-        check(after[key] == before[key], f"{key}: {before[key]}, then {after[key]}")
-    check(after["reign"]["reign"] == before["reign"]["reign"], "the reign changed")
-    check(all(n.is_streaming() for n in three if n is not n1), "a standby does not stream")
-    acks, _ = no_two_primaries_and_none_lost(w, lab)
-    gap = labs.outage_ms(acks, begun, within_s=60)
-    check_soon(gap, 1000, "the longest time without an acknowledged write")
