@@ -47,6 +47,14 @@ int pg_history_complete(struct postgres *pg, uint32_t timeline, struct err *err)
 void pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known);
 
 /*
+ * Before a start as a standby. A standby receives the segment of a fork again from its beginning,
+ * under the new timeline's name, and recovery prefers that file. If the stream broke before the
+ * fork, the file hides WAL that was replayed already: a promotion fails, and the next start fails
+ * too or comes up without that WAL. Removes such files of the timelines above `timeline`.
+ */
+void pg_history_drop_half_segments(struct postgres *pg, uint32_t timeline);
+
+/*
  * Over SQL, nothing shows on which timeline a standby is that was started again and streams from
  * nobody: its control file names the one of its last restartpoint. Recovery reads a segment from
  * the newest timeline of its history that has a file for it; so what it has replayed beyond the

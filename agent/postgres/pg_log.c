@@ -110,6 +110,21 @@ without_passwords(const struct postgres *pg, const char *text, char out[PG_LINE_
     return out;
 }
 
+/* What a client is told who comes too early would push the reason of a failure out of the tail. */
+static void
+keep_for_tail(struct pg_lines *lines, const char *line)
+{
+    if (strstr(line, "FATAL:  the database system is ") != NULL ||
+        strstr(line, "DETAIL:  Consistent recovery state has not been yet reached") != NULL) {
+        return;
+    }
+    char *kept = lines->tail[lines->n++ % PG_TAIL_LINES];
+    const size_t len = strnlen(line, PG_TAIL_LINE_MAX - 1);
+
+    memcpy(kept, line, len);
+    kept[len] = '\0';
+}
+
 static void
 forward(struct postgres *pg, const char *record, const char *line)
 {
@@ -123,16 +138,12 @@ forward(struct postgres *pg, const char *record, const char *line)
     const enum pg_severity severity = pg_record_severity(
         line, line == record && pg_user_conf_get(&pg->user_conf, "log_line_prefix") != NULL);
     struct pg_lines *l = &pg->lines;
-    char *kept = l->tail[l->n++ % PG_TAIL_LINES];
 
     if (pg->initdb != NULL) {
         record = without_passwords(pg, record, hidden[0]);
         line = without_passwords(pg, line, hidden[1]);
     }
-    const size_t len = strnlen(line, PG_TAIL_LINE_MAX - 1);
-
-    memcpy(kept, line, len);
-    kept[len] = '\0';
+    keep_for_tail(l, line);
     if (severity != PG_SEVERITY_CONTINUED) {
         l->severity = severity;
     }

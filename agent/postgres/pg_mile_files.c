@@ -15,8 +15,6 @@
 
 #define PAGE PG_WAL_PAGE_BYTES
 #define NAME_LEN 24
-#define SEGMENT_BYTES_MIN (1 << 20)
-#define SEGMENT_BYTES_MAX (1 << 30)
 #define NEW_NAME "xlogtemp.mile" /* PostgreSQL removes such files after a crash */
 
 /* pg_wal, and the segment of it that is open. */
@@ -55,7 +53,7 @@ open_wal(struct wal *w)
     for (const struct dirent *e = readdir(w->dir); e != NULL; e = readdir(w->dir)) {
         if (strlen(e->d_name) == NAME_LEN && strspn(e->d_name, "0123456789ABCDEF") == NAME_LEN &&
             fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-            st.st_size >= SEGMENT_BYTES_MIN && st.st_size <= SEGMENT_BYTES_MAX &&
+            st.st_size >= PG_WAL_SEGMENT_MIN && st.st_size <= PG_WAL_SEGMENT_MAX &&
             (st.st_size & (st.st_size - 1)) == 0) {
             w->segment_bytes = (uint32_t)st.st_size;
             return HA_OK;

@@ -285,6 +285,7 @@ pg_server_start(struct postgres *pg, struct err *err)
         return rc;
     }
     if (is_standby) {
+        pg_history_drop_half_segments(pg, pg->facts.control_timeline);
         pg_history_forget(pg, pg->facts.control_timeline, pg->op.newest);
     }
     pg_op_set_timelines(pg, 0, 0);

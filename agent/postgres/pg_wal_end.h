@@ -11,6 +11,8 @@
 #include <stdint.h>
 
 #define PG_WAL_PAGE_BYTES 8192
+#define PG_WAL_SEGMENT_MIN (1 << 20) /* bytes; the size is a power of two */
+#define PG_WAL_SEGMENT_MAX (1 << 30)
 
 struct pg_wal_pages {
     void *data;

@@ -1,9 +1,10 @@
 """Members that were away: who may be elected, who comes back, in every order."""
 import itertools
+import os
 
 from rejoinlab import Since, check_same, cluster, fail_over, wait_back, wait_idle, wait_replayed
 from clusters import labs, no_two_primaries_and_none_lost
-from harness import check, scenario
+from harness import check, only_full, scenario
 
 
 @scenario
@@ -114,4 +115,35 @@ def three_failovers_in_a_row(run):
         w.wait_acks(labs.boottime_ns())
     acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
     run.note(f"{len(orders)} orders, {len(acks)} acknowledged, {len(gone)} lost (asynchronous)")
+    check_same(lab)
+
+
+@only_full
+def a_primary_dies_while_its_timeline_is_being_fetched(run):
+    """A standby fetches the segment of the fork anew under the next timeline's name. Half of that
+    file hides the whole one from PostgreSQL, which then fails, or ends its recovery too early."""
+    lab = cluster(run, witnesses=2)
+    n1, n2, n3 = lab.databases
+    n1.sql("SELECT pg_switch_wal()", "CREATE TABLE filler AS SELECT generate_series(1, 150000)")
+    segment = n1.sql("SELECT pg_walfile_name(pg_current_wal_flush_lsn())")[8:]
+    wait_replayed(lab)
+    n3.exec("nft", "-f", "-", input=f"""
+        table inet stall {{
+            chain input {{
+                type filter hook input priority 0;
+                ip saddr {n2.ip} tcp sport 5432 limit rate over 1 mbytes/second drop
+            }}
+        }}""")
+    n1.power_off()
+    lab.hactl("switchover", n2.name, check=True)
+    labs.wait_for("n3 to begin the file",
+                  lambda: os.path.exists(f"{n3.pgdata}/pg_wal/00000002{segment}"), 120)
+    n2.power_off()
+    lab.hactl("switchover", n3.name)
+    lab.wait_primary(n3, seconds=30)
+    check(n3.sql("SELECT count(*) FROM filler", check=False) == "150000", "it has lost what it had")
+    n3.wait_logged("ev=segment_dropped")
+    for n in n1, n2:
+        n.start()
+        wait_back(lab, n)
     check_same(lab)
