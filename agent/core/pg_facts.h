@@ -141,7 +141,7 @@ struct pg_facts {
     uint64_t work;        /* grows while the processes of an operation do something */
     bool waits_for_wal;   /* a standby that is starting has replayed all, and that is not enough */
     bool is_held;         /* replay has paused: a setting is lower than the primary's was */
-    bool has_unread_wal;  /* started with a delay: its disk may have WAL beyond `lsn` */
+    bool has_unread_wal;  /* delayed or held since its start: it may have WAL beyond `lsn` */
     uint8_t detours;      /* enum pg_detour, of the newest session that was tried */
     bool fails_gateways;  /* their roles or their lookup cannot be put right */
     uint8_t logins;       /* enum pg_logins */

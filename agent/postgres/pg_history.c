@@ -1,9 +1,7 @@
 #include "agent/postgres/pg_history.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/postgres/pg_file.h"
@@ -12,16 +10,12 @@
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_wal.h"
-#include "agent/postgres/pg_wal_end.h"
 #include "store/state.h"
-
-#define TIMELINES_AHEAD 64 /* that a standby may have received without a restartpoint between */
 
 /* So far back files are completed: who comes from longer ago is copied (HA_HISTORY_MAX reigns). */
 #define COMPLETE_MAX 1024
 
 #define PATH_MAX_HERE (PG_PATH_MAX + 64)
-#define NAME_MAX_HERE 25
 
 static void
 history_path(const char *pgdata, uint32_t timeline, char path[PATH_MAX_HERE])
@@ -161,98 +155,18 @@ pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known)
     }
 }
 
-static void
-segment_name(uint32_t timeline, uint64_t lsn, uint64_t segment_bytes, char out[NAME_MAX_HERE])
-{
-    (void)snprintf(out,
-                   NAME_MAX_HERE,
-                   "%08X%08X%08X",
-                   (unsigned)timeline,
-                   (unsigned)(lsn >> 32),
-                   (unsigned)((uint32_t)lsn / segment_bytes));
-}
-
-enum page { PAGE_UNKNOWN, PAGE_ABSENT, PAGE_THERE };
-
-/* Whether the page with that position was written to the file, if that is a segment of the size. */
-static enum page
-find_page(int dir, const char *name, uint64_t lsn, uint64_t segment_bytes)
-{
-    const uint64_t at = lsn - lsn % PG_WAL_PAGE_BYTES;
-    const int fd = openat(dir, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    uint8_t page[PG_WAL_PAGE_BYTES];
-    enum page found = PAGE_UNKNOWN;
-    struct stat st;
-
-    if (fd < 0) {
-        return PAGE_UNKNOWN;
-    }
-    if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (uint64_t)st.st_size == segment_bytes &&
-        pread(fd, page, sizeof page, (off_t)(at % segment_bytes)) == (ssize_t)sizeof page) {
-        found = pg_wal_page_is_at(page, at) ? PAGE_THERE : PAGE_ABSENT;
-    }
-    (void)close(fd);
-    return found;
-}
-
-/* A segment is received from its beginning: without the page before the fork it has nothing that
- * its parent's lacks. The name depends on the size of segments, so each size is tried. */
-static void
-drop_half_segment(struct postgres *pg, int dir, uint32_t timeline, const struct pg_facts *of)
-{
-    for (uint64_t size = PG_WAL_SEGMENT_MIN; size <= PG_WAL_SEGMENT_MAX; size *= 2) {
-        const uint64_t last = of->fork_lsn - 1;
-        char own[NAME_MAX_HERE];
-        char parents[NAME_MAX_HERE];
-
-        segment_name(timeline, last, size, own);
-        segment_name(of->timeline_before, last, size, parents);
-        if (find_page(dir, own, last, size) == PAGE_ABSENT &&
-            find_page(dir, parents, last, size) == PAGE_THERE && unlinkat(dir, own, 0) == 0) {
-            pg_log(pg,
-                   LOG_LEVEL_INFO,
-                   "segment_dropped",
-                   "removed pg_wal/%s: it ends before its timeline begins, and hides %s",
-                   own,
-                   parents);
-        }
-    }
-}
-
-void
-pg_history_drop_half_segments(struct postgres *pg, uint32_t timeline)
-{
-    char path[PATH_MAX_HERE];
-
-    (void)snprintf(path, sizeof path, "%s/pg_wal", pg->config.pgdata);
-    const int dir = pg_file_open_dir(path, pg->config.uid);
-
-    if (dir < 0) {
-        return; /* PostgreSQL will say why */
-    }
-    for (uint32_t t = timeline + 1; t <= timeline + TIMELINES_AHEAD; t++) {
-        struct pg_facts of_t = {0};
-
-        pg_history_read(pg->config.pgdata, t, &of_t);
-        if (of_t.timeline_before != 0) {
-            drop_half_segment(pg, dir, t, &of_t);
-        }
-    }
-    (void)close(dir);
-}
-
 uint32_t
 pg_history_timeline_of_wal(const char *pgdata, const struct pg_facts *f, uint64_t segment_bytes)
 {
     const uint64_t last = f->replay_lsn == 0 ? 0 : f->replay_lsn - 1;
     uint32_t timeline = f->timeline;
 
-    for (uint32_t t = f->timeline + 1; t <= f->timeline + TIMELINES_AHEAD; t++) {
+    for (uint32_t t = f->timeline + 1; t <= f->timeline + PG_TIMELINES_AHEAD; t++) {
         char path[PATH_MAX_HERE];
-        char name[NAME_MAX_HERE];
+        char name[PG_SEGMENT_NAME_MAX];
         struct pg_facts of_t = {0};
 
-        segment_name(t, last, segment_bytes, name);
+        pg_segment_name(t, last, segment_bytes, name);
         (void)snprintf(path, sizeof path, "%s/pg_wal/%s", pgdata, name);
         if (access(path, F_OK) != 0) {
             continue;

@@ -16,6 +16,8 @@
 
 #include "base/err.h"
 
+#define PG_TIMELINES_AHEAD 64 /* that a standby may have received without a restartpoint */
+
 struct pg_facts;
 struct postgres;
 
@@ -45,14 +47,6 @@ int pg_history_complete(struct postgres *pg, uint32_t timeline, struct err *err)
  * above `known` every one, for nothing beyond it is the cluster's (0 = that is not known).
  */
 void pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known);
-
-/*
- * Before a start as a standby. A standby receives the segment of a fork again from its beginning,
- * under the new timeline's name, and recovery prefers that file. If the stream broke before the
- * fork, the file hides WAL that was replayed already: a promotion fails, and the next start fails
- * too or comes up without that WAL. Removes such files of the timelines above `timeline`.
- */
-void pg_history_drop_half_segments(struct postgres *pg, uint32_t timeline);
 
 /*
  * Over SQL, nothing shows on which timeline a standby is that was started again and streams from

@@ -11,6 +11,7 @@
 
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
+#include "agent/postgres/pg_wal.h"
 #include "agent/postgres/pg_wal_end.h"
 
 #define PAGE PG_WAL_PAGE_BYTES
@@ -69,12 +70,7 @@ open_segment(struct wal *w, uint64_t lsn, int mode)
     char name[sizeof w->name];
     struct stat st;
 
-    (void)snprintf(name,
-                   sizeof name,
-                   "%08X%08X%08X",
-                   (unsigned)w->work->job.timeline,
-                   (unsigned)(lsn >> 32),
-                   (unsigned)((uint32_t)lsn / w->segment_bytes));
+    pg_segment_name(w->work->job.timeline, lsn, w->segment_bytes, name);
     if (w->fd >= 0 && strcmp(name, w->name) == 0) {
         return true;
     }
@@ -202,8 +198,11 @@ write_piece(struct wal *w)
                                           !make_segment(w) || !open_segment(w, lsn, O_RDWR))) {
         return fail(w, "cannot open");
     }
+    /* Where a page begins there is nothing to compare, but the file may be half (pg_fork.h). */
     if (pread(w->fd, own, known, (off_t)offset) != (ssize_t)known ||
-        memcmp(own, bytes, known) != 0) {
+        memcmp(own, bytes, known) != 0 ||
+        (known == 0 && offset != 0 &&
+         !(read_page(w, lsn - PAGE, own) && pg_wal_page_is_at(own, lsn - PAGE)))) {
         return err_set(&work->err, HA_ECORRUPT, "the piece does not continue pg_wal/%s", w->name);
     }
     if (uv_hrtime() - work->asked_ns > MILE_WRITE_BEGINS_MS * UINT64_C(1000000)) {

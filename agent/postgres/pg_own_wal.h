@@ -12,10 +12,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/postgres/pg_wal.h"
 #include "base/err.h"
 
 #define PG_OWN_WAL_DIR "wal" /* in the side directory */
-#define PG_SEGMENT_NAME_MAX 25
 #define PG_OWN_WAL_SETTING_MAX 80
 
 struct postgres;

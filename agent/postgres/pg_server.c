@@ -17,6 +17,7 @@
 #include "agent/postgres/pg_declared.h"
 #include "agent/postgres/pg_dirs.h"
 #include "agent/postgres/pg_file.h"
+#include "agent/postgres/pg_fork.h"
 #include "agent/postgres/pg_hba.h"
 #include "agent/postgres/pg_history.h"
 #include "agent/postgres/pg_least.h"
@@ -281,11 +282,13 @@ pg_server_start(struct postgres *pg, struct err *err)
     if (rc == HA_OK) {
         rc = pg_history_complete(pg, pg->facts.control_timeline, err);
     }
+    if (rc == HA_OK && is_standby) {
+        rc = pg_fork_complete_segments(pg, err);
+    }
     if (rc != HA_OK) {
         return rc;
     }
     if (is_standby) {
-        pg_history_drop_half_segments(pg, pg->facts.control_timeline);
         pg_history_forget(pg, pg->facts.control_timeline, pg->op.newest);
     }
     pg_op_set_timelines(pg, 0, 0);

@@ -66,6 +66,20 @@ pg_lsn_parse(const char *text, uint64_t *lsn)
 }
 
 void
+pg_segment_name(uint32_t timeline,
+                uint64_t lsn,
+                uint64_t segment_bytes,
+                char out[PG_SEGMENT_NAME_MAX])
+{
+    (void)snprintf(out,
+                   PG_SEGMENT_NAME_MAX,
+                   "%08X%08X%08X",
+                   (unsigned)timeline,
+                   (unsigned)(lsn >> 32),
+                   (unsigned)((uint32_t)lsn / segment_bytes));
+}
+
+void
 pg_history_name(uint32_t timeline, char out[PG_HISTORY_NAME_MAX])
 {
     (void)snprintf(out, PG_HISTORY_NAME_MAX, "%08X.history", timeline);

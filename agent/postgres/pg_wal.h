@@ -14,12 +14,19 @@
 #include "store/site.h"
 
 #define PG_HISTORY_NAME_MAX 17 /* "0000000A.history" with its NUL */
+#define PG_SEGMENT_NAME_MAX 25
 
 /* "0/3000060" as a byte position; the whole text must be one. Leaves *lsn alone when false. */
 bool pg_lsn_parse(const char *text, uint64_t *lsn);
 
 /* File name of a timeline's history: "0000000A.history". */
 void pg_history_name(uint32_t timeline, char out[PG_HISTORY_NAME_MAX]);
+
+/* File name of that timeline's segment with the byte at `lsn`. */
+void pg_segment_name(uint32_t timeline,
+                     uint64_t lsn,
+                     uint64_t segment_bytes,
+                     char out[PG_SEGMENT_NAME_MAX]);
 
 struct pg_history {
     uint32_t parent;   /* the timeline before; 0 = none */

@@ -117,7 +117,7 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     f->lsn = p->received_lsn > p->replayed_lsn ? p->received_lsn : p->replayed_lsn;
     pg->watch->is_end_known |= p->received_lsn != 0 || p->replay == PULSE_REPLAY_AT_END;
     f->has_unread_wal =
-        !pg->watch->is_end_known && (f->has_unread_wal || pg->settings.delay_ms != 0);
+        !pg->watch->is_end_known && (f->has_unread_wal || pg->settings.delay_ms != 0 || f->is_held);
     /* What was received once counts for as long as the server runs: the receiver may be gone. */
     is_new = newest > f->timeline;
     f->timeline = max_of(f->timeline, newest);

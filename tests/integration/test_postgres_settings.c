@@ -113,6 +113,40 @@ a_standby_takes_what_its_primary_has(void **state)
     }
 }
 
+static bool
+is_held_with_all_wal(struct node *node)
+{
+    return node->facts.is_held && node->facts.lsn >= a.facts.lsn;
+}
+
+/* It has received two changes, and is started for the first: the second hides where its WAL ends.
+ * An election must not take the position of its replay for all that it has confirmed (INV-9). */
+static void
+a_standby_that_is_held_at_its_start_does_not_know_its_position(void **state)
+{
+    const long was = value_of(&a, SETTINGS[0]);
+    uint64_t received;
+
+    (void)state;
+    node_run_ok(&b, PG_OP_STOP_FAST, NULL);
+    for (long more = 1; more <= 2; more++) {
+        alter(&a, SETTINGS[0], was + more);
+        node_run_ok(&a, PG_OP_STOP_FAST, NULL);
+        node_run_ok(&a, PG_OP_START_PRIMARY, NULL);
+    }
+    node_run_ok(&b, PG_OP_START_STANDBY, a.address);
+    node_wait(&b, is_held_with_all_wal, "the replay to pause at the first change");
+    received = b.facts.lsn;
+    node_run_ok(&b, PG_OP_STOP_FAST, NULL);
+    node_run_ok(&b, PG_OP_START_STANDBY, "");
+    assert_true(b.facts.is_held && b.facts.lsn < received);
+    assert_true(b.facts.has_unread_wal);
+    node_run_ok(&b, PG_OP_STOP_FAST, NULL);
+    node_run_ok(&b, PG_OP_START_STANDBY, a.address);
+    node_wait(&b, has_replayed, "the replay to go on");
+    assert_false(b.facts.has_unread_wal);
+}
+
 /* Its agent is another one and remembers nothing: the first try fails, the second does not. */
 static void
 a_standby_with_too_little_starts(void **state)
@@ -191,6 +225,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_standby_takes_what_its_primary_has),
+        cmocka_unit_test(a_standby_that_is_held_at_its_start_does_not_know_its_position),
         cmocka_unit_test(a_standby_with_too_little_starts),
         cmocka_unit_test(a_pause_by_a_person_is_left_alone),
         cmocka_unit_test(what_is_lowered_again_comes_with_the_next_start),

@@ -2,7 +2,8 @@
 import itertools
 import os
 
-from rejoinlab import Since, check_same, cluster, fail_over, wait_back, wait_idle, wait_replayed
+from rejoinlab import (Since, check_same, cluster, fail_over, unstall, wait_back, wait_idle,
+                       wait_replayed)
 from clusters import labs, no_two_primaries_and_none_lost
 from harness import check, only_full, scenario
 
@@ -118,32 +119,47 @@ def three_failovers_in_a_row(run):
     check_same(lab)
 
 
-@only_full
-def a_primary_dies_while_its_timeline_is_being_fetched(run):
-    """A standby fetches the segment of the fork anew under the next timeline's name. Half of that
-    file hides the whole one from PostgreSQL, which then fails, or ends its recovery too early."""
-    lab = cluster(run, witnesses=2)
-    n1, n2, n3 = lab.databases
-    n1.sql("SELECT pg_switch_wal()", "CREATE TABLE filler AS SELECT generate_series(1, 150000)")
-    segment = n1.sql("SELECT pg_walfile_name(pg_current_wal_flush_lsn())")[8:]
-    wait_replayed(lab)
-    n3.exec("nft", "-f", "-", input=f"""
+def dies_while_fetched(lab, old, new, standby, file):
+    """`new` succeeds `old`, and dies when `standby` has begun to fetch that file from it."""
+    standby.exec("nft", "-f", "-", input=f"""
         table inet stall {{
             chain input {{
                 type filter hook input priority 0;
-                ip saddr {n2.ip} tcp sport 5432 limit rate over 1 mbytes/second drop
+                ip saddr {new.ip} tcp sport 5432 limit rate over 1 mbytes/second drop
             }}
         }}""")
-    n1.power_off()
-    lab.hactl("switchover", n2.name, check=True)
-    labs.wait_for("n3 to begin the file",
-                  lambda: os.path.exists(f"{n3.pgdata}/pg_wal/00000002{segment}"), 120)
-    n2.power_off()
+    old.power_off()
+    lab.hactl("switchover", new.name, check=True)
+    labs.wait_for(f"{standby.name} to begin {file}",
+                  lambda: os.path.exists(f"{standby.pgdata}/pg_wal/{file}"), 120)
+    new.power_off()
+    unstall(standby)
+
+
+@only_full
+def a_primary_dies_while_its_timeline_is_being_fetched(run):
+    """A standby fetches the segment of the fork anew under the next timeline's name. Half of that
+    file hides the whole one from PostgreSQL, which then fails, or ends its recovery too early. A
+    standby from before the fork is served from that file later."""
+    lab = cluster(run, nodes=4, witnesses=3)
+    n1, n2, n3, behind = lab.databases
+    n1.sql("SELECT pg_switch_wal()", "CREATE TABLE filler (i int)")
+    wait_replayed(lab)
+    behind.stop_agent()
+    n1.sql("INSERT INTO filler SELECT generate_series(1, 150000)")
+    lsn = n1.sql("SELECT pg_current_wal_flush_lsn()")
+    for n in n2, n3:
+        labs.wait_for(f"{n.name} to replay {lsn}",
+                      lambda n=n: n.sql(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t")
+    segment = n1.sql(f"SELECT pg_walfile_name('{lsn}')")[8:]
+    dies_while_fetched(lab, n1, n2, n3, f"00000002{segment}")
     lab.hactl("switchover", n3.name)
     lab.wait_primary(n3, seconds=30)
-    check(n3.sql("SELECT count(*) FROM filler", check=False) == "150000", "it has lost what it had")
-    n3.wait_logged("ev=segment_dropped")
-    for n in n1, n2:
+    check(n3.sql("SELECT count(*) FROM filler") == "150000", "it has lost what it had")
+    n3.wait_logged("ev=segment_completed")
+    log = Since(behind)
+    for n in behind, n1, n2:
         n.start()
         wait_back(lab, n)
+    check(not log.said("clone: ok"), "the standby from before the fork had to be copied")
     check_same(lab)

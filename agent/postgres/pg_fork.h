@@ -1,0 +1,21 @@
+/*
+ * pg_fork.h - the segment in which a timeline begins is whole up to that point.
+ *
+ * A standby receives that segment again from its beginning, under the new timeline's name, and
+ * recovery prefers that file. If the stream broke before the fork, the file hides WAL that was
+ * confirmed already (docs/decisions/0053).
+ */
+#ifndef HA_POSTGRES_PG_FORK_H
+#define HA_POSTGRES_PG_FORK_H
+
+#include "base/err.h"
+
+struct postgres;
+
+/*
+ * Before a start as a standby: completes such files from those of the timelines before. Blocks for
+ * small files; where one is incomplete, until up to a segment is written and synced.
+ */
+int pg_fork_complete_segments(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+#endif
