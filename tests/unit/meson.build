@@ -93,6 +93,7 @@ unit_tests = {
   'pg_links': [pg_dep],
   'pg_many': [pg_dep],
   'pg_record': [pg_dep],
+  'pg_fork': [pg_dep, wal_writer_dep],
   'pg_log': [pg_dep],
   'pg_owned': [pg_dep],
   'pg_pins': [pg_dep],

@@ -261,6 +261,22 @@ a_piece_of_another_history_or_a_late_one_changes_nothing(void **unused)
 }
 
 static void
+no_piece_is_written_behind_a_hole(void **unused)
+{
+    (void)unused;
+    wal_writer_add(&w, 5 * PAGE, false);
+    store(dead, w.lsn);
+    store(standby, FIRST + PAGE);
+    struct pg_mile_work write = fetch(FIRST + 2 * PAGE);
+
+    pg_mile_files_run(&write);
+    assert_int_equal(write.result.rc, HA_ECORRUPT);
+    write = fetch(FIRST + PAGE);
+    pg_mile_files_run(&write);
+    assert_int_equal(write.result.rc, HA_OK);
+}
+
+static void
 no_link_is_followed(void **unused)
 {
     char target[128];
@@ -293,6 +309,7 @@ main(void)
         TEST(a_switch_ends_its_segment_and_a_crash_voids_a_record),
         TEST(pieces_complete_a_standby_over_segments_that_it_lacks),
         TEST(a_piece_of_another_history_or_a_late_one_changes_nothing),
+        TEST(no_piece_is_written_behind_a_hole),
         TEST(no_link_is_followed),
     };
 
