@@ -176,7 +176,9 @@ governor_go_back(struct core *core, struct effect_list *fx, const struct candida
 
     REQUIRE(core->governor.freeze_reign == core->state.reign,
             "INV-9: the standbys freeze before a timeline is given up");
+    /* `hactl accept` refuses a member whose tags keep it from taking over, so none is named. */
     if (newest == NULL || mono_sub(core->now, core->governor.freeze_at) < PATIENCE_MS ||
+        (to == NULL && newest->status->is_nofailover) ||
         (timeline == core->state.timeline && newest->status->pg.lineage == core->state.lineage)) {
         explain_nobody_fit(core, fx);
     } else if (to == NULL) {

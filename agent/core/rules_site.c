@@ -391,7 +391,8 @@ judge_force(const struct core *core, uint32_t timeline, struct err *err)
          rejoin_judge(&core->state, pg, core->config.address, &why) == REJOIN_CLONE)) {
         return err_set(err,
                        HA_EREFUSED,
-                       "the data of %s cannot be promoted: name another member with --candidate",
+                       "the data of %s cannot be promoted: name another member with --candidate, "
+                       "or promote the other site again",
                        core->config.address);
     }
     if (best != NULL && timeline < core->state.timeline) {

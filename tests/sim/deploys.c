@@ -98,6 +98,7 @@ turn(struct sim *sim, struct sim_node *n)
     struct declaration *d = &sim->declaration;
 
     n->is_reader = !n->is_reader;
+    n->config.is_nosync &= n->is_reader; /* commits would be meant to wait for one more than may */
     for (struct member_spec *m = d->members; m < d->members + d->n_members; m++) {
         if (strcmp(m->address, n->address) == 0) {
             m->kind = n->is_reader ? MEMBER_READER : MEMBER_DATABASE;
@@ -172,6 +173,9 @@ faults_redeploy(struct sim *sim, const struct sim_fault *f)
     if (declaration_may_lead(d, sim->nodes[f->other].address) && f->number % 3 != 0) {
         memcpy(d->primary, sim->nodes[f->other].address, HA_ADDRESS_MAX);
     }
+    if (sim->has_readers) { /* or a primary that is to be a reader would wait for it in vain */
+        sim_node_at(sim, d->primary)->config.is_nofailover = false;
+    }
     faults_restart_all(sim, f);
 }
 
@@ -193,10 +197,16 @@ faults_restart_all(struct sim *sim, const struct sim_fault *f)
 void
 faults_list_again(struct sim *sim, struct sim_node *n)
 {
-    if (!sim->is_member[n->self] && !sim->is_redeploying) {
-        add_member(sim, n);
-        faults_restart_all(sim, &(struct sim_fault){.number = 1000});
+    if (sim->is_redeploying || (sim->is_member[n->self] && !n->is_reader)) {
+        return;
     }
+    if (!sim->is_member[n->self]) {
+        add_member(sim, n);
+    }
+    if (n->is_reader && declaration_count_voters(&sim->declaration) < HA_VOTERS_MAX) {
+        turn(sim, n);
+    }
+    faults_restart_all(sim, &(struct sim_fault){.number = 1000});
 }
 
 void

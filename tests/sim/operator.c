@@ -72,10 +72,13 @@ find_best(struct sim_node *asked, bool with_readers)
     return best;
 }
 
-static bool
-is_going(const struct sim_node *n)
+/* Of two with the same log: one that stays, and then a voter. */
+static unsigned
+rank_for_force(const struct sim_node *n)
 {
-    return !member_is_current(core_self(&n->core));
+    const struct member *m = core_self(&n->core);
+
+    return 2U * member_is_current(m) + (m->kind != MEMBER_READER);
 }
 
 /* The member with the newest log goes on without those that do not answer. */
@@ -90,7 +93,8 @@ force(struct sim *sim)
     for (struct sim_node *m = sim->nodes; m < sim->nodes + sim->n; m++) {
         if (m->is_on && core_self(&m->core) != NULL &&
             (at == NULL || m->core.state_index > at->core.state_index ||
-             (m->core.state_index == at->core.state_index && is_going(at) && !is_going(m)))) {
+             (m->core.state_index == at->core.state_index &&
+              rank_for_force(m) > rank_for_force(at)))) {
             at = m;
         }
     }
@@ -105,6 +109,8 @@ force(struct sim *sim)
 
         if (other->is_on && other->core.state_index > at->core.state_index) {
             lasting_lose(other); /* it knows that it is no member: the refusal says to stop it */
+        } else if (other->is_on && strstr(at->answer, "or stop them and name them dead") != NULL) {
+            lasting_lose(other);
         }
         if (!c->is_fresh) {
             memcpy(e.request.dead[e.request.n_dead++], c->member->address, HA_ADDRESS_MAX);
@@ -138,6 +144,17 @@ find_named(struct sim_node *governor, uint16_t rule)
     return NULL;
 }
 
+static void
+remove_tags(struct sim *sim)
+{
+    for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
+        if (n->is_on && n->config.is_nofailover) {
+            n->config.is_nofailover = false;
+            faults_stop_softly(n);
+        }
+    }
+}
+
 /* The command is read from the rule's advice: one that names a wrong command, or none, does not
  * help. */
 static void
@@ -155,9 +172,13 @@ help_cluster(struct sim_node *governor, uint16_t rule)
         }
     } else if (best == NULL ||
                !declaration_may_lead(&governor->core.state.declaration, best->address)) {
-        if (!lasting_bring_back(governor->sim) && best != NULL &&
-            advises(rule, "put it back into `REPLICAS_IP`")) {
+        if (lasting_bring_back(governor->sim)) {
+            return;
+        }
+        if (best != NULL && advises(rule, "put it back into `REPLICAS_IP`")) {
             faults_list_again(governor->sim, best);
+        } else if (advises(rule, "`hactl tags`")) {
+            remove_tags(governor->sim);
         }
     } else if (advises(rule, "`hactl accept NODE`")) {
         e.request.is_forced = true; /* as it says after it has shown what is lost */

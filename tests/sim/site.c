@@ -147,6 +147,19 @@ follow(struct story *y, const struct state *s)
     }
 }
 
+/* Each member with a database has answered that its data cannot be promoted. */
+static bool
+is_other_site_needed(const struct sim *sim)
+{
+    for (const struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
+        if (sim->is_member[n->self] && n->config.kind == MEMBER_DATABASE &&
+            strstr(n->answer, "or promote the other site again") == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* A standby leader that was being rewound or copied needs the other site's primary once more. */
 static void
 promote(struct story *y, struct sim_node *asked)
@@ -161,6 +174,10 @@ promote(struct story *y, struct sim_node *asked)
         enter(y, WRITING);
     } else if (y->after_lsn != 0 && sim->is_calm && y->n_ticks % 400 == 0) {
         y->after_lsn = sim->site_last.lsn = 0;
+    } else if (sim->is_calm && y->n_ticks % 400 == 0 && is_other_site_needed(sim)) {
+        sim->may_write = false;
+        postgres_other_promote(y->other, 1, false);
+        enter(y, FOLLOWING);
     } else {
         type(y, at, REQUEST_PROMOTE, y->after_lsn == 0);
     }

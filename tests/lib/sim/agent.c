@@ -195,6 +195,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         if (e->reply.token == SIM_TOKEN_DOCUMENT) {
             document_on_reply(n, e->reply.rc);
         }
+        (void)snprintf(n->answer, sizeof n->answer, "%.159s", e->reply.text);
         n->n_replies++;
         n->last_reply_rc = e->reply.rc;
         break;
@@ -553,7 +554,7 @@ agent_boot(struct sim_node *n)
     int rc;
 
     REQUIRE(remembered != NULL, "there is memory for a test");
-    if (n->sim->is_member[n->self]) { /* the others keep the environment that they had */
+    if (n->sim->is_member[n->self] && !n->is_gone) { /* others keep the environment they had */
         n->config.declaration = n->sim->declaration;
     }
     if (n->is_on || n->is_gone || !n->is_wanted || n->config.declaration.n_members == 0) {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/level.h"
+#include "store/voters.h"
 #include "tests/lib/chance.h"
 
 int64_t
@@ -72,6 +73,45 @@ sim_trace(const struct sim *sim, const struct sim_node *n, const char *fmt, ...)
     }
 }
 
+/* What a person would ask each agent first. A kind is d, w or r; * = it is turning. */
+static void
+trace_view(const struct sim *sim, const struct sim_node *n)
+{
+    const struct core *core = &n->core;
+    const struct state *s = &core->state;
+    char members[256] = "";
+    size_t len = 0;
+
+    for (const struct member *m = s->members; m < s->members + HA_MEMBER_SLOTS; m++) {
+        if (m->id != 0 && len + HA_ADDRESS_MAX + 24 < sizeof members) {
+            len += (size_t)snprintf(members + len,
+                                    sizeof members - len,
+                                    " %s:%c%s%s%s",
+                                    m->address,
+                                    "dwr"[m->kind],
+                                    m -> is_turning ? "*" : "",
+                                    member_is_current(m) ? "" : "(left)",
+                                    !declaration_lists(&s->declaration, m->address) ? "(unlisted)"
+                                    : declaration_lists_reader(&s->declaration, m->address)
+                                        ? "(as reader)"
+                                        : "");
+        }
+    }
+    sim_trace(sim,
+              n,
+              "at the end: rule %u %s; governor %u %s",
+              core->rule,
+              core->why,
+              core->governor_rule,
+              core->governor_why);
+    sim_trace(sim,
+              n,
+              "at the end: log %llu, declared %s, members%s",
+              (unsigned long long)core->state_index,
+              s->declaration.primary,
+              members);
+}
+
 void
 sim_violation(struct sim *sim, const struct sim_node *n, const char *fmt, ...)
 {
@@ -91,6 +131,11 @@ sim_violation(struct sim *sim, const struct sim_node *n, const char *fmt, ...)
                    (double)sim->now / 1e6,
                    n == NULL ? 0 : n->self + 1,
                    text);
+    for (const struct sim_node *m = sim->nodes; m < sim->nodes + sim->n; m++) {
+        if (m->is_on) {
+            trace_view(sim, m);
+        }
+    }
     sim_trace(sim, n, "VIOLATION: %s", text);
 }
 

@@ -253,6 +253,7 @@ struct sim_node {
     int64_t timer_at; /* 0 = none */
     int exit_status;  /* of the agent's last end, -1 = it runs */
     uint64_t n_replies;
+    char answer[160]; /* the newest of them */
     int last_reply_rc;
     uint64_t max_reign;
     bool is_facts_due;
