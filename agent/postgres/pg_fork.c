@@ -16,12 +16,14 @@
 #include "agent/postgres/pg_wal_end.h"
 
 #define PAGE PG_WAL_PAGE_BYTES
+#define SECTOR 512 /* is written as a whole, or not at all */
 
 struct fork {
     struct postgres *pg;
     int dir; /* pg_wal */
     uint64_t lsn;
     uint32_t segment_bytes;
+    int error; /* an errno; nothing is written after it */
 };
 
 /* Of the page with the last byte before the fork. */
@@ -31,9 +33,9 @@ last_page(const struct fork *f)
     return (f->lsn - 1) / PAGE * PAGE;
 }
 
-/* That timeline's file of the fork's segment, or -1. */
+/* That timeline's file of the fork's segment, or -1. One that PostgreSQL cannot use is none. */
 static int
-open_segment(const struct fork *f, uint32_t timeline, int mode)
+open_segment(struct fork *f, uint32_t timeline, int mode)
 {
     char name[PG_SEGMENT_NAME_MAX];
     struct stat st;
@@ -41,8 +43,10 @@ open_segment(const struct fork *f, uint32_t timeline, int mode)
     pg_segment_name(timeline, last_page(f), f->segment_bytes, name);
     const int fd = openat(f->dir, name, mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
-    if (fd >= 0 && (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_uid != f->pg->config.uid ||
-                    st.st_size != f->segment_bytes)) {
+    if (fd < 0) {
+        f->error = errno == ENOENT || errno == EACCES || errno == ELOOP ? f->error : errno;
+    } else if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_uid != f->pg->config.uid ||
+               st.st_size != f->segment_bytes) {
         (void)close(fd);
         return -1;
     }
@@ -50,18 +54,21 @@ open_segment(const struct fork *f, uint32_t timeline, int mode)
 }
 
 static bool
-reaches_fork(const struct fork *f, int fd)
+reaches_fork(struct fork *f, int fd)
 {
     uint8_t page[PAGE];
 
-    return pread(fd, page, PAGE, (off_t)(last_page(f) % f->segment_bytes)) == PAGE &&
-           pg_wal_page_is_at(page, last_page(f));
+    if (pread(fd, page, PAGE, (off_t)(last_page(f) % f->segment_bytes)) != PAGE) {
+        f->error = EIO;
+        return false;
+    }
+    return pg_wal_page_is_at(page, last_page(f));
 }
 
 /* The parent's file, or -1. A parent that ended where it began may have none; then its own parent
  * has the same WAL. Older ones may not. */
 static int
-open_source(const struct fork *f, uint32_t parent)
+open_source(struct fork *f, uint32_t parent)
 {
     for (;;) {
         const int fd = open_segment(f, parent, O_RDONLY);
@@ -81,52 +88,69 @@ open_source(const struct fork *f, uint32_t parent)
     }
 }
 
-/* The last page says that the file is whole, so all others are synced before it. What the source
- * has after the fork is of another history. False with errno. */
+/* The header of the last page says that the file is whole, so all else is synced before it. What
+ * the source has after the fork is of another history. False with errno. */
 static bool
 copy_up_to_fork(const struct fork *f, int from, int to)
 {
     const off_t last = (off_t)(last_page(f) % f->segment_bytes);
     uint8_t page[PAGE];
 
+    errno = EIO; /* of a short read or write */
     for (off_t at = 0; at <= last; at += PAGE) {
         const size_t len = at < last ? PAGE : (size_t)(f->lsn - last_page(f));
+        const off_t skip = at < last ? 0 : SECTOR;
 
         memset(page, 0, PAGE);
-        errno = EIO; /* of a short read or write */
-        if (pread(from, page, len, at) != (ssize_t)len || (at == last && fdatasync(to) != 0) ||
-            pwrite(to, page, PAGE, at) != PAGE) {
+        if (pread(from, page, len, at) != (ssize_t)len ||
+            pwrite(to, page + skip, (size_t)(PAGE - skip), at + skip) != PAGE - skip) {
             return false;
         }
     }
-    return fdatasync(to) == 0;
+    return fdatasync(to) == 0 && pwrite(to, page, SECTOR, last) == SECTOR && fdatasync(to) == 0;
 }
 
-static int
-complete(const struct fork *f, uint32_t timeline, uint32_t parent, struct err *err)
+/* A file that could not be read may have WAL of the new timeline: it is not touched. */
+static void
+mend(struct fork *f, int half, uint32_t parent, const char *name)
 {
-    const int own = open_segment(f, timeline, O_RDWR);
-    const int source = own < 0 || reaches_fork(f, own) ? -1 : open_source(f, parent);
-    char name[PG_SEGMENT_NAME_MAX];
-    int rc = HA_OK;
+    const int source = open_source(f, parent);
 
-    pg_segment_name(timeline, last_page(f), f->segment_bytes, name);
-    if (source >= 0 && !copy_up_to_fork(f, source, own)) {
-        rc = err_set(err, HA_EIO, "pg_wal/%s: cannot complete it: %s", name, strerror(errno));
-    } else if (source >= 0) {
+    if (f->error == 0 && source >= 0 && !copy_up_to_fork(f, source, half)) {
+        f->error = errno;
+    }
+    if (f->error == 0) {
         pg_log(f->pg,
-               LOG_LEVEL_INFO,
-               "segment_completed",
-               "pg_wal/%s ended before its timeline begins: completed from the one before",
-               name);
+               source >= 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+               source >= 0 ? "segment_completed" : "segment_half",
+               "pg_wal/%s ended before its timeline begins: %s",
+               name,
+               source >= 0 ? "completed from the one before" : "no other file has the rest");
     }
     if (source >= 0) {
         (void)close(source);
     }
+}
+
+static int
+complete(struct fork *f, uint32_t timeline, uint32_t parent, struct err *err)
+{
+    const int own = open_segment(f, timeline, O_RDWR);
+    char name[PG_SEGMENT_NAME_MAX];
+
+    pg_segment_name(timeline, last_page(f), f->segment_bytes, name);
     if (own >= 0) {
+        if (!reaches_fork(f, own)) {
+            mend(f, own, parent, name);
+        }
         (void)close(own);
     }
-    return rc;
+    return f->error == 0 ? HA_OK
+                         : err_set(err,
+                                   HA_EIO,
+                                   "pg_wal/%s: cannot make sure that it is whole: %s",
+                                   name,
+                                   strerror(f->error));
 }
 
 /* Also of timelines that it has left: a WAL sender reads the end of a timeline from the next one's
@@ -142,7 +166,8 @@ pg_fork_complete_segments(struct postgres *pg, struct err *err)
     (void)snprintf(path, sizeof path, "%s/pg_wal", pg->config.pgdata);
     f.dir = pg_file_open_dir(path, pg->config.uid);
     if (f.dir < 0) {
-        return HA_OK; /* PostgreSQL will say why */
+        /* Of a directory that is not there, or not its own, PostgreSQL says more. */
+        return errno == ENOENT || errno == EACCES ? HA_OK : pg_file_fail(err, path);
     }
     for (uint32_t t = own > PG_TIMELINES_AHEAD ? own - PG_TIMELINES_AHEAD : 2;
          rc == HA_OK && t <= own + PG_TIMELINES_AHEAD;

@@ -14,7 +14,8 @@ struct postgres;
 
 /*
  * Before a start as a standby: completes such files from those of the timelines before. Blocks for
- * small files; where one is incomplete, until up to a segment is written and synced.
+ * small files; where one is incomplete, until up to a segment is written and synced. HA_EIO when
+ * such a file cannot be read or written.
  */
 int pg_fork_complete_segments(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 

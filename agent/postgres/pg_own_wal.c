@@ -45,12 +45,7 @@ pg_own_wal_fork(struct pg_own_wal *wal, uint32_t timeline, uint64_t lsn)
     if (wal->names == NULL) {
         return;
     }
-    (void)snprintf(wal->fork,
-                   sizeof wal->fork,
-                   "%08X%08X%08X",
-                   (unsigned)timeline,
-                   (unsigned)(lsn >> 32),
-                   (unsigned)((uint32_t)lsn / wal->segment_bytes));
+    pg_segment_name(timeline, lsn, wal->segment_bytes, wal->fork);
     for (const char *at = wal->names + wal->end * NAME_LEN;
          *at != '\0' && strncmp(at, wal->fork, NAME_LEN) < 0;
          at += NAME_LEN) {

@@ -9,6 +9,7 @@
 #include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_wal.h"
 
 #define EVERY_MS 1000
 #define WAITS_MIN 3 /* longer than a standby that lacks only a snapshot takes to count as up */
@@ -34,16 +35,12 @@ static bool
 is_written(const char *pgdata, const struct pg_replayed *at, uint64_t lsn)
 {
     char path[PG_PATH_MAX + 64];
+    char name[PG_SEGMENT_NAME_MAX];
     uint64_t address = 0;
     int fd;
 
-    (void)snprintf(path,
-                   sizeof path,
-                   "%s/pg_wal/%08X%08X%08X",
-                   pgdata,
-                   (unsigned)at->timeline,
-                   (unsigned)(lsn >> 32),
-                   (unsigned)((uint32_t)lsn / at->segment_bytes));
+    pg_segment_name(at->timeline, lsn, at->segment_bytes, name);
+    (void)snprintf(path, sizeof path, "%s/pg_wal/%s", pgdata, name);
     fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0) {
         return false;

@@ -336,7 +336,7 @@ pg_server_follow(struct postgres *pg, struct err *err)
 /*
  * Disconnected is: no WAL receiver in a look that was asked after the passfile was gone (one that
  * starts later cannot log in), and nothing on disk whose position is not known yet. A delayed
- * standby would need its whole delay for that: its facts say has_unread_wal instead.
+ * or held standby cannot get there: its facts say has_unread_wal instead.
  */
 void
 pg_server_followed(struct postgres *pg)

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -155,6 +156,29 @@ nothing_is_taken_from_beyond_an_earlier_fork(void **unused)
     check_start_leaves(3, HALF);
 }
 
+static void
+no_server_starts_with_a_file_that_could_not_be_looked_at(void **unused)
+{
+    struct rlimit before;
+    struct err err = {0};
+    int rc;
+
+    (void)unused;
+    put_histories(50000, ALL);
+    put_segment(1, ALL);
+    put_segment(2, HALF);
+    const int next = dup(0);
+
+    /* Enough for pg_wal and one file at a time, but not for the source. */
+    assert_true(close(next) == 0 && getrlimit(RLIMIT_NOFILE, &before) == 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)next + 2, before.rlim_max}),
+                     0);
+    rc = pg_fork_complete_segments(&pg, &err);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+    assert_int_equal(rc, HA_EIO);
+    check_start_leaves(2, 50000);
+}
+
 int
 main(void)
 {
@@ -164,6 +188,7 @@ main(void)
         TEST(a_file_that_goes_beyond_the_fork_stays_as_it_is),
         TEST(a_timeline_without_wal_is_passed_over),
         TEST(nothing_is_taken_from_beyond_an_earlier_fork),
+        TEST(no_server_starts_with_a_file_that_could_not_be_looked_at),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
