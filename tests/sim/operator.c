@@ -162,6 +162,7 @@ help_cluster(struct sim_node *governor, uint16_t rule)
 {
     struct sim_node *named = find_named(governor, rule);
     struct sim_node *best = named != NULL ? named : find_best(governor, false);
+    struct sim_node *reader = find_best(governor, true);
     struct event e = {.request.is_anew = true};
 
     if (advises(rule, "`hactl resume`")) {
@@ -177,6 +178,8 @@ help_cluster(struct sim_node *governor, uint16_t rule)
         }
         if (best != NULL && advises(rule, "put it back into `REPLICAS_IP`")) {
             faults_list_again(governor->sim, best);
+        } else if (best == NULL && reader != NULL && advises(rule, "`hactl accept NODE`")) {
+            faults_list_again(governor->sim, reader); /* as accept tells a reader */
         } else if (advises(rule, "`hactl tags`")) {
             remove_tags(governor->sim);
         }
