@@ -110,7 +110,7 @@ without_passwords(const struct postgres *pg, const char *text, char out[PG_LINE_
     return out;
 }
 
-/* What a client is told who comes too early would push the reason of a failure out of the tail. */
+/* Connections that are rejected during startup would push a failure's reason out of the tail. */
 static void
 keep_for_tail(struct pg_lines *lines, const char *line)
 {

@@ -112,4 +112,4 @@ def an_address_is_taken_over_by_another_cluster(run):
         said = len(n3.log_text())
         n3.start(PRIMARY_IP=None, REPLICAS_IP=None)
         lab.wait_healthy()
-        check("clone: ok" not in n3.log_text()[said:], "the standby had to be copied anew")
+        check("clone: ok" not in n3.log_text()[said:], "the standby needed a new base backup")

@@ -138,7 +138,7 @@ def dies_while_fetched(lab, old, new, standby, file):
 
 @only_full
 def a_primary_dies_while_its_timeline_is_being_fetched(run):
-    """A standby fetches the segment of the fork anew under the next timeline's name. Half of that
+    """A standby fetches the segment of the fork again under the next timeline's name. Half of that
     file hides the whole one from PostgreSQL, which then fails, or ends its recovery too early. A
     standby from before the fork is served from that file later."""
     lab = cluster(run, nodes=4, witnesses=3)
