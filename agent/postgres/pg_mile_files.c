@@ -177,6 +177,20 @@ make_segment(struct wal *w)
     return is_there && fsync(dir) == 0;
 }
 
+/*
+ * Where a page begins there is nothing to compare, but the file may be half (pg_fork.h). What
+ * follows a switch in its segment is all zeros, here as in the piece.
+ */
+static bool
+follows_a_hole(struct wal *w, uint64_t lsn, const uint8_t *bytes, uint64_t len)
+{
+    static const uint8_t ZEROS[PAGE];
+    uint8_t before[PAGE];
+
+    return lsn % w->segment_bytes != 0 && memcmp(bytes, ZEROS, len < PAGE ? len : PAGE) != 0 &&
+           !(read_page(w, lsn - PAGE, before) && pg_wal_page_is_at(before, lsn - PAGE));
+}
+
 static int
 write_piece(struct wal *w)
 {
@@ -198,11 +212,9 @@ write_piece(struct wal *w)
                                           !make_segment(w) || !open_segment(w, lsn, O_RDWR))) {
         return fail(w, "cannot open");
     }
-    /* Where a page begins there is nothing to compare, but the file may be half (pg_fork.h). */
     if (pread(w->fd, own, known, (off_t)offset) != (ssize_t)known ||
         memcmp(own, bytes, known) != 0 ||
-        (known == 0 && offset != 0 &&
-         !(read_page(w, lsn - PAGE, own) && pg_wal_page_is_at(own, lsn - PAGE)))) {
+        (known == 0 && follows_a_hole(w, lsn, bytes, job->to_lsn - lsn))) {
         return err_set(&work->err, HA_ECORRUPT, "the piece does not continue pg_wal/%s", w->name);
     }
     if (uv_hrtime() - work->asked_ns > MILE_WRITE_BEGINS_MS * UINT64_C(1000000)) {

@@ -276,6 +276,25 @@ no_piece_is_written_behind_a_hole(void **unused)
     assert_int_equal(write.result.rc, HA_OK);
 }
 
+/* Behind a switch the pages of a segment have no headers. */
+static void
+the_rest_of_a_switched_segment_is_no_hole(void **unused)
+{
+    (void)unused;
+    wal_writer_add(&w, 24, true);
+    wal_writer_add(&w, 5 * PAGE, false);
+    store(dead, w.lsn);
+    store(standby, FIRST + PAGE);
+    for (uint64_t lsn = CHECKPOINT; lsn < w.lsn;) {
+        struct pg_mile_work write = fetch(lsn);
+
+        pg_mile_files_run(&write);
+        assert_int_equal(write.result.rc, HA_OK);
+        lsn = write.result.end_lsn;
+    }
+    assert_int_equal(measure(standby), w.lsn);
+}
+
 static void
 no_link_is_followed(void **unused)
 {
@@ -310,6 +329,7 @@ main(void)
         TEST(pieces_complete_a_standby_over_segments_that_it_lacks),
         TEST(a_piece_of_another_history_or_a_late_one_changes_nothing),
         TEST(no_piece_is_written_behind_a_hole),
+        TEST(the_rest_of_a_switched_segment_is_no_hole),
         TEST(no_link_is_followed),
     };
 
