@@ -213,6 +213,7 @@ struct agent {
     size_t n_shunned; /* expelled addresses that are left out of them */
 
     bool is_ending;
+    bool is_closed;     /* the link and the servers are gone: the core gets no more events */
     bool is_again;      /* when all is closed, the process starts again */
     uint8_t next_major; /* with this HA_PG_MAJOR; 0 = as it is */
     int exit_status;

@@ -43,6 +43,7 @@ close_rest(void *data)
 {
     struct agent *agent = data;
 
+    agent->is_closed = true;
     if (agent->consensus != NULL) {
         agent->n_closing++;
         consensus_close(agent->consensus, closed, agent);
@@ -67,6 +68,14 @@ close_rest(void *data)
     closed(agent);
 }
 
+/* Not within a step, whose other effects need what is closed here. */
+static void
+on_close_witness(uv_timer_t *timer)
+{
+    (void)uv_timer_start(timer, on_end_patience, END_PATIENCE_MS, 0);
+    close_rest(timer->data);
+}
+
 void
 agent_end(struct agent *agent, int status)
 {
@@ -78,12 +87,12 @@ agent_end(struct agent *agent, int status)
     agent_revoke_lease(agent);
     journal_end(agent);
     agent->timer.data = agent;
-    (void)uv_timer_start(&agent->timer, on_end_patience, END_PATIENCE_MS, 0);
     agent->n_closing = 1;
     if (agent->postgres != NULL) {
+        (void)uv_timer_start(&agent->timer, on_end_patience, END_PATIENCE_MS, 0);
         postgres_close(agent->postgres, close_rest, agent);
         agent->postgres = NULL;
     } else {
-        close_rest(agent);
+        (void)uv_timer_start(&agent->timer, on_close_witness, 0, 0);
     }
 }

@@ -111,6 +111,9 @@ notify_manager(const struct core *core)
 void
 agent_event(struct agent *agent, const struct event *event)
 {
+    if (agent->is_closed) {
+        return;
+    }
     if (agent->is_stepping) {
         enqueue(agent, event);
         return;

@@ -1,4 +1,5 @@
 """Agents that are told to end: a rolling update costs next to nothing, and loses nothing."""
+import os
 import signal
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
@@ -127,3 +128,21 @@ def no_stray_signal_ends_a_primary(run):
     check("reign 2" not in n1.log_text(), "the reign ended")
     no_two_primaries_and_none_lost(w, lab)
     n1.stop_agent()
+
+
+@scenario
+def an_agent_that_is_closing_bears_further_signals(run):
+    """A slow hook keeps it alive after its connections are closed, and the operator insists."""
+    hooks = f"{run.dir}/hooks"
+    os.mkdir(hooks)
+    labs.write_private(f"{hooks}/slow", "#!/bin/sh\nexec sleep 20\n")
+    os.chmod(f"{hooks}/slow", 0o755)
+    lab = run.cluster(nodes=2, witnesses=1, env={"HA_HOOKS": hooks, "HA_HOOK_TIMEOUT_MS": "30000"})
+    primary = wait_settled(lab)
+    for n in [n for n in lab.nodes if n is not primary]:
+        def has_ended(n=n):
+            n.agent.kill(signal.SIGTERM)
+            n.agent.kill(signal.SIGHUP)
+            return n.agent_popen.poll() is not None
+        labs.wait_for(f"the agent of {n.name} to end", has_ended)
+        check(n.agent_popen.returncode == 0, f"{n.name} ended with {n.agent_popen.returncode}")
