@@ -2,7 +2,7 @@
 import re
 
 from clusters import labs, no_two_primaries_and_none_lost
-from harness import check, scenario
+from harness import check, only_full, scenario
 
 BEHIND_BYTES = 256 << 10
 
@@ -75,7 +75,7 @@ def the_most_advanced_standby_wins(run):
              "lost (asynchronous)")
 
 
-@scenario
+@only_full
 def a_source_that_dies_in_the_middle(run):
     """The declared one lags and fetches; its source dies; it fetches from the next, and opens."""
     lab = run.cluster(nodes=5)

@@ -2,7 +2,7 @@
 import shutil
 
 from clusters import labs, no_two_primaries_and_none_lost
-from harness import check, only_full, scenario
+from harness import check, only_full
 
 
 def lose_everything(node):
@@ -41,7 +41,7 @@ def the_last_of_three_is_forced(run):
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
 
 
-@scenario
+@only_full
 def two_members_one_state_directory_lost(run):
     """The standby's disk is lost: writes go on, nobody can be let in; recover lets it in again."""
     lab = run.cluster(nodes=2)

@@ -5,7 +5,7 @@ import shutil
 
 from members import redeploy, wait_members, without
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
-from harness import check, check_soon, only_full, scenario
+from harness import check, check_soon, only_full
 from scenarios_refuse import refuses
 
 
@@ -54,7 +54,7 @@ def refuse_double(lab, double, victim):
     check("NODE_IP" in told and double.ip in told, f"hactl status does not tell: {told}")
 
 
-@scenario
+@only_full
 def a_copied_node_ip_changes_nothing(run):
     """A further machine has the NODE_IP of a standby, then the primary's: it is refused."""
     lab = three_and_a_spare(run)

@@ -3,7 +3,7 @@ import json
 
 from members import redeploy, wait_members, without
 from clusters import labs, no_two_primaries_and_none_lost, raft_leader, wait_settled
-from harness import check, only_full, scenario
+from harness import check, only_full
 
 
 @only_full
@@ -29,7 +29,7 @@ def members_come_and_go_by_declaration(run):
     no_two_primaries_and_none_lost(w, lab)
 
 
-@scenario
+@only_full
 def two_members_become_three(run):
     """The third takes part: with the primary's node lost it takes over (auto)."""
     lab = run.cluster(nodes=3, failover="auto", start=False)

@@ -2,7 +2,7 @@
 import signal
 
 from clusters import labs, wait_settled
-from harness import check, scenario
+from harness import check, only_full, scenario
 
 
 def settings(connections):
@@ -17,7 +17,7 @@ def status_says(lab, text):
     return text in lab.hactl("status").stdout
 
 
-@scenario
+@only_full
 def max_connections_goes_down_and_up(run):
     """Lowered by a redeploy, then raised on the primary alone: two stream after each step, and one
     takes over at the end."""

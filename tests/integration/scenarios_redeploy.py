@@ -38,7 +38,7 @@ def rolling_redeploy_moves_the_primary(run):
         run.labs.remove(lab)
 
 
-@scenario
+@only_full
 def interrupted_redeploy_and_a_stale_environment(run):
     """Half of the nodes have the new environment, one comes back with the old: no flapping."""
     lab = run.cluster()

@@ -3,7 +3,7 @@ import os
 import subprocess
 
 from clusters import labs, wait_settled
-from harness import check, scenario
+from harness import check, only_full, scenario
 
 
 def refuses(lab, node, words, **env):
@@ -203,7 +203,7 @@ def unusable_data_directories(run):
     lab.wait_primary(n1)
 
 
-@scenario
+@only_full
 def a_second_agent_on_the_volume_waits_then_gives_up(run):
     """Two agents, one volume: the second never touches it, and says who holds it."""
     lab = run.cluster(nodes=1)

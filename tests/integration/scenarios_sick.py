@@ -4,7 +4,7 @@ import signal
 import subprocess
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
-from harness import Skip, alone, check, check_soon, scenario
+from harness import Skip, alone, check, check_soon, only_full, scenario
 
 SICK_MS = 3000
 # A silence counts from the last answer; then the kill, the appointment, the promotion.
@@ -215,7 +215,7 @@ def disk_fills(run, leave_mb):
     wait_ballast(n1)  # it is made anew
 
 
-@scenario
+@only_full
 def disk_nearly_full(run):
     """A disk with 40 MB left: handed over cleanly, before PostgreSQL ends by itself: 0 lost."""
     disk_fills(run, 40)
@@ -244,7 +244,7 @@ def disk_low_under_declared_is_an_alarm(run):
     labs.wait_for("the alarm to end", lambda: "Sick:" not in lab.hactl("status").stdout, 15)
 
 
-@scenario
+@only_full
 def data_directory_vanishes(run):
     """The primary's data directory is moved away: another takes over, it is copied anew."""
     lab = run.cluster(failover="auto", env=ENV)
@@ -260,7 +260,7 @@ def data_directory_vanishes(run):
     run.note(f"another one serves after {took:.0f} ms; {len(gone)} lost (asynchronous)")
 
 
-@scenario
+@only_full
 def disk_turns_read_only(run):
     """The primary's file system gives up and turns read-only: another takes over."""
     lab = run.cluster(failover="auto", env=ENV, start=False)

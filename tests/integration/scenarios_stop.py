@@ -3,7 +3,7 @@ import os
 import signal
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
-from harness import alone, check, check_soon, scenario
+from harness import alone, check, check_soon, only_full, scenario
 
 OUTAGE_MS = 2000
 LEASE_MS = 8000  # what it would cost if nobody handed over, however slow the machine is
@@ -83,7 +83,7 @@ def restart_and_reload_in_place(run):
              "0 lost")
 
 
-@scenario
+@only_full
 def on_stop_stop_hands_over_to_nobody(run):
     """HA_ON_STOP=stop under `declared`: writes wait for the same primary, nothing is lost."""
     lab = run.cluster(env={"HA_ON_STOP": "stop"})

@@ -66,7 +66,7 @@ def sync_on_primary_dies(run):
     primary_dies(run, "on")
 
 
-@scenario
+@only_full
 def sync_quorum_primary_dies(run):
     """HA_SYNC=quorum, 2 of 5 members' disks: the primary's power goes, 0 lost."""
     primary_dies(run, "quorum", nodes=5)

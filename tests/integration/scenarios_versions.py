@@ -4,7 +4,7 @@ import shutil
 import signal
 
 from clusters import check, labs, no_two_primaries_and_none_lost, wait_settled
-from harness import ROOT, scenario
+from harness import ROOT, only_full, scenario
 from scenarios_refuse import refuses
 
 MODULE = f"ha_fence_{labs.PG_MAJOR}.so"
@@ -68,7 +68,7 @@ def a_fence_of_another_version_is_refused_at_the_start(run):
     lab.wait_healthy()
 
 
-@scenario
+@only_full
 def a_fence_that_is_replaced_below_a_running_agent(run):
     """A package is upgraded in place and the server dies: the agent ends instead of starting one
     that no write would come out of, another takes over, and the next start is of one version."""
@@ -96,7 +96,7 @@ def a_fence_that_is_replaced_below_a_running_agent(run):
     no_two_primaries_and_none_lost(writers, lab, may_lose=True)
 
 
-@scenario
+@only_full
 def a_fence_that_hides_its_version_refuses_by_itself(run):
     """It was replaced between the agent's look and the start of the server: no write is taken."""
     lab = run.cluster(nodes=1, start=False)
@@ -116,7 +116,7 @@ def a_fence_that_hides_its_version_refuses_by_itself(run):
     lab.wait_healthy()  # the next try loads the right one
 
 
-@scenario
+@only_full
 def an_updated_agent_ends_the_server_of_the_one_before(run):
     """The old agent is gone, its guardian and server are frozen: the new one starts no second
     server beside them, but ends them first, and nobody else writes meanwhile."""
