@@ -22,6 +22,8 @@
 #include <cmocka.h>
 
 #define DEADLINE_MS 60000
+#define FIELDS_TO_FLAGS 7 /* in /proc/PID/stat, from the name on; see proc(5) */
+#define PF_EXITING 4      /* among those flags */
 
 double
 now_ms(void)
@@ -417,7 +419,7 @@ process_is_gone(pid_t pid)
 {
     char path[64];
     char line[256] = "";
-    const char *state;
+    const char *field;
     FILE *f;
 
     (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
@@ -427,8 +429,13 @@ process_is_gone(pid_t pid)
     }
     (void)!fgets(line, sizeof line, f);
     (void)fclose(f);
-    state = strrchr(line, ')');
-    return state == NULL || state[2] == 'Z';
+    field = strrchr(line, ')');
+    for (int i = 0; field != NULL && i < FIELDS_TO_FLAGS; i++) {
+        field = strchr(field + 1, ' ');
+    }
+    /* A process closes its descriptors on its way out, and may wait for a CPU after that: it is
+     * no zombie yet, but it never runs its program again. A zombie has the flag, too. */
+    return field == NULL || (strtoul(field, NULL, 10) & PF_EXITING) != 0;
 }
 
 static void
