@@ -35,6 +35,7 @@ struct lease {
     uint64_t reign; /* that the questions are about */
     struct mono asked_at;
     struct mono deadline; /* {0} = none */
+    uint32_t length_ms;   /* of the newest lease that was granted */
     unsigned next;        /* the question that is overwritten next */
     struct lease_question questions[LEASE_QUESTIONS_MAX];
 };

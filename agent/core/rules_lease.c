@@ -127,14 +127,15 @@ lease_on_grant(struct core *core, const char *from, const struct lease_grant *gr
 }
 
 /* A quarter of the lease between renewals; faster while there is none to renew, and fastest right
- * after the appointment, when the others may hear of it a moment later. */
+ * after the appointment, when the others may hear of it a moment later. When the declared length
+ * grows, the lease in hand is still a short one, and sets the pace until a long one is granted. */
 static int64_t
 ask_every_ms(const struct core *core)
 {
     const int64_t lease = core->state.declaration.lease_ms;
 
     if (core_has_lease(core)) {
-        return lease / 4;
+        return (core->lease.length_ms < lease ? core->lease.length_ms : lease) / 4;
     }
     return mono_sub(core->now, core->reign_seen_at) < lease / 4 ? lease / 100 : lease / 20;
 }
@@ -210,6 +211,7 @@ take_answer(struct core *core, struct effect_list *fx)
         return;
     }
     deadline = lease_deadline(q);
+    core->lease.length_ms = q->lease_ms;
     /* What is being killed acknowledges nothing more; before another server starts the page is live
      * again. */
     if ((core->server.is_page_revoked || mono_before(core->lease.deadline, deadline)) &&

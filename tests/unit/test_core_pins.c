@@ -33,14 +33,45 @@ begin(void)
 }
 
 static void
-pin(struct pins pins, bool is_known)
+give_pins(struct pins pins, bool is_known)
 {
     for (unsigned i = 0; i < 3; i++) {
         lab.nodes[i].config.pins = pins;
         lab.nodes[i].config.has_pins = is_known;
         agent_give_tags(&lab.nodes[i]);
     }
+}
+
+static void
+pin(struct pins pins, bool is_known)
+{
+    give_pins(pins, is_known);
     lab_run(&lab, 5000);
+}
+
+/* A quarter of the new length may be more than is left of the lease in hand. */
+static void
+the_lease_is_not_lost_to_a_change_of_its_length(void **unused)
+{
+    static const uint32_t LENGTHS[] = {20000, HA_LEASE_MS_MIN, HA_LEASE_MS_MAX, HA_LEASE_MS_MIN};
+
+    (void)unused;
+    begin();
+    const struct core *holder = &lab.nodes[0].core;
+    const uint64_t reign = holder->state.reign;
+
+    for (size_t i = 0; i < sizeof LENGTHS / sizeof LENGTHS[0]; i++) {
+        give_pins((struct pins){.mask = PIN_BIT(PIN_LEASE), .lease_ms = LENGTHS[i]}, true);
+        for (unsigned ms = 0; ms < HA_LEASE_MS_MAX + 5000; ms += 10) {
+            lab_run(&lab, 10);
+            if (!core_has_lease(holder)) {
+                fail_msg("no lease %u ms after the change to %u", ms, LENGTHS[i]);
+            }
+            assert_int_equal(holder->state.reign, reign);
+        }
+        assert_int_equal(in_force()->lease_ms, LENGTHS[i]);
+    }
+    assert_int_equal(lab.violations, 0);
 }
 
 static void
@@ -105,6 +136,7 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_lease_is_not_lost_to_a_change_of_its_length),
         cmocka_unit_test(a_pin_outlives_a_deployment_whose_value_holds_afterwards),
         cmocka_unit_test(a_pin_does_not_bring_a_former_primary_back),
         cmocka_unit_test(a_pinned_count_that_the_members_cannot_give_yields_to_the_deployed_one),
