@@ -278,6 +278,7 @@ class Bench:
         self.library = f"{self.dir}/ha_fence.so"
         shutil.copy(f"{self.build}/fence/ha_fence/ha_fence_{major}.so", self.library)
         self.things = []
+        self.labs = []  # whose logs a failure shows
 
     def copy_template(self, to):
         subprocess.run(["cp", "-a", self.template, to], check=True)

@@ -181,6 +181,7 @@ class Cluster:
         self.lab = labs.Lab(f"{bench.dir}/lab", nodes=3, failover="auto", lease_ms=LEASE_MS,
                             build=bench.build, env={"HA_SYNC": sync})
         bench.things.append(self.lab.down)
+        bench.labs.append(self.lab)
         self.lab.up()
         self.lab.start()
         self.sync = sync

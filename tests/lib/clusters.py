@@ -51,15 +51,18 @@ class Run(harness.Place):
 
     def tell(self):
         for lab in self.labs:
-            for n in lab.nodes:
-                self.note(f"--- {n.name}: {n.log}\n"
-                          + "\n".join(n.log_text().splitlines()[-LOG_LINES:]))
+            tell_logs(self, lab)
 
     def close(self, is_failed):
         for lab in self.labs:
             lab.down()
         if not is_failed and not self.is_kept:
             shutil.rmtree(self.dir, ignore_errors=True)
+
+
+def tell_logs(place, lab):
+    for n in lab.nodes:
+        place.note(f"--- {n.name}: {n.log}\n" + "\n".join(n.log_text().splitlines()[-LOG_LINES:]))
 
 
 def socket_in(namespace):
