@@ -327,7 +327,9 @@ def show_tail(path):
 def failures(path):
     """What the log of a suite says of each test that failed: a line each, without the rest."""
     lines = [line.strip() for line in read_log(path).splitlines()]
-    found = [line for line in lines if re.search(r"\bFAILED.|\bFAIL$|^seed \d+:", line)]
+    found = [line for line in lines if line.startswith("SURVIVED")]  # a broken seed is good there
+    found = found or [line for line in lines
+                      if re.search(r"\bFAILED.|\bFAIL$|^seed \d+:|error: Failure!$", line)]
     found = found or [line for line in lines if re.search(r"\b(FAIL|TIMEOUT|error:|stopped)", line)]
     return list(dict.fromkeys(line[:NAMED_LENGTH] for line in found)) or lines[-1:]
 
