@@ -218,6 +218,28 @@ two_members_survive_the_replica_but_not_the_primary(void **state)
     end();
 }
 
+/* Of two members one renews alone, so only the opening makes sure that the other has stopped. Of
+ * more members each renewal needs a majority, too. */
+static void
+of_two_members_the_appointed_one_does_not_open_its_reign_alone(void **state)
+{
+    (void)state;
+    begin(2, 0, FAILOVER_DECLARED);
+    lab_request_declare(&lab, 0, 1);
+    for (int64_t at = lab.now_ms; lab.nodes[1].core.state.reign == 1;) {
+        lab_run(&lab, 1);
+        assert_true(lab.now_ms - at < 5000);
+    }
+    lab_cut(&lab, 1, true);
+    assert_true(core_is_holder(&lab.nodes[1].core));
+    lab_run(&lab, 10000);
+    assert_int_equal(lab.nodes[1].core.durable.opened_reign, 0);
+    assert_true(lab.nodes[1].pg.is_in_recovery);
+    lab_cut(&lab, 1, false);
+    assert_true(lab_run_until_healthy(&lab, 1, 20000));
+    end();
+}
+
 static void
 a_witness_makes_two_databases_fail_over(void **state)
 {
@@ -314,6 +336,7 @@ main(void)
         cmocka_unit_test(declared_waits_for_a_declaration),
         cmocka_unit_test(declared_serves_again_when_the_primary_returns),
         cmocka_unit_test(two_members_survive_the_replica_but_not_the_primary),
+        cmocka_unit_test(of_two_members_the_appointed_one_does_not_open_its_reign_alone),
         cmocka_unit_test(a_witness_makes_two_databases_fail_over),
         cmocka_unit_test(everybody_restarts_and_the_same_primary_serves),
         cmocka_unit_test(a_lost_disk_is_replaced),
