@@ -119,6 +119,21 @@ a_term_out_of_reach_is_ignored(void **state)
     alone_free(a);
 }
 
+static void
+a_term_far_ahead_is_followed_by_one_step_a_message(void **state)
+{
+    struct alone *a = alone_new(0);
+    const uint64_t term = term_of(a);
+    const struct raft_message m = heartbeat(term + 1000 * LEAP);
+
+    (void)state;
+    for (uint64_t steps = 1; steps <= 2; steps++) {
+        hear_as(a, ID2, &m);
+        assert_int_equal(term_of(a), term + steps * LEAP);
+    }
+    alone_free(a);
+}
+
 /* Two that are further apart than one step find each other: else some messages of a liar would
  * part a group for good, each of its members in a term that no other follows. */
 static void
@@ -330,6 +345,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_term_out_of_reach_is_ignored),
+        cmocka_unit_test(a_term_far_ahead_is_followed_by_one_step_a_message),
         cmocka_unit_test(members_that_leaps_have_parted_meet_again),
         cmocka_unit_test(a_leader_hears_no_other_one_of_its_term),
         cmocka_unit_test(a_snapshot_that_cannot_be_is_not_written),
