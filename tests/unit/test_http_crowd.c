@@ -27,6 +27,7 @@
 #include <uv.h>
 
 #include "agent/net/http.h"
+#include "agent/net/http_conn.h"
 #include "agent/net/liveness.h"
 #include "tests/unit/http_anywhere.h"
 
@@ -48,10 +49,16 @@ static void
 on_request(void *data, const struct http_request *request, struct http_exchange *exchange)
 {
     struct http_answer answer = {.status = 200, .content_type = "text/plain"};
+    const bool is_stuck = strcmp(request->path, "/stuck") == 0;
+    int room = 2048;
 
     (void)data;
     n_requests++;
-    if (strcmp(request->path, "/hawser/status") == 0) {
+    /* Else the kernel takes megabytes, and the server never has to wait with an answer. */
+    if (is_stuck) {
+        assert_int_equal(uv_send_buffer_size((uv_handle_t *)&exchange->tcp, &room), 0);
+    }
+    if (is_stuck || strcmp(request->path, "/hawser/status") == 0) {
         answer.body = body;
         answer.body_len = ANSWER_LEN;
     }
@@ -192,6 +199,49 @@ ask_amid(const char *strangers, const char *source)
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 
+static int
+ask_here(const char *ask)
+{
+    const int fd = connect_from(SERVER);
+
+    assert_int_equal(send(fd, ask, strlen(ask), MSG_NOSIGNAL), strlen(ask));
+    return fd;
+}
+
+/* No process and no chance here: in every place an answer waits to be taken. */
+static void
+who_takes_no_answer_gives_way_to_a_newcomer(void **state)
+{
+    int fds[HTTP_RESERVED_MAX];
+    char text[16] = "";
+    size_t n_writing = 0;
+
+    (void)state;
+    for (size_t i = 0; i < HTTP_RESERVED_MAX; i++) {
+        const size_t before = n_requests;
+
+        fds[i] = ask_here("GET /stuck HTTP/1.1\r\nHost: x\r\n\r\n");
+        while (n_requests == before) {
+            (void)uv_run(&loop, UV_RUN_ONCE);
+        }
+    }
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    for (const struct http_exchange *e = server->exchanges; e != NULL; e = e->next) {
+        n_writing += e->state == EXCHANGE_WRITING;
+    }
+    assert_int_equal(n_writing, HTTP_RESERVED_MAX);
+    const int fd = ask_here("GET /primary HTTP/1.0\r\n\r\n");
+
+    while (recv(fd, text, strlen("HTTP/1.1 200"), MSG_DONTWAIT) < 0 && errno == EAGAIN) {
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    }
+    (void)close(fd);
+    for (size_t i = 0; i < HTTP_RESERVED_MAX; i++) {
+        (void)close(fds[i]);
+    }
+    assert_string_equal(text, "HTTP/1.1 200");
+}
+
 static void
 the_health_check_is_answered_amid_strangers(void **state)
 {
@@ -256,6 +306,7 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_takes_no_answer_gives_way_to_a_newcomer), /* while nobody is there */
         cmocka_unit_test(the_health_check_is_answered_amid_strangers),
         cmocka_unit_test(a_gateway_is_answered_amid_strangers),
         cmocka_unit_test(who_comes_from_the_same_address_is_answered_too),
