@@ -84,11 +84,11 @@ list_members(const struct core *core, struct candidate out[HA_MEMBER_SLOTS], boo
         } else {
             p = core_peer(core, m->id);
             c->status = p == NULL ? NULL : &p->status;
-            c->is_fresh = peer_is_fresh(core, p) && p->status.id == m->id;
+            c->is_fresh = p != NULL && peer_is_fresh(core, p) && p->status.id == m->id;
         }
         c->unfit = unfit(core, c);
         c->is_behind =
-            c->unfit == OTHER_TIMELINE &&
+            c->is_fresh && c->unfit == OTHER_TIMELINE &&
             rejoin_is_of_ledger(&core->state, c->status->pg.timeline, c->status->pg.lineage);
         n++;
     }

@@ -215,7 +215,7 @@ is_lease_renewed(const struct core *core)
     }
     const struct peer_view *p = core_is_reader(core) ? core_peer(core, s->holder) : NULL;
 
-    return peer_is_fresh(core, p) && p->status.lease_left_ms > half_ms;
+    return p != NULL && peer_is_fresh(core, p) && p->status.lease_left_ms > half_ms;
 }
 
 /* Nobody waits for these, but more may follow. */
