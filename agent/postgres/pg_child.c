@@ -141,14 +141,11 @@ struct exec_plan {
 static _Noreturn void
 exec_failed(const char *what)
 {
-    const char *const why = strerror(errno);
-    ssize_t ignored = write(STDERR_FILENO, "haagent: ", 9);
+    const char *const parts[] = {"haagent: ", what, ": ", strerror(errno), "\n"};
 
-    ignored = write(STDERR_FILENO, what, strlen(what));
-    ignored = write(STDERR_FILENO, ": ", 2);
-    ignored = write(STDERR_FILENO, why, strlen(why));
-    ignored = write(STDERR_FILENO, "\n", 1);
-    (void)ignored;
+    for (size_t i = 0; i < HA_COUNT_OF(parts); i++) {
+        (void)!write(STDERR_FILENO, parts[i], strlen(parts[i]));
+    }
     _exit(127);
 }
 
