@@ -13,6 +13,7 @@
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_wal.h"
 #include "agent/postgres/pg_wal_end.h"
+#include "base/require.h"
 
 #define PAGE PG_WAL_PAGE_BYTES
 #define NAME_LEN 24
@@ -238,6 +239,7 @@ pg_mile_files_run(struct pg_mile_work *work)
     int rc = open_wal(&w);
 
     if (rc == HA_OK) {
+        ENSURE(w.segment_bytes >= PG_WAL_SEGMENT_MIN, "an open pg_wal has a size of segments");
         rc = work->job.kind == MILE_JOB_MEASURE ? measure(&w)
              : work->job.kind == MILE_JOB_READ  ? read_piece(&w)
                                                 : write_piece(&w);
