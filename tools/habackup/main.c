@@ -22,25 +22,31 @@
 
 static struct catalog catalog;
 
-static int
-read_newest(const struct task *task, const struct catalog_backup **newest, struct err *err)
+/* NULL with `err`. */
+static const struct catalog_backup *
+read_newest(const struct task *task, struct err *err)
 {
     const uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
 
     if (driver_list(task, &catalog, err) != HA_OK) {
-        return err->code;
+        return NULL;
     }
     if (catalog.n_backups > 0 &&
         driver_list_archive(&catalog, &catalog.backups[catalog.n_backups - 1], timeline, err) !=
             HA_OK) {
-        return err->code;
+        return NULL;
     }
-    *newest = catalog_choose(&catalog, CATALOG_LATEST);
-    if (*newest != NULL && (*newest)->has_bad_pages) {
-        return err_set(err, HA_ECORRUPT, "%s has pages with wrong checksums", (*newest)->label);
+    const struct catalog_backup *newest = catalog_choose(&catalog, CATALOG_LATEST);
+
+    if (newest == NULL) {
+        (void)err_set(err, HA_ENOTFOUND, "no backup leads to the present timeline");
+        return NULL;
     }
-    return *newest != NULL ? HA_OK
-                           : err_set(err, HA_ENOTFOUND, "no backup leads to the present timeline");
+    if (newest->has_bad_pages) {
+        (void)err_set(err, HA_ECORRUPT, "%s has pages with wrong checksums", newest->label);
+        return NULL;
+    }
+    return newest;
 }
 
 static int
@@ -48,14 +54,15 @@ back_up(const struct task *task, struct err *said)
 {
     const char *type = task->arguments[0];
     const bool is_first = strcmp(type, "init") == 0;
-    const struct catalog_backup *b = NULL;
 
     if ((is_first && driver_prepare(said) != HA_OK) || driver_push_history(task, said) != HA_OK ||
         driver_backup(task, is_first ? "full" : type, said) != HA_OK) {
         return said->code;
     }
+    const struct catalog_backup *b = read_newest(task, said);
+
     /* A damaged backup must not take the place of a good one. */
-    if (read_newest(task, &b, said) != HA_OK || driver_expire(said) != HA_OK) {
+    if (b == NULL || driver_expire(said) != HA_OK) {
         return EXIT_SUSPECT;
     }
     const struct catalog_backup *before = catalog_choose(
@@ -86,12 +93,16 @@ back_up(const struct task *task, struct err *said)
 static int
 verify(const struct task *task, struct err *said)
 {
-    const struct catalog_backup *newest = NULL;
     char older[2 * CATALOG_NAME_MAX] = "";
     char since[TIMESTAMP_MAX];
     uint64_t until_lsn = 0;
 
-    if (driver_push_history(task, said) != HA_OK || read_newest(task, &newest, said) != HA_OK) {
+    if (driver_push_history(task, said) != HA_OK) {
+        return said->code;
+    }
+    const struct catalog_backup *newest = read_newest(task, said);
+
+    if (newest == NULL) {
         return said->code;
     }
     (void)pg_lsn_parse(task->lsn, &until_lsn);
