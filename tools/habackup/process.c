@@ -1,6 +1,7 @@
 #include "tools/habackup/process.h"
 
 #include <errno.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,12 +17,7 @@ int
 process_become(const char *const argv[], struct err *err)
 {
     /* execvp() does not change its arguments; their type is historical. */
-    const union {
-        const char *const *in;
-        char *const *out;
-    } words = {.in = argv};
-
-    (void)execvp(argv[0], words.out);
+    (void)execvp(argv[0], (char *const *)(uintptr_t)argv);
     return err_set(err, HA_EFAILED, "cannot run %s: %s", argv[0], strerror(errno));
 }
 

@@ -57,16 +57,13 @@ exec_clean(const char *const argv[], const char *passfile)
     /* Pgpool asks questions of its own in every session. */
     static char options[] = "PGOPTIONS=-c search_path=pg_catalog,pg_temp";
     char *env[] = {path, lang, timeout, options, passfile == NULL ? NULL : pass, NULL};
-    char *words[16] = {NULL};
     sigset_t none;
 
     (void)snprintf(pass, sizeof pass, "PGPASSFILE=%s", passfile == NULL ? "" : passfile);
-    for (size_t i = 0; argv[i] != NULL && i + 1 < HA_COUNT_OF(words); i++) {
-        words[i] = strdup(argv[i]);
-    }
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
-    (void)execvpe(words[0], words, env);
+    /* execvpe() does not change its arguments; their type is historical. */
+    (void)execvpe(argv[0], (char *const *)(uintptr_t)argv, env);
     _exit(127);
 }
 

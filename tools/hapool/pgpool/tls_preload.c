@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -70,12 +71,11 @@ write(int fd, const void *buf, size_t n)
 static int
 call_openssl(const char *name, SSL *ssl)
 {
-    const union {
-        void *found;
-        int (*call)(SSL *);
-    } next = {.found = dlsym(RTLD_NEXT, name)};
+    const void *found = dlsym(RTLD_NEXT, name);
+    int (*call)(SSL *);
 
-    return next.found != NULL && next.call(ssl) == 1 ? 1 : -1; /* Pgpool takes 0 for success */
+    memcpy(&call, &found, sizeof call);             /* ISO C has no cast from data to a function */
+    return call != NULL && call(ssl) == 1 ? 1 : -1; /* Pgpool takes 0 for success */
 }
 
 EXPORTED int
