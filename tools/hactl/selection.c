@@ -110,7 +110,7 @@ select_members(const struct change *ch,
 
     out->is_whole = first == n_words && role_of(o->role) == ROLE_ANY;
     for (size_t i = 0; i < 2 * n && out->n < HA_COUNT_OF(out->at); i++) {
-        const json_t *m = json_array_get(members, i % n);
+        const json_t *m = json_array_get(members, i < n ? i : i - n);
         const enum wanted_role role = i < n ? ROLE_STANDBY : ROLE_PRIMARY;
 
         if (is_primary(picture, m) != (role == ROLE_PRIMARY) ||
