@@ -20,8 +20,9 @@ FOUND = re.compile(r"^(\S+?):(\d+):\d+: (?:warning|error|style|performance|porta
 FILES_A_CALL = 8
 
 # vsnprintf between va_start and va_end is "uninitialized" to clang 14; snprintf and memcpy are no
-# defects by themselves.
+# defects by themselves. Nor is padding: the members of a struct are in the order of their meaning.
 ANALYZER = ("-*,clang-analyzer-*,-clang-analyzer-valist.Uninitialized,"
+            "-clang-analyzer-optin.performance.Padding,"
             "-clang-analyzer-security.insecureAPI.DeprecatedOrUnsafeBufferHandling")
 
 CPPCHECK = [
