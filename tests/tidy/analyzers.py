@@ -40,8 +40,6 @@ CPPCHECK = [
     "--suppress=ctunullpointer", "--suppress=ctuuninitvar",
     # It does not see the branch of compat.h for the other libraft.
     "--suppress=constParameter:raft/compat.h",
-    # `ignored = write(...)`: glibc wants a result to be taken.
-    "--suppress=redundantAssignment", "--suppress=redundantInitialization",
 ]
 
 
