@@ -206,16 +206,21 @@ class Cluster:
                        for n, s in zip(self.lab.nodes, status))
         labs.wait_for("commits to be held", is_held, 120)
 
+    def busy_primary(self):
+        """None if its writers have left again: they do when a starved server is slow to answer."""
+        node = rest.wait(self.lab)
+        since = boot_ns()
+        labs.wait_for("all writers", lambda: len(
+            {a.writer for a in self.writers.wait_acks(since, host=node.ip)}) >= 8)
+        old = Old(self, node)
+        return old if len(old.backends) >= 8 else None
+
     def one_fault(self, fault, with_layers, still_s=0):
         lab = self.lab
         label = label_of(fault, with_layers)
         self.wait_held()
-        node = rest.wait(lab)
-        since = boot_ns()
-        labs.wait_for(f"{label}: all writers", lambda: len(
-            {a.writer for a in self.writers.wait_acks(since, host=node.ip)}) >= 8)
-        old = Old(self, node)
-        assert len(old.backends) >= 8, f"{label}: {len(old.backends)} writers"
+        old = labs.wait_for(f"{label}: a primary with all writers", self.busy_primary, 120)
+        node = old.node
         old.prepare(fault)
         if not with_layers:
             old.take_layers_away()
