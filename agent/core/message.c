@@ -90,6 +90,7 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     put_settings(w, &f->settings);
     codec_put_bool(w, f->rejects_clients);
     codec_put_u32(w, f->slots_sum);
+    codec_put_bool(w, f->prepares_gateways);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -143,6 +144,7 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
         f->rejects_clients = codec_get_bool(r);
     }
     f->slots_sum = codec_has_more(r) ? codec_get_u32(r) : 0;
+    f->prepares_gateways = codec_has_more(r) && codec_get_bool(r);
     next_level_get(r);
     outer->failed = outer->failed || r->failed;
 }

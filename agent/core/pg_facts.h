@@ -120,6 +120,9 @@ struct pg_facts {
     bool rejects_clients;       /* it lacks its declared pg_hba lines; not said: false */
     bool has_only_member_slots; /* no user has made one; not said: false, and standbys ask */
     uint32_t slots_sum; /* changes with the users' slots; not said: 0, and standbys keep asking */
+    /* It was started as a primary, and what gateways log in with may not be there yet. Not said:
+     * false. */
+    bool prepares_gateways;
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
 

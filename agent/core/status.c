@@ -182,6 +182,7 @@ is_news(const struct core *core, const struct status *old, const struct status *
            is_mile_news(old, st) || (old->lease_left_ms == 0) != (st->lease_left_ms == 0) ||
            old->pg.run != st->pg.run || old->pg.data != st->pg.data ||
            old->pg.is_in_recovery != st->pg.is_in_recovery ||
+           old->pg.prepares_gateways != st->pg.prepares_gateways ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||
            old->pg.replay != st->pg.replay || strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
            (core->is_watched &&

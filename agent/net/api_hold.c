@@ -68,6 +68,7 @@ mix_member(uint64_t digest, const struct status *st)
                               st->pg.is_in_recovery,
                               st->pg.is_streaming,
                               st->pg.lacks_snapshot,
+                              st->pg.prepares_gateways,
                               st->pg.timeline};
 
     return mix(digest, words, HA_COUNT_OF(words));

@@ -292,7 +292,7 @@ member_json(const struct picture *p, const struct picture_member *m)
         put_bool(o, "is_state_disk_low", true);
     }
     put_int(o, "lease_left_ms", st->lease_left_ms);
-    put_bool(o, "is_closed", st->is_closed || st->pg.lacks_snapshot);
+    put_bool(o, "is_closed", st->is_closed || st->pg.lacks_snapshot || st->pg.prepares_gateways);
     put_text(o, "raft_role", raft_role_text(st->raft_role));
     put_u64(o, "raft_term", st->raft_term);
     put_u64(o, "raft_applied", st->raft_applied);

@@ -2,6 +2,12 @@
  * A round looks at the roles, lists the databases, and enters those that are not known to be right,
  * one after the other. It runs once for each time that the server is a primary, and again when the
  * pulse page counts a change. Between rounds there is no session.
+ *
+ * Data that are new, upgraded, adopted or restored may lack all of it. So after a start as a
+ * primary, gateways keep their clients waiting until a round has worked, or has failed so often
+ * that the status says so. If the first database has the lookup, an agent has kept these data
+ * before, and nobody waits for the others. A promotion does not wait: a standby has what its
+ * primary had.
  */
 #include "agent/postgres/pg_pooler.h"
 
@@ -36,6 +42,7 @@ struct pg_pooler {
     struct database *databases; /* by OID */
     size_t n_databases;
     struct database *entered; /* NULL = the round has not come so far */
+    bool has_missed_lookup;   /* in some database, since the server was started */
     char unusable[256];       /* as it was logged last */
 };
 
@@ -49,6 +56,12 @@ leave(struct pg_pooler *p)
 }
 
 static void
+let_clients_wait(struct postgres *pg, bool must_wait)
+{
+    pg_report_gateways(pg, pg->facts.fails_gateways, must_wait);
+}
+
+static void
 end_round(struct postgres *pg)
 {
     struct pg_pooler *p = pg->pooler;
@@ -56,7 +69,10 @@ end_round(struct postgres *pg)
     leave(p);
     p->entered = NULL;
     pg_rounds_end(&p->rounds, pg);
-    pg_report_gateways(pg, p->rounds.n_failures >= FAILURES_TOLD);
+    pg_report_gateways(pg, p->rounds.n_failures >= FAILURES_TOLD, pg->facts.prepares_gateways);
+    if ((p->rounds.is_current && !p->rounds.has_failed) || pg->facts.fails_gateways) {
+        let_clients_wait(pg, false);
+    }
 }
 
 /* The first failure is not logged: databases are dropped, and servers stop. */
@@ -119,10 +135,15 @@ static void
 on_lookup_seen(void *data, const struct pg_answer *answer)
 {
     struct postgres *pg = data;
-    struct database *d = pg->pooler->entered;
+    struct pg_pooler *p = pg->pooler;
+    struct database *d = p->entered;
     struct pg_text sql = {0};
 
     d->has_lookup = answer->n_rows > 0;
+    p->has_missed_lookup |= !d->has_lookup;
+    if (!p->has_missed_lookup && !p->rounds.has_failed) {
+        let_clients_wait(pg, false);
+    }
     if (!has_worked(pg, answer) || (d->has_lookup && d->may_connect)) {
         enter_next(pg);
         return;
@@ -255,6 +276,13 @@ on_roles_seen(void *data, const struct pg_answer *answer)
 /* --- rounds --- */
 
 void
+pg_pooler_start(struct postgres *pg)
+{
+    pg->pooler->has_missed_lookup = false;
+    let_clients_wait(pg, pg->pooler->n_logins > 0 && !pg->facts.is_in_recovery);
+}
+
+void
 pg_pooler_on_look(struct postgres *pg)
 {
     struct pg_pooler *p = pg->pooler;
@@ -282,6 +310,9 @@ pg_pooler_set(struct postgres *pg, const struct pooler_login *logins, size_t n)
     memcpy(p->logins, logins, n * sizeof *logins);
     p->n_logins = n;
     p->rounds.is_current = false;
+    if (n == 0) {
+        let_clients_wait(pg, false);
+    }
 }
 
 void

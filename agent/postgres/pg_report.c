@@ -169,10 +169,11 @@ pg_report_detours(struct postgres *pg, uint8_t detours)
 }
 
 void
-pg_report_gateways(struct postgres *pg, bool fails_gateways)
+pg_report_gateways(struct postgres *pg, bool fails, bool prepares)
 {
-    if (pg->facts.fails_gateways != fails_gateways) {
-        pg->facts.fails_gateways = fails_gateways;
+    if (pg->facts.fails_gateways != fails || pg->facts.prepares_gateways != prepares) {
+        pg->facts.fails_gateways = fails;
+        pg->facts.prepares_gateways = prepares;
         pg_report_tell(pg);
     }
 }

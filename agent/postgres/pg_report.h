@@ -47,8 +47,9 @@ void pg_report_work(struct postgres *pg, uint64_t work);
 void pg_report_misses_wal(struct postgres *pg);
 void pg_report_detours(struct postgres *pg, uint8_t detours);
 
-/* Whether the gateways' roles and lookup have resisted several repairs in a row. */
-void pg_report_gateways(struct postgres *pg, bool fails_gateways);
+/* Whether the gateways' roles and lookup have resisted several repairs in a row, and whether
+ * clients are to wait for them. */
+void pg_report_gateways(struct postgres *pg, bool fails, bool prepares);
 void pg_report_logins(struct postgres *pg, enum pg_logins logins);
 void pg_report_waits_for_wal(struct postgres *pg, bool waits);
 void pg_report_recovery(struct postgres *pg, const char recovery[PG_PENDING_MAX]);

@@ -97,7 +97,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_mile_open, .close = pg_mile_close, .free = pg_mile_free},
     {.open = pg_site_open, .close = pg_site_close, .free = pg_site_free},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
-    {.open = pg_pooler_open, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
+    {.open = pg_pooler_open, .start = pg_pooler_start, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
     {.open = pg_upgrade_open, .close = pg_upgrade_close, .free = pg_upgrade_free},
     {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop, .close = pg_catalog_close, .free = pg_catalog_free},

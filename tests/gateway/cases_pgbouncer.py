@@ -13,9 +13,9 @@ import sys
 import time
 
 from bouncers import PORT, READ_PORT, SERVER
-from frame import SHARED, freeze, new_lab, others, share
+from frame import SHARED, claim, freeze, new_lab, others, share
 from gateways import labs
-from harness import Skip, check, check_soon, only_full
+from harness import Skip, check, check_soon, only_full, scenario
 import rest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -502,3 +502,34 @@ def pgbouncer_follows_only_its_own_cluster(run, lab):
     b.wait_logged("HA_POOLER_SECRET", seconds=60)
     expect(once(b, which), "Connection refused")
     check(b.hapool("--health").returncode == 1, "Swarm would send clients to it")
+
+
+@scenario
+def clients_wait_in_pgbouncer_until_their_roles_can_be_looked_up(run):
+    """The data lack the lookup at a start, as after an upgrade, and a lock delays its repair."""
+    claim(clients_wait_in_pgbouncer_until_their_roles_can_be_looked_up)
+    lab = patient_lab(run, 1)
+    lab.env["POSTGRESQL_CONF"] = "max_prepared_transactions=1"
+    run.labs.append(lab)
+    b, p = found(lab).bouncers[0], lab.primary()
+
+    def held_through_a_start():
+        for name in ("template1", "postgres"):  # the running agent does not see such a change
+            p.sql("UPDATE pg_proc SET proname = 'lost_' || oid WHERE proname = 'hawser_verifier'",
+                  database=name)
+        p.sql("BEGIN", "LOCK pg_proc IN SHARE MODE", "PREPARE TRANSACTION 'lock'")
+        p.stop_agent()
+        labs.wait_for("clients to wait", b.is_holding)
+        session, n_timeouts = Session(b).send(ROW), p.log_text().count("lock timeout")
+        p.start()
+        labs.wait_for("a repair to fail", lambda: p.log_text().count("lock timeout") > n_timeouts)
+        return session
+
+    session = held_through_a_start()
+    p.sql("ROLLBACK PREPARED 'lock'")
+    check(session.answer() == p.ip, f"the client got {session.answer()!r}")
+
+    # A database that resists for good does not keep the clients of the others out.
+    p.sql("CREATE DATABASE other")
+    held_through_a_start().kill()
+    expect(once(b, "SELECT 'in ' || current_database()", PGDATABASE="other"), "in other")
