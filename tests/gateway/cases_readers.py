@@ -1,12 +1,14 @@
 """Readers: database nodes without a vote (docs/readers.md). With --full, 32 nodes."""
 import json
+import signal
 
 from bouncers import READ_PORT
 from frame import SHARED, audit, claim, drop_shared, new_lab
 from gateways import labs
-from harness import alone, check
+from harness import alone, check, scenario
 
-SMALL = "shared_buffers=8MB|max_connections=50|autovacuum=off"
+LOGIN_S = 600
+SMALL = f"shared_buffers=8MB|max_connections=50|autovacuum=off|authentication_timeout={LOGIN_S}"
 UNFLUSHED = "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn < '{}' OR flush_lsn IS NULL"
 
 
@@ -25,13 +27,19 @@ def wait_whole(lab):
     return labs.wait_for("the cluster to be whole", condition, 300, every=0.5)
 
 
+def patient_traffic(lab):
+    """Pgpool logs a client in at every server, one after the other. Clients that give up meanwhile
+    and try again only add to that work, until no login gets through."""
+    return lab.traffic(lab.gateways[0].ip, wait_ms=1000 * LOGIN_S)
+
+
 def wait_reads(lab):
     """Both kinds of gateway lead to every reader."""
     readers = {n.ip for n in lab.nodes if n.is_reader}
     lab.gateways[0].wait_right(120)
     labs.wait_for("PgBouncer to lead to the readers",
                   lambda: readers <= lab.bouncers[0].hosts(READ_PORT), 60)
-    traffic = lab.traffic(lab.gateways[0].ip)
+    traffic = patient_traffic(lab)
     for ip in readers:
         traffic.wait("R", 0, host=ip, seconds=180)
     audit(lab, traffic)
@@ -71,6 +79,29 @@ def one_that_has_more_is_rewound(lab, old, reader):
     wait_whole(lab)
     reader.wait_logged("is rewound to")
     return new
+
+
+@scenario
+def a_login_through_pgpool_may_be_as_slow_as_with_many_readers(run):
+    """A reader that stands still for 7 s takes the place of 25 on a starved machine."""
+    claim(a_login_through_pgpool_may_be_as_slow_as_with_many_readers)
+    lab = new_lab(run, nodes=1, readers=1, lease_ms=6000,
+                  env={"HA_SICK_MS": "0", "POSTGRESQL_CONF": SMALL})
+    run.labs.append(lab)
+    lab.up()
+    lab.start()
+    lab.wait_healthy()
+    lab.create_ledger()
+    lab.start_gateways()
+    lab.gateways[0].wait_right()
+    lab.nodes[1].kill_postmaster(signal.SIGSTOP)
+    traffic = patient_traffic(lab)
+    labs.wait_for("a login to begin", lambda: lab.nodes[1].exec(
+        "ss", "-Htn", "sport", "5432", "dst", lab.gateways[0].ip).stdout)
+    labs.let_pass(7)
+    lab.nodes[1].kill_postmaster(signal.SIGCONT)
+    traffic.wait("R", 0, host=lab.nodes[1].ip)
+    check(not traffic.lines("r"), f"reads have failed: {traffic.lines('r')}")
 
 
 @alone

@@ -16,9 +16,10 @@
  *   C AT SERVER                                  it is no longer
  *
  * usage: traffic --host H --port P [--user U] [--db D] [--writers N] [--readers N] [--first N]
- *                [--watch IP,IP --watch-port P --watch-user U] --seconds S --out FILE
- * --first numbers the writers. The password comes from PGPASSFILE. Ends after S seconds or on
- * SIGTERM.
+ *                [--watch IP,IP --watch-port P --watch-user U] [--wait-ms N]
+ *                --seconds S --out FILE
+ * --first numbers the writers. With --wait-ms, writers and readers wait so long for a login and for
+ * an answer. The password comes from PGPASSFILE. Ends after S seconds or on SIGTERM.
  */
 #include <getopt.h>
 #include <pthread.h>
@@ -46,6 +47,8 @@ static struct pg_ask_server gateway = {NULL, "9999", "postgres", "postgres"};
 static const char *watch_user = "postgres";
 static const char *watch_port = "5432";
 static unsigned first_number;
+static unsigned login_ms = THROUGH_MS;
+static unsigned answer_ms = ANSWER_MS;
 static FILE *out;
 static pthread_mutex_t out_lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -97,7 +100,7 @@ write_row(PGconn *conn, unsigned number, unsigned long long seq)
                    "host(inet_server_addr())",
                    number,
                    seq);
-    r = pg_ask(conn, sql, ANSWER_MS);
+    r = pg_ask(conn, sql, answer_ms);
     is_good = pg_ask_is_row(r);
     if (is_good) {
         note("W %llu %llu %s %s %u %llu",
@@ -123,7 +126,7 @@ write_rows(void *data)
 
     while (!pg_ask_is_over) {
         if (conn == NULL) {
-            conn = pg_ask_connect(&gateway, THROUGH_MS);
+            conn = pg_ask_connect(&gateway, login_ms);
         }
         if (conn == NULL || !write_row(conn, number, ++seq)) {
             PQfinish(conn);
@@ -143,8 +146,8 @@ read_rows(void *data)
     (void)data;
     while (!pg_ask_is_over) {
         const uint64_t sent = pg_ask_now_ns();
-        PGconn *conn = pg_ask_connect(&gateway, THROUGH_MS);
-        PGresult *r = conn == NULL ? NULL : pg_ask(conn, READ, ANSWER_MS);
+        PGconn *conn = pg_ask_connect(&gateway, login_ms);
+        PGresult *r = conn == NULL ? NULL : pg_ask(conn, READ, answer_ms);
 
         if (pg_ask_is_row(r)) {
             note("R %llu %llu %s %s",
@@ -241,6 +244,7 @@ main(int argc, char **argv)
                                             {"watch", required_argument, NULL, 'a'},
                                             {"watch-port", required_argument, NULL, 'b'},
                                             {"watch-user", required_argument, NULL, 'c'},
+                                            {"wait-ms", required_argument, NULL, 'm'},
                                             {"seconds", required_argument, NULL, 's'},
                                             {"out", required_argument, NULL, 'o'},
                                             {NULL, 0, NULL, 0}};
@@ -260,6 +264,9 @@ main(int argc, char **argv)
     watch_port = given['b'] != NULL ? given['b'] : watch_port;
     watch_user = given['c'] != NULL ? given['c'] : watch_user;
     first_number = given['f'] != NULL ? (unsigned)strtoul(given['f'], NULL, 10) : 0;
+    if (given['m'] != NULL) {
+        login_ms = answer_ms = (unsigned)strtoul(given['m'], NULL, 10);
+    }
     out = given['o'] != NULL ? fopen(given['o'], "w") : NULL;
     if (gateway.host == NULL || out == NULL || given['s'] == NULL) {
         fprintf(stderr, "traffic: --host, --seconds and --out are needed\n");

@@ -282,15 +282,16 @@ class GatewayLab(labs.Lab):
         done = self.hactl("gateway", "--json")
         return done.returncode, {g["address"]: g for g in json.loads(done.stdout or "[]")}
 
-    def traffic(self, host, port=PORT, writers=2, readers=2, seconds=900, watch=False):
-        return Traffic(self, host, port, writers, readers, seconds, watch)
+    def traffic(self, host, port=PORT, writers=2, readers=2, seconds=86400, **more):
+        """Until it is stopped, or the lab is: it must outlast every deadline that stretches."""
+        return Traffic(self, host, port, writers, readers, seconds, **more)
 
 
 class Traffic:
     """Clients of one gateway (tests/lib/traffic.c), and what they saw."""
     count = 0
 
-    def __init__(self, lab, host, port, writers, readers, seconds, watch):
+    def __init__(self, lab, host, port, writers, readers, seconds, watch=False, wait_ms=None):
         Traffic.count += 1
         self.lab = lab
         self.where = f"{host}:{port}"
@@ -298,6 +299,8 @@ class Traffic:
         words = ["--host", host, "--port", str(port), "--writers", str(writers), "--readers",
                  str(readers), "--first", str(1000 * Traffic.count), "--seconds", str(seconds),
                  "--out", self.path]
+        if wait_ms:
+            words += ["--wait-ms", str(wait_ms)]
         if watch:
             words += ["--watch", ",".join(n.ip for n in lab.databases)]
         self.p = subprocess.Popen(
