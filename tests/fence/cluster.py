@@ -280,7 +280,8 @@ class Cluster:
         two = labs.two_primaries(acks)
         assert not two, f"{label}: {two[:3]}"
         for node in self.lab.nodes:
-            assert "PANIC" not in node.log_text(), label
+            panics = [line for line in node.log_text().splitlines() if "PANIC" in line]
+            assert not panics, f"{label}: {node.name}: {panics[0]}"
         row = {"sync": self.sync, "fault": fault, "layers": "on" if with_layers else "off",
                "last_ms": (last - deadline) / 1e6, "gap_ms": (first - last) / 1e6,
                "outage_ms": (first - at) / 1e6, "late": len(late), "caught": len(caught)}
