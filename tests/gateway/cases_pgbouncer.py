@@ -509,15 +509,17 @@ def clients_wait_in_pgbouncer_until_their_roles_can_be_looked_up(run):
     """The data lack the lookup at a start, as after an upgrade, and a lock delays its repair."""
     claim(clients_wait_in_pgbouncer_until_their_roles_can_be_looked_up)
     lab = patient_lab(run, 1)
-    lab.env["POSTGRESQL_CONF"] = "max_prepared_transactions=1"
+    lab.env["POSTGRESQL_CONF"] = "max_prepared_transactions=2"
     run.labs.append(lab)
     b, p = found(lab).bouncers[0], lab.primary()
+    databases = ("template1", "postgres")
 
     def held_through_a_start():
-        for name in ("template1", "postgres"):  # the running agent does not see such a change
+        for name in databases:  # first the lock that a repair needs: the running agent may try one
+            p.sql("BEGIN", "LOCK pg_event_trigger IN SHARE MODE", f"PREPARE TRANSACTION '{name}'",
+                  database=name)
             p.sql("UPDATE pg_proc SET proname = 'lost_' || oid WHERE proname = 'hawser_verifier'",
                   database=name)
-        p.sql("BEGIN", "LOCK pg_proc IN SHARE MODE", "PREPARE TRANSACTION 'lock'")
         p.stop_agent()
         labs.wait_for("clients to wait", b.is_holding)
         session, n_timeouts = Session(b).send(ROW), p.log_text().count("lock timeout")
@@ -526,7 +528,8 @@ def clients_wait_in_pgbouncer_until_their_roles_can_be_looked_up(run):
         return session
 
     session = held_through_a_start()
-    p.sql("ROLLBACK PREPARED 'lock'")
+    for name in databases:
+        p.sql(f"ROLLBACK PREPARED '{name}'", database=name)
     check(session.answer() == p.ip, f"the client got {session.answer()!r}")
 
     # A database that resists for good does not keep the clients of the others out.
