@@ -1,10 +1,10 @@
-# Hawser's three images, and one of Debian's postgres_exporter (docs/monitoring.md).
+# Hawser's three images, and one of Debian's postgres_exporter (docs/guide/monitoring.md).
 #
 #   docker build --target database -t hawser-database .
 #   docker build --target pgpool -t hawser-pgpool .
 #   docker build --target pgbouncer -t hawser-pgbouncer .
 #
-# They are made of Debian 13: PostgreSQL 17, Pgpool-II 4.6, PgBouncer 1.24. docs/extensions.md
+# They are made of Debian 13: PostgreSQL 17, Pgpool-II 4.6, PgBouncer 1.24. docs/install/images.md
 # explains the build arguments:
 #
 #   DEBIAN=bookworm               Debian 12: PostgreSQL 15, Pgpool-II 4.3, PgBouncer 1.18
@@ -12,7 +12,7 @@
 #   EXTENSIONS="postgis pgvector" more packages; LOCALES=de_DE.UTF-8, JIT=on
 #
 # --build-arg BASE=debian@sha256:DIGEST pins the base image, and `--target sbom --output DIRECTORY`
-# writes the images' bills of materials: docs/hardening.md.
+# writes the images' bills of materials: docs/guide/security.md.
 #
 # If the build's network has no name service, add --network host.
 
@@ -182,7 +182,7 @@ COPY --from=database /usr/share/hawser/sbom.spdx.json /hawser-database.spdx.json
 COPY --from=pgpool /usr/share/hawser/sbom.spdx.json /hawser-pgpool.spdx.json
 COPY --from=pgbouncer /usr/share/hawser/sbom.spdx.json /hawser-pgbouncer.spdx.json
 
-# ---- upgrade: the database image, with the PostgreSQL of OLD_IMAGE as well (docs/upgrading.md) ----
+# ---- upgrade: the database image, with the PostgreSQL of OLD_IMAGE as well (docs/guide/upgrades.md) ----
 # No release of Debian has two major versions, so the old programs are brought along. Of their
 # libraries only those are taken that the new image lacks. Without llvmjit.so, JIT is silently off.
 FROM ${OLD_IMAGE} AS upgrade-from

@@ -1,5 +1,6 @@
 /*
- * death.h - the death certificate on the wire, and its seal (docs/protocol.md, section 3).
+ * death.h - the death certificate on the wire, and its seal (docs/internals/protocol.md, section
+ * 3).
  *
  * Each run of an agent draws a secret, and its lease requests carry a one-way digest of it: the
  * seal. The certificate is that secret. It is shown when the agent and every process of its server

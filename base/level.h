@@ -1,8 +1,8 @@
 /*
  * level.h - which levels of the common language this program speaks.
  *
- * What two agents, or an agent and a file, say to each other has a level. docs/versions.md says
- * what each one brought, and by which rules a new one is added:
+ * What two agents, or an agent and a file, say to each other has a level.
+ * docs/internals/versions.md says what each one brought, and by which rules a new one is added:
  *
  *   Messages: a field is added at the end, with a value for "not said". An unknown end is skipped,
  *             an unknown value of an enum reads as unknown, an unknown kind is ignored.

@@ -40,7 +40,7 @@ find_major() {
     [[ $major =~ ^1[3-8]$ ]] || die "PG_MAJOR=$major: allowed: 13 to 18"
     [ -n "$(apt-cache search --names-only "^postgresql-server-dev-$major\$")" ] ||
         die "PG_MAJOR=$major: the package sources of BASE have no postgresql-server-dev-$major;" \
-            "allowed: the major of its release, or a BASE such as postgres:$major (docs/extensions.md)"
+            "allowed: the major of its release, or a BASE such as postgres:$major (docs/install/images.md)"
     echo "$major"
 }
 

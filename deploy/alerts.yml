@@ -167,7 +167,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the server of {{ $labels.instance }} needs an operator: rule {{ $value }}"
-          description: "Data, disk, start or copy: hactl explain says which, docs/rules.md what to do."
+          description: "Data, disk, start or copy: hactl explain says which, docs/reference/rules.md what to do."
 
       - alert: HawserArchiveHole
         expr: hawser_rule == 690
@@ -261,7 +261,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "somebody with the cluster's secret speaks to {{ $labels.instance }} under a false name"
-          description: "hactl status says who; docs/rules.md what to do (rule 160)."
+          description: "hactl status says who; docs/reference/rules.md what to do (rule 160)."
 
       - alert: HawserMemberExpelled
         expr: max by (scope) (hawser_members_expelled) > 0

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: what the databases need for backups, and `restore` (docs/backups.md).
+# Part of deploy/hawser: what the databases need for backups, and `restore` (docs/guide/backup-and-recovery.md).
 # shellcheck disable=SC2154,SC2034
 
 restore_to='' restore_cluster=''

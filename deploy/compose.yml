@@ -1,5 +1,5 @@
 # Three database nodes and a gateway on one machine, to try Hawser or to develop against it:
-# docs/compose.md. One machine is not highly available; docs/deploying.md is for real data.
+# docs/install/compose.md. One machine is not highly available; docs/install/swarm.md is for real data.
 #
 #   docker compose -f deploy/compose.yml up -d
 #   docker compose -f deploy/compose.yml exec db1 hactl status

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: what the databases get for other programs than the agent. These are init scripts
-# and hooks, and variables and secrets for them and for the server's commands (docs/first-start.md).
+# and hooks, and variables and secrets for them and for the server's commands (docs/install/images.md).
 #
 # Such variables are never exported here: http_proxy or HOME must not reach the docker of this manager, nor
 # the operator's own AWS_* the databases.
@@ -112,7 +112,7 @@ find_scripts() {
     done
 }
 
-# HA_HOOKS and WEBHOOK_SECRET (docs/events.md).
+# HA_HOOKS and WEBHOOK_SECRET (docs/guide/monitoring.md).
 find_hooks() {
     if [ -n "${HA_HOOKS:-}" ]; then
         find_scripts HA_HOOKS hook "$HOOKS_DIR"

@@ -24,8 +24,8 @@ check_image_fits() {
         old=$(docker exec "$id" sh -c "$ASK_LIBRARIES" 2>/dev/null) || return 0
     if ! in_new_image test -x "/usr/lib/postgresql/$major/bin/postgres"; then
         fault "$image: the data are of PostgreSQL $major, which this image lacks; allowed: an image with that" \
-            "major (docs/extensions.md). If the running stack has this tag, build it again now: a task that" \
-            "restarts would not start. docs/upgrading.md describes the upgrade to another major"
+            "major (docs/install/images.md). If the running stack has this tag, build it again now: a task that" \
+            "restarts would not start. docs/guide/upgrades.md describes the upgrade to another major"
         return
     fi
     new=$(in_new_image sh -c "$ASK_LIBRARIES") || no_answer
@@ -36,6 +36,6 @@ check_image_fits() {
     else
         fault "$image has $new, the running databases have $old: text may sort differently, and indexes" \
             "would give wrong answers. Keep the former Debian release; or stop all writers, deploy with" \
-            "--new-collations, and then type hactl reindex (docs/extensions.md)"
+            "--new-collations, and then type hactl reindex (docs/install/images.md)"
     fi
 }

@@ -1,4 +1,4 @@
-# postgres_exporter on every database node, for what PostgreSQL itself counts: docs/monitoring.md.
+# postgres_exporter on every database node, for what PostgreSQL itself counts: docs/guide/monitoring.md.
 #
 # It is a separate stack, so that deploying or removing it never touches a database:
 #   docker stack deploy -c deploy/monitoring.yml monitoring

@@ -1,5 +1,5 @@
 # Certificates of a company's own PKI, from a directory of each node; deploy/hawser adds this file
-# when HA_TLS_DIR is set, without the services that the stack does not have. docs/tls.md
+# when HA_TLS_DIR is set, without the services that the stack does not have. docs/guide/security.md
 #
 # They are no Docker secrets: those are the same on all nodes, and a new one restarts the task.
 version: "3.8"

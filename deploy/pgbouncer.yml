@@ -1,4 +1,4 @@
-# PgBouncer as a gateway: docs/gateway.md. `deploy/hawser deploy --gateway pgbouncer` (or `both`) adds
+# PgBouncer as a gateway: docs/guide/connections.md. `deploy/hawser deploy --gateway pgbouncer` (or `both`) adds
 # this file to stack.yml.
 version: "3.8"
 

@@ -1,4 +1,4 @@
-# A configuration of Prometheus for one cluster: docs/monitoring.md. For a further cluster, add its
+# A configuration of Prometheus for one cluster: docs/guide/monitoring.md. For a further cluster, add its
 # targets to both jobs.
 global:
   scrape_interval: 15s

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: `rotate NAME`, in the three steps of docs/secrets.md.
+# Part of deploy/hawser: `rotate NAME`, in the three steps of docs/guide/security.md.
 #
 # Nothing is remembered on this machine. The Docker config STACK_rotation says what is rotated, from which
 # secret to which, and the databases' service shows the step. So the same command continues, on any manager.
@@ -57,7 +57,7 @@ keep_sites_in_step() {
     # With certificates of its own, a site shows the other one nothing that is derived from it.
     [ "$purpose" != cluster ] || [ -z "${HA_TLS_DIR:-}" ] || return 0
     [ -n "$from" ] || { [ -n "$begun" ] && has_secret "$new"; } ||
-        die "the other site needs the same $purpose secret; allowed: --from FILE, at both sites (docs/sites.md)"
+        die "the other site needs the same $purpose secret; allowed: --from FILE, at both sites (docs/guide/disaster-recovery.md)"
     one_step=1
     say "note: make each step at both sites before the next one, first where writes are taken"
 }

@@ -1,4 +1,4 @@
-# PostgreSQL, highly available, on a Docker Swarm: docs/deploying.md.
+# PostgreSQL, highly available, on a Docker Swarm: docs/install/swarm.md.
 #
 # deploy/hawser takes the variables from hawser.env, adds those that it works out, and deploys. By
 # hand: the same variables in the environment, then `docker stack deploy -c deploy/stack.yml NAME`.
@@ -131,7 +131,7 @@ services:
       - database:/var/lib/postgresql
     ports:
       # In host mode, on purpose: members know each other by the nodes' addresses. A firewall must
-      # let only members and clients in (docs/deploying.md). A published port is also what keeps
+      # let only members and clients in (docs/install/swarm.md). A published port is also what keeps
       # Swarm from starting a second task while the first one is still stopping.
       - {target: "${PORT_DATABASE:-5432}", published: "${PORT_DATABASE:-5432}", mode: host}
       - {target: "${HA_PEER_PORT:-7420}", published: "${HA_PEER_PORT:-7420}", mode: host}
@@ -190,7 +190,7 @@ services:
       - {type: tmpfs, target: /run/hapool, tmpfs: {size: 16777216}}
     ports:
       - {target: "${PGPOOL_PORT:-9999}", published: "${PGPOOL_PORT:-9999}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
-    # A server whose packets are dropped must not hold Pgpool up; see docs/gateway.md.
+    # A server whose packets are dropped must not hold Pgpool up; see docs/guide/connections.md.
     sysctls:
       net.ipv4.tcp_syn_retries: 1
       net.ipv4.tcp_keepalive_time: 5
@@ -211,8 +211,8 @@ services:
 volumes:
   database:
 
-# External, so that `docker stack rm` keeps them: docs/deploying.md says how they are made, and
-# docs/secrets.md how they are rotated.
+# External, so that `docker stack rm` keeps them: docs/install/swarm.md says how they are made, and
+# docs/guide/security.md how they are rotated.
 secrets:
   superadmin_pass: {external: true, name: "${SUPERADMIN_PASS_SECRET:?deploy/hawser sets it}"}
   replication_pass: {external: true, name: "${REPLICATION_PASS_SECRET:?deploy/hawser sets it}"}

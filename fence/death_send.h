@@ -1,5 +1,5 @@
 /*
- * death_send.h - shows the death certificate to the members: docs/protocol.md, section 3.
+ * death_send.h - shows the death certificate to the members: docs/internals/protocol.md, section 3.
  *
  * S1 rests on when this happens: the agent and every process of its server must be gone. The lease
  * page is revoked first, so that a server which somebody starts by hand finds no lease.

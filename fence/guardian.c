@@ -172,7 +172,8 @@ guard_end(struct guard *g, const char *why)
     }
     g->phase = PHASE_QUIT;
     /* An immediate shutdown: a fast one waits for its checkpoint, and the promises to a successor
-     * leave 100 ms between the last valid lease check and a dead server (x in docs/protocol.md). */
+     * leave 100 ms between the last valid lease check and a dead server (x in
+     * docs/internals/protocol.md). */
     (void)kill(g->postmaster, SIGQUIT);
     guard_wake_in(g, g->quit_ms);
     say("ends the server: %s (reign %llu)", why, (unsigned long long)g->reign);

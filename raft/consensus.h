@@ -2,7 +2,7 @@
  * consensus.h - agreement on the order of commands: libraft's core behind one door.
  *
  * No other folder includes <raft.h>. Below is our own raft_io: store/log.h for
- * the disk, agent/net/peer.h for the network. See docs/architecture.md, decision 1,
+ * the disk, agent/net/peer.h for the network. See docs/internals/architecture.md, decision 1,
  * for the two guards of libraft 0.15 that live here.
  *
  * Threads: the loop's. Disk writes of entries run in the thread pool.

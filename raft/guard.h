@@ -31,8 +31,8 @@
  *               does: one with a short log and a short time-out begins term after term, each of
  *               which sets back the timers of those who could win. See io_end_lost_elections().
  *
- * The other guard of docs/architecture.md, decision 1 - propose a barrier when elected and decide
- * nothing before it commits - is raft/node.c, node_poll().
+ * The other guard of docs/internals/architecture.md, decision 1 - propose a barrier when elected
+ * and decide nothing before it commits - is raft/node.c, node_poll().
  */
 #ifndef HA_RAFT_GUARD_H
 #define HA_RAFT_GUARD_H

@@ -7,7 +7,7 @@
  * result: the node stops, and the next start finds what the disk really holds.
  *
  * It takes term and vote for synced when it has asked. They are queued like the rest, and
- * docs/invariants.md, INV-8, says why nobody can tell the difference.
+ * docs/internals/invariants.md, INV-8, says why nobody can tell the difference.
  */
 #include "raft/io_disk.h"
 

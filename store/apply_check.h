@@ -1,5 +1,6 @@
 /*
- * apply_check.h - what always holds over a command of the log: docs/protocol.md, section 2.
+ * apply_check.h - what always holds over a command of the log: docs/internals/protocol.md, section
+ * 2.
  *
  * apply.c keeps all of it from any state that state_fault() takes, whatever the command says: a
  * violation is a defect of this program. A new kind of command says here what it may change.

@@ -220,7 +220,8 @@ apply_accept(struct state *s, const struct command *c)
         return HA_EREFUSED;
     }
     make_newest(s, c, row);
-    /* Timelines are numbered by reigns, and no number may be used again (docs/decisions/0010). */
+    /* Timelines are numbered by reigns, and no number may be used again
+     * (docs/internals/decisions/0010). */
     if (state_next_timeline(s) < used) {
         s->reign += used - state_next_timeline(s);
     }

@@ -1,5 +1,6 @@
 /*
- * apply_recover.h - what an operator's force does to the replicated state (docs/protocol.md, 7).
+ * apply_recover.h - what an operator's force does to the replicated state
+ * (docs/internals/protocol.md, 7).
  *
  * Called by apply.c alone.
  */

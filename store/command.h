@@ -2,7 +2,7 @@
  * command.h - the entries of the replicated log, and their bytes.
  *
  * Each command is a compare-and-set: apply.c rejects it, with the same answer
- * on every member, when its precondition no longer holds. See docs/protocol.md,
+ * on every member, when its precondition no longer holds. See docs/internals/protocol.md,
  * section 2.
  *
  * Bytes: little-endian, in the form of a level (base/level.h), padded to a

@@ -2,7 +2,7 @@
  * document.h - what the operator has declared about PostgreSQL, access, roles, tags and the agent.
  *
  * The document is one list of entries with a version. Raft replicates it next to struct state,
- * which has only its version: the core never copies or reads it. See docs/settings.md.
+ * which has only its version: the core never copies or reads it. See docs/guide/settings.md.
  *
  * In most sections an entry is identified by its name and scope, and entries are sorted by them.
  * The sections hba and ident are lists of lines: their names are empty, and their order is the

@@ -1,7 +1,7 @@
 /*
  * durable.h - what a member must not forget over a restart, beside the Raft log.
  *
- * docs/protocol.md, section 3: the highest reign promised and to whom, the
+ * docs/internals/protocol.md, section 3: the highest reign promised and to whom, the
  * longest promise, the reign that this member opened, the reign it released;
  * and who it is. One record in two checksummed slots of one file: a write
  * goes to one slot and is synced, so a torn write leaves the other; then the

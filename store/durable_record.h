@@ -1,7 +1,7 @@
 /*
  * durable_record.h - what a member must not forget over a restart, beside the Raft log.
  *
- * docs/protocol.md, section 3: the highest reign promised and to whom, the
+ * docs/internals/protocol.md, section 3: the highest reign promised and to whom, the
  * longest promise, the reign that this member opened, the reign it released;
  * and who it is. Plain data; store/durable.h keeps it on disk.
  */
@@ -44,7 +44,7 @@ struct durable {
      * takes no WAL of a holder until the log has a later one. */
     uint64_t frozen_epoch;
 
-    /* An operator's force (docs/protocol.md, section 7). */
+    /* An operator's force (docs/internals/protocol.md, section 7). */
     uint64_t era;       /* of the history that it belongs to; 0 = the first */
     bool must_copy;     /* its data lived on in a history that was cut off: no prefix of any */
     bool is_recovering; /* alone, until the log says what follows: */

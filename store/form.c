@@ -40,7 +40,7 @@ form_refuse(const char *what, uint8_t level, const char *version, struct err *er
     return err_set(err,
                    HA_EVERSION,
                    "%s is of level %u%s%s; this program, Hawser %s, speaks %s: start the image of "
-                   "%s%s on this node (docs/versions.md)",
+                   "%s%s on this node (docs/internals/versions.md)",
                    what,
                    level,
                    version != NULL ? ", written by Hawser " : "",

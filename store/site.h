@@ -2,7 +2,7 @@
  * site.h - a cluster that follows another one: its role, and the other's timelines on its record.
  *
  * The role belongs to reigns. A reign either may write or follows, from its appointment to its end,
- * so whoever knows a reign knows its role. docs/protocol.md, section 8.
+ * so whoever knows a reign knows its role. docs/internals/protocol.md, section 8.
  *
  * Memory: plain data.
  */

@@ -2,7 +2,7 @@
  * state.h - what the cluster agreed on: the replicated state machine's state.
  *
  * Every member holds the same bytes after the same log entry. Only apply.c
- * changes a state; everybody else reads. See docs/protocol.md, section 2.
+ * changes a state; everybody else reads. See docs/internals/protocol.md, section 2.
  *
  * Clock:  none; times in here are data that a proposer sent along.
  * Memory: plain data of fixed size; copying the struct copies the state.
@@ -43,7 +43,7 @@ enum failover_policy {
     FAILOVER_POLICY_COUNT,
 };
 
-/* When a commit is acknowledged (HA_SYNC); docs/decisions has the page. */
+/* When a commit is acknowledged (HA_SYNC); docs/internals/decisions has the page. */
 enum sync_mode {
     SYNC_OFF = 0, /* when it is on the primary's disk */
     SYNC_ON,      /* also on standbys', for as long as there is one */
@@ -258,7 +258,8 @@ uint64_t lineage_extend(uint64_t parent, uint32_t parent_timeline, uint64_t fork
 
 /*
  * The number of the timeline that a promotion under the newest reign begins: no reign begins one of
- * the number of another's, open or not (docs/decisions/0010). 0 before a timeline is on record.
+ * the number of another's, open or not (docs/internals/decisions/0010). 0 before a timeline is on
+ * record.
  */
 uint32_t state_next_timeline(const struct state *state);
 

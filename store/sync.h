@@ -4,7 +4,7 @@
  * INV-9: every acknowledged write is on at least sync_count - lost members of the recorded set (the
  * holder counts when it is one), where `lost` are members of the set that are gone. Whoever
  * hears all of the set but count - 1 therefore hears of every acknowledged write.
- * docs/invariants.md has the proof.
+ * docs/internals/invariants.md has the proof.
  *
  * Pure: no clock, no memory.
  * Errors: none; every input is a valid input.

@@ -2,7 +2,8 @@
  * upgrade.h - COMMAND_UPGRADE: the steps of a major upgrade, and their bytes.
  *
  * One entry of the log decides between the old data and the new: SWITCH and UNDO of one attempt
- * exclude each other, and the end of the reign counts as UNDO. docs/invariants.md, INV-12.
+ * exclude each other, and the end of the reign counts as UNDO. docs/internals/invariants.md,
+ * INV-12.
  *
  * Pure: no clock, no memory.
  */

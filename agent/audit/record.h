@@ -1,7 +1,7 @@
 /*
  * record.h - one record of the audit: who, what, when, and what came of it.
  *
- * On disk and over HTTP it is one line of JSON, in printable ASCII. docs/audit.md
+ * On disk and over HTTP it is one line of JSON, in printable ASCII. docs/guide/security.md
  */
 #ifndef HA_AUDIT_RECORD_H
 #define HA_AUDIT_RECORD_H

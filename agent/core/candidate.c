@@ -1,6 +1,6 @@
 /*
  * Who could take the reign, and who should: the candidate ladder of
- * docs/protocol.md, section 4.
+ * docs/internals/protocol.md, section 4.
  */
 #include "agent/core/candidate.h"
 
@@ -290,7 +290,8 @@ candidates_are_in_boot_grace(const struct core *core, const struct candidate *li
 }
 
 /* A holder that is heard may send WAL, or renew. With synchronous commits a freeze is on disk,
- * and a false alarm would hold up commits until the log has another epoch. docs/protocol.md. */
+ * and a false alarm would hold up commits until the log has another epoch.
+ * docs/internals/protocol.md. */
 bool
 candidates_may_freeze_early(const struct core *core, const struct candidate *list, size_t n)
 {

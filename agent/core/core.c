@@ -432,7 +432,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
     core->now = event->now;
     core->wall_ms = event->wall_ms;
     take_event(core, event, fx);
-    /* The order matters: docs/architecture.md, "One step". */
+    /* The order matters: docs/internals/architecture.md, "One step". */
     rules_health(core, fx);
     rules_fence(core, fx);
     rules_ending(core, fx);

@@ -2,7 +2,7 @@
  * core.h - what should happen next: the whole policy of a member, without doing any of it.
  *
  * decide_step() takes one event and answers with effects. The same events give
- * the same effects, bit for bit. See docs/protocol.md.
+ * the same effects, bit for bit. See docs/internals/protocol.md.
  *
  * Clock:  event.now only.
  * Memory: struct core is the caller's, plain data of fixed size; no allocation.

@@ -2,7 +2,8 @@
  * durable.h - what this member must not forget: changed here only, and written to its disk.
  *
  * core->durable is what the disk shall say, core->durable_saved what it says. Whoever acts on a
- * change that another member relies on waits until the second has it (docs/decisions/0003).
+ * change that another member relies on waits until the second has it
+ * (docs/internals/decisions/0003).
  */
 #ifndef HA_CORE_DURABLE_H
 #define HA_CORE_DURABLE_H

@@ -1,6 +1,6 @@
 /*
  * The governor: the duty of a ready Raft leader to found, to keep the members
- * what the declaration says, and to appoint. docs/protocol.md, section 4.
+ * what the declaration says, and to appoint. docs/internals/protocol.md, section 4.
  *
  * It never makes anything safe: that is the promises' work. It only must not
  * take a reign from a holder that may still live.

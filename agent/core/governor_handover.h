@@ -1,6 +1,6 @@
 /*
  * governor_handover.h - the governor while the holder lives: a planned switchover where another
- * member is wanted. docs/protocol.md, section 4.
+ * member is wanted. docs/internals/protocol.md, section 4.
  */
 #ifndef HA_CORE_GOVERNOR_HANDOVER_H
 #define HA_CORE_GOVERNOR_HANDOVER_H

@@ -8,8 +8,8 @@
 
 /*
  * Proposes the highest level that every member speaks, when all of them have been here with it for
- * HA_LEVEL_PAUSE_MS: from then on no earlier version can take part (docs/versions.md). An operator
- * may hold that back, or have it at once.
+ * HA_LEVEL_PAUSE_MS: from then on no earlier version can take part (docs/internals/versions.md). An
+ * operator may hold that back, or have it at once.
  */
 void governor_level(struct core *core, struct effect_list *fx);
 

@@ -9,7 +9,7 @@
 /*
  * Registers members that ask to be let in, replaces those that lost their disk,
  * makes the members what the declaration says and Raft's servers what the members
- * are: one change at a time, each settled before the next (docs/protocol.md, 3 and 6).
+ * are: one change at a time, each settled before the next (docs/internals/protocol.md, 3 and 6).
  */
 void governor_members(struct core *core, struct effect_list *fx);
 

@@ -1,6 +1,6 @@
 /*
  * A failover where commits were synchronous: who must be heard before it is known that the
- * successor has every acknowledged write. docs/protocol.md, section 4; INV-9.
+ * successor has every acknowledged write. docs/internals/protocol.md, section 4; INV-9.
  */
 #include "agent/core/governor_sync.h"
 

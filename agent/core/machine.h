@@ -4,7 +4,7 @@
  * Each machine is a table with a row for each state. A state that waits says for what, for how
  * long, and which state comes then: machines.c moves it there. A state that is tried again instead
  * names the rule that tells the operator what to do if that does not help. A row without either
- * does not compile. docs/machines.md is made from the tables.
+ * does not compile. docs/internals/machines.md is made from the tables.
  *
  * Clock:  passed in.
  * Memory: the tables are constant; struct machine is part of struct core.

@@ -4,7 +4,8 @@
  * The link has authenticated the sender's address before any of this is read, and says kind and
  * length of each message. Decoders are bounded.
  *
- * Versions: two of them talk to each other for as long as an update takes (docs/versions.md). A new
+ * Versions: two of them talk to each other for as long as an update takes
+ * (docs/internals/versions.md). A new
  *           field goes to the end of its message or block; the reader asks codec_has_more(), and
  *           the comment of the field says what holds where it is missing. What a later version
  *           added is skipped; a value of an enum that only it knows reads as the one that is named
@@ -82,7 +83,7 @@ struct mile_taken {
 /*
  * Sent to every member each 100 ms and at once when something changed: what this
  * member sees, promises and has. A Raft leader's status also carries its
- * directive for a failover (docs/protocol.md, section 4, "freeze").
+ * directive for a failover (docs/internals/protocol.md, section 4, "freeze").
  */
 struct status {
     uint64_t cluster_id; /* 0 = in no cluster yet */
@@ -134,7 +135,7 @@ struct status {
     uint8_t level; /* and that of the cluster as it applied it; 0 = in no cluster yet */
     bool is_quiet; /* it was started a moment ago, and grants no new reign yet; not said: false */
     /* It has released `reign` for good after a clean stop at this record, and cannot use the log
-     * to say so (docs/versions.md); not said: 0 = it has not. */
+     * to say so (docs/internals/versions.md); not said: 0 = it has not. */
     uint64_t vacated_lsn;
     bool is_state_disk_low; /* rule 152; not said: false */
     /* Its tags of these names; not said: it has none. With a delay or an upstream it also says
@@ -184,8 +185,8 @@ struct probe_answer {
     uint8_t level; /* of the answerer's cluster; 0 = it knows none */
 };
 
-/* Requests, grants and releases name the level whose rules they follow (docs/protocol.md, section
- * 3). Whoever does not speak it does not act by them. */
+/* Requests, grants and releases name the level whose rules they follow (docs/internals/protocol.md,
+ * section 3). Whoever does not speak it does not act by them. */
 struct lease_request {
     uint64_t reign;
     uint64_t holder;

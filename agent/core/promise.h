@@ -1,7 +1,7 @@
 /*
  * promise.h - the grantor's side of a lease: "until T, I grant nobody of a later reign".
  *
- * docs/protocol.md, section 3, rules 1 to 3. The record that must be on disk
+ * docs/internals/protocol.md, section 3, rules 1 to 3. The record that must be on disk
  * before the first grant of a reign is the core's struct durable.
  *
  * Clock:  passed in.

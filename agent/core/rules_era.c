@@ -1,5 +1,6 @@
 /*
- * Whose word counts that an operator went on without this member (docs/protocol.md, section 7).
+ * Whose word counts that an operator went on without this member (docs/internals/protocol.md,
+ * section 7).
  *
  * It costs a member its reign, its id and its data, so one message is not enough from just anybody:
  * a member that is known here, the survivor itself in the first place, is believed at once. Whoever

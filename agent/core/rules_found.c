@@ -1,5 +1,5 @@
 /*
- * Founding a cluster, or joining one: docs/protocol.md, section 6.
+ * Founding a cluster, or joining one: docs/internals/protocol.md, section 6.
  *
  * An empty member asks everybody that its environment lists. It founds only when
  * a majority of them is empty too and says the same; as soon as anybody knows a

@@ -1,5 +1,5 @@
 /*
- * The holder: from appointment to open, and to its end. docs/protocol.md, section 5.
+ * The holder: from appointment to open, and to its end. docs/internals/protocol.md, section 5.
  */
 #include "agent/core/rules_holder.h"
 

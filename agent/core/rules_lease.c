@@ -1,5 +1,5 @@
 /*
- * Promises and lease: docs/protocol.md, section 3. The arithmetic is in promise.c
+ * Promises and lease: docs/internals/protocol.md, section 3. The arithmetic is in promise.c
  * and lease.c; here it meets messages, disk and the clock.
  */
 #include "agent/core/rules_lease.h"

@@ -1,8 +1,8 @@
 /*
- * The last mile, at both its ends: docs/decisions/0047. The source offers the WAL of its dead
- * primary up to the last whole record. The standby that the governor names asks for it piece by
- * piece. Only synced, whole records leave, so they stay part of their timeline whatever becomes of
- * the source, the successor or the reign.
+ * The last mile, at both its ends: docs/internals/decisions/0047. The source offers the WAL of its
+ * dead primary up to the last whole record. The standby that the governor names asks for it piece
+ * by piece. Only synced, whole records leave, so they stay part of their timeline whatever becomes
+ * of the source, the successor or the reign.
  */
 #include "agent/core/rules_mile.h"
 

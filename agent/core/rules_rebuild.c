@@ -1,6 +1,6 @@
 /*
  * Data that left the cluster's history, or cannot stream, are replaced: taken back where they left
- * it (pg_rewind), else copied anew. docs/protocol.md, section 6.
+ * it (pg_rewind), else copied anew. docs/internals/protocol.md, section 6.
  *
  * Nothing is replaced on a guess: the log first says whose data, of which system, under which newer
  * reign, which this member itself has seen writable; and never those of too many at once.

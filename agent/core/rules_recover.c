@@ -1,6 +1,6 @@
 /*
  * An operator's force: the majority is gone for good, and one member goes on without it.
- * docs/protocol.md, section 7, says what that guarantees and what it does not.
+ * docs/internals/protocol.md, section 7, says what that guarantees and what it does not.
  *
  * The operator's word replaces the grants of those that are named dead, and nothing else: this
  * member's own promise still runs out first, the reign still needs a lease, and whoever turns out

@@ -1,6 +1,6 @@
 /*
  * A member that was removed while it was away finds that out from the others, forgets who it was,
- * and asks to be let in as an empty one does: docs/protocol.md, section 6.
+ * and asks to be let in as an empty one does: docs/internals/protocol.md, section 6.
  *
  * Ids are never used again, so the word of one peer is enough that has applied a newer set of
  * members than the one in which this member got its id, and whose Raft does not count on this

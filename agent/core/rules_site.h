@@ -1,6 +1,6 @@
 /*
  * rules_site.h - the holder of a cluster that follows another one, or is to; an operator's
- * promotion and demotion. docs/protocol.md, section 8.
+ * promotion and demotion. docs/internals/protocol.md, section 8.
  */
 #ifndef HA_CORE_RULES_SITE_H
 #define HA_CORE_RULES_SITE_H

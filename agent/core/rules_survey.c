@@ -1,6 +1,6 @@
 /*
  * Before data are replaced: can they be? Asked while their server still runs, for what cannot be
- * copied would cost a standby that is fit. docs/protocol.md, section 6.
+ * copied would cost a standby that is fit. docs/internals/protocol.md, section 6.
  */
 #include "agent/core/rules_survey.h"
 

@@ -1,6 +1,6 @@
 /*
  * Synchronous replication: how the rule by which this holder's PostgreSQL acknowledges, and the set
- * on record by which a successor is chosen, follow the policy. docs/invariants.md, INV-9.
+ * on record by which a successor is chosen, follow the policy. docs/internals/invariants.md, INV-9.
  *
  * At no moment may a write be acknowledged that an election could miss. So the record grows before
  * the server may count on somebody new, and shrinks after the server counts on

@@ -1,7 +1,7 @@
 /*
  * Giving a reign back. The lease ends at once; the release leaves when the disk knows of it, for a
  * restarted agent must not lease that reign again; then the log hears of the vacancy, until it has
- * it. docs/protocol.md, section 3.
+ * it. docs/internals/protocol.md, section 3.
  */
 #include "agent/core/rules_vacate.h"
 

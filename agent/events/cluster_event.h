@@ -1,5 +1,6 @@
 /*
- * cluster_event.h - something that happened to the cluster or to one member. docs/events.md
+ * cluster_event.h - something that happened to the cluster or to one member.
+ * docs/guide/monitoring.md
  *
  * The same line of JSON is kept on disk, served to hactl and to the status page, and given to
  * hooks. (A `struct event` is something else: the input of one step of the core.)

@@ -1,5 +1,6 @@
 /*
- * detector.h - turns changes of the core's picture into events. docs/events.md lists them.
+ * detector.h - turns changes of the core's picture into events. docs/guide/monitoring.md lists
+ * them.
  *
  * It only reads the core, so no decision depends on it. A state such as "n3 does not answer" must
  * last for some seconds to become an event, and each "lost" is followed by at most one "back".

@@ -1,5 +1,6 @@
 /*
- * hooks.h - gives events to the programs of HA_HOOKS and to HA_WEBHOOK_URL. docs/events.md
+ * hooks.h - gives events to the programs of HA_HOOKS and to HA_WEBHOOK_URL.
+ * docs/guide/monitoring.md
  *
  * Each receiver gets the events in order, one at a time, and none waits for another. The newest
  * HOOKS_QUEUE_MAX events are kept for one that is slow.

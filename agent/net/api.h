@@ -5,7 +5,7 @@
  * Patroni has keep its shapes and its status codes, so that gateways, probes and
  * monitors that know Patroni work unchanged; what is ours lies below /hawser. A
  * request that changes something becomes an event for the core; its answer comes
- * with EFFECT_REPLY. docs/http-api.md lists all of it.
+ * with EFFECT_REPLY. docs/reference/http-api.md lists all of it.
  *
  * Clock:  passed in.
  * Memory: an answer owns its text until api_answer_free().

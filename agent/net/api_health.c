@@ -1,5 +1,5 @@
 /*
- * The health checks: who may be sent what. Patroni's rules (docs/http-api.md).
+ * The health checks: who may be sent what. Patroni's rules (docs/reference/http-api.md).
  *
  * L: this member holds the lease and its PostgreSQL is a primary that is up.
  * R: its PostgreSQL is up and in recovery, and the filters of the query pass.

@@ -27,7 +27,7 @@ struct picture_member {
     uint64_t lag;           /* bytes, by what it received */
     uint64_t replay_lag;
     const char *role;  /* primary, standby leader, holder, replica, reader, witness */
-    const char *state; /* see docs/http-api.md */
+    const char *state; /* see docs/reference/http-api.md */
 };
 
 struct picture {

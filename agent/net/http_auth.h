@@ -6,7 +6,7 @@
  * h is HMAC-SHA256 over "request\nto\nmethod\ntarget\nt\nn\n" and the body. The recipient is
  * "address/cluster id/run", where run is a random number of the agent's process; a client learns
  * it from /hawser/ca. So a request is good for one agent, until that restarts, and the nonces that
- * make it good only once need no disk. docs/http-api.md has the details.
+ * make it good only once need no disk. docs/reference/http-api.md has the details.
  *
  * The form of level 1 has no k and no to, and its text begins with the method.
  *

@@ -365,7 +365,7 @@ secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
     if (secrets->legacy != SECRETS_LEGACY_OFF) {
         warn(data,
              "HA_LEGACY_SECRETS is set: secrets that can be guessed are accepted; rotate them, "
-             "then remove the variable (docs/secrets.md)");
+             "then remove the variable (docs/guide/security.md)");
     }
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
         for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {

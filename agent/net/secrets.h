@@ -5,7 +5,7 @@
  * accepted, stands in the file NAME_OTHER_FILE; the default is NAME_FILE with ".other" appended,
  * and a file that does not exist means that there is none. A secret that is not given is derived
  * from the cluster secret, generation by generation, and that one from the superuser's password.
- * The agent and the tools share this file, so they come to the same bytes. docs/secrets.md
+ * The agent and the tools share this file, so they come to the same bytes. docs/guide/security.md
  *
  * Memory: plain data of the caller, which secrets_read() keeps out of swap and core dumps.
  */

@@ -1,6 +1,6 @@
 /*
  * pg_backup.h - this server's share in backups: it archives into the repository, and its data may
- * come from there. habackup does the work (docs/backups.md).
+ * come from there. habackup does the work (docs/guide/backup-and-recovery.md).
  */
 #ifndef HA_POSTGRES_PG_BACKUP_H
 #define HA_POSTGRES_PG_BACKUP_H

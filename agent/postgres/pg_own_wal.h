@@ -2,8 +2,8 @@
  * pg_own_wal.h - the segments from before the divergence outlast pg_rewind, and are not fetched.
  *
  * They are the same on both servers. The source leaves them out of its list of files, so pg_rewind
- * removes them; a second link to each waits in the side directory (docs/decisions/0051). Whatever
- * cannot be linked is fetched.
+ * removes them; a second link to each waits in the side directory (docs/internals/decisions/0051).
+ * Whatever cannot be linked is fetched.
  */
 #ifndef HA_POSTGRES_PG_OWN_WAL_H
 #define HA_POSTGRES_PG_OWN_WAL_H

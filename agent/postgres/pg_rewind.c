@@ -8,7 +8,7 @@
  * takes it for what it was.
  *
  * The trial also tells how much there is to fetch. If a base backup is clearly less work, and has
- * room beside these data, the rewind fails and the core orders one: docs/decisions/0051.
+ * room beside these data, the rewind fails and the core orders one: docs/internals/decisions/0051.
  */
 #include "agent/postgres/pg_rewind.h"
 

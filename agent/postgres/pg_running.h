@@ -21,7 +21,7 @@ struct pg_running_row {
     const char *name;
     const char *value;      /* as the server has it; NULL = not known */
     const char *configured; /* as its source gives it; NULL = no operator does */
-    const char *source;     /* in words: docs/settings.md lists them */
+    const char *source;     /* in words: docs/guide/settings.md lists them */
     bool is_pending;        /* it needs a restart */
 };
 

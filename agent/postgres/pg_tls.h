@@ -2,7 +2,7 @@
  * pg_tls.h - TLS of PostgreSQL: the server's files, and how other members' servers are verified.
  *
  * The files lie in the run directory, so no key reaches a disk or a backup. Certificate and key
- * are one file: a reload never sees one without the other. docs/tls.md
+ * are one file: a reload never sees one without the other. docs/guide/security.md
  */
 #ifndef HA_POSTGRES_PG_TLS_H
 #define HA_POSTGRES_PG_TLS_H

@@ -164,7 +164,7 @@ pg_user_conf_fault(const char *name, const char *value)
     }
     if (strncmp(name, "ssl", 3) == 0 && pg_user_conf_is_owned(name)) {
         return "the agent owns this setting, and TLS is always on; leave it out, and name an own "
-               "certificate in HA_TLS_POSTGRES_CERT_FILE (docs/tls.md)";
+               "certificate in HA_TLS_POSTGRES_CERT_FILE (docs/guide/security.md)";
     }
     if (strncmp(name, "include", strlen("include")) == 0 && pg_user_conf_is_owned(name)) {
         return "the agent owns the order of the files; write the settings themselves here";

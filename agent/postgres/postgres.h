@@ -95,7 +95,8 @@ struct postgres_config {
     uint64_t clone_rate;         /* bytes a second that pg_basebackup may take; 0 = any */
     int inherit_fds[4];          /* locks that the postmaster is to inherit */
     unsigned n_inherit_fds;
-    /* docs/backups.md; "" = not set. With restore_from, the first data are restored, not made. */
+    /* docs/guide/backup-and-recovery.md; "" = not set. With restore_from, the first data are
+     * restored, not made. */
     const char *backup_program, *backup_repository;
     const char *restore_from, *restore_to, *restore_cluster;
     char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* its database members, on the same port */

@@ -42,7 +42,7 @@
 #define AGENT_WATCHERS_MAX 16
 
 /* What this member keeps, or what the cluster says, is of a level that this program does not speak:
- * another image must be started here. docs/operating.md */
+ * another image must be started here. docs/troubleshooting.md */
 #define AGENT_EXIT_LEVEL 3
 
 struct queued_event; /* step.c */

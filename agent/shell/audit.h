@@ -1,7 +1,7 @@
 /*
  * audit.h - what goes into the audit, which is both the trail and the log's event `audit`.
  *
- * docs/audit.md lists it.
+ * docs/guide/security.md lists it.
  */
 #ifndef HA_SHELL_AUDIT_H
 #define HA_SHELL_AUDIT_H

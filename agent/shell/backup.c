@@ -197,7 +197,8 @@ agent_backup_on_request(struct agent *agent,
     if (w->is_set) {
         api_answer_error(&answer, 503, "this agent works on another such request");
     } else if (!is_change && agent->config.backup.repository[0] == '\0') {
-        api_answer_error(&answer, 503, "this member has no HA_BACKUP: see docs/backups.md");
+        api_answer_error(
+            &answer, 503, "this member has no HA_BACKUP: see docs/guide/backup-and-recovery.md");
     } else if (is_change &&
                (request->method != HTTP_METHOD_POST || !backup_read_request(request, &b->wanted))) {
         api_answer_error(

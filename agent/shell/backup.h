@@ -1,6 +1,6 @@
 /*
  * backup.h - carries out what agent/net/backup decides: commits the record, runs this member's job,
- * and answers /hawser/backups. docs/backups.md
+ * and answers /hawser/backups. docs/guide/backup-and-recovery.md
  *
  * Its timer runs only with HA_BACKUP or HA_RESTORE_FROM, or while the record has something to do.
  *

@@ -52,7 +52,7 @@ struct config_file {
     char lines[2 * CONFIG_TEXT_MAX];
 };
 
-/* docs/backups.md. Texts that are not set are "". */
+/* docs/guide/backup-and-recovery.md. Texts that are not set are "". */
 struct config_backup {
     struct backup_plan plan;
     char program[CONFIG_PATH_MAX]; /* habackup */

@@ -1,5 +1,5 @@
 /*
- * Backups and restores: HA_BACKUP, HA_BACKUP_*, HA_RESTORE_*. docs/backups.md
+ * Backups and restores: HA_BACKUP, HA_BACKUP_*, HA_RESTORE_*. docs/guide/backup-and-recovery.md
  */
 #include <ctype.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /*
  * journal.h - this agent's events: they are recorded, logged, served and given to hooks.
- * docs/events.md
+ * docs/guide/monitoring.md
  *
  * Threads: the loop's; a thread of the trail writes the file.
  */

@@ -1,5 +1,5 @@
 /*
- * log_format.h - one line of the log, and its two forms: plain and JSON. docs/logs.md
+ * log_format.h - one line of the log, and its two forms: plain and JSON. docs/guide/monitoring.md
  */
 #ifndef HA_SHELL_LOG_FORMAT_H
 #define HA_SHELL_LOG_FORMAT_H

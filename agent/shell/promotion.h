@@ -1,6 +1,6 @@
 /*
  * promotion.h - the hook pre_promote, between the core's order to promote and PostgreSQL.
- * docs/decisions/0039-events-are-observed.md
+ * docs/internals/decisions/0039-events-are-observed.md
  *
  * To the core, the hook's time is part of the promotion, and a veto is a promotion that failed.
  *

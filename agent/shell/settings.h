@@ -1,6 +1,6 @@
 /*
  * settings.h - PostgreSQL's settings in a running agent: the document's section `postgres`, and the
- * HTTP page of this node's values. See docs/settings.md.
+ * HTTP page of this node's values. See docs/guide/settings.md.
  *
  * Threads: the loop's.
  */

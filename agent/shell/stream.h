@@ -1,6 +1,6 @@
 /*
  * stream.h - GET /hawser/stream and POST /hawser/quiet: gateways hear of each change at once, and
- * say whether they hold their clients. docs/http-api.md
+ * say whether they hold their clients. docs/reference/http-api.md
  *
  * Threads: the loop's. There is no timer: the core makes a step at least each 100 ms.
  */

@@ -1,5 +1,5 @@
 /*
- * watch.h - GET /hawser/watch: the status as a stream, for browsers. docs/http-api.md
+ * watch.h - GET /hawser/watch: the status as a stream, for browsers. docs/reference/http-api.md
  *
  * It needs no signature, as /hawser/status needs none. Watchers therefore have a few places that
  * are separate from the gateways' (stream.h), and each has to ask again after a minute.

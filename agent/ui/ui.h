@@ -1,5 +1,5 @@
 /*
- * ui.h - GET /ui: the status page, and the files that it loads. docs/status-page.md
+ * ui.h - GET /ui: the status page, and the files that it loads. docs/guide/monitoring.md
  *
  * The files are the same for every cluster. The browser gets all facts from the HTTP API, under
  * the rules that apply to every other client.

@@ -14,7 +14,7 @@ hapool - run a PgBouncer or Pgpool-II that follows Hawser's primary
 starts the pooler, and keeps it pointed at the primary. It is configured by environment
 variables. *HA_GATEWAY* is pgbouncer or pgpool. *PRIMARY_IP*, *REPLICAS_IP*,
 *HA_POOLER_SECRET_FILE* and, for Pgpool-II, *PCP_PASSWORD_FILE* must be as the agents have
-them. Hawser's pages pgbouncer.md and gateway.md list the others.
+them. Hawser's page reference/configuration.md lists the others.
 
 Debian's package runs it as _hawser-pgbouncer.service_ or _hawser-pgpool.service_. There
 it reports to systemd that it is ready while it still waits for a primary, and adds 30

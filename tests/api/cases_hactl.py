@@ -30,8 +30,9 @@ def read(path):
 
 
 def documented():
-    """The first two cells of each row of the table in docs/migrating.md."""
-    return re.findall(r"^\| `patronictl ([^`]*)` \| (.*?) \|", read("docs/migrating.md"), re.M)
+    """The first two cells of each row of the table in docs/install/migrating.md."""
+    page = read("docs/install/migrating.md")
+    return re.findall(r"^\| `patronictl ([^`]*)` \| (.*?) \|", page, re.M)
 
 
 @contextlib.contextmanager

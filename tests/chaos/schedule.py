@@ -7,7 +7,7 @@ nodes give the same schedule.
 import random
 
 # kind, weight, whom it may hit, shortest and longest duration in seconds. What is not in here is
-# not injected; docs/testing-results.md names what cannot be.
+# not injected; docs/limits.md names what cannot be.
 KINDS = [
     # (kind, weight, targets, least s, most s)
     ("agent-killed", 4, ("primary", "primary", "standby"), 0, 5),

@@ -163,7 +163,7 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               summary: "somebody with the cluster's secret speaks to a under a false name"
-              description: "hactl status says who; docs/rules.md what to do (rule 160)."
+              description: "hactl status says who; docs/reference/rules.md what to do (rule 160)."
       - eval_time: 5m
         alertname: HawserMemberExpelled
         exp_alerts:
@@ -314,7 +314,7 @@ tests:
           - exp_labels: {severity: critical, scope: u, instance: c}
             exp_annotations:
               summary: "the server of c needs an operator: rule 329"
-              description: "Data, disk, start or copy: hactl explain says which, docs/rules.md what to do."
+              description: "Data, disk, start or copy: hactl explain says which, docs/reference/rules.md what to do."
       - eval_time: 2m # no agent answers at all
         alertname: HawserNoPrimary
         exp_alerts:

@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests/tidy"))
 sys.dont_write_bytecode = True
 from rules import ARROWS, EXCEPTIONS  # noqa: E402
 
+MAP = "docs/internals/architecture.md"
 VARIABLE = re.compile(r"(?<![\w$])((?:HA|HAPOOL|HAWSER|POSTGRES|POSTGRESQL|PGPOOL|PCP)"
                       r"_[A-Z][A-Z0-9_]*)\b(?![*_])")
 # Whatever reads variables: the agent, the gateway container, the deploy script, the images.
@@ -79,35 +80,35 @@ def arrows_block():
 
 
 def check_arrows(_documents):
-    if arrows_block() not in read("docs/architecture.md"):
-        yield "docs/architecture.md: its list of includes is outdated: tests/docs/run --rewrite"
+    if arrows_block() not in read(MAP):
+        yield f"{MAP}: its list of includes is outdated: tests/docs/run --rewrite"
 
 
 def rewrite():
     """Puts the list of includes into architecture.md."""
     text, n = re.subn(r"(enforces it:\n\n)(?:    .*\n)+", lambda m: m.group(1) + arrows_block(),
-                      read("docs/architecture.md"))
+                      read(MAP))
     if n == 1:
-        with open(os.path.join(ROOT, "docs/architecture.md"), "w", encoding="utf-8") as f:
+        with open(os.path.join(ROOT, MAP), "w", encoding="utf-8") as f:
             f.write(text)
     return 1 - n
 
 
 def check_decisions(_documents):
-    """architecture.md names every page of docs/decisions/."""
-    text = read("docs/architecture.md")
-    for name in sorted(os.listdir(os.path.join(ROOT, "docs/decisions"))):
+    """architecture.md names every page of docs/internals/decisions/."""
+    text = read(MAP)
+    for name in sorted(os.listdir(os.path.join(ROOT, "docs/internals/decisions"))):
         if f"(decisions/{name})" not in text:
-            yield f"docs/architecture.md: does not name decisions/{name}"
+            yield f"{MAP}: does not name decisions/{name}"
 
 
 def check_order(_documents):
     """architecture.md lists the rules of a step as decide_step() calls them."""
     step = read("agent/core/core.c").partition("\ndecide_step(")[2].partition("\n}")[0]
     called = re.findall(r"(\w+)\(core, fx\);", step)
-    listed = read("docs/architecture.md").partition("`decide_step`):\n\n")[2].partition("\n\n")[0]
+    listed = read(MAP).partition("`decide_step`):\n\n")[2].partition("\n\n")[0]
     if not called or listed.split() != called:
-        yield f"docs/architecture.md: the order of a step is {' '.join(called)}"
+        yield f"{MAP}: the order of a step is {' '.join(called)}"
 
 
 CHECKS = {"greps": check_greps, "variables": check_variables, "arrows": check_arrows,

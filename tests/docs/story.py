@@ -1,4 +1,4 @@
-"""The ten years of operating.md, held against the tests that each part names.
+"""The recurring tasks of the guide, held against the tests that run their commands.
 
 A command counts as run if one of these tests takes its commands from below a heading that has it,
 or has its verbs and options in the strings of one line. What it calls in its file or in engines.py
@@ -9,10 +9,45 @@ import re
 
 from statements import ROOT, read
 
-PAGE = "docs/operating.md"
-SUBJECTS = ("restore drill", "minor version", "major version", "lost disk", "lost site")
-# A suite, or a test.
-NAME = re.compile(r"\bin (?:the suite )?`(\w+)`|`([a-z0-9]+(?:_[a-z0-9]+){2,})`")
+# (page, heading) -> the tests that run its commands, as suite/test.
+PARTS = {
+    ("docs/guide/backup-and-recovery.md", "Backups, and a restore drill every month"): [
+        "swarm/a_dropped_table_comes_back_in_a_new_stack",
+        "backup/a_dropped_table_is_restored_across_a_failover",
+        "backup/a_hole_and_a_lost_repository_are_reported",
+    ],
+    ("docs/guide/upgrades.md", "A minor version"): [
+        "swarm/an_image_is_built_anew_and_deployed",
+        "swarm/an_image_is_rolled_out_with_hand_over",
+        "swarm/a_broken_image_stops_at_one_task_and_is_rolled_back",
+        "packages/a_minor_version_of_postgresql_comes_by_apt",
+        "packages/an_upgrade_waits_for_a_member_and_can_be_taken_back",
+    ],
+    ("docs/guide/upgrades.md", "A major version"): [
+        "swarm/from_debian_12_and_postgresql_15_to_13_and_17",
+        "upgrade/three_members_are_upgraded_under_a_writer",
+        "upgrade/the_check_names_each_obstacle_and_stops_nothing",
+    ],
+    ("docs/guide/upgrades.md", "Another Debian, another image, an extension"): [
+        "images/extensions_of_the_page_survive_a_switchover",
+        "images/a_deployment_refuses_another_c_library_and_another_major",
+        "images/another_c_library_is_reported_until_all_have_it_and_reindex_has_run",
+        "swarm/from_debian_12_and_postgresql_15_to_13_and_17",
+    ],
+    ("docs/guide/maintenance.md", "A lost disk"): [
+        "swarm/a_reinstalled_node_is_rebuilt",
+        "swarm/a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica",
+        "packages/a_machine_with_a_new_disk_is_rebuilt",
+    ],
+    ("docs/guide/maintenance.md", "More machines"): [
+        "swarm/a_reader_is_added_and_gets_a_vote",
+    ],
+    ("docs/guide/disaster-recovery.md", "A lost site"): [
+        "swarm/a_standby_cluster_serves_reads_until_its_site_is_lost",
+        "site/sites_change_roles",
+        "site/failovers_at_both_sites",
+    ],
+}
 
 
 def functions_of(path):
@@ -31,7 +66,7 @@ def source_of(suite, test):
 
 
 def is_typed(command, heading):
-    return any(f"\n{command}\n" in section for path in glob.glob("docs/*.md", root_dir=ROOT)
+    return any(f"\n{command}\n" in section for path in glob.glob("docs/*/*.md", root_dir=ROOT)
                for section in re.split(r"\n###? ", read(path)) if section.startswith(heading))
 
 
@@ -45,26 +80,17 @@ def is_run(command, source):
     return bool(words) and any(all(w in re.split(r"[\s;]+", line) for w in words) for line in lines)
 
 
-def check_part(text):
-    sources, suite = [], None
-    for paragraph in re.findall(r"\bTests?, in .*?(?:\n\n|\Z)", text, re.S):
-        for named, test in NAME.findall(" ".join(paragraph.split())):
-            suite = named or suite
-            source = source_of(suite, test) if test else ""
-            if source is None:
-                yield f"the suite {suite} has no test {test}"
-            sources.append(source or "")
+def check_part(text, tests):
+    sources = {test: source_of(*test.split("/")) for test in tests}
+    yield from (f"there is no test {test}" for test, source in sources.items() if source is None)
     commands = "".join(re.findall(r"^```\n(.*?)^```$", text, re.M | re.S)).splitlines()
     if not commands:
         yield "it has no commands"
     yield from (f"none of its tests runs {command}" for command in commands
-                if not any(is_run(command, source) for source in sources))
+                if not any(is_run(command, source or "") for source in sources.values()))
 
 
 def check_story():
-    story = read(PAGE).partition("\n## Ten years\n")[2].partition("\n## ")[0]
-    parts = dict(part.split("\n", 1) for part in story.split("\n### ")[1:])
-    yield from (f"{PAGE}: the ten years lack a {subject}" for subject in SUBJECTS
-                if not any(subject in heading for heading in parts))
-    for heading, text in parts.items():
-        yield from (f"{PAGE}: {heading}: {fault}" for fault in check_part(text))
+    for (page, heading), tests in PARTS.items():
+        text = read(page).partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+        yield from (f"{page}: {heading}: {fault}" for fault in check_part(text, tests))

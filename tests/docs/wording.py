@@ -1,9 +1,10 @@
 """Words that the texts of this project do not use, and what to write instead.
 
-PostgreSQL's manual and the Raft paper have a term for nearly everything here; docs/protocol.md
-lists the few others. Texts are what a reader meets who does not know the code: documents, man
-pages, strings in C sources (log, errors, --help), the output of scripts, and the comments of files
-that operators edit. Code in a document (backquotes, indented or fenced lines) is not a text.
+PostgreSQL's manual and the Raft paper have a term for nearly everything here;
+docs/internals/protocol.md lists the few others. Texts are what a reader meets who does not know the
+code: documents, man pages, strings in C sources (log, errors, --help), the output of scripts, and
+the comments of files that operators edit. Code in a document (backquotes, indented or fenced lines)
+is not a text.
 """
 
 import ast

@@ -13,7 +13,7 @@ REFUSED_CLIENT = "INSERT INTO precious VALUES ('s3cret row');\nSELECT pg_sleep(0
 
 
 def documented_fields():
-    table = read(f"{ROOT}/docs/logs.md").split("| field |")[1].split("\n\n")[0]
+    table = read(f"{ROOT}/docs/guide/monitoring.md").split("| field |")[1].split("\n\n")[0]
     return set(re.findall(r"^\| `(\w+)` \|", table, re.M))
 
 

@@ -12,7 +12,7 @@ Method: eight writers to each node stamp each answer with CLOCK_BOOTTIME, the cl
 
 An answer that was checked in time and caught by a stop on its way out arrives when its backend
 wakes: at most one of a session, asked for before the stop. It is counted and allowed; see S1 in
-docs/invariants.md.
+docs/internals/invariants.md.
 
 The table of the faults in the end counts what stands in the file of --results, or this run alone.
 """

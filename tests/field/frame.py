@@ -138,8 +138,8 @@ class Case:
 
 
 def printed_for(rule):
-    """The commands that docs/rules.md prints for a rule, in their order."""
-    with open(f"{labs.ROOT}/docs/rules.md", encoding="utf-8") as f:
+    """The commands that docs/reference/rules.md prints for a rule, in their order."""
+    with open(f"{labs.ROOT}/docs/reference/rules.md", encoding="utf-8") as f:
         entry = re.search(rf"^- \*\*{rule}\*\*.*?<br>(.*?)(?=^- |^#|\Z)", f.read(), re.S | re.M)
     return [code for code in " ".join(entry[1].split()).split("`")[1::2] if " " in code]
 

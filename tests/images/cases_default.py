@@ -1,4 +1,4 @@
-"""The images as they are built without arguments, and docs/compose.md."""
+"""The images as they are built without arguments, and docs/install/compose.md."""
 import json
 import re
 
@@ -9,7 +9,7 @@ import pages
 
 LIMITS_MB = {"database": 380, "pgpool": 120, "pgbouncer": 120}
 LABELS = ("title", "description", "licenses", "version", "revision", "base.name")
-PAGE = "docs/compose.md"
+PAGE = "docs/install/compose.md"
 
 
 def check_images(machine, note, major, tag="latest", args=()):

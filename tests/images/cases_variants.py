@@ -1,4 +1,5 @@
-"""Images with build arguments: docs/extensions.md. Each other base compiles Hawser once more."""
+"""Images with build arguments: docs/install/images.md. Each other base compiles Hawser once
+more."""
 import json
 import os
 import re
@@ -10,7 +11,7 @@ from machine import NODES
 import pages
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-PAGE = "docs/extensions.md"
+PAGE = "docs/install/images.md"
 BOOKWORM = ("DEBIAN=bookworm",)
 DIFFERS = "collation version differs"
 WORDS = "CREATE TABLE words AS SELECT md5(n::text) AS w FROM generate_series(1, 1000) n; " \

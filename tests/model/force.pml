@@ -1,5 +1,5 @@
 /*
- * force.pml - section 7 of docs/protocol.md as a Spin model: forced recovery and eras.
+ * force.pml - section 7 of docs/internals/protocol.md as a Spin model: forced recovery and eras.
  *
  * Each era has a log. A force begins one with the survivor as its only member; the others live on
  * in the old era until a status of the new one reaches them, forget their id, and are admitted

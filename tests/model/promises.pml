@@ -1,5 +1,5 @@
 /*
- * promises.pml - sections 3 to 5 of docs/protocol.md as a Spin model.
+ * promises.pml - sections 3 to 5 of docs/internals/protocol.md as a Spin model.
  *
  * Members promise, a holder leases, the log appoints. Any step may be delayed
  * for ever (that is loss, a freeze, a slow disk, a lagging log), any message

@@ -1,4 +1,4 @@
-"""Builds the packages as docs/deploying-debian.md says, from a copy of the tree in build/."""
+"""Builds the packages as docs/install/debian.md says, from a copy of the tree in build/."""
 import functools
 import glob
 import hashlib
@@ -9,7 +9,7 @@ import shutil
 from harness import ROOT, check, read
 import lab as labs
 
-PAGE = "docs/deploying-debian.md"
+PAGE = "docs/install/debian.md"
 PROGRAMS = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools/", "debian/",
             "docs/man/", "docs/meson.build", "meson")
 BUILD_S = 1200

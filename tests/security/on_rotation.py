@@ -1,4 +1,5 @@
-"""Secrets are rotated as docs/secrets.md says, under a writer; then a thief tries the old ones."""
+"""Secrets are rotated as docs/guide/security.md says, under a writer; then a thief tries the old
+ones."""
 import contextlib
 import os
 import re
@@ -244,7 +245,7 @@ def a_half_done_rotation_survives_a_copy_and_a_failover(run):
 
 @only_full
 def a_cluster_secret_of_level_1_is_replaced_by_restarts(run):
-    """The table of docs/secrets.md. All other secrets are derived, and change with it."""
+    """The table of docs/guide/security.md. All other secrets are derived, and change with it."""
     derived = {f"{variable}_FILE": "" for name, (variable, _) in labs.SECRETS.items()
                if name != "superuser"}
     lab = run.cluster(lease_ms=4000, env={**derived, **CALM["env"], "HA_LEGACY_SECRETS": "use"})

@@ -11,8 +11,11 @@ from harness import ROOT, check, read
 import engines
 import lab as labs
 
-DEPLOYING = "docs/deploying.md"
-OPERATING = "docs/operating.md"
+DEPLOYING = "docs/install/swarm.md"
+BACKUPS = "docs/guide/backup-and-recovery.md"
+UPGRADES = "docs/guide/upgrades.md"
+MAINTENANCE = "docs/guide/maintenance.md"
+SITES = "docs/guide/disaster-recovery.md"
 # A status may say "no primary" (1) or "not ready" (5); the scenarios look at its text.
 MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,)}
 

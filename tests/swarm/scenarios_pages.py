@@ -39,7 +39,7 @@ def the_firewall_of_the_page_keeps_strangers_out(stack, _note, _is_full):
 def the_exporters_of_the_page_see_their_own_servers(stack, _note, _is_full):
     """deploy/monitoring.yml, with its image, role and secret."""
     primary, reader = stack.wait_ready(), stack.reader
-    reader.open("postgres_exporter", "docs/monitoring.md")
+    reader.open("postgres_exporter", "docs/guide/monitoring.md")
     stack.builder.wait_build(pages.build(stack.builder, reader.next_block(""), stack.build_args))
     stack.lab.load(stack.builder.run_dir, "hawser-exporter:latest", name="exporter")
     reader.type()

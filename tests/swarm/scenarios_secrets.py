@@ -170,7 +170,8 @@ def deploy_and_wait(stack, *options):
 
 @only_full
 def a_running_stack_changes_to_a_companys_pki(stack, note, _is_full):
-    """HA_TLS_DIR as docs/tls.md says; then a renewal, a switchover by the job, and the way back."""
+    """HA_TLS_DIR as docs/guide/security.md says; then a renewal, a switchover by the job, and the
+    way back."""
     stack.primary = stack.wait_ready()
     stack.build_and_load(stacks.ROOT, "pgbouncer", stack.build_args)
     company = Company(stack, f"company-{len(stack.writers)}")

@@ -1,4 +1,4 @@
-"""The ten years of docs/operating.md, typed from the page. Each scenario deploys a new stack."""
+"""Ten years of a cluster, typed from docs/guide. Each scenario deploys a new stack."""
 import os
 import re
 import time
@@ -106,7 +106,7 @@ def a_dropped_table_comes_back_in_a_new_stack(stack, note, _is_full):
     stack.sql(primary.ip, "DROP TABLE orders", check_status=True)
     archive(stack)
 
-    reader.open("Backups, and", pages.OPERATING)
+    reader.open("Backups, and", pages.BACKUPS)
     says(reader.type(), "full", "all checksums match", "replayed to")
     cluster = stack.status(primary)["cluster_id"]
     remove_stack(stack)
@@ -129,7 +129,7 @@ def an_image_is_built_anew_and_deployed(stack, _note, _is_full):
     start_over(stack)
     stack.reader.shell("deploy/hawser deploy --wait")
     stack.create_ledger()
-    stack.reader.open("A minor version", pages.OPERATING)
+    stack.reader.open("A minor version", pages.UPGRADES)
     build, deploy = stack.reader.next_block("").splitlines()
     stack.builder.wait_build(pages.build(stack.builder, build.replace(" --pull", ""),
                                          stack.build_args, tag="years"), 1800)
@@ -142,8 +142,8 @@ def an_image_is_built_anew_and_deployed(stack, _note, _is_full):
 
 
 def build_both_majors(stack):
-    """As docs/upgrading.md says. -> the image with 15, and the one with 15 and 17"""
-    lines = re.findall(r"^    (docker build .*)$", pages.read(f"{ROOT}/docs/upgrading.md"), re.M)
+    """As docs/guide/upgrades.md says. -> the image with 15, and the one with 15 and 17"""
+    lines = re.findall(r"^    (docker build .*)$", pages.read(f"{ROOT}/{pages.UPGRADES}"), re.M)
     images = [re.search(r"-t (\S+)", line)[1] for line in lines]
     stack.builder.base_image("bookworm")
     stack.builder.base_image("trixie")
@@ -186,7 +186,7 @@ def from_debian_12_and_postgresql_15_to_13_and_17(stack, note, _is_full):
     wait_gateways(stack, primary)
     writer, begun = GatewayWriter(stack, primary), time.monotonic()
     writer.wait_write(begun)
-    reader.open("A major version", pages.OPERATING)
+    reader.open("A major version", pages.UPGRADES)
     says(reader.type(), "has passed its check", "The way back is closed", "removes its data")
     writer.wait_write(time.monotonic())
     writer.stop()
@@ -222,7 +222,7 @@ def a_reader_is_added_and_gets_a_vote(stack, _note, _is_full):
     label(stack, third, True)
     stack.members.append(third)
     edit(stack, REPLICAS_IP=second.ip, READER_IPS=third.ip)
-    reader.open("More machines", pages.OPERATING)
+    reader.open("More machines", pages.MAINTENANCE)
     reader.type()
     wait_replaced(stack, "database", 3, old)
     wait_update(stack, "completed")
@@ -297,7 +297,7 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
         far.docker("kill", "other_site", check=False)
     labs.wait_for("the loss to be seen", lambda: not stack.status(
         stack.primary)["site"].get("other", {}).get("primary"), 120, 1)
-    reader.open("A lost site", pages.OPERATING)
+    reader.open("A lost site", pages.SITES)
     says(reader.type(), "last answered", "promoted")
     primary = stack.wait_healthy()
     wait_gateways(stack, primary)

@@ -1,10 +1,11 @@
-"""docs/invariants.md tells the truth: what it names under "asserted in" asserts that invariant."""
+"""docs/internals/invariants.md tells the truth: what it names under "asserted in" asserts that
+invariant."""
 
 import re
 
 from source import functions
 
-PAGE = "docs/invariants.md"
+PAGE = "docs/internals/invariants.md"
 ROW = re.compile(r"^- \*\*((?:INV-|S)\d+)\*\* is asserted in (.*?)Watched by", re.M | re.S)
 PLACE = re.compile(r"`([\w/]+\.c)` \(((?:`\w+`(?:, )?)+)\)")
 

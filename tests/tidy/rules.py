@@ -1,5 +1,6 @@
 """The house rules. A rule takes a Tree and yields (path, line, text); it says nothing when all is
-well. See docs/architecture.md for the arrows and docs/hacking.md for the figures.
+well. See docs/internals/architecture.md for the arrows and docs/internals/hacking.md for the
+figures.
 """
 
 import collections
@@ -212,6 +213,8 @@ def rule_width(tree):
                 yield path, n, f"{len(line)} columns, 100 are allowed"
     for path in tree.named(".md"):
         for n, line in enumerate(tree.lines(path), 1):
+            if line.startswith("|"):  # a row cannot be wrapped, so only what it shows counts
+                line = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", line)
             if len(line) > 120:
                 yield path, n, f"{len(line)} columns, 120 are allowed"
 

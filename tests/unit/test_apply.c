@@ -1,6 +1,6 @@
 /*
- * Goal:   every command about reigns does what docs/protocol.md section 2 says, and nothing when
- *         its precondition does not hold.
+ * Goal:   every command about reigns does what docs/internals/protocol.md section 2 says, and
+ *         nothing when its precondition does not hold.
  * Method: tables of commands against a cluster of three with a holder, a vacant reign, a paused
  *         cluster; each refusal is compared with the state before, byte by byte. The declaration
  *         and the members have files of their own: test_declare.c, test_members.c.

@@ -1,6 +1,6 @@
 /*
- * Goal:   declared tags and settings mean what docs/tags.md and docs/settings.md say, and each
- *         wrong one is refused with words.
+ * Goal:   declared tags and settings mean what docs/guide/replication.md and docs/guide/settings.md
+ *         say, and each wrong one is refused with words.
  * Method: documents, files and labels made by hand, for three databases and a witness.
  */
 #include <setjmp.h>

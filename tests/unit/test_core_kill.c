@@ -79,7 +79,7 @@ under_declared_it_is_said_and_the_same_one_serves_again(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
-/* What docs/operating.md says to do. */
+/* What docs/troubleshooting.md says to do. */
 static void
 under_declared_another_declaration_helps(void **state)
 {

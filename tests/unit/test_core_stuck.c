@@ -353,7 +353,7 @@ a_primary_that_recovers_alone_has_all_the_time_while_it_goes_on(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
-/* What docs/rules.md says to type. */
+/* What docs/reference/rules.md says to type. */
 static void
 a_declaration_ends_a_recovery_that_lasts(void **state)
 {

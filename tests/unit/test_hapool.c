@@ -86,7 +86,8 @@ renamed_settings_go_by_version(void **state)
     }
 }
 
-/* Each of these once let Pgpool move, or keep, what the agents say otherwise; docs/gateway.md. */
+/* Each of these once let Pgpool move, or keep, what the agents say otherwise;
+ * docs/guide/connections.md. */
 static void
 pgpool_decides_nothing_by_itself(void **state)
 {

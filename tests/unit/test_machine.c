@@ -1,6 +1,6 @@
 /*
  * Goal:   no state machine of the core can wait for ever without a sentence for the operator, and
- *         docs/machines.md shows the machines that the program has.
+ *         docs/internals/machines.md shows the machines that the program has.
  * Method: every row of every table; a move that no table has; the document against the tables
  *         (`test_machine --rewrite` writes it).
  */
@@ -275,7 +275,8 @@ render(char text[TEXT_MAX])
         "What a member does in several steps is a machine with a table of its moves in\n"
         "`agent/core`. A state that waits has a time after which the next state follows, whatever "
         "else\n"
-        "happens (`machines.c`). Where the next state is the same one, [a rule](rules.md) tells "
+        "happens (`machines.c`). Where the next state is the same one, [a "
+        "rule](../reference/rules.md) tells "
         "the\n"
         "operator what to do if it lasts. This page is made from the tables:\n"
         "`build/tests/unit/test_machine --rewrite`.\n");
@@ -297,7 +298,7 @@ the_document_shows_the_tables(void **unused)
 {
     static char want[TEXT_MAX];
     static char have[TEXT_MAX];
-    FILE *f = fopen(DOCS_DIR "/machines.md", "r");
+    FILE *f = fopen(DOCS_DIR "/internals/machines.md", "r");
 
     (void)unused;
     assert_non_null(f);
@@ -322,7 +323,7 @@ main(int argc, char **argv)
 
     if (argc == 2 && strcmp(argv[1], "--rewrite") == 0) {
         static char text[TEXT_MAX];
-        FILE *f = fopen(DOCS_DIR "/machines.md", "w");
+        FILE *f = fopen(DOCS_DIR "/internals/machines.md", "w");
 
         render(text);
         return f != NULL && fputs(text, f) >= 0 && fclose(f) == 0 ? 0 : 1;

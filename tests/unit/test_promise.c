@@ -1,8 +1,8 @@
 /*
  * Goal:   a promise is kept (INV-1): nobody is granted a later reign before it ran out,
  *         was released, or - after a restart - could have run out; a reign has one holder.
- * Method: each rule of docs/protocol.md, section 3, by itself, at its edge; then a sweep in
- *         which holder and grantor run on clocks apart by the whole allowance.
+ * Method: each rule of docs/internals/protocol.md, section 3, by itself, at its edge; then a sweep
+ *         in which holder and grantor run on clocks apart by the whole allowance.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -165,8 +165,8 @@ a_persons_wish_makes_a_copy_due_and_never_of_the_holders_data(void **unused)
     assert_false(core.rebuild.machine.state == REBUILD_DUE);
 }
 
-/* What docs/rules.md says to type (388) when it does not start, or not in sight: then it is being
- * started whenever somebody asks. */
+/* What docs/reference/rules.md says to type (388) when it does not start, or not in sight: then it
+ * is being started whenever somebody asks. */
 static void
 a_standby_that_does_not_start_can_be_copied_anew(void **unused)
 {

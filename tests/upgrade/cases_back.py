@@ -141,7 +141,7 @@ def a_failure_after_the_switch_leaves_the_new_cluster(run):
 
 @only_full
 def the_old_data_found_a_cluster_if_the_only_new_copy_is_lost(run):
-    """As docs/upgrading.md says it."""
+    """As docs/guide/upgrades.md says it."""
     lab = up.cluster(run)
     n1, n2, n3 = lab.nodes
     sums = up.checksums(n1)

@@ -25,7 +25,8 @@ def replaced_one_at_a_time(lab):
 
 @scenario
 def three_members_are_upgraded_under_a_writer(run):
-    """The commands of docs/operating.md; no write is lost, and the old data stay until told."""
+    """The commands of docs/guide/upgrades.md; no write is lost, and the old data stay until
+    told."""
     lab = up.cluster(run, failover="auto")
     n1, n2, _ = lab.nodes
     n1.sql("ALTER SYSTEM SET work_mem = '7MB'")

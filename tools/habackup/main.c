@@ -1,5 +1,5 @@
 /*
- * habackup - what the agent and PostgreSQL run for backups: docs/backups.md.
+ * habackup - what the agent and PostgreSQL run for backups: docs/guide/backup-and-recovery.md.
  */
 #include <getopt.h>
 #include <jansson.h>

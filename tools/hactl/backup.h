@@ -1,5 +1,5 @@
 /*
- * backup.h - hactl backup and hactl backups (docs/backups.md).
+ * backup.h - hactl backup and hactl backups (docs/guide/backup-and-recovery.md).
  */
 #ifndef HA_TOOLS_HACTL_BACKUP_H
 #define HA_TOOLS_HACTL_BACKUP_H

@@ -1,5 +1,5 @@
 /*
- * document.h - for the verbs that read or change the replicated document (docs/settings.md).
+ * document.h - for the verbs that read or change the replicated document (docs/guide/settings.md).
  *
  * Each begins with change_init(). Where a function here fails, it has told the user why, and the
  * verb returns its status.

@@ -1,5 +1,6 @@
 /*
- * The two verbs for the day when the majority is gone for good: docs/protocol.md, section 7.
+ * The two verbs for the day when the majority is gone for good: docs/internals/protocol.md, section
+ * 7.
  *
  * They ask one member to go on without the others, of which the operator names those that are
  * dead. hactl refuses what it can see to be wrong; the agent refuses what it can.

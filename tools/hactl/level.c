@@ -1,5 +1,6 @@
 /*
- * The level of what members write to each other, and the way back from an update: docs/versions.md.
+ * The level of what members write to each other, and the way back from an update:
+ * docs/internals/versions.md.
  */
 #include <string.h>
 

@@ -7,7 +7,7 @@
  * restarted before and after it.
  *
  * Where the role may stay with any member, the primary is restarted by a switchover, so that its
- * clients do not wait for a server to start (docs/decisions/0025).
+ * clients do not wait for a server to start (docs/internals/decisions/0025).
  */
 #include "tools/hactl/restart.h"
 

@@ -1,5 +1,6 @@
 /*
- * schedule.h - what --at and hactl flush send, and how the status shows it (docs/schedules.md).
+ * schedule.h - what --at and hactl flush send, and how the status shows it
+ * (docs/guide/failover.md).
  */
 #ifndef HA_TOOLS_HACTL_SCHEDULE_H
 #define HA_TOOLS_HACTL_SCHEDULE_H

@@ -1,5 +1,5 @@
 /*
- * settings.h - `hactl settings` and its commands: docs/settings.md.
+ * settings.h - `hactl settings` and its commands: docs/guide/settings.md.
  */
 #ifndef HA_TOOLS_HACTL_SETTINGS_H
 #define HA_TOOLS_HACTL_SETTINGS_H

@@ -1,7 +1,7 @@
 /*
  * uri.h - all servers of a cluster as one connection string, in the syntax of a driver.
  *
- * Pure. docs/clients.md
+ * Pure. docs/guide/connections.md
  */
 #ifndef HA_TOOLS_HACTL_URI_H
 #define HA_TOOLS_HACTL_URI_H

@@ -1,4 +1,4 @@
-"""Signed requests, written from docs/http-api.md alone, for tests that cannot use hactl.
+"""Signed requests, written from docs/reference/http-api.md alone, for tests that cannot use hactl.
 
     header(node, "pooler", "GET", "/hawser/stream")       a line for curl -H
     request(node, "operator", "POST", "/hawser/pause")    (status, body)

@@ -2,7 +2,7 @@
  * backup_record.h - what the cluster knows of its backups, as entries of the document.
  *
  * They have names of schedules (schedule.h), so no operator edits or reverts them, and an agent of
- * an earlier version keeps them. There is one job at a time. See docs/decisions/0041.
+ * an earlier version keeps them. There is one job at a time. See docs/internals/decisions/0041.
  *
  * Memory: plain data; zeroed, it says that there never was a backup.
  */

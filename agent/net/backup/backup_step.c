@@ -212,7 +212,8 @@ const char *
 backup_ask(struct backup_record *r, enum backup_kind kind)
 {
     if (r->repository == 0) {
-        return "the primary has no HA_BACKUP, or this cluster has no primary: see docs/backups.md";
+        return "the primary has no HA_BACKUP, or this cluster has no primary: see "
+               "docs/guide/backup-and-recovery.md";
     }
     if ((kind == BACKUP_NONE) == (r->job.kind == BACKUP_NONE)) {
         return kind == BACKUP_NONE ? "no job is running"

@@ -432,7 +432,7 @@ check_rest(struct translation *t, const char *prefix, json_t *object)
 
     json_object_foreach(object, name, value)
     {
-        const char *why = "docs/patroni-api.md lists the keys that there are";
+        const char *why = "docs/reference/patroni-api.md lists the keys that there are";
         bool passes = json_is_null(value);
         char key[KEY_MAX];
 

@@ -1,7 +1,8 @@
 /*
  * patroni_pages.h - /patroni, /cluster and /history, in the shapes that Patroni's monitors read.
  *
- * A key that Patroni has is left out where this agent does not know its value. docs/patroni-api.md
+ * A key that Patroni has is left out where this agent does not know its value.
+ * docs/reference/patroni-api.md
  *
  * Memory: each JSON is a new reference.
  */

@@ -3,7 +3,7 @@
  *
  * The cluster has at most one scheduled switchover, and each member one scheduled restart. They
  * are tags of the scope "all", which no member has, so an agent of an earlier version keeps them
- * and ignores them. The value is a JSON object. See docs/schedules.md.
+ * and ignores them. The value is a JSON object. See docs/guide/failover.md.
  */
 #ifndef HA_NET_SCHEDULE_H
 #define HA_NET_SCHEDULE_H

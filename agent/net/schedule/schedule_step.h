@@ -4,8 +4,8 @@
  * Raft's leader carries out the switchover, and each member its own restart. The agent first
  * records in the document that it has begun, then asks its core as an operator would, and then
  * removes the entry. Each record replaces one version of the document, so a flush, or an agent with
- * an outdated view, cannot cross it. docs/decisions/0038-schedules-and-patronictl.md says why that
- * happens once.
+ * an outdated view, cannot cross it. docs/internals/decisions/0038-schedules-and-patronictl.md says
+ * why that happens once.
  *
  * Pure, like api.h.
  */

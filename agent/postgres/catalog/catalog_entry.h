@@ -2,7 +2,8 @@
  * catalog_entry.h - the declaration of one role or database, as the document has it.
  *
  * The value of an entry is a list of options with blanks between: `login`, `owner=app`. A value
- * with a blank or a quote is written in double quotes, with its quotes doubled. docs/roles.md
+ * with a blank or a quote is written in double quotes, with its quotes doubled.
+ * docs/guide/settings.md
  *
  * Pure. Memory: plain data.
  */

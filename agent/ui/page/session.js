@@ -1,5 +1,5 @@
-// Signed requests, as docs/http-api.md describes them. The role's key lives in this module's
-// memory, where WebCrypto lets it sign and lets nobody read it.
+// Signed requests, as docs/reference/http-api.md describes them. The role's key lives in this
+// module's memory, where WebCrypto lets it sign and lets nobody read it.
 
 const ROLES = ["operator", "observer"]; // the breakglass secret does not belong in a browser
 const GREETING_MS = 5000;

@@ -10,7 +10,8 @@
 
 /* ---- eras ---- */
 
-/* Until it meets the survivor of a force, nothing is guaranteed of it (docs/protocol.md, 7). */
+/* Until it meets the survivor of a force, nothing is guaranteed of it (docs/internals/protocol.md,
+ * 7). */
 static bool
 is_left_out(const struct sim_node *n)
 {

@@ -1,6 +1,6 @@
 /*
- * Gateways that hold their clients, by the rules of docs/http-api.md, and what the oracle demands
- * of a hold. They read every agent that runs, each LOOK_US.
+ * Gateways that hold their clients, by the rules of docs/reference/http-api.md, and what the oracle
+ * demands of a hold. They read every agent that runs, each LOOK_US.
  */
 #include <stdio.h>
 

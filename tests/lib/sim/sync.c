@@ -1,8 +1,8 @@
 /*
  * Synchronous replication of the virtual PostgreSQL. A rule arrives at the server's processes one
  * by one: at the checkpointer, which says whether commits wait at all, and at each walsender, which
- * releases them by its own count among those who count at that moment. docs/decisions has how the
- * real server does it.
+ * releases them by its own count among those who count at that moment. docs/internals/decisions has
+ * how the real server does it.
  */
 #include <string.h>
 

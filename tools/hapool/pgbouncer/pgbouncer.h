@@ -1,5 +1,5 @@
 /*
- * pgbouncer.h - PgBouncer as a gateway (docs/decisions/0022).
+ * pgbouncer.h - PgBouncer as a gateway (docs/internals/decisions/0022).
  *
  * Two processes run: one leads to the primary, the other to the standbys. aim.h decides where each
  * should lead and whether its clients wait; pool.h makes a process do that.
