@@ -108,7 +108,7 @@ driver_fetch(const struct task *task)
     struct err err = {0};
 
     set_own_directory();
-    if (process_start(&p, argv, &err) == HA_OK && process_finish(&p, NULL, &err) == HA_OK) {
+    if (process_start(&p, argv, NULL, &err) == HA_OK && process_finish(&p, NULL, &err) == HA_OK) {
         return 0;
     }
     return p.status == NOT_IN_ARCHIVE ? NOT_IN_ARCHIVE : ENDS_RECOVERY;
@@ -311,9 +311,21 @@ use_all_processors(void)
     }
 }
 
-int
-driver_restore(const char *label, const char *into, const char *tablespaces, struct err *err)
+void
+driver_work_in(const char *locks, const char *spool)
 {
+    set("LOCK_PATH", "%s", locks);
+    set("SPOOL_PATH", "%s", spool);
+}
+
+int
+driver_restore(const char *label,
+               const char *into,
+               const char *tablespaces,
+               const struct confine *confine,
+               struct err *err)
+{
+    struct process p;
     const char *const argv[] = {TOOL, "restore", "--type=none", "--set", label, NULL};
     /* With these it could write through a link into live data, or leave databases out. */
     static const char *const UNSAFE[] = {
@@ -325,5 +337,6 @@ driver_restore(const char *label, const char *into, const char *tablespaces, str
     use_all_processors();
     set("PG1_PATH", "%s", into);
     set("TABLESPACE_MAP_ALL", "%s", tablespaces == NULL ? "" : tablespaces);
-    return process_run(argv, NULL, err);
+    return process_start(&p, argv, confine, err) == HA_OK ? process_finish(&p, NULL, err)
+                                                          : err->code;
 }

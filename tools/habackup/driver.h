@@ -8,6 +8,7 @@
 #define HA_HABACKUP_DRIVER_H
 
 #include "tools/habackup/catalog.h"
+#include "tools/habackup/confine.h"
 #include "tools/habackup/task.h"
 
 /* Before any other function here. */
@@ -46,8 +47,14 @@ int driver_list_archive(struct catalog *c,
                         uint32_t timeline,
                         struct err *err) HA_MUST_CHECK;
 
+/* All later calls leave the locks and the spool of a live server alone. */
+void driver_work_in(const char *locks, const char *spool);
+
 /* Only the files. Tablespaces go below `tablespaces`, or with NULL to where they were. */
-int driver_restore(const char *label, const char *into, const char *tablespaces, struct err *err)
-    HA_MUST_CHECK;
+int driver_restore(const char *label,
+                   const char *into,
+                   const char *tablespaces,
+                   const struct confine *confine,
+                   struct err *err) HA_MUST_CHECK;
 
 #endif

@@ -6,11 +6,13 @@ habackup_catalog_dep = declare_dependency(link_with: habackup_catalog_lib,
   include_directories: root_inc, dependencies: [base_dep, store_dep, jansson])
 
 habackup = executable('habackup',
+  'confine.c',
   'driver.c',
   'key.c',
   'main.c',
   'process.c',
   'recovery.c',
   'restore.c',
+  'tablespace.c',
   include_directories: root_inc, install: true, install_dir: get_option('libdir') / 'hawser',
   dependencies: [habackup_catalog_dep, net_auth_dep, openssl])

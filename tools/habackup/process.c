@@ -22,7 +22,10 @@ process_become(const char *const argv[], struct err *err)
 }
 
 int
-process_start(struct process *p, const char *const argv[], struct err *err)
+process_start(struct process *p,
+              const char *const argv[],
+              const struct confine *confine,
+              struct err *err)
 {
     const char *slash = strrchr(argv[0], '/');
 
@@ -36,7 +39,8 @@ process_start(struct process *p, const char *const argv[], struct err *err)
     }
     if (p->pid == 0) {
         if (dup2(p->out, STDOUT_FILENO) >= 0 && dup2(p->errors, STDERR_FILENO) >= 0 &&
-            process_become(argv, err) != HA_OK) {
+            ((confine != NULL && confine_self(confine, err) != HA_OK) ||
+             process_become(argv, err) != HA_OK)) {
             (void)fprintf(stderr, "%s\n", err->text);
         }
         _exit(NOT_STARTED);
@@ -81,17 +85,21 @@ process_complaints(const struct process *p)
     return size_of(p->errors);
 }
 
-/* Closes it. */
 static char *
-take_text(int fd)
+read_text(int fd)
 {
     const size_t size = size_of(fd);
     char *text = calloc(1, size + 1);
 
     REQUIRE(text != NULL, "there is memory");
     ENSURE(pread(fd, text, size, 0) == (ssize_t)size, "a file in memory can be read");
-    (void)close(fd);
     return text;
+}
+
+char *
+process_log(const struct process *p)
+{
+    return read_text(p->errors);
 }
 
 /* The first error is the cause of the later ones. */
@@ -115,11 +123,13 @@ int
 process_finish(struct process *p, char **out, struct err *err)
 {
     (void)reap(p, 0);
-    char *errors = take_text(p->errors);
-    char *said = take_text(p->out);
+    char *errors = read_text(p->errors);
+    char *said = read_text(p->out);
     const char *line = best_line(errors[0] != '\0' ? errors : said);
     int rc = HA_OK;
 
+    (void)close(p->errors);
+    (void)close(p->out);
     if (errors[0] != '\0') {
         (void)fprintf(stderr, "%.*s\n", PASSED_ON_MAX, errors);
     }
@@ -141,7 +151,7 @@ int
 process_run(const char *const argv[], char **out, struct err *err)
 {
     struct process p;
-    const int rc = process_start(&p, argv, err);
+    const int rc = process_start(&p, argv, NULL, err);
 
     return rc == HA_OK ? process_finish(&p, out, err) : rc;
 }

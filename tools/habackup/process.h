@@ -12,6 +12,7 @@
 #include <sys/types.h>
 
 #include "base/err.h"
+#include "tools/habackup/confine.h"
 
 struct process {
     const char *name;
@@ -22,14 +23,20 @@ struct process {
     int status; /* as a shell has it */
 };
 
-/* argv[0] is searched in PATH. */
-int process_start(struct process *p, const char *const argv[], struct err *err) HA_MUST_CHECK;
+/* argv[0] is searched in PATH. With NULL for `confine` it may write wherever this program may. */
+int process_start(struct process *p,
+                  const char *const argv[],
+                  const struct confine *confine,
+                  struct err *err) HA_MUST_CHECK;
 
 /* Does not wait. */
 bool process_has_ended(struct process *p);
 
 /* Bytes that it has written to its standard error. */
 size_t process_complaints(const struct process *p);
+
+/* What it has written there, to be freed. */
+char *process_log(const struct process *p);
 
 /* Waits for its end, and passes its standard error on. Any status but 0 is an error, with the line
  * that explains it best. `out` may be NULL; else it gets the standard output, to be freed. */

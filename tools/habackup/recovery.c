@@ -10,9 +10,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/habackup/driver.h"
+#include "tools/habackup/tablespace.h"
+
 #define LOOK_EVERY_US 20000
-#define SETTINGS_MAX 40
-#define COMPLAINTS_MAX 8192 /* a standby that cannot stream says so again and again */
+#define SETTINGS_MAX 48
+#define SPOOL "pgsql_tmp.spool" /* in the data; no backup takes such a name along */
+#define COMPLAINTS_MAX 8192     /* a standby that cannot stream says so again and again */
 #define OPEN_DIRS_MAX 16
 #define ORIGINS_MAX "1000" /* one a subscription; no server starts that has no room for all */
 #define PORT "5432"        /* only a part of the socket's name */
@@ -85,6 +89,33 @@ forbid_forked_segments(const struct recovery *r, struct err *err)
     return rc;
 }
 
+int
+recovery_open(struct recovery *r, struct err *err)
+{
+    static struct confine confine;
+    const char *const dirs[] = {r->scratch, r->task->into};
+    char spool[2 * TASK_PATH_MAX];
+
+    (void)snprintf(r->scratch,
+                   sizeof r->scratch,
+                   "%s/%s",
+                   r->task->run_dir,
+                   r->is_disposable ? "drill" : "restore");
+    recovery_empty(r->scratch);
+    r->confine = &confine;
+    for (size_t i = 0; i < HA_COUNT_OF(dirs); i++) {
+        if (mkdir(dirs[i], 0700) != 0 && errno != EEXIST) {
+            return err_set(err, HA_EIO, "%s: %s", dirs[i], strerror(errno));
+        }
+        if (confine_allow(r->confine, dirs[i], err) != HA_OK) {
+            return err->code;
+        }
+    }
+    (void)snprintf(spool, sizeof spool, "%s/" SPOOL, r->data);
+    driver_work_in(r->scratch, spool);
+    return HA_OK;
+}
+
 static int
 prepare_files(struct recovery *r, struct err *err)
 {
@@ -93,15 +124,6 @@ prepare_files(struct recovery *r, struct err *err)
 
     (void)snprintf(signal_path, sizeof signal_path, "%s/recovery.signal", r->data);
     (void)unlink(signal_path); /* pgBackRest's; a standby would keep it */
-    (void)snprintf(r->scratch,
-                   sizeof r->scratch,
-                   "%s/%s",
-                   r->task->run_dir,
-                   r->is_disposable ? "drill" : "restore");
-    recovery_empty(r->scratch);
-    if (mkdir(r->scratch, 0700) != 0 && errno != EEXIST) {
-        return err_set(err, HA_EIO, "%s: %s", r->scratch, strerror(errno));
-    }
     if (put_file(r->scratch, "empty.conf", "", err) != HA_OK ||
         put_file(r->scratch, "hba.conf", "local all all trust\n", err) != HA_OK ||
         put_file(r->data, is_standby ? "standby.signal" : "recovery.signal", "", err) != HA_OK) {
@@ -169,6 +191,10 @@ start(struct recovery *r, struct err *err)
     static const char *const FIXED[] = {"listen_addresses=",
                                         "hot_standby=off",
                                         "archive_mode=off",
+                                        "archive_cleanup_command=",
+                                        "recovery_end_command=",
+                                        "dynamic_shared_memory_type=mmap", /* not in /dev/shm */
+                                        "log_error_verbosity=default",
                                         "autovacuum=off",
                                         "logging_collector=off",
                                         "log_destination=stderr",
@@ -187,12 +213,14 @@ start(struct recovery *r, struct err *err)
                                         "wal_retrieve_retry_interval=500ms"};
     static struct command_line line;
 
+    memset(&line, 0, sizeof line);
     add(&line, "%s/postgres", r->task->bin_dir);
     add(&line, "-D%s", r->data);
     add(&line, "--config_file=%s/empty.conf", r->scratch);
     add(&line, "--ident_file=%s/empty.conf", r->scratch);
     add(&line, "--hba_file=%s/hba.conf", r->scratch);
     add(&line, "--unix_socket_directories=%s", r->scratch);
+    add(&line, "--external_pid_file=%s/pid", r->scratch);
     add(&line, "--port=" PORT);
     add(&line, "--fsync=%s", r->is_disposable ? "off" : "on");
     for (size_t i = 0; i < HA_COUNT_OF(FIXED); i++) {
@@ -201,8 +229,14 @@ start(struct recovery *r, struct err *err)
     add(&line,
         "--%s=" ORIGINS_MAX,
         r->major >= 18 ? "max_active_replication_origins" : "max_replication_slots");
+    if (r->major < 15) {
+        add(&line, "--stats_temp_directory=pg_stat_tmp");
+    }
+    if (r->is_disposable) {
+        add(&line, "--allow_in_place_tablespaces=on");
+    }
     add_recovery(r, &line);
-    return add_sizes(r, &line, err) == HA_OK ? process_start(&r->server, line.argv, err)
+    return add_sizes(r, &line, err) == HA_OK ? process_start(&r->server, line.argv, r->confine, err)
                                              : err->code;
 }
 
@@ -223,12 +257,14 @@ is_ready(const struct recovery *r)
     return strstr(text, "\nready") != NULL;
 }
 
-int
-recovery_run(struct recovery *r, struct err *err)
+/* After a failure, `location` is that of a tablespace which it was not allowed, or "". */
+static int
+replay(struct recovery *r, char location[TASK_PATH_MAX], struct err *err)
 {
     const bool is_standby = r->task->conninfo[0] != '\0';
 
-    if (prepare_files(r, err) != HA_OK || start(r, err) != HA_OK) {
+    location[0] = '\0';
+    if (start(r, err) != HA_OK) {
         return err->code;
     }
     while (!process_has_ended(&r->server)) {
@@ -240,9 +276,87 @@ recovery_run(struct recovery *r, struct err *err)
         }
         (void)usleep(LOOK_EVERY_US);
     }
+    char *log = process_log(&r->server);
     const int rc = process_finish(&r->server, NULL, err);
 
+    if (!(tablespace_failed(log, location) && !confine_allows(r->confine, location)) &&
+        !tablespace_stray(r->data, r->confine, false, location)) {
+        location[0] = '\0';
+    }
+    free(log);
     return rc != HA_OK || is_standby ? rc : err_set(err, HA_EFAILED, "the server was stopped");
+}
+
+/* Only a new cluster may have a tablespace that is younger than the backup outside its data. */
+static int
+admit_tablespace(struct recovery *r, const char *location, struct err *err)
+{
+    if (r->is_disposable || r->task->conninfo[0] != '\0') {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "the tablespace in %s is younger than the backup, and cannot be replayed "
+                       "here; run `hactl backup` first",
+                       location);
+    }
+    if (!confine_has_landlock()) {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "the WAL makes a tablespace in %s; that needs a kernel with Landlock, or an "
+                       "earlier target",
+                       location);
+    }
+    return tablespace_claim(location, r->major, r->confine, err);
+}
+
+static void
+remove_spool(const struct recovery *r)
+{
+    char spool[2 * TASK_PATH_MAX];
+
+    (void)snprintf(spool, sizeof spool, "%s/" SPOOL, r->data);
+    recovery_empty(spool);
+    (void)rmdir(spool);
+}
+
+/* Where a link is skipped, replay makes a directory in pg_tblspc instead, which a drill can use. */
+static enum confine_links
+links_of(const struct recovery *r)
+{
+    if (r->is_disposable) {
+        return CONFINE_LINKS_SKIPPED;
+    }
+    return r->task->conninfo[0] == '\0' && confine_has_landlock() ? CONFINE_LINKS_MADE
+                                                                  : CONFINE_LINKS_REFUSED;
+}
+
+int
+recovery_run(struct recovery *r, struct err *err)
+{
+    char location[TASK_PATH_MAX];
+    int rc;
+
+    if (prepare_files(r, err) != HA_OK ||
+        tablespace_allow_restored(r->data, r->confine, err) != HA_OK) {
+        return err->code;
+    }
+    r->confine->links = links_of(r);
+    /* A server's confinement cannot be widened, so a new one continues from the restartpoint. */
+    do {
+        rc = replay(r, location, err);
+    } while (rc != HA_OK && location[0] != '\0' && admit_tablespace(r, location, err) == HA_OK);
+    /* Replay may have linked a tablespace, and written nothing to it. */
+    while (rc == HA_OK && tablespace_stray(r->data, r->confine, false, location)) {
+        rc = admit_tablespace(r, location, err);
+        if (rc != HA_OK && !r->server.has_ended) {
+            (void)kill(r->server.pid, SIGQUIT);
+            (void)!process_finish(&r->server, NULL, NULL);
+        }
+    }
+    while (tablespace_stray(r->data, r->confine, true, location)) {
+        (void)fprintf(stderr, "the link to %s is removed\n", location);
+    }
+    remove_spool(r);
+    return rc == HA_OK ? rc : err->code;
 }
 
 /* Of the programs that log in. */

@@ -2,7 +2,8 @@
  * recovery.h - a temporary server that replays the archive onto restored files.
  *
  * No client can reach it, it archives nothing, and none of the backup's own settings counts: they
- * name paths and libraries of another machine, and its subscriptions must not start.
+ * name paths and libraries of another machine, and its subscriptions must not start. It writes
+ * only below task->into and its scratch directory, and for a new cluster to unused tablespaces.
  */
 #ifndef HA_HABACKUP_RECOVERY_H
 #define HA_HABACKUP_RECOVERY_H
@@ -19,9 +20,13 @@ struct recovery {
     const char *target; /* a setting such as recovery_target_lsn=0/3000060, or NULL */
     bool is_disposable; /* nothing is synced */
 
+    struct confine *confine;
     struct process server;
     char scratch[TASK_PATH_MAX]; /* with its socket */
 };
+
+/* Before the files are restored: makes the directories, and says in r->confine what they are. */
+int recovery_open(struct recovery *r, struct err *err) HA_MUST_CHECK;
 
 /* Returns when the server has been promoted; after HA_OK it must be stopped. With task->conninfo
  * it streams what the archive lacks, ends at the target by itself, and stays a standby. */

@@ -178,7 +178,13 @@ recover(const struct plan *p, struct recovery *r, const char *tablespaces, struc
     r->catalog = &p->catalog;
     r->major = p->backup->major;
     r->target = p->setting[0] == '\0' ? NULL : p->setting;
-    if (driver_restore(p->backup->label, r->data, tablespaces, err) != HA_OK) {
+    /* A new cluster has its tablespaces where they were, and pgBackRest wants those empty. */
+    const bool is_founding = !r->is_disposable && r->task->conninfo[0] == '\0';
+
+    if (recovery_open(r, err) != HA_OK ||
+        driver_restore(
+            p->backup->label, r->data, tablespaces, is_founding ? NULL : r->confine, err) !=
+            HA_OK) {
         return err->code;
     }
     const int rc = recovery_run(r, err);
