@@ -35,9 +35,9 @@ int durable_save(struct fs *fs, const char *dir, const struct durable *record, s
 
 /*
  * DIR/state: the last applied state with its log index, so that a member knows after a restart
- * what it knew before, also while no Raft leader says how far the log counts. Not synced: losing
- * the newest is harmless. HA_ENOTFOUND when there is none or it is damaged (it is only a memory);
- * HA_EVERSION as above.
+ * what it knew before, also while no Raft leader says how far the log counts. Synced: a member that
+ * is left alone has nothing else. HA_ENOTFOUND when there is none or it is damaged (it is only a
+ * memory); HA_EVERSION as above.
  */
 int state_cache_load(
     struct fs *fs, const char *dir, struct state *state, uint64_t *index, struct err *err);

@@ -12,7 +12,6 @@
 #include "store/state_check.h"
 
 #define CACHE_NAME "state"
-#define CACHE_NEW_NAME "state.new"
 #define CACHE_KIND "HA-stat"
 #define CRC_BYTES 4
 /* The form; u32 CRC of what follows; u64 index; then the state, as in a snapshot. */
@@ -92,38 +91,6 @@ state_cache_load(
     return rc;
 }
 
-/* Beside the old file and then over it, so that a crash of the process leaves one of the two. */
-static int
-cache_write(struct fs *fs, const char *dir, const uint8_t *bytes, size_t len)
-{
-    char path[FS_PATH_MAX];
-    char path_new[FS_PATH_MAX];
-    int file = -1;
-    int rc = fs_path(path, dir, CACHE_NAME, NULL);
-
-    if (rc == HA_OK) {
-        rc = fs_path(path_new, dir, CACHE_NEW_NAME, NULL);
-    }
-    if (rc == HA_OK) {
-        rc = fs->open(fs, path_new, true, &file, NULL);
-    }
-    if (rc != HA_OK) {
-        return rc;
-    }
-    rc = fs->truncate(fs, file, 0, NULL);
-    if (rc == HA_OK) {
-        rc = fs->write_at(fs, file, 0, bytes, len, NULL);
-    }
-    (void)fs->close(fs, file);
-    if (rc == HA_OK) {
-        rc = fs->rename(fs, path_new, path, NULL);
-    }
-    if (rc != HA_OK) {
-        (void)fs->unlink(fs, path_new, NULL); /* gives the space of a full disk back */
-    }
-    return rc;
-}
-
 int
 state_cache_save(struct fs *fs, const char *dir, const struct state *state, uint64_t index)
 {
@@ -146,7 +113,7 @@ state_cache_save(struct fs *fs, const char *dir, const struct state *state, uint
     codec_writer_init(&w, bytes + FORM_BYTES, CRC_BYTES);
     codec_put_u32(&w, crc32c(0, body, len));
     len += FORM_BYTES + CRC_BYTES;
-    rc = cache_write(fs, dir, bytes, len);
+    rc = fs_replace(fs, dir, &(struct fs_content){CACHE_NAME, bytes, len}, NULL, NULL);
     free(bytes);
     return rc;
 }

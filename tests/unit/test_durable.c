@@ -325,7 +325,7 @@ cache_save_index(struct fs_mem *disk, uint64_t index)
 }
 
 static void
-a_cached_state_is_the_one_saved_or_none(void **state)
+a_cached_state_survives_a_power_cut(void **state)
 {
     (void)state;
     for (uint64_t k = 1; k <= 20; k++) {
@@ -333,15 +333,16 @@ a_cached_state_is_the_one_saved_or_none(void **state)
             for (uint64_t seed = 0; seed < SEEDS; seed++) {
                 struct fs_mem *const disk = fs_mem_new(seed * 1000 + k);
                 uint64_t index;
+                uint64_t saved = 0;
 
                 assert_int_equal(cache_load_index(disk), 0);
                 fs_mem_power_off_at(disk, k);
                 for (uint64_t n = 1; n <= 3; n++) {
-                    (void)cache_save_index(disk, n);
+                    saved = cache_save_index(disk, n) == HA_OK ? n : saved;
                 }
                 fs_mem_restart(disk, (enum fs_mem_loss)loss);
                 index = cache_load_index(disk);
-                assert_true(index <= 3);
+                assert_in_range(index, saved, saved + 1);
                 assert_int_equal(cache_save_index(disk, 4), HA_OK);
                 assert_int_equal(cache_load_index(disk), 4);
                 assert_int_equal(fs_mem_open_files(disk), 0);
@@ -442,7 +443,7 @@ main(void)
         cmocka_unit_test(every_flipped_bit_costs_nothing),
         cmocka_unit_test(damage_to_both_slots_is_refused_with_file_and_offset),
         cmocka_unit_test(a_full_disk_stops_the_first_save_only),
-        cmocka_unit_test(a_cached_state_is_the_one_saved_or_none),
+        cmocka_unit_test(a_cached_state_survives_a_power_cut),
         cmocka_unit_test(what_a_crash_left_beside_the_cache_does_not_matter),
         cmocka_unit_test(a_damaged_cache_is_none),
         cmocka_unit_test(a_cached_state_that_breaks_a_rule_is_none),
