@@ -307,6 +307,13 @@ judge_after(const struct core *core, const struct event *event, struct err *err)
     char own[LSN_TEXT_MAX];
 
     lsn_format(pg->replay_lsn, own);
+    /* Both sites have this record, and only one of them may go on from it. */
+    if (after == core->state.site.last_lsn && event->request.timeline == core->state.timeline) {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "that is this site's own last record: type it at the other site, or call "
+                       "the switchover off with --force");
+    }
     if (!core_has_lease(core) || !core->state.is_opened || pg->run != PG_RUN_UP ||
         !pg->is_in_recovery) {
         return err_set(err, HA_EBUSY, "this member is no standby leader whose PostgreSQL runs");

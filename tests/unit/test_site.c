@@ -336,6 +336,23 @@ a_planned_promotion_waits_for_the_last_record(void **unused)
 }
 
 static void
+a_demoted_site_refuses_its_own_last_record(void **unused)
+{
+    (void)unused;
+    begin();
+    other->pg.run = PG_RUN_STOPPED;
+    lab.sim->may_write = true;
+    restart_all(false, true);
+    assert_int_equal(type(REQUEST_DEMOTE, false, 0), HA_OK);
+    run(30000);
+    const uint64_t last = holder()->core.state.site.last_lsn;
+
+    assert_int_not_equal(last, 0);
+    assert_int_equal(type(REQUEST_PROMOTE, false, last), HA_EREFUSED);
+    assert_true(state_is_following(&holder()->core.state));
+}
+
+static void
 no_environment_changes_the_role(void **unused)
 {
     (void)unused;
@@ -422,6 +439,7 @@ main(void)
         cmocka_unit_test(own_writes_are_given_up_by_force_only),
         cmocka_unit_test(two_forced_promotions_begin_different_timelines),
         cmocka_unit_test(a_planned_promotion_waits_for_the_last_record),
+        cmocka_unit_test(a_demoted_site_refuses_its_own_last_record),
         cmocka_unit_test(no_environment_changes_the_role),
         cmocka_unit_test(a_primarys_data_are_not_replaced_for_an_environment),
         cmocka_unit_test(a_site_that_is_not_followed_is_explained),
