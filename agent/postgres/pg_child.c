@@ -184,12 +184,13 @@ exec_set_fds(const struct exec_plan *plan)
 }
 
 static void
-exec_reset_signals(void)
+exec_reset_signals(bool ignores_hangup)
 {
     struct sigaction sa = {.sa_handler = SIG_DFL};
     sigset_t none;
 
     for (int s = 1; s < 32; s++) {
+        sa.sa_handler = s == SIGHUP && ignores_hangup ? SIG_IGN : SIG_DFL;
         if (s != SIGKILL && s != SIGSTOP) {
             (void)sigaction(s, &sa, NULL);
         }
@@ -209,7 +210,7 @@ exec_child(const struct exec_plan *plan)
         char *const *out;
     } argv = {.in = spec->argv};
 
-    exec_reset_signals();
+    exec_reset_signals(spec->ignores_hangup);
     (void)setsid();
     (void)umask(077);
     exec_set_fds(plan);

@@ -30,6 +30,7 @@ struct pg_child_spec {
     gid_t gid;
     bool is_guardian;    /* stays who we are, and ends its tree by itself when it gets time */
     int quit_signal;     /* the first step of pg_child_kill(), and the death signal */
+    bool ignores_hangup; /* until it has a handler of its own */
     bool quotes_clients; /* a carriage return in its output must not begin a line */
     int input_fd;        /* becomes its standard input; 0 = /dev/null */
     int keep_fds[4];

@@ -12,6 +12,7 @@
 
 #define ALONE_MAX 32 /* so many settings are taken back one by one */
 #define QUIET_MS 10000
+#define HEADING "# Written by the agent: the settings of the last start that worked.\n"
 
 static void
 worked_path(const struct postgres *pg, char out[PG_PATH_MAX + 32])
@@ -28,8 +29,10 @@ read_worked(const struct postgres *pg, struct pg_user_conf *out)
 
     worked_path(pg, path);
     pg_user_conf_free(out);
-    is_read =
-        pg_file_read(path, &text, NULL) == HA_OK && pg_syntax_parse(text, true, out, NULL) == HA_OK;
+    /* An empty or torn file would say that settings were not in force. */
+    is_read = pg_file_read(path, &text, NULL) == HA_OK &&
+              strncmp(text, HEADING, strlen(HEADING)) == 0 && text[strlen(text) - 1] == '\n' &&
+              pg_syntax_parse(text, true, out, NULL) == HA_OK;
     free(text);
     return is_read;
 }
@@ -97,16 +100,13 @@ pg_fallback_keep(struct postgres *pg)
     struct pg_fallback *f = &pg->fallback;
     char path[PG_PATH_MAX + 32];
     struct pg_text text = {0};
-    struct err err = {0};
 
     f->is_searching = false;
     f->quiet_until_ms = 0;
     worked_path(pg, path);
-    pg_text_add(&text, "# Written by the agent: the settings of the last start that worked.\n");
+    pg_text_add(&text, HEADING);
     pg_user_conf_write(&f->started, NULL, &text);
-    if (pg_file_put(pg, path, &text, &err) != HA_OK) {
-        pg_log(pg, LOG_LEVEL_WARN, "settings", "%s", err.text);
-    }
+    pg_file_write_later(pg, path, &text);
 }
 
 void

@@ -88,13 +88,24 @@ write_all(int fd, const char *data, size_t len)
     return true;
 }
 
+struct owner {
+    uid_t uid;
+    gid_t gid;
+    uid_t of_directory; /* as pg_file_open_dir() takes it */
+};
+
+static struct owner
+owner_of(const struct postgres *pg, const char *path)
+{
+    return (struct owner){.uid = pg->config.uid,
+                          .gid = pg->config.gid,
+                          .of_directory = is_among_data(pg, path) ? pg->config.uid : 0};
+}
+
 /* False with errno. */
 static bool
-replace_at(const struct postgres *pg,
-           int dir,
-           const char *name,
-           const struct pg_text *text,
-           bool is_synced)
+replace_at(
+    struct owner owner, int dir, const char *name, const struct pg_text *text, bool is_synced)
 {
     char temp[NAME_MAX + 8];
 
@@ -105,7 +116,7 @@ replace_at(const struct postgres *pg,
     if (fd < 0) {
         return false;
     }
-    const bool is_done = (geteuid() != 0 || fchown(fd, pg->config.uid, pg->config.gid) == 0) &&
+    const bool is_done = (geteuid() != 0 || fchown(fd, owner.uid, owner.gid) == 0) &&
                          write_all(fd, text->data == NULL ? "" : text->data, text->len) &&
                          (!is_synced || fsync(fd) == 0) && renameat(dir, temp, dir, name) == 0;
     const int why = errno;
@@ -127,12 +138,13 @@ write_file(const struct postgres *pg,
 {
     const int64_t begun = span_begin();
     const char *name;
-    const int dir = pg_file_open_parent(path, is_among_data(pg, path) ? pg->config.uid : 0, &name);
+    const struct owner owner = owner_of(pg, path);
+    const int dir = pg_file_open_parent(path, owner.of_directory, &name);
     int rc = HA_OK;
 
     if (text->has_failed) {
         rc = err_set(err, HA_ENOMEM, "%s: %s", path, err_code_text(HA_ENOMEM));
-    } else if (dir < 0 || !replace_at(pg, dir, name, text, is_synced)) {
+    } else if (dir < 0 || !replace_at(owner, dir, name, text, is_synced)) {
         rc = pg_file_fail(err, path);
     }
     if (dir >= 0) {
@@ -240,14 +252,21 @@ pg_file_append_line(const struct postgres *pg, const char *path, const struct pg
     return is_done;
 }
 
+struct late_file {
+    struct late_file *next;
+    char path[PG_PATH_MAX + 48];
+    bool has_text; /* else it is only synced */
+    struct pg_text text;
+    struct owner owner;
+    int error;                           /* errno */
+    struct postgres_callbacks callbacks; /* a copy: the work can outlast the struct postgres */
+};
+
 /* One at a time: a disk that hangs must not take the threads that Raft's log needs. */
 static struct {
     uv_work_t work;
-    bool is_running;
-    char path[PG_PATH_MAX + 32];
-    char next[PG_PATH_MAX + 32];         /* "" = none */
-    int error;                           /* errno of the sync that has just ended */
-    struct postgres_callbacks callbacks; /* a copy: the work can outlast the struct postgres */
+    struct late_file *running;
+    struct late_file *waiting;
 } late;
 
 /* 0, or errno. */
@@ -265,56 +284,97 @@ sync_and_close(int fd)
 static void
 sync_in_pool(uv_work_t *work)
 {
+    struct late_file *f = late.running;
     const char *name;
+    const int dir = pg_file_open_parent(f->path, f->owner.of_directory, &name);
 
     (void)work;
-    late.error = sync_and_close(open_to_read(late.path));
-    if (late.error == 0) {
-        late.error = sync_and_close(pg_file_open_parent(late.path, 0, &name));
+    if (dir < 0) {
+        f->error = errno;
+        return;
     }
+    if (f->has_text) {
+        f->error = replace_at(f->owner, dir, name, &f->text, true) ? 0 : errno;
+    } else {
+        f->error = sync_and_close(open_to_read(f->path));
+        f->error = f->error == 0 && fsync(dir) != 0 ? errno : f->error;
+    }
+    (void)close(dir);
 }
 
 /* A second fsync() would prove nothing: the kernel forgets what it could not write. */
 static void
-report_sync(void)
+end_late(struct late_file *take_f)
 {
-    char text[sizeof late.path + 160];
+    char text[sizeof take_f->path + 160];
 
-    if (late.error != 0 && late.error != ENOENT) {
+    if (take_f->error != 0 && take_f->error != ENOENT) {
         (void)snprintf(text,
                        sizeof text,
                        "%s cannot be synced (%s), and may not survive a power failure: check the "
                        "disk",
-                       late.path,
-                       strerror(late.error));
-        late.callbacks.on_log(late.callbacks.data, LOG_LEVEL_ERROR, "sync_failed", text);
+                       take_f->path,
+                       strerror(take_f->error));
+        take_f->callbacks.on_log(take_f->callbacks.data, LOG_LEVEL_ERROR, "sync_failed", text);
     }
-    late.error = 0;
+    pg_text_free(&take_f->text);
+    free(take_f);
 }
 
 static void
 sync_next(uv_work_t *work, int status)
 {
     (void)status;
-    report_sync();
-    late.is_running = late.next[0] != '\0';
-    if (late.is_running) {
-        memcpy(late.path, late.next, sizeof late.path);
-        late.next[0] = '\0';
+    if (late.running != NULL) {
+        end_late(late.running);
+    }
+    late.running = late.waiting;
+    if (late.running != NULL) {
+        late.waiting = late.running->next;
         REQUIRE(uv_queue_work(work->data, work, sync_in_pool, sync_next) == 0,
                 "the pool takes work");
     }
 }
 
-void
-pg_file_sync_later(const struct postgres *pg, const char *path)
+/* Of those that wait for one path, the last one counts. */
+static void
+queue_late(const struct postgres *pg, const char *path, struct pg_text *text)
 {
-    (void)snprintf(late.next, sizeof late.next, "%s", path);
-    late.callbacks = pg->config.callbacks;
-    if (!late.is_running) {
+    struct late_file **at = &late.waiting;
+
+    while (*at != NULL && strcmp((*at)->path, path) != 0) {
+        at = &(*at)->next;
+    }
+    *at = *at != NULL ? *at : calloc(1, sizeof **at);
+    struct late_file *f = *at;
+
+    REQUIRE(f != NULL, "there is memory");
+    (void)snprintf(f->path, sizeof f->path, "%s", path);
+    pg_text_free(&f->text);
+    f->has_text = text != NULL;
+    if (text != NULL) {
+        f->text = *text;
+        *text = (struct pg_text){0};
+    }
+    f->owner = owner_of(pg, path);
+    f->callbacks = pg->config.callbacks;
+    if (late.running == NULL) {
         late.work.data = pg->config.loop;
         sync_next(&late.work, 0);
     }
+}
+
+void
+pg_file_write_later(const struct postgres *pg, const char *path, struct pg_text *text)
+{
+    REQUIRE(!text->has_failed, "there is memory");
+    queue_late(pg, path, text);
+}
+
+void
+pg_file_sync_later(const struct postgres *pg, const char *path)
+{
+    queue_late(pg, path, NULL);
 }
 
 /* --- what a data directory says by having a file --- */

@@ -27,8 +27,13 @@ int pg_file_write(const struct postgres *pg,
                   struct pg_text *text,
                   struct err *err) HA_MUST_CHECK;
 
-/* Has the thread pool sync a file that was put, and its directory. From the loop only, and for
- * one file only: of those that wait, the last one counts. A failure is logged. */
+/*
+ * pg_file_write() in the thread pool, for what a later start relies on and is written while a
+ * server runs. From the loop only. Files are written in order; a failure is logged.
+ */
+void pg_file_write_later(const struct postgres *pg, const char *path, struct pg_text *text);
+
+/* The same for a file that must be there at once, and was put: syncs it and its directory. */
 void pg_file_sync_later(const struct postgres *pg, const char *path);
 
 /* Not synced. False unless it is a plain file of PostgreSQL's user, and no link. */

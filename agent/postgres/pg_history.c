@@ -54,7 +54,10 @@ put_skipped(const struct postgres *pg, uint32_t timeline, const char *path, stru
     struct pg_text text = {0};
 
     pg_text_add(&text, "# no timeline %u is known here: its number is not used\n", timeline);
-    return pg_file_put(pg, path, &text, err);
+    const int rc = pg_file_put(pg, path, &text, err);
+
+    pg_file_sync_later(pg, path);
+    return rc;
 }
 
 int

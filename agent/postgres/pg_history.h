@@ -29,7 +29,7 @@ void pg_history_read(const char *pgdata, uint32_t timeline, struct pg_facts *fac
 
 /*
  * Makes files for the numbers above `newest` and below `next` that have none, in the running
- * server's directory. They are not synced: what a crash takes, pg_history_complete() brings back.
+ * server's directory. They are synced later: what a crash takes, pg_history_complete() restores.
  */
 int
 pg_history_skip(struct postgres *pg, uint32_t newest, uint32_t next, struct err *err) HA_MUST_CHECK;

@@ -126,6 +126,8 @@ pg_postmaster_start(struct postgres *pg,
         .quit_signal = SIGQUIT,
         .n_keep_fds = pg->config.n_inherit_fds,
         .data = pg,
+        /* It sets its handler before it reads its files, so no reload is missed. */
+        .ignores_hangup = true,
         .quotes_clients = true,
         .on_line = on_line,
         .has_room = pg_log_has_room,

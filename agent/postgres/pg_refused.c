@@ -53,6 +53,9 @@ file_write(struct postgres *pg, const char *name, const char *content)
         pg_log(pg, LOG_LEVEL_ERROR, "settings", "%s", err.text);
         return false;
     }
+    if (pg->postmaster.child != NULL) {
+        pg_file_sync_later(pg, path);
+    }
     return true;
 }
 
@@ -164,7 +167,8 @@ pg_refused_try_next(struct postgres *pg)
         return false; /* the next start shows whether it was a moment's obstacle */
     }
     worked = file_read(pg, WORKED);
-    is_written = worked != NULL && write_next(pg, worked);
+    /* An empty one is what a power failure has left, and would blame every line. */
+    is_written = worked != NULL && worked[0] != '\0' && write_next(pg, worked);
     free(worked);
     return is_written;
 }
@@ -201,7 +205,12 @@ keep_what_worked(struct postgres *pg)
     char *worked = file_read(pg, WORKED);
 
     if (r->started != NULL && (worked == NULL || strcmp(worked, r->started) != 0)) {
-        (void)file_write(pg, WORKED, r->started);
+        char path[PG_PATH_MAX + 48];
+        struct pg_text text = {0};
+
+        (void)snprintf(path, sizeof path, "%s/" WORKED, pg->config.pgdata);
+        pg_text_add_bytes(&text, r->started, strlen(r->started));
+        pg_file_write_later(pg, path, &text);
     }
     free(worked);
     end_search(pg);

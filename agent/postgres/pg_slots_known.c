@@ -6,7 +6,6 @@
 
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_log.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
 
@@ -57,16 +56,13 @@ known_save(struct postgres *pg, const struct known_slots *s)
 {
     char path[PG_PATH_MAX + 16];
     struct pg_text text = {0};
-    struct err err = {0};
 
     known_path(pg, path);
     pg_text_add(&text, "%s", s->is_own ? "own\n" : "");
     for (size_t i = 0; i < s->n; i++) {
         pg_text_add(&text, "%c %s\n", s->at[i].is_logical ? 'l' : 'p', s->at[i].name);
     }
-    if (pg_file_put(pg, path, &text, &err) != HA_OK) {
-        pg_log(pg, LOG_LEVEL_WARN, "slots", "%s", err.text);
-    }
+    pg_file_write_later(pg, path, &text);
 }
 
 const struct user_slot *

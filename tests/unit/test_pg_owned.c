@@ -141,11 +141,42 @@ a_late_sync_that_fails_is_logged(void **state)
     pg.config.loop = NULL;
 }
 
+static void
+late_files_are_all_written_and_the_last_text_counts(void **state)
+{
+    static const char *const WRITES[][2] = {{"a", "1"}, {"b", "2"}, {"a", "3"}, {"a", "4"}};
+    uv_loop_t loop;
+    char path[64];
+    char *got = NULL;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    pg.config.loop = &loop;
+    for (size_t i = 0; i < HA_COUNT_OF(WRITES); i++) {
+        struct pg_text text = {0};
+
+        (void)snprintf(path, sizeof path, "%s/%s", pgdata, WRITES[i][0]);
+        pg_text_add(&text, "%s", WRITES[i][1]);
+        pg_file_write_later(&pg, path, &text);
+    }
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    for (size_t i = 1; i < HA_COUNT_OF(WRITES); i += 2) {
+        (void)snprintf(path, sizeof path, "%s/%s", pgdata, WRITES[i][0]);
+        assert_int_equal(pg_file_read(path, &got, NULL), HA_OK);
+        assert_string_equal(got, WRITES[i][1]);
+        free(got);
+        assert_int_equal(unlink(path), 0);
+    }
+    assert_int_equal(uv_loop_close(&loop), 0);
+    pg.config.loop = NULL;
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_the_agents_goes),
+        cmocka_unit_test(late_files_are_all_written_and_the_last_text_counts),
         cmocka_unit_test(what_leaves_no_place_for_standbys_goes),
         cmocka_unit_test(a_pipe_and_a_link_to_a_secret_are_not_read),
         cmocka_unit_test(a_late_sync_that_fails_is_logged),
