@@ -11,7 +11,10 @@ from statements import ROOT, read
 
 # (page, heading) -> the tests that run its commands, as suite/test.
 PARTS = {
-    ("docs/guide/backup-and-recovery.md", "Backups, and a restore drill every month"): [
+    ("docs/guide/backup-and-recovery.md", "Point-in-time recovery (PITR)"): [
+        "swarm/a_dropped_table_comes_back_in_a_new_stack",
+    ],
+    ("docs/guide/backup-and-recovery.md", "Checking backups"): [
         "swarm/a_dropped_table_comes_back_in_a_new_stack",
         "backup/a_dropped_table_is_restored_across_a_failover",
         "backup/a_hole_and_a_lost_repository_are_reported",
@@ -28,13 +31,7 @@ PARTS = {
         "upgrade/three_members_are_upgraded_under_a_writer",
         "upgrade/the_check_names_each_obstacle_and_stops_nothing",
     ],
-    ("docs/guide/upgrades.md", "Another Debian, another image, an extension"): [
-        "images/extensions_of_the_page_survive_a_switchover",
-        "images/a_deployment_refuses_another_c_library_and_another_major",
-        "images/another_c_library_is_reported_until_all_have_it_and_reindex_has_run",
-        "swarm/from_debian_12_and_postgresql_15_to_13_and_17",
-    ],
-    ("docs/guide/maintenance.md", "A lost disk"): [
+    ("docs/guide/maintenance.md", "Replacing a dead machine or disk"): [
         "swarm/a_reinstalled_node_is_rebuilt",
         "swarm/a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica",
         "packages/a_machine_with_a_new_disk_is_rebuilt",

@@ -263,8 +263,8 @@ def a_witness_sends_on_and_a_removed_members_entries_stay(run):
 
 
 @only_full
-def the_readme_shows_what_its_commands_print(run):
-    """The section "Day two", line by line; addresses, times and other numbers may differ."""
+def the_manual_shows_what_its_commands_print(run):
+    """"Changing a setting", line by line; addresses, times and other numbers may differ."""
     def shape(text):
         return [re.sub(r"\d+", "0", " ".join(line.split())) for line in text.splitlines()]
 
@@ -273,10 +273,11 @@ def the_readme_shows_what_its_commands_print(run):
         return shape(said[-1]) == shape(shown)
     run.cluster()
     said = []
-    block = harness.read(f"{harness.ROOT}/README.md").split("## Day two")[1].split("```")[1]
+    page = harness.read(f"{harness.ROOT}/docs/guide/settings.md")
+    block = page.split("## Changing a setting")[1].split("```")[1]
     for command, shown in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", block, re.M):
         if command.startswith("hactl settings list"):  # the servers take a moment
             wait_for(command, lambda c=command, s=shown: prints(c, s), saw=lambda: said[-1])
         else:
             check(prints(command, shown), f"{command} prints:\n{said[-1]}")
-    check(len(said) >= 5, "the README has lost its commands")
+    check(len(said) >= 5, "the page has lost its commands")

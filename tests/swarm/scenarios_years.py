@@ -106,11 +106,12 @@ def a_dropped_table_comes_back_in_a_new_stack(stack, note, _is_full):
     stack.sql(primary.ip, "DROP TABLE orders", check_status=True)
     archive(stack)
 
-    reader.open("Backups, and", pages.BACKUPS)
+    reader.open("Checking backups", pages.BACKUPS)
     says(reader.type(), "full", "all checksums match", "replayed to")
     cluster = stack.status(primary)["cluster_id"]
     remove_stack(stack)
     begun = time.monotonic()
+    reader.open("Point-in-time recovery", pages.BACKUPS)
     says(reader.shell(re.sub(r"s3://\S+ --time \S+", f"{backups} --time {moment}",
                              reader.next_block("").strip())), f"of cluster {cluster}")
     note(f"deploy/hawser restore: {time.monotonic() - begun:.0f} s")
