@@ -7,6 +7,7 @@ import signal
 import subprocess
 
 import lab as labs
+import shipped
 
 PORT, READ_PORT = 6432, 6433
 PGBOUNCER = os.environ.get("HAWSER_PGBOUNCER", "/usr/sbin/pgbouncer")  # for another version
@@ -24,7 +25,8 @@ class Bouncer(labs.Node):
 
     def full_env(self):
         lab = self.lab
-        return {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8",
+        return {**shipped.environment("pgbouncer"),
+                "PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8",
                 "HA_GATEWAY": "pgbouncer", "HAPOOL_PGBOUNCER": PGBOUNCER,
                 "PRIMARY_IP": lab.primary_ip,
                 "REPLICAS_IP": ",".join(n.ip for n in lab.first

@@ -7,6 +7,7 @@ import sys
 
 from bouncers import Bouncer
 import lab as labs
+import shipped
 
 ROOT = labs.ROOT
 
@@ -17,6 +18,7 @@ PGPOOL = os.environ.get("HAWSER_PGPOOL", "/usr/sbin/pgpool")
 PGPOOL_CONF = os.environ.get("HAWSER_PGPOOL_CONF", "/etc/pgpool2/pgpool.conf"
                              if PGPOOL == "/usr/sbin/pgpool" else "")
 PCP_TOOLS = os.environ.get("HAWSER_PCP_TOOLS", "/usr/sbin")
+BALANCED = {"PGPOOL_LOAD_BALANCE": "on"}  # for tests of reads on standbys
 SUPER = "it's a \"$ecret\" p\u00e4ss"
 APP = "app's \"$ecret\" p\u00e4ss:word"
 PCP = "p:c\\p 'it' \"$x\" \u00f1"
@@ -39,13 +41,13 @@ class Gateway(labs.Node):
 
     def full_env(self):
         lab = self.lab
-        env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/root",
+        env = {**shipped.environment("pgpool"),
+               "PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/root",
                "PRIMARY_IP": lab.primary_ip,
                "REPLICAS_IP": ",".join(n.ip for n in lab.first if n.ip != lab.primary_ip),
                **lab.secrets_env("pooler"),
                "PCP_USER": PCP_USER, "PCP_PASSWORD_FILE": f"{lab.dir}/secrets/pcp_pass",
-               "PGPOOL_NUM_INIT_CHILDREN": "16", "HAPOOL_PGPOOL": PGPOOL,
-               "PGPOOL_LOAD_BALANCE": "on"}
+               "HAPOOL_PGPOOL": PGPOOL, **lab.pgpool_env}
         env.update(self.env)
         return env
 
@@ -145,10 +147,12 @@ class HAProxy(labs.Node):
 
 class GatewayLab(labs.Lab):
     """`silent`: one more gateway whose PCP port accepts and says nothing, at the client's address.
-    """
+    `pgpool_env`: what every Pgpool-II gets otherwise than the shipped stack has it."""
 
-    def __init__(self, directory, gateways=1, haproxies=0, silent=False, bouncers=0, **more):
+    def __init__(self, directory, gateways=1, haproxies=0, silent=False, bouncers=0,
+                 pgpool_env=None, **more):
         super().__init__(directory, **more)
+        self.pgpool_env = dict(pgpool_env or {})
         build = os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
         self.hapool = f"{build}/tools/hapool/hapool"
         self.pcp_ask = f"{build}/tests/gateway/pcp_ask"

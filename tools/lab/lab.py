@@ -18,7 +18,9 @@ import signal
 import subprocess
 import time
 
-from waiting import (LabError, NoAnswer, ends, holds_for, let_pass, stretch,  # noqa: F401
+import polling
+import shipped
+from waiting import (LabError, NoAnswer, ends, holds_for, kept, let_pass, stretch,  # noqa: F401
                      wait_for)
 
 NET = "10.79.0"
@@ -29,6 +31,8 @@ PSQL = next(iter(sorted(glob.glob("/usr/lib/postgresql/*/bin/psql"), reverse=Tru
 PSQL_NO_SESSION = 2  # its exit status when there was no session, or it broke
 BIN = os.path.dirname(PSQL)
 PG_MAJOR = int(BIN.split("/")[-2]) if BIN else 0  # what an agent finds here, too
+DATABASE, WITNESS = shipped.environment("database"), shipped.environment("witness")
+FAILOVER, LEASE_MS = DATABASE["HA_FAILOVER"], int(DATABASE["HA_LEASE_MS"])
 PF_EXITING = 4  # among the flags of /proc/PID/stat
 
 # Each secret's variable, and its file, which is named as in deploy/stack.yml.
@@ -245,6 +249,7 @@ class Node:
         others = [n for n in lab.nodes if not n.is_witness and not n.is_reader]
         primary = lab.primary_ip
         env = {
+            **(WITNESS if self.is_witness else DATABASE),
             "PATH": os.environ.get("PATH", "/usr/sbin:/usr/bin:/sbin:/bin"),
             "LANG": "C.UTF-8",
             "PRIMARY_IP": primary,
@@ -256,8 +261,9 @@ class Node:
             "HA_RUN_DIR": "/run/hawser",
             "HA_FAILOVER": lab.failover,
             "HA_LEASE_MS": str(lab.lease_ms),
-            "HA_LOG_LEVEL": "debug",
+            "HA_LOG_LEVEL": "debug",  # a failure must be explained by its logs alone
         }
+        env.pop("PGPOOL_HOSTS", None)  # a lab names the gateways that it has
         witnesses = [n.ip for n in lab.nodes if n.is_witness]
         if witnesses:
             env["WITNESS_IPS"] = ",".join(witnesses)
@@ -334,13 +340,7 @@ class Node:
 
     def http(self, path, seconds=2):
         """(status, body) from the agent, asked by the client; (0, reason) when it is silent."""
-        done = self.lab.client(
-            "curl", "-s", "-m", f"{seconds * stretch():.1f}", "-o", "-", "-w", "\n%{http_code}",
-            f"http://{self.ip}:8008{path}", check=False)
-        if done.returncode != 0:
-            return 0, done.stderr
-        body, _, code = done.stdout.rpartition("\n")
-        return int(code), body
+        return polling.get(f"{self.lab.prefix}-sw", self.ip, 8008, path, seconds * stretch())
 
     def status(self, check=True):
         """What the agent says of the cluster. NoAnswer when it is silent, or None (not `check`)."""
@@ -356,20 +356,23 @@ class Node:
             raise NoAnswer(f"{self.name} has no metric {name}")
         return json.loads(found[1])
 
+    def psql(self, connect_s, user=None, database=None):
+        """(the client's command, its environment)"""
+        return (["ip", "netns", "exec", f"{self.lab.prefix}-sw", PSQL, "-X", "-A", "-t", "-q", "-v",
+                 "ON_ERROR_STOP=1", "-h", self.ip, "-p", str(self.sql_port), "-U",
+                 user or self.lab.user, "-d", database or self.lab.database],
+                {**os.environ, "PGPASSFILE": f"{self.lab.dir}/secrets/pgpass",
+                 "PGCONNECT_TIMEOUT": str(max(2, int(connect_s * stretch())))})
+
     def sql(self, *texts, user=None, seconds=None, check=True, database=None):
         """What statements answer, in one session. A server that does not answer is NoAnswer after
         `seconds`, or None where nothing need answer (not `check`); a statement that fails is so,
         too."""
         seconds = seconds or (30 if check else 10)
-        connect = max(2, int((seconds if check else self.connect_s) * stretch()))
+        command, env = self.psql(seconds if check else self.connect_s, user, database)
         try:
-            done = self.lab.client(
-                PSQL, "-X", "-A", "-t", "-q", "-v", "ON_ERROR_STOP=1", "-h", self.ip, "-p",
-                str(self.sql_port), "-U", user or self.lab.user, "-d",
-                database or self.lab.database, *[w for text in texts for w in ("-c", text)],
-                check=False,
-                env={**os.environ, "PGPASSFILE": f"{self.lab.dir}/secrets/pgpass",
-                     "PGCONNECT_TIMEOUT": str(connect)}, timeout=seconds + 5)
+            done = run(*command, *[w for text in texts for w in ("-c", text)], check=False, env=env,
+                       timeout=seconds + 5)
         except NoAnswer:
             if check:
                 raise
@@ -381,12 +384,26 @@ class Node:
             return None
         return done.stdout.strip()
 
+    def poll(self, text):
+        """The one line that a statement answers, or None. A session with a server stays open until
+        the wait_for() that asks has ended; one with a gateway would stay with its first server."""
+        sessions = kept()
+        if sessions is None or self not in self.lab.nodes:
+            return self.sql(text, check=False)
+        answer = sessions[self].ask(text, self.connect_s * stretch()) if self in sessions else None
+        if answer is None:
+            sessions[self] = polling.Session(*self.psql(self.connect_s))
+            answer = sessions[self].ask(text, 15 * stretch())
+        if answer is None:
+            del sessions[self]
+        return answer
+
     def is_writable(self):
-        return self.sql("SELECT NOT pg_is_in_recovery()", check=False) == "t"
+        return self.poll("SELECT NOT pg_is_in_recovery()") == "t"
 
     def is_streaming(self):
-        return self.sql("SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'",
-                        check=False) == "1"
+        return self.poll(
+            "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "1"
 
     def log_text(self):
         try:
@@ -402,7 +419,7 @@ class Node:
 
 
 class Lab:
-    def __init__(self, directory, nodes=3, witnesses=0, failover="declared", lease_ms=2000,
+    def __init__(self, directory, nodes=3, witnesses=0, failover=FAILOVER, lease_ms=LEASE_MS,
                  prefix=None, build=None, env=None, readers=0):
         self.dir = os.path.abspath(directory)
         self.prefix = prefix or own_prefix()

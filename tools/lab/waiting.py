@@ -32,7 +32,6 @@ class Machine:
 
     def __init__(self):
         self.slowness = 1.0
-        self.worst = 1.0  # since the start of this process
         self.load = None  # at the last measurement
         self.at = 0.0
         self.thread = None
@@ -42,7 +41,6 @@ class Machine:
         for _ in range(STARTS):
             subprocess.run([POSTGRES, "--version"], stdout=subprocess.DEVNULL, check=False)
         self.slowness = min(STRETCH_MAX, max(1.0, (time.monotonic() - self.at) / QUIET_S))
-        self.worst = max(self.worst, self.slowness)
         return self.slowness
 
     def has_changed(self):
@@ -87,6 +85,26 @@ class Deadline:
         return self.left < 0 or (self.most is not None and self.took() > self.most)
 
 
+WAITS = threading.local()
+
+
+def kept():
+    """A dictionary of things that are closed when this thread's wait_for() ends; else None."""
+    return getattr(WAITS, "kept", None)
+
+
+@contextlib.contextmanager
+def keeping():
+    outer, WAITS.kept = kept(), {}
+    try:
+        yield
+    finally:
+        things, WAITS.kept = WAITS.kept, outer
+        for thing in things.values():
+            thing.close()
+
+
+@keeping()
 def wait_for(what, condition, seconds=60, every=0.05, most=None, saw=None):
     """Until condition() is true; returns its value. Too late, it raises a LabError that says what
     was waited for and what was seen last: by condition() itself, or else by `saw()`."""

@@ -1,0 +1,26 @@
+"""What deploy/ gives to a service when its user changes nothing. Labs begin with these values."""
+import re
+from pathlib import Path
+
+DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
+FILES = {"database": "stack.yml", "pgpool": "stack.yml", "witness": "witness.yml",
+         "pgbouncer": "pgbouncer.yml"}
+# The stack and the Debian packages give this role different names; labs have that of the packages.
+NAMES = {"REPLICATION_USER"}
+
+
+def settings() -> dict[str, str]:
+    """The lines of hawser.env that are in force."""
+    return dict(re.findall(r"^(\w+)=(.*)$", (DEPLOY / "hawser.env").read_text(), re.M))
+
+
+def environment(service: str) -> dict[str, str]:
+    """The variables that a user can set, and that have a value. Addresses and the paths of secrets
+    are not among them: a lab has its own."""
+    text = (DEPLOY / FILES[service]).read_text()
+    block = re.search(rf"^  {service}:\n(?:    .*\n|\n)*", text, re.M)
+    assert block, f"deploy/{FILES[service]} has no service {service}"
+    chosen = settings()
+    found = {name: chosen.get(name, default) for name, default in
+             re.findall(r"^      (\w+): \$\{\1:-([^}]*)\}$", block[0], re.M)}
+    return {name: value for name, value in found.items() if value and name not in NAMES}
