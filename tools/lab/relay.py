@@ -1,4 +1,4 @@
-"""Lets a browser on this machine reach the agents of a lab, whose network is a namespace.
+"""Lets a browser and psql on this machine reach a lab, whose network is a namespace.
 
 The ports are opened on this machine's loopback, and handed to a process in the lab's network that
 passes the bytes on. TLS ends at the agent, whose certificate also names 127.0.0.1.
@@ -38,15 +38,17 @@ def listen(port):
 
 
 def ports(lab):
-    """{name of a node: port on 127.0.0.1}. Starts the relay unless it runs; stop() ends it."""
+    """{name of a node or gateway: port on 127.0.0.1}. Starts the relay; stop() ends it."""
     process, found = running(lab.dir)
     if process:
         return found
     doors = {n: listen(FIRST_PORT + i) for i, n in enumerate(lab.nodes)}
+    doors.update({g: listen(g.sql_port) for g in getattr(lab, "gateways", ())})
     found = {n.name: door.getsockname()[1] for n, door in doors.items()}
     process = Process(subprocess.Popen(
         ["ip", "netns", "exec", f"{lab.prefix}-sw", sys.executable, os.path.abspath(__file__),
-         *[f"{door.fileno()}={n.ip}" for n, door in doors.items()]],
+         *[f"{door.fileno()}={n.ip}={AGENT_PORT if n in lab.nodes else n.sql_port}"
+           for n, door in doors.items()]],
         pass_fds=[door.fileno() for door in doors.values()], start_new_session=True,
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).pid)
     for door in doors.values():
@@ -64,7 +66,8 @@ def stop(directory):
 
 def pass_on(browser, address):
     with contextlib.suppress(OSError), browser, \
-            socket.create_connection((address, AGENT_PORT), CONNECT_S) as agent:
+            socket.create_connection(address, CONNECT_S) as agent:
+        agent.settimeout(None)
         other = {browser: agent, agent: browser}
         while True:
             for side in select.select(other, [], [])[0]:
@@ -75,7 +78,7 @@ def pass_on(browser, address):
 
 
 def serve(pairs):
-    doors = {socket.socket(fileno=int(fd)): address for fd, address in pairs}
+    doors = {socket.socket(fileno=int(fd)): (ip, int(port)) for fd, ip, port in pairs}
     while True:
         for door in select.select(doors, [], [])[0]:
             threading.Thread(target=pass_on, args=(door.accept()[0], doors[door])).start()
