@@ -58,7 +58,7 @@ def ask(lab, path, query=""):
 @scenario
 def every_query_of_the_board_returns_data(run):
     if not (shutil.which("prometheus") and shutil.which(EXPORTER)):
-        raise harness.Skip(f"it needs prometheus and {EXPORTER}")
+        raise harness.Missing(f"it needs prometheus and {EXPORTER}")
     lab = run.shared()
     lab.primary().sql(f"CREATE ROLE monitor LOGIN IN ROLE pg_monitor PASSWORD $p${PASSWORD}$p$")
     queries = [target["expr"].replace("$scope", SCOPE).replace("$__rate_interval", "1m")

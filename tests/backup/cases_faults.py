@@ -4,7 +4,7 @@ import os
 import shutil
 
 import lab as labs
-from frame import archive, close_segment, metric
+from backuplab import archive, close_segment, metric
 from harness import check, only_full, scenario, wait_for
 
 

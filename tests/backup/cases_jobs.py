@@ -2,7 +2,7 @@
 import concurrent.futures
 
 import clusters
-from frame import archive
+from backuplab import archive
 from harness import check, only_full, wait_for
 
 

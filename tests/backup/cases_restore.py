@@ -5,7 +5,7 @@ import shutil
 import signal
 
 import clusters
-from frame import archive, close_segment, directory
+from backuplab import archive, close_segment, directory
 from harness import check, only_full, scenario, wait_for
 
 SUM = "SELECT count(*), sum(hashtext(t::text)) FROM orders t"

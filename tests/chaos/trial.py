@@ -16,7 +16,7 @@ import traceback
 import checker
 import faults
 import schedule
-import story
+import timeline as story
 import lab as labs
 import rest
 

@@ -5,7 +5,7 @@ The real Docker client reads and merges the compose files (kept-stack); no engin
 import os
 import shutil
 
-import extras
+import additions as extras
 import harness
 from harness import check
 import rotations

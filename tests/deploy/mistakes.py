@@ -73,7 +73,7 @@ def check_with(line):
 
 def every_honest_mistake_is_reported_with_its_line():
     if os.geteuid() != 0 or not os.path.exists(f"{ROOT}/build/agent/shell/haagent"):
-        raise harness.Skip("it needs root, and a build")
+        raise harness.Missing("it needs root, and a build")
     _, status, said = check_with("")
     if status != 0 or "note" in said:
         yield f"the file as it is shipped: {status}: {said}"

@@ -48,7 +48,7 @@ def deployed():
     client = shutil.which("docker")
     if not client or not re.search(r"^ +config ", subprocess.run(
             [client, "stack", "--help"], capture_output=True, text=True, check=False).stdout, re.M):
-        raise harness.Skip("it needs a docker client that has `stack config`")
+        raise harness.Missing("it needs a docker client that has `stack config`")
     with tempfile.TemporaryDirectory() as folder:
         swarm = Swarm(folder, client)
         swarm.hawser("secrets")

@@ -7,7 +7,7 @@ import ssl
 
 import clusters
 from clusters import labs
-from frame import TOKEN, Outside, Receiver, drop, lines_of
+from eventslab import TOKEN, Outside, Receiver, drop, lines_of
 from harness import check, only_full, read, scenario, wait_for
 
 # It ignores every polite signal, and leaves a process in another session without its descriptors.

@@ -4,7 +4,7 @@ import signal
 
 import clusters
 from clusters import labs
-from frame import Outside, drop
+from eventslab import Outside, drop
 from harness import check, only_full, read, scenario, wait_for
 
 from cases_hooks import HANGS, processes_of

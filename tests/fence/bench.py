@@ -272,7 +272,7 @@ class Bench:
         self.build = os.path.abspath(build)
         self.template = template
         self.reps = reps
-        self.dir = tempfile.mkdtemp(prefix="hafence-", dir="/tmp")
+        self.dir = tempfile.mkdtemp(prefix="hw-fence-")
         os.chmod(self.dir, 0o755)
         major = re.search(r"/(\d+)/", PG_BIN).group(1)
         self.library = f"{self.dir}/ha_fence.so"

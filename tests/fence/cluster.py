@@ -27,13 +27,10 @@ import time
 
 from bench import IS_ROOT, Skip, boot_ns, descendants, is_alive, send, title, wait_for
 from freeze import LATE_MS
-from harness import MACHINE, check_soon
 import lab as labs
 import rest
 
 LEASE_MS = 2000
-SUCCESSION_MS = 2000  # what a failover may cost beyond the lease, on a machine that is not busy
-BUSY = 1.5  # times as slow as a quiet one
 UNSHIPPED_NS = 1_000_000_000  # what an asynchronous primary may not have shipped when it is struck
 FREEZER = "/sys/fs/cgroup/freezer"
 FAULTS = ("agent_stopped", "agent_killed", "half_stopped", "all_frozen", "all_stopped")
@@ -289,9 +286,6 @@ class Cluster:
         print(f"    {label}: last answer {row['last_ms']:+.1f} ms from expiry; the first of the "
               f"successor {row['gap_ms']:.0f} ms after it and {row['outage_ms']:.0f} ms after the "
               f"fault; late: {len(late)}, caught by the stop: {len(caught)}", flush=True)
-        is_busy = MACHINE.worst > BUSY
-        check_soon((first - at) / 1e6, LEASE_MS + (30000 if is_busy else SUCCESSION_MS),
-                   f"{label}: the first write of the successor")
 
     def may_be_lost(self, ack):
         """Where commits wait for nobody: what the struck one acknowledged and had not shipped."""

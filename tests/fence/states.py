@@ -13,6 +13,7 @@ import time
 
 from bench import (IS_ROOT, PG_BIN, Skip, as_postgres, boot_ns, halt_idle, is_alive, send,
                    title, wait_for)
+from harness import Missing
 from waiting import stretch
 
 
@@ -244,7 +245,7 @@ def a_truncated_page_ends_the_backends_not_the_fence(bench):
 
 def the_pgxs_makefile_builds_a_module_that_fences(bench):
     if not shutil.which("make"):
-        raise Skip("no make here")
+        raise Missing("no make here")
     shutil.copytree("fence", f"{bench.dir}/src/fence")
     done = subprocess.run(["make", "-C", f"{bench.dir}/src/fence/ha_fence", "with_llvm=no",
                            f"PG_CONFIG={PG_BIN}/pg_config", "USE_PGXS=1"],

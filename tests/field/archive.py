@@ -2,9 +2,9 @@
 import os
 import re
 
-import frame
+import fieldlab as frame
 from clusters import labs
-from frame import row
+from fieldlab import row
 from harness import check
 
 

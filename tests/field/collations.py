@@ -2,7 +2,7 @@
 import os
 from unittest import mock
 
-from frame import DBA, check, labs, row
+from fieldlab import DBA, check, labs, row
 
 DIFFERS = "collation version differs"
 SHOP = 'sh"öp'

@@ -3,8 +3,8 @@ import os
 import re
 import shutil
 
-import frame
-from frame import check, labs, row
+import fieldlab as frame
+from fieldlab import check, labs, row
 from settings import restart
 
 

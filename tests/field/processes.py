@@ -2,8 +2,8 @@
 import concurrent.futures
 import signal
 
-import frame
-from frame import labs, row
+import fieldlab as frame
+from fieldlab import labs, row
 
 
 def as_postgres(node, *words):

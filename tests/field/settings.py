@@ -1,7 +1,7 @@
 """Settings of PostgreSQL: those that decide who can follow, those that the agent owns, and values
 with which no server starts."""
-import frame
-from frame import labs, row
+import fieldlab as frame
+from fieldlab import labs, row
 
 
 def restart(case, node=None):

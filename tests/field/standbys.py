@@ -5,8 +5,8 @@ import re
 import subprocess
 import tempfile
 
-import frame
-from frame import DBA, check, labs, row
+import fieldlab as frame
+from fieldlab import DBA, check, labs, row
 from processes import title
 
 

@@ -1,7 +1,7 @@
 """The state directory has a disk of its own, and something else fills it."""
 import clusters
-import frame
-from frame import check, labs
+import fieldlab as frame
+from fieldlab import check, labs
 from harness import only_full
 
 

@@ -2,8 +2,8 @@
 import math
 import time
 
-import frame
-from frame import DBA, check, labs, row
+import fieldlab as frame
+from fieldlab import DBA, check, labs, row
 
 POSTGRES = "postgres"  # the superuser of the environment, and the database of the same name
 

@@ -3,7 +3,7 @@ import time
 
 from clusters import labs
 from files import sweep
-from frame import APP, DBA, row
+from fieldlab import APP, DBA, row
 from harness import check
 
 

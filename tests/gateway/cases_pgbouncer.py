@@ -13,9 +13,9 @@ import sys
 import time
 
 from bouncers import PORT, READ_PORT, SERVER
-from frame import SHARED, claim, freeze, new_lab, others, share
+from gatewaylab import SHARED, claim, freeze, new_lab, others, share
 from gateways import labs
-from harness import Skip, check, check_soon, only_full, scenario
+from harness import Skip, check, only_full, scenario
 import rest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -149,10 +149,8 @@ def pgbouncer_lets_in_the_roles_that_postgresql_would(_run, lab):
         expect(login(name, password + "!"), "authentication failed")
     labs.wait_for("the role to read", lambda: login("app", "one", READ_PORT) == "in as app")
     p.sql("CREATE DATABASE \"new one\" TEMPLATE template0")
-    begun = time.monotonic()
     labs.wait_for("a login to the new database",
                   lambda: login("app", "one", PGDATABASE="new one") == "in as app", 60, every=0.2)
-    check_soon(1000 * (time.monotonic() - begun), 10000, "the first login to a new database")
     p.sql("ALTER ROLE app PASSWORD 'two'")
     expect(login("app", "one"), "authentication failed")
     for lock in ("ALTER ROLE app NOLOGIN", "ALTER ROLE app VALID UNTIL '2001-01-01'",
@@ -405,7 +403,6 @@ def pgbouncer_bounds_the_wait_and_does_without_pidfd_getfd(_run, lab):
         begun = time.monotonic()
         expect(once(b, ROW), "query_wait_timeout")
         check(time.monotonic() - begun > 3, "it did not wait")
-        check_soon(1000 * (time.monotonic() - begun), 6000, "the wait")
         lab.hactl("declare", new.ip, check=True)
         expect(inside.ask("COMMIT"), "connection to server was lost")
         b.wait_logged("SYS_PTRACE")

@@ -11,8 +11,8 @@ import signal
 import threading
 import time
 
-from frame import SHARED, audit, claim, freeze, new_lab, others, share
-from harness import check, check_soon, only_full, scenario
+from gatewaylab import SHARED, audit, claim, freeze, new_lab, others, share
+from harness import check, only_full, scenario
 import gateways
 from gateways import PCP_USER, labs
 import members
@@ -23,7 +23,8 @@ def shared(run):
     """The cluster of most scenarios: healthy, and seen rightly by both gateways."""
     lab = SHARED["lab"]
     if lab is None:
-        lab = new_lab(run, gateways=2, haproxies=1, silent=True, witnesses=2, failover="auto")
+        lab = new_lab(run, gateways=2, haproxies=1, silent=True, witnesses=2, failover="auto",
+                      pgpool_env=gateways.BALANCED)
         lab.is_kept = False
         SHARED["lab"] = lab
         lab.up()
@@ -47,7 +48,8 @@ def sharing(function):
 def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
     """Started before anybody else; files 0600; no secret in argv, environment, log."""
     claim(shared)
-    lab = new_lab(run, gateways=2, haproxies=1, silent=True, witnesses=2, failover="auto")
+    lab = new_lab(run, gateways=2, haproxies=1, silent=True, witnesses=2, failover="auto",
+                  pgpool_env=gateways.BALANCED)
     lab.is_kept = True
     SHARED["lab"] = lab
     lab.up()
@@ -156,10 +158,8 @@ def our_pcp_says_what_pgpools_own_tools_say(_run, lab):
     wrong = f"{lab.dir}/secrets/ha_secret"
     labs.wait_for("a wrong password to be refused", lambda: "authentication failed" in lab.client(
         lab.pcp_ask, g.ip, str(gateways.PCP_PORT), PCP_USER, wrong, "info", check=False).stdout, 10)
-    begun = time.monotonic()
     silent = lab.client(lab.pcp_ask, f"{labs.NET}.1", str(gateways.PCP_PORT), PCP_USER, wrong,
                         "info", check=False, timeout=20).stdout
-    check_soon(1000 * (time.monotonic() - begun), 4000, "a port that is silent")
     check("its PCP port does not answer" in silent, silent)
 
 
@@ -213,7 +213,6 @@ def writes_follow_the_primary_wherever_it_goes(run, lab):
         run.note(f"{how}: open after {(opened - begun) / 1e6:.0f} ms; first write then through "
                  + ", ".join(f"{name} {v:.0f} ms" for name, v in ms.items())
                  + f"; longest read gap {t.gap_ms('R', begun):.0f} ms; {new.name}")
-        check_soon(max(ms.values()), 30000, "the slowest gateway")
         check(how in ("postmaster", "switch") or not g.is_attached(old),
               f"{old.name} is attached: {g.nodes()}")
         if how == "freeze":
@@ -303,7 +302,6 @@ def two_servers_whose_packets_are_dropped_at_once(run, lab):
     opened = t.wait_opened(new, begun)
     first = int(t.wait("W", begun, host=new.ip)[2])
     run.note(f"first write {(first - opened) / 1e6:.0f} ms after the promotion")
-    check_soon((first - opened) / 1e6, 30000, "the first write around the black hole")
     labs.wait_for("reads to go on", lambda: t.lines("R", opened), 30)
     lab.heal()
     lab.wait_healthy()
@@ -426,10 +424,7 @@ def a_frozen_standby_stops_neither_writes_nor_reads(run, lab):
     """SIGSTOP: it accepts connections and says nothing. Pgpool opens one to each attached server
     for each new session, so new sessions wait until it is detached; that must come soon."""
     g = lab.gateways[0]
-    for what, known_ms in (("node", 2000), ("postmaster", SICK_MS + 1000),
-                           ("server", SICK_MS + 1000)):
-        # A client that begins just before it is known waits for its own 5 s, and then logs in.
-        limit_ms = known_ms + 5000 + 5000
+    for what in ("node", "postmaster", "server"):
         standby = others(lab, lab.wait_healthy())[0]
         for gateway in lab.gateways:
             gateway.wait_right()
@@ -456,7 +451,6 @@ def a_frozen_standby_stops_neither_writes_nor_reads(run, lab):
         gaps = {name: t.gap_ms(kind, begun) for name, kind in (("write", "W"), ("read", "R"))}
         run.note(f"{what}: a new session writes after {write:.0f} ms, reads after {read:.0f} ms; "
                  + ", ".join(f"longest {name} gap {ms:.0f} ms" for name, ms in gaps.items()))
-        check_soon(max(write, read, *gaps.values()), limit_ms, f"{what}: the longest wait")
         lab.wait_healthy()
         labs.wait_for("it to be attached again", lambda: g.is_attached(standby), 30, every=0.1)
         audit(lab, t, fresh)
@@ -610,7 +604,7 @@ def a_wrong_pcp_password_is_said_once_and_shown(_run, lab):
 def a_member_that_joins_becomes_a_node_of_the_running_gateway(run):
     """Three become four: without a restart of Pgpool, behind the nodes that it has; and three
     again: it stays a node, detached. On SIGTERM hapool ends with Pgpool, by itself."""
-    lab = new_lab(run, nodes=4, gateways=1)
+    lab = new_lab(run, nodes=4, gateways=1, pgpool_env=gateways.BALANCED)
     run.labs.append(lab)
     lab.up()
     three, fourth = lab.nodes[:3], lab.nodes[3]

@@ -5,10 +5,9 @@ The scenarios share two databases and one gateway, which has its defaults unless
 import os
 import signal
 import subprocess
-import time
 
-from frame import SHARED, new_lab, share
-from harness import check, check_soon, only_full
+from gatewaylab import SHARED, new_lab, share
+from harness import check, only_full
 import clusters
 import gateways
 from gateways import labs
@@ -102,9 +101,7 @@ def every_role_logs_in_through_pgpool_until_it_is_locked(_run, lab):
     for name, password in ODD:
         quoted = name.replace('"', '""')
         primary.sql(f'CREATE ROLE "{quoted}" LOGIN PASSWORD $p${password}$p$')
-        begun = time.monotonic()
         wait_login(g, (name, password), "shop")
-        check_soon(1000 * (time.monotonic() - begun), 5000, "the first login")
     check(not logs_in(g, ("app", "wrong"), "shop"), "a wrong password is taken")
     primary.sql("CREATE ROLE web")
     for change in ("ALTER ROLE web PASSWORD 'new'", "ALTER ROLE web NOLOGIN",

@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from clusters import wait_settled
-from frame import SHARED, claim, freeze, new_lab, others, share
+from gatewaylab import SHARED, claim, freeze, new_lab, others, share
 from gateways import labs
 from harness import check, only_full, scenario
 import signing
@@ -41,7 +41,7 @@ def own(run, pause_ms=None, **more):
     """Not started yet. Without `pause_ms`: short, but enough for ordinary transactions."""
     claim(None)
     lab = new_lab(run, gateways=0, lease_ms=LEASE_MS, **more)
-    lab.env["HA_PAUSE_MS"] = pause_ms or str(min(30000, int(2500 * labs.stretch())))
+    lab.env["HA_PAUSE_MS"] = pause_ms or "5000"
     run.labs.append(lab)
     run.note(f"HA_PAUSE_MS={lab.env['HA_PAUSE_MS']}")
     return lab

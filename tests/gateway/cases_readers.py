@@ -3,8 +3,8 @@ import json
 import signal
 
 from bouncers import READ_PORT
-from frame import SHARED, audit, claim, drop_shared, new_lab
-from gateways import labs
+from gatewaylab import SHARED, audit, claim, drop_shared, new_lab
+from gateways import BALANCED, labs
 from harness import alone, check, scenario
 
 LOGIN_S = 600
@@ -85,7 +85,7 @@ def one_that_has_more_is_rewound(lab, old, reader):
 def a_login_through_pgpool_may_be_as_slow_as_with_many_readers(run):
     """A reader that stands still for 7 s takes the place of 25 on a starved machine."""
     claim(a_login_through_pgpool_may_be_as_slow_as_with_many_readers)
-    lab = new_lab(run, nodes=1, readers=1, lease_ms=6000,
+    lab = new_lab(run, nodes=1, readers=1, lease_ms=6000, pgpool_env=BALANCED,
                   env={"HA_SICK_MS": "0", "POSTGRESQL_CONF": SMALL})
     run.labs.append(lab)
     lab.up()
@@ -111,6 +111,7 @@ def readers_serve_reads_follow_a_failover_and_become_voters(run):
     n_voters, n_readers = (7, 25) if run.is_full else (3, 2)
     lab = SHARED["lab"] = new_lab(
         run, nodes=n_voters, readers=n_readers, bouncers=1, failover="auto", lease_ms=4000,
+        pgpool_env=BALANCED,
         env={"HA_SYNC": "quorum", "HA_LOG_LEVEL": "info", "POSTGRESQL_CONF": SMALL})
     lab.is_kept = True
     lab.up()

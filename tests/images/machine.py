@@ -4,7 +4,7 @@ import os
 import shlex
 import shutil
 
-from harness import ROOT, Skip, check, wait_for
+from harness import ROOT, Missing, check, wait_for
 import engines
 import lab as labs
 
@@ -71,7 +71,7 @@ class Machine:
         prelude = ""
         if labs.run("docker", "compose", "version", check=False).returncode != 0:
             if shutil.which("docker-compose") is None:
-                raise Skip("neither `docker compose` nor docker-compose is installed")
+                raise Missing("neither `docker compose` nor docker-compose is installed")
             prelude = AS_PLUGIN
         done = self.node.exec(
             "bash", "-ec", f"{prelude}\ncd {shlex.quote(ROOT)}\n{command}", check=False,

@@ -116,8 +116,10 @@ void
 node_init(struct node *node, uv_loop_t *loop, const char *address)
 {
     const struct passwd *pw = getpwnam("postgres");
-    char template[] = "/tmp/hawser-pg-XXXXXX";
+    const char *room = getenv("TMPDIR");
+    char template[128];
 
+    (void)snprintf(template, sizeof template, "%s/pg-XXXXXX", room == NULL ? "/tmp" : room);
     assert_non_null(pw);
     memset(node, 0, sizeof *node);
     node->loop = loop;

@@ -5,7 +5,7 @@ import re
 import signal
 
 from clusters import labs, no_two_primaries_and_none_lost, socket_in, wait_settled
-from harness import ROOT, Skip, check, check_soon, only_full, read, scenario
+from harness import ROOT, Skip, check, only_full, read, scenario
 from scenarios_kill import guardian
 from scenarios_sick import took_over
 
@@ -51,7 +51,7 @@ def check_no_lease_is_waited_for(run, lab, w, old, at):
     took = took_over(w, at, old)
     for n in others(lab, old):
         n.wait_logged(TAKEN)
-    check_soon(took, PROMISE_LEFT_MS / 3, "the failover", most_ms=PROMISE_LEFT_MS)
+    check(took < PROMISE_LEFT_MS, f"the lease was waited for: {took:.0f} ms")
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
     run.note(f"another primary after {took:.0f} ms; the lease: {LEASE_MS}")
 

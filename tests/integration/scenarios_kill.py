@@ -1,5 +1,6 @@
 """Servers that are hard to end, by agents that may do what the shipped container lets them."""
 import signal
+import tempfile
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, scenario
@@ -67,4 +68,5 @@ def a_container_that_lacks_what_the_agent_needs(run):
     lab = run.cluster(nodes=1, start=False)
     n1 = lab.nodes[0]
     n1.program = lambda: ["setpriv", "--bounding-set=-kill,-setuid", lab.haagent]
-    refuses(lab, n1, ["KILL, SETUID", "cap_add", "lies on a disk"], HA_RUN_DIR=f"{n1.dir}/run")
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as disk:
+        refuses(lab, n1, ["KILL, SETUID", "cap_add", "lies on a disk"], HA_RUN_DIR=f"{disk}/run")

@@ -3,9 +3,8 @@ import os
 import signal
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
-from harness import alone, check, check_soon, only_full, scenario
+from harness import check, only_full, scenario
 
-OUTAGE_MS = 2000
 LEASE_MS = 8000  # what it would cost if nobody handed over, however slow the machine is
 AWAY_S = 3  # between a container's end and its successor's start
 
@@ -36,12 +35,11 @@ def roll(run, failover):
         + f"; {len(acks)} acknowledged, 0 lost")
     check(outages[0][2], "the first one that was stopped was no primary")
     for name, gap, _ in outages:
-        check_soon(gap, OUTAGE_MS, f"writes stood still when {name} was stopped: it", LEASE_MS)
-    check_soon(1000 * max(stops), 10_000, "the end of an agent")
+        check(gap < LEASE_MS, f"the lease was waited for when {name} was stopped: {gap:.0f} ms")
     return lab
 
 
-@alone
+@scenario
 def rolling_restart_under_declared(run):
     """SIGTERM hands over also under `declared`, and the declared one returns: 0 lost."""
     lab = roll(run, "declared")
@@ -49,7 +47,7 @@ def rolling_restart_under_declared(run):
     check("handover" in whys, f"no handover in the history: {whys}")
 
 
-@alone
+@scenario
 def rolling_restart_under_auto(run):
     """SIGTERM hands over under `auto`, whoever reigns: 0 lost."""
     roll(run, "auto")

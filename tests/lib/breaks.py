@@ -127,6 +127,12 @@ def scratch_tree():
         shutil.rmtree(tree)
 
 
+def remove_kept(said):
+    """./test keeps the files of a failure; here the failure was wanted."""
+    for folder in re.findall(r"or was kept are in (/var/tmp/hw\w+)$", said, re.MULTILINE):
+        shutil.rmtree(folder, ignore_errors=True)
+
+
 def parser_of(doc):
     """The arguments that each `prove` takes."""
     parser = argparse.ArgumentParser(description=doc,

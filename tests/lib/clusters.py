@@ -3,19 +3,18 @@
 Each scenario has a cluster of its own, which is taken down afterwards. The logs of one that failed
 stay, and the output names them.
 """
-import ctypes
 import os
 import shutil
-import socket
 import tempfile
 
 import harness
 from harness import check
 import lab as labs
+from polling import socket_in  # noqa: F401 - for the scenarios
+import template
 
 WRITER_PAUSE_US = 10_000  # hundreds of writes a second show a gap as well as thousands do
 LOG_LINES = 25
-CLONE_NEWNET = 0x40000000
 # Why a cluster is not ready for a failover by its size, however long one waits.
 NEVER_READY = ("a failover needs three members", "the successor's commits would wait")
 LACKS_LEDGER = ("SELECT to_regclass('hawser_ledger') IS NULL FROM pg_stat_wal_receiver"
@@ -25,18 +24,19 @@ LACKS_LEDGER = ("SELECT to_regclass('hawser_ledger') IS NULL FROM pg_stat_wal_re
 class Run(harness.Place):
     def __init__(self, name, args):
         super().__init__(name, args)
-        self.dir = tempfile.mkdtemp(prefix=f"hw-{name[:24]}-", dir="/var/tmp")
+        self.dir = tempfile.mkdtemp(prefix=f"hw-{name[:13]}-", dir=harness.ROOM)
         os.chmod(self.dir, 0o755)  # PostgreSQL runs as another user
         self.labs = []
 
-    def cluster(self, nodes=3, failover="declared", lease_ms=2000, witnesses=0, env=None,
-                start=True):
+    def cluster(self, nodes=3, failover=labs.FAILOVER, lease_ms=labs.LEASE_MS, witnesses=0,
+                env=None, start=True):
         lab = labs.Lab(f"{self.dir}/c{len(self.labs)}", nodes=nodes, witnesses=witnesses,
                        failover=failover, lease_ms=lease_ms, env=env)
         self.labs.append(lab)
         lab.up()
         if start:
-            lab.start()
+            # A second cluster must have another system identifier.
+            template.start(lab) if len(self.labs) == 1 else lab.start()
             wait_settled(lab)
         return lab
 
@@ -63,17 +63,6 @@ class Run(harness.Place):
 def tell_logs(place, lab):
     for n in lab.nodes:
         place.note(f"--- {n.name}: {n.log}\n" + "\n".join(n.log_text().splitlines()[-LOG_LINES:]))
-
-
-def socket_in(namespace):
-    """A socket stays in the network namespace in which it was made."""
-    setns = ctypes.CDLL(None).setns
-    with open("/proc/thread-self/ns/net", "rb") as own, open(f"/run/netns/{namespace}") as other:
-        check(setns(other.fileno(), CLONE_NEWNET) == 0, f"cannot enter {namespace}")
-        try:
-            return socket.socket()
-        finally:
-            setns(own.fileno(), CLONE_NEWNET)
 
 
 def unsettled(status, primary, has_canary):
@@ -149,12 +138,3 @@ def no_two_primaries_and_none_lost(writers, lab, may_lose=False):
     if not may_lose:
         check(not gone, f"{len(gone)} acknowledged writes are lost: {gone[:3]}")
     return acks, gone
-
-
-def main(doc, prepare=lambda: None, **more):
-    """A suite whose nodes are namespaces. `prepare` is called once, before the first scenario."""
-    args = harness.parse(doc)
-    if os.geteuid() != 0:
-        return harness.skip_all("it needs root: nodes are namespaces")
-    prepare()
-    return harness.run(args, Run, **more)

@@ -9,7 +9,6 @@ takes a copy that is set up and may be broken, and keeps it. The last line count
 A minute an entry; it is no part of ./test.
 """
 import re
-import shutil
 import subprocess
 
 import breaks
@@ -19,10 +18,9 @@ LINE_MAX = 400
 
 def run(suite, tree, entry):
     """(exit status, why the scenario failed or None, all that it said)"""
-    done = subprocess.run([f"{tree}/tests/{suite}/run", *entry["run"].split()], cwd=tree,
+    done = subprocess.run(["./test", "--no-build", suite, *entry["run"].split()], cwd=tree,
                           capture_output=True, text=True, check=False)
-    for folder in set(re.findall(r"--- n\d+: (/var/tmp/hw-[^/\s]+)/", done.stdout)):
-        shutil.rmtree(folder, ignore_errors=True)
+    breaks.remove_kept(done.stdout)
     told = re.search(r"^FAILED +\w+: (.*)$", done.stdout, re.MULTILINE)
     return done.returncode, told and told[1][:LINE_MAX], done.stdout + done.stderr
 

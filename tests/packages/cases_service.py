@@ -6,7 +6,7 @@ import time
 from harness import ROOT, check, only_full, read
 import clusters
 import debs
-import frame
+import packageslab as frame
 import lab as labs
 
 CONF = "/etc/hawser/hawser.env"

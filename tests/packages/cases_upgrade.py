@@ -5,7 +5,7 @@ import shutil
 from harness import check, only_full
 import clusters
 import debs
-import frame
+import packageslab as frame
 import lab as labs
 import machines
 

@@ -40,12 +40,11 @@ def digest(paths, options):
 
 
 @functools.cache
-def build(is_next=False, is_quick=False):
+def build(is_next=False):
     """The directory with the packages. They are kept while the programs' sources stay the same.
-    The next version speaks one level more; a quick build is not optimized."""
+    The next version speaks one level more."""
     place = f"{ROOT}/build/packages/{'next' if is_next else 'this'}"
-    options = " ".join(sorted({*os.environ.get("DEB_BUILD_OPTIONS", "").split(),
-                               *["noopt"] * is_quick}))
+    options = os.environ.get("DEB_BUILD_OPTIONS", "")
     paths = sources()
     made_of = digest(paths, options)
     if read(f"{place}/made-of").strip() == made_of:

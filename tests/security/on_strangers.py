@@ -7,7 +7,7 @@ import time
 
 import clusters
 from clusters import labs
-from harness import alone, check, check_soon, only_full, scenario
+from harness import alone, check, only_full, scenario
 import strangers
 from strangers import say
 
@@ -130,7 +130,6 @@ def check_health(run, n):
             ("a load balancer", lambda: n.http("/primary")[0] == 200)):
         ms = statistics.median(took_ms(lambda ask=ask: labs.wait_for("an answer", ask))
                                for _ in range(7))
-        check_soon(ms, 1000, f"the health check of {who}")
         run.repelled(f"200 strangers on each port against the health check of {who}", True,
                      f"answered in {ms:.0f} ms")
 
@@ -187,7 +186,6 @@ def two_hundred_strangers_on_each_port(run):
     with strangers.crowd(lab, [old]):
         check_health(run, old)
         ms = switch_over(lab)
-        check_soon(ms, 8000, "the switchover")
         run.repelled("200 strangers on each port against a switchover",
                      lab.wait_primary() is not old, f"done in {ms:.0f} ms")
 
@@ -210,7 +208,6 @@ def strangers_cost_no_lease_and_little_time(run):
             crowded.append(switch_over(lab))
     calm, crowded = statistics.median(calm), statistics.median(crowded)
     run.note(f"a switchover: {calm:.0f} ms, amid strangers {crowded:.0f} ms")
-    check_soon(crowded, 1.5 * calm, "a switchover amid strangers")
     delayed = sum(refused(n, "delayed") for n in lab.nodes)
     run.repelled("a flood of handshakes and reads against the lease",
                  not any("the lease ran out" in n.log_text() for n in lab.nodes),

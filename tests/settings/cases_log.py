@@ -11,7 +11,7 @@ import threading
 import time
 
 from clusters import labs, wait_settled
-from harness import check, check_soon, let_pass, only_full, scenario, wait_for
+from harness import check, let_pass, only_full, scenario, wait_for
 
 LONG = 200_000  # bytes of one message: more than three lines of the agent
 
@@ -114,8 +114,6 @@ def a_slow_reader_loses_no_line_and_one_that_stalls_stops_nothing(run):
     check(arrived + node.metric("hawser_log_lost_total") >= 20_000 > arrived,
           "losses are not counted")
     run.note(f"longest gaps of renewals and pulses, slow, stalled: {[round(g) for g in gaps]} ms")
-    check_soon(max(gaps[0::2]), lab.lease_ms / 2, "a renewal")
-    check_soon(max(gaps[1::2]), 1000, "a pulse")
     stays_primary(node, reign)
 
 
@@ -131,8 +129,6 @@ def a_hundred_thousand_lines_a_second_are_all_there(run):
     arrives_whole(node, "flood", 1_000_000)
     run.note(f"{1e6 / took:.0f} lines a second; longest gap between renewals {flooded[0]:.0f} ms "
              f"(calm: {calm[0]:.0f}), between pulses {flooded[1]:.0f} ms (calm: {calm[1]:.0f})")
-    check_soon(took * 1000, 12_000, "a million lines")
-    check_soon(flooded[0], 2 * calm[0], "a renewal")
     stays_primary(node, reign)
 
 

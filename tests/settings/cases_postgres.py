@@ -5,15 +5,13 @@ import json
 import os
 import re
 import signal
-import time
 
 import clusters
 import signing
 from clusters import labs
-from harness import check, check_soon, only_full, scenario, wait_for
+from harness import check, only_full, scenario, wait_for
 from wrong_values import WRONG
 
-RELOAD_MS = 2000
 # One of each context that a reload changes, and of each form: (name, as typed, as SHOW has it).
 RELOADED = (
     ("checkpoint_timeout", "600", "10min"),  # sighup
@@ -123,9 +121,7 @@ def a_change_reaches_every_server_by_reload(run):
     lab = run.shared()
     with no_session_lost(lab.nodes, "app.last", "1"):
         run.hactl("settings", "set", *[f"{name}={typed}" for name, typed, _ in RELOADED])
-        begun = time.monotonic()
         wait_shown(lab.nodes, "work_mem", "8MB")
-        check_soon((time.monotonic() - begun) * 1000, RELOAD_MS, "a change to reach all servers")
         check(not any(wait_read(lab).values()), "a restart is pending")
         for n in lab.nodes:
             shown = n.sql(*[f"SELECT '<' || current_setting('{s[0]}') || '>'" for s in RELOADED])

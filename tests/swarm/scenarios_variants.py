@@ -3,7 +3,7 @@ import json
 import os
 import shutil
 
-from harness import Skip, check, only_full
+from harness import Missing, check, only_full
 import stack as stacks
 from shared import check_deploy_after_service_update, load_images, other, wait_gateways, wait_update
 from stack import NAME, labs
@@ -77,7 +77,7 @@ def three_nodes_become_four_and_three_again(stack, _note, _is_full):
 def prometheus_loads_the_alerts_and_tells_that_there_is_no_primary(stack, note, _is_full):
     """deploy/alerts.yml in a real Prometheus: every rule evaluates; the ones that must, fire."""
     if shutil.which("prometheus") is None:
-        raise Skip("prometheus is not installed")
+        raise Missing("prometheus is not installed")
     primary = stack.wait_healthy()
     config = f"{stack.dir}/prometheus.yml"
     with open(config, "w", encoding="utf-8") as f:

@@ -8,7 +8,7 @@ import clusters
 import lab as labs
 import upgradelab as up
 from gateways import GatewayLab
-from harness import Skip, check, only_full, scenario, wait_for
+from harness import Missing, Skip, check, only_full, scenario, wait_for
 from upgradelab import NEW, OLD, says, upgrade
 
 
@@ -153,7 +153,7 @@ def from_13_to_15_with_a_reader_and_backups(run):
 def in_clone_mode_the_old_data_stay_whole(run):
     """On XFS; on a file system without reflinks the check refuses."""
     if not shutil.which("mkfs.xfs"):
-        raise Skip("xfsprogs is not installed")
+        raise Missing("xfsprogs is not installed")
     lab = up.make(f"{run.dir}/c0", nodes=2)
     run.labs.append(lab)
     lab.up()

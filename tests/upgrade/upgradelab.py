@@ -69,7 +69,7 @@ def make(directory, old=OLD, new=NEW, env=None, kind=labs.Lab, **more):
     """A lab that is not started, and will found its data with the version `old`."""
     provided = {major: provide(major) for major in (old, new)}
     # A starved machine must not end a reign, and with it the upgrade.
-    more.setdefault("lease_ms", min(8000, int(2000 * labs.stretch())))
+    more.setdefault("lease_ms", 4000)
     lab = kind(directory, env={"HA_LIB_DIR": f"{directory}/lib", "HA_PG_MAJOR": str(old),
                                **(env or {})}, **more)
     for name in ("lib", "majors", "pauses"):

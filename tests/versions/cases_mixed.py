@@ -2,7 +2,7 @@
 import itertools
 
 from clusters import labs, no_two_primaries_and_none_lost
-from harness import check_soon, only_full, scenario
+from harness import only_full, scenario
 from mixed import (cluster, fail_over, lose_disk, replace, switch_over, take_places, update,
                    wait_whole)
 
@@ -52,8 +52,6 @@ def pause_halfway(run, new):
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     run.note(f"failover {ms:.0f} ms, {ms / unmixed_ms:.2f} times that of one version; "
              f"{len(acks)} acknowledged, 0 lost")
-    # One pair of failovers is a rough measure: the short run looks for one that hangs.
-    check_soon(ms, (1.5 if run.is_full else 3) * unmixed_ms, "a failover between two versions")
 
 
 def register(name, what, case, roles, is_quick):

@@ -9,7 +9,7 @@ from clusters import labs
 from harness import check
 
 sys.path.insert(0, f"{harness.ROOT}/tools/dev")
-import run_tests  # noqa: E402
+import builds  # noqa: E402
 
 LEVEL = int(re.search(r"#define LEVEL_CURRENT (\d+)",
                       harness.read(f"{harness.ROOT}/base/level.h"))[1])
@@ -26,11 +26,7 @@ STOP_S = 120  # stop_grace_period of deploy/stack.yml
 
 def build_next():
     """The tree once more, as the version after this one."""
-    os.chdir(harness.ROOT)
-    fault = run_tests.compile_in("build-next", {"test_next_level": "true", "tests": "true",
-                                                "werror": "true"}, targets=PROGRAMS + UNIT_TESTS)
-    if fault is not None:
-        raise labs.LabError(f"the next version does not compile: {fault[-3000:]}")
+    builds.make("build-next", PROGRAMS + UNIT_TESTS)
 
 
 class Programs:

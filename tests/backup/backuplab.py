@@ -1,0 +1,157 @@
+"""What the cases of backups get: a cluster with a repository, and questions about both."""
+import glob
+import json
+import os
+import shutil
+
+import clusters
+import lab as labs
+import template
+from harness import check, wait_for
+
+# pgBackRest copies files in processes that it starts by its name. So a real backup stands
+# still, after it has begun, for as long as a file exists.
+GATE = """#!/bin/bash
+case "$*" in *backup:local*)
+    while [ -e {dir}/closed-$(hostname) ]; do touch {dir}/held-$(hostname); sleep 0.2; done
+esac
+exec -a pgbackrest {real} "$@"
+"""
+HOOK = """#!/bin/sh
+case $1 in backup_*) {{ cat; echo; }} >>{dir}/events; esac
+"""
+
+
+def directory(path):
+    os.makedirs(path, exist_ok=True)
+    shutil.chown(path, "postgres", "postgres")
+    return path
+
+
+def program(path, text):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(text)
+    os.chmod(path, 0o755)
+    return path
+
+
+class Run(clusters.Run):
+    def __init__(self, name, args):
+        super().__init__(name, args)
+        self.repository = directory(f"{self.dir}/repository")
+        self.notes_dir = directory(f"{self.dir}/notes")
+        self.lab = None
+
+    def backed_up(self, nodes=3, start=True, **env):
+        """A cluster that has made its first backup by itself."""
+        program(f"{self.dir}/hooks/note", HOOK.format(dir=self.notes_dir))
+        program(f"{self.dir}/gate/pgbackrest",
+                GATE.format(dir=self.notes_dir, real=shutil.which("pgbackrest")))
+        self.lab = self.cluster(nodes, failover="auto", lease_ms=4000, start=False, env={
+            "HA_BACKUP": self.repository, "HA_HOOKS": f"{self.dir}/hooks", "HA_LOG_LEVEL": "info",
+            "HA_BACKUP_EVERY": "0", "HA_SICK_MS": "60000",
+            "PATH": f"{self.dir}/gate:{os.environ['PATH']}",
+            "POSTGRES_INITDB_ARGS": "--wal-segsize=1", **env})
+        if start:
+            self.start()
+        return self.lab
+
+    def start(self):
+        template.start(self.lab)
+        clusters.wait_settled(self.lab)
+        first = wait_for("the first backup", self.result, 120, every=0.5, saw=self.backups)
+        check(first["is_good"], f"the first backup: {first}")
+
+    def backups(self):
+        """Of the agent that knows most."""
+        pages = [n.status(check=False) for n in self.lab.nodes if n.init and n.agent]
+        return max(filter(None, pages), key=lambda s: s["document_version"],
+                   default={}).get("backups", {})
+
+    def result(self, topic="backup"):
+        return self.backups().get(topic, {})
+
+    def hactl(self, *args, status=0):
+        done = self.lab.hactl(*args, seconds=240)
+        said = done.stdout + done.stderr
+        check(status is None or done.returncode == status,
+              f"hactl {' '.join(args)} ends with {done.returncode}: {said}")
+        return said
+
+    def says(self, text, *args, status=0):
+        said = self.hactl(*args, status=status)
+        check(text in said, f"hactl {' '.join(args)} does not say {text!r}: {said}")
+        return said
+
+    def wait_status(self, text, seconds=60):
+        wait_for(f"the status to say {text!r}", lambda: text in self.hactl("status", status=None),
+                 seconds, every=0.5, saw=lambda: self.hactl("status", status=None))
+
+    def listed(self):
+        return json.loads(self.lab.hactl("backups", "--json", check=True).stdout)
+
+    def events(self, name):
+        """As the hook has got them."""
+        if not os.path.exists(f"{self.notes_dir}/events"):
+            return []
+        with open(f"{self.notes_dir}/events", encoding="utf-8") as f:
+            events = [json.loads(line) for line in f if line.endswith("}\n")]
+        return [e for e in events if e["event"] == name]
+
+    def close_gate(self, *nodes):
+        for n in nodes:
+            program(f"{self.notes_dir}/closed-{n.name}", "")
+
+    def open_gate(self, *nodes):
+        for n in nodes:
+            os.unlink(f"{self.notes_dir}/closed-{n.name}")
+
+    def wait_held(self):
+        """The node on which a backup stands at its gate."""
+        path = wait_for("a backup to reach its gate",
+                        lambda: glob.glob(f"{self.notes_dir}/held-*"), 120, saw=self.backups)[0]
+        return self.lab.node(path.rpartition("-")[2])
+
+    def segment(self, name):
+        """Its file in the repository."""
+        found = glob.glob(f"{self.repository}/archive/*/*/*/{name}-*")
+        check(len(found) == 1, f"the repository has {found} of {name}")
+        return found[0]
+
+    def found_again(self, target, nodes=None, kept=(), **env):
+        """All machines are lost. New ones, at the same addresses, restore to the target."""
+        for n in self.lab.nodes:
+            n.power_off()
+            if n not in kept:
+                shutil.rmtree(f"{n.dir}/data", ignore_errors=True)
+                if os.path.exists(n.log):
+                    os.replace(n.log, f"{n.log}.before")
+        self.lab.env.update(
+            {"HA_RESTORE_FROM": self.lab.env["HA_BACKUP"], "HA_RESTORE_TO": target, **env})
+        for n in nodes or self.lab.nodes:
+            n.start()
+
+
+def close_segment(node, value=0):
+    """Writes a row, and ends the segment that has it. -> its name"""
+    return node.sql("CREATE TABLE IF NOT EXISTS marks (n int)",
+                    f"INSERT INTO marks VALUES ({value})",
+                    "SELECT pg_walfile_name(pg_switch_wal())")
+
+
+def archive(node, value=0):
+    """The same, and waits until that segment is archived."""
+    name = close_segment(node, value)
+    wait_for(f"{name} to be archived",
+             lambda: not os.path.exists(f"{node.pgdata}/pg_wal/archive_status/{name}.ready") and
+             node.sql(f"SELECT last_archived_wal >= '{name}' FROM pg_stat_archiver") == "t", 90)
+    return name
+
+
+def metric(node, name, kind):
+    page = node.http("/metrics", seconds=10)[1].splitlines()
+    found = [x for x in page if x.startswith(name + "{") and f'kind="{kind}"' in x]
+    if not found:
+        raise labs.NoAnswer(f"{node.name} has no metric {name}")
+    return int(found[0].split()[-1])

@@ -1,0 +1,22 @@
+"""Seeded faults on real nodes (`run`), and the checker of their histories."""
+import pytest
+
+import collect
+import programs
+
+
+@pytest.mark.default
+@pytest.mark.parametrize("scenario", map(collect.parameter,
+                                         collect.scenarios(__file__, "test_checker.py")))
+def test(scenario):
+    scenario()
+
+
+@pytest.mark.parametrize("seed, nodes, commits", [
+    (11, 3, "sync"), (12, 5, "async"),
+    pytest.param(13, 3, "async", marks=pytest.mark.full),
+    pytest.param(14, 5, "sync", marks=pytest.mark.full)])
+def test_faults(seed, nodes, commits, pytestconfig, record_property):
+    minutes = 15 if pytestconfig.option.full else 1.5
+    programs.run_counting(record_property, "tests/chaos/run", f"--seed={seed}", f"--nodes={nodes}",
+                          f"--sync={commits}", f"--minutes={minutes}")

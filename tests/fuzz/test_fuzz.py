@@ -1,0 +1,16 @@
+"""No bytes of a disk or a peer end an agent: each corpus is replayed, and `run` looks for more."""
+import pytest
+
+import programs
+
+
+@pytest.mark.default
+@programs.of_suite("fuzz")
+def test_program(program, record_property):
+    programs.run_listed(record_property, program)
+
+
+def test_computing_a_search_with_libfuzzer(pytestconfig, record_property):
+    is_thorough = pytestconfig.option.full or pytestconfig.option.named
+    programs.run_counting(record_property, "tests/fuzz/run",
+                          f"--seconds={60 if is_thorough else 3}", is_idle=True)

@@ -1,0 +1,53 @@
+"""The tests on real servers that ./test runs: each feature at least once. Each is "SUITE NAME".
+
+All other scenarios run in ./test wide, or with --full. A test that needs no cluster says for
+itself that it belongs to the default tier, by the marker `default`.
+"""
+
+TESTS = {
+    "founding": ["integration three_empty_members_in_any_order_found_one_cluster"],
+    "switchover": ["integration switchovers_in_a_row_lose_nothing"],
+    "failover after a crash": ["integration a_killed_postmaster_loses_nothing"],
+    "failover after the agent's death": ["integration agent_killed"],
+    "failover after a loss of power": ["integration node_powered_off"],
+    "failover in a partition": ["integration primary_cut_off"],
+    "failover after a freeze": ["integration agent_frozen"],
+    "failover from a hung server": ["integration postmaster_stopped"],
+    "failover from a full disk": ["integration disk_full"],
+    "failover by declaration": ["integration declared_policy_promotes_nobody_by_itself"],
+    "synchronous replication": ["integration sync_on_primary_dies"],
+    "restart of the whole cluster": ["integration the_whole_cluster_restarts"],
+    "replacing a member": ["integration a_lost_state_directory_is_replaced"],
+    "the fence": ["fence each_kind_of_work_is_refused_and_leaves_nothing",
+                  "fence no_ack_after_expiry_when_the_agent_is_stopped",
+                  "fence a_cancelled_wait_for_a_standby_is_not_acknowledged"],
+    "rejoin": ["rejoin each_rung_of_the_ladder"],
+    "replication slots": ["rejoin slots_outlive_a_switchover"],
+    "settings": ["settings a_change_reaches_every_server_by_reload",
+                 "settings a_change_has_a_version_and_can_be_reverted"],
+    "access rules": ["settings wrong_lines_are_refused_and_right_ones_cannot_touch_hawsers_roles"],
+    "roles": ["settings roles_and_databases_that_are_dropped_or_altered_by_hand_come_back"],
+    "tags": ["settings tags_count_at_once_and_show_everywhere_or_are_refused"],
+    "init scripts": ["settings scripts_for_the_official_image_run_unchanged"],
+    "Pgpool-II and HAProxy": ["gateway logins_reads_and_writes_go_where_they_belong",
+                              "gateway writes_follow_the_primary_wherever_it_goes",
+                              "gateway every_role_logs_in_through_pgpool_until_it_is_locked"],
+    "PgBouncer": ["gateway pgbouncer_lets_in_the_roles_that_postgresql_would",
+                  "gateway pgbouncer_lets_writers_wait_through_a_failover",
+                  "gateway switchovers_cost_no_error"],
+    "readers": ["gateway readers_serve_reads_follow_a_failover_and_become_voters"],
+    "backup and restore": ["backup a_dropped_table_is_restored_across_a_failover"],
+    "major upgrade": ["upgrade three_members_are_upgraded_under_a_writer"],
+    "second site": ["site sites_change_roles"],
+    "API": ["api patronis_steps_for_a_primary_and_a_replica",
+            "api pages_and_metrics_agree_with_sql",
+            "api passwords_and_certificates_give_their_role_and_no_more"],
+    "schedules": ["api schedules_are_shown_survive_a_revert_and_can_be_flushed"],
+    "hooks and the webhook": [
+        "events a_switchover_is_announced_once_although_receivers_fail_hang_and_flood"],
+    "rotation of secrets": ["security all_secrets_are_rotated_under_a_writer"],
+    "status page": ["ui a_healthy_cluster_is_shown_as_healthy",
+                    "ui a_switchover_is_made_by_keyboard_and_shown_live"],
+    "images": ["images the_images_are_small_and_labelled",
+               "images compose_forms_a_cluster_that_fails_over_and_keeps_its_data"],
+}

@@ -1,0 +1,67 @@
+"""The tiers and the suites of ./test. A suite is a folder of tests/ with a file test_NAME.py."""
+from typing import Literal, NamedTuple
+
+TIERS = {
+    "quick": "unit tests, a few simulated histories, format and lint of changed files; no root",
+    "default": "every feature at least once on real servers; this runs when no tier is named",
+    "wide": "the other ordinary tests: three engines, sanitizers, analyzers, chaos, mutants",
+}
+
+
+class Suite(NamedTuple):
+    what: str
+    # The group of packages.txt that has its programs.
+    packages: str = "wide"
+    # Which of its tests follow each other in one process, because they share a cluster.
+    together: Literal["none", "file", "all"] = "none"
+    needs_root: bool = True
+    # Its long tests run whenever the suite is named.
+    is_whole_when_named: bool = False
+
+
+# In the order of the queue. What cannot be divided comes first, so that no run ends on it.
+SUITES = {
+    "swarm": Suite("the stack on three real Docker engines", together="all"),
+    "images": Suite("the images, other bases and extensions; deploy/compose.yml", "default",
+                    together="all", is_whole_when_named=True),
+    "packages": Suite("Debian packages: built, linted, and run by systemd on three machines",
+                      "full", together="all", is_whole_when_named=True),
+    "trixie": Suite("gateways and backups with the versions of the default image", "default",
+                    together="all"),
+    "clang": Suite("the whole tree compiles with clang -Werror", needs_root=False),
+    "tidy": Suite("house rules, format, lint, types and static analysis", needs_root=False),
+    "sim": Suite("the real core on virtual time, seed by seed", "quick", needs_root=False),
+    "mutants": Suite("the simulator notices deliberate breaks", "quick", needs_root=False),
+    "model": Suite("the safety protocol, checked by Spin", needs_root=False),
+    "fuzz": Suite("no bytes of a disk or a peer end an agent: corpora, and a search for more",
+                  needs_root=False),
+    "chaos": Suite("seeded faults on real nodes; every attempt accounted for", "default"),
+    "gateway": Suite("PgBouncer, Pgpool-II and HAProxy follow the primary", together="file"),
+    "api": Suite("Patroni's pages, metrics and requests, and who may send them", together="all"),
+    "events": Suite("events, hooks, the webhook and the log", "default", together="all"),
+    "ui": Suite("the status page in a real Chromium", "default", together="all"),
+    "releases": Suite("what a release offered and stored still works", "default"),
+    "versions": Suite("two versions next to each other: updates, and the way back", "default"),
+    "upgrade": Suite("major upgrades of PostgreSQL, the way back, and a failure at each step",
+                     is_whole_when_named=True),
+    "majors": Suite("the fence and ordinary events with other major versions of PostgreSQL",
+                    "default", together="all", is_whole_when_named=True),
+    "site": Suite("a second site behind a long, lossy line", "default", is_whole_when_named=True),
+    "backup": Suite("backups, the WAL archive and restores, with pgBackRest", "default",
+                    is_whole_when_named=True),
+    "demo": Suite("./demo, and the installation of packages", "default", together="all"),
+    "fence": Suite("the PostgreSQL module against a real server", "default"),
+    "rejoin": Suite("every member comes back by itself: rewind, copy, tablespaces", "default"),
+    "integration": Suite("real agents with real PostgreSQL", "default"),
+    "security": Suite("attacks on real agents, servers and gateways: each fails"),
+    "field": Suite("ordinary events: each ends writable, and the next failover works", "default"),
+    "settings": Suite("settings, access, roles and tags change while the cluster runs"),
+    "starve": Suite("the event loop stays on time when others take the machine"),
+    "harness": Suite("./test itself: a failure is a failure, and a signal leaves nothing",
+                     "default"),
+    "deploy": Suite("what hawser.env may hold, and that the files of deploy/ agree", "default"),
+    "docs": Suite("links and commands in README.md and docs/", "default", needs_root=False),
+    "raft": Suite("groups of Raft nodes on virtual time", "quick", needs_root=False),
+    "unit": Suite("each part alone", "quick", needs_root=False),
+    "sanitizers": Suite("the unit tests under ASan and UBSan", needs_root=False),
+}
