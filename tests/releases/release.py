@@ -1,0 +1,37 @@
+"""The last release, built from git's history. The build is kept for all later runs."""
+import fcntl
+import pathlib
+import shutil
+
+import builds
+import engines
+import lab as labs
+from harness import ROOT, Missing
+
+COMMIT = "12ec0e0c"
+
+
+def tree():
+    """Its checkout, with the programs in build/."""
+    place = pathlib.Path(engines.CACHE, f"release-{COMMIT}")
+    place.parent.mkdir(parents=True, exist_ok=True)
+    with open(f"{place}.lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (place / "is-built").exists():
+            if labs.run("git", "-C", ROOT, "cat-file", "-e", COMMIT, check=False).returncode != 0:
+                raise Missing(f"this clone lacks the release {COMMIT}: git fetch --unshallow")
+            shutil.rmtree(place, ignore_errors=True)
+            place.mkdir()
+            labs.run("bash", "-o", "pipefail", "-c", 'git -C "$1" archive "$2" | tar -x -C "$3"',
+                     "bash", ROOT, COMMIT, str(place))
+            builds.set_up(place / "build", place, {"tests": "false", "werror": "true"})
+            builds.ninja(place / "build")
+            (place / "is-built").touch()
+    return str(place)
+
+
+def use(lab, checkout):
+    """Agents and hactl of that checkout, from their next start on."""
+    lab.hactl_path = f"{checkout}/build/tools/hactl/hactl"
+    for node in lab.nodes:
+        node.haagent = f"{checkout}/build/agent/shell/haagent"
