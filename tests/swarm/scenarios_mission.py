@@ -6,8 +6,8 @@ import time
 from harness import check, only_full, scenario
 import extras
 import stack as stacks
-from shared import (NEXT, app_logs_in, check_deploy_after_service_update, other, runs, task_ids,
-                    timeline, update, wait_gateways, wait_update)
+from shared import (NEXT, app_logs_in, check_deploy_after_service_update, other, replace_gateways,
+                    runs, task_ids, timeline, update, wait_gateways, wait_update)
 from stack import APP, APP_PASSWORD, GATEWAY_PORT, NAME, USER, GatewayWriter, labs
 
 
@@ -75,7 +75,7 @@ def memory(node):
 @scenario
 def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_full):
     """Passwords; reads of all servers, writes of one; the manual's PCP commands by hand."""
-    node = stack.members[1]
+    node, = replace_gateways(stack, PGPOOL_DEPLOY_MODE=None, PGPOOL_LOAD_BALANCE="on")
     ask = stack.gateway(node)
     # Its address tells no server from another: each task has one of its own node's bridge. And what
     # Pgpool shall spread must be stable.
@@ -102,6 +102,22 @@ def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_ful
         seen = stack.in_container(node, "cat", f"/proc/sys/net/ipv4/{name}",
                                   service="pgpool").stdout.strip()
         check(seen == value, f"net.ipv4.{name} of the gateway is {seen}")
+    replace_gateways(stack)
+
+
+@scenario
+def the_shipped_gateways_follow_a_switchover(stack, _note, _is_full):
+    """The number of gateways and their settings are those of deploy/, whatever these are."""
+    node = replace_gateways(stack, PGPOOL_DEPLOY_MODE=None)[0]
+    writer = GatewayWriter(stack, node)
+    for primary in (other(stack, stack.primary), stack.primary):
+        stack.hactl(node, "switchover", primary.ip)
+        stack.wait_ready(primary)
+        writer.wait_write(time.monotonic())
+    writer.stop()
+    rows = stack.gateway(node)("SELECT count(*) FROM through", check_status=True)
+    check(int(rows) >= len(writer.acks), f"{rows} of {len(writer.acks)} rows are there")
+    replace_gateways(stack)
 
 
 @scenario

@@ -222,7 +222,7 @@ def a_reader_is_added_and_gets_a_vote(stack, _note, _is_full):
     old = task_ids(stack).values()
     label(stack, third, True)
     stack.members.append(third)
-    edit(stack, REPLICAS_IP=second.ip, READER_IPS=third.ip)
+    edit(stack, REPLICAS_IP=second.ip, READER_IPS=third.ip, PGPOOL_LOAD_BALANCE="on")
     reader.open("More machines", pages.MAINTENANCE)
     reader.type()
     wait_replaced(stack, "database", 3, old)

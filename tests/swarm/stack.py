@@ -14,6 +14,7 @@ import lab as labs
 from lab import run
 import pages
 import rest
+import shipped
 
 NAME = "ha"
 USER = "migasfree"
@@ -23,6 +24,10 @@ APP, APP_PASSWORD = "app", "an 'app': p\u00e4ss 3"  # a role of an application
 SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret", "operator_secret",
            "breakglass_secret", "pooler_secret", "pcp_pass")
 GATEWAY_PORT = 9999
+# All that differs from the shipped stack. A kernel without IPVS has no routing mesh and no virtual
+# addresses, so a gateway on each node stands in for the port that each node would forward.
+WITHOUT_IPVS = {"PGPOOL_PUBLISH_MODE": "host", "PGPOOL_ENDPOINT_MODE": "dnsrr",
+                "PGPOOL_DEPLOY_MODE": "global"}
 BOOKWORM = ("DEBIAN=bookworm",)
 IMAGES = ("hawser-database:test", "hawser-pgpool:test")
 
@@ -32,7 +37,7 @@ class Stack:
 
     def __init__(self, lab):
         self.lab = lab
-        self.failover = "declared"
+        self.failover = labs.FAILOVER
         self.primary = lab.nodes[0]
         self.members = list(lab.nodes)
         self.env = {}
@@ -79,18 +84,11 @@ class Stack:
     def variables(self, **more):
         ips = [n.ip for n in self.members]
         primary = more.get("PRIMARY_IP", self.primary.ip)
-        return {"STACK": NAME, "PRIMARY_IP": primary,
+        return {**shipped.settings(), "STACK": NAME, "PRIMARY_IP": primary,
                 "REPLICAS_IP": ",".join(i for i in ips if i != primary),
-                "PORT_DATABASE": "5432", "HA_FAILOVER": self.failover,
-                # Three engines on two cores: a task may be held up for longer than on a machine
-                # of its own, and no scenario is about that.
-                "HA_LEASE_MS": "4000",
-                "POSTGRES_USER": USER, "POSTGRES_DB": USER,
-                "PGPOOL_LOAD_BALANCE": "on",
+                "HA_FAILOVER": self.failover, "POSTGRES_USER": USER, "POSTGRES_DB": USER,
                 "HAWSER_DATABASE_IMAGE": IMAGES[0], "HAWSER_PGPOOL_IMAGE": IMAGES[1],
-                # This kernel may have no IPVS, hence neither mesh nor virtual addresses.
-                "PGPOOL_PUBLISH_MODE": "host", "PGPOOL_DEPLOY_MODE": "global",
-                "PGPOOL_ENDPOINT_MODE": "dnsrr", **self.env, **more}
+                **WITHOUT_IPVS, **self.env, **more}
 
     def build_and_load(self, folder, target, args=()):
         """An image that only a test needs."""
