@@ -1,3 +1,3 @@
-# tests/fence/run drives a real PostgreSQL: tests/fence/run --build build [--full] [--only NAME]
+# For test_fence.py, which drives a real PostgreSQL.
 executable('lease_stub', 'lease_stub.c', dependencies: lease_dep)
 executable('ackload', 'ackload.c', dependencies: [libpq, threads])
