@@ -4,7 +4,7 @@ import os
 import pathlib
 import shutil
 
-from frame import archive, directory
+from backuplab import archive, directory
 from harness import check, only_full, scenario
 
 

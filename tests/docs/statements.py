@@ -81,7 +81,7 @@ def arrows_block():
 
 def check_arrows(_documents):
     if arrows_block() not in read(MAP):
-        yield f"{MAP}: its list of includes is outdated: tests/docs/run --rewrite"
+        yield f"{MAP}: its list of includes is outdated: python3 tests/docs/statements.py"
 
 
 def rewrite():
@@ -113,3 +113,7 @@ def check_order(_documents):
 
 CHECKS = {"greps": check_greps, "variables": check_variables, "arrows": check_arrows,
           "decisions": check_decisions, "order": check_order}
+
+
+if __name__ == "__main__":
+    sys.exit(rewrite())

@@ -54,7 +54,7 @@ def functions_of(path):
 
 def source_of(suite, test):
     """None if the suite has no such test."""
-    for path in glob.glob(f"tests/{suite}/*.py", root_dir=ROOT) + [f"tests/{suite}/run"]:
+    for path in glob.glob(f"tests/{suite}/*.py", root_dir=ROOT):
         functions = functions_of("tools/lab/engines.py") | functions_of(path)
         if test in functions:
             return "".join(text for name, text in functions.items()

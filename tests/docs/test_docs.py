@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
 """What the documents name is there.
-
-usage: run              all checks
-       run --rewrite    writes the list of includes in architecture.md
 
 - every relative link of every Markdown file leads to a file, and to a heading where it names one;
 - every path in backquotes or in a command that begins with a folder of ours exists;
@@ -10,7 +6,6 @@ usage: run              all checks
 - every test that threat-model.md names is there;
 - tests run the commands of each recurring task in docs/guide (story.py);
 - every verb of ./demo, ./test and hactl that a document shows is in their own help;
-- ./test refuses an unknown suite with status 2;
 - texts are in plain English: none has an expression that wording.py here lists;
 - every grep that a document shows finds something, every variable that it names is read by
   something, and architecture.md has the list of includes that tests/tidy enforces, and names every
@@ -22,25 +17,26 @@ usage: run              all checks
   alerts.yml beside this file says, and not before; promtool accepts the agents' metrics.
 
 What a document marks as not there yet ("not there yet", "not built yet" in the same line) is let
-through. hactl's verbs are checked once it is built, the rules where promtool is, else skipped.
+through.
 """
 
 import os
 import re
 import shutil
 import subprocess
-import sys
+
+import pytest
 
 import statements
 import story
+from harness import ROOT, Missing
+from suites import SUITES, TIERS
 from wording import check_wording
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 # `path/to` and path/to in commands; a trailing * or <...> is not a path.
 PATH = re.compile(r"(?<![\w./-])((?:base|store|agent|raft|fence|tools|tests|docs|deploy)/"
                   r"[\w./-]*\w)")
-SELECTIONS = ("quick", "wide")  # of ./test, each of several suites
 NOT_YET = re.compile(r"not (there|built) yet")
 
 
@@ -97,12 +93,6 @@ def output(*command):
     return done.returncode, done.stdout
 
 
-def known_suites():
-    """{name: what it shows}."""
-    return {name: what.strip() for name, _, what in
-            (line.partition(" ") for line in output("./test", "--list")[1].splitlines())}
-
-
 def shown_words(program):
     """(document, line number, words) of each use of a program in a document."""
     for doc in documents():
@@ -116,15 +106,11 @@ def shown_words(program):
 
 def check_suites():
     table = dict.fromkeys(re.findall(r"^\| `(\w+)` \|", read("docs/internals/testing.md"), re.M))
-    known = known_suites()
-    for name in sorted(set(known) - set(table)):
+    for name in sorted(set(SUITES) - set(table)):
         yield f"docs/internals/testing.md: the suite {name} has no row"
-    for name in sorted(n for n, what in known.items() if what == ""):
-        yield f"tools/dev/run_tests.py: SUITES does not say what {name} shows"
     for doc, n, words in shown_words("./test"):
         for word in words:
-            # A row of the table may stand for a suite that is not built yet.
-            if not word.startswith("-") and word not in {*known, *table, *SELECTIONS}:
+            if re.fullmatch("[a-z]+", word) and word not in {*SUITES, *TIERS}:
                 yield f"{doc}:{n}: ./test {word}: no such suite"
 
 
@@ -149,12 +135,6 @@ def check_demo():
             yield f"{doc}:{n}: ./demo {words[0]}: no such verb"
 
 
-def check_unknown_suite():
-    status, text = output("python3", "tools/dev/run_tests.py", "no-such-suite")
-    if status != 2 or "unknown suite" not in text:
-        yield f"./test no-such-suite: status {status}"
-
-
 def check_rules():
     if output("tools/dev/rules-page")[1] != read("docs/reference/rules.md"):
         yield "docs/reference/rules.md is not what the table says: tools/dev/rules-page --write"
@@ -173,25 +153,22 @@ def check_reference_pages():
 
 
 def check_hactl():
-    program = next((p for p in ("build/tools/hactl/hactl", "build/tools/hactl")
-                    if os.access(os.path.join(ROOT, p), os.X_OK) and
-                    os.path.isfile(os.path.join(ROOT, p))), None)
-    if program is None:
-        return None
+    program = "build/tools/hactl/hactl"
     verbs = set(re.findall(r"^ *(?:hactl )?([a-z]+)\b", output(program, "--help")[1], re.M))
     return [f"{doc}:{n}: hactl {words[0]}: no such verb" for doc, n, words in shown_words("hactl")
             if words and re.fullmatch(r"[a-z]+", words[0]) and words[0] not in verbs]
 
 
-def check_alerts():
-    """None without promtool."""
+def promtool(*words):
     if shutil.which("promtool") is None:
-        return None
-    found = []
-    for verb, path in (("check", "deploy/alerts.yml"), ("test", "tests/docs/alerts.yml")):
-        done = subprocess.run(["promtool", verb, "rules", path], cwd=ROOT, check=False, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        found += [done.stdout] if done.returncode != 0 else []
+        raise Missing("promtool is not installed")
+    done = subprocess.run(["promtool", *words], cwd=ROOT, check=False, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return [done.stdout] if done.returncode != 0 else []
+
+
+def check_alerts():
+    found = promtool("check", "rules", "deploy/alerts.yml")
     golden = read("tests/golden/metrics_primary.txt")
     lint = subprocess.run(["promtool", "check", "metrics"], input=golden, check=False, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
@@ -215,33 +192,19 @@ def held_against_source(check):
 CHECKS = {"texts": lambda: check_wording(ROOT), "links": check_links, "paths": check_paths,
           "suites": check_suites, "tests": check_tests, "ten years": story.check_story,
           "demo": check_demo,
-          "unknown suite": check_unknown_suite, "rules": check_rules,
+          "rules": check_rules,
           "table of variables": check_table_of_variables, "reference pages": check_reference_pages,
           "hactl": check_hactl, "alerts": check_alerts,
           **{name: held_against_source(f) for name, f in statements.CHECKS.items()}}
 
 
-def main():
-    if sys.argv[1:] == ["--rewrite"]:
-        return statements.rewrite()
-    if any(a != "--full" for a in sys.argv[1:]):
-        print(__doc__)
-        return 2
-    passed = failed = skipped = 0
-    for name, function in CHECKS.items():
-        found = function()
-        found = list(found) if found is not None else None
-        if found is None:
-            print(f"skipped {name}: not built or not installed")
-            skipped += 1
-        elif found:
-            print("\n".join(found) + f"\nFAILED {name}")
-            failed += 1
-        else:
-            passed += 1
-    print(f"{passed} passed, {failed} failed, {skipped} skipped")
-    return 1 if failed else 0
+@pytest.mark.default
+@pytest.mark.parametrize("name", CHECKS)
+def test_documents(name):
+    found = list(CHECKS[name]())
+    if found:
+        pytest.fail("\n".join(found), pytrace=False)
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def test_computing_when_each_alert_fires():
+    assert not promtool("test", "rules", "tests/docs/alerts.yml")
