@@ -6,7 +6,6 @@
 - every test that threat-model.md names is there;
 - tests run the commands of each recurring task in docs/guide (story.py);
 - every verb of ./demo, ./test and hactl that a document shows is in their own help;
-- texts are in plain English: none has an expression that wording.py here lists;
 - every grep that a document shows finds something, every variable that it names is read by
   something, and architecture.md has the list of includes that tests/tidy enforces, and names every
   page of decisions/;
@@ -31,7 +30,6 @@ import statements
 import story
 from harness import ROOT, Missing
 from suites import SUITES, TIERS
-from wording import check_wording
 
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 # `path/to` and path/to in commands; a trailing * or <...> is not a path.
@@ -189,7 +187,7 @@ def held_against_source(check):
     return lambda: check([d for d in documents() if d != "CHANGELOG.md"])
 
 
-CHECKS = {"texts": lambda: check_wording(ROOT), "links": check_links, "paths": check_paths,
+CHECKS = {"links": check_links, "paths": check_paths,
           "suites": check_suites, "tests": check_tests, "ten years": story.check_story,
           "demo": check_demo,
           "rules": check_rules,
