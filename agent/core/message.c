@@ -91,6 +91,9 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     codec_put_bool(w, f->rejects_clients);
     codec_put_u32(w, f->slots_sum);
     codec_put_bool(w, f->prepares_gateways);
+    codec_put_u32(w, f->diverged.n_cases);
+    codec_put_u32(w, f->diverged.n_unsaved);
+    codec_put_u64(w, f->diverged.n_commits);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -145,6 +148,11 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
     }
     f->slots_sum = codec_has_more(r) ? codec_get_u32(r) : 0;
     f->prepares_gateways = codec_has_more(r) && codec_get_bool(r);
+    if (codec_has_more(r)) {
+        f->diverged.n_cases = codec_get_u32(r);
+        f->diverged.n_unsaved = codec_get_u32(r);
+        f->diverged.n_commits = codec_get_u64(r);
+    }
     next_level_get(r);
     outer->failed = outer->failed || r->failed;
 }

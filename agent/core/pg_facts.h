@@ -96,6 +96,16 @@ struct pg_settings_facts {
     char pending[PG_PENDING_MAX]; /* these need a restart */
 };
 
+/* Commits that this member had beyond a fork of the cluster's history. Not said: all zero. */
+struct pg_diverged_facts {
+    uint32_t n_cases;
+    uint32_t n_unsaved; /* of those: there was no room */
+    uint64_t n_commits;
+    /* Not sent: the last case that this run of the agent has found; "" = none. */
+    char newest[16];
+    uint64_t newest_commits;
+};
+
 struct pg_facts {
     uint8_t run;    /* enum pg_run */
     uint8_t data;   /* enum pg_data; looked at while stopped, derived while up */
@@ -125,6 +135,7 @@ struct pg_facts {
     bool prepares_gateways;
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
+    struct pg_diverged_facts diverged; /* also while stopped */
 
     /* While stopped, from the control file: */
     bool is_shut_down;         /* "shut down" or "shut down in recovery" */
