@@ -52,7 +52,7 @@ ARROWS = {
               "agent/net/address.h", "agent/net/http_access.h", "agent/net/notify.h",
               "agent/net/secrets.h", "agent/net/pooler_login.h", "agent/net/timestamp.h"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/net/timestamp.h",
-                       "agent/postgres/pg_wal.h"],
+                       "agent/postgres/pg_wal.h", "agent/postgres/pg_wal_end.h"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 

@@ -128,16 +128,38 @@ driver_prepare(struct err *err)
                : err->code;
 }
 
+bool
+driver_has(const struct task *task, const char *name)
+{
+    char path[TASK_PATH_MAX];
+    const char *const argv[] = {TOOL, "--no-archive-async", "archive-get", name, path, NULL};
+    struct err err = {0};
+
+    (void)snprintf(path, sizeof path, "%s/fetched", task->cases);
+    const bool is_there = process_run(argv, NULL, &err) == HA_OK;
+
+    (void)unlink(path);
+    return is_there;
+}
+
+/* In asynchronous mode it would push only what PostgreSQL has marked as ready. */
+int
+driver_push(const char *path, struct err *err)
+{
+    const char *const argv[] = {TOOL, "--no-archive-async", "archive-push", path, NULL};
+
+    return process_run(argv, NULL, err);
+}
+
 int
 driver_push_history(const struct task *task, struct err *err)
 {
     char name[PG_HISTORY_NAME_MAX];
     char path[TASK_PATH_MAX];
-    const char *const argv[] = {TOOL, "archive-push", path, NULL};
 
     pg_history_name((uint32_t)strtoul(task->timeline, NULL, 10), name);
     (void)snprintf(path, sizeof path, "%s/pg_wal/%s", task->pgdata, name);
-    return access(path, F_OK) != 0 ? HA_OK : process_run(argv, NULL, err);
+    return access(path, F_OK) != 0 ? HA_OK : driver_push(path, err);
 }
 
 int

@@ -29,6 +29,10 @@ int driver_prepare(struct err *err) HA_MUST_CHECK;
 /* Archives the history file of the newest timeline, which may have begun before the archive. */
 int driver_push_history(const struct task *task, struct err *err) HA_MUST_CHECK;
 
+/* One file of the archive. What cannot be read counts as missing. */
+bool driver_has(const struct task *task, const char *name);
+int driver_push(const char *path, struct err *err) HA_MUST_CHECK;
+
 /* `type` is full or incr. */
 int driver_backup(const struct task *task, const char *type, struct err *err) HA_MUST_CHECK;
 

@@ -12,7 +12,9 @@
 #include "agent/net/timestamp.h"
 #include "agent/postgres/pg_wal.h"
 #include "base/lsn.h"
+#include "tools/habackup/diverged.h"
 #include "tools/habackup/driver.h"
+#include "tools/habackup/keep.h"
 #include "tools/habackup/recovery.h"
 #include "tools/habackup/restore.h"
 
@@ -186,18 +188,24 @@ static const struct verb {
     int n_arguments;
     bool is_nice;
     int (*run)(const struct task *task, struct err *said);
+    bool needs_repository;
 } VERBS[] = {
-    {"archive-push", 1, false, driver_archive_push},
-    {"archive-get", 2, false, driver_archive_get},
-    {"fetch", 2, false, fetch},
-    {"serve", 0, true, driver_serve},
-    {"backup", 1, true, back_up},
-    {"verify", 0, true, verify},
-    {"drill", 0, true, restore_drill},
-    {"clean", 0, true, clean},
-    {"list", 0, false, list},
-    {"restore", 0, false, restore_primary},
-    {"clone", 0, false, restore_standby},
+    {"archive-push", 1, false, driver_archive_push, true},
+    {"archive-get", 2, false, driver_archive_get, true},
+    {"fetch", 2, false, fetch, true},
+    {"serve", 0, true, driver_serve, true},
+    {"backup", 1, true, back_up, true},
+    {"verify", 0, true, verify, true},
+    {"drill", 0, true, restore_drill, true},
+    {"clean", 0, true, clean, true},
+    {"list", 0, false, list, true},
+    {"restore", 0, false, restore_primary, true},
+    {"clone", 0, false, restore_standby, true},
+    {"diverged-archive", 0, true, diverged_archive, true},
+    {"diverged-keep", 1, false, keep_diverged, false},
+    {"diverged-show", 1, false, diverged_show, false},
+    {"diverged-discard", 1, false, diverged_discard, false},
+    {"diverged-open", 1, true, diverged_open, false},
 };
 
 /* NULL for a wrong command line. */
@@ -215,7 +223,8 @@ parse(int argc, char **argv, struct task *t)
         {"keep", &t->keep}, {"into", &t->into}, {"target", &t->target}, {"sql", &t->sql},
         {"conninfo", &t->conninfo}, {"primary", &t->primary}, {"listen", &t->listen},
         {"primary-pgdata", &t->primary_pgdata}, {"primary-run-dir", &t->primary_run_dir},
-        {"tls-port", &t->tls_port},
+        {"tls-port", &t->tls_port}, {"cases", &t->cases}, {"sysid", &t->sysid},
+        {"history", &t->history}, {"limit", &t->limit},
     };
     /* clang-format on */
     struct option options[HA_COUNT_OF(rows) + 1] = {{0}};
@@ -256,7 +265,7 @@ main(int argc, char **argv)
     if (verb->is_nice) {
         (void)setpriority(PRIO_PROCESS, 0, NICENESS);
     }
-    int rc = driver_open(&task, &said);
+    int rc = verb->needs_repository ? driver_open(&task, &said) : HA_OK;
 
     rc = rc == HA_OK ? verb->run(&task, &said) : rc;
     (void)fflush(stdout);

@@ -1,13 +1,18 @@
 # What the agent and PostgreSQL run for backups; pgBackRest is behind it.
-habackup_catalog_lib = static_library('habackup_catalog', 'catalog.c',
-  '../../agent/postgres/pg_wal.c',
+habackup_catalog_lib = static_library('habackup_catalog', 'catalog.c', 'commits.c',
+  '../../agent/postgres/pg_wal.c', '../../agent/postgres/pg_wal_end.c',
   include_directories: root_inc, dependencies: [base_dep, store_dep, jansson])
 habackup_catalog_dep = declare_dependency(link_with: habackup_catalog_lib,
   include_directories: root_inc, dependencies: [base_dep, store_dep, jansson])
 
 habackup = executable('habackup',
+  'cases.c',
   'confine.c',
+  'copy.c',
+  'diverged.c',
   'driver.c',
+  'fork.c',
+  'keep.c',
   'key.c',
   'main.c',
   'process.c',

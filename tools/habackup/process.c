@@ -1,6 +1,7 @@
 #include "tools/habackup/process.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,16 +22,17 @@ process_become(const char *const argv[], struct err *err)
     return err_set(err, HA_EFAILED, "cannot run %s: %s", argv[0], strerror(errno));
 }
 
-int
-process_start(struct process *p,
-              const char *const argv[],
-              const struct confine *confine,
-              struct err *err)
+static int
+start(struct process *p,
+      const char *const argv[],
+      const struct confine *confine,
+      int out,
+      struct err *err)
 {
     const char *slash = strrchr(argv[0], '/');
 
     *p = (struct process){.name = slash == NULL ? argv[0] : slash + 1,
-                          .out = memfd_create("out", MFD_CLOEXEC),
+                          .out = out,
                           .errors = memfd_create("errors", MFD_CLOEXEC)};
     (void)fflush(NULL);
     p->pid = p->out < 0 || p->errors < 0 ? -1 : fork();
@@ -46,6 +48,15 @@ process_start(struct process *p,
         _exit(NOT_STARTED);
     }
     return HA_OK;
+}
+
+int
+process_start(struct process *p,
+              const char *const argv[],
+              const struct confine *confine,
+              struct err *err)
+{
+    return start(p, argv, confine, memfd_create("out", MFD_CLOEXEC), err);
 }
 
 static bool
@@ -154,4 +165,30 @@ process_run(const char *const argv[], char **out, struct err *err)
     const int rc = process_start(&p, argv, NULL, err);
 
     return rc == HA_OK ? process_finish(&p, out, err) : rc;
+}
+
+int
+process_each_line(const char *const argv[],
+                  void (*on_line)(void *data, const char *line),
+                  void *data)
+{
+    struct process p;
+    struct err err = {0};
+    char *line = NULL;
+    size_t size = 0;
+    int ends[2];
+
+    REQUIRE(pipe2(ends, O_CLOEXEC) == 0, "there are descriptors");
+    const int rc = start(&p, argv, NULL, ends[1], &err);
+    FILE *from = fdopen(ends[0], "r");
+
+    REQUIRE(from != NULL, "there is memory");
+    (void)close(ends[1]);
+    while (getline(&line, &size, from) > 0) {
+        on_line(data, line);
+    }
+    free(line);
+    (void)fclose(from);
+    (void)close(p.errors);
+    return rc == HA_OK && reap(&p, 0) ? p.status : NOT_STARTED;
 }

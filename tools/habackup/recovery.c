@@ -14,7 +14,7 @@
 #include "tools/habackup/tablespace.h"
 
 #define LOOK_EVERY_US 20000
-#define SETTINGS_MAX 48
+#define SETTINGS_MAX 56
 #define SPOOL "pgsql_tmp.spool" /* in the data; no backup takes such a name along */
 #define COMPLAINTS_MAX 8192     /* a standby that cannot stream says so again and again */
 #define OPEN_DIRS_MAX 16
@@ -100,7 +100,9 @@ recovery_open(struct recovery *r, struct err *err)
                    sizeof r->scratch,
                    "%s/%s",
                    r->task->run_dir,
-                   r->is_disposable ? "drill" : "restore");
+                   r->read_timeline != 0 ? "diverged"
+                   : r->is_disposable    ? "drill"
+                                         : "restore");
     recovery_empty(r->scratch);
     r->confine = &confine;
     for (size_t i = 0; i < HA_COUNT_OF(dirs); i++) {
@@ -119,7 +121,7 @@ recovery_open(struct recovery *r, struct err *err)
 static int
 prepare_files(struct recovery *r, struct err *err)
 {
-    const bool is_standby = r->task->conninfo[0] != '\0';
+    const bool is_standby = r->task->conninfo[0] != '\0' || r->read_timeline != 0;
     char signal_path[TASK_PATH_MAX];
 
     (void)snprintf(signal_path, sizeof signal_path, "%s/recovery.signal", r->data);
@@ -129,15 +131,17 @@ prepare_files(struct recovery *r, struct err *err)
         put_file(r->data, is_standby ? "standby.signal" : "recovery.signal", "", err) != HA_OK) {
         return err->code;
     }
-    return forbid_forked_segments(r, err);
+    return r->catalog == NULL ? HA_OK : forbid_forked_segments(r, err);
 }
 
-/* Prepared transactions are recovered into tables of the size that the primary had. */
+/* Prepared transactions and a hot standby need tables of the size that the primary had. */
 static int
 add_sizes(const struct recovery *r, struct command_line *line, struct err *err)
 {
     static const char *const SIZES[][2] = {
         {"max_connections setting:", "max_connections"},
+        {"max_worker_processes setting:", "max_worker_processes"},
+        {"max_wal_senders setting:", "max_wal_senders"},
         {"max_prepared_xacts setting:", "max_prepared_transactions"},
         {"max_locks_per_xact setting:", "max_locks_per_transaction"}};
     char program[TASK_PATH_MAX];
@@ -182,6 +186,15 @@ add_recovery(const struct recovery *r, struct command_line *line)
     }
     add(line, "--recovery_target_action=%s", task->conninfo[0] != '\0' ? "shutdown" : "promote");
     add(line, "--primary_conninfo=%s", task->conninfo);
+}
+
+static void
+add_reading(const struct recovery *r, struct command_line *line)
+{
+    add(line, "--hot_standby=on");
+    add(line, "--restore_command=");
+    add(line, "--primary_conninfo=");
+    add(line, "--recovery_target_timeline=%u", (unsigned)r->read_timeline);
 }
 
 static int
@@ -232,10 +245,10 @@ start(struct recovery *r, struct err *err)
     if (r->major < 15) {
         add(&line, "--stats_temp_directory=pg_stat_tmp");
     }
-    if (r->is_disposable) {
+    if (r->is_disposable || r->read_timeline != 0) {
         add(&line, "--allow_in_place_tablespaces=on");
     }
-    add_recovery(r, &line);
+    (r->read_timeline != 0 ? add_reading : add_recovery)(r, &line);
     return add_sizes(r, &line, err) == HA_OK ? process_start(&r->server, line.argv, r->confine, err)
                                              : err->code;
 }
@@ -381,6 +394,32 @@ recovery_ask(
 
     if (rc == HA_OK) {
         (*out)[strcspn(*out, "\n")] = '\0';
+    }
+    return rc;
+}
+
+int
+recovery_read(struct recovery *r, struct err *err)
+{
+    static const char HAS_NO_MORE_WAL[] =
+        "SELECT wait_event = 'RecoveryRetrieveRetryInterval' FROM pg_catalog.pg_stat_activity"
+        " WHERE backend_type = 'startup'";
+    char location[TASK_PATH_MAX];
+    bool is_done = false;
+
+    if (recovery_open(r, err) != HA_OK || prepare_files(r, err) != HA_OK) {
+        return err->code;
+    }
+    r->confine->links = CONFINE_LINKS_SKIPPED;
+    int rc = replay(r, location, err);
+
+    while (rc == HA_OK && !is_done) {
+        char *answer = NULL;
+
+        (void)usleep(LOOK_EVERY_US);
+        rc = recovery_ask(r, "template1", HAS_NO_MORE_WAL, &answer, err);
+        is_done = rc == HA_OK && strcmp(answer, "t") == 0;
+        free(answer);
     }
     return rc;
 }

@@ -17,8 +17,9 @@ struct recovery {
     const struct catalog *catalog;
     const char *data;
     unsigned major;
-    const char *target; /* a setting such as recovery_target_lsn=0/3000060, or NULL */
-    bool is_disposable; /* nothing is synced */
+    const char *target;     /* a setting such as recovery_target_lsn=0/3000060, or NULL */
+    bool is_disposable;     /* nothing is synced */
+    uint32_t read_timeline; /* recovery_read(): the one that it follows; else 0 */
 
     struct confine *confine;
     struct process server;
@@ -31,6 +32,10 @@ int recovery_open(struct recovery *r, struct err *err) HA_MUST_CHECK;
 /* Returns when the server has been promoted; after HA_OK it must be stopped. With task->conninfo
  * it streams what the archive lacks, ends at the target by itself, and stays a standby. */
 int recovery_run(struct recovery *r, struct err *err) HA_MUST_CHECK;
+
+/* Instead of both: a hot standby of nobody, on data that have their WAL. Returns when it has
+ * replayed all of that. */
+int recovery_read(struct recovery *r, struct err *err) HA_MUST_CHECK;
 
 /* One value, to be freed. */
 int recovery_ask(const struct recovery *r,

@@ -36,6 +36,12 @@ struct task {
     const char *listen;
     const char *tls_port;
 
+    /* Diverged commits. */
+    const char *cases;   /* the directory of cases.h */
+    const char *sysid;   /* the cluster's */
+    const char *history; /* a file with the history of its `timeline` */
+    const char *limit;   /* bytes of WAL in all cases */
+
     char *const *arguments; /* those behind the verb */
 };
 

@@ -1,0 +1,217 @@
+#include "tools/habackup/commits.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/postgres/pg_wal.h"
+#include "base/crc32c.h"
+#include "base/require.h"
+
+#define DIGITS "0123456789"
+#define XID_MAX 12
+#define RELATION_MAX 40
+#define RELATIONS_LISTED_MAX 20
+#define TIME_LEN 26 /* 2027-01-31 14:29:59.000000 */
+
+/* Marks among the relations of a running transaction. */
+#define CANARY "canary"
+#define PREPARED "prepared"
+
+struct record {
+    char manager[32];
+    char xid[XID_MAX];
+    char lsn[20];
+    const char *what;
+};
+
+static bool
+begins(const char *text, const char *with)
+{
+    return strncmp(text, with, strlen(with)) == 0;
+}
+
+/* rmgr: Heap  len (rec/tot): 59/ 59, tx: 735, lsn: 0/03000148, prev 0/03000110, desc: INSERT ... */
+static bool
+parse(const char *line, struct record *r)
+{
+    const char *xid = strstr(line, ", tx: ");
+    const char *what = strstr(line, ", desc: ");
+
+    if (xid == NULL || what == NULL) {
+        return false;
+    }
+    r->what = what + strlen(", desc: ");
+    return sscanf(line, "rmgr: %31s", r->manager) == 1 &&
+           sscanf(xid, ", tx: %11[0-9], lsn: %19[0-9A-F/]", r->xid, r->lsn) == 2;
+}
+
+static json_t *
+changes_of(struct commits *c, const char *xid)
+{
+    if (json_object_get(c->running, xid) == NULL) {
+        REQUIRE(json_object_set_new(c->running, xid, json_object()) == 0, "there is memory");
+    }
+    return json_object_get(c->running, xid);
+}
+
+static void
+note(json_t *set, const char *key)
+{
+    REQUIRE(json_object_set_new(set, key, json_true()) == 0, "there is memory");
+}
+
+static void
+take_change(struct commits *c, const struct record *r)
+{
+    const char *at = strstr(r->what, "blkref #0: rel ");
+    char relation[RELATION_MAX];
+
+    if (at != NULL && sscanf(at, "blkref #0: rel %39[0-9/]", relation) == 1) {
+        note(changes_of(c, r->xid), relation);
+    }
+}
+
+/* CREATE base/5/16390, or CREATE pg_tblspc/16384/PG_15_202209061/5/16390 */
+static void
+take_creation(struct commits *c, const char *path)
+{
+    char parts[3][XID_MAX] = {"1663"};
+    char relation[RELATION_MAX];
+
+    if (sscanf(path, "base/%11[0-9]/%11[0-9]", parts[1], parts[2]) == 2 ||
+        sscanf(path, "pg_tblspc/%11[0-9]/%*[^/]/%11[0-9]/%11[0-9]", parts[0], parts[1], parts[2]) ==
+            3) {
+        (void)snprintf(relation, sizeof relation, "%s/%s/%s", parts[0], parts[1], parts[2]);
+        note(c->created, relation);
+    }
+}
+
+/* Subtransactions write under ids of their own, which the record of their end lists. */
+static json_t *
+end_transaction(struct commits *c, const char *xid, const char *what)
+{
+    json_t *changes = json_incref(changes_of(c, xid));
+    const char *at = strstr(what, "subxacts:");
+    char sub[XID_MAX];
+
+    (void)json_object_del(c->running, xid);
+    for (at = at == NULL ? "" : at + strlen("subxacts:"); at[0] == ' ';) {
+        const int len = (int)strspn(at + 1, DIGITS);
+
+        (void)snprintf(sub, sizeof sub, "%.*s", len, at + 1);
+        (void)json_object_update(changes, changes_of(c, sub));
+        (void)json_object_del(c->running, sub);
+        at += 1 + len;
+    }
+    return changes;
+}
+
+/* It stands before the first " UTC"; the name of a prepared transaction may have those letters. */
+static void
+read_time(const char *what, char out[COMMITS_TIME_MAX])
+{
+    out[0] = '\0';
+    for (const char *at = what; out[0] == '\0' && (at = strstr(at, " UTC")) != NULL; at++) {
+        if (at - what >= TIME_LEN && strspn(at - TIME_LEN, DIGITS "-:. ") > TIME_LEN) {
+            (void)snprintf(out, COMMITS_TIME_MAX, "%.10sT%.15sZ", at - TIME_LEN, at - 15);
+        }
+    }
+}
+
+static void
+count(struct commits *c, const struct record *r, const char *kind, json_t *changes)
+{
+    json_t *relations = json_array();
+
+    for (void *i = json_object_iter(changes); i != NULL; i = json_object_iter_next(changes, i)) {
+        const char *key = json_object_iter_key(i);
+        const json_int_t n = json_integer_value(json_object_get(c->relations, key));
+
+        (void)json_object_set_new(c->relations, key, json_integer(n + 1));
+        if (json_array_size(relations) < RELATIONS_LISTED_MAX) {
+            (void)json_array_append_new(relations, json_string(key));
+        }
+    }
+    read_time(r->what, c->last_time);
+    if (c->n++ == 0) {
+        memcpy(c->first_time, c->last_time, sizeof c->first_time);
+    }
+    c->last_lsn = c->record_lsn;
+    c->digest = crc32c(c->digest, &c->last_lsn, sizeof c->last_lsn);
+    c->digest = crc32c(c->digest, c->last_time, strlen(c->last_time));
+    if (json_array_size(c->listed) < COMMITS_LISTED_MAX) {
+        /* clang-format off */
+        (void)json_array_append_new(c->listed, json_pack("{s:I, s:s, s:s, s:s, s:O}",
+            "xid", (json_int_t)strtoll(r->xid, NULL, 10), "lsn", r->lsn, "time", c->last_time,
+            "kind", kind, "relations", relations));
+        /* clang-format on */
+    }
+    json_decref(relations);
+}
+
+static void
+take_end(struct commits *c, struct record *r)
+{
+    const bool is_prepare = begins(r->what, "PREPARE");
+    const bool is_commit = begins(r->what, "COMMIT");
+
+    if (!is_prepare && !is_commit && !begins(r->what, "ABORT")) {
+        return;
+    }
+    (void)sscanf(r->what, "%*[A-Z]_PREPARED %11[0-9]", r->xid);
+    json_t *changes = end_transaction(c, r->xid, r->what);
+    const bool is_canary = json_object_del(changes, CANARY) == 0 && json_object_size(changes) == 0;
+    const bool is_counted = json_object_del(changes, PREPARED) == 0;
+
+    if (is_prepare) {
+        count(c, r, "prepare", changes);
+        note(changes_of(c, r->xid), PREPARED);
+    } else if (is_commit && !is_canary && !is_counted) {
+        count(c, r, "commit", changes);
+    }
+    json_decref(changes);
+}
+
+/* PostgreSQL 13 shows no prefix. */
+static bool
+is_canary_message(const char *what)
+{
+    return begins(what, "MESSAGE transactional, prefix \"hawser\"; payload (0 bytes)") ||
+           begins(what, "MESSAGE transactional message size 0 bytes");
+}
+
+void
+commits_take_line(struct commits *c, const char *line)
+{
+    struct record r;
+
+    if (c->running == NULL) {
+        c->listed = json_array();
+        c->relations = json_object();
+        c->created = json_object();
+        c->running = json_object();
+    }
+    if (!parse(line, &r) || !pg_lsn_parse(r.lsn, &c->record_lsn)) {
+        return;
+    }
+    if (strcmp(r.manager, "Transaction") == 0) {
+        take_end(c, &r);
+    } else if (strcmp(r.manager, "Storage") == 0 && begins(r.what, "CREATE ")) {
+        take_creation(c, r.what + strlen("CREATE "));
+    } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_message(r.what)) {
+        note(changes_of(c, r.xid), CANARY);
+    } else if (begins(r.manager, "Heap") && strcmp(r.xid, "0") != 0) {
+        take_change(c, &r);
+    }
+}
+
+void
+commits_free(struct commits *c)
+{
+    json_decref(c->listed);
+    json_decref(c->relations);
+    json_decref(c->created);
+    json_decref(c->running);
+    *c = (struct commits){0};
+}

@@ -1,0 +1,284 @@
+#include "tools/habackup/diverged.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/habackup/cases.h"
+#include "tools/habackup/driver.h"
+#include "tools/habackup/process.h"
+#include "tools/habackup/recovery.h"
+
+#define RELATIONS_SHOWN_MAX 200
+
+/* To be released; NULL with `err`. */
+static json_t *
+read_summary(const struct task *task, struct err *err)
+{
+    json_t *summary = cases_read(task, task->arguments[0], "summary");
+
+    if (summary == NULL) {
+        (void)err_set(err, HA_ENOTFOUND, "there is no case %s here", task->arguments[0]);
+    }
+    return summary;
+}
+
+static void
+print_row(json_t *take_row)
+{
+    if (take_row != NULL) {
+        (void)json_dumpf(take_row, stdout, JSON_COMPACT);
+        (void)putchar('\n');
+    }
+    json_decref(take_row);
+}
+
+/* ---- show ---- */
+
+/* One value from the member's own server, to be freed; NULL if there is none. A name in
+ * PGDATABASE is never taken for a connection string. */
+static char *
+ask(const struct task *task, const char *database, const char *sql)
+{
+    char program[TASK_PATH_MAX];
+    const char *const argv[] = {program,
+                                "-XAtqw",
+                                "-h",
+                                task->run_dir,
+                                "-p",
+                                task->port,
+                                "-U",
+                                task->user,
+                                "-c",
+                                sql,
+                                NULL};
+    struct err err = {0};
+    char *value = NULL;
+
+    (void)snprintf(program, sizeof program, "%s/psql", task->bin_dir);
+    REQUIRE(setenv("PGDATABASE", database, 1) == 0 && setenv("PGCLIENTENCODING", "UTF8", 1) == 0 &&
+                setenv("PGCONNECT_TIMEOUT", "2", 1) == 0 &&
+                setenv("PGOPTIONS", "-c search_path=pg_catalog -c statement_timeout=2s", 1) == 0,
+            "there is memory");
+    if (process_run(argv, &value, &err) != HA_OK || strlen(value) < 2) {
+        free(value);
+        return NULL;
+    }
+    value[strlen(value) - 1] = '\0';
+    return value;
+}
+
+/* Names all relations of the database of `first`, which is "TABLESPACE/DATABASE/FILENODE". */
+static void
+name_relations(const struct task *task, json_t *relations, const char *first, json_t *names)
+{
+    const unsigned long oid = strtoul(first + strcspn(first, "/") + 1, NULL, 10);
+    char *sql = NULL;
+    size_t len = 0;
+    char question[96];
+    FILE *to = open_memstream(&sql, &len);
+
+    REQUIRE(to != NULL, "there is memory");
+    (void)fputs("SELECT json_object_agg(r, concat(quote_ident(current_database()), '.',"
+                " pg_filenode_relation(split_part(r, '/', 1)::oid, split_part(r, '/', 3)::oid)))"
+                " FROM unnest('{0/0/0",
+                to);
+    for (void *i = json_object_iter(relations); i != NULL;
+         i = json_object_iter_next(relations, i)) {
+        const char *key = json_object_iter_key(i);
+
+        if (key[strspn(key, "0123456789/")] == '\0' &&
+            strtoul(key + strcspn(key, "/") + 1, NULL, 10) == oid) {
+            (void)fprintf(to, ",%s", key);
+            (void)json_object_set_new(names, key, json_null());
+        }
+    }
+    (void)fputs("}'::text[]) r WHERE pg_filenode_relation(split_part(r, '/', 1)::oid,"
+                " split_part(r, '/', 3)::oid) IS NOT NULL",
+                to);
+    (void)fclose(to);
+    (void)snprintf(
+        question, sizeof question, "SELECT datname FROM pg_database WHERE oid = %lu", oid);
+    char *database = oid == 0 ? strdup("postgres") : ask(task, "postgres", question);
+    char *answer = database == NULL ? NULL : ask(task, database, sql);
+    json_t *found = answer == NULL ? NULL : json_loads(answer, 0, NULL);
+
+    (void)json_object_update(names, found);
+    json_decref(found);
+    free(answer);
+    free(database);
+    free(sql);
+}
+
+/* The cluster may have given the file of a relation that was made beyond the fork to another. */
+static void
+print_relations(const struct task *task, json_t *list)
+{
+    json_t *relations = json_object_get(list, "relations");
+    json_t *names = json_object();
+    void *i = json_object_iter(relations);
+
+    for (size_t n = 0; i != NULL && n < RELATIONS_SHOWN_MAX; n++) {
+        const char *key = json_object_iter_key(i);
+        const bool is_new = json_object_get(json_object_get(list, "created"), key) != NULL;
+
+        if (!is_new && json_object_get(names, key) == NULL) {
+            name_relations(task, relations, key, names);
+        }
+        /* clang-format off */
+        print_row(json_pack("{s:s, s:O?, s:b, s:O}", "relation", key,
+                            "name", is_new ? NULL : json_object_get(names, key), "is_new", is_new,
+                            "commits", json_object_iter_value(i)));
+        /* clang-format on */
+        i = json_object_iter_next(relations, i);
+    }
+    json_decref(names);
+}
+
+int
+diverged_show(const struct task *task, struct err *said)
+{
+    json_t *list = cases_read(task, task->arguments[0], "transactions");
+    const json_t *transactions = json_object_get(list, "transactions");
+
+    if (list == NULL) {
+        return err_set(
+            said, HA_ENOTFOUND, "case %s has no list of its commits", task->arguments[0]);
+    }
+    print_relations(task, list);
+    for (size_t i = 0; i < json_array_size(transactions); i++) {
+        print_row(json_incref(json_array_get(transactions, i)));
+    }
+    json_decref(list);
+    return err_set(said, HA_OK, "%s/%s", task->cases, task->arguments[0]);
+}
+
+/* ---- discard ---- */
+
+int
+diverged_discard(const struct task *task, struct err *said)
+{
+    const char *id = task->arguments[0];
+    json_t *summary = read_summary(task, said);
+    char mark[32];
+
+    if (summary == NULL) {
+        return said->code;
+    }
+    (void)snprintf(mark, sizeof mark, "%s.discarded", id);
+    const int rc = json_is_true(json_object_get(summary, "is_saved"))
+                       ? HA_OK
+                       : cases_write(task, ".", mark, summary, said);
+
+    json_decref(summary);
+    if (rc != HA_OK) {
+        return rc;
+    }
+    cases_remove(task, id);
+    return err_set(said, HA_OK, "case %s is discarded", id);
+}
+
+/* ---- open ---- */
+
+static unsigned
+major_of(const char *data)
+{
+    char path[CASES_PATH_MAX + 16];
+    char text[16] = "";
+
+    (void)snprintf(path, sizeof path, "%s/PG_VERSION", data);
+    FILE *file = fopen(path, "re");
+
+    if (file != NULL) {
+        text[fread(text, 1, sizeof text - 1, file)] = '\0';
+        (void)fclose(file);
+    }
+    return (unsigned)strtoul(text, NULL, 10);
+}
+
+int
+diverged_open(const struct task *task, struct err *said)
+{
+    char data[CASES_PATH_MAX];
+    struct task reading = *task;
+    struct recovery r = {.task = &reading, .data = data};
+    json_t *summary = read_summary(task, said);
+
+    if (summary == NULL) {
+        return said->code;
+    }
+    reading.into = cases_path(task, task->arguments[0], "data", data);
+    r.major = major_of(data);
+    r.read_timeline = (uint32_t)cases_number(summary, "timeline");
+    int rc = r.major != 0 ? recovery_read(&r, said)
+                          : err_set(said,
+                                    HA_ENOTFOUND,
+                                    "case %s has no data directory: that needs HA_DIVERGED=data",
+                                    task->arguments[0]);
+
+    json_decref(summary);
+    if (rc == HA_OK) {
+        print_row(json_pack("{s:s, s:s}", "socket_dir", r.scratch, "user", task->user));
+        (void)fflush(stdout);
+        rc = process_finish(&r.server, NULL, said);
+    }
+    return rc == HA_OK ? err_set(said, HA_OK, "the server was stopped") : rc;
+}
+
+/* ---- archive ---- */
+
+static int
+is_wal_file(const struct dirent *e)
+{
+    return e->d_name[0] != '.';
+}
+
+/*
+ * While the archive lacks the first segment of the cluster's next timeline, a standby that restores
+ * from it would take the kept one instead, and replay it beyond the fork.
+ */
+static int
+archive_case(const struct task *task, json_t *summary, void *data, struct err *err)
+{
+    const char *id = cases_text(summary, "id");
+    const char *after = cases_text(summary, "archive_after");
+    char dir[CASES_PATH_MAX];
+    char path[2 * CASES_PATH_MAX];
+    struct dirent **files = NULL;
+    int rc = HA_OK;
+
+    if (after[0] == '\0' || !json_is_true(json_object_get(summary, "is_saved")) ||
+        json_is_true(json_object_get(summary, "is_archived")) || !driver_has(task, after)) {
+        return HA_OK;
+    }
+    const int n = scandir(cases_path(task, id, "wal", dir), &files, is_wal_file, alphasort);
+
+    if (n < 0) {
+        return err_set(err, HA_EIO, "%s: %s", dir, strerror(errno));
+    }
+    for (int i = 0; i < n; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", dir, files[i]->d_name);
+        rc = rc != HA_OK || driver_has(task, files[i]->d_name) ? rc : driver_push(path, err);
+        free(files[i]);
+    }
+    free(files);
+    if (rc != HA_OK) {
+        return rc;
+    }
+    ++*(unsigned *)data;
+    (void)json_object_set_new(summary, "is_archived", json_true());
+    return cases_write(task, id, "summary", summary, err);
+}
+
+int
+diverged_archive(const struct task *task, struct err *said)
+{
+    unsigned n = 0;
+
+    return cases_each(task, archive_case, &n, said) != HA_OK
+               ? said->code
+               : err_set(said, HA_OK, "the WAL of %u cases was archived", n);
+}

@@ -1,0 +1,303 @@
+#include "tools/habackup/keep.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/crc32c.h"
+#include "base/lsn.h"
+#include "tools/habackup/cases.h"
+#include "tools/habackup/commits.h"
+#include "tools/habackup/copy.h"
+#include "tools/habackup/fork.h"
+#include "tools/habackup/process.h"
+#include "tools/habackup/recovery.h"
+
+#define MB(bytes) ((unsigned long long)(((bytes) + (1 << 20) - 1) >> 20))
+
+struct keeping {
+    const struct task *task;
+    struct fork fork;
+    struct commits commits;
+    bool has_gaps; /* some WAL beyond the fork is gone or damaged, so there may be more commits */
+    bool has_data;
+    char id[9];
+    uint64_t wal_bytes;
+    uint64_t data_bytes;
+};
+
+/* ---- counting ---- */
+
+/* pg_waldump reads one timeline, so all segments get a name of the newest. */
+static int
+link_segments(const struct keeping *k, const char *dir, struct err *err)
+{
+    const struct fork *f = &k->fork;
+    char name[PG_SEGMENT_NAME_MAX];
+    char from[CASES_PATH_MAX];
+    char to[CASES_PATH_MAX];
+
+    recovery_empty(dir);
+    (void)mkdir(dir, 0700);
+    for (size_t i = 0; i < f->n_segments; i++) {
+        pg_segment_name(f->timeline, f->segments[i].lsn, f->segment_bytes, name);
+        (void)snprintf(from, sizeof from, "%s/pg_wal/%s", k->task->pgdata, f->segments[i].name);
+        (void)snprintf(to, sizeof to, "%s/%s", dir, name);
+        if (symlink(from, to) != 0) {
+            return err_set(err, HA_EIO, "%s: %s", to, strerror(errno));
+        }
+    }
+    return HA_OK;
+}
+
+static void
+on_line(void *data, const char *line)
+{
+    commits_take_line(data, line);
+}
+
+/* It ends with 1 where the WAL ends. Without --end it would wait for a segment that is missing. */
+static int
+dump(struct keeping *k, const char *dir, uint64_t from_lsn, uint64_t to_lsn, struct err *err)
+{
+    char program[TASK_PATH_MAX];
+    char timeline[16];
+    char from[LSN_TEXT_MAX];
+    char to[LSN_TEXT_MAX];
+    const char *const argv[] = {program, "-p", dir, "-t", timeline, "-s", from, "-e", to, NULL};
+
+    (void)snprintf(program, sizeof program, "%s/pg_waldump", k->task->bin_dir);
+    (void)snprintf(timeline, sizeof timeline, "%u", (unsigned)k->fork.timeline);
+    lsn_format(from_lsn, from);
+    lsn_format(to_lsn, to);
+    const int status = process_each_line(argv, on_line, &k->commits);
+
+    return status <= 1 ? HA_OK : err_set(err, HA_EFAILED, "%s ended with %d", program, status);
+}
+
+/* After the last record that can be read it goes on with the next segment: what it finds there
+ * lies behind a gap. */
+static int
+count(struct keeping *k, struct err *err)
+{
+    const struct fork *f = &k->fork;
+    char dir[TASK_PATH_MAX];
+
+    (void)snprintf(dir, sizeof dir, "%s/diverged-wal", k->task->run_dir);
+    REQUIRE(setenv("TZ", "UTC", 1) == 0 && setenv("LC_ALL", "C", 1) == 0, "there is memory");
+    int rc = link_segments(k, dir, err);
+
+    for (size_t i = 0; rc == HA_OK && i < f->n_segments; i++) {
+        const uint64_t from_lsn = f->segments[i].lsn > f->lsn ? f->segments[i].lsn : f->lsn;
+        uint64_t to_lsn = f->segments[i].lsn;
+
+        if (to_lsn <= k->commits.record_lsn) {
+            continue;
+        }
+        for (size_t j = i; j < f->n_segments && f->segments[j].lsn == to_lsn; j++) {
+            to_lsn += f->segment_bytes;
+        }
+        rc = dump(k, dir, from_lsn, to_lsn, err);
+        k->has_gaps |= from_lsn > f->lsn && k->commits.record_lsn >= from_lsn;
+    }
+    recovery_empty(dir);
+    (void)rmdir(dir);
+    return rc;
+}
+
+/* ---- saving ---- */
+
+/* Without `is_saving` it only measures. */
+static int
+copy_all(struct keeping *k, bool is_saving, struct err *err)
+{
+    const struct fork *f = &k->fork;
+    char dir[CASES_PATH_MAX];
+    char from[CASES_PATH_MAX];
+    char to[CASES_PATH_MAX + 32];
+    char history[PG_HISTORY_NAME_MAX];
+    int rc = HA_OK;
+
+    k->wal_bytes = k->data_bytes = 0;
+    (void)cases_path(k->task, k->id, "wal", dir);
+    if (is_saving && mkdir(dir, 0700) != 0) {
+        return err_set(err, HA_EIO, "%s: %s", dir, strerror(errno));
+    }
+    for (size_t i = 0; rc == HA_OK && i < f->n_segments; i++) {
+        (void)snprintf(from, sizeof from, "%s/pg_wal/%s", k->task->pgdata, f->segments[i].name);
+        (void)snprintf(to, sizeof to, "%s/%s", dir, f->segments[i].name);
+        rc = copy_segment(from, is_saving ? to : NULL, f->segments[i].lsn, &k->wal_bytes, err);
+    }
+    if (rc == HA_OK && f->timeline > 1) {
+        pg_history_name(f->timeline, history);
+        (void)snprintf(from, sizeof from, "%s/pg_wal/%s", k->task->pgdata, history);
+        (void)snprintf(to, sizeof to, "%s/%s", dir, history);
+        rc = copy_data(from, is_saving ? to : NULL, &k->wal_bytes, err);
+    }
+    rc = rc == HA_OK && is_saving ? copy_sync(dir, err) : rc;
+    if (rc == HA_OK && k->has_data) {
+        (void)cases_path(k->task, k->id, "data", dir);
+        rc = copy_data(k->task->pgdata, is_saving ? dir : NULL, &k->data_bytes, err);
+    }
+    return rc;
+}
+
+static int
+add_wal_bytes(const struct task *task, json_t *summary, void *data, struct err *err)
+{
+    (void)task;
+    (void)err;
+    if (json_is_true(json_object_get(summary, "is_saved"))) {
+        *(uint64_t *)data += cases_number(summary, "wal_bytes");
+    }
+    return HA_OK;
+}
+
+/* Raft's log is on this disk, and usually PostgreSQL too. */
+static int
+check_room(struct keeping *k, struct err *err)
+{
+    const uint64_t limit = strtoull(k->task->limit, NULL, 10);
+    uint64_t kept = 0;
+    struct statvfs fs;
+
+    if (copy_all(k, false, err) != HA_OK ||
+        cases_each(k->task, add_wal_bytes, &kept, err) != HA_OK) {
+        return err->code;
+    }
+    if (kept + k->wal_bytes > limit) {
+        return err_set(err, HA_ENOSPC, "HA_DIVERGED_MAX is below %llu MB", MB(kept + k->wal_bytes));
+    }
+    if (statvfs(k->task->cases, &fs) != 0) {
+        return err_set(err, HA_EIO, "%s: %s", k->task->cases, strerror(errno));
+    }
+    const uint64_t needed = 2 * (k->wal_bytes + k->data_bytes);
+
+    return (uint64_t)fs.f_bavail * fs.f_frsize >= needed
+               ? HA_OK
+               : err_set(err, HA_ENOSPC, "HA_STATE_DIR needs %llu MB free", MB(needed));
+}
+
+/* `obstacle` is NULL if all is saved. */
+static json_t *
+summary_of(const struct keeping *k, const char *obstacle)
+{
+    const struct fork *f = &k->fork;
+    const uint32_t newest = (uint32_t)strtoul(k->task->timeline, NULL, 10);
+    char fork[LSN_TEXT_MAX];
+    char last[LSN_TEXT_MAX];
+    char successor[PG_SEGMENT_NAME_MAX] = "";
+
+    lsn_format(f->lsn, fork);
+    lsn_format(k->commits.last_lsn, last);
+    /* A restore follows the archive's highest timeline, which must stay the cluster's. */
+    if (f->next_timeline != 0 && f->timeline < newest) {
+        pg_segment_name(f->next_timeline, f->lsn, f->segment_bytes, successor);
+    }
+    /* clang-format off */
+    return json_pack("{s:s, s:I, s:s, s:s, s:I, s:b, s:s, s:s, s:I, s:I, s:b, s:s?, s:s, s:b}",
+                     "id", k->id, "timeline", (json_int_t)f->timeline, "fork_lsn", fork,
+                     "last_lsn", last, "commits", (json_int_t)k->commits.n, "has_gaps", k->has_gaps,
+                     "first_time", k->commits.first_time, "last_time", k->commits.last_time,
+                     "wal_bytes", (json_int_t)k->wal_bytes, "data_bytes", (json_int_t)k->data_bytes,
+                     "is_saved", obstacle == NULL, "obstacle", obstacle,
+                     "archive_after", successor, "is_archived", false);
+    /* clang-format on */
+}
+
+static int
+write_files(const struct keeping *k, const char *obstacle, bool is_new, struct err *err)
+{
+    const struct commits *c = &k->commits;
+    json_t *summary = summary_of(k, obstacle);
+    json_t *list = json_pack("{s:O, s:O, s:O}",
+                             "transactions",
+                             c->listed,
+                             "relations",
+                             c->relations,
+                             "created",
+                             c->created);
+    int rc = cases_write(k->task, k->id, "transactions", list, err);
+
+    rc = rc == HA_OK ? cases_write(k->task, k->id, "summary", summary, err) : rc;
+    rc = rc == HA_OK ? copy_sync(k->task->cases, err) : rc;
+    if (rc == HA_OK && is_new) {
+        (void)json_dumpf(summary, stdout, JSON_COMPACT);
+        (void)putchar('\n');
+    }
+    json_decref(summary);
+    json_decref(list);
+    return rc;
+}
+
+static void
+remove_copies(const struct keeping *k)
+{
+    static const char *const PARTS[] = {"wal", "data"};
+    char path[CASES_PATH_MAX];
+
+    for (size_t i = 0; i < HA_COUNT_OF(PARTS); i++) {
+        recovery_empty(cases_path(k->task, k->id, PARTS[i], path));
+        (void)rmdir(path);
+    }
+}
+
+/* A case that cannot be saved is listed all the same, so that an operator can give it up. */
+static int
+save(struct keeping *k, struct err *said)
+{
+    char path[CASES_PATH_MAX];
+    json_t *before = cases_read(k->task, k->id, "summary");
+    const bool is_new = before == NULL;
+    const bool is_saved = json_is_true(json_object_get(before, "is_saved"));
+    struct err why = {0};
+
+    json_decref(before);
+    (void)snprintf(path, sizeof path, "%s/%s.discarded", k->task->cases, k->id);
+    if (is_saved || access(path, F_OK) == 0) {
+        if (!is_saved) {
+            cases_remove(k->task, k->id); /* an attempt that ran meanwhile has listed it again */
+        }
+        return err_set(said, HA_OK, "case %s is %s", k->id, is_saved ? "kept" : "discarded");
+    }
+    remove_copies(k);
+    (void)mkdir(cases_path(k->task, k->id, "", path), 0700);
+    if (check_room(k, &why) != HA_OK || copy_all(k, true, &why) != HA_OK) {
+        remove_copies(k);
+        if (write_files(k, why.text, is_new, NULL) != HA_OK) {
+            return err_set(said, why.code, "cannot keep diverged commits: %s", why.text);
+        }
+        return err_set(said, why.code, "%s; or: hactl diverged discard %s", why.text, k->id);
+    }
+    if (write_files(k, NULL, is_new, said) != HA_OK) {
+        return said->code;
+    }
+    return err_set(
+        said, HA_OK, "%llu commits are kept as case %s", (unsigned long long)k->commits.n, k->id);
+}
+
+int
+keep_diverged(const struct task *task, struct err *said)
+{
+    struct keeping k = {.task = task, .has_data = strcmp(task->arguments[0], "data") == 0};
+    int rc = fork_find(task, &k.fork, said);
+
+    if (rc == HA_OK && k.fork.n_segments > 0) {
+        rc = count(&k, said);
+    }
+    if (rc == HA_OK && (k.commits.n > 0 || k.has_gaps)) {
+        const uint64_t place[] = {k.fork.timeline, k.fork.lsn};
+
+        (void)snprintf(k.id, sizeof k.id, "%08x", crc32c(k.commits.digest, place, sizeof place));
+        rc = save(&k, said);
+    } else if (rc == HA_OK) {
+        (void)err_set(said, HA_OK, "these data have no commit that the cluster lacks");
+    }
+    commits_free(&k.commits);
+    free(k.fork.segments);
+    return rc;
+}

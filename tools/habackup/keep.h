@@ -1,0 +1,13 @@
+/*
+ * keep.h - before data are rewound or replaced: saves the commits that only they have.
+ */
+#ifndef HA_HABACKUP_KEEP_H
+#define HA_HABACKUP_KEEP_H
+
+#include "base/err.h"
+#include "tools/habackup/task.h"
+
+/* Only after HA_OK may task->pgdata be changed. For a new case it prints the summary. */
+int keep_diverged(const struct task *task, struct err *said) HA_MUST_CHECK;
+
+#endif
