@@ -240,6 +240,20 @@ groups:
           summary: "the last {{ $labels.kind }} of {{ $labels.scope }} has failed"
           description: "hactl status says why, and what to do (rules 730, 732, 733)."
 
+      - alert: HawserCommitsDiverged
+        expr: hawser_diverged_cases > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has commits that are not in the cluster's history"
+          description: "hactl diverged lists them, until you discard them (rule 740)."
+
+      - alert: HawserCommitsNotSaved
+        expr: hawser_diverged_unsaved > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot save diverged commits, and does not rejoin"
+          description: "hactl diverged says why, and what to do (rule 741)."
+
       - alert: HawserCollationDiffers
         expr: hawser_collation_differs == 1
         labels: {severity: critical}

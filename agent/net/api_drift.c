@@ -164,6 +164,26 @@ add_undeployed_move(json_t *list, const struct state *s, const struct picture_me
     put_bool(add(list, m, what, to_do), "is_undeployed", true);
 }
 
+/* What a silent member has kept is still there, so its last word counts. */
+static void
+add_diverged(json_t *list, const struct picture_member *m)
+{
+    const struct pg_diverged_facts *d = &m->status.pg.diverged;
+    const uint16_t rule = d->n_unsaved > 0 ? RULE_DIVERGED_UNSAVED : RULE_DIVERGED_KEPT;
+    char text[TEXT_MAX];
+
+    if (m->is_known && d->n_cases > 0) {
+        (void)snprintf(text,
+                       sizeof text,
+                       "it %s %llu %s not in the cluster's history (rule %u)",
+                       d->n_unsaved > 0 ? "cannot save all of" : "keeps",
+                       (unsigned long long)d->n_commits,
+                       d->n_commits == 1 ? "commit that is" : "commits that are",
+                       (unsigned)rule);
+        put_bool(add(list, m, text, rule_to_do(rule)), "is_diverged", true);
+    }
+}
+
 /* `generation` is the newest that any member has applied. */
 static void
 add_member(json_t *list,
@@ -246,6 +266,7 @@ api_drift_json(const struct picture *picture)
 
         add_double(list, picture->view->core, m);
         add_undeployed_move(list, s, m);
+        add_diverged(list, m);
         if (m->is_fresh) {
             add_member(list, picture->view->core, m, generation);
         }

@@ -339,6 +339,19 @@ put_queues(struct metrics_page *page, const struct api_view *view)
 }
 
 static void
+add_diverged(struct metrics_page *page, const struct pg_diverged_facts *d)
+{
+    metrics_gauge(
+        page, "hawser_diverged_cases", "Cases of hactl diverged on this member.", d->n_cases);
+    metrics_gauge(page,
+                  "hawser_diverged_commits",
+                  "Commits in them, which the cluster's history lacks.",
+                  d->n_commits);
+    metrics_gauge(
+        page, "hawser_diverged_unsaved", "Cases that this member cannot save.", d->n_unsaved);
+}
+
+static void
 put_problems(struct metrics_page *page, const struct picture *p)
 {
     const struct core *core = p->view->core;
@@ -359,6 +372,7 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   "hawser_collation_differs",
                   "1 if this server's library is not the one that sorted the indexes on text.",
                   core->pg.stale_collation[0] != 0);
+    add_diverged(page, &core->pg.diverged);
     metrics_gauge(page,
                   "hawser_audit_problem",
                   "1 if the audit cannot be written.",

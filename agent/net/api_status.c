@@ -253,6 +253,19 @@ put_rule(json_t *o, uint16_t rule, const char *why)
     }
 }
 
+static void
+put_diverged(json_t *o, const struct pg_diverged_facts *facts)
+{
+    if (facts->n_cases > 0) {
+        json_t *diverged = json_object();
+
+        put_u64(diverged, "cases", facts->n_cases);
+        put_u64(diverged, "unsaved", facts->n_unsaved);
+        put_u64(diverged, "commits", facts->n_commits);
+        (void)json_object_set_new(o, "diverged", diverged);
+    }
+}
+
 static json_t *
 member_json(const struct picture *p, const struct picture_member *m)
 {
@@ -288,6 +301,7 @@ member_json(const struct picture *p, const struct picture_member *m)
         put_health(o, st);
         api_settings_put(o, &st->pg.settings);
     }
+    put_diverged(o, &st->pg.diverged);
     if (st->is_state_disk_low) {
         put_bool(o, "is_state_disk_low", true);
     }

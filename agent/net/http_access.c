@@ -4,6 +4,7 @@
 
 #define DOCUMENT_PAGES "/hawser/document" /* an observer reads them, an operator changes them */
 #define BACKUP_PAGE "/hawser/backups"     /* the same */
+#define DIVERGED_PAGE "/hawser/diverged"
 
 /* For every method. */
 static const struct {
@@ -41,7 +42,8 @@ http_access_role(const char *target, bool is_change)
         return HTTP_ROLE_OPERATOR;
     }
     return strncmp(target, DOCUMENT_PAGES, strlen(DOCUMENT_PAGES)) == 0 ||
-                   strncmp(target, BACKUP_PAGE, strlen(BACKUP_PAGE)) == 0
+                   strncmp(target, BACKUP_PAGE, strlen(BACKUP_PAGE)) == 0 ||
+                   strncmp(target, DIVERGED_PAGE, strlen(DIVERGED_PAGE)) == 0
                ? HTTP_ROLE_OBSERVER
                : HTTP_ROLE_ANYONE;
 }

@@ -26,6 +26,7 @@ pg_lib = static_library('pg',
   'pg_data.c',
   'pg_declared.c',
   'pg_dirs.c',
+  'pg_diverged.c',
   'pg_fallback.c',
   'pg_file.c',
   'pg_find.c',
@@ -95,6 +96,7 @@ pg_lib = static_library('pg',
   'postgres.c',
   'upgrade/pg_upgrade.c',
   'upgrade/upgrade_dirs.c',
-  include_directories: root_inc, dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq, openssl])
+  include_directories: root_inc, dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq, openssl,
+    jansson])
 pg_dep = declare_dependency(link_with: pg_lib, include_directories: root_inc,
-  dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq])
+  dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq, jansson])

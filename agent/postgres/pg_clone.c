@@ -16,6 +16,7 @@
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_control.h"
 #include "agent/postgres/pg_data.h"
+#include "agent/postgres/pg_diverged.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
@@ -480,13 +481,16 @@ on_catalog(void *data, const struct pg_answer *answer)
     }
 }
 
-static int
-catalog_ask(struct postgres *pg, struct err *err)
+static void
+catalog_ask(struct postgres *pg)
 {
+    struct err err = {0};
     char sql[sizeof CATALOG + sizeof pg->clone->slot];
 
     (void)snprintf(sql, sizeof sql, CATALOG, pg->clone->slot);
-    return pg_source_ask(pg, false, sql, on_catalog, err);
+    if (pg_source_ask(pg, false, sql, on_catalog, &err) != HA_OK) {
+        pg_op_finish_err(pg, &err);
+    }
 }
 
 static void
@@ -506,9 +510,8 @@ on_identified(void *data, const struct pg_answer *answer)
 
         (void)snprintf(goal->timeline, sizeof goal->timeline, "%s", pg_answer_get(answer, 0, 1));
         (void)snprintf(goal->lsn, sizeof goal->lsn, "%s", pg_answer_get(answer, 0, 2));
-        rc = catalog_ask(pg, &err);
-    }
-    if (rc != HA_OK) {
+        pg_diverged_keep(pg, answer, catalog_ask);
+    } else {
         pg_op_finish_err(pg, &err);
     }
 }

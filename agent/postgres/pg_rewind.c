@@ -21,6 +21,7 @@
 #include "agent/postgres/pg_child.h"
 #include "agent/postgres/pg_data.h"
 #include "agent/postgres/pg_dirs.h"
+#include "agent/postgres/pg_diverged.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_limits.h"
 #include "agent/postgres/pg_log.h"
@@ -428,6 +429,13 @@ ask_checkpoint(struct postgres *pg)
 }
 
 static void
+on_kept(struct postgres *pg)
+{
+    pg->rewind->asked_at_ms = uv_now(pg->config.loop);
+    ask_checkpoint(pg);
+}
+
+static void
 on_identified(void *data, const struct pg_answer *answer)
 {
     struct postgres *pg = data;
@@ -437,8 +445,7 @@ on_identified(void *data, const struct pg_answer *answer)
         pg_op_finish_err(pg, &err);
         return;
     }
-    pg->rewind->asked_at_ms = uv_now(pg->config.loop);
-    pg_op_step_after(pg, 0, ask_checkpoint);
+    pg_diverged_keep(pg, answer, on_kept); /* before crash recovery, which recycles WAL */
 }
 
 static void

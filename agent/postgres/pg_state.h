@@ -11,6 +11,7 @@
 #include "agent/postgres/pg_close.h"
 #include "agent/postgres/pg_data.h"
 #include "agent/postgres/pg_declared.h"
+#include "agent/postgres/pg_diverged.h"
 #include "agent/postgres/pg_fallback.h"
 #include "agent/postgres/pg_find.h"
 #include "agent/postgres/pg_hba.h"
@@ -61,6 +62,7 @@ struct postgres {
     struct pg_least least;           /* pg_least.c */
     struct pg_look look;             /* pg_watch.c */
     struct pg_removal removal;       /* pg_swap_old.c */
+    struct pg_diverged diverged;     /* pg_diverged.c */
     struct pg_restore restore;
     struct pg_progress progress; /* pg_source.c */
     struct pg_closing closing;   /* pg_close.c */

@@ -114,6 +114,7 @@ static const struct pg_part PARTS[] = {
 static void
 on_tidied(struct postgres *pg)
 {
+    json_decref(pg_diverged_list(pg));
     pg_data_look(pg, NULL);
 }
 
@@ -340,6 +341,8 @@ postgres_tune(struct postgres *pg, const struct postgres_config *config)
     pg->config.sick_ms = config->sick_ms;
     pg->config.keep_old = config->keep_old;
     pg->config.clone_rate = config->clone_rate;
+    pg->config.diverged = config->diverged;
+    pg->config.diverged_max = config->diverged_max;
     if (strcmp(pg->config.client_networks, config->client_networks) != 0) {
         (void)snprintf(pg->networks, sizeof pg->networks, "%s", config->client_networks);
         pg->config.client_networks = pg->networks;

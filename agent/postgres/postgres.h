@@ -31,6 +31,9 @@
 struct pooler_login;
 struct postgres;
 
+/* HA_DIVERGED: what is kept of data whose commits the cluster's history lacks. */
+enum pg_diverged_mode { PG_DIVERGED_OFF = 0, PG_DIVERGED_WAL, PG_DIVERGED_DATA };
+
 struct postgres_callbacks {
     void *data;
     /* Facts changed; its positions count, so it may come with every look. */
@@ -93,6 +96,8 @@ struct postgres_config {
     uint64_t memory;             /* of the machine that the settings are for; 0 = of this one */
     unsigned keep_old;           /* so many of the data that were replaced are kept */
     uint64_t clone_rate;         /* bytes a second that pg_basebackup may take; 0 = any */
+    uint8_t diverged;            /* enum pg_diverged_mode */
+    uint64_t diverged_max;       /* bytes of WAL that are kept in all */
     int inherit_fds[4];          /* locks that the postmaster is to inherit */
     unsigned n_inherit_fds;
     /* docs/guide/backup-and-recovery.md; "" = not set. With restore_from, the first data are
@@ -174,8 +179,8 @@ void postgres_set_slots(struct postgres *pg, const struct pg_slots *wish);
 /* How it replays as a standby: at once in a running server, and at each start. */
 void postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 
-/* Takes client_networks, sick_ms, keep_old and clone_rate of `config`, and nothing else. A base
- * backup that runs keeps its rate. */
+/* Takes client_networks, sick_ms, keep_old, clone_rate, diverged and diverged_max of `config`, and
+ * nothing else. A base backup that runs keeps its rate. */
 void postgres_tune(struct postgres *pg, const struct postgres_config *config);
 
 /* Whether the other site is asked for its primary, and whether this cluster follows it. */

@@ -152,6 +152,7 @@ struct agent {
     struct agent_document *document; /* document.c */
     struct agent_edit *edit;         /* document_edit.c; NULL = none is under way */
     struct agent_schedule *schedule; /* schedule.c */
+    struct agent_diverged *diverged; /* diverged.c */
     struct agent_backup *backup;     /* backup.c */
     struct api_cache pages;
     struct api_figures figures;

@@ -14,12 +14,13 @@
 #include "agent/net/secret_derive.h"
 #include "agent/postgres/pg_backup.h"
 #include "agent/postgres/pg_child.h"
+#include "agent/postgres/pg_diverged.h"
 #include "agent/postgres/pg_file.h"
 #include "agent/postgres/pg_tool.h"
 #include "base/lsn.h"
 
 #define SAYS "habackup: "
-#define ROW "{\"label\":"
+#define ROW "{\""
 #define GUARDIAN_SAYS "haguard: ends the server"
 
 static void
@@ -31,6 +32,9 @@ on_line(void *data, const char *line)
         backup_text_copy(run->said, sizeof run->said, line + strlen(SAYS));
     } else if (strncmp(line, ROW, strlen(ROW)) == 0) {
         pg_text_add(&run->rows, "%s%s", run->rows.len == 0 ? "" : ",", line);
+        if (run->on_row != NULL) {
+            run->on_row(run->agent);
+        }
     } else if (strncmp(line, GUARDIAN_SAYS, strlen(GUARDIAN_SAYS)) != 0) {
         log_write(LOG_LEVEL_INFO, "backup_output", "%.400s", line);
     }
@@ -125,6 +129,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
     const struct state *s = &run->agent->core.state;
     const struct backup_job *job = order->job != NULL ? order->job : &ALONE;
     char drill[BACKUP_DRILL_PATH_MAX];
+    char cases[CONFIG_PATH_MAX + 16];
     char numbers[4][24];
     char lsn[LSN_TEXT_MAX];
 
@@ -133,6 +138,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
         return err->code;
     }
     lsn_format(order->lsn, lsn);
+    (void)snprintf(cases, sizeof cases, "%s/" PG_DIVERGED_DIR, c->state_dir);
     (void)snprintf(numbers[0], sizeof numbers[0], "%016llx", (unsigned long long)s->cluster_id);
     (void)snprintf(numbers[1], sizeof numbers[1], "%u", (unsigned)c->port_database);
     (void)snprintf(numbers[2], sizeof numbers[2], "%u", (unsigned)c->backup.port);
@@ -144,7 +150,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
         "--pgdata", pg_backup_pgdata(run->agent->postgres),
         "--port", numbers[1], "--user", c->superuser, "--database", c->database,
         "--timeline", numbers[3], "--lsn", lsn, "--keep", c->backup.plan.keep,
-        "--into", drill, "--sql", c->backup.drill_sql,
+        "--into", drill, "--sql", c->backup.drill_sql, "--cases", cases,
         "--primary", job->primary, "--primary-pgdata", job->pgdata,
         "--primary-run-dir", job->run_dir,
         "--listen", c->listen, "--tls-port", numbers[2], order->verb, order->argument, NULL};
@@ -169,7 +175,8 @@ backup_run_start(struct backup_run *run,
 
     REQUIRE(run->child == NULL, "its last run has ended");
     pg_text_free(&run->rows);
-    *run = (struct backup_run){.agent = agent, .done = done, .said = "habackup was killed"};
+    *run = (struct backup_run){
+        .agent = agent, .done = done, .on_row = order->on_row, .said = "habackup was killed"};
     if (start(run, order, &err) != HA_OK) {
         backup_text_copy(run->said, sizeof run->said, err.text);
         done(agent, 1);

@@ -17,6 +17,7 @@ struct backup_run {
     struct agent *agent;
     struct pg_child *child; /* NULL = it does not run */
     void (*done)(struct agent *agent, int status);
+    void (*on_row)(struct agent *agent);
     char said[BACKUP_TEXT_MAX]; /* its last sentence */
     struct pg_text rows;        /* its lines of JSON, with commas between */
 };
@@ -27,6 +28,7 @@ struct backup_order {
     const char *argument;         /* may be NULL */
     const struct backup_job *job; /* where a standby and the primary work together, else NULL */
     uint64_t lsn;
+    void (*on_row)(struct agent *agent); /* after each line of JSON; may be NULL */
 };
 
 /* `done` is called once, also if it cannot be started; then at once, with status 1. */

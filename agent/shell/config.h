@@ -97,6 +97,8 @@ struct config {
     gid_t gid;
     uint16_t port_database;
     uint64_t clone_rate;                             /* bytes a second; 0 = any */
+    uint8_t diverged;                                /* enum pg_diverged_mode */
+    uint64_t diverged_max;                           /* bytes */
     unsigned keep_old;                               /* data directories that were replaced */
     char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* STANDBY_OF or HA_OTHER_SITE */
     size_t n_other_site;

@@ -1,14 +1,16 @@
 /*
- * How data that must be replaced are: HA_REWIND, HA_CLONE_FROM, HA_CLONE_RATE, HA_KEEP_OLD; and how
- * long WAL is kept for who is away: HA_SLOT_TTL.
+ * How data that must be replaced are: HA_REWIND, HA_CLONE_FROM, HA_CLONE_RATE, HA_KEEP_OLD,
+ * HA_DIVERGED, HA_DIVERGED_MAX; and how long WAL is kept for who is away: HA_SLOT_TTL.
  */
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/postgres/postgres.h"
 #include "agent/shell/config_internal.h"
 
 #define RATE_MIN (32ULL << 10) /* what pg_basebackup takes */
 #define RATE_MAX (1ULL << 30)
+#define DIVERGED_MAX (4ULL << 30)
 #define SLOT_TTL_S 86400
 #define SLOT_TTL_MAX_S (30 * 86400)
 
@@ -44,6 +46,23 @@ read_rate(struct config *out, struct err *err)
     return HA_OK;
 }
 
+static int
+read_diverged(struct config *out, struct err *err)
+{
+    static const char *const MODES[] = {
+        [PG_DIVERGED_OFF] = "off", [PG_DIVERGED_WAL] = "wal", [PG_DIVERGED_DATA] = "data", NULL};
+    const char *mode = config_env("HA_DIVERGED");
+    const char *limit = config_env("HA_DIVERGED_MAX");
+
+    out->diverged = PG_DIVERGED_WAL;
+    out->diverged_max = DIVERGED_MAX;
+    if (mode != NULL && config_parse_choice("HA_DIVERGED", mode, MODES, &out->diverged, err) != 0) {
+        return HA_EINVAL;
+    }
+    return limit == NULL ? HA_OK
+                         : config_parse_bytes("HA_DIVERGED_MAX", limit, &out->diverged_max, err);
+}
+
 int
 config_read_rebuild(struct config *out, struct err *err)
 {
@@ -59,7 +78,8 @@ config_read_rebuild(struct config *out, struct err *err)
         (keep != NULL && config_parse_number("HA_KEEP_OLD", keep, 0, 9, &keep_old, err) != 0) ||
         (ttl != NULL &&
          config_parse_number("HA_SLOT_TTL", ttl, 0, SLOT_TTL_MAX_S, &ttl_s, err) != 0) ||
-        read_source(&out->core, err) != HA_OK || read_rate(out, err) != HA_OK) {
+        read_source(&out->core, err) != HA_OK || read_rate(out, err) != HA_OK ||
+        read_diverged(out, err) != HA_OK) {
         return HA_EINVAL;
     }
     out->core.is_rewind_off = is_on == 0;

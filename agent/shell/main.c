@@ -277,6 +277,8 @@ postgres_config_of(const struct config *c)
         .sick_ms = c->core.sick_ms,
         .disk_reserve = c->core.disk_reserve,
         .keep_old = c->keep_old,
+        .diverged = c->diverged,
+        .diverged_max = c->diverged_max,
         .backup_program = c->backup.program,
         .backup_repository = c->backup.repository,
         .restore_from = c->backup.restore_from,

@@ -7,6 +7,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/beat.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/diverged.h"
 #include "store/span.h"
 
 /* An event with copies of what it borrows, for those that come while a step runs. */
@@ -62,6 +63,7 @@ step(struct agent *agent, const struct event *event)
     e.wall_ms = clock_wall_ms();
     api_cache_expire(&agent->pages);
     decide_step(&agent->core, &e, &agent->effects);
+    agent_diverged_follow(agent);
     beat_follow(agent);
     api_figures_observe(&agent->figures, &agent->core, &e, &agent->effects);
     agent->run_effects(agent, &agent->effects);

@@ -34,6 +34,8 @@ put_in_force(struct agent *agent, const struct config *next)
     c->log_level = next->log_level;
     c->clone_rate = next->clone_rate;
     c->keep_old = next->keep_old;
+    c->diverged = next->diverged;
+    c->diverged_max = next->diverged_max;
     c->backup.plan = next->backup.plan;
     memcpy(c->client_networks, next->client_networks, sizeof c->client_networks);
     memcpy(c->http_networks, next->http_networks, sizeof c->http_networks);
@@ -43,6 +45,8 @@ put_in_force(struct agent *agent, const struct config *next)
         const struct postgres_config tuned = {.client_networks = c->client_networks,
                                               .sick_ms = c->core.sick_ms,
                                               .keep_old = c->keep_old,
+                                              .diverged = c->diverged,
+                                              .diverged_max = c->diverged_max,
                                               .clone_rate = c->clone_rate};
 
         postgres_tune(agent->postgres, &tuned);

@@ -24,6 +24,7 @@
 #include "agent/shell/certificates.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/declared.h"
+#include "agent/shell/diverged.h"
 #include "agent/shell/document.h"
 #include "agent/shell/document_edit.h"
 #include "agent/shell/journal.h"
@@ -354,6 +355,7 @@ serve(struct agent *agent, const struct http_request *request, struct http_excha
     if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange) ||
         document_on_request(agent, request, exchange) ||
         agent_backup_on_request(agent, request, exchange) ||
+        agent_diverged_on_request(agent, request, exchange) ||
         settings_on_request(agent, request, exchange)) {
         return;
     }

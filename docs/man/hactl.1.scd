@@ -69,6 +69,12 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	data, checks it and removes it. *init* starts again in a repository that was
 	lost. *cancel* ends the job that runs.
 
+*diverged* [*list*|*show*|*discard*|*open*|*close*] [_CASE_]
+	List the commits that members had beyond a fork, and kept when their data were
+	rewound or replaced. *show* lists the transactions of a case and the relations
+	that they changed. *open* starts its data read-only on that member, which needs
+	HA_DIVERGED=data, and *close* stops them. *discard* removes the case.
+
 *guarantee*
 	Show what is guaranteed about acknowledged writes now: which members have them,
 	how many of those a failover needs, or how much it may lose.

@@ -224,6 +224,28 @@ tests:
               summary: "WAL archiving fails or hangs on a"
               description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
 
+  - name: one member keeps diverged commits, another has no room for them
+    interval: 15s
+    input_series:
+      - {series: 'hawser_diverged_cases{scope="s",instance="a"}', values: '0 1+0x8'}
+      - {series: 'hawser_diverged_unsaved{scope="s",instance="a"}', values: '0+0x9'}
+      - {series: 'hawser_diverged_unsaved{scope="s",instance="b"}', values: '0 1+0x8'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserCommitsDiverged
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              summary: "a has commits that are not in the cluster's history"
+              description: "hactl diverged lists them, until you discard them (rule 740)."
+      - eval_time: 1m
+        alertname: HawserCommitsNotSaved
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: b}
+            exp_annotations:
+              summary: "b cannot save diverged commits, and does not rejoin"
+              description: "hactl diverged says why, and what to do (rule 741)."
+
   - name: one member has another C library
     interval: 15s
     input_series:

@@ -22,6 +22,8 @@ TESTS = {
                   "fence no_ack_after_expiry_when_the_agent_is_stopped",
                   "fence a_cancelled_wait_for_a_standby_is_not_acknowledged"],
     "rejoin": ["rejoin each_rung_of_the_ladder"],
+    "diverged commits": [
+        "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
     "replication slots": ["rejoin slots_outlive_a_switchover"],
     "settings": ["settings a_change_reaches_every_server_by_reload",
                  "settings a_change_has_a_version_and_can_be_reverted"],

@@ -45,6 +45,7 @@ AUDIT = {
     "on the loop while no server runs: small files that must be durable before the next step": """
         postgres/pg_backup.c pg_file_write
         postgres/pg_clone.c pg_file_write_standby_signal
+        postgres/pg_diverged.c pg_side_sync
         postgres/pg_history.c pg_file_write
         postgres/pg_initdb.c pg_file_write
         postgres/pg_own_wal.c pg_side_sync
@@ -60,6 +61,7 @@ AUDIT = {
     "on the loop: a few entries are read or removed; whole trees go in the pool or in a job": """
         postgres/pg_adopt.c scandir
         postgres/pg_dirs.c opendir
+        postgres/pg_diverged.c opendir
         postgres/pg_least.c opendir
         postgres/pg_scripts.c opendir
         postgres/pg_side.c opendir pg_file_remove_tree

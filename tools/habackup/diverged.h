@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "tools/habackup/task.h"
 
-/* Prints a line of JSON for each relation and each transaction. The local server knows the names. */
+/* Prints a line of JSON for each relation and each transaction. The server knows the names. */
 int diverged_show(const struct task *task, struct err *said) HA_MUST_CHECK;
 
 int diverged_discard(const struct task *task, struct err *said) HA_MUST_CHECK;

@@ -405,11 +405,14 @@ recovery_read(struct recovery *r, struct err *err)
         "SELECT wait_event = 'RecoveryRetrieveRetryInterval' FROM pg_catalog.pg_stat_activity"
         " WHERE backend_type = 'startup'";
     char location[TASK_PATH_MAX];
+    char pid_file[2 * TASK_PATH_MAX];
     bool is_done = false;
 
     if (recovery_open(r, err) != HA_OK || prepare_files(r, err) != HA_OK) {
         return err->code;
     }
+    (void)snprintf(pid_file, sizeof pid_file, "%s/postmaster.pid", r->data);
+    (void)unlink(pid_file); /* of the last one, which was killed: it still says "ready" */
     r->confine->links = CONFINE_LINKS_SKIPPED;
     int rc = replay(r, location, err);
 

@@ -11,6 +11,7 @@
 #include "tools/hactl/ca.h"
 #include "tools/hactl/catalog.h"
 #include "tools/hactl/config.h"
+#include "tools/hactl/diverged.h"
 #include "tools/hactl/doctor.h"
 #include "tools/hactl/expel.h"
 #include "tools/hactl/list.h"
@@ -64,6 +65,7 @@ static const struct verb VERBS[] = {
     {"databases", "[set|unset ...]", "the same for databases and their extensions", "hactl databases set shop owner=app locale=C.UTF-8 extension=citext", 0, HACTL_WORDS_MAX, verb_databases},
     {"backup", "", "make a backup now, and wait for its end", "hactl backup --full", 0, 0, verb_backup},
     {"backups", "[verify|drill|init|cancel]", "list the backups; or verify files and WAL, drill a restore, init a lost repository, cancel a job", "hactl backups drill", 0, 1, verb_backups},
+    {"diverged", "[list|show|discard|open|close] [CASE]", "list the commits that members have kept of rewound data; show, discard or open a case", "hactl diverged show 5d1c09ae", 0, 2, verb_diverged},
     {"guarantee", "", "show what is guaranteed about acknowledged writes now", "hactl guarantee", 0, 0, verb_guarantee},
     {"pause", "[CLUSTER]", "no failover or switchover until resume", "hactl pause", 0, 1, verb_pause},
     {"resume", "[CLUSTER]", "end a pause", "hactl resume", 0, 1, verb_resume},

@@ -1,0 +1,40 @@
+/*
+ * pg_diverged.h - commits that the cluster's history lacks are kept before their data are replaced.
+ *
+ * habackup counts and saves them, as PostgreSQL's user; tools/habackup/cases.h has the files.
+ *
+ * Blocks for a small file of each case.
+ */
+#ifndef HA_POSTGRES_PG_DIVERGED_H
+#define HA_POSTGRES_PG_DIVERGED_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "agent/postgres/pg_limits.h"
+#include "base/err.h"
+
+#define PG_DIVERGED_DIR "diverged" /* in HA_STATE_DIR */
+
+struct pg_answer;
+struct postgres;
+
+struct pg_diverged {
+    char timeline[12]; /* the source's */
+    char sysid[24];
+    char said[HA_ERR_TEXT_MAX];
+    void (*done)(struct postgres *pg);
+};
+
+/*
+ * A step of a rewind or a copy, with the source's answer to IDENTIFY_SYSTEM. `done` runs when the
+ * data may be replaced; otherwise the operation ends with HA_EREFUSED.
+ */
+void pg_diverged_keep(struct postgres *pg,
+                      const struct pg_answer *identity,
+                      void (*done)(struct postgres *pg));
+
+/* The summaries of all cases, as an array to be released. Brings the facts up to date. */
+json_t *pg_diverged_list(struct postgres *pg);
+
+#endif

@@ -1,0 +1,181 @@
+"""Commits that the cluster's history lacks are kept, shown, and discarded only by an operator."""
+import glob
+import json
+import os
+import shutil
+
+from clusters import labs
+from harness import check, only_full, scenario, wait_for
+from rejoinlab import Since, as_postgres, by_hand, cluster, fail_over, wait_back, wait_replayed
+
+BIN = labs.BIN
+
+
+def hactl(lab, *args, status=0):
+    done = lab.hactl(*args, seconds=60)
+    said = done.stdout + done.stderr
+    check(status in (None, done.returncode), f"hactl {args} ends with {done.returncode}: {said}")
+    return said
+
+
+def cases(lab):
+    return json.loads(lab.hactl("diverged", "--json").stdout or "[]")
+
+
+def wait_case(lab, **wanted):
+    return wait_for(f"a case with {wanted}", lambda: [
+        c for c in cases(lab) if wanted.items() <= c.items()], 60, every=0.3)[0]
+
+
+def pair(run, **env):
+    lab = cluster(run, nodes=2, witnesses=1, failover="auto", env={
+        "HA_LOG_LEVEL": "info", "POSTGRES_INITDB_ARGS": "--wal-segsize=1",
+        "POSTGRESQL_CONF": "autovacuum=off|max_prepared_transactions=2", **env})
+    lab.wait_primary().sql('CREATE TABLE "Or ders" (n int)')
+    return lab
+
+
+def lose(lab, *statements):
+    """The primary acknowledges them, no standby gets them, and it loses its power. -> that node"""
+    old = lab.wait_primary()
+    wait_replayed(lab)
+    old.exec("nft", "add table inet lag; add chain inet lag c { type filter hook output priority 0;"
+             " }; add rule inet lag c tcp sport 5432 ip daddr {"
+             + ",".join(n.ip for n in lab.databases if n is not old) + "} drop")
+    old.sql(*statements)
+    old.power_off()
+    lab.wait_successor(old)
+    old.power_on()
+    old.exec("nft", "delete table inet lag")
+    return old
+
+
+def rows(n):
+    return [f'INSERT INTO "Or ders" VALUES ({i})' for i in range(n)]
+
+
+@scenario
+def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
+    lab = pair(run)
+    old = lose(lab, *rows(5), "BEGIN", "SAVEPOINT s", *rows(2), "COMMIT",
+               "SELECT pg_switch_wal()", "BEGIN", *rows(1), "ROLLBACK",
+               "SELECT pg_logical_emit_message(true, 'hawser', '')",
+               "BEGIN", *rows(1), "PREPARE TRANSACTION 'a UTC'", "COMMIT PREPARED 'a UTC'",
+               "CREATE TABLE late AS SELECT 1")
+    log = Since(old)
+    old.start()
+    wait_back(lab, old)
+    log.check_rewound()
+    case = wait_case(lab, node=old.name, timeline=1, commits=8, has_gaps=False, is_saved=True)
+    check("20" < case["first_time"] < case["last_time"], f"from when to when: {case}")
+    shown = json.loads(hactl(lab, "diverged", "show", case["id"], "--json"))
+    names = {r["name"]: r["commits"] for r in shown["relations"]}
+    check(names.get('postgres.public."Or ders"') == 7, f"the relations: {names}")
+    check(any(r["is_new"] for r in shown["relations"]), "the new table is not named as such")
+    said = hactl(lab, "diverged", "show", case["id"])
+    check(said.count(': postgres.public."Or ders"') == 7 and "8 of 8" in said, said)
+    dump = old.exec(f"{BIN}/pg_waldump", "-p", f"{shown['directory']}/wal", "-t", "1", "-s",
+                    case["fork_lsn"], check=False).stdout
+    check(dump.count("desc: INSERT") >= 9, f"the kept WAL lacks rows: {dump[-2000:]}")
+    check(f"diverged show {case['id']}" in hactl(lab, "events"), "there is no event")
+    check("needs HA_DIVERGED=data" in hactl(lab, "diverged", "open", case["id"], status=4), "open")
+
+    old.power_off()
+    old.start()
+    wait_back(lab, old)
+    for verb in "status", "doctor":
+        check("keeps 8 commits" in hactl(lab, verb, status=None), f"hactl {verb} does not say it")
+    check(old.metric("hawser_diverged_commits") == 8, "the metric does not show it")
+    check(old.http("/hawser/diverged")[0] == 401, "anybody may list the cases")
+    check("no member has a case" in hactl(lab, "diverged", "discard", "../state", status=4), "id")
+    hactl(lab, "diverged", "discard", case["id"])
+    check(not os.path.exists(shown["directory"]), "its files are still there")
+    wait_for("no drift", lambda: "Drift: none" in hactl(lab, "status", status=None))
+
+    log = Since(old)
+    hactl(lab, "reinit", old.name, "--wait", "--force")
+    log.wait("no commit that the cluster lacks")
+    check("No member keeps" in hactl(lab, "diverged"), "a discarded case has come back")
+
+
+@scenario
+def without_room_no_data_are_replaced_until_an_operator_decides(run):
+    """A copy instead of a rewind; the first case gets room, the second is given up."""
+    lab = pair(run, HA_REWIND="off")
+    check("off, wal, data" in hactl(lab, "settings", "set", "HA_DIVERGED=all", status=4), "all")
+    for way_out in "settings", "discard":
+        hactl(lab, "settings", "set", "HA_DIVERGED_MAX=1kB")
+        wait_for("the limit", lambda: len({n.status()["document_version"] for n in lab.nodes}) == 1)
+        old = lose(lab, *rows(3))
+        log = Since(old)
+        old.start()
+        case = wait_case(lab, node=old.name, commits=3, is_saved=False)
+        log.wait(f"clone: refused: HA_DIVERGED_MAX is below .* diverged discard {case['id']}")
+        check("rule 741" in hactl(lab, "status", status=None), "the status does not say it")
+        check(old.metric("hawser_diverged_unsaved") == 1, "the metric does not show it")
+        check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
+        if way_out == "settings":
+            hactl(lab, "settings", "unset", "HA_DIVERGED_MAX")
+        else:
+            hactl(lab, "diverged", "discard", case["id"])
+        lab.wait_healthy()
+        check([c["is_saved"] for c in cases(lab)] == [True], f"{cases(lab)}")
+
+
+@scenario
+def kept_data_can_be_read_and_not_changed(run):
+    lab = pair(run, HA_DIVERGED="data")
+    place = f"{run.dir}/ssd"
+    for path in place, *(f"{n.dir}/ssd" for n in lab.databases):
+        os.mkdir(path)
+        shutil.chown(path, "postgres", "postgres")
+    for n in lab.databases:
+        n.exec("mount", "--bind", f"{n.dir}/ssd", place)
+    lab.wait_primary().sql(f"CREATE TABLESPACE ssd LOCATION '{place}'",
+                           'ALTER TABLE "Or ders" SET TABLESPACE ssd', "CHECKPOINT")
+    old = lose(lab, *rows(20))
+    old.exec("mount", "--bind", f"{old.dir}/ssd", place)
+    old.start()
+    wait_back(lab, old)
+    case = wait_case(lab, commits=20, is_saved=True)
+    said = hactl(lab, "diverged", "open", case["id"])
+    check(said == hactl(lab, "diverged", "open", case["id"]), "a second open says something else")
+    psql = said.split("type: ")[1].splitlines()[0].split()
+
+    def ask(sql):
+        done = as_postgres(old, *psql, "-XAtc", sql, check=False)
+        return (done.stdout + done.stderr).strip()
+    count = 'SELECT count(*) FROM "Or ders"'
+    check(ask(count) == "20" and old.sql(count) == "0", f"the kept rows: {ask(count)}")
+    check("read-only" in ask('DELETE FROM "Or ders"'), "the kept data can be changed")
+    check("diverged close" in hactl(lab, "diverged", "discard", case["id"], status=4), "discarded")
+    hactl(lab, "diverged", "close", case["id"])
+    check(ask(count) != "20", "its server still runs")
+    hactl(lab, "diverged", "open", case["id"])
+    check(ask(count) == "20", "it cannot be opened again")
+
+
+@only_full
+def commits_on_a_timeline_of_its_own_and_behind_a_gap_are_kept(run):
+    """A standby that was promoted by hand, and has lost a segment."""
+    lab = cluster(run, failover="auto", env={
+        "HA_LOG_LEVEL": "info", "POSTGRES_INITDB_ARGS": "--wal-segsize=1",
+        "POSTGRESQL_CONF": "autovacuum=off"})
+    lab.wait_primary().sql('CREATE TABLE "Or ders" (n int)')
+    wait_replayed(lab)
+    old = lab.wait_primary()
+    fail_over(lab, old)
+    old.power_on()
+    with open(f"{old.pgdata}/standby.signal", "w", encoding="ascii"):
+        shutil.chown(f"{old.pgdata}/standby.signal", "postgres")
+    with by_hand(old) as sql:
+        with open(f"{old.pgdata}/pg_wal/00000002.history", "w", encoding="ascii") as f:
+            shutil.chown(f.name, "postgres")  # so it takes a number that the cluster has not
+        sql("SELECT pg_promote()")
+        names = [[sql(row), sql("SELECT pg_walfile_name(pg_switch_wal())")][1] for row in rows(4)]
+    os.unlink(f"{old.pgdata}/pg_wal/{names[1]}")
+    old.start()
+    wait_back(lab, old)
+    case = wait_case(lab, commits=3, has_gaps=True, timeline=3, archive_after="")
+    check("3 or more" in hactl(lab, "diverged"), "the count passes for complete")
+    check(glob.glob(f"{old.dir}/data/state/diverged/{case['id']}/wal/00000003.history"), "history")
