@@ -13,7 +13,7 @@
 struct postgres;
 
 /*
- * Before a start as a standby: completes such files from those of the timelines before. Blocks for
+ * While no WAL receiver runs: completes such files from those of the timelines before. Blocks for
  * small files; where one is incomplete, until up to a segment is written and synced. HA_EIO when
  * such a file cannot be read or written.
  */

@@ -343,6 +343,7 @@ pg_server_followed(struct postgres *pg)
 {
     const uint64_t waited = uv_now(pg->config.loop) - pg->op.began_ms;
     const struct pg_look *look = &pg->look;
+    struct err err = {0};
 
     if (look->receiver_pid != 0) {
         /* The startup process asks it to end, unless it is held up by a replay conflict. */
@@ -350,6 +351,12 @@ pg_server_followed(struct postgres *pg)
             (void)kill(look->receiver_pid, SIGTERM);
         }
         return;
+    }
+    /* The stream broke while a segment was being fetched again: a last mile and the promotion
+     * need its file whole. In any other failover nothing is read. */
+    if (look->received_lsn != 0 && look->received_lsn < pg->facts.replay_lsn &&
+        pg_fork_complete_segments(pg, &err) != HA_OK) {
+        pg_log(pg, LOG_LEVEL_WARN, "segment_half", "%s", err.text);
     }
     if (look->received_lsn != 0 || look->is_local_wal_replayed || pg->facts.has_unread_wal) {
         pg_op_finish(pg, HA_OK, "%s", "");

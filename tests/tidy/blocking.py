@@ -56,7 +56,7 @@ AUDIT = {
         postgres/pg_settings.c statvfs
         postgres/pg_side.c fsync pg_file_write pg_side_sync
         postgres/pg_swap.c pg_side_sync""",
-    "on the loop while no server runs, after a stream broke at a fork: up to a segment": """
+    "on the loop of a standby, after its stream broke at a fork: up to a segment": """
         postgres/pg_fork.c fdatasync""",
     "on the loop: a few entries are read or removed; whole trees go in the pool or in a job": """
         postgres/pg_adopt.c scandir
