@@ -23,6 +23,9 @@ static ProcessUtility_hook_type prev_process_utility = NULL;
 static bool wrote_wal = false; /* before the commit record, so the commit waits for standbys */
 static XLogRecPtr two_phase_end = InvalidXLogRecPtr; /* of COMMIT PREPARED's own record */
 
+static volatile sig_atomic_t is_wait_guarded = false;
+static struct sigaction core_cancel; /* PostgreSQL's handler, once it is replaced */
+
 static bool
 standbys_are_defined(void)
 {
@@ -80,6 +83,37 @@ was_confirmed_by_others(XLogRecPtr end)
            standbys_are_promised() && !fence_standbys_have(fence_page(), end);
 }
 
+/* A cancelled wait would make the transaction visible, and its repetition would succeed on the
+ * strength of a row that no standby has. So the client is cut, and the backend goes on waiting. */
+static void
+on_cancel(int signum)
+{
+    if (is_wait_guarded) {
+        (void)raise(LEASE_CUT_SIGNAL);
+    } else {
+        core_cancel.sa_handler(signum);
+    }
+}
+
+/* Before the commit record, where a cancel that has come already is still an error. */
+static void
+guard_wait(void)
+{
+    if (!standbys_are_promised() || !SyncRepRequested() || !fence_has_client()) {
+        return;
+    }
+    if (core_cancel.sa_handler == NULL) {
+        struct sigaction own;
+
+        (void)sigaction(SIGINT, NULL, &core_cancel);
+        own = core_cancel;
+        own.sa_handler = on_cancel;
+        (void)sigaction(SIGINT, &own, NULL);
+    }
+    is_wait_guarded = true;
+    CHECK_FOR_INTERRUPTS();
+}
+
 /* The record is written: from here on nothing may fail, only stay silent. */
 static void
 after_commit(XLogRecPtr end, bool is_commit)
@@ -113,10 +147,12 @@ fence_xact(XactEvent event, void *arg)
          * received it, and "failed" would be as wrong as "committed". */
         if (has_xid) {
             fence_require();
+            guard_wait();
         }
         wrote_wal = XactLastRecEnd != InvalidXLogRecPtr;
         break;
     case XACT_EVENT_COMMIT:
+        is_wait_guarded = false;
         if (two_phase_end != InvalidXLogRecPtr) {
             after_commit(two_phase_end, true);
         } else if (has_xid) {
@@ -125,6 +161,7 @@ fence_xact(XactEvent event, void *arg)
         two_phase_end = InvalidXLogRecPtr;
         break;
     case XACT_EVENT_PREPARE:
+        is_wait_guarded = false;
         /*
          * The end of the record is known to nobody by now, so ask for more than its start. A
          * record that was confirmed up to the middle when the wait was cancelled passes; should
@@ -133,6 +170,7 @@ fence_xact(XactEvent event, void *arg)
         after_commit(ProcLastRecPtr + 1, false);
         break;
     case XACT_EVENT_ABORT:
+        is_wait_guarded = false;
         two_phase_end = InvalidXLogRecPtr;
         break;
     default:
@@ -187,6 +225,7 @@ require_for(Node *node, bool is_end)
     if (is_end) {
         /* Its record is written before the surrounding transaction's PRE_COMMIT. */
         fence_require();
+        guard_wait();
     } else if (needs_lease(node)) {
         fence_require_early();
     }
