@@ -28,6 +28,7 @@
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_sql.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/pg_subscription.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_wal.h"
 
@@ -78,6 +79,7 @@ struct pg_sync_control {
     bool is_foreign;     /* somebody else's value was found, and ours is not in force again */
     uint64_t written_ms; /* the settings file, last */
     struct pg_sync seen; /* as told last */
+    struct pg_subscriptions subscriptions;
 };
 
 /* The value of synchronous_standby_names. */
@@ -339,6 +341,7 @@ judge(struct postgres *pg, const char *names, const char *commit)
 {
     struct pg_sync_control *s = pg->sync;
     const uint8_t before = s->seen.override;
+    const bool is_unasked = commit[0] != '\0' || s->subscriptions.is_any_asynchronous;
     char wanted[NAMES_MAX];
 
     names_text(pg, wanted, sizeof wanted);
@@ -346,14 +349,14 @@ judge(struct postgres *pg, const char *names, const char *commit)
         on_foreign(pg, names, wanted);
     }
     pg_owned_care(pg);
-    s->seen.override = s->is_foreign                               ? SYNC_OVERRIDE_NAMES
-                       : s->wanted.count != 0 && commit[0] != '\0' ? SYNC_OVERRIDE_COMMIT
-                                                                   : SYNC_OVERRIDE_NONE;
+    s->seen.override = s->is_foreign                        ? SYNC_OVERRIDE_NAMES
+                       : s->wanted.count != 0 && is_unasked ? SYNC_OVERRIDE_COMMIT
+                                                            : SYNC_OVERRIDE_NONE;
     if (s->seen.override == before) {
         return;
     }
     s->told_look = pg->look.asked;
-    if (s->seen.override == SYNC_OVERRIDE_COMMIT) {
+    if (s->seen.override == SYNC_OVERRIDE_COMMIT && commit[0] != '\0') {
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "sync_overridden",
@@ -461,6 +464,11 @@ pg_sync_on_look(struct postgres *pg)
         pg_postmaster_reload(pg);
     }
     next_step(pg);
+    if (pg->sync->wanted.count != 0) {
+        pg_subscription_on_look(&pg->sync->subscriptions, pg);
+    } else {
+        pg_subscription_stop(&pg->sync->subscriptions);
+    }
     if (!pg->look.is_refused) {
         judge(pg, pg->look.sync_names, pg->look.sync_commit);
         tell_page(pg);
@@ -471,11 +479,13 @@ void
 pg_sync_stop(struct postgres *pg)
 {
     pg_session_reset(pg->sync->session);
+    pg_subscription_stop(&pg->sync->subscriptions);
 }
 
 void
 pg_sync_close(struct postgres *pg)
 {
+    pg_subscription_stop(&pg->sync->subscriptions);
     pg_session_close(pg->sync->session);
     pg->sync->session = NULL;
 }
