@@ -25,7 +25,7 @@ def root():
 def test_it_has_the_versions_of_the_default_image(root):
     said = labs.run(*debian13.command_in(
         root, "sh", "-c", "psql -V; pgpool -v 2>&1; pgbackrest version")).stdout
-    assert re.findall(r"(?<= )\d+\.\d+", said)[1:] == ["4.6", "2.55"] and ") 17." in said
+    assert re.search(r"\) 17\..* 4\.6\..* 2\.55\.", said, re.S), said
 
 
 @pytest.mark.parametrize("suite", ["gateway", "backup"])
