@@ -140,10 +140,12 @@ add_sizes(const struct recovery *r, struct command_line *line, struct err *err)
 {
     static const char *const SIZES[][2] = {
         {"max_connections setting:", "max_connections"},
-        {"max_worker_processes setting:", "max_worker_processes"},
-        {"max_wal_senders setting:", "max_wal_senders"},
         {"max_prepared_xacts setting:", "max_prepared_transactions"},
-        {"max_locks_per_xact setting:", "max_locks_per_transaction"}};
+        {"max_locks_per_xact setting:", "max_locks_per_transaction"},
+        {"max_worker_processes setting:", "max_worker_processes"},
+        {"max_wal_senders setting:", "max_wal_senders"}};
+    /* Only a hot standby needs the last two, and a promotion would record them. */
+    const size_t n_sizes = HA_COUNT_OF(SIZES) - (r->read_timeline != 0 ? 0 : 2);
     char program[TASK_PATH_MAX];
     const char *const argv[] = {"env", "LC_ALL=C", program, r->data, NULL};
     char *text = NULL;
@@ -152,7 +154,7 @@ add_sizes(const struct recovery *r, struct command_line *line, struct err *err)
     if (process_run(argv, &text, err) != HA_OK) {
         return err->code;
     }
-    for (size_t i = 0; i < HA_COUNT_OF(SIZES); i++) {
+    for (size_t i = 0; i < n_sizes; i++) {
         const char *at = strstr(text, SIZES[i][0]);
         const unsigned long n = at == NULL ? 0 : strtoul(at + strlen(SIZES[i][0]), NULL, 10);
 
