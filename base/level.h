@@ -24,7 +24,8 @@
 #define LEVEL_DOCUMENT 3 /* the replicated document: store/document.h */
 #define LEVEL_LIFE 4     /* major upgrades, a second site, members without a vote */
 #define LEVEL_MILE 5     /* what a dead server left of its WAL is on record */
-#define LEVEL_CURRENT 5  /* the highest that is not made up */
+#define LEVEL_POSITION 6 /* how much WAL there was is on record: store/position.h */
+#define LEVEL_CURRENT 6  /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
 #define LEVEL_HIGHEST (LEVEL_CURRENT + 1)

@@ -13,6 +13,7 @@
 #include "store/apply_recover.h"
 #include "store/apply_site.h"
 #include "store/document.h"
+#include "store/position.h"
 #include "store/state_check.h"
 #include "store/sync.h"
 #include "store/upgrade.h"
@@ -86,6 +87,11 @@ apply_appoint(struct state *s, const struct command *c)
     m->rebuild = 0;
     m->rebuild_rung = REBUILD_NONE;
     history_add(s, c, m);
+    if (s->level >= LEVEL_POSITION) {
+        s->position.appointed_lsn = c->appoint.lsn;
+        position_raise(s, c->appoint.lsn, false);
+        position_raise(s, c->appoint.mile.end_lsn, false);
+    }
     return HA_OK;
 }
 
@@ -116,6 +122,7 @@ apply_vacate(struct state *s, const struct command *c)
     }
     s->is_vacant = true;
     s->final_lsn = c->vacate.final_lsn;
+    position_on_vacancy(s);
     if (state_is_demoting(s) && s->is_opened) {
         s->site.last_lsn = s->final_lsn;
     }
@@ -156,12 +163,16 @@ apply_opened(struct state *s, const struct command *c)
     if (!continues_ledger(s, c)) {
         return HA_EREFUSED;
     }
+    if (c->opened.fork_lsn < s->position.appointed_lsn) {
+        return HA_EREFUSED;
+    }
     s->sysid = c->opened.sysid;
     s->is_opened = true;
     s->opened_reign = s->reign;
     s->timeline = c->opened.timeline;
     s->fork_lsn = c->opened.fork_lsn;
     s->lineage = c->opened.lineage;
+    position_begin(s, s->fork_lsn);
     for (uint32_t i = 0; i < s->n_history; i++) {
         if (s->history[i].reign == s->reign) {
             s->history[i].timeline = c->opened.timeline;
@@ -313,6 +324,8 @@ apply_one(struct state *s, const struct command *c)
     case COMMAND_SITE:
     case COMMAND_FOLLOWED:
         return apply_site(s, c);
+    case COMMAND_POSITION:
+        return position_apply(s, c);
     case COMMAND_LEVEL:
         return apply_level(s, c);
     case COMMAND_LEVEL_WISH:

@@ -304,8 +304,14 @@ check_ledger(const struct state *before, const struct state *after)
     if (after->opened_reign == before->opened_reign) {
         ENSURE(after->timeline == before->timeline && after->lineage == before->lineage,
                "INV-10: the timeline of a reign stays what it is");
+        ENSURE(after->era != before->era ||
+                   (after->position.written_lsn >= before->position.written_lsn &&
+                    after->position.required_lsn >= before->position.required_lsn),
+               "S2: only an operator lowers the position of a timeline");
     } else {
         ENSURE(after->opened_reign == after->reign, "only the newest reign is opened");
+        ENSURE(after->fork_lsn >= before->position.appointed_lsn,
+               "S2: no reign is opened short of its appointment");
         ENSURE(after->timeline > before->timeline, "INV-10: a reign begins a timeline of its own");
         ENSURE(before->opened_reign == 0 || after->fork_lsn >= before->fork_lsn,
                "INV-10: a timeline leaves the one before behind its beginning");

@@ -6,6 +6,7 @@
 #include "base/require.h"
 #include "store/admission.h"
 #include "store/apply_history.h"
+#include "store/position.h"
 #include "store/voters.h"
 
 #define TIMELINE_MAX (UINT32_MAX / 2) /* later numbers must not wrap around */
@@ -40,6 +41,7 @@ end_reign(struct state *s)
     s->is_opened = s->opened_reign != 0;
     s->final_lsn = 0;
     s->handover = 0;
+    position_begin(s, 0);
 }
 
 static void
@@ -232,6 +234,7 @@ apply_accept(struct state *s, const struct command *c)
     s->final_lsn = 0;
     s->handover = 0;
     s->sync_epoch++;
+    position_begin(s, 0);
     if (c->accept.is_forced) {
         forget_sync(s);
     }

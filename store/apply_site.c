@@ -7,6 +7,7 @@
 #include "base/require.h"
 #include "store/apply_history.h"
 #include "store/apply_recover.h"
+#include "store/position.h"
 #include "store/upgrade.h"
 
 /* ---- bytes ---- */
@@ -169,6 +170,7 @@ change_role(struct state *s, const struct command *c)
         s->site.follows_from = 0;
         s->site.last_lsn = 0;
         s->site.is_forced = false;
+        position_begin(s, s->final_lsn);
     }
     s->site.changes += rc == HA_OK;
     return rc;
@@ -231,6 +233,7 @@ apply_followed(struct state *s, const struct command *c)
     }
     s->is_opened = true;
     s->opened_reign = s->reign;
+    position_begin(s, 0);
     if (s->sync_count != 0) { /* this holder was chosen by it, and no commit follows */
         s->sync_set = 0;
         s->sync_count = 0;

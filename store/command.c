@@ -9,6 +9,7 @@
 #include "store/command_appoint.h"
 #include "store/command_settings.h"
 #include "store/declaration_codec.h"
+#include "store/position.h"
 #include "store/upgrade.h"
 
 static void
@@ -182,6 +183,9 @@ put_later(struct codec_writer *w, const struct command *c)
     case COMMAND_SITE:
     case COMMAND_FOLLOWED:
         command_site_put(w, c);
+        break;
+    case COMMAND_POSITION:
+        position_put_command(w, c);
         break;
 #ifdef HA_TEST_NEXT_LEVEL
     case COMMAND_NEXT:
@@ -366,6 +370,9 @@ get_later(struct codec_reader *r, struct command *c)
     case COMMAND_FOLLOWED:
         command_site_get(r, c);
         break;
+    case COMMAND_POSITION:
+        position_get_command(r, c);
+        break;
 #ifdef HA_TEST_NEXT_LEVEL
     case COMMAND_NEXT:
         c->next_reign = codec_get_u64(r);
@@ -451,7 +458,7 @@ type_level(uint8_t type)
     }
 #endif
     if (type > COMMAND_PINS) {
-        return LEVEL_LIFE;
+        return type == COMMAND_POSITION ? LEVEL_POSITION : LEVEL_LIFE;
     }
     if (type >= COMMAND_DOCUMENT) {
         return LEVEL_DOCUMENT;
@@ -569,6 +576,7 @@ command_type_text(uint8_t type)
         [COMMAND_UPGRADE] = "upgrade",
         [COMMAND_SITE] = "site",
         [COMMAND_FOLLOWED] = "followed",
+        [COMMAND_POSITION] = "position",
 #ifdef HA_TEST_NEXT_LEVEL
         [COMMAND_NEXT] = "next",
 #endif

@@ -50,6 +50,7 @@ enum command_type {
     COMMAND_UPGRADE,     /* level 4: a step of a major upgrade of PostgreSQL */
     COMMAND_SITE,        /* level 4: the cluster is to follow another one, or is promoted */
     COMMAND_FOLLOWED,    /* level 4: the standby leader records the other site's timelines */
+    COMMAND_POSITION,    /* level 6: how far the WAL of the newest timeline reaches */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -95,6 +96,7 @@ struct command {
             uint64_t wall_ms;
             char why[HA_WHY_MAX];
             struct reign_mile mile;
+            uint64_t lsn; /* level 6: the holder has whole records up to here */
         } appoint;
         struct {
             uint64_t reign;
@@ -176,6 +178,13 @@ struct command {
             struct site_history history; /* empty: the record stays as it is */
             bool is_primary;             /* the server whose history it is */
         } followed;
+        struct {
+            uint64_t reign; /* the newest */
+            uint64_t sysid;
+            uint64_t lsn;
+            uint32_t timeline;
+            bool is_required;
+        } position;
         struct pins pins;
         struct upgrade_command upgrade;
         struct member_key key;

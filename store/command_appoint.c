@@ -14,6 +14,9 @@ command_appoint_put(struct codec_writer *w, const struct command *c, uint8_t lev
         codec_put_u64(w, c->appoint.mile.end_lsn);
         codec_put_u64(w, c->appoint.mile.carried_bytes);
     }
+    if (level >= LEVEL_POSITION) {
+        codec_put_u64(w, c->appoint.lsn);
+    }
 }
 
 void
@@ -27,5 +30,8 @@ command_appoint_get(struct codec_reader *r, struct command *c)
     if (c->level >= LEVEL_MILE) {
         c->appoint.mile.end_lsn = codec_get_u64(r);
         c->appoint.mile.carried_bytes = codec_get_u64(r);
+    }
+    if (c->level >= LEVEL_POSITION) {
+        c->appoint.lsn = codec_get_u64(r);
     }
 }

@@ -7,6 +7,7 @@
 #include "base/level.h"
 #include "store/declaration_codec.h"
 #include "store/pins.h"
+#include "store/position.h"
 #include "store/upgrade.h"
 
 #define SNAPSHOT_MAGIC 0x3150414e53574148ULL /* "HAWSNAP1" */
@@ -219,6 +220,9 @@ put_later_levels(struct codec_writer *w,
         codec_put_u64(w, s->history[i].mile.end_lsn);
         codec_put_u64(w, s->history[i].mile.carried_bytes);
     }
+    if (s->level >= LEVEL_POSITION) {
+        position_put(w, &s->position);
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_put_u64(w, s->next_said);
@@ -255,6 +259,9 @@ get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *d
     for (size_t i = 0; s->level >= LEVEL_MILE && i < s->n_history; i++) {
         s->history[i].mile.end_lsn = codec_get_u64(r);
         s->history[i].mile.carried_bytes = codec_get_u64(r);
+    }
+    if (s->level >= LEVEL_POSITION) {
+        position_get(r, &s->position);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {

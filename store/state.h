@@ -151,6 +151,14 @@ struct reign_row {
     struct reign_mile mile;
 };
 
+/* On the newest recorded timeline: see position.h. */
+struct position {
+    uint64_t written_lsn;   /* its WAL reaches at least so far; 0 = not known */
+    uint64_t required_lsn;  /* the next primary must have so much; 0 = HA_MAX_LAG alone decides */
+    uint64_t generation;    /* of the declaration when that was recorded */
+    uint64_t appointed_lsn; /* the newest reign is not opened with a fork before this */
+};
+
 /* The cluster's role between two sites: see site.h. All zero where it has never followed. */
 struct site_role {
     uint64_t follows_from; /* this reign and all later ones follow the other site; 0 = none does */
@@ -200,6 +208,7 @@ struct state {
     uint32_t timeline;
     uint64_t fork_lsn;
     uint64_t lineage;
+    struct position position; /* from level 6 on */
 
     uint32_t n_history;
     struct reign_row history[HA_HISTORY_MAX]; /* oldest first, see apply_history.h */

@@ -109,6 +109,7 @@ begin_timelines(struct state *s)
     row->timeline = s->timeline = 1;
     row->lineage = s->lineage = LINEAGE_FIRST;
     s->fork_lsn = 0;
+    s->position = (struct position){0};
 }
 
 /* Only the holder has the new data. The next sync epoch makes void a successor that was chosen by

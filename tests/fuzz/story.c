@@ -72,6 +72,7 @@ fit_member(struct command *c, const struct state *s, const struct member *m)
     case COMMAND_APPOINT:
         c->appoint.holder = m->id;
         c->appoint.mile = (struct reign_mile){s->fork_lsn + 4096, s->reign};
+        c->appoint.lsn = s->fork_lsn + 8;
         break;
     case COMMAND_HANDOVER:
         c->handover.to = m->id;

@@ -19,7 +19,7 @@ PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_histo
               "apply_recover", "command", "declaration_codec", "document", "document_history",
               "document_mask", "durable_record", "pins", "snapshot", "state", "state_check", "sync",
               "command_appoint", "command_settings", "tag", "upgrade", "upgrade_record",
-              "apply_members", "voters", "apply_site", "site"}
+              "apply_members", "voters", "apply_site", "site", "position"}
 
 # Who may include whose headers, by folder; the longest prefix counts. A name that ends in "/" is
 # a folder, else a file. Nothing points upward.
@@ -85,6 +85,7 @@ EXCEPTIONS = {
     ("arrows", "agent/net/api.h"): "renders the core's picture, and reads nothing else of it",
     ("arrows", "agent/net/api_status.c"): "the same, by the core's own questions",
     ("arrows", "agent/net/api_drift.c"): "the same",
+    ("arrows", "agent/net/api_sync.c"): "the same",
     ("arrows", "agent/net/api_picture.c"): "the same",
     ("sleep", "store/lock.c"): "waits for a lock before there is a loop",
     ("sleep", "tools/habackup/recovery.c"): "PostgreSQL says only in a file that it is ready",

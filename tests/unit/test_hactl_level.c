@@ -54,20 +54,20 @@ members_of_two_versions_are_told(void **state)
 
         if (i != 1) {
             (void)json_object_set_new(m, "version", json_string("0.2.0"));
-            (void)json_object_set_new(m, "level_highest", json_integer(6));
+            (void)json_object_set_new(m, "level_highest", json_integer(7));
         }
     }
     print_level(page, false, text, sizeof text);
     assert_string_equal(text,
                         "Versions: n1 (0.2.0), n2 (0.1.0), n3 (0.2.0), w (0.2.0)\n"
-                        "Level: 5; the version before can still be started. Level 6 waits for n2 "
+                        "Level: 6; the version before can still be started. Level 7 waits for n2 "
                         "(0.1.0)\n");
-    (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(6));
+    (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(7));
     print_level(page, false, text, sizeof text);
-    assert_non_null(strstr(text, "Level 6 follows soon"));
+    assert_non_null(strstr(text, "Level 7 follows soon"));
     (void)json_object_set_new(level, "wish", json_string("held"));
     print_level(page, false, text, sizeof text);
-    assert_non_null(strstr(text, "Level 6 is held back (hactl level release)"));
+    assert_non_null(strstr(text, "Level 7 is held back (hactl level release)"));
     (void)json_object_del(page, "level"); /* an agent of before */
     print_level(page, true, text, sizeof text);
     assert_string_equal(text, "Level: unknown\n");

@@ -95,6 +95,24 @@ put_upgrade(struct codec_writer *w, struct state *s, unsigned n)
     }
 }
 
+/* A higher one, a required one that is lower, and one of another timeline. */
+static void
+put_position(struct codec_writer *w, struct state *s, unsigned n)
+{
+    struct command c = {.type = COMMAND_POSITION};
+
+    c.position.reign = s->reign;
+    c.position.sysid = s->sysid;
+    c.position.timeline = s->timeline;
+    c.position.lsn = s->fork_lsn + 100 * n;
+    put_step(w, s, &c, true);
+    c.position.lsn -= n;
+    c.position.is_required = true;
+    put_step(w, s, &c, n % 2 == 0);
+    c.position.timeline++;
+    put_step(w, s, &c, false);
+}
+
 /* In each state of the story, every command of it is tried. */
 static void
 write_history(FILE *file)
@@ -122,6 +140,9 @@ write_history(FILE *file)
         }
         if (s.level >= LEVEL_LIFE) {
             put_upgrade(&w, &s, n);
+        }
+        if (s.level >= LEVEL_POSITION) {
+            put_position(&w, &s, n);
         }
     }
     assert_int_equal(fwrite(history, 1, w.len, file), w.len);
