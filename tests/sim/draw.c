@@ -82,7 +82,7 @@ static void
 draw_rest(struct sim *sim, int64_t from)
 {
     static const uint32_t LAPSES[] = {0, 3000, 20000};
-    static const uint32_t MILES[] = {1U << 20, 0x200, 1U << 20, 0};
+    static const uint32_t MILES[] = {SIM_MILE_ALL, 0x200, SIM_MILE_ALL, 0};
     const uint32_t lapse_ms = LAPSES[sim_below(sim, HA_COUNT_OF(LAPSES))];
 
     for (unsigned i = 0; i < sim->n; i++) {
@@ -106,6 +106,9 @@ draw_rest(struct sim *sim, int64_t from)
     }
     if (strchr("36", '0' + (int)(sim->seed % 10)) != NULL) {
         tags_plan(sim, from, sim->faults_end);
+    }
+    if (strchr("0468", '0' + (int)(sim->seed % 10)) != NULL || sim->seed % 20 == 7) {
+        commits_plan(sim, from, sim->faults_end);
     }
 }
 

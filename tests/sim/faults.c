@@ -45,6 +45,9 @@ static const char *const TEXTS[FAULT_KIND_COUNT] = {
     [FAULT_SETTING] = "a person changes a hot-standby setting",
     [FAULT_APPLY] = "a person restarts its PostgreSQL",
     [FAULT_LEADER_DIES] = "the agent that leads Raft dies",
+    [FAULT_LAG] = "standbys fall behind, and then the primary or the whole cluster ends",
+    [FAULT_SLOW_START] = "its next start as a standby is slow",
+    [FAULT_WAL_DAMAGED] = "its newest WAL is damaged when the primary ends",
 };
 
 const char *
@@ -357,6 +360,11 @@ begin(struct sim *sim, const struct sim_fault *f)
     case FAULT_LEADER_DIES:
         settings_begin(sim, f);
         break;
+    case FAULT_LAG:
+    case FAULT_SLOW_START:
+    case FAULT_WAL_DAMAGED:
+        commits_begin(sim, f);
+        break;
     default:
         lasting_begin(sim, f);
         break;
@@ -377,6 +385,8 @@ end(struct sim *sim, const struct sim_fault *f)
         faults_request(&sim->nodes[f->node], REQUEST_RESUME, NULL);
     } else if (f->kind == FAULT_AILMENT) {
         ailments_end(sim, f);
+    } else if (f->kind >= FAULT_LAG) {
+        commits_end(sim, f);
     } else {
         lasting_end(sim, f);
     }

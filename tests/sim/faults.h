@@ -65,6 +65,12 @@ void ailments_plan(struct sim *sim, int64_t from, int64_t to);
 void ailments_begin(struct sim *sim, const struct sim_fault *f);
 void ailments_end(struct sim *sim, const struct sim_fault *f);
 
+/* ---- commits.c ---- */
+
+void commits_plan(struct sim *sim, int64_t from, int64_t to);
+void commits_begin(struct sim *sim, const struct sim_fault *f);
+void commits_end(struct sim *sim, const struct sim_fault *f);
+
 /* ---- settings.c ---- */
 
 void settings_plan(struct sim *sim, int64_t from, int64_t to);

@@ -31,6 +31,7 @@ oracle_on_force(struct sim_node *n)
     memset(sim->last_ack, 0, sizeof sim->last_ack);
     memset(&sim->record, 0, sizeof sim->record);
     memset(sim->versions, 0, sizeof sim->versions);
+    memset(&sim->commits, 0, sizeof sim->commits);
     sim->acked_version = 0;
     sim->sync_ack.lsn = 0;
     sim->acked_reign = 0;
@@ -141,6 +142,7 @@ oracle_on_state(struct sim_node *n, const struct state *state, uint64_t index)
     }
     sim->holder_of[state->reign] = state->holder;
     oracle_on_record(n, state);
+    commits_on_state(n, state);
 }
 
 /* ---- the disk before the word ---- */
@@ -295,6 +297,8 @@ oracle_on_effect(struct sim_node *n, const struct effect *e)
         if (state_is_following(&n->core.state)) {
             sim_violation(n->sim, n, "INV-13: the fence of a standby leader is opened");
         }
+    } else if (e->type == EFFECT_PROPOSE && e->propose.type == COMMAND_APPOINT) {
+        commits_on_appoint(n, &e->propose);
     } else if (e->type == EFFECT_LOG) {
         n->sim->has_fired[e->log.rule] = true;
     } else if (e->type == EFFECT_PG) {
@@ -346,6 +350,7 @@ oracle_on_ack(struct sim_node *n, uint64_t lsn)
     sim->acked_node = n->self;
     sim->last_ack[reign].branch = n->pg.branch;
     sim->last_ack[reign].lsn = lsn;
+    commits_on_ack(n, lsn);
     if (sim->record.sync_count != 0) {
         sim->sync_ack.branch = n->pg.branch;
         sim->sync_ack.lsn = lsn;
@@ -384,6 +389,9 @@ oracle_on_promoted(struct sim_node *n)
         return;
     }
     sim_trace(sim, n, "is promoted to timeline %u", sim->branches[n->pg.branch].timeline);
+    if (n->pg.lsn < s->position.appointed_lsn) {
+        return; /* that this reign is never opened, oracle_commits.c watches */
+    }
     check_synchronous(n, s);
     mile_check_promoted(n, row);
     if (strcmp(row->why, "the cluster is promoted") == 0 && sim->site_last.lsn != 0 &&
@@ -428,6 +436,7 @@ oracle_after_event(struct sim *sim)
 {
     int live = -1;
 
+    commits_look(sim);
     for (unsigned i = 0; i < sim->n; i++) {
         if (sim->nodes[i].pg.run != PG_RUN_UP || sim->nodes[i].pg.is_in_recovery) {
             sim->nodes[i].bare_since = 0;

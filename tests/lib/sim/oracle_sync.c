@@ -26,7 +26,7 @@ oracle_check_known(struct sim_node *n)
     const uint64_t alive = sync_alive(r);
     unsigned n_missing = 0;
 
-    if (r->sync_count == 0 || sim->sync_ack.lsn == 0) {
+    if (r->sync_count == 0 || sim->sync_ack.lsn == 0 || sim->commits.has_lost_wal) {
         return;
     }
     for (size_t i = 0; i < state_slots(r); i++) {
@@ -59,7 +59,9 @@ let_go(struct sim *sim, const struct member *m, uint64_t epoch)
 static void
 check_choice(struct sim_node *n, const struct state *before, const struct reign_row *row)
 {
-    const struct reign_row *last = state_reign(before, before->reign);
+    const bool was_short = !before->is_opened && before->final_lsn != 0;
+    const struct reign_row *last =
+        state_reign(before, was_short ? before->opened_reign : before->reign);
     const struct member *owner = last == NULL ? NULL : state_member(before, last->holder);
     const uint64_t alive = sync_alive(before);
     unsigned heard = 0;
@@ -88,7 +90,7 @@ is_newer(const struct state *s, const struct state *than)
     if (s->sync_epoch != than->sync_epoch) {
         return s->sync_epoch > than->sync_epoch;
     }
-    return s->members_generation > than->members_generation ||
+    return s->final_lsn > than->final_lsn || s->members_generation > than->members_generation ||
            s->settled_generation > than->settled_generation;
 }
 

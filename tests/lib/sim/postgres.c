@@ -10,6 +10,7 @@
 #define WRITE_US (40 * SIM_MS)
 #define PULL_US (25 * SIM_MS)
 #define UNREAD_BYTES 0x8000U
+#define DAMAGED_BYTES 0x300U
 #define FIRST_LSN 0x3000000U
 
 static struct sim_branch *
@@ -155,6 +156,25 @@ note_fork(const struct sim *sim, int b, struct pg_facts *f)
     }
 }
 
+static uint64_t
+damaged_bytes(const struct sim_node *n)
+{
+    return n->pg.is_damaged && n->pg.lsn >= branch_of(n)->fork + DAMAGED_BYTES ? DAMAGED_BYTES : 0;
+}
+
+/* Recovery takes a bad record for the end of the WAL. Only a holder is let meet one: elsewhere no
+ * program could tell the loss from that of a disk. */
+static void
+end_at_damage(struct sim_node *n)
+{
+    if (damaged_bytes(n) != 0 && core_is_holder(&n->core) && !core_is_stopping(&n->core)) {
+        n->pg.lsn -= DAMAGED_BYTES;
+        n->pg.given.lsn = 0;
+        n->sim->commits.has_lost_wal = true;
+    }
+    n->pg.is_damaged = false;
+}
+
 void
 postgres_facts(const struct sim_node *n, struct pg_facts *f)
 {
@@ -176,10 +196,13 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     memcpy(f->upstream, pg->upstream, sizeof f->upstream);
     f->timeline = branch_of(n)->timeline;
     f->lsn = pg->lsn;
-    f->replay_lsn = pg->is_in_recovery ? pg->lsn - pg->unreplayed : 0;
+    f->replay_lsn = pg->is_in_recovery ? pg->lsn - pg->unreplayed - damaged_bytes(n) : 0;
     f->waits_for_wal = pg->waits_for_wal;
     f->misses_wal = pg->misses_wal;
     f->is_held = pg->is_held;
+    f->awaits_replay = pg->sync.awaits_replay;
+    f->is_replay_at_end =
+        !pg->is_paused && pg->delay_ms == 0 && pg->unreplayed == 0 && pg->given.lsn == 0;
     f->replay = pg->is_paused ? PG_REPLAY_PAUSED : PG_REPLAY_RUNS;
     if (pg->delay_ms != 0 && pg->is_in_recovery && !pg->is_paused) {
         f->replay = PG_REPLAY_DELAYED;
@@ -327,7 +350,10 @@ postgres_begin_op(struct sim_node *n, uint8_t op, const char *from)
         sim_violation(n->sim, n, "promotes a server whose replay is held: it would end");
     }
     tell_facts(n);
-    push_of_node(n, SIM_PG_OP, op_us(n->sim, op), pg->op_life);
+    const int64_t slow_us = op == PG_OP_START_STANDBY ? n->start_us : 0;
+
+    n->start_us -= slow_us;
+    push_of_node(n, SIM_PG_OP, op_us(n->sim, op) + slow_us, pg->op_life);
     if (n->is_op_hanging) {
         hang(n);
     }
@@ -473,6 +499,7 @@ end_promote(struct sim_node *n)
     const uint32_t timeline = branch_of(n)->timeline;
     const uint32_t number = pg->promote_to > timeline ? pg->promote_to : timeline + 1;
 
+    end_at_damage(n);
     pg->is_paused = false;
     pg->given.lsn = 0; /* at worst recovery has read ahead, and ends where it saw the end */
     pg->branch = branch_make(n->sim, number, pg->branch, pg->lsn);
@@ -511,6 +538,7 @@ end_stop(struct sim_node *n)
     struct sim *sim = n->sim;
     struct sim_pg *pg = &n->pg;
 
+    end_at_damage(n);
     pg->run = PG_RUN_STOPPED;
     pg->is_shut_down = true;
     pg->is_streaming = false;
@@ -596,7 +624,7 @@ end_op(struct sim_node *n)
         pg->is_in_recovery = pg->op == PG_OP_START_STANDBY;
         pg->is_fresh_copy = false;
         pg->is_shut_down = false;
-        pg->is_held = pg->is_paused = pg->is_hung = false;
+        pg->is_held = pg->is_paused = pg->is_hung = pg->is_damaged = false;
         pg->has_unread_wal = pg->delay_ms != 0;
         pg->delayed_at = sim->now;
         memcpy(pg->upstream, pg->op_from, sizeof pg->upstream);
@@ -615,7 +643,8 @@ end_op(struct sim_node *n)
         pg->delayed_at = pg->is_streaming ? sim->now : pg->delayed_at;
         memcpy(pg->upstream, pg->op_from, sizeof pg->upstream);
         pg->is_streaming = false;
-        n->ails[AIL_WAL_REMOVED] = false; /* another upstream may have it */
+        pg->is_damaged &= pg->upstream[0] == 0; /* it asks the next one for those records */
+        n->ails[AIL_WAL_REMOVED] = false;       /* another upstream may have it */
         sync_on_leave(n);
         break;
     case PG_OP_PROMOTE:

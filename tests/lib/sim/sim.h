@@ -37,7 +37,9 @@
 #define SIM_RECORD_BYTES 0x38
 #define SIM_PIECE_BYTES 0x400
 #define SIM_RULES_MAX 1000
-#define SIM_MS 1000 /* virtual time is in microseconds */
+#define SIM_COMMITS_MAX 65536
+#define SIM_MILE_ALL (1U << 20) /* a last mile of so many bytes is never cut */
+#define SIM_MS 1000             /* virtual time is in microseconds */
 
 enum sim_event_kind {
     /* of the agent: wait while it is frozen, void when it died */
@@ -108,6 +110,7 @@ struct sim_sync {
     uint64_t first_waiting_lsn;
     uint64_t waiting_lsn; /* the newest commit that waits, 0 = none */
     bool is_closed;
+    bool awaits_replay; /* a test says so; only the agent sees it */
 };
 
 /* Values of the five hot-standby settings; 0 = not set. */
@@ -189,6 +192,7 @@ struct sim_pg {
     int64_t delayed_at;  /* it lost its stream: with a delay it asks for none for so long */
     bool has_unread_wal; /* and after a start it shows less WAL than it has */
     uint64_t unreplayed; /* of the WAL that a standby has */
+    bool is_damaged;     /* its replay trails, and never passes the newest records that it has */
     /* The last mile lies in pg_wal up to here, and is not replayed yet; 0 = none does. */
     struct sim_place given;
 };
@@ -288,6 +292,7 @@ struct sim_node {
     bool is_disk_low;     /* of its PostgreSQL */
     bool has_canary;      /* else a test says what is observed of its server */
     bool is_gone;         /* off until the cluster has a primary without it */
+    int64_t start_us;     /* its next start as a standby takes so much longer */
     bool ails[AIL_COUNT];
     struct sim_least deployed; /* as its environment says, */
     struct sim_least declared; /* the document that it knows, */
@@ -341,6 +346,10 @@ enum sim_fault_kind {
     FAULT_SETTING,
     FAULT_APPLY,
     FAULT_LEADER_DIES,
+    /* tests/sim/commits.c */
+    FAULT_LAG,
+    FAULT_SLOW_START,
+    FAULT_WAL_DAMAGED,
     FAULT_KIND_COUNT,
 };
 
@@ -374,6 +383,23 @@ struct sim_pooler {
     int64_t since;
     int64_t until;      /* 0 = it does not hold */
     uint64_t n_exposed; /* looks at which there was no primary, and it was not quiet */
+};
+
+/* What the oracle knows of S2. */
+struct sim_commits {
+    unsigned n;
+    struct sim_place acked[SIM_COMMITS_MAX];
+    int64_t looked_at;
+    int64_t disturbed_at;   /* when a link, a process or a disk was last impaired */
+    struct sim_place aged;  /* a commit after which its primary had a working log for seconds, */
+    struct sim_place aging; /* and the next such one */
+    int64_t aging_since;
+    uint64_t stopped_reign;  /* the newest that was vacated after an orderly stop, */
+    uint64_t accepted_reign; /* and that an accept or a force began */
+    struct sim_place owed;   /* the newest commit that the last member to be appointed had */
+    uint64_t owed_by;
+    uint64_t owed_reign;
+    bool has_lost_wal; /* a standby has lost WAL that it had confirmed */
 };
 
 struct sim {
@@ -461,6 +487,7 @@ struct sim {
         uint64_t lsn;
     } sync_ack; /* the newest write that was acknowledged while a count was on record */
     uint64_t n_sync_acks;
+    struct sim_commits commits;
     uint64_t acked_reign;
     uint8_t acked_node;
     uint64_t n_acks;
@@ -646,6 +673,11 @@ void oracle_on_load(struct sim_node *n, const struct durable *loaded);
 void oracle_on_ack(struct sim_node *n, uint64_t lsn);
 void oracle_on_promoted(struct sim_node *n);
 void oracle_after_event(struct sim *sim);
+/* oracle_commits.c: S2 */
+void commits_look(struct sim *sim);
+void commits_on_ack(struct sim_node *n, uint64_t lsn);
+void commits_on_appoint(struct sim_node *governor, const struct command *command);
+void commits_on_state(struct sim_node *n, const struct state *s);
 /* oracle_sync.c: INV-9 */
 void oracle_on_record(struct sim_node *n, const struct state *s);
 void oracle_check_known(struct sim_node *n);

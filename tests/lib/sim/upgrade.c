@@ -86,7 +86,7 @@ move_in(struct sim_node *n)
         (struct sim_branch){.timeline = 1, .parent = -1, .fork = n->pg.lsn, .end = n->pg.lsn};
     n->pg.branch = b;
     n->pg.sysid = n->upgrade.disk.sysid;
-    n->pg.checkpoint_lsn = n->pg.lsn;
+    n->pg.checkpoint_lsn = n->pg.lsn - SIM_RECORD_BYTES;
     /* What was acknowledged so far is in the new data, at no position of theirs. */
     sim->sync_ack.lsn = 0;
     sim->last_ack[sim->acked_reign].lsn = 0;
