@@ -206,7 +206,21 @@ candidate_backlog(const struct pg_facts *pg)
     return bytes >= BACKLOG_BYTES ? bytes : 0;
 }
 
-/* Writes wait until the successor has replayed all that it has. It is faster to fetch the last
+/* How many reigns it was given since the last one that was opened. Once a successor has failed,
+ * that one counts too: its holder may be a standby again by now, and has failed as well. */
+static unsigned
+count_attempts(const struct state *s, const struct candidate *c)
+{
+    unsigned n = !s->is_opened && s->holder != 0 && state_timeline_writer(s) == c->member->id;
+
+    for (uint32_t i = s->n_history; i > 0 && s->history[i - 1].reign > s->opened_reign; i--) {
+        n += s->history[i - 1].holder == c->member->id;
+    }
+    return n;
+}
+
+/* What kept a member from opening its reign may do so again: the others have their turn first.
+ * Writes wait until the successor has replayed all that it has. It is faster to fetch the last
  * records from a standby with a backlog than to wait for that standby. */
 static bool
 is_better_successor(const struct core *core, const struct candidate *a, const struct candidate *b)
@@ -214,6 +228,9 @@ is_better_successor(const struct core *core, const struct candidate *a, const st
     const bool is_a_late = candidate_backlog(&a->status->pg) != 0;
     const bool is_b_late = candidate_backlog(&b->status->pg) != 0;
 
+    if (count_attempts(&core->state, a) != count_attempts(&core->state, b)) {
+        return count_attempts(&core->state, a) < count_attempts(&core->state, b);
+    }
     return is_a_late != is_b_late ? is_b_late : goes_before(core, a, b);
 }
 

@@ -51,8 +51,8 @@ bool candidate_is_long_gone(const struct core *core, const struct candidate *c);
 const struct candidate *
 candidate_best(const struct core *core, const struct candidate *list, size_t n);
 
-/* The same among those that the declaration lists, but one with a backlog comes last; NULL when
- * none of them is fit. */
+/* The same among those that the declaration lists, but one that has failed to open its reign, or
+ * has a backlog, comes last; NULL when none of them is fit. */
 const struct candidate *
 candidate_best_listed(const struct core *core, const struct candidate *list, size_t n);
 

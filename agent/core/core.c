@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/check.h"
+#include "agent/core/copies.h"
 #include "agent/core/durable.h"
 #include "agent/core/effects.h"
 #include "agent/core/governor.h"
@@ -26,6 +27,7 @@
 #include "agent/core/rules_holder.h"
 #include "agent/core/rules_lease.h"
 #include "agent/core/rules_mile.h"
+#include "agent/core/rules_position.h"
 #include "agent/core/rules_postgres.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/rules_recover.h"
@@ -447,10 +449,12 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         rules_vacate(core, fx);
         rules_declare(core, fx);
         admission_step(core, fx);
+        copies_watch(core);
         governor_step(core, fx);
         rules_sync(core, fx);
         rules_postgres(core, fx);
         rules_mile(core, fx);
+        rules_position(core, fx);
         rules_hold(core, fx);
     }
     rules_fence(core, fx);

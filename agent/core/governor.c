@@ -11,14 +11,16 @@
 #include <string.h>
 
 #include "agent/core/candidate.h"
+#include "agent/core/copies.h"
 #include "agent/core/effects.h"
+#include "agent/core/governor_first.h"
 #include "agent/core/governor_handover.h"
 #include "agent/core/governor_level.h"
 #include "agent/core/governor_members.h"
 #include "agent/core/governor_mile.h"
+#include "agent/core/governor_position.h"
 #include "agent/core/governor_sync.h"
 #include "agent/core/governor_timeline.h"
-#include "agent/core/max_lag.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/site.h"
@@ -40,6 +42,7 @@ freeze(struct core *core)
     if (core->governor.freeze_reign != core->state.reign) {
         core->governor.freeze_reign = core->state.reign;
         core->governor.freeze_at = core->now;
+        core->governor.fetch_member = 0;
         core->governor.freeze_generation = core->state.generation;
     }
 }
@@ -68,80 +71,11 @@ appoint(struct core *core, struct effect_list *fx, const struct candidate *c, co
     cmd.appoint.epoch = core->state.sync_epoch;
     cmd.appoint.wall_ms = core->wall_ms;
     cmd.appoint.mile = governor_mile_record(core, c);
+    cmd.appoint.lsn = governor_whole_lsn(core, c);
     (void)snprintf(cmd.appoint.why, sizeof cmd.appoint.why, "%s", why);
     if (effect_propose(core, fx, &cmd)) {
         governor_explain(core, fx, RULE_APPOINTING, c->member->address, why);
     }
-}
-
-/* ---- the first reign ---- */
-
-/* Who alone can have the first data. Where another is declared it is missed for a minute only. */
-static const struct candidate *
-missed_holder(const struct core *core, const struct candidate *list, size_t n)
-{
-    const struct state *s = &core->state;
-    const struct candidate *holder = candidate_find(list, n, s->holder);
-    const bool is_given_up = holder != NULL && candidate_is_long_gone(core, holder) &&
-                             strcmp(holder->member->address, s->declaration.primary) != 0;
-
-    return s->reign == 0 || holder == NULL || holder->is_fresh || is_given_up ? NULL : holder;
-}
-
-/* The first reign goes to the declared primary, and to nobody else. An empty one is not appointed
- * while another member may have data: which of them counts only an operator knows. */
-static void
-appoint_first(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
-{
-    const struct candidate *d = candidate_declared(core, list, n);
-    const struct candidate *missed = missed_holder(core, list, n);
-
-    REQUIRE(core->state.reign == 0 || core->state.sysid == 0,
-            "INV-7: an empty member is appointed only where the cluster has no data");
-    if (missed != NULL && (d == NULL || !d->is_fresh || d->status->pg.data == PG_DATA_EMPTY)) {
-        governor_explain(core,
-                         fx,
-                         RULE_DATA_ELSEWHERE,
-                         missed->member->address,
-                         "may have data and does not answer");
-        return;
-    }
-    if (d == NULL || !d->is_fresh || d->status->pg.run != PG_RUN_STOPPED) {
-        governor_explain(core, fx, RULE_FOUNDER_MISSING, core->state.declaration.primary);
-        return;
-    }
-    if (d->status->pg.data == PG_DATA_DAMAGED || d->status->pg.data == PG_DATA_UNKNOWN ||
-        d->status->pg.data == PG_DATA_UNCLEAR) {
-        governor_explain(core, fx, RULE_FOUNDER_UNREADABLE, d->member->address);
-        return;
-    }
-    struct candidate all[HA_MEMBER_SLOTS];
-
-    n = candidates_list_all(core, all);
-    for (size_t i = 0; i < n && d->status->pg.data == PG_DATA_EMPTY; i++) {
-        if (all[i].is_fresh && kind_has_database(all[i].member->kind) &&
-            all[i].status->pg.data != PG_DATA_EMPTY && all[i].status->pg.data != PG_DATA_UNKNOWN) {
-            governor_explain(core,
-                             fx,
-                             RULE_DATA_ELSEWHERE,
-                             all[i].member->address,
-                             "has data, the declared primary has none");
-            return;
-        }
-    }
-    appoint(core, fx, d, "the first reign: the declared primary");
-}
-
-/* No holder's data came on record yet: nobody streams them, and no other rule finds a candidate. */
-static bool
-is_first_due(const struct core *core, const struct candidate *list, size_t n)
-{
-    const struct state *s = &core->state;
-    const struct candidate *h = candidate_find(list, n, s->holder);
-
-    return s->reign == 0 ||
-           (s->sysid == 0 &&
-            (s->is_vacant || (h != NULL && !h->is_fresh && candidates_say_lapsed(core, list, n))));
 }
 
 /* ---- failover ---- */
@@ -199,16 +133,39 @@ choice(const struct core *core, const struct candidate *list, size_t n)
     return listed != NULL && is_patient ? listed : candidate_best(core, list, n);
 }
 
-/* True when `to` lacks something that `most` has, and gets it from there first. */
+/* For how long `to` has got nothing of what it fetches. */
+static int64_t
+fetch_still_ms(struct core *core, const struct candidate *to)
+{
+    struct governor *g = &core->governor;
+
+    if (g->fetch_member != to->member->id || g->fetched_lsn != to->status->pg.lsn) {
+        g->fetched_lsn = to->status->pg.lsn;
+        g->fetched_at = core->now;
+    }
+    return mono_sub(core->now, g->fetched_at);
+}
+
+/* True when `to` lacks something that `most` has, and gets it from there first. Only an operator
+ * gives up what it cannot get. */
 static bool
 fetches(struct core *core,
         struct effect_list *fx,
         const struct candidate *to,
         const struct candidate *most)
 {
+    const int64_t still_ms = fetch_still_ms(core, to);
+
     REQUIRE(core->governor.freeze_reign == core->state.reign,
             "WAL is fetched from a standby that was asked to freeze");
     if (to == most || !candidate_has_more(&most->status->pg, &to->status->pg)) {
+        if (to->status->pg.lsn < core->governor.fetch_lsn) { /* its source is gone */
+            core->governor.fetch_member = 0;
+        }
+        return false;
+    }
+    if (governor_is_accepted(core, to) &&
+        (most->status->pg.lacks_snapshot || still_ms >= FREEZE_PATIENCE_MS)) {
         return false;
     }
     if (most->status->pg.lacks_snapshot) { /* it refuses WAL senders, too */
@@ -219,43 +176,53 @@ fetches(struct core *core,
     core->governor.fetch_member = to->member->id;
     core->governor.fetch_from = most->member->id;
     core->governor.fetch_lsn = most->status->pg.lsn;
-    governor_explain(core, fx, RULE_SUCCESSOR_FETCHES, to->member->address, most->member->address);
+    if (still_ms > FETCH_PATIENCE_MS) {
+        governor_explain(core, fx, RULE_BEST_COPY_STUCK, most->member->address);
+    } else {
+        governor_explain(
+            core, fx, RULE_SUCCESSOR_FETCHES, to->member->address, most->member->address);
+    }
     return true;
 }
 
-/* A delayed standby never takes over, but if it has received more than the successor, its data
- * would have to be rewound, and with them would go what the delay keeps. So it is a source of WAL
- * too, for a few seconds. */
-static const struct candidate *
-fullest(const struct core *core,
-        const struct candidate *list,
-        size_t n,
-        const struct candidate *best)
+/* The limits end no last mile without which nobody could be appointed. */
+static void
+appoint_unless_short(struct core *core,
+                     struct effect_list *fx,
+                     const struct candidate *to,
+                     const char *why)
 {
-    const struct candidate *most = best;
-
-    if (mono_sub(core->now, core->governor.freeze_at) >= FREEZE_PATIENCE_MS) {
-        return best;
+    if (governor_is_short(core, fx, to)) {
+        governor_mile_insists(core, to);
+    } else {
+        appoint(core, fx, to, why);
     }
-    for (const struct candidate *c = list; c < list + n; c++) {
-        if (c->is_fresh && c->status->delay_ms != 0 && candidate_can_send(core, c) &&
-            candidate_has_more(&c->status->pg, &most->status->pg)) {
-            most = c;
-        }
-    }
-    return most;
 }
 
-/* HA_FAILOVER=declared appoints the declared primary and nobody else. One that has less WAL than
- * another standby fetches the difference first. */
+/* The successor first gets what any member that answers has more (S2). */
 static void
-choose_declared(struct core *core,
-                struct effect_list *fx,
-                const struct candidate *best,
-                const struct candidate *d)
+complete(struct core *core, struct effect_list *fx, const struct candidate *to, const char *why)
 {
+    struct candidate all[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list_all(core, all);
+
     REQUIRE(core->state.sync_count == 0,
-            "INV-9: a declaration decides alone where commits waited for nobody");
+            "INV-9: the most WAL decides alone where commits waited for nobody");
+    if (fetches(core, fx, to, copies_fullest(core, all, n, to)) ||
+        governor_mile_waits(core, fx, to)) {
+        return;
+    }
+    if (!governor_is_accepted(core, to) && copies_are_awaited(core, fx, to)) {
+        governor_mile_insists(core, to);
+        return;
+    }
+    appoint_unless_short(core, fx, to, why);
+}
+
+/* HA_FAILOVER=declared appoints the declared primary and nobody else. */
+static void
+choose_declared(struct core *core, struct effect_list *fx, const struct candidate *d)
+{
     if (d == NULL || d->unfit != NULL) {
         governor_explain(core,
                          fx,
@@ -264,41 +231,7 @@ choose_declared(struct core *core,
                          d == NULL ? "it is not a member" : d->unfit);
         return;
     }
-    if (!fetches(core, fx, d, best) && !governor_mile_waits(core, fx, d)) {
-        appoint(core, fx, d, "the primary is gone; this one is declared");
-    }
-}
-
-/* HA_FAILOVER=auto appoints the standby with the most WAL, unless that one lacks more than
- * HA_MAX_LAG of what the old primary is known to have, even after the last mile. */
-static void
-choose_best(struct core *core,
-            struct effect_list *fx,
-            const struct candidate *list,
-            size_t n,
-            const struct candidate *best)
-{
-    const struct candidate *old = candidate_find(list, n, core->state.holder);
-    const struct candidate *to = choice(core, list, n);
-    /* Who declares it after the primary is lost takes it as it is; who did before did not know. */
-    const bool is_wanted = core->state.generation > core->governor.freeze_generation &&
-                           core->state.generation != core->state.acted_generation &&
-                           strcmp(to->member->address, core->state.declaration.primary) == 0;
-
-    REQUIRE(core->state.sync_count == 0,
-            "INV-9: the most WAL decides alone where commits waited for nobody");
-    if (fetches(core, fx, to, fullest(core, list, n, best)) || governor_mile_waits(core, fx, to)) {
-        return;
-    }
-    const uint64_t lag = is_wanted ? 0 : max_lag_exceeded_by(core, to, old);
-
-    if (lag != 0) {
-        governor_mile_insists(core, to);
-        governor_explain(
-            core, fx, RULE_LAGS_TOO_MUCH, to->member->address, (unsigned long long)lag);
-        return;
-    }
-    appoint(core, fx, to, "the primary is gone; this one has the most WAL");
+    complete(core, fx, d, "the primary is gone; this one is declared");
 }
 
 /* Commits were synchronous: nobody is chosen who might lack an acknowledged write. */
@@ -335,7 +268,8 @@ choose_synchronous(struct core *core,
         return;
     }
     if (!governor_mile_waits(core, fx, to)) {
-        appoint(core, fx, to, "the primary is gone; this one has every acknowledged write");
+        appoint_unless_short(
+            core, fx, to, "the primary is gone; this one has every acknowledged write");
     }
 }
 
@@ -348,7 +282,8 @@ awaits_accepted(const struct core *core, const struct candidate *list, size_t n)
     const struct candidate *c = m == NULL ? NULL : candidate_find(list, n, m->id);
 
     return state_is_accepting(s) && c != NULL && c->is_fresh && !candidate_is_frozen(core, c) &&
-           !c->status->is_leaving && !rule_waits_for_operator(c->status->rule) &&
+           core->governor.fetch_member != c->member->id && !c->status->is_leaving &&
+           !rule_waits_for_operator(c->status->rule) &&
            (c->status->pg.run != PG_RUN_STOPPED || c->status->rule != RULE_NO_SOURCE ||
             c->status->reign != s->reign);
 }
@@ -406,10 +341,19 @@ choose(struct core *core, struct effect_list *fx, const struct candidate *list, 
     if (s->sync_count != 0) {
         choose_synchronous(core, fx, list, n, d);
     } else if (s->declaration.failover == FAILOVER_DECLARED) {
-        choose_declared(core, fx, fullest(core, list, n, best), d);
+        choose_declared(core, fx, d);
     } else {
-        choose_best(core, fx, list, n, best);
+        complete(core, fx, choice(core, list, n), "the primary is gone; this one has the most WAL");
     }
+}
+
+/* A holder that has not given its reign back goes on by itself when it is here. */
+static bool
+misses_last_primary(const struct core *core, const struct candidate *list, size_t n)
+{
+    const struct candidate *holder = candidate_find(list, n, core->state.holder);
+
+    return !core->state.is_vacant || (holder != NULL && !holder->is_fresh);
 }
 
 /* Before one is chosen the standbys disconnect from the old primary: what they have does not change
@@ -447,7 +391,7 @@ governor_fail_over(struct core *core, struct effect_list *fx)
         governor_explain(core, fx, RULE_PRIMARY_LOST, d->member->address);
         return;
     }
-    if (s->declaration.failover == FAILOVER_AUTO && !s->is_vacant &&
+    if (s->declaration.failover == FAILOVER_AUTO && misses_last_primary(core, list, n) &&
         candidates_are_in_boot_grace(core, list, n)) {
         governor_explain(core, fx, RULE_BOOT_GRACE);
         return;
@@ -553,8 +497,12 @@ governor_step(struct core *core, struct effect_list *fx)
     governor_level(core, fx);
     rebuild_expire(core, fx);
     n = candidates_list(core, list);
-    if (!core->state.is_paused && is_first_due(core, list, n)) {
-        appoint_first(core, fx, list, n);
+    if (!core->state.is_paused && governor_is_first_due(core, list, n)) {
+        const struct candidate *first = governor_choose_first(core, fx, list, n);
+
+        if (first != NULL) {
+            appoint(core, fx, first, "the first reign: the declared primary");
+        }
         return;
     }
     if (core_lacks_grants(core)) {

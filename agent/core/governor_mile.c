@@ -54,6 +54,30 @@ governor_mile_lsn(const struct core *core, const struct candidate *c)
     return taken > c->status->pg.lsn ? taken : c->status->pg.lsn;
 }
 
+bool
+governor_mile_is_complete(const struct core *core, const struct candidate *to)
+{
+    const struct mile_offer *offer = offer_of_writer(core, false);
+
+    return offer != NULL && offer->end_lsn != 0 && governor_mile_lsn(core, to) >= offer->end_lsn &&
+           (offer->is_final || offer_of_writer(core, true) != NULL);
+}
+
+bool
+governor_mile_is_waived(const struct core *core,
+                        const struct candidate *writer,
+                        const struct candidate *to)
+{
+    const struct mile_offer *offer = &writer->status->mile_offer;
+
+    if (writer->status->pg.run == PG_RUN_STOPPED && writer->status->pg.is_shut_down) {
+        return false;
+    }
+    /* An offer without bytes is one that could not be read. */
+    return offer->most_bytes == 0 ? offer->reign == 0
+                                  : taken_by(core, to)->bytes >= offer->most_bytes;
+}
+
 /* The offer that `to` could get WAL from, and may need; or NULL. */
 static const struct mile_offer *
 offer_for(const struct core *core, const struct candidate *to)
@@ -67,7 +91,7 @@ offer_for(const struct core *core, const struct candidate *to)
     return offer->end_lsn == 0 || governor_mile_lsn(core, to) < offer->end_lsn ? offer : NULL;
 }
 
-/* The time is the failover's, whoever is chosen meanwhile; the bytes are each standby's. */
+/* The time counts from the last piece, whoever got it; the bytes are each standby's. */
 bool
 governor_mile_waits(struct core *core, struct effect_list *fx, const struct candidate *to)
 {
@@ -81,8 +105,10 @@ governor_mile_waits(struct core *core, struct effect_list *fx, const struct cand
         taken->bytes >= offer->most_bytes) {
         return false;
     }
-    if (w->reign != core->state.reign || mono_before(w->since, core->governor.freeze_at)) {
+    if (w->reign != core->state.reign || mono_before(w->since, core->governor.freeze_at) ||
+        taken->lsn > w->taken_lsn) {
         w->reign = core->state.reign;
+        w->taken_lsn = taken->lsn;
         w->since = core->now;
     }
     if (mono_sub(core->now, w->since) >= (offer->most_ms < most_ms ? offer->most_ms : most_ms)) {

@@ -9,7 +9,15 @@
 /* At the beginning of each step: an order lasts only as long as it is given again. */
 void governor_mile_rest(struct core *core);
 
-/* True while `to` gets WAL from the dead primary's agent: HA_LAST_MILE_MS at most in a failover. */
+/* `to` has the last whole record of the dead primary. */
+bool governor_mile_is_complete(const struct core *core, const struct candidate *to);
+
+/* HA_LAST_MILE, as an operator has set it, gives up the rest of what that primary wrote. */
+bool governor_mile_is_waived(const struct core *core,
+                             const struct candidate *writer,
+                             const struct candidate *to);
+
+/* True while `to` gets WAL from the dead primary's agent, until none came for HA_LAST_MILE_MS. */
 bool governor_mile_waits(struct core *core, struct effect_list *fx, const struct candidate *to);
 
 /* Nobody can be appointed with what `to` has: it gets more, beyond the limits. */

@@ -8,6 +8,7 @@
 
 #include "agent/core/candidate.h"
 #include "agent/core/effects.h"
+#include "agent/core/rejoin.h"
 #include "base/require.h"
 #include "store/sync.h"
 
@@ -40,13 +41,35 @@ is_heard(const struct core *core, const struct candidate *c)
                                             c->status->frozen_epoch >= s->sync_epoch);
 }
 
+/* Its data left the cluster's history before the newest timeline, so it has confirmed no commit of
+ * that one; and its disk keeps it from doing so later. */
+static bool
+has_confirmed_nothing(const struct core *core, const struct candidate *c)
+{
+    const struct state *s = &core->state;
+    const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;
+    const char *why;
+
+    if (pg == NULL || pg->run != PG_RUN_STOPPED || c->status->frozen_epoch < s->sync_epoch ||
+        pg->data == PG_DATA_EMPTY || pg->control_timeline >= s->timeline) {
+        return false;
+    }
+    const enum rejoin_verdict verdict = rejoin_judge(s, pg, c->member->address, &why);
+
+    return verdict == REJOIN_REWIND || verdict == REJOIN_CLONE;
+}
+
 /* The last holder that could acknowledge: it has all that it did, and was chosen because it had all
- * that was acknowledged before. A reign whose opening is not on record may have been served. */
+ * that was acknowledged before. A reign whose opening is not on record may have been served,
+ * unless its holder gave it back because its WAL was too short. */
 static uint64_t
 owner(const struct state *s)
 {
     const struct reign_row *row = state_reign(s, s->reign);
 
+    if (!s->is_opened && s->final_lsn != 0 && s->final_lsn < s->position.appointed_lsn) {
+        return state_timeline_writer(s);
+    }
     return row == NULL ? 0 : row->holder;
 }
 
@@ -80,12 +103,16 @@ governor_is_sure(struct core *core,
     const uint32_t needed = sync_heard_needed(s);
     bool is_owner_heard = false;
     uint64_t heard = 0;
+    uint64_t diverged = 0;
 
     REQUIRE(s->sync_count != 0, "INV-9: an asynchronous record proves nothing");
     *most = NULL;
     for (size_t i = 0; i < n; i++) {
         const struct candidate *c = &list[i];
 
+        if (has_confirmed_nothing(core, c)) {
+            diverged |= sync_bit(s, c->member->id) & sync_alive(s);
+        }
         if (!is_heard(core, c)) {
             continue;
         }
@@ -94,6 +121,11 @@ governor_is_sure(struct core *core,
         if (*most == NULL || candidate_has_more(&c->status->pg, &(*most)->status->pg)) {
             *most = c;
         }
+    }
+    /* What those confirmed of older timelines lies before the fork. */
+    if (*most != NULL && (*most)->status->pg.timeline == s->timeline &&
+        (*most)->status->pg.lineage == s->lineage && (*most)->status->pg.lsn >= s->fork_lsn) {
+        heard |= diverged;
     }
     if (*most != NULL && (is_owner_heard || sync_size(heard) >= needed)) {
         return true;

@@ -66,6 +66,21 @@ best_behind(const struct core *core, const struct candidate *list, size_t n, uin
     return best;
 }
 
+static bool
+has_reader_on_newest(const struct core *core)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list_all(core, all);
+
+    for (const struct candidate *c = all; c < all + n; c++) {
+        if (c->is_fresh && !member_votes(c->member) &&
+            rejoin_timeline(&core->state, &c->status->pg) == core->state.timeline) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Only the last holder may be missing, and only if no more is lost with it than in any failover. */
 static bool
 is_newest_gone(const struct core *core,
@@ -93,7 +108,8 @@ is_newest_gone(const struct core *core,
             return false;
         }
     }
-    return true;
+    return s->position.written_lsn <= shared + most && s->position.required_lsn == 0 &&
+           !has_reader_on_newest(core);
 }
 
 static bool
@@ -116,7 +132,9 @@ may_go_back(struct core *core,
         /* A commit on a later timeline would be on one of those that were heard (INV-9). */
         return governor_is_sure(core, fx, list, n, &most);
     }
-    if (is_wanted || ((is_auto || has_declared) && is_newest_gone(core, list, n, to))) {
+    /* What HA_SYNC=on has committed without a standby, only `hactl accept` gives up. */
+    if (s->declaration.sync != SYNC_ON &&
+        (is_wanted || ((is_auto || has_declared) && is_newest_gone(core, list, n, to)))) {
         return true;
     }
     governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, to->member->address);

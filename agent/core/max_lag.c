@@ -5,22 +5,27 @@
 #define DEFAULT_BYTES (16U << 20) /* one WAL segment */
 
 uint64_t
-max_lag_exceeded_by(const struct core *core,
-                    const struct candidate *best,
-                    const struct candidate *old)
+max_lag_written_lsn(const struct core *core)
 {
-    const uint64_t max_lag = core->state.declaration.max_lag;
-    /* In a state that only its later version knows it may have run: what it had counts. */
-    const bool was_up = old != NULL && old->status != NULL &&
-                        (old->status->pg.run == PG_RUN_UP || old->status->pg.run == PG_RUN_UNKNOWN);
-    const uint64_t own = governor_mile_lsn(core, best);
+    const struct state *s = &core->state;
+    const struct peer_view *p = core_peer(core, s->holder);
+    const struct status *old = s->holder == core->durable.id ? &core->status
+                               : p != NULL                   ? &p->status
+                                                             : NULL;
     uint64_t most = governor_mile_end(core);
 
-    if (was_up && old->status->pg.timeline == best->status->pg.timeline &&
-        old->status->pg.lsn > most) {
-        most = old->status->pg.lsn;
+    if (s->position.written_lsn > most) {
+        most = s->position.written_lsn;
     }
-    return max_lag != 0 && most > own && most - own > max_lag ? most - own : 0;
+    if (s->is_opened && s->final_lsn > most) {
+        most = s->final_lsn;
+    }
+    /* In a state that only its later version knows it may have run: what it had counts. */
+    if (old != NULL && (old->pg.run == PG_RUN_UP || old->pg.run == PG_RUN_UNKNOWN) &&
+        old->pg.timeline == s->timeline && old->pg.lsn > most) {
+        most = old->pg.lsn;
+    }
+    return most;
 }
 
 uint64_t

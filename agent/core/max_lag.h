@@ -6,11 +6,9 @@
 
 #include "agent/core/candidate.h"
 
-/* The bytes that `best` lacks of what the old primary (or NULL) last reported, or has left on its
- * disk, if they are more than HA_MAX_LAG; else 0. */
-uint64_t max_lag_exceeded_by(const struct core *core,
-                             const struct candidate *best,
-                             const struct candidate *old);
+/* How far the newest recorded timeline is known to reach: by the log, by the holder's last status,
+ * or by what a dead primary has left on its disk. 0 = not known. */
+uint64_t max_lag_written_lsn(const struct core *core);
 
 /* In bytes, for decisions that need a limit even where HA_MAX_LAG sets none. */
 uint64_t max_lag_or_default(const struct core *core);

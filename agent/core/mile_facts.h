@@ -14,7 +14,8 @@
 /* Leases and statuses share the connection, and wait behind one piece at most. */
 #define MILE_PIECE_MAX (512 * 1024)
 
-#define MILE_MS_MAX 60000 /* of HA_LAST_MILE_MS */
+#define MILE_MS_MAX 60000                  /* of HA_LAST_MILE_MS */
+#define MILE_BYTES_ANY (UINT64_C(1) << 50) /* HA_LAST_MILE is not set */
 
 /* A write that has not begun so long after it was asked for is left out. */
 #define MILE_WRITE_BEGINS_MS 1000

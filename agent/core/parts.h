@@ -92,6 +92,7 @@ enum stop_state {
     STOP_KILL,      /* the fast stop took too long */
     STOP_RELEASE,   /* the reign was given back: the log shall have it */
     STOP_SUCCESSOR, /* a successor shall have opened its own */
+    STOP_RECORD,    /* the reign is kept: the log shall know where its WAL ends */
     STOP_END,       /* the agent exits */
     STOP_COUNT,
 };
@@ -320,7 +321,25 @@ struct mile {
 struct mile_wait {
     uint64_t reign;
     struct mono since;
+    uint64_t taken_lsn; /* as it was then */
     struct mile_order order;
+};
+
+/* What is known of the WAL of a member that takes none. */
+struct copy {
+    uint64_t id;
+    uint64_t reign; /* the newest opened one */
+    struct mono idle_since;
+    uint64_t most_lsn; /* it has no more than this; 0 = not known */
+};
+
+struct position_part {
+    struct mono proposed_at;
+    uint64_t behind;       /* the standbys that were away or lagged then; bit i = members[i] */
+    uint64_t replay_reign; /* under which replay was seen, */
+    uint64_t replay_lsn;   /* at this position, */
+    struct mono replayed_at;
+    uint64_t short_reign; /* for which the own WAL is too short */
 };
 
 /* What the log refused, until something else of that kind is said. */
@@ -353,6 +372,8 @@ struct governor {
     uint64_t fetch_member;
     uint64_t fetch_from;
     uint64_t fetch_lsn;
+    uint64_t fetched_lsn; /* how far the successor is, and since when */
+    struct mono fetched_at;
     struct mono transfer_at;
     struct mono handover_after; /* a pause after one that was called off */
     uint32_t n_handovers_off;   /* in a row, */

@@ -133,6 +133,9 @@ struct pg_facts {
     /* It was started as a primary, and what gateways log in with may not be there yet. Not said:
      * false. */
     bool prepares_gateways;
+    /* Of a primary: its logical slots that a promoted standby would not have, as "a, b" or
+     * "a, ...". Not said: none. */
+    char logical_slots[PG_PENDING_MAX];
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
     struct pg_diverged_facts diverged; /* also while stopped */
@@ -152,15 +155,17 @@ struct pg_facts {
     bool misses_wal;    /* its upstream has removed the WAL that it needs */
 
     /* Of the own server only; the status message has no place for them: */
-    uint64_t work;        /* grows while the processes of an operation do something */
-    bool waits_for_wal;   /* a standby that is starting has replayed all, and that is not enough */
-    bool is_held;         /* replay has paused: a setting is lower than the primary's was */
-    bool has_unread_wal;  /* delayed or held since its start: it may have WAL beyond `lsn` */
-    uint8_t detours;      /* enum pg_detour, of the newest session that was tried */
-    bool fails_gateways;  /* their roles or their lookup cannot be put right */
-    uint8_t logins;       /* enum pg_logins */
-    uint8_t obstacle;     /* enum pg_obstacle */
-    uint64_t lingers_lsn; /* its shutdown checkpoint, while it does not end after it; else 0 */
+    uint64_t work;         /* grows while the processes of an operation do something */
+    bool waits_for_wal;    /* a standby that is starting has replayed all, and that is not enough */
+    bool is_held;          /* replay has paused: a setting is lower than the primary's was */
+    bool has_unread_wal;   /* delayed or held since its start: it may have WAL beyond `lsn` */
+    bool awaits_replay;    /* synchronous_commit of the whole server is remote_apply */
+    bool is_replay_at_end; /* recovery finds no further record */
+    uint8_t detours;       /* enum pg_detour, of the newest session that was tried */
+    bool fails_gateways;   /* their roles or their lookup cannot be put right */
+    uint8_t logins;        /* enum pg_logins */
+    uint8_t obstacle;      /* enum pg_obstacle */
+    uint64_t lingers_lsn;  /* its shutdown checkpoint, while it does not end after it; else 0 */
     char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
 

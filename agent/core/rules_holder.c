@@ -12,6 +12,7 @@
 #include "agent/core/rejoin.h"
 #include "agent/core/rules_handover.h"
 #include "agent/core/rules_mile.h"
+#include "agent/core/rules_position.h"
 #include "agent/core/rules_settings.h"
 #include "agent/core/rules_sick.h"
 #include "agent/core/rules_sync.h"
@@ -25,6 +26,7 @@
 #define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
 #define ROLES_FIRST_MS 500 /* a standby connects again within 200 ms */
 #define ROLES_AGAIN_MS 4000
+#define FIRST_LEASES 4 /* promises to the holder before, and quiet times, last about one */
 
 /* The server ended: somebody else may and can take the reign now. While the cluster is paused
  * nobody would be appointed. */
@@ -212,6 +214,9 @@ holder_stopped(struct core *core, struct effect_list *fx)
     const bool is_replaceable = may_fail_over(core);
 
     REQUIRE(core->server.op == PG_OP_NONE, "stopped data are judged while nothing changes them");
+    if (position_gives_way(core, fx)) {
+        return;
+    }
     switch (is_half_promoted(core) ? PG_DATA_STANDBY : (enum pg_data)core->pg.data) {
     case PG_DATA_EMPTY:
         if (core->state.sysid == 0) {
@@ -408,6 +413,10 @@ serve(struct core *core, struct effect_list *fx)
         effect_pg_kill(core, fx, "PostgreSQL did not branch off the newest recorded timeline");
         return;
     }
+    if (position_forked_short(core)) {
+        effect_pg_kill(core, fx, "its WAL ends before the position of its appointment");
+        return;
+    }
     if (!s->is_opened) {
         core_explain(core, fx, RULE_RECORDING_TIMELINE);
         propose_opened(core, fx);
@@ -417,6 +426,35 @@ serve(struct core *core, struct effect_list *fx)
     watch_followers(core, fx);
     if (!sick_holder_step(core, fx)) {
         explain_serving(core, fx);
+    }
+}
+
+/* It was appointed and reaches too few members. Those that it does reach keep their promises, so no
+ * majority would ever report the reign as lapsed. */
+static bool
+gets_no_lease(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return core->durable.opened_reign != s->reign && core->raft.leader != 0 && !s->is_paused &&
+           mono_sub(core->now, core->reign_seen_at) >=
+               FIRST_LEASES * (int64_t)s->declaration.lease_ms &&
+           core_has_successor(core) &&
+           (s->declaration.failover == FAILOVER_AUTO ||
+            strcmp(s->declaration.primary, core->config.address) != 0);
+}
+
+static void
+await_lease(struct core *core, struct effect_list *fx)
+{
+    core_explain(core, fx, RULE_NO_LEASE);
+    if (!gets_no_lease(core)) {
+        return;
+    }
+    if (core->pg.run == PG_RUN_STOPPED) {
+        vacate_begin(core, fx, 0, "it gets no lease");
+    } else if (core->pg.run == PG_RUN_UP && core->pg.is_in_recovery) {
+        (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     }
 }
 
@@ -442,7 +480,7 @@ holder_step(struct core *core, struct effect_list *fx)
         return;
     }
     if (!core_has_lease(core)) {
-        core_explain(core, fx, RULE_NO_LEASE);
+        await_lease(core, fx);
         return;
     }
     if (core->pg.run == PG_RUN_STOPPED) {
@@ -473,7 +511,9 @@ holder_step(struct core *core, struct effect_list *fx)
             core_explain(core, fx, RULE_MILE_REPLAYING);
             return;
         }
-        promote(core, fx);
+        if (!position_holds_promotion(core, fx)) {
+            promote(core, fx);
+        }
         return;
     }
     core->holder.was_promoting = false;

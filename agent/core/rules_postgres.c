@@ -149,7 +149,7 @@ watch(struct core *core, struct effect_list *fx)
                 core->state.reign != 0 && !core_is_reader(core);
     }
     is_on = is_on || (core->state.handover != 0 && core->state.handover == core->durable.id);
-    is_on = is_on || mile_is_replaying(core);
+    is_on = is_on || mile_is_replaying(core) || core->rule == RULE_REPLAYING_TO_POSITION;
     if (is_on != core->is_watched) {
         core->is_watched = is_on;
         effect_push(fx, EFFECT_PG_WATCH)->pg_watch.is_on = is_on;

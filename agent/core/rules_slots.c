@@ -103,13 +103,23 @@ slot_position(const struct core *core, const struct member *m, const struct peer
     return p == NULL ? 0 : position(core, m, p);
 }
 
+static bool
+is_to_fetch_here(const struct core *core, const struct member *m)
+{
+    const struct peer_view *leader = core_peer(core, core->raft.leader);
+
+    return peer_is_fresh(core, leader) && leader->status.fetch_member == m->id &&
+           leader->status.fetch_from == core->durable.id;
+}
+
 /* A reader is never promoted: it keeps slots only for those that are to stream from it. */
 static bool
 needs_slot(struct core *core, size_t i, const struct peer_view *p)
 {
     const struct member *m = &core->state.members[i];
 
-    if (core_is_reader(core) && (p == NULL || p->status.upstream_id != core->durable.id)) {
+    if (core_is_reader(core) && !is_to_fetch_here(core, m) &&
+        (p == NULL || p->status.upstream_id != core->durable.id)) {
         return false;
     }
     return !is_stalled_for_good(core, i, core_watches(core, m) ? p : NULL) &&

@@ -217,6 +217,19 @@ freeze(struct core *core, struct effect_list *fx, const struct status *d)
     core_explain(core, fx, RULE_FROZEN);
 }
 
+/* Data that cannot start without a primary count in an election all the same, if they are not
+ * rebuilt from the old one behind it. */
+static void
+freeze_diverged(struct core *core)
+{
+    const char *why;
+
+    if (core->state.sync_count != 0 && core->pg.data != PG_DATA_EMPTY && directive(core) != NULL &&
+        core->durable.frozen_epoch < core->state.sync_epoch && judge(core, &why) != REJOIN_STREAM) {
+        durable_freeze(core, core->state.sync_epoch);
+    }
+}
+
 /* A server that asks for WAL which is gone shows "streaming" for a moment at each try. */
 static bool
 streams_steadily(const struct core *core)
@@ -466,6 +479,7 @@ standby_step(struct core *core, struct effect_list *fx)
 {
     REQUIRE(!core_is_holder(core) || core_is_standby_leader(core), "a primary follows nobody");
     if (core->pg.run == PG_RUN_STOPPED) {
+        freeze_diverged(core);
         standby_stopped(core, fx);
     } else if (core->pg.run == PG_RUN_UP && core->pg.is_in_recovery) {
         standby_up(core, fx);

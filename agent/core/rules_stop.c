@@ -9,6 +9,8 @@
 #include "agent/core/machine.h"
 #include "agent/core/rules_handover.h"
 #include "agent/core/rules_hold.h"
+#include "agent/core/rules_mile.h"
+#include "agent/core/rules_position.h"
 #include "agent/core/rules_vacate.h"
 #include "agent/core/server.h"
 #include "agent/core/successor.h"
@@ -25,8 +27,10 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 #define KILL_MS 10000
 #define RELEASE_MS 3000
 #define SUCCESSOR_MS 2000 /* this member's grant may be needed */
+#define MILE_MS 20000     /* since the reign was given back, while a standby asks for WAL */
+#define RECORD_MS 1000
 
-#define DOWN (MACHINE_BIT(STOP_RELEASE) | MACHINE_BIT(STOP_END))
+#define DOWN (MACHINE_BIT(STOP_RELEASE) | MACHINE_BIT(STOP_RECORD) | MACHINE_BIT(STOP_END))
 
 /* clang-format off */
 static const struct machine_row ROWS[] = {
@@ -38,6 +42,7 @@ static const struct machine_row ROWS[] = {
     [STOP_KILL] = MACHINE_WAITS("kill server", DOWN, WAITS_FOR_SERVER, KILL_MS, STOP_END),
     [STOP_RELEASE] = MACHINE_WAITS("release", MACHINE_BIT(STOP_SUCCESSOR), WAITS_FOR_RAFT, RELEASE_MS, STOP_END),
     [STOP_SUCCESSOR] = MACHINE_WAITS("wait for successor", 0, WAITS_FOR_PEER, SUCCESSOR_MS, STOP_END),
+    [STOP_RECORD] = MACHINE_WAITS("record position", 0, WAITS_FOR_RAFT, RECORD_MS, STOP_END),
     [STOP_END] = MACHINE_RESTS("end", MACHINE_BIT(STOP_END)),
 };
 /* clang-format on */
@@ -164,7 +169,7 @@ give_back(struct core *core, struct effect_list *fx)
         core->stop.vacated = core->vacate.reign;
         move(core, fx, STOP_RELEASE);
     } else {
-        move(core, fx, STOP_END);
+        move(core, fx, position_owes_stop(core) ? STOP_RECORD : STOP_END);
     }
 }
 
@@ -182,6 +187,10 @@ await_successor(struct core *core, struct effect_list *fx)
     if (core->stop.machine.state == STOP_RELEASE) {
         move(core, fx, STOP_SUCCESSOR);
         machine_excuse(&core->stop.machine, core->mile.offer.reign != 0 ? core->config.mile_ms : 0);
+    }
+    if (mile_is_giving(core) && mono_before(core->stop.machine.since, core->now) &&
+        mono_sub(core->now, core->vacate.begun_at) < MILE_MS) {
+        machine_excuse(&core->stop.machine, mono_sub(core->now, core->stop.machine.since));
     }
     if ((s->reign > core->stop.vacated && s->is_opened) || !core_has_successor(core)) {
         move(core, fx, STOP_END);
@@ -246,7 +255,11 @@ stop_step(struct core *core, struct effect_list *fx)
         }
         give_back(core, fx);
     }
-    if (core->stop.machine.state != STOP_END) {
+    if (core->stop.machine.state == STOP_RECORD) {
+        if (!position_owes_stop(core)) {
+            move(core, fx, STOP_END);
+        }
+    } else if (core->stop.machine.state != STOP_END) {
         await_successor(core, fx);
     }
     if (core->stop.machine.state == STOP_END) {

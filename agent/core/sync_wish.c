@@ -95,6 +95,15 @@ eligible(const struct core *core)
     return set;
 }
 
+bool
+sync_holds_commits_up(const struct core *core, const struct member *m)
+{
+    const struct peer_view *p = core_peer(core, m->id);
+
+    return core->pg.awaits_replay && peer_is_fresh(core, p) &&
+           p->status.pg.replay != PG_REPLAY_RUNS;
+}
+
 /* It streams, and has nearly everything. */
 static bool
 is_close(const struct core *core, const char *address)
@@ -131,7 +140,8 @@ present(const struct core *core, uint64_t told)
         const bool is_told = (told >> i & 1) != 0;
 
         if (is_eligible(core, m) &&
-            (is_told ? was_streaming_lately(core, i) : is_close(core, m->address))) {
+            (is_told ? was_streaming_lately(core, i)
+                     : is_close(core, m->address) && !sync_holds_commits_up(core, m))) {
             set |= 1ULL << i;
         }
     }

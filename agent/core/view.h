@@ -154,7 +154,9 @@ struct core {
     struct recover recover;
     struct governor governor;
     struct mile mile;
-    struct mile_wait mile_wait;    /* governor_mile.c */
+    struct mile_wait mile_wait; /* governor_mile.c */
+    struct copy copies[HA_MEMBER_SLOTS];
+    struct position_part position; /* rules_position.c */
     struct gateways_view gateways; /* rules_gateway.c */
 
     struct pg_facts pg; /* rules_postgres.c */

@@ -113,6 +113,7 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     }
     f->has_receiver = p->receiver_pid != 0;
     f->replay = replay_of(pg, p);
+    f->is_replay_at_end = p->replay == PULSE_REPLAY_AT_END;
     f->replay_lsn = p->replayed_lsn;
     f->lsn = p->received_lsn > p->replayed_lsn ? p->received_lsn : p->replayed_lsn;
     pg->watch->is_end_known |= p->received_lsn != 0 || p->replay == PULSE_REPLAY_AT_END;
@@ -144,6 +145,8 @@ facts_of_primary(const struct postgres *pg, const struct pulse *p, struct pg_fac
     f->replay_lsn = 0;
     memset(f->upstream, 0, sizeof f->upstream);
     f->lsn = p->flushed_lsn;
+    memcpy(f->logical_slots, pg->look.logical_slots, sizeof f->logical_slots);
+    f->awaits_replay = p->synchronous_commit == PULSE_COMMIT_REMOTE_APPLY;
     if (f->timeline != p->timeline || pg->facts.is_in_recovery || pg->look.n == 0) {
         f->timeline = p->timeline;
         pg_history_read(pg->config.pgdata, p->timeline, f);

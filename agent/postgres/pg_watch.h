@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "agent/core/pg_facts.h"
 #include "agent/postgres/pg_limits.h"
 #include "base/err.h"
 #include "fence/pulse_layout.h"
@@ -52,6 +53,7 @@ struct pg_look {
      * holds for the whole server and waits for no standby's disk, else "". */
     const char *sync_names;
     const char *sync_commit;
+    char logical_slots[PG_PENDING_MAX]; /* for the facts of a primary: pg_slots.c */
     const struct pulse_sender *senders; /* PULSE_SENDERS_MAX, valid so; NULL = no page tells */
     const char *misfit; /* what its ha_fence says of a lease page that it cannot read; valid so */
 };

@@ -20,7 +20,6 @@
 #define START_MS 60000
 #define SICK_MS_LEAST 2000
 #define DISK_RESERVE (64ULL << 20)
-#define MILE_BYTES (256ULL << 20)
 #define MILE_MS 2000
 
 static int
@@ -184,7 +183,7 @@ read_mile(struct core_config *core, struct err *err)
         return HA_EINVAL;
     }
     core->mile_ms = (uint32_t)ms;
-    core->mile_bytes = MILE_BYTES;
+    core->mile_bytes = MILE_BYTES_ANY;
     if (bytes != NULL &&
         config_parse_bytes("HA_LAST_MILE", bytes, &core->mile_bytes, err) != HA_OK) {
         return HA_EINVAL;

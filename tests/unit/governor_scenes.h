@@ -768,7 +768,7 @@ static inline void
 stopped_and_n3_has_it_all(struct core *core)
 {
     stopped_and_n3_was_to_follow(core);
-    status_of(core, N3)->pg.replay_lsn = 0x5000101;
+    status_of(core, N3)->pg.lsn = status_of(core, N3)->pg.replay_lsn = 0x5000101;
 }
 
 /* The shutdown record begins at final_lsn: who is there does not have it yet. */

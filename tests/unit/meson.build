@@ -28,6 +28,7 @@ unit_tests = {
   'core_death': [corelab_dep],
   'core_lapse': [corelab_dep],
   'core_freeze': [corelab_dep],
+  'core_commits': [corelab_dep],
   'core_mile': [corelab_dep],
   'core_pins': [corelab_dep],
   'core_tags': [corelab_dep],

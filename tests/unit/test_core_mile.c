@@ -175,20 +175,24 @@ what_is_beyond_the_bytes_is_left_said_and_rewound(void **unused)
 }
 
 static void
-a_disk_that_hangs_costs_the_time_and_one_that_fails_not_even_that(void **unused)
+after_a_disk_that_hangs_or_fails_the_old_server_recovers_or_is_given_up(void **unused)
 {
     (void)unused;
-    for (unsigned how = 0; how < 5; how++) {
+    for (unsigned i = 0; i < 10; i++) {
+        const unsigned how = i / 2;
+        const bool starts = i % 2 == 0;
         const bool hangs = how >= 3;
         struct sim_node *n;
 
         begin(3, PLENTY, 0);
         n = &lab.nodes[how == 2 || how == 4];
-        lab.nodes[0].is_start_broken = true;
+        lab.nodes[0].is_start_broken = !starts;
         n->mile.hangs = hangs;
         n->mile.fails = hangs ? 0 : (uint8_t)(MILE_JOB_MEASURE + how);
-        (void)crash();
-        assert_in_range(run_until_primary(), hangs ? MILE_MS : 0, (hangs ? MILE_MS : 0) + 900);
+        const uint64_t end = crash();
+
+        assert_in_range(run_until_primary(), 0, (hangs ? MILE_MS : 0) + (starts ? 2500 : 6000));
+        assert_int_equal(newest()->fork_lsn >= end, starts);
     }
 }
 
@@ -206,6 +210,19 @@ the_dead_server_is_not_started_during_a_long_mile(void **unused)
     assert_int_equal(lab.nodes[0].pg.run, PG_RUN_STOPPED);
     (void)run_until_primary();
     assert_true(lab_run_until_healthy(&lab, lab_primary(&lab), 60000));
+}
+
+static void
+a_mile_that_makes_progress_is_not_cut_off(void **unused)
+{
+    (void)unused;
+    begin(3, 100 * PLENTY, 0);
+    lab.nodes[0].is_start_broken = true;
+    lab.nodes[0].pg.lsn += 3000 * SIM_PIECE_BYTES;
+    const uint64_t end = crash();
+
+    assert_in_range(run_until_primary(), 3 * MILE_MS, 30000);
+    assert_nothing_lost(end);
 }
 
 static void
@@ -378,8 +395,9 @@ main(void)
         TEST(a_failover_in_which_nothing_is_missing_takes_no_longer),
         TEST(turned_off_it_carries_nothing),
         TEST(what_is_beyond_the_bytes_is_left_said_and_rewound),
-        TEST(a_disk_that_hangs_costs_the_time_and_one_that_fails_not_even_that),
+        TEST(after_a_disk_that_hangs_or_fails_the_old_server_recovers_or_is_given_up),
         TEST(the_dead_server_is_not_started_during_a_long_mile),
+        TEST(a_mile_that_makes_progress_is_not_cut_off),
         TEST(max_lag_judges_what_is_missing_after_the_mile),
         TEST(another_successor_gets_it_too),
         TEST(the_promotion_waits_for_the_replay_of_the_mile),

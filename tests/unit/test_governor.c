@@ -23,6 +23,7 @@
 #include "store/apply.h"
 #include "store/state_check.h"
 #include "tests/unit/governor_scenes.h"
+#include "tests/unit/governor_scenes_commits.h"
 #include "tests/unit/governor_scenes_members.h"
 
 struct row {
@@ -55,6 +56,7 @@ static const struct row ROWS[] = {
     {"first: another has data of a later version", first_another_has_data_of_a_later_version, 203, 0, 0, "10.0.0.3 has data"},
     {"first: the declared's are of a later version", first_declared_has_data_of_a_later_version, 202, 0, 0, "cannot read"},
     {"first: the declared has the data", first_declared_has_the_data, 250, COMMAND_APPOINT, N1, "first reign"},
+    {"first: another has newer data", first_another_has_newer_data, 204, 0, 0, "10.0.0.3 has newer data"},
     {"first: given back, all here", first_given_back, 250, COMMAND_APPOINT, N1, "first reign"},
     {"first: given back by one that is away", first_given_back_by_one_that_is_away, 203, 0, 0, "10.0.0.3 may have data"},
     {"first: paused", first_paused, 210, 0, 0, "paused"},
@@ -108,6 +110,8 @@ static const struct row ROWS[] = {
     {"lost, nobody is fit", lost_and_no_standby_is_fit, 233, 0, 0, "no standby is fit"},
     {"lost with its timeline", lost_and_all_are_a_timeline_behind, 237, COMMAND_ACCEPT, N2, "back to 1"},
     {"lost with much on its timeline", lost_with_much_on_its_timeline, 238, 0, 0, "10.0.0.2"},
+    {"lost with a timeline that it wrote alone", lost_with_a_timeline_that_it_wrote_alone, 238, 0, 0, "10.0.0.2"},
+    {"lost with a timeline of which the log knows more", lost_with_much_on_record, 238, 0, 0, "10.0.0.2"},
     {"lost, one still replays", lost_and_one_may_still_reach_its_timeline, 238, 0, 0, "10.0.0.2"},
     {"lost, too few could grant", lost_with_another_and_raft_goes_on, 239, 0, 0, "too few"},
     {"lost, one has not let go", lost_and_one_holds_on, 234, 0, 0, "to disconnect from the old primary"},
@@ -120,6 +124,10 @@ static const struct row ROWS[] = {
     {"lost, the best lags just enough", lost_and_best_lags_just_enough, 250, COMMAND_APPOINT, N2, ""},
     {"lost, the best lags too much, and was declared before", lost_and_best_lags_and_was_declared, 241, 0, 0, "lags 16777217 bytes"},
     {"lost, the best lags too much, and is declared since", lost_and_best_lags_and_is_declared, 250, COMMAND_APPOINT, N2, ""},
+    {"lost, and nobody knows how far it was", lost_without_a_position, 245, 0, 0, "10.0.0.2 lags by an unknown"},
+    {"lost, another is starting", lost_and_n3_is_starting, 243, 0, 0, "10.0.0.3 may have more"},
+    {"lost, another has more and does not start", lost_and_n3_does_not_start, 244, 0, 0, "10.0.0.3 has more WAL"},
+    {"lost after it committed alone", lost_after_it_committed_alone, 246, 0, 0, "no synchronous standby"},
     {"lost, any lag is allowed", lost_and_any_lag_is_allowed, 250, COMMAND_APPOINT, N2, ""},
 
     {"synchronous: who has every write is here", lost_and_both_of_the_set_are_here, 250, COMMAND_APPOINT, N2, "every acknowledged write"},
@@ -132,9 +140,9 @@ static const struct row ROWS[] = {
     {"a tie goes to one without a backlog", a_tie_with_one_that_has_a_backlog, 250, COMMAND_APPOINT, N3, ""},
     {"one with a backlog is only a source", best_has_a_backlog, 232, 0, 0, "10.0.0.3 fetches the newest WAL from 10.0.0.2"},
     {"a tie goes to the declared", a_tie_with_the_declared, 250, COMMAND_APPOINT, N3, ""},
-    {"one tagged nofailover is not chosen", best_is_tagged, 250, COMMAND_APPOINT, N3, ""},
-    {"one that leaves is not chosen", best_is_leaving, 250, COMMAND_APPOINT, N3, ""},
-    {"one that hangs is not chosen", best_is_hung, 250, COMMAND_APPOINT, N3, ""},
+    {"one tagged nofailover is only a source", best_is_tagged, 232, 0, 0, "10.0.0.3 fetches the newest WAL from 10.0.0.2"},
+    {"one that leaves is only a source", best_is_leaving, 232, 0, 0, "10.0.0.3 fetches the newest WAL from 10.0.0.2"},
+    {"one that hangs is only a source", best_is_hung, 232, 0, 0, "10.0.0.3 fetches the newest WAL from 10.0.0.2"},
     {"one that is no standby is not chosen", best_is_no_standby, 250, COMMAND_APPOINT, N3, ""},
     {"one of another system is not chosen", best_is_anothers, 250, COMMAND_APPOINT, N3, ""},
     {"one that was not seen: no majority either", best_is_away, 200, 0, 0, ""},
@@ -149,6 +157,7 @@ static const struct row ROWS[] = {
     {"planned: somebody has it all, declared", stopped_and_somebody_has_it_all_under_declared, 223, 0, 0, ""},
     {"planned: an unopened reign proves nothing", stopped_before_it_was_open, 223, 0, 0, ""},
     {"planned: patience ends", stopped_and_nobody_has_shown_it, 250, COMMAND_APPOINT, N2, "most WAL"},
+    {"planned: nobody has the last record", stopped_and_the_last_record_is_required, 242, 0, 0, "10.0.0.2 lacks"},
 
     {"a lost disk is replaced", n3_comes_empty, 261, COMMAND_MEMBER_REPLACE, N3, "10.0.0.3 lost its disk"},
     {"not while members change", n3_comes_empty_during_a_change, 200, 0, 0, ""},
