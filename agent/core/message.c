@@ -94,6 +94,7 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     codec_put_u32(w, f->diverged.n_cases);
     codec_put_u32(w, f->diverged.n_unsaved);
     codec_put_u64(w, f->diverged.n_commits);
+    codec_put_text(w, f->logical_slots);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -152,6 +153,9 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
         f->diverged.n_cases = codec_get_u32(r);
         f->diverged.n_unsaved = codec_get_u32(r);
         f->diverged.n_commits = codec_get_u64(r);
+    }
+    if (codec_has_more(r)) {
+        get_words(r, f->logical_slots, sizeof f->logical_slots);
     }
     next_level_get(r);
     outer->failed = outer->failed || r->failed;

@@ -7,6 +7,7 @@
 #include "agent/core/candidate.h"
 #include "agent/core/effects.h"
 #include "agent/core/governor.h"
+#include "agent/core/loss.h"
 #include "agent/core/proposer.h"
 #include "base/require.h"
 #include "store/apply.h"
@@ -138,6 +139,29 @@ let_standbys_act(struct core *copy)
 
 /* ---- what follows from a decision ---- */
 
+/* `to` is the member that takes over. */
+static void
+note_risk(const struct core *copy, const struct member *to, struct plan *plan)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(copy, list);
+    const struct candidate *c = to == NULL ? NULL : candidate_find(list, n, to->id);
+    struct loss loss;
+
+    loss_judge(copy,
+               c != NULL && c->unfit == NULL ? c : NULL,
+               plan->kind != PLAN_FAILOVER && plan->from[0] != 0,
+               &loss);
+    if (loss.text[0] != 0) {
+        memcpy(plan->risk, loss.text, sizeof plan->risk);
+    } else if (loss.commits == LOSS_UNACKNOWLEDGED) {
+        (void)snprintf(plan->risk, sizeof plan->risk, "nothing that was acknowledged");
+    } else if (plan->kind == PLAN_SWITCHOVER) {
+        (void)snprintf(
+            plan->risk, sizeof plan->risk, "nothing: whatever fails, %s serves again", plan->from);
+    }
+}
+
 static void
 note_switchover(const struct core *copy, const struct command *c, struct plan *plan)
 {
@@ -164,8 +188,7 @@ note_switchover(const struct core *copy, const struct command *c, struct plan *p
         }
     }
     plan->outage = "less than a second";
-    (void)snprintf(
-        plan->risk, sizeof plan->risk, "nothing: whatever fails, %s serves again", plan->from);
+    note_risk(copy, to, plan);
 }
 
 static void
@@ -173,9 +196,6 @@ note_failover(const struct core *copy, const struct command *c, struct plan *pla
 {
     const struct state *s = &copy->state;
     const struct member *to = state_member(s, c->appoint.holder);
-    const struct member *old = state_member(s, s->holder);
-    const bool is_proven =
-        s->is_vacant && s->final_lsn != 0 && copy->governor.freeze_reign != s->reign;
 
     plan->kind = PLAN_FAILOVER;
     plan->successor = c->appoint.holder;
@@ -186,14 +206,7 @@ note_failover(const struct core *copy, const struct command *c, struct plan *pla
         to == NULL ? "" : to->address,
         (unsigned long long)s->reign + 1);
     plan->outage = "writes stand still already; they go on within seconds";
-    if (s->sysid != 0 && !is_proven && s->sync_count == 0) {
-        (void)snprintf(plan->risk,
-                       sizeof plan->risk,
-                       "what only %s has, and no standby received",
-                       old == NULL ? "the last primary" : old->address);
-    } else if (s->sysid != 0 && !is_proven) {
-        (void)snprintf(plan->risk, sizeof plan->risk, "nothing that was acknowledged");
-    }
+    note_risk(copy, to, plan);
 }
 
 static void
@@ -209,6 +222,9 @@ note_wait(const struct core *copy, const struct decision *last, bool is_news, st
     }
     plan->kind = PLAN_WAITS;
     plan->waits = last->said;
+    if (is_news && !copy->state.is_paused) { /* it takes place when the wait is over */
+        note_risk(copy, state_member_at(&copy->state, plan->primary), plan);
+    }
     if (last->said.rule == 0) {
         (void)snprintf(plan->waits.text,
                        sizeof plan->waits.text,

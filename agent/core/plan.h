@@ -14,7 +14,7 @@
 #ifndef HA_CORE_PLAN_H
 #define HA_CORE_PLAN_H
 
-#include "agent/core/view.h"
+#include "agent/core/loss.h"
 
 #define PLAN_STEPS_MAX 24
 #define PLAN_TEXT_MAX 160
@@ -42,7 +42,7 @@ struct plan {
     struct plan_step steps[PLAN_STEPS_MAX];
     struct plan_step waits; /* PLAN_WAITS: the rule that does, and what for */
     const char *outage;     /* of writes */
-    char risk[PLAN_TEXT_MAX];
+    char risk[LOSS_WORDS_MAX];
 };
 
 /* `request` is an EVENT_REQUEST to declare, to pause or to resume. */

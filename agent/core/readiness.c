@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/candidate.h"
+#include "agent/core/loss.h"
 #include "agent/core/plan.h"
 #include "agent/core/rules.h"
 #include "base/require.h"
@@ -111,9 +112,10 @@ static bool
 is_guaranteed(const struct cluster *cl)
 {
     const uint8_t phase = cl->holder->status->sync;
+    struct loss loss;
 
-    return cl->core->state.sync_count != 0 &&
-           (phase == SYNC_PHASE_HELD || phase == SYNC_PHASE_LESS || phase == SYNC_PHASE_CHANGING);
+    loss_judge(cl->core, NULL, false, &loss);
+    return loss.commits != LOSS_NEWEST && phase != SYNC_PHASE_NONE && phase != SYNC_PHASE_WAITING;
 }
 
 /* Why the governor's choice would not end well, or NULL. A few bytes of WAL decide between the fit
@@ -176,7 +178,7 @@ say_causes(const struct cluster *cl, struct readiness *out)
 static void
 say_ready(const struct cluster *cl, const struct candidate *to, struct readiness *out)
 {
-    const uint64_t written = cl->holder->status->pg.lsn;
+    struct loss loss;
 
     REQUIRE(to->unfit == NULL, "only a fit standby is named as the successor");
     out->is_ready = true;
@@ -195,14 +197,18 @@ say_ready(const struct cluster *cl, const struct candidate *to, struct readiness
         say(out, ", as the standby leader");
         return;
     }
-    if (out->is_lossless) {
-        say(out, ", nothing lost");
-        return;
+    loss_judge(cl->core, to, false, &loss);
+    out->lost_bytes = loss.bytes;
+    if (!out->is_lossless) {
+        say(out,
+            "; the newest writes may be lost (%llu bytes now)",
+            (unsigned long long)out->lost_bytes);
+    } else {
+        say(out, loss.slots[0] == 0 ? ", nothing lost" : ", no commit lost");
     }
-    out->lost_bytes = written > to->status->pg.lsn ? written - to->status->pg.lsn : 0;
-    say(out,
-        "; the newest writes may be lost (%llu bytes now)",
-        (unsigned long long)out->lost_bytes);
+    if (loss.slots[0] != 0) {
+        say(out, "; it lacks the logical slots %s", loss.slots);
+    }
 }
 
 /* Its lease lives, so nobody takes over unless it gives way. True if that was said. */

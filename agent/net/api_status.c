@@ -415,6 +415,7 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "governor", governor_json(core));
     (void)json_object_set_new(o, "sync", api_sync_json(p));
     (void)json_object_set_new(o, "readiness", api_readiness_json(p));
+    api_sync_put_risk(o, p);
     for (size_t i = 0; i < p->n; i++) {
         (void)json_array_append_new(members, member_json(p, &p->members[i]));
     }

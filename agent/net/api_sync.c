@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/loss.h"
 #include "agent/net/api_json.h"
 #include "agent/net/api_picture.h"
 #include "base/level.h"
@@ -51,16 +52,21 @@ say_asynchronous(const struct picture *p, const char *because, char *out, size_t
         (void)snprintf(out, size, "%sno primary acknowledges writes now", because);
     } else if (least_lag(p, &lag) && lag < p->leader->status.mile_offer.most_bytes &&
                p->view->core->state.level >= LEVEL_MILE) {
+        const struct mile_offer *offer = &p->leader->status.mile_offer;
+        char limit[40] = "";
+
+        if (offer->most_bytes < MILE_BYTES_ANY) {
+            (void)snprintf(
+                limit, sizeof limit, " (up to %llu bytes)", (unsigned long long)offer->most_bytes);
+        }
         (void)snprintf(out,
                        size,
                        "%sif only the primary's PostgreSQL dies, a failover loses nothing as long "
-                       "as its agent can hand over the rest of its WAL (up to %llu bytes in %u "
-                       "ms). If its node, disk, "
+                       "as its agent can hand over the rest of its WAL%s. If its node, disk, "
                        "agent or network is lost, a failover may lose the newest acknowledged "
                        "writes; the closest standby is %llu bytes behind now",
                        because,
-                       (unsigned long long)p->leader->status.mile_offer.most_bytes,
-                       p->leader->status.mile_offer.most_ms,
+                       limit,
                        (unsigned long long)lag);
     } else if (least_lag(p, &lag)) {
         (void)snprintf(out,
@@ -170,12 +176,14 @@ put_guarantee(json_t *o, const struct picture *p)
     const uint8_t phase = p->leader == NULL ? (uint8_t)SYNC_PHASE_NONE : p->leader->status.sync;
     char members[HA_MEMBER_SLOTS * (HA_ADDRESS_MAX + 2) + 32];
     char text[sizeof members + 400];
+    struct loss loss;
 
     if (say_overridden(p, text, sizeof text)) {
         put_text(o, "guarantee", text);
         return;
     }
-    if (s->sync_count != 0) {
+    loss_judge(p->view->core, NULL, false, &loss);
+    if (loss.commits == LOSS_UNACKNOWLEDGED) {
         members_text(s, members, sizeof members);
         say_synchronous(p, members, text, sizeof text);
     } else if (phase == SYNC_PHASE_ALONE) {
@@ -187,6 +195,20 @@ put_guarantee(json_t *o, const struct picture *p)
         say_asynchronous(p, "asynchronous: ", text, sizeof text);
     }
     put_text(o, "guarantee", text);
+}
+
+void
+api_sync_put_risk(json_t *o, const struct picture *p)
+{
+    const struct core *core = p->view->core;
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+    struct loss loss;
+
+    loss_judge(core, candidate_best(core, list, n), p->leader != NULL, &loss);
+    if (loss.text[0] != 0 && !state_is_following(&core->state)) {
+        put_text(o, "at_risk", loss.text);
+    }
 }
 
 json_t *

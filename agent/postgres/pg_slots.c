@@ -25,6 +25,7 @@
 #include "agent/postgres/pg_slots_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
+#include "agent/postgres/pg_user_conf.h"
 #include "agent/postgres/pg_wal.h"
 #include "base/lsn.h"
 
@@ -214,6 +215,22 @@ is_primarys(const struct pg_answer *answer)
     return answer->rc == HA_OK && answer->n_rows > 0 && pg_answer_get(answer, 0, 0)[0] == 'f';
 }
 
+/* PostgreSQL copies only those with `failover` to the standbys. */
+static void
+name_logical(struct postgres *pg, const struct pg_answer *answer)
+{
+    char *names = pg->look.logical_slots;
+
+    memset(names, 0, sizeof pg->look.logical_slots);
+    for (int i = 0; i < answer->n_rows; i++) {
+        if (strcmp(pg_answer_get(answer, i, 2), "logical") == 0 &&
+            strcmp(pg_answer_get(answer, i, 4), "true") != 0) {
+            pg_user_conf_list_name(
+                names, sizeof pg->look.logical_slots, pg_answer_get(answer, i, 1));
+        }
+    }
+}
+
 /* Of the primary itself: after a promotion the logical ones that did not come along are named. */
 static void
 on_own_users(void *data, const struct pg_answer *answer)
@@ -224,6 +241,7 @@ on_own_users(void *data, const struct pg_answer *answer)
     size_t n;
 
     if (is_primarys(answer)) {
+        name_logical(pg, answer);
         n = take_users(answer, list);
         for (size_t i = 0; s->is_lost_due && i < s->known.n; i++) {
             if (user_slot_find(list, n, s->known.at[i].name) == NULL) {

@@ -52,8 +52,10 @@
 
 /* The first row tells whether this is a standby. */
 #define SLOTS_OF_USERS \
-    "SELECT pg_catalog.pg_is_in_recovery(), '', '', NULL::pg_catalog.pg_lsn UNION ALL" \
-    " SELECT NULL, slot_name, slot_type, restart_lsn FROM pg_catalog.pg_replication_slots" \
+    "SELECT pg_catalog.pg_is_in_recovery(), '', '', NULL::pg_catalog.pg_lsn, '' UNION ALL" \
+    " SELECT NULL, slot_name, slot_type, restart_lsn," \
+    " pg_catalog.jsonb_extract_path_text(pg_catalog.to_jsonb(s), 'failover')" \
+    " FROM pg_catalog.pg_replication_slots s" \
     " WHERE NOT temporary AND NOT " SLOT_IS_MEMBERS
 
 /* clang-format on */

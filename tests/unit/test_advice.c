@@ -93,6 +93,7 @@ arrange(const struct row *row)
     json_t *members = json_object_get(status, "members");
 
     free(text);
+    (void)json_object_del(status, "at_risk");
     (void)json_object_set_new(status, "is_paused", json_boolean(row->is_paused));
     (void)json_object_set_new(governor, "rule", json_integer(row->rule));
     (void)json_object_set_new(governor, "why", json_string("its words"));
@@ -123,6 +124,21 @@ a_member_that_is_no_longer_listed_is_listed_again_first(void **state)
     assert_string_equal(
         advice.act,
         "Put 10.0.0.2 back into REPLICAS_IP, deploy, and type: hactl switchover 10.0.0.2");
+    json_decref(answers.at[0].json);
+}
+
+static void
+what_a_switchover_would_lose_stands_before_its_command(void **state)
+{
+    static const struct advice_words words = {.hactl = "hactl"};
+    struct answers answers = {.n = 1, .at = {{.status = 200, .json = arrange(&ROWS[0])}}};
+    struct advice advice;
+
+    (void)state;
+    (void)json_object_set_new(answers.at[0].json, "at_risk", json_string("these commits"));
+    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
+    assert_string_equal(advice.why, N1_IS_GONE ". At risk in a switchover: these commits");
+    assert_string_equal(advice.act, ROWS[0].act);
     json_decref(answers.at[0].json);
 }
 
@@ -215,6 +231,7 @@ main(void)
         cmocka_unit_test(before_there_are_data_no_command_makes_it_worse),
         cmocka_unit_test(a_primary_that_lets_nobody_in_is_none),
         cmocka_unit_test(a_member_that_is_no_longer_listed_is_listed_again_first),
+        cmocka_unit_test(what_a_switchover_would_lose_stands_before_its_command),
         cmocka_unit_test(each_reason_has_its_words_and_its_commands),
     };
 

@@ -40,7 +40,9 @@ leader_is_one_line_and_a_reason_when_there_is_none(void **state)
     assert_string_equal(said.out, "");
     assert_string_equal(said.err,
                         "hactl: no primary, writes wait: 10.0.0.1 (n1), the declared primary, does "
-                        "not answer (rule 230). Type: hactl resume && hactl switchover 10.0.0.2\n");
+                        "not answer (rule 230). At risk in a switchover: what only 10.0.0.1 has, "
+                        "and no standby received (at least 256 bytes of WAL). "
+                        "Type: hactl resume && hactl switchover 10.0.0.2\n");
 }
 
 /* What the line says, case by case: test_advice. */

@@ -44,6 +44,19 @@ two_have_just_restarted(struct core *core)
     status_of(core, N2)->is_quiet = status_of(core, N3)->is_quiet = true;
 }
 
+static void
+n1_has_a_logical_slot(struct core *core)
+{
+    (void)snprintf(status_of(core, N1)->pg.logical_slots, PG_PENDING_MAX, "orders");
+}
+
+static void
+lost_while_commits_waited_for_nobody(struct core *core)
+{
+    lost_and_both_of_the_set_are_here(core);
+    status_of(core, N1)->sync = SYNC_PHASE_UNASKED;
+}
+
 struct row {
     const char *name;
     void (*set)(struct core *core);
@@ -71,6 +84,8 @@ static const struct row ROWS[] = {
     {"lost, one still streams", lost_and_one_holds_on, N2, PLAN_FAILOVER, 234, "10.0.0.2 opens reign 3"},
     {"lost, all of the set are here", lost_and_both_of_the_set_are_here, N2, PLAN_FAILOVER, 250, "nothing that was acknowledged"},
     {"lost, one of the set is away", lost_and_one_of_the_set_is_away, N2, PLAN_WAITS, 235, "synchronous standbys"},
+    {"lost, and the rule was set aside", lost_while_commits_waited_for_nobody, N2, PLAN_FAILOVER, 250, "what only 10.0.0.1 has"},
+    {"a logical slot", n1_has_a_logical_slot, N2, PLAN_SWITCHOVER, 221, "the logical slots orders"},
     {"a planned stop", stopped_and_n3_has_it_all, N3, PLAN_FAILOVER, 250, "nothing"},
     /* clang-format on */
 };

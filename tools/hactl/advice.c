@@ -194,6 +194,27 @@ advise_accept(const struct view *v, struct advice *out)
         to == NULL ? "NODE" : picture_text(to, "address"));
 }
 
+/* The governor's text begins with the member that has more than the one to be appointed. */
+static void
+advise_better_copy(const struct view *v, struct advice *out)
+{
+    const int len = (int)strcspn(v->governor_why, " ");
+
+    if (v->rule == RULE_NEWER_DATA_ELSEWHERE) {
+        add(out, "Type: %s switchover %.*s", v->words->hactl, len, v->governor_why);
+        return;
+    }
+    if (v->rule == RULE_AWAITS_COPY) {
+        add(out, "It goes on by itself");
+    } else {
+        add(out, "Look at PostgreSQL on %.*s", len, v->governor_why);
+    }
+    add(out,
+        "; only to give up its WAL, type: %s accept %s",
+        v->words->hactl,
+        v->to == NULL ? "NODE" : picture_text(v->to, "address"));
+}
+
 /* Who could make the cluster's first data instead of the holder: they need none. */
 static const json_t *
 find_other_founder(const struct view *v)
@@ -294,10 +315,16 @@ advise(const struct view *v, struct advice *out)
     }
     switch (v->rule) {
     case RULE_COMMITS_UNACCOUNTED: /* a declaration cannot make up for a commit that is missing */
+    case RULE_COMMITTED_ALONE:
     case RULE_ONLY_OTHER_TIMELINE:
         advise_accept(v, out);
         return;
 
+    case RULE_AWAITS_COPY:
+    case RULE_BEST_COPY_STUCK:
+    case RULE_NEWER_DATA_ELSEWHERE:
+        advise_better_copy(v, out);
+        return;
     case RULE_NONE:
         if (!is_founded) {
             advise_first(v, out);
@@ -315,6 +342,8 @@ advise(const struct view *v, struct advice *out)
     case RULE_NO_STANDBY_FIT:
     case RULE_ONLY_READER_FIT:
     case RULE_LAGS_TOO_MUCH:
+    case RULE_LAG_UNKNOWN:
+    case RULE_LAST_RECORD_MISSING:
     case RULE_SOURCE_CLOSED:
         advise_move(v, out);
         return;
@@ -326,6 +355,19 @@ advise(const struct view *v, struct advice *out)
         add(out, "; if it does not, type: %s switchover %s", hactl, picture_text(v->to, "address"));
     } else {
         add(out, "; %s explain shows details", hactl);
+    }
+}
+
+/* It stands before the command, so that a line can be pasted from there to its end. */
+static void
+warn(const struct view *v, struct advice *out)
+{
+    const char *risk = picture_text(v->picture, "at_risk");
+    const size_t len = strlen(out->why);
+
+    if (risk[0] != 0 && strstr(out->act, " switchover ") != NULL) {
+        (void)snprintf(
+            out->why + len, sizeof out->why - len, ". At risk in a switchover: %s", risk);
     }
 }
 
@@ -348,6 +390,7 @@ advice_make(const struct answers *answers,
     look(&v);
     explain(&v, answers, out);
     advise(&v, out);
+    warn(&v, out);
     if (out->act[0] == 0) {
         add(out, "Type: %s explain, which shows what each agent waits for", words->hactl);
     }

@@ -9,7 +9,7 @@
 #include "tools/hactl/picture.h"
 
 struct advice {
-    char why[400];
+    char why[640];
     char act[480]; /* whole sentences, with commands that work as they stand */
 };
 

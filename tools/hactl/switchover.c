@@ -9,8 +9,9 @@ struct move {
     char from[64];    /* the primary's address; "" = there is none */
     char to[64];
     char to_name[64];
-    bool is_named; /* the candidate is the operator's choice */
-    bool is_there; /* it is the primary, and declared */
+    char risk[400]; /* a line for the question; "" = nothing would be lost */
+    bool is_named;  /* the candidate is the operator's choice */
+    bool is_there;  /* it is the primary, and declared */
     int64_t reign;
 };
 
@@ -102,7 +103,9 @@ look(struct change *ch, struct move *move)
     move->role =
         strcmp(picture_text(best, "site.role"), "standby") == 0 ? "standby leader" : "primary";
     const bool is_good = choose(ch, best, move) && is_allowed(ch, best, move);
+    const char *risk = picture_text(best, "at_risk");
 
+    (void)snprintf(move->risk, sizeof move->risk, risk[0] == 0 ? "%s" : "At risk: %s\n", risk);
     move->reign = picture_int(best, "reign.reign");
     move->is_there = strcmp(move->from, move->to) == 0 &&
                      strcmp(picture_text(best, "declaration.primary"), move->to) == 0;
@@ -126,7 +129,8 @@ verb_switchover(struct context *c)
     }
     if (status == EXIT_YES && !move.is_there && change_asks(c)) {
         /* The cluster may have changed while the operator was thinking. */
-        status = change_confirm(&ch, "Make %s (%s) the %s?", move.to_name, move.to, move.role)
+        status = change_confirm(
+                     &ch, "%sMake %s (%s) the %s?", move.risk, move.to_name, move.to, move.role)
                      ? look(&ch, &move)
                      : EXIT_NO;
     }
