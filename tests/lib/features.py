@@ -16,6 +16,8 @@ TESTS = {
     "failover from a full disk": ["integration disk_full"],
     "failover by declaration": ["integration declared_policy_promotes_nobody_by_itself"],
     "synchronous replication": ["integration sync_on_primary_dies"],
+    "an orderly stop ahead of the standby": [
+        "integration a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary"],
     "restart of the whole cluster": ["integration the_whole_cluster_restarts"],
     "replacing a member": ["integration a_lost_state_directory_is_replaced"],
     "the fence": ["fence each_kind_of_work_is_refused_and_leaves_nothing",

@@ -1,0 +1,104 @@
+"""Acknowledged commits that only some copies have: the best copy wins, or an operator decides."""
+import signal
+
+from clusters import labs, wait_settled
+from harness import check, only_full, scenario
+
+
+def make_table(lab):
+    """-> the primary, once every standby has the empty table."""
+    primary = wait_settled(lab)
+    primary.sql("CREATE TABLE t (i int, pad text)")
+    for n in lab.databases:
+        wait_rows(n, 0)
+    return primary
+
+
+def insert(node, rows):
+    node.sql(f"INSERT INTO t SELECT generate_series(1, {rows}), repeat('x', 500)")
+
+
+def wait_rows(node, rows):
+    labs.wait_for(f"{rows} rows on {node.name}",
+                  lambda: node.sql("SELECT count(*) FROM t", check=False) == str(rows), 60)
+
+
+def wait_status(lab, text):
+    """-> the output of `hactl status` that has this text."""
+    return labs.wait_for(f"the status to say {text}", lambda: next(
+        (said for said in [lab.hactl("status").stdout] if text in said), None), 60)
+
+
+def check_rows(node, rows):
+    found = int(node.sql("SELECT count(*) FROM t"))
+    check(found == rows, f"{node.name} has {found} of {rows} acknowledged rows")
+
+
+@scenario
+def a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary(run):
+    """The status names the wait and what a switchover would lose; the primary returns with all."""
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", env={"HA_BOOT_GRACE_MS": "0"})
+    n1, n2 = lab.databases
+    make_table(lab)
+    n2.stop_agent()
+    insert(n1, 20)
+    n1.stop_agent()
+    n2.start()
+    said = wait_status(lab, "rule 242")
+    check(f"At risk in a switchover: what only {n1.ip} has" in said, f"no warning in: {said}")
+    n1.start()
+    check_rows(lab.wait_healthy(), 20)
+
+
+@only_full
+def a_reader_gives_the_successor_its_wal(run):
+    """Only a member without a vote has received the last commits of a primary that is lost."""
+    lab = labs.Lab(f"{run.dir}/c0", nodes=2, readers=1, witnesses=1, failover="auto")
+    run.labs.append(lab)
+    lab.up()
+    lab.start()
+    n1 = make_table(lab)
+    n2, reader = (n for n in lab.databases if n is not n1)
+    receiver = n2.process("walreceiver")
+    receiver.kill(signal.SIGSTOP)
+    insert(n1, 20000)  # more than its socket holds
+    wait_rows(reader, 20000)
+    n1.power_off()
+    receiver.kill(signal.SIGTERM)
+    receiver.kill(signal.SIGCONT)
+    check_rows(lab.wait_primary(n2), 20000)
+
+
+@only_full
+def a_successor_with_a_damaged_record_is_not_promoted(run):
+    """One bit is wrong in WAL that it has received and not replayed."""
+    lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum"})
+    n1, n2, _ = lab.nodes
+    make_table(lab)
+    n2.sql("SELECT pg_wal_replay_pause()")
+    labs.wait_for("the pause", lambda: n2.status()["members"][1]["rule"] == 380)
+    n1.sql("INSERT INTO t VALUES (0, 'DAMAGED HERE')")
+    insert(n1, 100)
+    lsn = n1.sql("SELECT pg_current_wal_flush_lsn()")
+    segment = n1.sql(f"SELECT pg_walfile_name('{lsn}')")
+    labs.wait_for("the WAL", lambda: n2.sql(f"SELECT pg_last_wal_receive_lsn() >= '{lsn}'") == "t")
+    with open(f"{n2.pgdata}/pg_wal/{segment}", "r+b") as wal:
+        wal.seek(wal.read().index(b"DAMAGED HERE"))
+        wal.write(b"E")
+    n1.kill_postmaster()
+    n2.wait_logged("rule=317", seconds=60)
+    check_rows(lab.wait_healthy(), 101)
+
+
+@only_full
+def a_plan_names_the_logical_slots_that_are_lost(run):
+    """And the status does not say that nothing is lost."""
+    lab = run.cluster(env={"HA_SYNC": "quorum", "POSTGRESQL_CONF": "wal_level=logical"})
+    n1, n2, _ = lab.nodes
+    wait_settled(lab)
+    n1.sql("SELECT pg_create_logical_replication_slot('orders', 'pgoutput')")
+    wait_status(lab, "no commit lost; it lacks the logical slots orders")
+    plan = lab.hactl("plan", n2.name).stdout
+    check("At risk: the logical slots orders" in plan, f"the plan says: {plan}")
+    n1.sql("SELECT pg_drop_replication_slot('orders')")
+    wait_status(lab, "nothing lost")
