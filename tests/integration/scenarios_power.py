@@ -1,0 +1,36 @@
+"""Power cuts that lose what was not synced."""
+import os
+
+import clusters
+from disks import Disk
+from harness import Skip, check, scenario, wait_for
+
+
+@scenario
+def after_a_real_power_cut_a_lone_member_has_its_commits_and_can_be_forced(run):
+    if not os.path.exists("/dev/loop-control"):
+        raise Skip("there are no loop devices")
+    lab = run.cluster(failover="auto", start=False)
+    n1, *lost = lab.nodes
+    disk = Disk(n1, "xfs")
+    lab.start()
+    clusters.wait_settled(lab)
+    lab.hactl("settings", "set", "work_mem=5MB", check=True)
+    wait_for("the setting", lambda: n1.sql("SHOW work_mem") == "5MB")
+    unsynced = f"{n1.dir}/data/unsynced"
+    n1.exec("sh", "-c", f"echo in the cache >{unsynced}")
+    n1.sql("CREATE TABLE t AS SELECT generate_series(1, 100)")
+    for n in lost:
+        n.power_off()
+    disk.cut()
+
+    disk.power_on()
+    check("cache" not in n1.exec("cat", unsynced, check=False).stdout, "the cut has lost nothing")
+    for name in "state", "settings.worked":
+        check(n1.exec("test", "-s", f"{n1.dir}/data/state/{name}", check=False).returncode == 0,
+              f"{name} is empty")
+    n1.start()
+    force = ("failover", n1.ip, "--force", "--dead", ",".join(n.ip for n in lost))
+    wait_for("the force to be taken", lambda: lab.hactl(*force, seconds=60).returncode == 0, 90,
+             every=1)
+    check(n1.sql("SELECT count(*) FROM t") == "100", "acknowledged rows are missing")
