@@ -41,7 +41,7 @@ def found(run, checkout, gateways=0):
 def backups(lab):
     """The labels of those in the repository."""
     done = lab.hactl("backups", "--json")
-    return done.returncode == 0 and {entry["label"] for entry in json.loads(done.stdout)["backups"]}
+    return done.returncode == 0 and {entry["label"] for entry in json.loads(done.stdout)}
 
 
 def check_whole(lab, labels):
