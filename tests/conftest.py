@@ -68,4 +68,4 @@ def place(request, place_type):
         place.note(traceback.format_exc())
     finally:
         place.close(is_failed)
-        print("\n".join(place.notes))
+        print("".join(f"{note}\n" for note in place.notes), end="")
