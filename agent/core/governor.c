@@ -212,11 +212,9 @@ complete(struct core *core, struct effect_list *fx, const struct candidate *to, 
         governor_mile_waits(core, fx, to)) {
         return;
     }
-    if (!governor_is_accepted(core, to) && copies_are_awaited(core, fx, to)) {
-        governor_mile_insists(core, to);
-        return;
+    if (governor_is_accepted(core, to) || !copies_are_awaited(core, fx, to)) {
+        appoint_unless_short(core, fx, to, why);
     }
-    appoint_unless_short(core, fx, to, why);
 }
 
 /* HA_FAILOVER=declared appoints the declared primary and nobody else. */
