@@ -1,18 +1,16 @@
 """Power cuts that lose what was not synced."""
-import os
-
 import clusters
-from disks import Disk
+import disks
 from harness import Skip, check, scenario, wait_for
 
 
 @scenario
 def after_a_real_power_cut_a_lone_member_has_its_commits_and_can_be_forced(run):
-    if not os.path.exists("/dev/loop-control"):
+    if not disks.are_available():
         raise Skip("there are no loop devices")
     lab = run.cluster(failover="auto", start=False)
     n1, *lost = lab.nodes
-    disk = Disk(n1, "xfs")
+    disk = disks.Disk(n1, "xfs")
     lab.start()
     clusters.wait_settled(lab)
     lab.hactl("settings", "set", "work_mem=5MB", check=True)
@@ -22,7 +20,7 @@ def after_a_real_power_cut_a_lone_member_has_its_commits_and_can_be_forced(run):
     n1.sql("CREATE TABLE t AS SELECT generate_series(1, 100)")
     for n in lost:
         n.power_off()
-    disk.cut()
+    disks.cut_power(disk)
 
     disk.power_on()
     check("cache" not in n1.exec("cat", unsynced, check=False).stdout, "the cut has lost nothing")

@@ -10,6 +10,8 @@ TESTS = {
     "failover after a crash": ["integration a_killed_postmaster_loses_nothing"],
     "failover after the agent's death": ["integration agent_killed"],
     "failover after a loss of power": ["integration node_powered_off"],
+    "power cuts that lose what was not synced": [
+        "integration after_a_real_power_cut_a_lone_member_has_its_commits_and_can_be_forced"],
     "failover in a partition": ["integration primary_cut_off"],
     "failover after a freeze": ["integration agent_frozen"],
     "failover from a hung server": ["integration postmaster_stopped"],

@@ -4,6 +4,7 @@ A node's data and state lie on a loop device that is mounted in that node alone,
 not see them. A cut loses dirty pages and the part of the journal that was not committed. It tears
 and reorders no sector.
 """
+import contextlib
 import fcntl
 import os
 import struct
@@ -18,35 +19,40 @@ WITHOUT_LOG_FLUSH = 2
 DISK_BYTES = 2 << 30  # sparse
 
 
-class Disk:
-    """Make it before the node's first start."""
+def are_available() -> bool:
+    return os.path.exists("/dev/loop-control")
 
-    def __init__(self, node: Any, kind: str = "ext4") -> None:
-        self.node = node
-        self.image = Path(node.dir, "disk.img").resolve()
+
+class Disk:
+    """Make it before the node's first start. Its image lies in `folder`, or with the node."""
+
+    def __init__(self, node: Any, kind: str = "ext4", size: int = DISK_BYTES,
+                 folder: str | None = None) -> None:
+        self.node, self.kind, self.size = node, kind, size
+        self.image = Path(folder or node.dir, f"{node.name}.img").resolve()
         self.image.parent.mkdir(parents=True, exist_ok=True)
-        with self.image.open("xb") as f:
-            f.truncate(DISK_BYTES)
-        run(f"mkfs.{kind}", "-q", str(self.image))
+        self.replace()
         self.power_on()
+
+    def replace(self) -> None:
+        """By an empty one, while the node is off."""
+        self.image.unlink(missing_ok=True)
+        with self.image.open("xb") as f:
+            f.truncate(self.size)
+        run(f"mkfs.{self.kind}", "-q", str(self.image))
+
+    def is_on(self) -> bool:
+        return bool(self.node.init and self.node.init.alive())
+
+    def path(self) -> str:
+        """By which the host reaches its files while the node is on."""
+        return f"/proc/{self.node.init.pid}/root{self.node.dir}/data"
 
     def power_on(self) -> None:
         """The node runs, without its agent. Mounting replays the journal."""
-        self.node.power_on()
-        self.node.exec("mount", "-o", "loop", str(self.image), f"{self.node.dir}/data")
-
-    def cut(self) -> None:
-        """The descriptor keeps the node's end from unmounting, which would write everything."""
-        fd = os.open(f"/proc/{self.node.init.pid}/root{self.node.dir}/data", os.O_DIRECTORY)
-        try:
-            self.check_is_own(fd)
-            self.node.power_off()
-            fcntl.ioctl(fd, SHUTDOWN, struct.pack("I", WITHOUT_LOG_FLUSH))
-        finally:
-            os.close(fd)
-        # A mount before that would find the old cache.
-        wait_for(f"the kernel to release {self.image}",
-                 lambda: not run("losetup", "--associated", str(self.image)).stdout)
+        if not self.is_on():
+            self.node.power_on()
+            self.node.exec("mount", "-o", "loop", str(self.image), f"{self.node.dir}/data")
 
     def check_is_own(self, fd: int) -> None:
         """Any other file system would be one of the host's."""
@@ -54,3 +60,24 @@ class Disk:
         backing = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/loop/backing_file")
         if not backing.exists() or backing.read_text(encoding="utf-8").strip() != str(self.image):
             raise LabError(f"{self.node.name} does not run on {self.image}")
+
+    def is_released(self) -> bool:
+        return not run("losetup", "--associated", str(self.image)).stdout
+
+
+def cut_power(*disks: Disk) -> None:
+    """Of all their nodes at once. A descriptor keeps a node's end from unmounting, which would
+    write everything."""
+    with contextlib.ExitStack() as stack:
+        fds = []
+        for disk in disks:
+            fds.append(os.open(disk.path(), os.O_DIRECTORY))
+            stack.callback(os.close, fds[-1])
+            disk.check_is_own(fds[-1])
+        for disk in disks:
+            disk.node.init.kill()
+        for disk, fd in zip(disks, fds):
+            disk.node.power_off()
+            fcntl.ioctl(fd, SHUTDOWN, struct.pack("I", WITHOUT_LOG_FLUSH))
+    for disk in disks:  # a mount before that would find the old cache
+        wait_for(f"the kernel to release {disk.image}", disk.is_released)
