@@ -9,6 +9,14 @@ import collections
 Write = collections.namedtuple(
     "Write", "sent received outcome host reign timeline lsn writer seq state")
 Read = collections.namedtuple("Read", "sent received host reign timeline writer seq")
+# What Hawser said, and what was done to it.
+#   cases       those of `hactl diverged`, each with the "host" that keeps it
+#   reigns      the rows of `hactl history`
+#   lossless    (moment, reign) of each status that said that a failover loses nothing
+#   restarts    (from, to) of each restart of the whole cluster
+#   disks_lost  (host, moment)
+Record = collections.namedtuple("Record", "cases reigns lossless restarts disks_lost")
+NOTHING_LOST = ("handover", "planned shutdown", "every acknowledged write")  # in a reign's reason
 
 
 def parse_lsn(text):
@@ -52,7 +60,8 @@ def parse_forks(history, final):
 
 class History:
     def __init__(self, writes, reads, rows, forks, is_synchronous, lease_ms, max_lag_bytes,
-                 slack_ms=1000):
+                 slack_ms=1000, record=None):
+        self.record = record  # without one, S2 is not judged
         self.writes = writes
         self.reads = reads
         self.rows = rows  # set of (writer, seq)
@@ -147,6 +156,48 @@ def lost_within_the_bound(h):
     return bad
 
 
+def lost_and_not_kept(h):
+    """S2: who acknowledged a lost commit keeps it and says so, unless its disk was lost.
+    A write's LSN lies before its commit record, and a case names the newest of its timelines."""
+    if h.record is None:
+        return []
+    room = [c["commits"] if c["is_saved"] else 0 for c in h.record.cases]
+    order = sorted(enumerate(h.record.cases), key=lambda x: x[1]["timeline"])
+    bad = []
+    for w in h.lost:
+        found = [i for i, c in order if room[i] and c["host"] == w.host
+                 and c["timeline"] >= w.timeline and w.lsn <= parse_lsn(c["last_lsn"])]
+        if found:
+            room[found[0]] -= 1
+        elif not any(host == w.host and at > w.sent for host, at in h.record.disks_lost):
+            bad.append(f"lost, and in no case of hactl diverged: {told(w)}")
+    return bad
+
+
+def lost_in_a_restart(h):
+    """S2: where all members return, the one that has most is among them."""
+    return [f"lost in a restart of the whole cluster: {told(w)}" for w in h.lost
+            if h.record and any(begun <= w.sent <= end for begun, end in h.record.restarts)]
+
+
+def lost_against_its_word(h):
+    """S2: a status or a row of the history that says that nothing is lost is right."""
+    if h.record is None:
+        return []
+    said_at = {reign: at for at, reign in sorted(h.record.lossless)}
+    opened = sorted((r for r in h.record.reigns if "fork_lsn" in r), key=lambda r: r["reign"])
+    bad = []
+    for w in h.lost:
+        if w.received <= said_at.get(w.reign, -1):
+            bad.append(f"lost, though a later status said that nothing would be: {told(w)}")
+        # A successor's timeline may be lost in turn: only the one that the history took counts.
+        bad += [f"lost, though reign {r['reign']} says that nothing was: {told(w)}"
+                for r in opened if r["reign"] == w.reign + 1
+                and parse_lsn(r["fork_lsn"]) == h.forks.get(w.timeline)
+                and (r.get("left_bytes") == 0 or any(x in r["why"] for x in NOTHING_LOST))]
+    return bad
+
+
 def refused_but_there(h):
     """What was refused is not there."""
     return [f"refused ({w.state}), and there: {w.writer}.{w.seq} at {w.host}"
@@ -214,8 +265,9 @@ def reads_of_the_future(h):
                           or sent[r.writer, r.seq] > r.received)]
 
 
-CHECKS = [two_servers, lost_synchronous, lost_within_the_bound, refused_but_there, nobody_wrote,
-          reads_go_back, reads_of_what_went, reads_of_the_future]
+CHECKS = [two_servers, lost_synchronous, lost_within_the_bound, lost_and_not_kept,
+          lost_in_a_restart, lost_against_its_word, refused_but_there, nobody_wrote, reads_go_back,
+          reads_of_what_went, reads_of_the_future]
 
 
 def check(h):

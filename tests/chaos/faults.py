@@ -7,17 +7,19 @@ import collections
 import contextlib
 import errno
 import os
-import shutil
 import signal
 import subprocess
 import time
 
+import disks
 import lab as labs
 
 RESTART_S = 0.5  # what an orchestrator takes at least
 DELAYS_MS = (5, 20, 60, 150, 300)
 LOSSES = (500, 1000, 2000, 3000, 5000)  # of 10,000
 FILL_STEP = 1 << 20
+AHEAD_S = 0.6  # for so long a primary commits what no standby gets, before its power is cut
+APART_S = 0.5  # between two members of a cluster that stops or starts
 
 
 def words_of(pid):
@@ -99,8 +101,12 @@ class Network:
 
 
 class Faults:
-    def __init__(self, lab, network, say):
+    def __init__(self, lab, network, node_disks, say):
         self.lab = lab
+        self.disks = node_disks
+        self.n_cuts = self.n_disks_cut = 0
+        self.disks_lost = []  # (address, moment)
+        self.restarts = []  # [from, to] of the whole cluster, whose members all return in time
         self.network = network
         self.say = say
         self.held = collections.Counter()  # whose agent stays down
@@ -143,6 +149,7 @@ class Faults:
             if now - self.ended_at[node] >= RESTART_S:
                 del self.ended_at[node]
                 self.expected[node].clear()
+                self.disks[node].power_on()
                 node.start()
                 self.say(f"{node.name}: agent started again")
 
@@ -160,7 +167,7 @@ class Faults:
     # ---- faults; each returns its undo, or None ----
 
     def begin(self, fault, node):
-        if fault.kind not in ("all-off", "declared", "redeployed-all", "disk-full", "halves",
+        if fault.kind not in ("all-off", "all-stopped", "declared", "redeployed-all", "halves",
                               "ring", "cut-pair") and not (node.init and node.init.alive()):
             self.say(f"{fault.kind} skipped: {node.name} is off")
             return None
@@ -223,23 +230,69 @@ class Faults:
     def backend_stopped(self, fault, node):
         return self.signal(self.pick_session(fault, node), signal.SIGSTOP, "a backend")
 
+    def after(self, seconds, step):
+        self.later.append((time.monotonic() + seconds, step))
+
+    def cut_power(self, nodes):
+        on = [n for n in nodes if self.disks[n].is_on()]
+        for node in on:
+            self.expected[node].add("kill")
+            self.thaw(node)
+        disks.cut_power(*[self.disks[n] for n in on])
+        self.n_cuts += bool(on)
+        self.n_disks_cut += len(on)
+        self.say(f"power cut: {' '.join(n.name for n in on)}")
+
     def node_off(self, _fault, node):
-        undo = self.hold(node)
-        self.expected[node].add("kill")
-        self.thaw(node)
-        node.power_off()
-        return undo
+        self.cut_power([node])
+        return self.hold(node)
 
     def disk_lost(self, fault, node):
         undo = self.node_off(fault, node)
-        for name in os.listdir(f"{node.dir}/data"):
-            path = f"{node.dir}/data/{name}"
-            shutil.rmtree(path) if os.path.isdir(path) else os.remove(path)
+        self.disks[node].replace()
+        self.disks_lost.append((node.ip, labs.boottime_ns()))
         return undo
 
-    def all_off(self, fault, _node):
-        undos = [self.node_off(fault, n) for n in self.lab.nodes]
+    def get_ahead(self, node):
+        undo = self.cut_out(None, node)
+        labs.let_pass(AHEAD_S)
+        return undo
+
+    def ahead_off(self, fault, node):
+        """The line stays cut: the kernel would still deliver what the dead server had sent."""
+        undos = [self.get_ahead(node), self.node_off(fault, node)]
         return lambda: [u() for u in undos]
+
+    def in_turn(self, number):
+        """(seconds, node): all at once, or one after the other."""
+        nodes = self.lab.nodes
+        at, step = number % len(nodes), APART_S * (number // len(nodes) % 2)
+        return [(i * step, n) for i, n in enumerate(nodes[at:] + nodes[:at])]
+
+    def bring_back(self, fault, holds):
+        for seconds, node in self.in_turn(fault.number // 10):
+            self.after(seconds, holds[node])
+
+    def all_off(self, fault, node):
+        begun = labs.boottime_ns()
+        mend = self.get_ahead(node) if fault.number % 2 else lambda: None
+        holds = {n: self.hold(n) for n in self.lab.nodes}
+        self.cut_power(self.lab.nodes)
+        self.restarts.append([begun, labs.boottime_ns()])
+        return lambda: [mend(), self.bring_back(fault, holds)]
+
+    def all_stopped(self, fault, _node):
+        """As a UPS has it: every agent is told to stop, and then the power goes."""
+        begun = labs.boottime_ns()
+        holds = {n: self.hold(n) for n in self.lab.nodes}
+        for seconds, node in self.in_turn(fault.number):
+            labs.let_pass(min(seconds, APART_S))
+            self.agent_restarted(None, node)
+        labs.wait_for("all agents to end", lambda: not any(
+            n.agent and n.agent.alive() for n in self.lab.nodes), 120)
+        self.cut_power(self.lab.nodes)
+        self.restarts.append([begun, labs.boottime_ns()])
+        return lambda: self.bring_back(fault, holds)
 
     def node_frozen(self, _fault, node):
         frozen = set()
@@ -306,7 +359,8 @@ class Faults:
         return self.network.bad_cable(node, "--loss", str(chance), "--delay-us", "200")
 
     def disk_full(self, _fault, node):
-        path = f"{node.dir}/data/foreign"
+        disk = self.disks[node]
+        path = f"{disk.path()}/foreign"
         with open(path, "ab", buffering=0) as f:  # closing would fail on what a buffer still holds
             free = os.statvfs(path)
             size = f.tell() + free.f_bavail * free.f_frsize
@@ -321,8 +375,11 @@ class Faults:
                     raise
 
         def undo():
+            if not disk.is_on():
+                self.after(RESTART_S, undo)
+                return
             with contextlib.suppress(FileNotFoundError):
-                os.remove(path)
+                os.remove(f"{disk.path()}/foreign")
         return undo
 
     # ---- words of people and of deployments ----
@@ -340,7 +397,7 @@ class Faults:
         primary = self.lab.databases[fault.number % len(self.lab.databases)]
         self.say(f"all restart, one by one, and declare {primary.name}")
         for i, n in enumerate(self.lab.nodes):
-            self.later.append((time.monotonic() + 3 * i, lambda n=n: self.redeploy(n, primary)))
+            self.after(3 * i, lambda n=n: self.redeploy(n, primary))
 
     def declared(self, fault, _node):
         primary = self.lab.databases[fault.number % len(self.lab.databases)]

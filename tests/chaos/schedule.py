@@ -34,11 +34,20 @@ KINDS = [
     ("redeployed-one", 1, ("any",), 0, 1),
     ("redeployed-all", 1, ("any",), 9, 15),
     ("declared", 2, ("any",), 0, 1),
-    ("all-off", 1, ("any",), 1, 4),
+    ("all-off", 1, ("primary",), 1, 4),
+    ("all-stopped", 2, ("primary",), 3, 6),
+    ("ahead-off", 2, ("primary",), 1, 8),
+]
+# Of a run that only cuts the power. Most of them end soon after a failover would.
+CUTS = [
+    ("node-off", 4, ("primary", "primary", "standby"), 0, 4),
+    ("ahead-off", 2, ("primary",), 1, 5),
+    ("all-off", 3, ("primary",), 1, 1),
+    ("all-stopped", 1, ("primary",), 1, 1),
 ]
 # Nothing else may be broken beside these, nor before the copies are whole again: what protects
 # against them is that the others are well.
-ALONE = {"disk-lost", "redeployed-all", "all-off"}
+ALONE = {"disk-lost", "redeployed-all", "all-off", "all-stopped"}
 CALM_S = (3.0, 9.0)  # between two rounds
 AFTER_ALONE_S = 8.0
 

@@ -2,7 +2,10 @@
 import pytest
 
 import collect
+import disks
 import programs
+
+needs_disks = pytest.mark.skipif(not disks.are_available(), reason="there are no loop devices")
 
 
 @pytest.mark.default
@@ -12,6 +15,7 @@ def test(scenario):
     scenario()
 
 
+@needs_disks
 @pytest.mark.parametrize("seed, nodes, commits", [
     (11, 3, "sync"), (12, 5, "async"),
     pytest.param(13, 3, "async", marks=pytest.mark.full),
@@ -20,3 +24,9 @@ def test_faults(seed, nodes, commits, pytestconfig, record_property):
     minutes = 15 if pytestconfig.option.full else 1.5
     programs.run_counting(record_property, "tests/chaos/run", f"--seed={seed}", f"--nodes={nodes}",
                           f"--sync={commits}", f"--minutes={minutes}")
+
+
+@needs_disks
+@pytest.mark.full
+def test_power_cuts(record_property):
+    programs.run_counting(record_property, "tests/chaos/run", "--cuts=75")

@@ -44,9 +44,9 @@ class Story:
                                  reign if told else None, self.lsn if told else None, writer,
                                  seq, "-"))
 
-    def history(self, is_synchronous=False, max_lag_bytes=100):
+    def history(self, is_synchronous=False, max_lag_bytes=100, record=None):
         return checker.History(self.writes, self.reads, self.rows, self.forks, is_synchronous,
-                               2000, max_lag_bytes)
+                               2000, max_lag_bytes, record=record)
 
     def synchronous(self):
         """The same without a loss."""
@@ -241,6 +241,39 @@ def a_timeline_number_that_is_used_again_is_two_timelines():
     expect(s.found(max_lag_bytes=10000))
     s.rows.remove((3, 50))
     expect(s.found(max_lag_bytes=10000), "lost_within_the_bound")
+
+
+def with_record(case=(), reign=(), **changes):
+    """What is found when Hawser has said the truth about the story, but for these changes."""
+    s = Story()
+    lost = s.history().lost
+    kept = {"host": A, "timeline": 1, "commits": len(lost), "is_saved": True,
+            "last_lsn": f"0/{lost[-1].lsn + 8:X}", **dict(case)}
+    row = {"reign": 2, "fork_lsn": f"0/{FORK:X}", "why": "the primary is gone", **dict(reign)}
+    return s.found(record=checker.Record([kept], [row], [], [], [])._replace(**changes))
+
+
+@scenario
+def a_lost_commit_must_be_kept_unless_its_disk_is_lost():
+    expect(with_record())
+    for case in {"commits": 1}, {"is_saved": False}, {"host": B}, {"last_lsn": f"0/{FORK:X}"}:
+        expect(with_record(case), "lost_and_not_kept")
+    expect(with_record(cases=[], disks_lost=[(A, 11 * SECOND)]))
+    expect(with_record(cases=[], disks_lost=[(A, SECOND), (B, 11 * SECOND)]), "lost_and_not_kept")
+
+
+@scenario
+def a_restart_of_the_whole_cluster_loses_nothing():
+    expect(with_record(restarts=[(SECOND, 2 * SECOND)]))
+    expect(with_record(restarts=[(9 * SECOND, 11 * SECOND)]), "lost_in_a_restart")
+
+
+@scenario
+def who_says_that_nothing_is_lost_must_be_right():
+    expect(with_record(reign={"left_bytes": 200}, lossless=[(SECOND, 1), (13 * SECOND, 2)]))
+    expect(with_record(lossless=[(10 * SECOND, 1)]), "lost_against_its_word")
+    for reign in {"left_bytes": 0}, {"why": "handover"}:
+        expect(with_record(reign=reign), "lost_against_its_word")
 
 
 @scenario

@@ -76,16 +76,18 @@ def keep_nodes(folder, lab):
     for n in lab.nodes:
         to = f"{folder}/{n.name}"
         os.makedirs(to, exist_ok=True)
-        for path in (n.log, f"{n.pgdata}/postgresql.auto.conf", f"{n.pgdata}/standby.signal"):
+        root = f"/proc/{n.init.pid}/root" if n.init else ""  # only the node has its disk mounted
+        pgdata = root + n.pgdata
+        for path in (n.log, f"{pgdata}/postgresql.auto.conf", f"{pgdata}/standby.signal"):
             if os.path.exists(path):
                 shutil.copy(path, to)
-        wal = f"{n.pgdata}/pg_wal"
+        wal = f"{pgdata}/pg_wal"
         for name in os.listdir(wal) if os.path.isdir(wal) else []:
             if name.endswith(".history"):
                 shutil.copy(f"{wal}/{name}", to)
-        if os.path.exists(f"{n.pgdata}/global/pg_control") and os.path.exists(control):
+        if os.path.exists(f"{pgdata}/global/pg_control") and os.path.exists(control):
             with open(f"{to}/pg_controldata.txt", "wb") as f:
-                subprocess.run([control, "-D", n.pgdata], stdout=f, stderr=f, check=False)
+                subprocess.run([control, "-D", pgdata], stdout=f, stderr=f, check=False)
         with open(f"{to}/files.txt", "wb") as f:
-            subprocess.run(["ls", "-lR", "--time-style=full-iso", f"{n.dir}/data"], stdout=f,
-                           stderr=f, check=False)
+            subprocess.run(["ls", "-lR", "--time-style=full-iso", f"{root}{n.dir}/data"],
+                           stdout=f, stderr=f, check=False)

@@ -14,6 +14,7 @@ import time
 import traceback
 
 import checker
+import disks
 import faults
 import schedule
 import timeline as story
@@ -22,6 +23,8 @@ import rest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DISK_MB = 700
+FILE_SYSTEMS = ("ext4", "xfs")
+CASES_MAX = 5  # with more, an operator discards the diverged commits
 LEASE_MS = 2000
 MAX_LAG = "1MB"
 MAX_LAG_BYTES = 1 << 20
@@ -30,13 +33,13 @@ HEAL_S = 120  # after the last fault: one primary that serves, and all others st
 CONF = ("max_connections=300|shared_buffers=32MB|max_wal_size=128MB|min_wal_size=32MB"
         "|wal_keep_size=64MB|checkpoint_timeout=60s|autovacuum_naptime=15s")
 # How commits are replicated, and whether nothing may be lost.
-REPLICATION = {"async": False, "sync": True}
+REPLICATION = {"async": False, "on": True, "sync": True}
 
 
 def replication_settings(mode):
     """An environment: so many standbys confirm a commit that every majority that elects has
     one of them."""
-    return {} if mode == "async" else {"HA_SYNC": "quorum"}
+    return {} if mode == "async" else {"HA_SYNC": "on" if mode == "on" else "quorum"}
 
 
 def own_mounts():
@@ -87,14 +90,43 @@ class Watcher(threading.Thread):
         self.path = path
         self.every_s = every_s
         self.over = threading.Event()
+        self.reigns = {}
+        self.lossless = []
+        self.discarded = []
+
+    def cases(self):
+        done = self.lab.hactl("diverged", "--json")
+        if done.returncode != 0:
+            raise labs.NoAnswer(done.stderr)
+        return [{**c, "host": self.lab.node(c["node"]).ip} for c in json.loads(done.stdout)]
+
+    def note(self, asked_ns, page):
+        reign = page.get("reign") or {}
+        if "fork_lsn" in reign:
+            self.reigns[reign["reign"]] = reign
+        if page["readiness"].get("is_lossless"):
+            self.lossless.append((asked_ns, reign["reign"]))
+        if sum(m.get("diverged", {}).get("cases", 0) for m in page["members"]) > CASES_MAX:
+            with contextlib.suppress(labs.NoAnswer):
+                for case in self.cases():
+                    if case["is_saved"] and case not in self.discarded:
+                        self.discarded.append(case)
+                    self.lab.hactl("diverged", "discard", case["id"], "--force")
+
+    def finish(self):
+        self.over.set()
+        self.join(timeout=120)
 
     def run(self):
         with open(self.path, "w", encoding="utf-8") as f:
             while not self.over.wait(self.every_s):
                 for n in self.lab.nodes:
+                    asked_ns = labs.boottime_ns()
                     code, body = n.http("/hawser/status")
                     with contextlib.suppress(ValueError):
                         body = json.loads(body)
+                    if code == 200 and isinstance(body, dict):
+                        self.note(asked_ns, body)
                     json.dump({"at_ns": labs.boottime_ns(), "asked": n.name, "code": code,
                                "answer": body}, f)
                     f.write("\n")
@@ -102,6 +134,8 @@ class Watcher(threading.Thread):
 
 
 class Trial:
+    CLIENTS = ()  # options of client.c
+
     def __init__(self, seed, nodes, seconds, replication, only=None):
         self.seed, self.n_nodes, self.seconds = seed, nodes, seconds
         self.replication, self.only = replication, only
@@ -135,12 +169,16 @@ class Trial:
                             lease_ms=LEASE_MS, env=self.env)
         self.lab.up()
         clocks = random.Random(self.seed)
+        images, node_disks = f"{self.folder}/disks", {}
+        os.makedirs(images)
+        labs.run("mount", "-t", "tmpfs", "-o", f"size={DISK_MB * self.n_nodes + 1}m", "tmpfs",
+                 images)
         for n in self.lab.nodes:
             n.clock_s = clocks.randint(0, 10**8)
-            os.makedirs(f"{n.dir}/data")
-            labs.run("mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs", f"{n.dir}/data")
+            node_disks[n] = disks.Disk(n, FILE_SYSTEMS[(self.seed + n.number) % len(FILE_SYSTEMS)],
+                                       DISK_MB << 20, images)
         self.network = faults.Network(self.lab, f"{build}/tests/chaos/wire", self.seed)
-        self.faults = faults.Faults(self.lab, self.network, self.say)
+        self.faults = faults.Faults(self.lab, self.network, node_disks, self.say)
         self.lab.start()
         self.lab.wait_healthy()
         self.lab.wait_primary().sql("CREATE TABLE hawser_chaos (writer int, seq bigint, host text,"
@@ -149,7 +187,7 @@ class Trial:
         self.client = subprocess.Popen(
             ["ip", "netns", "exec", f"{self.lab.prefix}-sw", f"{build}/tests/chaos/client",
              "--hosts", ",".join(n.ip for n in self.lab.nodes), "--seconds",
-             str(int(self.seconds) + 3600), "--out", self.attempts],
+             str(int(self.seconds) + 3600), "--out", self.attempts, *self.CLIENTS],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             env={**os.environ, "PGPASSFILE": f"{self.lab.dir}/secrets/pgpass"},
             start_new_session=True)
@@ -249,8 +287,17 @@ class Trial:
         history = primary.sql("SELECT coalesce(pg_read_file('pg_wal/%08X.history', "
                               "0, 1000000, true), '')"
                               % final)
+        watcher = self.watcher
+        watcher.finish()
+        reigns = json.loads(primary.http("/hawser/history", seconds=10)[1])["reigns"]
+        cases = labs.wait_for("hactl diverged", lambda: [watcher.cases()])[0]
+        record = checker.Record(
+            cases + [c for c in watcher.discarded if c not in cases],
+            list({**watcher.reigns, **{r["reign"]: r for r in reigns}}.values()),
+            watcher.lossless, self.faults.restarts, self.faults.disks_lost)
         with open(f"{self.folder}/verdict-input.json", "w", encoding="ascii") as f:
             json.dump({"final": final, "history": history, "lease_ms": LEASE_MS,
+                       "record": record._asdict(),
                        "is_synchronous": self.is_synchronous, "max_lag": MAX_LAG_BYTES}, f)
 
     def copies_that_differ(self, primary):
@@ -298,7 +345,8 @@ class Trial:
         counts = collections.Counter(w.outcome for w in writes)
         before = [t for ns, t in self.said if ns <= at and "fault" in t]
         reigns = {w.reign for w in acks}
-        return (f"{len(self.plan)} faults in {self.seconds:g} s; {counts['ok']} acknowledged, "
+        return (f"{len(self.plan)} faults in {self.seconds:g} s; {self.faults.n_cuts} power cuts "
+                f"of {self.faults.n_disks_cut} disks; {counts['ok']} acknowledged, "
                 f"{counts['no']} refused, {counts['open']} without an answer, {len(reads)} reads "
                 f"on primaries; {sum((w.writer, w.seq) not in rows for w in acks)} lost; "
                 f"{len(reigns)} reigns served; longest outage {gap:.0f} ms (after "
@@ -370,14 +418,56 @@ class Trial:
     def close(self):
         self.stop_client()
         if hasattr(self, "watcher"):
-            self.watcher.over.set()
-            self.watcher.join(timeout=30)
+            self.watcher.finish()
         if hasattr(self, "faults"):
             self.faults.close()
         if hasattr(self, "lab"):
             self.lab.down()
-            for n in self.lab.nodes:
-                labs.run("umount", "-l", f"{n.dir}/data", check=False)
+            labs.run("umount", "-l", f"{self.folder}/disks", check=False)
+
+
+class Cuts(Trial):
+    """So many power cuts, each as soon as the cluster is well again; some already before that."""
+    CLIENTS = ("--writers", "2", "--readers", "1")
+    AGAIN = 0.3  # the chance of a cut during the recovery from another
+
+    def __init__(self, seed, nodes, n_cuts, replication):
+        super().__init__(seed, nodes, 0, replication)
+        self.n_cuts = n_cuts
+
+    @property
+    def command(self):
+        return (f"tests/chaos/run --seed {self.seed} --cuts {self.n_cuts} --nodes {self.n_nodes} "
+                f"--sync {self.replication}")
+
+    def let_pass(self, seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            self.faults.supervise()
+            time.sleep(0.05)
+
+    def break_things(self):
+        dice = random.Random(self.seed)
+        begun = time.monotonic()
+        is_well = True
+        while self.faults.n_cuts < self.n_cuts:
+            fault = schedule.one(dice, time.monotonic() - begun, self.n_nodes, schedule.CUTS)
+            node = self.victim(fault)
+            self.say(f"fault {len(self.plan)}: {fault.kind} on {node.name} ({fault.target}) for "
+                     f"{fault.seconds} s")
+            self.plan.append(fault)
+            n_restarts = len(self.faults.restarts)
+            undo = self.faults.begin(fault, node)
+            self.let_pass(fault.seconds)
+            if undo:
+                undo()
+            was_well, is_well = is_well, dice.random() >= self.AGAIN
+            if not (was_well and is_well):  # then the member that has most may be away
+                del self.faults.restarts[n_restarts:]
+            if is_well:
+                self.heal()
+            self.let_pass(dice.uniform(0, 0.5) if is_well else dice.uniform(0.6, 3))
+        self.seconds = round(time.monotonic() - begun)
 
 
 def read_rows(folder):
@@ -393,7 +483,8 @@ def check_folder(folder, quiet=False):
         given = json.load(f)
     bad = checker.check(checker.History(
         writes, reads, read_rows(folder), checker.parse_forks(given["history"], given["final"]),
-        given["is_synchronous"], given["lease_ms"], given["max_lag"]))
+        given["is_synchronous"], given["lease_ms"], given["max_lag"],
+        record=checker.Record(**given["record"])))
     if not quiet:
         for what, found in bad.items():
             print(f"{what}: {len(found)}")
