@@ -47,7 +47,7 @@ draw_options(struct sim *sim)
     const uint8_t on_crash = (uint8_t)sim_below(sim, ON_CRASH_COUNT);
     const uint8_t on_stop = sim_below(sim, 4) == 0 ? ON_STOP_STOP : ON_STOP_HANDOVER;
 
-    sim->declaration.max_lag = sim_below(sim, 4) == 0 ? 8192 : 0;
+    sim->declaration.max_lag = sim_below(sim, 4) == 0 ? SIM_MAX_LAG : 0;
     for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
         n->ppm = n->ppm < 0 ? -4950 : 4950;
         n->has_canary = true;

@@ -48,6 +48,7 @@ static const char *const TEXTS[FAULT_KIND_COUNT] = {
     [FAULT_LAG] = "standbys fall behind, and then the primary or the whole cluster ends",
     [FAULT_SLOW_START] = "its next start as a standby is slow",
     [FAULT_WAL_DAMAGED] = "its newest WAL is damaged when the primary ends",
+    [FAULT_VETO] = "a hook vetoes its promotion",
 };
 
 const char *
@@ -363,6 +364,7 @@ begin(struct sim *sim, const struct sim_fault *f)
     case FAULT_LAG:
     case FAULT_SLOW_START:
     case FAULT_WAL_DAMAGED:
+    case FAULT_VETO:
         commits_begin(sim, f);
         break;
     default:

@@ -6,6 +6,8 @@
 
 #include "tests/lib/sim/sim.h"
 
+#define SIM_MAX_LAG 8192 /* of the worlds that have a limit */
+
 /* ---- draw.c ---- */
 
 /* The world of that seed: nodes, clocks, policy and the plan of its faults. In a mixed one an

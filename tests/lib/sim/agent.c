@@ -5,13 +5,10 @@
 #include <string.h>
 
 #include "agent/core/readers.h"
-#include "agent/core/readiness.h"
 #include "base/level.h"
 #include "store/durable.h"
 #include "tests/lib/sim/claim.h"
 #include "tests/lib/sim/sim.h"
-
-#define READINESS_EVERY 251 /* steps */
 
 void
 agent_push(struct sim_node *n, uint8_t kind, int64_t after, int rc)
@@ -233,11 +230,8 @@ agent_give(struct sim_node *n, struct event *event)
     decide_step(&n->core, event, &sim->effects);
     ENSURE(mono_before(event->now, core_wakeup_at(&n->core)), "what is due was done");
     poolers_check(n);
-    if (++sim->n_steps % READINESS_EVERY == 0) { /* anybody may ask for it, in any state */
-        struct readiness r;
-
-        core_readiness(&n->core, &r);
-    }
+    sim->n_steps++;
+    words_after_step(n);
     for (uint32_t i = 0; i < sim->effects.n; i++) {
         run_effect(n, &sim->effects.at[i]);
     }
@@ -579,6 +573,7 @@ agent_boot(struct sim_node *n)
         return;
     }
     n->is_on = true;
+    n->booted_at = n->sim->now;
     n->deployed = n->sim->deployed;
     n->exit_status = -1;
     n->is_restarting = false;

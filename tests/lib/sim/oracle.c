@@ -143,6 +143,7 @@ oracle_on_state(struct sim_node *n, const struct state *state, uint64_t index)
     sim->holder_of[state->reign] = state->holder;
     oracle_on_record(n, state);
     commits_on_state(n, state);
+    words_on_state(n, state);
 }
 
 /* ---- the disk before the word ---- */
@@ -299,6 +300,7 @@ oracle_on_effect(struct sim_node *n, const struct effect *e)
         }
     } else if (e->type == EFFECT_PROPOSE && e->propose.type == COMMAND_APPOINT) {
         commits_on_appoint(n, &e->propose);
+        words_on_appoint(n, &e->propose);
     } else if (e->type == EFFECT_LOG) {
         n->sim->has_fired[e->log.rule] = true;
     } else if (e->type == EFFECT_PG) {

@@ -39,8 +39,8 @@ newest_in(const struct sim *sim, const struct state *s, struct sim_place data)
     return (struct sim_place){0};
 }
 
-static bool
-lacks(const struct sim_node *n, struct sim_place commit)
+bool
+commits_lacks(const struct sim_node *n, struct sim_place commit)
 {
     return commit.lsn != 0 && !has(n->sim, data_of(n), commit);
 }
@@ -61,6 +61,7 @@ void
 commits_look(struct sim *sim)
 {
     struct sim_commits *c = &sim->commits;
+    bool is_any_on = false;
 
     if (sim->now - c->looked_at < LOOK_US) {
         return;
@@ -70,7 +71,9 @@ commits_look(struct sim *sim)
         if (is_disturbed(sim, n) || sim->lose_percent != 0 || sim->delay_max > 10 * SIM_MS) {
             c->disturbed_at = sim->now;
         }
+        is_any_on = is_any_on || n->is_on;
     }
+    c->all_down_at = is_any_on ? c->all_down_at : sim->now;
 }
 
 void
@@ -132,7 +135,7 @@ check_best_copy(struct sim_node *governor, const struct sim_node *to)
 
     for (const struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
         if (n != to && is_reachable(governor, n) && !is_waived(n, s) &&
-            lacks(to, newest_in(sim, s, (struct sim_place){n->pg.branch, n->pg.lsn}))) {
+            commits_lacks(to, newest_in(sim, s, (struct sim_place){n->pg.branch, n->pg.lsn}))) {
             sim_violation(sim,
                           governor,
                           "S2: appoints node%u, which lacks a commit that node%u has",
@@ -140,6 +143,23 @@ check_best_copy(struct sim_node *governor, const struct sim_node *to)
                           n->self + 1U);
         }
     }
+}
+
+/* The whole cluster has been down, and the last primary still has time to return. */
+static bool
+is_yet_to_return(const struct sim_node *governor, struct sim_place commit)
+{
+    struct sim *sim = governor->sim;
+    const struct state *s = &governor->core.state;
+    const struct member *m = state_member(s, s->holder);
+    const struct sim_node *last = m == NULL ? NULL : sim_node_at(sim, m->address);
+
+    if (last == NULL || last->is_on || last->core.durable.id != m->id || !s->is_opened ||
+        commits_lacks(last, commit) || last->booted_at > sim->commits.all_down_at) {
+        return false;
+    }
+    return sim->now - sim->commits.all_down_at < governor->config.boot_grace_ms * SIM_MS / 2 &&
+           sim->commits.disturbed_at < sim->commits.all_down_at;
 }
 
 /* What no reachable member has is given up only as far as the policy says. */
@@ -154,7 +174,8 @@ check_policy(struct sim_node *governor, const struct sim_node *to)
     const bool is_declared =
         s->generation != s->acted_generation && strcmp(to->address, s->declaration.primary) == 0;
 
-    if (s->level < LEVEL_POSITION || c->accepted_reign >= s->opened_reign || !lacks(to, last)) {
+    if (s->level < LEVEL_POSITION || c->accepted_reign >= s->opened_reign ||
+        !commits_lacks(to, last)) {
         return;
     }
     if (s->declaration.sync == SYNC_ON && s->is_opened && !sim->has_hidden_pauses &&
@@ -164,6 +185,8 @@ check_policy(struct sim_node *governor, const struct sim_node *to)
         return;
     } else if (c->stopped_reign == s->opened_reign && s->sync_count == 0) {
         sim_violation(sim, to, "S2: is appointed without a commit, after an orderly stop");
+    } else if (s->declaration.failover == FAILOVER_AUTO && is_yet_to_return(governor, last)) {
+        sim_violation(sim, to, "S2: is appointed without a commit, within HA_BOOT_GRACE_MS");
     } else if (s->declaration.failover == FAILOVER_AUTO && s->declaration.max_lag != 0 &&
                s->sync_count == 0 && c->aged.branch == last.branch &&
                c->aged.lsn > data_of(to).lsn + 2 * s->declaration.max_lag) {

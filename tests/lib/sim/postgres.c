@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/server.h"
+#include "agent/core/successor.h"
 #include "tests/lib/sim/sim.h"
 
 #define WRITE_US (40 * SIM_MS)
@@ -578,6 +579,13 @@ is_broken_start(const struct sim_node *n)
 static int
 try_promote(struct sim_node *n)
 {
+    /* As agent/shell/promotion.c. Without a successor that one asks until the hook agrees. */
+    if (n->is_vetoing && n->is_on && !n->config.is_nofailover && !n->core.state.is_paused &&
+        core_has_successor(&n->core)) {
+        sim_trace(n->sim, n, "its hook vetoes the promotion");
+        n->is_aside = n->config.is_nofailover = n->core.config.is_nofailover = true;
+        return HA_EREFUSED;
+    }
     if (!settings_replay(n)) {
         postgres_stop_dirty(n, 1, true);
         return HA_EFAILED;

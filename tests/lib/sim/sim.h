@@ -293,6 +293,9 @@ struct sim_node {
     bool has_canary;      /* else a test says what is observed of its server */
     bool is_gone;         /* off until the cluster has a primary without it */
     int64_t start_us;     /* its next start as a standby takes so much longer */
+    bool is_vetoing;      /* its pre_promote hook says no, */
+    bool is_aside;        /* and so it counts as nofailover */
+    int64_t booted_at;
     bool ails[AIL_COUNT];
     struct sim_least deployed; /* as its environment says, */
     struct sim_least declared; /* the document that it knows, */
@@ -350,6 +353,7 @@ enum sim_fault_kind {
     FAULT_LAG,
     FAULT_SLOW_START,
     FAULT_WAL_DAMAGED,
+    FAULT_VETO,
     FAULT_KIND_COUNT,
 };
 
@@ -391,6 +395,7 @@ struct sim_commits {
     struct sim_place acked[SIM_COMMITS_MAX];
     int64_t looked_at;
     int64_t disturbed_at;   /* when a link, a process or a disk was last impaired */
+    int64_t all_down_at;    /* and when no agent ran */
     struct sim_place aged;  /* a commit after which its primary had a working log for seconds, */
     struct sim_place aging; /* and the next such one */
     int64_t aging_since;
@@ -399,7 +404,11 @@ struct sim_commits {
     struct sim_place owed;   /* the newest commit that the last member to be appointed had */
     uint64_t owed_by;
     uint64_t owed_reign;
-    bool has_lost_wal; /* a standby has lost WAL that it had confirmed */
+    uint64_t opened_reign;     /* the newest, as far as anybody has applied */
+    struct sim_place promised; /* an agent has said that the next reign will have it, */
+    uint64_t promised_reign;
+    const char *promised_by; /* in these words */
+    bool has_lost_wal;       /* a standby has lost WAL that it had confirmed */
 };
 
 struct sim {
@@ -678,6 +687,11 @@ void commits_look(struct sim *sim);
 void commits_on_ack(struct sim_node *n, uint64_t lsn);
 void commits_on_appoint(struct sim_node *governor, const struct command *command);
 void commits_on_state(struct sim_node *n, const struct state *s);
+bool commits_lacks(const struct sim_node *n, struct sim_place commit);
+/* oracle_words.c: the sentences that reassure */
+void words_after_step(struct sim_node *n);
+void words_on_appoint(struct sim_node *governor, const struct command *command);
+void words_on_state(struct sim_node *n, const struct state *s);
 /* oracle_sync.c: INV-9 */
 void oracle_on_record(struct sim_node *n, const struct state *s);
 void oracle_check_known(struct sim_node *n);

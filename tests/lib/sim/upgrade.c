@@ -90,6 +90,7 @@ move_in(struct sim_node *n)
     /* What was acknowledged so far is in the new data, at no position of theirs. */
     sim->sync_ack.lsn = 0;
     sim->last_ack[sim->acked_reign].lsn = 0;
+    sim->commits.promised.lsn = 0;
 }
 
 static void
