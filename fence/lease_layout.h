@@ -55,7 +55,8 @@ struct lease_layout {
     uint64_t renewals;            /* counts up with every deadline that was set; to look at */
     uint64_t is_synchronous; /* 1: no commit is acknowledged that standbys have not confirmed */
     uint64_t lapse_ms;       /* a server is not ended for so long after its lease expired */
-    uint8_t unused_hot[16];
+    uint64_t least_fork_lsn; /* a server whose replay has ended earlier gets no lease; 0 = any */
+    uint8_t unused_hot[8];
 
     /* While is_synchronous: so many of these standbys must have confirmed; 0 = any one. */
     uint64_t n_must_confirm;

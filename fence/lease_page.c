@@ -133,6 +133,13 @@ lease_page_set_synchronous(struct lease_page *page, bool is_synchronous)
     word_store(&page->at->is_synchronous, is_synchronous);
 }
 
+void
+lease_page_set_least_fork(struct lease_page *page, uint64_t lsn)
+{
+    REQUIRE(page->at != NULL, "the page was created");
+    word_store(&page->at->least_fork_lsn, lsn);
+}
+
 /* The index of `digest`, or `n`. */
 static size_t
 place_of(const uint64_t *digests, size_t n, uint64_t digest)

@@ -62,6 +62,9 @@ void lease_page_set_standbys(struct lease_page *page,
  * and do not end it. A revoked lease ends it at once. A new page has 0. */
 void lease_page_set_lapse(struct lease_page *page, uint32_t ms);
 
+/* Before a promotion: the fence stays closed if replay ends before `lsn`. A new page has 0. */
+void lease_page_set_least_fork(struct lease_page *page, uint64_t lsn);
+
 /* No lease from now on, until the next lease_page_set(). */
 void lease_page_revoke(struct lease_page *page);
 

@@ -42,6 +42,7 @@ static const char *const FAULT_TEXT[LEASE_FAULT_COUNT] = {
     [LEASE_BAD_REIGN] = "the lease file contains no reign",
     [LEASE_OTHER_REIGN] = "the lease is of another reign than this server's",
     [LEASE_REVOKED] = "the lease is revoked",
+    [LEASE_SHORT_FORK] = "its WAL ends before the position of its appointment",
     [LEASE_EXPIRED] = "the lease expired",
 };
 

@@ -42,6 +42,7 @@ enum lease_fault {
     LEASE_OTHER_REIGN,
     LEASE_REVOKED,
     LEASE_EXPIRED,
+    LEASE_SHORT_FORK,
     LEASE_FAULT_COUNT,
 };
 

@@ -74,6 +74,7 @@ struct effect {
             char from[HA_ADDRESS_MAX];
             uint32_t timeline; /* PROMOTE: the newest that is on record, */
             uint32_t next;     /* and the number that this promotion's takes */
+            uint64_t least_fork_lsn; /* PROMOTE: the fence stays closed if replay ends earlier */
             /* START_STANDBY: `timeline` as well where it is to be promoted, else 0 */
         } pg;
         struct {

@@ -27,6 +27,7 @@
 #define ROLES_FIRST_MS 500 /* a standby connects again within 200 ms */
 #define ROLES_AGAIN_MS 4000
 #define FIRST_LEASES 4 /* promises to the holder before, and quiet times, last about one */
+#define SHORT_FORK "its WAL ends before the position of its appointment"
 
 /* The server ended: somebody else may and can take the reign now. While the cluster is paused
  * nobody would be appointed. */
@@ -129,6 +130,7 @@ promote(struct core *core, struct effect_list *fx)
 
         e->pg.timeline = newest;
         e->pg.next = is_first ? newest + (uint32_t)s->reign : state_next_timeline(s);
+        e->pg.least_fork_lsn = s->position.appointed_lsn;
     }
 }
 
@@ -176,6 +178,8 @@ holder_watch_operation(struct core *core, struct effect_list *fx)
     }
     if (op == PG_OP_PROMOTE && core->pg.is_held) {
         server_give_up(core, fx);
+    } else if (op == PG_OP_PROMOTE && !core->pg.is_in_recovery && position_forked_short(core)) {
+        effect_pg_kill(core, fx, SHORT_FORK); /* a promotion ends with an open fence */
     } else if ((op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY) &&
                mono_sub(core->now, core->server.op_at) >= most && may_give_up_promoted(core)) {
         server_give_up(core, fx);
@@ -414,7 +418,7 @@ serve(struct core *core, struct effect_list *fx)
         return;
     }
     if (position_forked_short(core)) {
-        effect_pg_kill(core, fx, "its WAL ends before the position of its appointment");
+        effect_pg_kill(core, fx, SHORT_FORK);
         return;
     }
     if (!s->is_opened) {

@@ -150,7 +150,7 @@ position_holds_promotion(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_WAL_ENDS_SHORT);
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     } else if (pg->replay != PG_REPLAY_RUNS || still_ms >= STILL_MS) {
-        return false; /* only a promotion ends a delay or a conflict: its fork is judged then */
+        return false; /* only a promotion ends a delay or a conflict: the fence judges its fork */
     } else {
         core_explain(core, fx, RULE_REPLAYING_TO_POSITION);
     }

@@ -305,7 +305,7 @@ static void
 look_answered(struct postgres *pg, const struct pulse *p, bool is_refused, const char *misfit)
 {
     pg->look.has_left_recovery = false;
-    if (is_refused && pg->facts.is_in_recovery) {
+    if (is_refused && pg->facts.is_in_recovery && (p == NULL || pg->op.type != PG_OP_PROMOTE)) {
         take_promotion_by_hand(pg);
     }
     pg->look.sync_names = pg->look.sync_commit = "";

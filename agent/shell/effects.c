@@ -178,6 +178,9 @@ run_pg(struct agent *agent, const struct effect *e)
     if (e->pg.op == PG_OP_RELOAD) {
         promotion_forgive(agent);
     }
+    if (agent->page.at != NULL && (e->pg.op == PG_OP_PROMOTE || e->pg.op == PG_OP_START_PRIMARY)) {
+        lease_page_set_least_fork(&agent->page, e->pg.least_fork_lsn);
+    }
     if (agent->postgres != NULL && e->pg.op == PG_OP_PROMOTE) {
         rc = promotion_begin(agent, e->pg.timeline, e->pg.next);
     } else if (agent->postgres != NULL && e->pg.op == PG_OP_START_STANDBY && e->pg.timeline != 0) {

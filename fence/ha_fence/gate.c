@@ -9,6 +9,9 @@
 #include <time.h>
 
 #include "access/xlog.h"
+#if PG_VERSION_NUM >= 150000
+#include "access/xlogrecovery.h"
+#endif
 #include "libpq/libpq-be.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
@@ -100,7 +103,8 @@ look_up(void)
     }
 }
 
-/* The first reign that a primary sees live is its own until it is restarted. */
+/* The first reign that a primary sees live is its own until it is restarted. One that was promoted
+ * short of its position will be ended, and all that it had acknowledged would go with it. */
 static enum lease_fault
 check_reign(void)
 {
@@ -111,8 +115,13 @@ check_reign(void)
         known_reign = __atomic_load_n(&fence_shared->reign, __ATOMIC_SEQ_CST);
     }
     fault = lease_view_check(&view, known_reign);
-    if (fault == LEASE_LIVE && known_reign == 0 && fence_is_active() &&
-        !__atomic_compare_exchange_n(&fence_shared->reign,
+    if (fault != LEASE_LIVE || known_reign != 0 || !fence_is_active()) {
+        return fault;
+    }
+    if (GetXLogReplayRecPtr(NULL) < __atomic_load_n(&view.at->least_fork_lsn, __ATOMIC_SEQ_CST)) {
+        return LEASE_SHORT_FORK;
+    }
+    if (!__atomic_compare_exchange_n(&fence_shared->reign,
                                      &none,
                                      view.at->reign,
                                      false,
