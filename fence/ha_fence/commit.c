@@ -12,6 +12,7 @@
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/lwlock.h"
+#include "tcop/tcopprot.h"
 #include "tcop/utility.h"
 
 #include "fence/ha_fence/ha_fence.h"
@@ -24,7 +25,11 @@ static bool wrote_wal = false; /* before the commit record, so the commit waits 
 static XLogRecPtr two_phase_end = InvalidXLogRecPtr; /* of COMMIT PREPARED's own record */
 
 static volatile sig_atomic_t is_wait_guarded = false;
-static struct sigaction core_cancel; /* PostgreSQL's handler, once it is replaced */
+
+static struct held_signal {
+    struct sigaction core;        /* PostgreSQL's handler, once it is replaced */
+    volatile sig_atomic_t is_due; /* it came during the wait */
+} cancel, terminate;
 
 static bool
 standbys_are_defined(void)
@@ -83,35 +88,78 @@ was_confirmed_by_others(XLogRecPtr end)
            standbys_are_promised() && !fence_standbys_have(fence_page(), end);
 }
 
-/* A cancelled wait would make the transaction visible, and its repetition would succeed on the
- * strength of a row that no standby has. So the client is cut, and the backend goes on waiting. */
+/*
+ * A wait that is cancelled or terminated would make the transaction visible, and its repetition
+ * would succeed on the strength of a row that no standby has. So the client is cut, the process
+ * goes on waiting, and it gets the signal afterwards. Only a shutdown, which comes from the
+ * postmaster, ends the wait; the other sessions, which end too, show nothing from then on.
+ */
 static void
-on_cancel(int signum)
+on_signal(int signum, siginfo_t *info, void *context)
 {
-    if (is_wait_guarded) {
+    struct held_signal *held = signum == SIGINT ? &cancel : &terminate;
+    const int saved = errno;
+
+    (void)context;
+    if (is_wait_guarded && info->si_pid != PostmasterPid) {
+        held->is_due = true;
         (void)raise(LEASE_CUT_SIGNAL);
     } else {
-        core_cancel.sa_handler(signum);
+        if (is_wait_guarded && fence_has_client()) {
+            __atomic_store_n(&fence_shared->shows_unconfirmed, 1, __ATOMIC_SEQ_CST);
+        }
+        held->core.sa_handler(signum);
+    }
+    errno = saved;
+}
+
+/* A background worker may ignore the signal, or have no handler. */
+static void
+replace_handler(int signum, struct held_signal *held)
+{
+    struct sigaction own;
+
+    (void)sigaction(signum, NULL, &held->core);
+    own = held->core;
+    if (own.sa_handler != SIG_IGN && own.sa_handler != SIG_DFL &&
+        (own.sa_flags & SA_SIGINFO) == 0) {
+        own.sa_sigaction = on_signal;
+        own.sa_flags |= SA_SIGINFO;
+        (void)sigaction(signum, &own, NULL);
     }
 }
 
-/* Before the commit record, where a cancel that has come already is still an error. */
+/* Before the commit record, where a signal that has come already is still an error. */
 static void
 guard_wait(void)
 {
-    if (!standbys_are_promised() || !SyncRepRequested() || !fence_has_client()) {
+    static bool has_handlers = false;
+
+    if (!standbys_are_promised() || !SyncRepRequested()) {
         return;
     }
-    if (core_cancel.sa_handler == NULL) {
-        struct sigaction own;
-
-        (void)sigaction(SIGINT, NULL, &core_cancel);
-        own = core_cancel;
-        own.sa_handler = on_cancel;
-        (void)sigaction(SIGINT, &own, NULL);
+    if (!has_handlers) {
+        has_handlers = true;
+        replace_handler(SIGINT, &cancel);
+        replace_handler(SIGTERM, &terminate);
     }
     is_wait_guarded = true;
     CHECK_FOR_INTERRUPTS();
+}
+
+/* Not through the handler of a background worker, which may raise FATAL: that is a PANIC here. */
+static void
+end_guard(void)
+{
+    is_wait_guarded = false;
+    if (terminate.is_due) {
+        terminate.is_due = false;
+        die(SIGTERM);
+    }
+    if (cancel.is_due) {
+        cancel.is_due = false;
+        StatementCancelHandler(SIGINT);
+    }
 }
 
 /* The record is written: from here on nothing may fail, only stay silent. */
@@ -152,7 +200,7 @@ fence_xact(XactEvent event, void *arg)
         wrote_wal = XactLastRecEnd != InvalidXLogRecPtr;
         break;
     case XACT_EVENT_COMMIT:
-        is_wait_guarded = false;
+        end_guard();
         if (two_phase_end != InvalidXLogRecPtr) {
             after_commit(two_phase_end, true);
         } else if (has_xid) {
@@ -161,7 +209,7 @@ fence_xact(XactEvent event, void *arg)
         two_phase_end = InvalidXLogRecPtr;
         break;
     case XACT_EVENT_PREPARE:
-        is_wait_guarded = false;
+        end_guard();
         /*
          * The end of the record is known to nobody by now, so ask for more than its start. A
          * record that was confirmed up to the middle when the wait was cancelled passes; should
@@ -170,7 +218,7 @@ fence_xact(XactEvent event, void *arg)
         after_commit(ProcLastRecPtr + 1, false);
         break;
     case XACT_EVENT_ABORT:
-        is_wait_guarded = false;
+        end_guard();
         two_phase_end = InvalidXLogRecPtr;
         break;
     default:

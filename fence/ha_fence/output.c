@@ -64,6 +64,10 @@ may_leave(void)
     if ((marks & (RESULT_WAITS | ACK_EXPECTED)) == 0 || !fence_is_active()) {
         return true;
     }
+    if (__atomic_load_n(&fence_shared->shows_unconfirmed, __ATOMIC_SEQ_CST) != 0 && !am_walsender) {
+        fence_cut("the shutdown has made a commit visible that no standby has confirmed");
+        return false;
+    }
     fault = fence_look();
     if (fault == LEASE_LIVE) {
         return true;

@@ -1,6 +1,4 @@
 """With synchronous replication, nothing that a client or a publisher was told is lost silently."""
-import signal
-
 from clusters import labs
 from harness import check, scenario, wait_for
 from scenarios_sync import cluster
@@ -25,26 +23,58 @@ def an_asynchronous_subscription_withdraws_the_guarantee(run):
     wait_guarantee(lab, "no acknowledged write is lost")
 
 
-@scenario
-def a_commit_whose_wait_is_cancelled_stays_invisible_until_the_standbys_have_it(run):
-    lab = cluster(run, "strict", env={"POSTGRESQL_CONF": "max_prepared_transactions=2"})
-    primary = lab.wait_primary()
-    primary.sql("CREATE TABLE pay (id int PRIMARY KEY)", "BEGIN", "INSERT INTO pay VALUES (2)",
-                "PREPARE TRANSACTION 'p'")
+def cut_standbys(lab, primary):
     primary.exec("nft", "add table inet lag; add chain inet lag c { type filter hook output"
                  " priority 0; }; add rule inet lag c tcp sport 5432 ip daddr {"
                  + ",".join(n.ip for n in lab.databases if n is not primary) + "} drop")
-    for statement in "INSERT INTO pay VALUES (1)", "COMMIT PREPARED 'p'":
-        psql = lab.client_popen(labs.PSQL, "-Xh", primary.ip, "-U", "postgres", "-c", statement)
-        waits = ("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = "
-                 f"$${statement}$$")
-        wait_for("the commit to wait", lambda waits=waits: primary.sql(waits) == "1")
-        psql.send_signal(signal.SIGINT)
-        check(psql.wait(timeout=60) != 0, "a cancelled wait is acknowledged")
-        check(primary.sql("SELECT count(*) FROM pay") == "0", "a row is shown that no standby has")
+
+
+def waiting_commit(lab, primary, *statements):
+    """-> (psql, the pid of its backend)"""
+    psql = lab.client_popen(labs.PSQL, "-Xh", primary.ip, "-U", "postgres",
+                            *(word for s in statements for word in ("-c", s)))
+    return psql, wait_for("the commit to wait", lambda: primary.sql(
+        "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = "
+        f"$${statements[-1]}$$"))
+
+
+@scenario
+def a_commit_whose_wait_is_cancelled_stays_invisible_until_the_standbys_have_it(run):
+    """By its client, by a superuser, by a timeout, or by its client's end. A stop does not wait."""
+    lab = cluster(run, "strict", env={"POSTGRESQL_CONF": "max_prepared_transactions=2"})
+    primary = lab.wait_primary()
+    primary.sql("CREATE TABLE pay (id int PRIMARY KEY)", *(
+        s for i in (1, 2)
+        for s in ("BEGIN", f"INSERT INTO pay VALUES ({i})", f"PREPARE TRANSACTION '{i}'")))
+    cut_standbys(lab, primary)
+    timeouts = "SELECT set_config(name, '1s', false) FROM pg_settings WHERE name IN " \
+        "('statement_timeout', 'transaction_timeout', 'client_connection_check_interval')"
+    psql, _ = waiting_commit(lab, primary, timeouts, "INSERT INTO pay VALUES (3)")
+    psql.kill()
+    for how, *statements in (
+            ("cancel", "COMMIT PREPARED '1'"), ("terminate", "COMMIT PREPARED '2'"),
+            ("cancel", "INSERT INTO pay VALUES (4)"), ("terminate", "INSERT INTO pay VALUES (5)"),
+            ("", timeouts.replace("1s", "3s"), "DO 'BEGIN INSERT INTO pay VALUES (6); COMMIT; END'")):
+        psql, pid = waiting_commit(lab, primary, *statements)
+        if how:
+            primary.sql(f"SELECT pg_{how}_backend({pid})")
+        check(psql.wait(timeout=60) != 0, f"{statements} is acknowledged")
+        check(primary.sql("SELECT count(*) FROM pay") == "0", f"{how} {statements}: a row is shown")
     primary.exec("nft", "delete table inet lag")
-    wait_for("both commits", lambda: primary.sql("SELECT count(*) FROM pay") == "2")
+    wait_for("all commits", lambda: primary.sql("SELECT count(*) FROM pay") == "6")
+    wait_for("their backends to end", lambda: primary.sql(
+        "SELECT count(*) FROM pg_stat_activity WHERE query ~ '^(COMMIT|INSERT|DO)'") == "0")
     after = primary.sql(
-        "INSERT INTO pay VALUES (3)", "SET statement_timeout = 100",
+        "INSERT INTO pay VALUES (7)", "SET statement_timeout = 100",
         "DO 'BEGIN PERFORM pg_sleep(30); EXCEPTION WHEN query_canceled THEN END'", "SELECT 7")
     check(after == "7", "after a commit, a cancel ends the session")
+
+    for n in lab.databases:
+        if n is not primary:
+            n.sql("SELECT pg_wal_replay_pause()")
+    psql, _ = waiting_commit(lab, primary, "SET synchronous_commit = remote_apply",
+                             "INSERT INTO pay VALUES (8)")
+    primary.stop_agent()
+    check(psql.wait(timeout=60) != 0, "a wait that a shutdown ends is acknowledged")
+    check("database system is shut down" in primary.log_text() and
+          "ev=postgres_kill" not in primary.log_text(), "the server did not stop in order")
