@@ -162,6 +162,8 @@ struct pulse {
     uint64_t obstacle; /* enum pulse_obstacle */
 
     uint64_t slots_sum; /* changes with the slots of users; its lower half is not 0 */
+
+    uint64_t awaits_replay; /* primary: some commit waits under remote_apply */
 };
 
 /* The byte with which the agent asks for a beat. */

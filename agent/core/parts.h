@@ -258,6 +258,13 @@ struct restored {
     struct mono since; /* all others are here; 0 = they are not */
 };
 
+/* The replay of a standby, as its primary sees it. */
+struct sync_replay {
+    uint64_t lsn;
+    struct mono moved_at;  /* or had nothing left to do */
+    bool holds_commits_up; /* one has waited for it since it stands still: it counts as away */
+};
+
 /* Synchronous replication (INV-9). */
 struct sync_part {
     struct sync_names told;   /* what PostgreSQL was configured with last, */
@@ -265,6 +272,7 @@ struct sync_part {
     struct pg_sync seen;
     struct mono streamed_at[HA_MEMBER_SLOTS]; /* of each member: when it was last seen so */
     uint64_t streamed_id[HA_MEMBER_SLOTS];
+    struct sync_replay replays[HA_MEMBER_SLOTS];
     struct mono since;    /* nobody counts as away before it had time to come */
     uint32_t n_applied;   /* looks at a server that uses this configuration */
     uint64_t asked_epoch; /* of the newest proposal; its fate is known when the log has more */

@@ -159,7 +159,7 @@ struct pg_facts {
     bool waits_for_wal;    /* a standby that is starting has replayed all, and that is not enough */
     bool is_held;          /* replay has paused: a setting is lower than the primary's was */
     bool has_unread_wal;   /* delayed or held since its start: it may have WAL beyond `lsn` */
-    bool awaits_replay;    /* synchronous_commit of the whole server is remote_apply */
+    bool awaits_replay;    /* a commit waits under remote_apply, or the whole server has that */
     bool is_replay_at_end; /* recovery finds no further record */
     uint8_t detours;       /* enum pg_detour, of the newest session that was tried */
     bool fails_gateways;   /* their roles or their lookup cannot be put right */

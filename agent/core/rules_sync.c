@@ -85,11 +85,8 @@ sync_on_facts(struct core *core, const struct pg_sync *seen)
     for (uint32_t i = 0; i < seen->n; i++) {
         const struct member *m = state_member_at(&core->state, seen->standbys[i].address);
 
-        if (m != NULL && !sync_holds_commits_up(core, m)) {
-            const size_t at = (size_t)(m - core->state.members);
-
-            core->sync.streamed_id[at] = m->id;
-            core->sync.streamed_at[at] = core->now;
+        if (m != NULL) {
+            sync_note_streaming(core, m);
         }
     }
 }

@@ -20,7 +20,7 @@ struct sync_rule sync_weakest(const struct core *core);
 /* The whole server uses the newest configuration. */
 bool sync_is_applied(const struct core *core);
 
-/* Commits wait for the replay of standbys, and that one's stands still: it counts as away. */
-bool sync_holds_commits_up(const struct core *core, const struct member *m);
+/* Notes that the member streams, unless its replay holds commits up. */
+void sync_note_streaming(struct core *core, const struct member *m);
 
 #endif

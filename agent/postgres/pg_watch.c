@@ -146,7 +146,7 @@ facts_of_primary(const struct postgres *pg, const struct pulse *p, struct pg_fac
     memset(f->upstream, 0, sizeof f->upstream);
     f->lsn = p->flushed_lsn;
     memcpy(f->logical_slots, pg->look.logical_slots, sizeof f->logical_slots);
-    f->awaits_replay = p->synchronous_commit == PULSE_COMMIT_REMOTE_APPLY;
+    f->awaits_replay = p->awaits_replay != 0 || p->synchronous_commit == PULSE_COMMIT_REMOTE_APPLY;
     if (f->timeline != p->timeline || pg->facts.is_in_recovery || pg->look.n == 0) {
         f->timeline = p->timeline;
         pg_history_read(pg->config.pgdata, p->timeline, f);

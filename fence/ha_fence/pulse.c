@@ -70,6 +70,17 @@ look_at_fence(struct pulse *p)
     p->fenced.n_cut = __atomic_load_n(&fence_shared->cut, __ATOMIC_RELAXED);
 }
 
+/* Whoever has set it: the server, a role, a database, a session or a function. */
+static bool
+is_replay_awaited(void)
+{
+#if PG_VERSION_NUM >= 160000
+    return !dlist_is_empty(&WalSndCtl->SyncRepQueue[SYNC_REP_WAIT_APPLY]);
+#else
+    return !SHMQueueEmpty(&WalSndCtl->SyncRepQueue[SYNC_REP_WAIT_APPLY]);
+#endif
+}
+
 static void
 look_at_primary(struct pulse *p)
 {
@@ -82,6 +93,7 @@ look_at_primary(struct pulse *p)
     timeline = ThisTimeLineID; /* RecoveryInProgress() has set it */
 #endif
     p->timeline = timeline;
+    p->awaits_replay = is_replay_awaited();
     p->obstacle = fence_obstacle_look(p->began_ns);
     p->checkpoint_timeline = __atomic_load_n(&fence_shared->checkpoint_timeline, __ATOMIC_RELAXED);
     p->canary.n_done = __atomic_load_n(&fence_shared->canary.n_done, __ATOMIC_RELAXED);

@@ -1,6 +1,8 @@
 """With synchronous replication, nothing that a client or a publisher was told is lost silently."""
+import signal
+
 from clusters import labs
-from harness import check, scenario, wait_for
+from harness import check, only_full, scenario, wait_for
 from scenarios_sync import cluster
 
 
@@ -78,3 +80,22 @@ def a_commit_whose_wait_is_cancelled_stays_invisible_until_the_standbys_have_it(
     check(psql.wait(timeout=60) != 0, "a wait that a shutdown ends is acknowledged")
     check("database system is shut down" in primary.log_text() and
           "ev=postgres_kill" not in primary.log_text(), "the server did not stop in order")
+
+
+@only_full
+def a_session_with_remote_apply_outlasts_standbys_that_do_not_replay(run):
+    """The replay of one is paused, and that of the other hangs. They count again afterwards."""
+    lab = cluster(run, "on")
+    primary = lab.wait_primary()
+    paused, hung = (n for n in lab.databases if n is not primary)
+    paused.sql("SELECT pg_wal_replay_pause()")
+    startup = hung.process("startup")
+    startup.kill(signal.SIGSTOP)
+    psql, _ = waiting_commit(lab, primary, "SET synchronous_commit = remote_apply",
+                             "CREATE TABLE pay (id int)")
+    psql.wait(timeout=60)
+    wait_guarantee(lab, "ASYNCHRONOUS")
+    check(primary.sql("SET synchronous_commit = remote_apply", "INSERT INTO pay VALUES (1)",
+                      "SELECT count(*) FROM pay") == "1", "the session cannot write")
+    startup.kill(signal.SIGCONT)
+    wait_guarantee(lab, "no acknowledged write is lost")

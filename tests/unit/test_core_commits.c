@@ -431,6 +431,9 @@ remote_apply_does_not_wait_for_ever_for_a_paused_standby(void **unused)
         lab.nodes[1].pg.is_paused = true;
         lab_run(&lab, 10000);
         assert_int_equal(lab.nodes[0].pg.sync.told.count, awaits_replay ? 1 : 2);
+        lab.nodes[0].pg.sync.awaits_replay = false; /* that commit has been released */
+        lab_run(&lab, 5000);
+        assert_int_equal(lab.nodes[0].pg.sync.told.count, awaits_replay ? 1 : 2);
         lab.nodes[1].pg.is_paused = false;
         lab_run(&lab, 5000);
         assert_int_equal(lab.nodes[0].pg.sync.told.count, 2);
