@@ -254,6 +254,13 @@ groups:
           summary: "{{ $labels.instance }} cannot save diverged commits, and does not rejoin"
           description: "hactl diverged says why, and what to do (rule 741)."
 
+      - alert: HawserSlotLost
+        expr: hawser_slots_lost > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has lost a replication slot"
+          description: "Its consumer gets no changes. hactl status names the slot (rule 745)."
+
       - alert: HawserCollationDiffers
         expr: hawser_collation_differs == 1
         labels: {severity: critical}

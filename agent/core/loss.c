@@ -50,11 +50,15 @@ describe(const struct core *core, struct loss *out)
                                 (unsigned long long)out->bytes);
     }
     if (out->slots[0] != 0) {
-        (void)snprintf(out->text + len,
-                       sizeof out->text - len,
-                       "%sthe logical slots %s, whose consumers must be set up again",
-                       len == 0 ? "" : "; ",
-                       out->slots);
+        len += (size_t)snprintf(out->text + len,
+                                sizeof out->text - len,
+                                "%sthe logical slots %s, whose consumers must be set up again",
+                                len == 0 ? "" : "; ",
+                                out->slots);
+    }
+    if (out->has_unlogged_rows) {
+        (void)snprintf(
+            out->text + len, sizeof out->text - len, "%s" LOSS_UNLOGGED, len == 0 ? "" : "; ");
     }
 }
 
@@ -83,6 +87,11 @@ loss_judge(const struct core *core,
     }
     if (writer != NULL) {
         memcpy(out->slots, writer->pg.logical_slots, sizeof out->slots);
+        out->has_unlogged_rows = writer->pg.has_unlogged_rows;
+    }
+    /* A standby also knows the slots for failover whose copy it cannot use yet. */
+    if (to != NULL && to->status != writer && to->status->pg.logical_slots[0] != 0) {
+        memcpy(out->slots, to->status->pg.logical_slots, sizeof out->slots);
     }
     describe(core, out);
 }

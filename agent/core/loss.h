@@ -12,7 +12,8 @@
 
 #include "agent/core/candidate.h"
 
-#define LOSS_WORDS_MAX 320
+#define LOSS_WORDS_MAX 352
+#define LOSS_UNLOGGED "the rows of unlogged tables"
 
 enum loss_commits {
     LOSS_NONE = 0,       /* the successor has, or gets, the last record */
@@ -24,6 +25,7 @@ struct loss {
     uint8_t commits;            /* enum loss_commits */
     uint64_t bytes;             /* LOSS_NEWEST: the WAL that the successor is known to lack */
     char slots[PG_PENDING_MAX]; /* the logical ones that no standby has; "" = none */
+    bool has_unlogged_rows;
     char text[LOSS_WORDS_MAX];  /* all that is lost; "" = nothing */
 };
 

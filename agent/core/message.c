@@ -95,6 +95,9 @@ put_facts(struct codec_writer *w, const struct pg_facts *f)
     codec_put_u32(w, f->diverged.n_unsaved);
     codec_put_u64(w, f->diverged.n_commits);
     codec_put_text(w, f->logical_slots);
+    codec_put_bool(w, f->has_unlogged_rows);
+    codec_put_u32(w, f->lost_slots.n);
+    codec_put_text(w, f->lost_slots.names);
     next_level_put(w);
     codec_end_block(w, begin);
 }
@@ -156,6 +159,11 @@ get_facts(struct codec_reader *outer, struct pg_facts *f)
     }
     if (codec_has_more(r)) {
         get_words(r, f->logical_slots, sizeof f->logical_slots);
+    }
+    if (codec_has_more(r)) {
+        f->has_unlogged_rows = codec_get_bool(r);
+        f->lost_slots.n = codec_get_u32(r);
+        get_words(r, f->lost_slots.names, sizeof f->lost_slots.names);
     }
     next_level_get(r);
     outer->failed = outer->failed || r->failed;

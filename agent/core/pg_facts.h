@@ -106,6 +106,15 @@ struct pg_diverged_facts {
     uint64_t newest_commits;
 };
 
+/* Slots that people made, and that this member has lost lately. Not said: all zero. */
+struct pg_lost_slots {
+    uint32_t n;
+    char names[PG_PENDING_MAX];
+    /* Not sent: how often this run of the agent has found some, and the last ones. */
+    uint32_t n_news;
+    char newest[PG_PENDING_MAX];
+};
+
 struct pg_facts {
     uint8_t run;    /* enum pg_run */
     uint8_t data;   /* enum pg_data; looked at while stopped, derived while up */
@@ -133,9 +142,11 @@ struct pg_facts {
     /* It was started as a primary, and what gateways log in with may not be there yet. Not said:
      * false. */
     bool prepares_gateways;
-    /* Of a primary: its logical slots that a promoted standby would not have, as "a, b" or
-     * "a, ...". Not said: none. */
+    /* As "a, b" or "a, ...". Of a primary: its logical slots that are not copied to standbys. Of a
+     * standby: those of its primary of which it has no usable copy. Not said: none. */
     char logical_slots[PG_PENDING_MAX];
+    bool has_unlogged_rows; /* primary; not said: false */
+    struct pg_lost_slots lost_slots;
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
     struct pg_diverged_facts diverged; /* also while stopped */

@@ -204,10 +204,13 @@ say_ready(const struct cluster *cl, const struct candidate *to, struct readiness
             "; the newest writes may be lost (%llu bytes now)",
             (unsigned long long)out->lost_bytes);
     } else {
-        say(out, loss.slots[0] == 0 ? ", nothing lost" : ", no commit lost");
+        say(out, loss.text[0] == 0 ? ", nothing lost" : ", no commit lost");
     }
     if (loss.slots[0] != 0) {
         say(out, "; it lacks the logical slots %s", loss.slots);
+    }
+    if (loss.has_unlogged_rows) {
+        say(out, "; it lacks " LOSS_UNLOGGED);
     }
 }
 

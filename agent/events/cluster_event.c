@@ -37,6 +37,7 @@ static const struct {
     [HAPPENED_ARCHIVER_BACK] = {"archiver_back", LOG_LEVEL_INFO},
     [HAPPENED_PROMOTION_VETOED] = {"promotion_vetoed", LOG_LEVEL_ERROR},
     [HAPPENED_DIVERGED] = {"diverged", LOG_LEVEL_WARN},
+    [HAPPENED_SLOT_LOST] = {"slot_lost", LOG_LEVEL_ERROR},
     [HAPPENED_PRE_PROMOTE] = {"pre_promote", LOG_LEVEL_INFO},
 };
 

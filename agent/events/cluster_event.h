@@ -44,6 +44,7 @@ enum cluster_event_kind {
     HAPPENED_ARCHIVER_BACK,
     HAPPENED_PROMOTION_VETOED,
     HAPPENED_DIVERGED,
+    HAPPENED_SLOT_LOST,
     HAPPENED_PRE_PROMOTE, /* a question to one hook; it is not recorded */
     HAPPENED_KIND_COUNT,
 };

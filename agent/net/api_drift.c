@@ -184,6 +184,21 @@ add_diverged(json_t *list, const struct picture_member *m)
     }
 }
 
+static void
+add_lost_slots(json_t *list, const struct picture_member *m)
+{
+    char text[TEXT_MAX];
+
+    if (m->is_fresh && m->status.pg.lost_slots.n > 0) {
+        (void)snprintf(text,
+                       sizeof text,
+                       "it has lost the replication slots %s (rule %u)",
+                       m->status.pg.lost_slots.names,
+                       (unsigned)RULE_SLOTS_LOST);
+        (void)add(list, m, text, rule_to_do(RULE_SLOTS_LOST));
+    }
+}
+
 /* `generation` is the newest that any member has applied. */
 static void
 add_member(json_t *list,
@@ -267,6 +282,7 @@ api_drift_json(const struct picture *picture)
         add_double(list, picture->view->core, m);
         add_undeployed_move(list, s, m);
         add_diverged(list, m);
+        add_lost_slots(list, m);
         if (m->is_fresh) {
             add_member(list, picture->view->core, m, generation);
         }

@@ -374,6 +374,10 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   core->pg.stale_collation[0] != 0);
     add_diverged(page, &core->pg.diverged);
     metrics_gauge(page,
+                  "hawser_slots_lost",
+                  "Slots of users that this member has lost within a day, and that are missing.",
+                  core->pg.lost_slots.n);
+    metrics_gauge(page,
                   "hawser_audit_problem",
                   "1 if the audit cannot be written.",
                   p->view->audit_problem != NULL);

@@ -15,6 +15,7 @@
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_side.h"
+#include "agent/postgres/pg_slots.h"
 #include "agent/postgres/pg_source.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
@@ -186,6 +187,7 @@ pg_diverged_keep(struct postgres *pg,
     struct err err = {0};
     char sql[48];
 
+    pg_slots_before_replacing(pg);
     if (pg->config.diverged == PG_DIVERGED_OFF || pg_side_is_empty(pg->config.pgdata)) {
         pg_op_step_after(pg, 0, done);
         return;

@@ -22,6 +22,7 @@
 #include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_slots_known.h"
+#include "agent/postgres/pg_slots_lost.h"
 #include "agent/postgres/pg_slots_sql.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/pg_text.h"
@@ -56,8 +57,9 @@ struct pg_slots_control {
     uint32_t primary_sum;
     bool was_in_recovery;
     bool is_following; /* the cluster has no primary: its standby leader has the users' slots */
-    bool is_lost_due;  /* promoted: the logical slots that are not here are to be named */
+    bool is_check_due; /* a standby: which of the logical slots it has a copy of */
     struct known_slots known;
+    struct lost_slots lost;
     size_t n_next; /* what is known once this standby's slots are like that */
     struct user_slot next[USER_SLOTS_MAX];
 };
@@ -243,7 +245,7 @@ on_own_users(void *data, const struct pg_answer *answer)
     if (is_primarys(answer)) {
         name_logical(pg, answer);
         n = take_users(answer, list);
-        for (size_t i = 0; s->is_lost_due && i < s->known.n; i++) {
+        for (size_t i = 0; !s->known.is_own && i < s->known.n; i++) {
             if (user_slot_find(list, n, s->known.at[i].name) == NULL) {
                 pg_log(pg,
                        LOG_LEVEL_ERROR,
@@ -252,11 +254,35 @@ on_own_users(void *data, const struct pg_answer *answer)
                        "consumer must be set up again",
                        s->known.at[i].is_logical ? "logical" : "physical",
                        s->known.at[i].name);
+                lost_slots_suspect(pg, &s->lost, s->known.at[i].name);
             }
         }
-        s->is_lost_due = false;
         s->users_rest_ms = uv_now(pg->config.loop) + REST_MS;
         known_slots_set(pg, &s->known, list, n, true);
+    }
+    pg_session_reset(s->users);
+}
+
+/* The copy of a slot for failover is temporary at first, and loses its WAL if it is invalidated. */
+static void
+on_copies(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_slots_control *s = pg->slots;
+    struct user_slot list[USER_SLOTS_MAX];
+    char *names = pg->look.logical_slots;
+
+    if (answer->rc == HA_OK) {
+        const size_t n = take_users(answer, list);
+
+        memset(names, 0, sizeof pg->look.logical_slots);
+        for (size_t i = 0; i < s->known.n; i++) {
+            const struct user_slot *copy = user_slot_find(list, n, s->known.at[i].name);
+
+            if (s->known.at[i].is_logical && (copy == NULL || copy->lsn == 0)) {
+                pg_user_conf_list_name(names, sizeof pg->look.logical_slots, s->known.at[i].name);
+            }
+        }
     }
     pg_session_reset(s->users);
 }
@@ -282,6 +308,10 @@ on_mirrored(void *data, const struct pg_answer *answer)
             if (pg->slots->next[i].lsn > pg->facts.replay_lsn) {
                 pg->slots->users_rest_ms = 0; /* its copy has stopped where replay is */
             }
+        }
+        pg->slots->is_check_due = pg->look.logical_slots[0] != '\0';
+        for (size_t i = 0; i < pg->slots->n_next; i++) {
+            pg->slots->is_check_due |= pg->slots->next[i].is_logical;
         }
         known_slots_set(pg, &pg->slots->known, pg->slots->next, pg->slots->n_next, false);
     }
@@ -399,14 +429,20 @@ users_care(struct postgres *pg)
         known_slots_load(pg, &s->known);
     }
     if (s->was_in_recovery && !pg->facts.is_in_recovery) {
-        s->is_lost_due = true;
+        s->is_check_due = false;
+        memset(pg->look.logical_slots, 0, sizeof pg->look.logical_slots);
         s->users_at_ms = s->users_rest_ms = 0;
     }
     s->was_in_recovery = pg->facts.is_in_recovery;
+    lost_slots_care(pg, &s->lost, &s->known);
+    if (s->is_check_due && !pg_session_is_busy(s->users)) {
+        s->is_check_due = false;
+        (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_copies, pg);
+    }
     if (now < s->users_at_ms || pg_session_is_busy(s->users) || pg->look.is_refused) {
         return;
     }
-    if (s->known.n == 0 && !s->is_lost_due && pg->facts.has_only_member_slots &&
+    if (s->known.n == 0 && pg->facts.has_only_member_slots &&
         (!pg->facts.is_in_recovery || s->wish.is_nothing_to_copy)) {
         return;
     }
@@ -445,7 +481,7 @@ pg_slots_stop(struct postgres *pg)
     struct pg_slots_control *s = pg->slots;
 
     s->care_at_ms = s->rests_until_ms = s->users_at_ms = s->users_rest_ms = 0;
-    s->was_in_recovery = s->is_lost_due = false;
+    s->was_in_recovery = s->is_check_due = false;
     pg_session_close(s->upstream);
     s->upstream = NULL;
 }
@@ -466,6 +502,17 @@ pg_slots_set(struct postgres *pg, const struct pg_slots *wish)
     if (!is_same) {
         s->care_at_ms = s->rests_until_ms = 0;
     }
+}
+
+void
+pg_slots_before_replacing(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+
+    if (!s->known.is_loaded) {
+        known_slots_load(pg, &s->known);
+    }
+    lost_slots_suspect_own(pg, &s->lost, &s->known);
 }
 
 void

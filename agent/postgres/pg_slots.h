@@ -13,6 +13,8 @@ struct postgres;
 
 void pg_slots_set(struct postgres *pg, const struct pg_slots *wish);
 void pg_slots_set_following(struct postgres *pg, bool is_following);
+/* A rewind or a copy begins: the slots that only this server has will be lost. */
+void pg_slots_before_replacing(struct postgres *pg);
 /* The voter of that slot is heard of, and up in the history that the cluster follows. */
 bool pg_slots_is_heard(const struct postgres *pg, const char *name);
 

@@ -70,6 +70,7 @@ struct postgres {
 
     /* Parts (pg_parts.h) and operations: each struct is known to its file alone. */
     struct pg_watch *watch;             /* pg_watch.c */
+    struct pg_unlogged *unlogged;       /* pg_unlogged.c */
     struct pg_upkeep *upkeep;           /* pg_upkeep.c */
     struct pg_upgrade *upgrade;         /* upgrade/pg_upgrade.c */
     struct pg_archive *archive;         /* pg_archive.c */

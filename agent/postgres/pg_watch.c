@@ -145,7 +145,6 @@ facts_of_primary(const struct postgres *pg, const struct pulse *p, struct pg_fac
     f->replay_lsn = 0;
     memset(f->upstream, 0, sizeof f->upstream);
     f->lsn = p->flushed_lsn;
-    memcpy(f->logical_slots, pg->look.logical_slots, sizeof f->logical_slots);
     f->awaits_replay = p->awaits_replay != 0 || p->synchronous_commit == PULSE_COMMIT_REMOTE_APPLY;
     if (f->timeline != p->timeline || pg->facts.is_in_recovery || pg->look.n == 0) {
         f->timeline = p->timeline;
@@ -185,6 +184,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     f.sysid = p->sysid;
     f.has_only_member_slots = p->has_only_member_slots != 0;
     f.slots_sum = (uint32_t)p->slots_sum;
+    memcpy(f.logical_slots, last->logical_slots, sizeof f.logical_slots);
     last->n_member_slots = p->n_member_slots;
     last->segment_bytes = p->segment_bytes;
     last->archives_as_primary = p->archives_as_primary != 0;

@@ -53,7 +53,7 @@ struct pg_look {
      * holds for the whole server and waits for no standby's disk, else "". */
     const char *sync_names;
     const char *sync_commit;
-    char logical_slots[PG_PENDING_MAX]; /* for the facts of a primary: pg_slots.c */
+    char logical_slots[PG_PENDING_MAX]; /* for the facts: pg_slots.c */
     const struct pulse_sender *senders; /* PULSE_SENDERS_MAX, valid so; NULL = no page tells */
     const char *misfit; /* what its ha_fence says of a lease page that it cannot read; valid so */
 };

@@ -50,6 +50,7 @@
 #include "agent/postgres/pg_sync.h"
 #include "agent/postgres/pg_tls.h"
 #include "agent/postgres/pg_tool.h"
+#include "agent/postgres/pg_unlogged.h"
 #include "agent/postgres/pg_upkeep.h"
 #include "agent/postgres/pg_watch.h"
 #include "agent/postgres/pg_work.h"
@@ -102,6 +103,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop, .close = pg_catalog_close, .free = pg_catalog_free},
     {.open = pg_collation_open, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
+    {.open = pg_unlogged_open, .on_look = pg_unlogged_on_look, .yields_to_clients = true, .close = pg_unlogged_close, .free = pg_unlogged_free},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close, .free = pg_upkeep_free},
     {.open = pg_sync_open, .start = pg_sync_start, .on_look = pg_sync_on_look, .stop = pg_sync_stop, .close = pg_sync_close, .free = pg_sync_free,
      .add_settings = pg_sync_add_settings, .on_foreign_names = pg_sync_on_foreign_names},

@@ -246,6 +246,20 @@ tests:
               summary: "b cannot save diverged commits, and does not rejoin"
               description: "hactl diverged says why, and what to do (rule 741)."
 
+  - name: a new primary lacks a logical slot
+    interval: 15s
+    input_series:
+      - {series: 'hawser_slots_lost{scope="s",instance="a"}', values: '0 1+0x8'}
+      - {series: 'hawser_slots_lost{scope="s",instance="b"}', values: '0+0x9'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserSlotLost
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              summary: "a has lost a replication slot"
+              description: "Its consumer gets no changes. hactl status names the slot (rule 745)."
+
   - name: one member has another C library
     interval: 15s
     input_series:

@@ -102,3 +102,11 @@ def a_plan_names_the_logical_slots_that_are_lost(run):
     check("At risk: the logical slots orders" in plan, f"the plan says: {plan}")
     n1.sql("SELECT pg_drop_replication_slot('orders')")
     wait_status(lab, "nothing lost")
+    n1.sql("CREATE DATABASE other")
+    n1.exec(labs.PSQL, "-Xh", "/run/postgresql", "-U", "postgres", "other", "-c",
+            "CREATE UNLOGGED TABLE cache AS SELECT 1")
+    wait_status(lab, "no commit lost; it lacks the rows of unlogged tables")
+    plan = lab.hactl("plan", n2.name).stdout
+    check("At risk: the rows of unlogged tables" in plan, f"the plan says: {plan}")
+    n1.sql("DROP DATABASE other", "CREATE UNLOGGED TABLE empty (i text PRIMARY KEY)")
+    wait_status(lab, "nothing lost")

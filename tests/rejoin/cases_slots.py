@@ -5,7 +5,7 @@ import time
 
 from rejoinlab import Since, cluster, wait_ready
 from clusters import labs
-from harness import Skip, check, only_full, scenario
+from harness import Skip, check, only_full, scenario, wait_for
 
 
 def slots(node):
@@ -14,6 +14,61 @@ def slots(node):
         text = node.sql("SELECT slot_name, restart_lsn FROM pg_replication_slots", check=False)
         return None if text is None else [dict(x.split("|") for x in text.splitlines())]
     return labs.wait_for(f"{node.name} to say which slots it has", said, 60)[0]
+
+
+def wait_lost(lab, node, name):
+    for verb in "events", "status", "doctor":
+        labs.wait_for(f"hactl {verb} to name the slot", lambda verb=verb: (
+            f"has lost the replication slots {name}" in lab.hactl(verb).stdout), 30, every=0.3)
+    check(node.metric("hawser_slots_lost") == 1, "the metric does not count one slot")
+
+
+@only_full
+def a_slot_that_a_copy_takes_from_a_standby_is_reported_also_after_a_restart(run):
+    """A consumer streams from the standby. The cluster's slots come back by themselves."""
+    lab = cluster(run)
+    n1, n2, _ = lab.nodes
+    n1.sql("SELECT pg_create_physical_replication_slot('archive', true)")
+    labs.wait_for("the standby to have the slot", lambda: "archive" in slots(n2), 30)
+    n2.sql("SELECT pg_create_physical_replication_slot('own', true)")
+    done = lab.hactl("reinit", n2.name, "--wait", "--force", seconds=120)
+    check(done.returncode == 0, f"hactl reinit: {done.stdout}{done.stderr}")
+    wait_lost(lab, n2, "own")
+    n2.stop_agent()
+    n2.start()
+    lab.wait_healthy()
+    wait_lost(lab, n2, "own")
+    said = n2.log_text().count("has lost the replication slots")
+    check(said == 1, f"the loss was announced {said} times")
+
+
+@only_full
+def a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy(run):
+    if labs.PG_MAJOR < 17:
+        raise Skip("PostgreSQL copies logical slots to standbys from 17 on")
+    lab = cluster(run, env={"POSTGRESQL_CONF": "wal_level=logical"})
+    n1, n2, n3 = lab.nodes
+
+    def wait_risk(node, text):
+        def plan():
+            return lab.hactl("plan", node.name).stdout
+        wait_for(f"the plan to risk {text}", lambda: f"At risk: {text}" in plan(), 60, every=0.3,
+                 saw=plan)
+    n3.sql("ALTER SYSTEM SET hot_standby_feedback = off", "SELECT pg_reload_conf()")
+    n1.sql("SELECT pg_create_logical_replication_slot('plain', 'pgoutput')",
+           "SELECT pg_create_logical_replication_slot('feed', 'pgoutput', failover => true)")
+
+    def advance():
+        n1.sql("SELECT pg_log_standby_snapshot()",
+               "SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
+        return copied(n2)
+    labs.wait_for("the copy", advance, 90, every=1)
+    wait_risk(n2, "the logical slots plain, whose")
+    wait_risk(n3, "the logical slots plain, feed, whose")
+    done = lab.hactl("declare", n2.ip)
+    check(done.returncode == 0, f"hactl declare: {done.stdout}{done.stderr}")
+    lab.wait_primary(n2)
+    wait_lost(lab, n2, "plain")
 
 
 @scenario
@@ -45,10 +100,13 @@ def slots_outlive_a_switchover(run):
     check(slots(n2).get("archive") == at, "the slot did not outlive the switchover")
     log.wait(r'ev=slot_lost the logical slot "cdc" ')
     check(not log.said(r'slot_lost .*"archive"'), "a slot that is here is called lost")
+    wait_lost(lab, n2, "cdc")
     lab.wait_healthy()
     labs.wait_for("the old primary to hold back no WAL for the logical one",
                   lambda: "cdc" not in slots(n1), 30)
     check("archive" in slots(n1), "the old primary dropped a slot of the cluster")
+    n2.sql("SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
+    labs.wait_for("the warning to end", lambda: n2.metric("hawser_slots_lost") == 0, 30)
     n2.sql("SELECT pg_drop_replication_slot('archive')")
     for n in (n1, n3):
         labs.wait_for(f"{n.name} to drop what the primary dropped",

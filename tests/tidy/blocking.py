@@ -31,6 +31,7 @@ AUDIT = {
         postgres/pg_room.c nftw
         postgres/pg_scripts.c pg_judge_ask
         postgres/pg_swap_old.c pg_file_remove_tree
+        postgres/pg_unlogged.c opendir
         shell/config_find.c getpwnam
         shell/config_members.c getaddrinfo
         shell/config_passed.c opendir
@@ -65,6 +66,7 @@ AUDIT = {
         postgres/pg_least.c opendir
         postgres/pg_scripts.c opendir
         postgres/pg_side.c opendir pg_file_remove_tree
+        postgres/pg_slots_lost.c opendir
         postgres/pg_tblspc.c opendir pg_file_remove_tree""",
     "on the loop: no disk; the agent is small, and the child is not waited for": """
         postgres/pg_child.c fork

@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_11",
+    [MESSAGE_STATUS] = "message_status_12",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -132,6 +132,8 @@ a_status(void)
                              .prepares_gateways = true,
                              .diverged = {.n_cases = 81, .n_unsaved = 82, .n_commits = 83},
                              .logical_slots = "orders",
+                             .has_unlogged_rows = true,
+                             .lost_slots = {.n = 84, .names = "feed"},
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -234,6 +236,8 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.prepares_gateways = false;
             m.status.pg.diverged = (struct pg_diverged_facts){0};
             m.status.pg.logical_slots[0] = 0;
+            m.status.pg.has_unlogged_rows = false;
+            m.status.pg.lost_slots = (struct pg_lost_slots){0};
             m.status.pg.unarchived = (struct pg_unarchived){0};
             m.status.pg.settings = (struct pg_settings_facts){0};
             m.status.is_quiet = false;

@@ -51,6 +51,18 @@ n1_has_a_logical_slot(struct core *core)
 }
 
 static void
+n2_lacks_the_copy_of_a_slot(struct core *core)
+{
+    (void)snprintf(status_of(core, N2)->pg.logical_slots, PG_PENDING_MAX, "feed");
+}
+
+static void
+n1_has_unlogged_tables(struct core *core)
+{
+    status_of(core, N1)->pg.has_unlogged_rows = true;
+}
+
+static void
 lost_while_commits_waited_for_nobody(struct core *core)
 {
     lost_and_both_of_the_set_are_here(core);
@@ -86,6 +98,9 @@ static const struct row ROWS[] = {
     {"lost, one of the set is away", lost_and_one_of_the_set_is_away, N2, PLAN_WAITS, 235, "synchronous standbys"},
     {"lost, and the rule was set aside", lost_while_commits_waited_for_nobody, N2, PLAN_FAILOVER, 250, "what only 10.0.0.1 has"},
     {"a logical slot", n1_has_a_logical_slot, N2, PLAN_SWITCHOVER, 221, "the logical slots orders"},
+    {"a slot without a copy", n2_lacks_the_copy_of_a_slot, N2, PLAN_SWITCHOVER, 221, "the logical slots feed"},
+    {"a slot with a copy", n2_lacks_the_copy_of_a_slot, N3, PLAN_SWITCHOVER, 221, "nothing"},
+    {"unlogged tables", n1_has_unlogged_tables, N2, PLAN_SWITCHOVER, 221, "the rows of unlogged tables"},
     {"a planned stop", stopped_and_n3_has_it_all, N3, PLAN_FAILOVER, 250, "nothing"},
     /* clang-format on */
 };

@@ -427,6 +427,7 @@ restart(struct rolling *r, json_t *conditions)
         }
         return schedule_restarts(&r->ch, &members, conditions);
     }
+    change_say_risk(&r->ch);
     if (!change_confirm(&r->ch,
                         "Restart PostgreSQL on %s%s%s?",
                         o->is_any ? "one of " : "",

@@ -28,6 +28,7 @@ schedule_switchover(struct change *ch, const char *from, const char *to)
     timestamp_format(ch->context->options.at_s, at);
     const char *candidate = to[0] != 0 ? to : "the best standby";
 
+    change_say_risk(ch);
     if (!change_confirm(ch, "Schedule a switchover to %s at %s?", candidate, at)) {
         return EXIT_NO;
     }
@@ -53,6 +54,7 @@ schedule_restarts(struct change *ch, const struct selection *members, json_t *co
     char done[400];
 
     timestamp_format(o->at_s, at);
+    change_say_risk(ch);
     if (!change_confirm(ch, "Schedule a restart of %s at %s?", members->names, at)) {
         return EXIT_NO;
     }

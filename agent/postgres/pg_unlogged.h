@@ -1,0 +1,20 @@
+/*
+ * pg_unlogged.h - whether a primary has unlogged tables, whose rows no standby gets.
+ *
+ * It is read from the names of the files, in the thread pool: SQL would need a session in every
+ * database.
+ */
+#ifndef HA_POSTGRES_PG_UNLOGGED_H
+#define HA_POSTGRES_PG_UNLOGGED_H
+
+#include "base/err.h"
+
+struct postgres;
+
+/* As a part: see pg_parts.h. */
+int pg_unlogged_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_unlogged_on_look(struct postgres *pg);
+void pg_unlogged_close(struct postgres *pg);
+void pg_unlogged_free(struct postgres *pg);
+
+#endif
