@@ -42,13 +42,14 @@ rejoin_is_of_ledger(const struct state *s, uint32_t timeline, uint64_t lineage)
     return row != NULL && row->lineage == lineage;
 }
 
-/* It wrote WAL of its own there, so only the holder of that timeline may have done it. */
-static bool
-is_another_ones(const struct state *s, const struct pg_facts *pg, const char *self)
+bool
+rejoin_was_started_by_hand(const struct state *s, const struct pg_facts *pg, const char *self)
 {
     const struct reign_row *row = state_timeline(s, pg->control_timeline);
 
-    return row == NULL || strcmp(row->holder_address, self) != 0;
+    return (pg->data == PG_DATA_PRIMARY || pg->was_primary) &&
+           rejoin_is_of_ledger(s, pg->control_timeline, pg->lineage) &&
+           (row == NULL || strcmp(row->holder_address, self) != 0);
 }
 
 /* pg_rewind wants data that were stopped cleanly. A primary it recovers itself; a standby that was
@@ -128,7 +129,7 @@ rejoin_judge(const struct state *s, const struct pg_facts *pg, const char *self,
         *why = "its timeline is not one of the cluster's";
         return left(pg, was_primary);
     }
-    if (was_primary && is_another_ones(s, pg, self)) {
+    if (rejoin_was_started_by_hand(s, pg, self)) {
         *why = "it was a primary on a timeline that another member recorded";
         return REJOIN_CLONE;
     }

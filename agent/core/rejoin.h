@@ -41,4 +41,7 @@ uint64_t rejoin_lsn(const struct pg_facts *pg);
 /* Up to where their WAL is that of the newest recorded timeline, at most. */
 uint64_t rejoin_shared_lsn(const struct state *state, const struct pg_facts *pg);
 
+/* The data were a primary's on a recorded timeline, and `self` is not who recorded it. */
+bool rejoin_was_started_by_hand(const struct state *s, const struct pg_facts *pg, const char *self);
+
 #endif

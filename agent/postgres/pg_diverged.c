@@ -21,6 +21,7 @@
 #include "agent/postgres/pg_text.h"
 #include "agent/postgres/pg_tool.h"
 
+#define NO_PROGRAM "install habackup, or set HA_DIVERGED=off" /* the status has no more room */
 #define SAYS "habackup: "
 #define PATH_MAX_HERE (PG_PATH_MAX + 32)
 
@@ -148,7 +149,8 @@ run(struct postgres *pg, const char *history, struct err *err)
         c->backup_program, "--run-dir", c->run_dir, "--bin-dir", pg->paths.bin_dir,
         "--pgdata", c->pgdata, "--cases", cases, "--sysid", d->sysid, "--timeline", d->timeline,
         "--history", file, "--limit", limit,
-        "diverged-keep", c->diverged == PG_DIVERGED_DATA ? "data" : "wal", NULL};
+        "diverged-keep", c->diverged == PG_DIVERGED_DATA ? "data" : "wal",
+        d->was_started_by_hand ? "by-hand" : "by-history", NULL};
     /* clang-format on */
 
     cases_path(pg, cases);
@@ -179,6 +181,12 @@ on_history(void *data, const struct pg_answer *answer)
 }
 
 void
+pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_hand)
+{
+    pg->diverged.was_started_by_hand = was_started_by_hand;
+}
+
+void
 pg_diverged_keep(struct postgres *pg,
                  const struct pg_answer *identity,
                  void (*done)(struct postgres *pg))
@@ -193,8 +201,7 @@ pg_diverged_keep(struct postgres *pg,
         return;
     }
     if (pg->config.backup_program[0] == '\0') {
-        pg_log(pg, LOG_LEVEL_ERROR, "diverged", "HA_LIB_DIR lacks habackup: no commit is kept");
-        pg_op_step_after(pg, 0, done);
+        pg_op_finish(pg, HA_EREFUSED, "%s", NO_PROGRAM);
         return;
     }
     const unsigned timeline = (unsigned)strtoul(pg_answer_get(identity, 0, 1), NULL, 10);

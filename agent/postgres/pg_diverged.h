@@ -9,6 +9,7 @@
 #define HA_POSTGRES_PG_DIVERGED_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "agent/postgres/pg_limits.h"
@@ -22,9 +23,13 @@ struct postgres;
 struct pg_diverged {
     char timeline[12]; /* the source's */
     char sysid[24];
+    bool was_started_by_hand;
     char said[HA_ERR_TEXT_MAX];
     void (*done)(struct postgres *pg);
 };
+
+/* Before a rewind or a copy: the data were a primary's on a timeline of another member. */
+void pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_hand);
 
 /*
  * A step of a rewind or a copy, with the source's answer to IDENTIFY_SYSTEM. `done` runs when the

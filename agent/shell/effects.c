@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "agent/core/readers.h"
+#include "agent/core/rejoin.h"
 #include "agent/core/rules_sync.h"
+#include "agent/postgres/pg_diverged.h"
 #include "agent/postgres/pg_mile.h"
 #include "agent/postgres/pg_slot_name.h"
 #include "agent/postgres/pg_watch.h"
@@ -180,6 +182,12 @@ run_pg(struct agent *agent, const struct effect *e)
     }
     if (agent->page.at != NULL && (e->pg.op == PG_OP_PROMOTE || e->pg.op == PG_OP_START_PRIMARY)) {
         lease_page_set_least_fork(&agent->page, e->pg.least_fork_lsn);
+    }
+    if (agent->postgres != NULL && (e->pg.op == PG_OP_CLONE || e->pg.op == PG_OP_REWIND)) {
+        pg_diverged_set_started_by_hand(agent->postgres,
+                                        rejoin_was_started_by_hand(&agent->core.state,
+                                                                   &agent->core.pg,
+                                                                   agent->core.config.address));
     }
     if (agent->postgres != NULL && e->pg.op == PG_OP_PROMOTE) {
         rc = promotion_begin(agent, e->pg.timeline, e->pg.next);

@@ -17,6 +17,7 @@ def installed(run, lab):
     fence = os.path.realpath(f"{os.path.dirname(lab.haagent)}/../../fence")
     os.makedirs(place)
     shutil.copy(f"{fence}/haguard", f"{place}/haguard")
+    shutil.copy(f"{fence}/../tools/habackup/habackup", place)
     shutil.copy(f"{fence}/ha_fence/{MODULE}", f"{place}/{MODULE}")
     return place
 

@@ -179,3 +179,34 @@ def commits_on_a_timeline_of_its_own_and_behind_a_gap_are_kept(run):
     case = wait_case(lab, commits=3, has_gaps=True, timeline=3, archive_after="")
     check("3 or more" in hactl(lab, "diverged"), "the count passes for complete")
     check(glob.glob(f"{old.dir}/data/state/diverged/{case['id']}/wal/00000003.history"), "history")
+
+
+@only_full
+def commits_of_a_standby_that_ran_as_a_primary_by_hand_are_kept(run):
+    """On the cluster's timeline, in two starts. Without habackup nothing is replaced."""
+    lab = pair(run)
+    primary, standby = lab.wait_primary(), lab.databases[1]
+    primary.sql(*rows(5))
+    wait_replayed(lab)
+    standby.stop_agent()
+    os.remove(f"{standby.pgdata}/standby.signal")
+    for _ in range(2):
+        with by_hand(standby) as sql:
+            for row in rows(3):
+                sql(row)
+    primary.sql(*rows(20))
+    place = f"{run.dir}/lib"
+    os.mkdir(place)
+    fence = os.path.realpath(f"{os.path.dirname(lab.haagent)}/../../fence")
+    for path in f"{fence}/haguard", *glob.glob(f"{fence}/ha_fence/ha_fence_*.so"):
+        shutil.copy(path, place)
+    log = Since(standby)
+    standby.start(HA_LIB_DIR=place)
+    wait_for("the status to name habackup", lambda: "set HA_DIVERGED=off" in hactl(
+        lab, "status", status=None), 60, every=0.3, saw=lambda: hactl(lab, "status", status=None))
+    check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
+    standby.stop_agent()
+    standby.start(HA_LIB_DIR=None)
+    wait_back(lab, standby)
+    wait_case(lab, node=standby.name, timeline=1, commits=6, has_gaps=False, is_saved=True,
+              archive_after="")

@@ -77,7 +77,8 @@ def make(directory, old=OLD, new=NEW, env=None, kind=labs.Lab, **more):
     for major, (prefix, module) in provided.items():
         shutil.copy(module, f"{directory}/lib")
         os.symlink(prefix, f"{directory}/majors/{major}")
-    shutil.copy(f"{build_dir()}/fence/haguard", f"{directory}/lib")
+    for program in "fence/haguard", "tools/habackup/habackup":
+        shutil.copy(f"{build_dir()}/{program}", f"{directory}/lib")
     shutil.copy(f"{build_dir()}/tools/habackup/habackup", f"{directory}/lib")
     shutil.copy(f"{build_dir()}/agent/shell/upgrade-job", f"{directory}/lib/real-job")
     with open(f"{directory}/lib/upgrade-job", "w", encoding="utf-8") as f:

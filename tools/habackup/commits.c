@@ -181,6 +181,14 @@ is_canary_message(const char *what)
            begins(what, "MESSAGE transactional message size 0 bytes");
 }
 
+/* The module's own, which needs no transaction. */
+static bool
+is_canary_record(const char *what)
+{
+    return begins(what, "MESSAGE non-transactional, prefix \"hawser\"; payload (0 bytes)") ||
+           begins(what, "MESSAGE nontransactional message size 0 bytes");
+}
+
 void
 commits_take_line(struct commits *c, const char *line)
 {
@@ -201,6 +209,11 @@ commits_take_line(struct commits *c, const char *line)
         take_creation(c, r.what + strlen("CREATE "));
     } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_message(r.what)) {
         note(changes_of(c, r.xid), CANARY);
+    } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_record(r.what)) {
+        c->canary_lsn = c->record_lsn;
+        c->restart_lsn = 0;
+    } else if (strcmp(r.manager, "XLOG") == 0 && begins(r.what, "CHECKPOINT_SHUTDOWN")) {
+        c->restart_lsn = c->restart_lsn != 0 ? c->restart_lsn : c->record_lsn;
     } else if (begins(r.manager, "Heap") && strcmp(r.xid, "0") != 0) {
         take_change(c, &r);
     }

@@ -22,6 +22,8 @@ struct commits {
     char last_time[COMMITS_TIME_MAX];
     uint64_t last_lsn;   /* of the last commit */
     uint64_t record_lsn; /* of the last record of any kind; 0 = there was none */
+    uint64_t canary_lsn; /* of the canary's last record; 0 = there was none */
+    uint64_t restart_lsn; /* of the first shutdown checkpoint after that one; 0 = there was none */
     json_t *listed;      /* the first ones: {xid, lsn, time, kind, relations} */
     json_t *relations;   /* each with the number of commits that have changed its rows */
     json_t *created;     /* the relations that this WAL makes */

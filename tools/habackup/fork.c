@@ -200,7 +200,7 @@ keep_beyond(const struct lineage *own, struct fork *f)
 }
 
 int
-fork_find(const struct task *task, struct fork *out, struct err *err)
+fork_find(const struct task *task, uint64_t most_lsn, struct fork *out, struct err *err)
 {
     struct lineage own = {0};
     struct lineage cluster = {0};
@@ -215,6 +215,10 @@ fork_find(const struct task *task, struct fork *out, struct err *err)
     if (rc == HA_OK) {
         read_own_lineage(task, out, &own);
         compare(&own, &cluster, out);
+        if (most_lsn < out->lsn) {
+            out->lsn = most_lsn;
+            out->next_timeline = 0; /* its segments bear the names of the cluster's */
+        }
         keep_beyond(&own, out);
     }
     free(own.at);

@@ -28,7 +28,8 @@ struct fork {
 };
 
 /* Compares task->pgdata with the cluster's task->sysid, task->timeline and task->history. The
- * caller frees out->segments. */
-int fork_find(const struct task *task, struct fork *out, struct err *err) HA_MUST_CHECK;
+ * data have left it at `most_lsn` at the latest. The caller frees out->segments. */
+int fork_find(const struct task *task, uint64_t most_lsn, struct fork *out, struct err *err)
+    HA_MUST_CHECK;
 
 #endif

@@ -109,6 +109,27 @@ count(struct keeping *k, struct err *err)
     return rc;
 }
 
+/*
+ * No history file says where a server that was started by hand began to write on the cluster's
+ * timeline. But it has no canary, and its recovery ends with a shutdown checkpoint. Without a
+ * canary's record, all WAL that is left may be its own.
+ */
+static int
+find_start_by_hand(const struct task *task, uint64_t *lsn, struct err *err)
+{
+    struct keeping k = {.task = task};
+    int rc = fork_find(task, 0, &k.fork, err);
+
+    if (rc == HA_OK && k.fork.n_segments > 0) {
+        rc = count(&k, err);
+    }
+    *lsn = k.commits.canary_lsn != 0 && k.commits.restart_lsn != 0 ? k.commits.restart_lsn
+                                                                   : k.commits.canary_lsn;
+    commits_free(&k.commits);
+    free(k.fork.segments);
+    return rc;
+}
+
 /* ---- saving ---- */
 
 /* Without `is_saving` it only measures. */
@@ -284,8 +305,11 @@ int
 keep_diverged(const struct task *task, struct err *said)
 {
     struct keeping k = {.task = task, .has_data = strcmp(task->arguments[0], "data") == 0};
-    int rc = fork_find(task, &k.fork, said);
+    uint64_t most_lsn = UINT64_MAX;
+    int rc = strcmp(task->arguments[1], "by-hand") == 0 ? find_start_by_hand(task, &most_lsn, said)
+                                                        : HA_OK;
 
+    rc = rc == HA_OK ? fork_find(task, most_lsn, &k.fork, said) : rc;
     if (rc == HA_OK && k.fork.n_segments > 0) {
         rc = count(&k, said);
     }
