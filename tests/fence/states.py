@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import time
 
@@ -15,6 +16,8 @@ from bench import (IS_ROOT, PG_BIN, Skip, as_postgres, boot_ns, halt_idle, is_al
                    title, wait_for)
 from harness import Missing
 from waiting import stretch
+
+LEAST_FORK_AT = 176  # in fence/lease_layout.h
 
 
 def refusal(server):
@@ -76,6 +79,25 @@ def a_standby_needs_no_lease_and_a_promotion_by_hand_is_closed(bench):
     stub.hold()
     wait_for("the lease to be found", lambda: not refusal_of(server, "SELECT 1"))
     server.sql("CREATE TABLE t (i int)")
+
+
+def a_promotion_short_of_the_least_fork_stays_closed(bench):
+    for missing in (1, 0):
+        server = bench.server(f"m{missing}")
+        server.initdb()
+        make_standby(server)
+        server.start()
+        bench.stub(server).hold()
+        replayed = int(server.sql("SELECT pg_last_wal_replay_lsn() - '0/0'"))
+        with open(server.lease, "r+b") as page:
+            page.seek(LEAST_FORK_AT)
+            page.write(struct.pack("=Q", replayed + missing))
+        with server.session() as session:
+            session.start("SELECT pg_promote(true, 60)")
+            session.collect()
+        refusal = refusal_of(server, "CREATE TABLE t (i int)")
+        assert "WAL ends before" in refusal if missing else not refusal, f"{missing}: {refusal}"
+        server.stop()
 
 
 def refusal_of(server, sql):
@@ -458,6 +480,7 @@ TESTS = [initdb_and_single_user_mode_need_no_lease,
          pg_upgrade_runs_through_without_a_lease,
          a_standby_needs_no_lease_and_a_promotion_by_hand_is_closed,
          a_promotion_with_a_lease_opens_at_once,
+         a_promotion_short_of_the_least_fork_stays_closed,
          a_promotion_does_not_sleep_until_the_next_try_to_stream,
          who_looked_before_the_page_came_is_answered_right_after_a_promotion,
          a_server_without_a_page_starts_and_is_closed_until_one_comes,

@@ -69,14 +69,8 @@ def a_reader_gives_the_successor_its_wal(run):
     check_rows(lab.wait_primary(n2), 20000)
 
 
-@only_full
-def a_successor_with_a_damaged_record_is_not_promoted(run):
-    """One bit is wrong in WAL that it has received and not replayed."""
-    lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum"})
-    n1, n2, _ = lab.nodes
-    make_table(lab)
-    n2.sql("SELECT pg_wal_replay_pause()")
-    labs.wait_for("the pause", lambda: n2.status()["members"][1]["rule"] == 380)
+def damage_unreplayed(n1, n2):
+    """101 rows, the first of which n2 has received with one wrong bit."""
     n1.sql("INSERT INTO t VALUES (0, 'DAMAGED HERE')")
     insert(n1, 100)
     lsn = n1.sql("SELECT pg_current_wal_flush_lsn()")
@@ -85,8 +79,44 @@ def a_successor_with_a_damaged_record_is_not_promoted(run):
     with open(f"{n2.pgdata}/pg_wal/{segment}", "r+b") as wal:
         wal.seek(wal.read().index(b"DAMAGED HERE"))
         wal.write(b"E")
+
+
+@only_full
+def a_successor_with_a_damaged_record_is_not_promoted(run):
+    """One bit is wrong in WAL that it has received and not replayed."""
+    lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum"})
+    n1, n2, _ = lab.nodes
+    make_table(lab)
+    n2.sql("SELECT pg_wal_replay_pause()")
+    labs.wait_for("the pause", lambda: n2.status()["members"][1]["rule"] == 380)
+    damage_unreplayed(n1, n2)
     n1.kill_postmaster()
     n2.wait_logged("rule=317", seconds=60)
+    check_rows(lab.wait_healthy(), 101)
+
+
+@only_full
+def a_successor_whose_damage_shows_only_in_its_promotion_acknowledges_nothing(run):
+    """A reader blocks its replay. tests/fence shows that the fence obeys the position."""
+    lab = run.cluster(failover="auto")
+    n1, n2, _ = lab.nodes
+    make_table(lab)
+    n1.sql("CREATE TABLE held (i int)")
+    labs.wait_for("the table", lambda: n2.sql("SELECT count(*) FROM held", check=False) == "0")
+    n2.sql("ALTER SYSTEM SET max_standby_streaming_delay = -1", "SELECT pg_reload_conf()")
+    psql = labs.PSQL, "-XAth", n2.ip, "-U", "postgres"
+    reader = lab.client_popen(*psql, "-c", "BEGIN; TABLE held; SELECT pg_sleep(600)")
+    labs.wait_for("the reader", lambda: n2.sql(
+        "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1")
+    n1.sql("DROP TABLE held")
+    damage_unreplayed(n1, n2)
+    n1.kill_postmaster()
+    n2.wait_logged("rule=317", seconds=60)
+    reader.kill()
+    least = n2.exec("od", "-An", "-tu8", "-j176", "-N8", "/run/hawser/fence/lease").stdout
+    check(int(least) != 0, "the fence was not told the position")
+    check("selected new timeline" in n2.log_text(), "it was not promoted")
+    check("no progress" not in n2.log_text(), "the promotion was only given up")
     check_rows(lab.wait_healthy(), 101)
 
 
