@@ -21,6 +21,7 @@
 #include "agent/core/governor_position.h"
 #include "agent/core/governor_sync.h"
 #include "agent/core/governor_timeline.h"
+#include "agent/core/loss.h"
 #include "agent/core/proposer.h"
 #include "agent/core/rules_rebuild.h"
 #include "agent/core/site.h"
@@ -28,6 +29,7 @@
 #include "base/require.h"
 #include "store/voters.h"
 
+#define MOST_WAL "the primary is gone; this one has the most WAL"
 #define FREEZE_PATIENCE_MS 5000   /* for a standby that answers but cannot disconnect */
 #define FETCH_PATIENCE_MS 30000   /* for a declared member to get what an undeclared one has */
 #define PROOF_PATIENCE_MS 1000    /* for a standby to report the last record of a planned stop */
@@ -43,6 +45,7 @@ freeze(struct core *core)
         core->governor.freeze_reign = core->state.reign;
         core->governor.freeze_at = core->now;
         core->governor.fetch_member = 0;
+        core->governor.is_surplus_given_up = false;
         core->governor.freeze_generation = core->state.generation;
     }
 }
@@ -232,6 +235,25 @@ choose_declared(struct core *core, struct effect_list *fx, const struct candidat
     complete(core, fx, d, "the primary is gone; this one is declared");
 }
 
+/* `most` has all that the guarantee covers. A member that no commit waits for, such as a reader, may
+ * have more, of sessions that wait for nobody. It is the source while its WAL arrives. */
+static const struct candidate *
+source_of_surplus(struct core *core,
+                  struct candidate all[HA_MEMBER_SLOTS],
+                  const struct candidate *to,
+                  const struct candidate *most)
+{
+    const struct candidate *fullest =
+        copies_fullest(core, all, candidates_list_all(core, all), most);
+    struct governor *g = &core->governor;
+
+    if (fullest == most || !candidate_can_send(core, fullest)) {
+        return most;
+    }
+    g->is_surplus_given_up |= fetch_still_ms(core, to) >= FREEZE_PATIENCE_MS;
+    return g->is_surplus_given_up ? most : fullest;
+}
+
 /* Commits were synchronous: nobody is chosen who might lack an acknowledged write. */
 static void
 choose_synchronous(struct core *core,
@@ -243,6 +265,8 @@ choose_synchronous(struct core *core,
     const bool is_auto = core->state.declaration.failover == FAILOVER_AUTO;
     const struct candidate *to = is_auto ? choice(core, list, n) : d;
     const struct candidate *most;
+    struct candidate all[HA_MEMBER_SLOTS];
+    struct loss loss;
 
     REQUIRE(core->governor.freeze_reign == core->state.reign,
             "INV-9: the standbys are asked to freeze before one is chosen");
@@ -257,7 +281,7 @@ choose_synchronous(struct core *core,
                          to == NULL ? "none is fit" : to->unfit);
         return;
     }
-    if (fetches(core, fx, to, most)) {
+    if (fetches(core, fx, to, source_of_surplus(core, all, to, most))) {
         return;
     }
     core->governor.fetch_member = 0;
@@ -265,9 +289,15 @@ choose_synchronous(struct core *core,
         governor_explain(core, fx, RULE_FREEZING_STANDBYS);
         return;
     }
-    if (!governor_mile_waits(core, fx, to)) {
+    if (governor_mile_waits(core, fx, to)) {
+        return;
+    }
+    loss_judge(core, to, false, &loss);
+    if (loss.commits != LOSS_NEWEST) {
         appoint_unless_short(
             core, fx, to, "the primary is gone; this one has every acknowledged write");
+    } else if (governor_is_accepted(core, to) || !copies_are_awaited(core, fx, to)) {
+        appoint_unless_short(core, fx, to, MOST_WAL); /* the guarantee had been set aside */
     }
 }
 
@@ -341,7 +371,7 @@ choose(struct core *core, struct effect_list *fx, const struct candidate *list, 
     } else if (s->declaration.failover == FAILOVER_DECLARED) {
         choose_declared(core, fx, d);
     } else {
-        complete(core, fx, choice(core, list, n), "the primary is gone; this one has the most WAL");
+        complete(core, fx, choice(core, list, n), MOST_WAL);
     }
 }
 

@@ -382,6 +382,7 @@ struct governor {
     uint64_t fetch_lsn;
     uint64_t fetched_lsn; /* how far the successor is, and since when */
     struct mono fetched_at;
+    bool is_surplus_given_up; /* what a member has beyond the guarantee did not arrive */
     struct mono transfer_at;
     struct mono handover_after; /* a pause after one that was called off */
     uint32_t n_handovers_off;   /* in a row, */

@@ -285,6 +285,47 @@ a_member_that_may_not_take_over_gives_its_wal(void **unused)
     assert_nothing_lost();
 }
 
+/* Sessions that turn synchronous_commit off have their commits on whoever was fastest. */
+static void
+a_reader_gives_its_wal_also_where_commits_are_synchronous(void **unused)
+{
+    (void)unused;
+    for (unsigned is_stuck = 0; is_stuck < 2; is_stuck++) {
+        prepare(4, 1, SYNC_QUORUM, 0);
+        for (unsigned i = 0; i < 4; i++) {
+            lab.nodes[i].config.declaration.members[2].kind = MEMBER_READER;
+        }
+        start();
+        lose_primary_behind_the_third();
+        lab.nodes[1].is_stream_cut = is_stuck;
+        const uint64_t readers_lsn = lab.nodes[2].pg.lsn;
+
+        assert_true(readers_lsn > lab.nodes[1].pg.lsn);
+        for (unsigned ms = 0; lab.nodes[1].core.state.opened_reign == 1; ms += 10) {
+            assert_in_range(ms, 0, LONG_MS);
+            lab_run(&lab, 10);
+        }
+        assert_int_equal(lab.nodes[1].core.state.fork_lsn >= readers_lsn, !is_stuck);
+    }
+}
+
+static void
+a_guarantee_that_was_set_aside_spares_no_wait_for_the_best_copy(void **unused)
+{
+    (void)unused;
+    begin(5, 0, SYNC_QUORUM, 0);
+    lab.nodes[0].ails[AIL_SYNC_COMMIT] = true;
+    lab.nodes[3].is_stream_cut = lab.nodes[4].is_stream_cut = true;
+    lose_primary_behind_the_third();
+    lab.nodes[3].is_stream_cut = lab.nodes[4].is_stream_cut = false;
+    const uint64_t best_lsn = lab.nodes[2].pg.lsn;
+
+    assert_true(best_lsn > lab.nodes[1].pg.lsn);
+    lab.nodes[2].start_us = 30000 * SIM_MS;
+    lab_crash_postgres(&lab, 2);
+    assert_true(run_until_successor() >= best_lsn);
+}
+
 static void
 only_an_operator_gives_up_wal_that_cannot_be_fetched(void **unused)
 {
@@ -471,6 +512,8 @@ main(void)
         TEST(a_standby_that_is_still_starting_is_waited_for),
         TEST(a_standby_that_was_down_before_the_others_got_their_wal_is_not_waited_for),
         TEST(a_member_that_may_not_take_over_gives_its_wal),
+        TEST(a_reader_gives_its_wal_also_where_commits_are_synchronous),
+        TEST(a_guarantee_that_was_set_aside_spares_no_wait_for_the_best_copy),
         TEST(only_an_operator_gives_up_wal_that_cannot_be_fetched),
         TEST(a_cluster_is_not_founded_on_the_older_of_two_copies),
         TEST(a_successor_whose_wal_is_damaged_gives_way),
