@@ -409,12 +409,15 @@ static void
 a_reign_is_not_opened_on_a_short_fork(void **unused)
 {
     (void)unused;
-    begin(3, 0, SYNC_QUORUM, 0);
-    lab.nodes[1].pg.is_damaged = lab.nodes[1].ails[AIL_REPLAY_BLOCKED] = true;
-    lab_run(&lab, 500);
-    lab_crash_postgres(&lab, 0);
-    assert_true(run_until_successor() >= acked());
-    assert_int_equal(lab.sim->n_branches, 3);
+    for (unsigned is_synchronous = 0; is_synchronous < 2; is_synchronous++) {
+        begin(3, 0, is_synchronous ? SYNC_QUORUM : SYNC_OFF, 0);
+        lab.nodes[1].pg.is_damaged = lab.nodes[1].ails[AIL_REPLAY_BLOCKED] = true;
+        lab_run(&lab, 500);
+        lab_crash_postgres(&lab, 0);
+        assert_true(run_until_successor() >= acked());
+        assert_int_equal(lab.sim->n_branches, 3);
+        assert_int_equal(lab.sim->last_ack[2].lsn, 0);
+    }
 }
 
 /* ---- synchronous commits ---- */

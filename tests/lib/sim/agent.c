@@ -135,6 +135,9 @@ run_effect(struct sim_node *n, const struct effect *e)
         break;
     case EFFECT_PG:
         n->pg.promote_to = e->pg.next;
+        if (e->pg.op == PG_OP_PROMOTE || e->pg.op == PG_OP_START_PRIMARY) {
+            n->pg.least_fork_lsn = e->pg.least_fork_lsn;
+        }
         postgres_begin_op(n, e->pg.op, e->pg.from);
         break;
     case EFFECT_PG_KILL:

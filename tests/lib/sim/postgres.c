@@ -229,7 +229,7 @@ bool
 postgres_is_live(const struct sim_node *n)
 {
     return n->pg.run == PG_RUN_UP && !n->pg.is_in_recovery &&
-           sim_local_ms(n) < n->pg.page_deadline_ms;
+           sim_local_ms(n) < n->pg.page_deadline_ms && branch_of(n)->fork >= n->pg.least_fork_lsn;
 }
 
 /* The guardian sleeps on the lease too. */

@@ -172,6 +172,7 @@ struct sim_pg {
     uint8_t op;
     char op_from[HA_ADDRESS_MAX];
     uint32_t promote_to; /* the number of the timeline that a promotion begins */
+    uint64_t least_fork_lsn; /* on the lease page */
     uint64_t op_life;
     uint64_t work;           /* what is seen of an operation's progress */
     bool is_checkpoint_lost; /* it ends with a time-out */
