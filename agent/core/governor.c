@@ -235,8 +235,8 @@ choose_declared(struct core *core, struct effect_list *fx, const struct candidat
     complete(core, fx, d, "the primary is gone; this one is declared");
 }
 
-/* `most` has all that the guarantee covers. A member that no commit waits for, such as a reader, may
- * have more, of sessions that wait for nobody. It is the source while its WAL arrives. */
+/* `most` has all that the guarantee covers. A member that no commit waits for, such as a reader,
+ * may have more, of sessions that wait for nobody. It is the source while its WAL arrives. */
 static const struct candidate *
 source_of_surplus(struct core *core,
                   struct candidate all[HA_MEMBER_SLOTS],

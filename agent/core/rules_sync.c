@@ -20,6 +20,7 @@
 #include "store/sync.h"
 #include "store/voters.h"
 
+#define REPLAY_STILL_MS 3000
 #define LOOK_MAX_MS 1000
 #define LOOKS_APPLIED 2 /* the second look began when the rule was in force everywhere */
 
@@ -70,6 +71,30 @@ judge_override(struct core *core)
     }
 }
 
+/* One whose replay holds commits up does not count. It stays away when no commit waits any more,
+ * or the next one would wait for it again. */
+static void
+note_streaming(struct core *core, const struct member *m)
+{
+    const size_t at = (size_t)(m - core->state.members);
+    const struct peer_view *p = core_peer(core, m->id);
+    const struct pg_facts *pg = peer_is_fresh(core, p) ? &p->status.pg : NULL;
+    struct sync_replay *r = &core->sync.replays[at];
+
+    if (pg != NULL && (pg->replay_lsn != r->lsn || pg->replay_lsn >= pg->lsn)) {
+        r->lsn = pg->replay_lsn;
+        r->moved_at = core->now;
+    }
+    const bool is_still = pg != NULL && (pg->replay != PG_REPLAY_RUNS ||
+                                         mono_sub(core->now, r->moved_at) > REPLAY_STILL_MS);
+
+    r->holds_commits_up = is_still && (r->holds_commits_up || core->pg.awaits_replay);
+    if (!r->holds_commits_up) {
+        core->sync.streamed_id[at] = m->id;
+        core->sync.streamed_at[at] = core->now;
+    }
+}
+
 void
 sync_on_facts(struct core *core, const struct pg_sync *seen)
 {
@@ -86,7 +111,7 @@ sync_on_facts(struct core *core, const struct pg_sync *seen)
         const struct member *m = state_member_at(&core->state, seen->standbys[i].address);
 
         if (m != NULL) {
-            sync_note_streaming(core, m);
+            note_streaming(core, m);
         }
     }
 }

@@ -95,29 +95,6 @@ eligible(const struct core *core)
     return set;
 }
 
-/* It stays away when no commit waits any more, or the next one would wait for it again. */
-void
-sync_note_streaming(struct core *core, const struct member *m)
-{
-    const size_t at = (size_t)(m - core->state.members);
-    const struct peer_view *p = core_peer(core, m->id);
-    const struct pg_facts *pg = peer_is_fresh(core, p) ? &p->status.pg : NULL;
-    struct sync_replay *r = &core->sync.replays[at];
-
-    if (pg != NULL && (pg->replay_lsn != r->lsn || pg->replay_lsn >= pg->lsn)) {
-        r->lsn = pg->replay_lsn;
-        r->moved_at = core->now;
-    }
-    const bool is_still =
-        pg != NULL && (pg->replay != PG_REPLAY_RUNS || mono_sub(core->now, r->moved_at) > AWAY_MS);
-
-    r->holds_commits_up = is_still && (r->holds_commits_up || core->pg.awaits_replay);
-    if (!r->holds_commits_up) {
-        core->sync.streamed_id[at] = m->id;
-        core->sync.streamed_at[at] = core->now;
-    }
-}
-
 /* It streams, and has nearly everything. */
 static bool
 is_close(const struct core *core, const char *address)

@@ -20,7 +20,4 @@ struct sync_rule sync_weakest(const struct core *core);
 /* The whole server uses the newest configuration. */
 bool sync_is_applied(const struct core *core);
 
-/* Notes that the member streams, unless its replay holds commits up. */
-void sync_note_streaming(struct core *core, const struct member *m);
-
 #endif

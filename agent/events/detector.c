@@ -494,20 +494,6 @@ watch_archiver(const struct look *l)
     }
 }
 
-static void
-watch_slots(const struct look *l)
-{
-    const struct pg_lost_slots *lost = &l->core->pg.lost_slots;
-    const char *name = l->core->config.name;
-
-    if (lost->n_news > l->d->n_slot_losses) {
-        struct cluster_event e = event_about(l->core, HAPPENED_SLOT_LOST, name, RULE_SLOTS_LOST);
-
-        l->d->n_slot_losses = lost->n_news;
-        report(l->d, &e, "%s has lost the replication slots %s", name, lost->newest);
-    }
-}
-
 /* What cannot be judged at present stays as it was: a member that is cut off must not report the
  * others as lost, and without a primary neither readiness nor the guarantee means anything. */
 static void
@@ -519,7 +505,6 @@ watch_conditions(const struct look *l)
 
     watch_majority(l, has_majority);
     watch_archiver(l);
-    watch_slots(l);
     if (has_majority) {
         for (size_t i = 0; i < l->roster.n; i++) {
             watch_member(l, &l->roster.at[i]);

@@ -50,7 +50,6 @@ struct detector {
     struct detector_condition guarantee;
     struct detector_condition readiness;
     struct detector_condition archiver;
-    uint32_t n_slot_losses; /* that were reported */
     struct mono looked_at;
     unsigned n_looks;
 };

@@ -188,24 +188,6 @@ pg_report_logins(struct postgres *pg, enum pg_logins logins)
 }
 
 void
-pg_report_unlogged(struct postgres *pg, bool has_rows)
-{
-    if (pg->facts.has_unlogged_rows != has_rows) {
-        pg->facts.has_unlogged_rows = has_rows;
-        pg_report_tell(pg);
-    }
-}
-
-void
-pg_report_lost_slots(struct postgres *pg, const struct pg_lost_slots *lost)
-{
-    if (pg->facts.lost_slots.n != lost->n || pg->facts.lost_slots.n_news != lost->n_news) {
-        pg->facts.lost_slots = *lost;
-        pg_report_tell(pg);
-    }
-}
-
-void
 pg_report_lingers(struct postgres *pg, uint64_t shutdown_lsn)
 {
     pg->facts.lingers_lsn = shutdown_lsn;

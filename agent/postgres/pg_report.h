@@ -60,7 +60,5 @@ void pg_report_refused(struct postgres *pg, const char refused[PG_PENDING_MAX]);
 void pg_report_held(struct postgres *pg);
 void pg_report_pending(struct postgres *pg, const char pending[PG_PENDING_MAX]);
 void pg_report_version(struct postgres *pg, uint32_t major);
-void pg_report_unlogged(struct postgres *pg, bool has_rows);
-void pg_report_lost_slots(struct postgres *pg, const struct pg_lost_slots *lost);
 
 #endif

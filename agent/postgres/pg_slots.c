@@ -217,13 +217,21 @@ is_primarys(const struct pg_answer *answer)
     return answer->rc == HA_OK && answer->n_rows > 0 && pg_answer_get(answer, 0, 0)[0] == 'f';
 }
 
+/* The list of logical slots in the facts, emptied. */
+static char *
+begin_names(struct postgres *pg)
+{
+    char *names = pg->look.logical_slots;
+
+    return memset(names, 0, sizeof pg->look.logical_slots);
+}
+
 /* PostgreSQL copies only those with `failover` to the standbys. */
 static void
 name_logical(struct postgres *pg, const struct pg_answer *answer)
 {
-    char *names = pg->look.logical_slots;
+    char *names = begin_names(pg);
 
-    memset(names, 0, sizeof pg->look.logical_slots);
     for (int i = 0; i < answer->n_rows; i++) {
         if (strcmp(pg_answer_get(answer, i, 2), "logical") == 0 &&
             strcmp(pg_answer_get(answer, i, 4), "true") != 0) {
@@ -270,12 +278,11 @@ on_copies(void *data, const struct pg_answer *answer)
     struct postgres *pg = data;
     struct pg_slots_control *s = pg->slots;
     struct user_slot list[USER_SLOTS_MAX];
-    char *names = pg->look.logical_slots;
 
     if (answer->rc == HA_OK) {
         const size_t n = take_users(answer, list);
+        char *names = begin_names(pg);
 
-        memset(names, 0, sizeof pg->look.logical_slots);
         for (size_t i = 0; i < s->known.n; i++) {
             const struct user_slot *copy = user_slot_find(list, n, s->known.at[i].name);
 
@@ -430,7 +437,7 @@ users_care(struct postgres *pg)
     }
     if (s->was_in_recovery && !pg->facts.is_in_recovery) {
         s->is_check_due = false;
-        memset(pg->look.logical_slots, 0, sizeof pg->look.logical_slots);
+        (void)begin_names(pg);
         s->users_at_ms = s->users_rest_ms = 0;
     }
     s->was_in_recovery = pg->facts.is_in_recovery;

@@ -129,6 +129,19 @@ exists(const struct postgres *pg, const struct known_slots *known, const char *n
     return user_slot_find(known->at, known->n, name) != NULL || access(path, F_OK) == 0;
 }
 
+static void
+report(struct postgres *pg, const struct pg_lost_slots *lost)
+{
+    struct pg_facts f;
+
+    if (pg->facts.lost_slots.n != lost->n || pg->facts.lost_slots.n_news != lost->n_news) {
+        memcpy(&f, &pg->facts, sizeof f);
+        f.lost_slots = *lost;
+        pg_report_take(pg, &f);
+        pg_report_tell(pg);
+    }
+}
+
 void
 lost_slots_care(struct postgres *pg, struct lost_slots *lost, const struct known_slots *known)
 {
@@ -164,5 +177,5 @@ lost_slots_care(struct postgres *pg, struct lost_slots *lost, const struct known
     memcpy(facts.newest, lost->news, sizeof facts.newest);
     facts.n_news = lost->n_news;
     facts.n = (uint32_t)n;
-    pg_report_lost_slots(pg, &facts);
+    report(pg, &facts);
 }

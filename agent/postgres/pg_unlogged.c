@@ -71,6 +71,19 @@ job_run(uv_work_t *work)
 }
 
 static void
+report(struct postgres *pg, bool has_rows)
+{
+    struct pg_facts f;
+
+    if (pg->facts.has_unlogged_rows != has_rows) {
+        memcpy(&f, &pg->facts, sizeof f);
+        f.has_unlogged_rows = has_rows;
+        pg_report_take(pg, &f);
+        pg_report_tell(pg);
+    }
+}
+
+static void
 job_done(uv_work_t *work, int status)
 {
     struct postgres *pg = work->data;
@@ -81,7 +94,7 @@ job_done(uv_work_t *work, int status)
         pg_close_release(pg);
     } else if (status == 0) {
         u->at_ms += u->took_ns * REST_FACTOR / 1000000;
-        pg_report_unlogged(pg, u->is_found);
+        report(pg, u->is_found);
     }
 }
 
@@ -92,7 +105,7 @@ pg_unlogged_on_look(struct postgres *pg)
     const uint64_t now = uv_now(pg->config.loop);
 
     if (pg->facts.is_in_recovery) {
-        pg_report_unlogged(pg, false);
+        report(pg, false);
     } else if (!u->is_job_running && now >= u->at_ms) {
         u->at_ms = now + EVERY_MS;
         u->is_job_running = uv_queue_work(pg->config.loop, &u->work, job_run, job_done) == 0;

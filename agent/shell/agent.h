@@ -153,6 +153,7 @@ struct agent {
     struct agent_edit *edit;         /* document_edit.c; NULL = none is under way */
     struct agent_schedule *schedule; /* schedule.c */
     struct agent_diverged *diverged; /* diverged.c */
+    uint32_t n_slot_losses;          /* that were announced */
     struct agent_backup *backup;     /* backup.c */
     struct api_cache pages;
     struct api_figures figures;

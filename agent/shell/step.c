@@ -8,6 +8,7 @@
 #include "agent/shell/beat.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/diverged.h"
+#include "agent/shell/slots_lost.h"
 #include "store/span.h"
 
 /* An event with copies of what it borrows, for those that come while a step runs. */
@@ -64,6 +65,7 @@ step(struct agent *agent, const struct event *event)
     api_cache_expire(&agent->pages);
     decide_step(&agent->core, &e, &agent->effects);
     agent_diverged_follow(agent);
+    agent_slots_lost_follow(agent);
     beat_follow(agent);
     api_figures_observe(&agent->figures, &agent->core, &e, &agent->effects);
     agent->run_effects(agent, &agent->effects);

@@ -56,7 +56,8 @@ def a_commit_whose_wait_is_cancelled_stays_invisible_until_the_standbys_have_it(
     for how, *statements in (
             ("cancel", "COMMIT PREPARED '1'"), ("terminate", "COMMIT PREPARED '2'"),
             ("cancel", "INSERT INTO pay VALUES (4)"), ("terminate", "INSERT INTO pay VALUES (5)"),
-            ("", timeouts.replace("1s", "3s"), "DO 'BEGIN INSERT INTO pay VALUES (6); COMMIT; END'")):
+            ("", timeouts.replace("1s", "3s"),
+             "DO 'BEGIN INSERT INTO pay VALUES (6); COMMIT; END'")):
         psql, pid = waiting_commit(lab, primary, *statements)
         if how:
             primary.sql(f"SELECT pg_{how}_backend({pid})")

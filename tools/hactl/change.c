@@ -44,23 +44,6 @@ change_asks(const struct context *c)
     return !c->options.is_forced && isatty(STDIN_FILENO) == 1 && isatty(fileno(c->err)) == 1;
 }
 
-void
-change_say_risk(struct change *ch)
-{
-    struct answers answers;
-    const json_t *best = change_asks(ch->context) ? change_look(ch, &answers, false) : NULL;
-
-    if (best == NULL) {
-        return;
-    }
-    if (picture_text(best, "at_risk")[0] != 0) {
-        (void)fprintf(ch->context->err,
-                      "At risk if the primary changes: %s\n",
-                      picture_text(best, "at_risk"));
-    }
-    answers_free(&answers);
-}
-
 bool
 change_confirm(struct change *ch, const char *fmt, ...)
 {

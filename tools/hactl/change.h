@@ -28,9 +28,6 @@ bool change_asks(const struct context *c);
 /* Asks, if change_asks(). False, after a message, for any answer but yes within --timeout. */
 bool change_confirm(struct change *ch, const char *fmt, ...) HA_PRINTF(2, 3);
 
-/* Before the question of an act that may move the primary: what that would lose, if anything. */
-void change_say_risk(struct change *ch);
-
 /* Says it to one agent after the other until one took it, or refused it. */
 enum exit_status change_post(struct change *ch, const char *path, const json_t *body);
 

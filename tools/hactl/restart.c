@@ -16,6 +16,7 @@
 #include "agent/core/rules.h"
 #include "tools/hactl/node.h"
 #include "tools/hactl/schedule.h"
+#include "tools/hactl/switchover.h"
 
 #define LOOK_AGAIN_MS 100
 #define BUSY_MS 5000 /* an agent refuses while a short operation of its own is under way */
@@ -427,7 +428,7 @@ restart(struct rolling *r, json_t *conditions)
         }
         return schedule_restarts(&r->ch, &members, conditions);
     }
-    change_say_risk(&r->ch);
+    switchover_say_risk(&r->ch);
     if (!change_confirm(&r->ch,
                         "Restart PostgreSQL on %s%s%s?",
                         o->is_any ? "one of " : "",
