@@ -417,6 +417,7 @@ a_reign_is_not_opened_on_a_short_fork(void **unused)
         assert_true(run_until_successor() >= acked());
         assert_int_equal(lab.sim->n_branches, 3);
         assert_int_equal(lab.sim->last_ack[2].lsn, 0);
+        assert_true(lab.nodes[1].pg.least_fork_lsn > lab.sim->branches[1].fork);
     }
 }
 
