@@ -29,4 +29,4 @@ def test_faults(seed, nodes, commits, pytestconfig, record_property):
 @needs_disks
 @pytest.mark.full
 def test_power_cuts(record_property):
-    programs.run_counting(record_property, "tests/chaos/run", "--cuts=75")
+    programs.run_counting(record_property, "tests/chaos/run", "--cuts=150")

@@ -135,6 +135,7 @@ class Watcher(threading.Thread):
 
 class Trial:
     CLIENTS = ()  # options of client.c
+    n_witnesses = 0  # among the nodes
 
     def __init__(self, seed, nodes, seconds, replication, only=None):
         self.seed, self.n_nodes, self.seconds = seed, nodes, seconds
@@ -165,7 +166,8 @@ class Trial:
 
     def build(self):
         build = os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
-        self.lab = labs.Lab(f"{self.folder}/lab", nodes=self.n_nodes, failover="auto",
+        self.lab = labs.Lab(f"{self.folder}/lab", nodes=self.n_nodes - self.n_witnesses,
+                            witnesses=self.n_witnesses, failover="auto",
                             lease_ms=LEASE_MS, env=self.env)
         self.lab.up()
         clocks = random.Random(self.seed)
@@ -186,7 +188,7 @@ class Trial:
         self.attempts = f"{self.folder}/attempts.txt"
         self.client = subprocess.Popen(
             ["ip", "netns", "exec", f"{self.lab.prefix}-sw", f"{build}/tests/chaos/client",
-             "--hosts", ",".join(n.ip for n in self.lab.nodes), "--seconds",
+             "--hosts", ",".join(n.ip for n in self.lab.databases), "--seconds",
              str(int(self.seconds) + 3600), "--out", self.attempts, *self.CLIENTS],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             env={**os.environ, "PGPASSFILE": f"{self.lab.dir}/secrets/pgpass"},
@@ -194,7 +196,8 @@ class Trial:
         self.tail = Tail(self.attempts)
         now = labs.boottime_ns()
         labs.wait_for("the first write", lambda: self.tail.acknowledged_since(now))
-        rest.wait(self.lab)
+        if not (self.n_witnesses and self.replication == "sync"):  # never ready for a failover
+            rest.wait(self.lab)
         self.watcher = Watcher(self.lab, f"{self.folder}/status.jsonl")
         self.watcher.start()
 
@@ -242,9 +245,9 @@ class Trial:
         primary = self.lab.node(host)
         n = primary.sql("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' "
                         "AND NOT pg_is_in_recovery()", check=False)
-        if n is None or int(n) < self.n_nodes - 1:
+        if n is None or int(n) < len(self.lab.databases) - 1:
             return self.not_yet(f"{n} stream from {primary.name}")
-        for x in self.lab.nodes:
+        for x in self.lab.databases:
             if x is not primary and not x.is_streaming():
                 return self.not_yet(f"{x.name} does not stream")
         if any(p.poll() is None for p in self.faults.talks):
@@ -307,7 +310,7 @@ class Trial:
         lsn = primary.sql("SELECT pg_current_wal_insert_lsn()")
         want = primary.sql(digest, seconds=120)
         bad = []
-        for n in self.lab.nodes:
+        for n in self.lab.databases:
             if n is primary:
                 continue
             labs.wait_for(f"{n.name} to replay {lsn}", lambda n=n: n.sql(
@@ -318,7 +321,7 @@ class Trial:
         return bad
 
     def judge(self, primary):
-        primaries = [n.name for n in self.lab.nodes if n.is_writable()]
+        primaries = [n.name for n in self.lab.databases if n.is_writable()]
         self.stop_client()
         # What the client asked for last may commit after its end.
         labs.wait_for("the client's sessions to end", lambda: primary.sql(
@@ -355,7 +358,8 @@ class Trial:
 
     def run(self, keep=False):
         """True when all is well."""
-        name = f"seed {self.seed}, {self.n_nodes} nodes, {self.replication}"
+        name = (f"seed {self.seed}, {self.n_nodes} nodes{' with a witness' * self.n_witnesses}, "
+                f"{self.replication}")
         begun = time.monotonic()
         with open(f"{self.folder}/schedule.txt", "w", encoding="ascii") as f:
             f.write(f"# {self.command}\n" + "".join(f"{x}\n" for x in self.plan))
@@ -434,6 +438,7 @@ class Cuts(Trial):
     def __init__(self, seed, nodes, n_cuts, replication):
         super().__init__(seed, nodes, 0, replication)
         self.n_cuts = n_cuts
+        self.n_witnesses = seed // 3 % 2
 
     @property
     def command(self):
