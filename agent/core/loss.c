@@ -31,6 +31,14 @@ is_guaranteed(const struct core *core, const struct status *writer)
             phase == SYNC_PHASE_CHANGING || phase == SYNC_PHASE_WAITING);
 }
 
+/* A holder that keeps its reign may have gone on since it said where its WAL ends. One whose
+ * timeline is not on record may have acknowledged commits there. */
+static bool
+has_last_record(const struct core *core, const struct candidate *to)
+{
+    return core->state.is_vacant && core->state.is_opened && copies_is_complete(core, to);
+}
+
 static void
 describe(const struct core *core, struct loss *out)
 {
@@ -74,7 +82,7 @@ loss_judge(const struct core *core,
     if (core->state.sysid == 0) {
         return;
     }
-    if (is_switchover || (to != NULL && copies_is_complete(core, to))) {
+    if (is_switchover || (to != NULL && has_last_record(core, to))) {
         out->commits = LOSS_NONE;
     } else if (is_guaranteed(core, writer)) {
         out->commits = LOSS_UNACKNOWLEDGED;

@@ -10,11 +10,13 @@
 #define EVERY_STEPS 251         /* anybody may ask, in any state */
 #define EVERY_STEPS_IN_DOUBT 13 /* and does while nobody writes */
 
+/* A reign acknowledges commits before its timeline is on record. */
 static struct sim_place
 last_commit(const struct sim *sim, const struct state *s)
 {
-    return (struct sim_place){sim->last_ack[s->opened_reign].branch,
-                              sim->last_ack[s->opened_reign].lsn};
+    const uint64_t reign = sim->last_ack[s->reign].lsn != 0 ? s->reign : s->opened_reign;
+
+    return (struct sim_place){sim->last_ack[reign].branch, sim->last_ack[reign].lsn};
 }
 
 static bool
