@@ -98,8 +98,10 @@ settle(struct sim *sim, struct result *r)
     unsigned n_helps = 0;
     char why[160] = "";
 
-    /* What hangs twice has twice the time. */
-    while (sim->now < helped_at + SETTLE_US + 3 * sim->hangs_us &&
+    /* What hangs twice has twice the time. A member that is gone is waited for first. */
+    while (sim->now <
+               helped_at + SETTLE_US + 3 * sim->hangs_us +
+                   (sim->has_lasting_fault ? sim->nodes[0].config.boot_grace_ms * SIM_MS : 0) &&
            sim_run(sim, sim->now + 100 * SIM_MS)) {
         const uint16_t rule = operator_look(sim, &person, is_helped);
 
