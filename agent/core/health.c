@@ -33,6 +33,9 @@ static void
 note_host(struct health *h, const struct pg_probe *p, uint64_t reserve, struct mono now)
 {
     space_note(&h->space, p->free_bytes, p->total_bytes != 0 ? reserve : 0, now);
+    if (p->has_made_ballast) { /* the room that it takes is no pace at which the disk fills */
+        h->space.at = (struct mono){0};
+    }
     h->host = *p;
     h->host_at = now;
     h->n_gone = p->is_data_gone ? h->n_gone + 1 : 0;

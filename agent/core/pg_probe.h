@@ -27,6 +27,7 @@ struct pg_probe {
     bool is_data_gone;
     bool is_read_only;
     bool is_tablespace_full;
+    bool has_made_ballast;      /* after it has measured the room */
     bool is_postmaster_stopped; /* by a signal, or in a debugger */
     uint16_t n_stuck;    /* processes of the server that do not run on: stopped, or in one and the
                             same wait for the disk */

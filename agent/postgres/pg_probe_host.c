@@ -155,6 +155,7 @@ keep_ballast(struct pg_probe_job *job)
     } else if (!job->probe.is_data_gone && !job->probe.is_read_only &&
                job->probe.free_bytes >= ROOM_FOR_BALLAST * job->ballast_bytes) {
         make_ballast(job, dir, name, &data);
+        job->probe.has_made_ballast = true;
     }
     (void)close(dir);
 }

@@ -34,6 +34,8 @@ def wait_ballast(node):
 
 def fill(node, leave_mb):
     """A foreign file takes all of the node's disk but so much."""
+    check(os.stat(node.dir).st_dev != os.stat(f"/proc/{node.init.pid}/root{node.dir}/data").st_dev,
+          f"{node.name} has no disk of its own, and would fill that of all tests")
     size = free_mb(node) - leave_mb
     node.exec("fallocate", "-l", f"{size}MiB", f"{node.dir}/data/foreign", check=leave_mb > 0)
     if leave_mb == 0:

@@ -203,6 +203,21 @@ a_low_disk_is_told_before_it_is_full_and_once(void **state)
 }
 
 static void
+the_ballast_does_not_count_as_a_disk_that_fills(void **state)
+{
+    struct pg_probe p = host(4 * (uint64_t)RESERVE);
+
+    (void)state;
+    begin();
+    answer(1000, true, true, true);
+    p.has_made_ballast = true;
+    look(1000, &p);
+    p = host(3 * (uint64_t)RESERVE);
+    look(1500, &p);
+    assert_int_equal(judge(1500), HEALTH_WELL);
+}
+
+static void
 a_disk_that_fills_fast_is_low_seconds_before(void **state)
 {
     struct pg_probe p = host(1000ULL << 20);
@@ -288,6 +303,7 @@ main(void)
         cmocka_unit_test(errors_in_place_of_commits_are_an_illness),
         cmocka_unit_test(a_postmaster_stopped_for_the_limit_is_hung),
         cmocka_unit_test(a_low_disk_is_told_before_it_is_full_and_once),
+        cmocka_unit_test(the_ballast_does_not_count_as_a_disk_that_fills),
         cmocka_unit_test(a_disk_that_fills_fast_is_low_seconds_before),
         cmocka_unit_test(gone_data_and_a_read_only_disk_need_two_looks),
         cmocka_unit_test(who_did_not_listen_blames_nobody),
