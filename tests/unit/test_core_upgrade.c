@@ -330,7 +330,7 @@ the_log_takes_the_switch_or_the_way_back_and_never_both(void **unused)
     const struct state held = *state_at(1);
     const uint64_t other = lab.nodes[1].core.durable.id;
     struct command appoint = {.type = COMMAND_APPOINT,
-                              .appoint = {held.reign + 1, other, held.sync_epoch, 0, "", {0}}};
+                              .appoint = {.reign = held.reign + 1, .holder = other, .epoch = held.sync_epoch}};
 
     s = held;
     assert_int_equal(apply_step(&s, other, UPGRADE_STEP_SWITCH), HA_EREFUSED);

@@ -200,5 +200,8 @@ main(void)
         cmocka_unit_test(random_digits_always_pass),
     };
 
+    if (getenv("CMOCKA_MESSAGE_OUTPUT") != NULL) { /* the cases clear the environment */
+        cmocka_set_message_output(CM_OUTPUT_TAP);
+    }
     return cmocka_run_group_tests(tests, enter_directory, remove_directory);
 }
