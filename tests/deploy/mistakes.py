@@ -77,7 +77,7 @@ def every_honest_mistake_is_reported_with_its_line():
     _, status, said = check_with("")
     if status != 0 or "note" in said:
         yield f"the file as it is shipped: {status}: {said}"
-    with ThreadPoolExecutor(harness.JOBS) as pool:
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
         outcomes = pool.map(check_with, [line for line, _ in MISTAKES])
     for (line, wanted), (number, status, said) in zip(MISTAKES, outcomes):
         named = [x for x in said.splitlines() if f"hawser.env line {number}:" in x]

@@ -8,6 +8,7 @@ import clusters
 import harness
 
 PROOF_MAX = 160
+WITHOUT_ATTACK = ("reinits_fences_and_forced_acts_are_on_record",)  # and on_supply, of builds
 
 
 class Run(clusters.Run):
@@ -15,7 +16,7 @@ class Run(clusters.Run):
 
     def call(self, function):
         function(self)
-        makes_none = function.__module__ == "on_supply"  # it looks at builds
+        makes_none = function.__module__ == "on_supply" or function.__name__ in WITHOUT_ATTACK
         harness.check(self.n_repelled or makes_none, "the scenario has made no attack")
 
     def repelled(self, attack, has_failed, proof):

@@ -1,6 +1,7 @@
 """An eavesdropper records a cluster's whole life, and finds no password, verifier or row in it."""
 import base64
 import os
+import re
 import struct
 
 from capture import Capture
@@ -73,9 +74,9 @@ def is_encrypted(flow):
 
 
 def is_known_to_be_clear(flow):
-    """PCP has no TLS, nor has a cancel request before libpq 17; the lab polls with plain curl."""
+    """PCP has no TLS, nor has a cancel request before libpq 17; the lab polls in clear."""
     return (flow.port == gateways.PCP_PORT or flow.data.startswith(CANCEL_REQUEST)
-            or (flow.client == CLIENT and b"User-Agent: curl/" in flow.data))
+            or (flow.client == CLIENT and re.search(b"User-Agent: (curl/|lab)", flow.data)))
 
 
 def send_control(lab, capture, texts):

@@ -31,7 +31,7 @@ def get(namespace: str, host: str, port: int, path: str, seconds: float) -> tupl
             connection.sock = socket_in(namespace)
             connection.sock.settimeout(seconds)
             connection.sock.connect((host, port))
-            connection.request("GET", path, headers={"Accept": "*/*"})
+            connection.request("GET", path, headers={"Accept": "*/*", "User-Agent": "lab"})
             answer = connection.getresponse()
             return answer.status, answer.read().decode(errors="replace")
     except (OSError, http.client.HTTPException) as error:
