@@ -119,12 +119,12 @@ api_upgrade_parse(const json_t *body, struct event *out, struct api_answer *refu
 }
 
 void
-api_upgrade_report(const char *lines, struct api_answer *out)
+api_upgrade_report(const char *lines, uint64_t number, struct api_answer *out)
 {
     json_t *list = json_array();
 
     for (const char *end; (end = strchr(lines, '\n')) != NULL; lines = end + 1) {
         (void)json_array_append_new(list, json_stringn(lines, (size_t)(end - lines)));
     }
-    api_answer_json(out, 200, json_pack("{s:o}", "lines", list));
+    api_answer_json(out, 200, json_pack("{s:o,s:I}", "lines", list, "number", (json_int_t)number));
 }

@@ -18,6 +18,6 @@ void api_upgrade_put_metrics(struct metrics_page *page, const struct core *core)
 bool api_upgrade_parse(const json_t *body, struct event *out, struct api_answer *refusal);
 
 /* GET /hawser/upgrade/report, of lines that each end with a newline. */
-void api_upgrade_report(const char *lines, struct api_answer *out);
+void api_upgrade_report(const char *lines, uint64_t number, struct api_answer *out);
 
 #endif

@@ -191,7 +191,10 @@ say_report(struct upgrade *u)
         return;
     }
     client_send(&u->holder, 0, "GET", PATH "/report", NULL, &a);
-    const json_t *lines = json_object_get(a.json, "lines");
+    const int64_t number = picture_int(a.json, "number");
+    /* Until its first job begins, the holder has the report of the attempt before. */
+    const json_t *lines =
+        number != 0 && number < u->number ? NULL : json_object_get(a.json, "lines");
 
     for (size_t i = 0; i < json_array_size(lines); i++) {
         if (json_is_string(json_array_get(lines, i))) {

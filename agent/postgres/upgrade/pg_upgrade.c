@@ -25,6 +25,7 @@ struct pg_upgrade {
     bool is_awaited;            /* by pg_close.c */
     struct upgrade_facts facts; /* as they are told next */
     char report[REPORT_MAX];
+    uint64_t reported; /* the number of the attempt that the report is about; 0 = not known */
 };
 
 /* The word for the program, and the stages before and after it; STAGE_NONE = it is not changed. */
@@ -242,6 +243,7 @@ begin(struct postgres *pg, struct err *err)
     }
     if (job == JOB_PREPARE) {
         u->report[0] = 0;
+        u->reported = u->order.number;
         rc = upgrade_dirs_check_free(pg, err);
     }
     if (rc == HA_OK && JOBS[job].before != STAGE_NONE &&
@@ -280,8 +282,9 @@ pg_upgrade_disk(const struct postgres *pg)
 }
 
 const char *
-pg_upgrade_report(const struct postgres *pg)
+pg_upgrade_report(const struct postgres *pg, uint64_t *number)
 {
+    *number = pg->upgrade->reported;
     return pg->upgrade->report;
 }
 

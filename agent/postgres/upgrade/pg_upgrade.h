@@ -24,7 +24,8 @@ struct upgrade_disk pg_upgrade_disk(const struct postgres *pg);
 /* Begins a job, or with JOB_NONE ends the one that runs. */
 void pg_upgrade_order(struct postgres *pg, const struct upgrade_order *order);
 
-/* The lines for the operator since the last JOB_PREPARE, printable and each with its newline. */
-const char *pg_upgrade_report(const struct postgres *pg);
+/* The lines for the operator since the last JOB_PREPARE, printable and each with its newline.
+ * `number` is that job's attempt; 0 = it ran before the agent's start. */
+const char *pg_upgrade_report(const struct postgres *pg, uint64_t *number);
 
 #endif
