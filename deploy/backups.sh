@@ -2,7 +2,7 @@
 # Part of deploy/hawser: what the databases need for backups, and `restore` (docs/guide/backup-and-recovery.md).
 # shellcheck disable=SC2154,SC2034
 
-restore_to='' restore_cluster=''
+restore_to='' restore_cluster='' restore_timeline=''
 
 set_restore_target() {
     [ -z "$restore_to" ] || die "restore: allowed: one of --time, --lsn and --latest"
@@ -20,6 +20,7 @@ file_of_backups() {
         mounts+="      - {type: bind, source: \"$HA_BACKUP\", target: \"$HA_BACKUP\"}"$'\n'
     [[ ${HA_RESTORE_FROM:-} != /* || $HA_RESTORE_FROM = "${HA_BACKUP:-}" ]] ||
         mounts+="      - {type: bind, source: \"$HA_RESTORE_FROM\", target: \"$HA_RESTORE_FROM\", read_only: true}"$'\n'
+    [[ ${PGBACKREST_REPO1_TYPE:-} != @(azure|gcs|sftp) ]] || mounts='' # the path is not the node's
     [ -n "${HA_BACKUP:-}$mounts" ] || return 0
     {
         printf 'version: "3.8"\nservices:\n  database:\n'
@@ -41,7 +42,7 @@ is_restoring() {
 keep_restore() {
     local name
     if [ -z "$restore_to${HA_RESTORE_FROM:-}" ] && is_restoring; then
-        for name in HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER; do
+        for name in HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE; do
             export "$name=$(service_env "${STACK}_database" "$name")"
         done
         say "note: the restore from $HA_RESTORE_FROM has not ended, and goes on" >&2
@@ -53,16 +54,18 @@ wait_restored() {
     local said silent_since=$SECONDS
     while :; do
         said=$(ask_agents hactl status 2>&1) || true
+        [ ! -t 2 ] || printf '\r\e[K' >&2
         if grep '^Restored: ' <<<"$said"; then
             return 0
         elif [[ $said = *"nothing was restored"* ]]; then
             die "nothing was restored: the volumes of $STACK have data already, and these are in service now;" \
                 "allowed: another STACK, or remove the stack and the volume ${STACK}_database of each node"
-        elif grep -m 1 -o 'initdb fails: .*' <<<"$said" >&2; then
+        elif { grep '^Restore fails: ' <<<"$said" || grep -m 1 -o 'initdb fails: .*' <<<"$said"; } >&2; then
             die "the restore fails, and is tried again every 30 s. The whole reason: $(me logs)." \
                 "Repeat this command with other options or variables"
         elif [[ $said = *"Cluster: "* ]]; then
             silent_since=$SECONDS
+            [ ! -t 2 ] || printf '\r\e[K%s' "$(grep '^Restoring: ' <<<"$said")" >&2
         elif [ $((SECONDS - silent_since)) -ge 600 ]; then
             tell_tasks
             die "the agents have founded no cluster: $(me status)"
@@ -80,6 +83,7 @@ restore() {
         die "the stack $STACK exists, and a restore founds a new cluster; allowed: another STACK, or" \
             "remove this stack first"
     export HA_RESTORE_FROM=$from HA_RESTORE_TO=$restore_to HA_RESTORE_CLUSTER=$restore_cluster
+    export HA_RESTORE_TIMELINE=$restore_timeline
     wait='' # that would give up after ten minutes
     deploy
     say "restoring; an interruption here does not stop it: $(me status)"

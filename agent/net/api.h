@@ -57,6 +57,12 @@ struct api_hooks {
     uint64_t n_waiting; /* events */
 };
 
+struct api_copy {
+    uint64_t done_bytes;
+    uint64_t total_bytes; /* 0 = nothing is being copied */
+    uint64_t rate;        /* bytes a second */
+};
+
 /* What is rendered, at one moment. */
 struct api_view {
     const struct core *core;
@@ -82,6 +88,8 @@ struct api_view {
     const char *audit_problem;         /* NULL = none */
     const char *certificate_problem;   /* NULL = none */
     const char *restart_waits;         /* why hawser-node does not restart it; NULL = none */
+    const char *restore_failure;       /* "" = none so far; NULL without HA_RESTORE_FROM */
+    struct api_copy backup_copy;       /* of the job that runs on this member */
     struct api_declared declared;
     struct api_hooks hooks;
     const char *settings_problem; /* why the agent keeps its former settings; NULL = it does not */

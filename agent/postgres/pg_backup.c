@@ -22,6 +22,7 @@ struct pg_backup {
     char cluster[17]; /* "" = not known yet */
     bool has_cloned;
     uint64_t restore_at_ms;
+    char restore_failure[HA_ERR_TEXT_MAX]; /* of the last attempt */
     char data[PG_PATH_MAX];
     char said[HA_ERR_TEXT_MAX];
     void (*done)(struct postgres *pg);
@@ -119,7 +120,7 @@ on_line(struct postgres *pg, const char *line)
     if (strncmp(line, SAYS, strlen(SAYS)) == 0) {
         (void)snprintf(pg->backup->said, sizeof pg->backup->said, "%s", line + strlen(SAYS));
     } else {
-        pg_log_forward(pg, line);
+        pg_source_progress(pg, line);
     }
 }
 
@@ -155,6 +156,8 @@ on_restored(struct postgres *pg, int status)
     struct pg_text origin = {0};
     struct err err = {0};
 
+    pg_source_progress_end(pg);
+    (void)snprintf(b->restore_failure, sizeof b->restore_failure, "%s", status == 0 ? "" : b->said);
     if (status != 0) {
         b->restore_at_ms = uv_now(pg->config.loop) + RESTORE_PAUSE_MS;
         pg_log(pg, LOG_LEVEL_ERROR, "restore_failed", "%s", b->said);
@@ -178,7 +181,7 @@ restore_now(struct postgres *pg)
     /* clang-format off */
     const char *argv[] = {[COMMON_ARGS] = "--repository", c->restore_from,
                           "--cluster", c->restore_cluster, "--target", c->restore_to,
-                          "--user", c->superuser, "restore", NULL};
+                          "--timeline", c->restore_timeline, "--user", c->superuser, "restore", NULL};
     /* clang-format on */
 
     pg_log(pg, LOG_LEVEL_INFO, "restore", "restoring %s to %s", c->restore_from, c->restore_to);
@@ -195,6 +198,12 @@ pg_backup_restore(struct postgres *pg, const char *data, void (*done)(struct pos
     b->done = done;
     pg_op_step_after(
         pg, now < b->restore_at_ms ? (unsigned)(b->restore_at_ms - now) : 0, restore_now);
+}
+
+const char *
+pg_backup_restore_failure(const struct postgres *pg)
+{
+    return pg->backup->restore_failure;
 }
 
 bool
@@ -225,6 +234,7 @@ pg_backup_may_clone(const struct postgres *pg)
 static void
 on_cloned(struct postgres *pg, int status)
 {
+    pg_source_progress_end(pg);
     if (status != 0) {
         pg_op_finish(pg, HA_EFAILED, "%s; pg_basebackup is next", pg->backup->said);
         return;

@@ -48,6 +48,9 @@ void pg_backup_clone(struct postgres *pg,
                      const struct pg_backup_goal *goal,
                      void (*done)(struct postgres *pg));
 
+/* Why the last restore has failed, in full; "" = it has not. */
+const char *pg_backup_restore_failure(const struct postgres *pg);
+
 /* False after such a copy has failed, or until it streams: pg_basebackup is next. */
 bool pg_backup_may_clone(const struct postgres *pg);
 

@@ -102,49 +102,28 @@ pg_source_conninfo(const struct postgres *pg,
     pg_tls_add_conninfo(pg, info);
 }
 
-static bool
-progress_parse(const char *line, uint64_t *done, uint64_t *total)
-{
-    char *end;
-
-    *done = strtoull(line, &end, 10);
-    if (end == line || *end != '/') {
-        return false;
-    }
-    line = end + 1;
-    *total = strtoull(line, &end, 10);
-    return end != line && strncmp(end, " kB", 3) == 0;
-}
-
 void
 pg_source_progress(struct postgres *pg, const char *line)
 {
     const uint64_t now = uv_now(pg->config.loop);
     struct pg_progress *p = &pg->progress;
-    uint64_t rate = pg->facts.clone_rate;
-    uint64_t done;
-    uint64_t total;
 
-    if (!progress_parse(line, &done, &total)) {
+    if (!pg_progress_take(p, line, now)) {
         pg_log_forward(pg, line);
         return;
     }
-    if (p->since_ms == 0) {
-        *p = (struct pg_progress){.since_ms = now, .since_bytes = done * 1024, .logged_ms = now};
-    } else if (now > p->since_ms && done * 1024 >= p->since_bytes) {
-        rate = (done * 1024 - p->since_bytes) * 1000 / (now - p->since_ms);
-    }
-    pg_report_progress(pg, done * 1024, total * 1024, rate);
-    if (now - p->logged_ms >= PROGRESS_LOG_MS) {
-        p->logged_ms = now;
-        pg_log(pg,
-               LOG_LEVEL_INFO,
-               "clone_progress",
-               "%llu of %llu MB, %llu %%, %llu kB/s",
-               (unsigned long long)(done / 1024),
-               (unsigned long long)(total / 1024),
-               (unsigned long long)(total == 0 ? 100 : done * 100 / total),
-               (unsigned long long)(rate / 1024));
+    pg_report_progress(pg, p->done_bytes, p->total_bytes, p->rate);
+    if (now - p->since_ms >= PROGRESS_LOG_MS && now - pg->progress_logged_ms >= PROGRESS_LOG_MS) {
+        pg->progress_logged_ms = now;
+        pg_log(
+            pg,
+            LOG_LEVEL_INFO,
+            "clone_progress",
+            "%llu of %llu MB, %llu %%, %llu kB/s",
+            (unsigned long long)(p->done_bytes >> 20),
+            (unsigned long long)(p->total_bytes >> 20),
+            (unsigned long long)(p->total_bytes == 0 ? 100 : p->done_bytes * 100 / p->total_bytes),
+            (unsigned long long)(p->rate / 1024));
     }
 }
 

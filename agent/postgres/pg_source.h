@@ -16,13 +16,6 @@
 
 struct postgres;
 
-/* Of a copy or a rewind. */
-struct pg_progress {
-    uint64_t since_ms;
-    uint64_t since_bytes;
-    uint64_t logged_ms;
-};
-
 /* Asks in a new session; the one before it goes. */
 int pg_source_ask(struct postgres *pg,
                   bool is_replication,

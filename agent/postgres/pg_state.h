@@ -20,6 +20,7 @@
 #include "agent/postgres/pg_operation.h"
 #include "agent/postgres/pg_owned.h"
 #include "agent/postgres/pg_postmaster.h"
+#include "agent/postgres/pg_progress.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_restore.h"
 #include "agent/postgres/pg_settings.h"
@@ -65,8 +66,9 @@ struct postgres {
     struct pg_diverged diverged;     /* pg_diverged.c */
     struct pg_restore restore;
     struct pg_progress progress; /* pg_source.c */
-    struct pg_closing closing;   /* pg_close.c */
-    int common_socket_lock;      /* -1 = not opened: pg_server.c */
+    uint64_t progress_logged_ms;
+    struct pg_closing closing; /* pg_close.c */
+    int common_socket_lock;    /* -1 = not opened: pg_server.c */
 
     /* Parts (pg_parts.h) and operations: each struct is known to its file alone. */
     struct pg_watch *watch;             /* pg_watch.c */

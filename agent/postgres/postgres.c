@@ -166,6 +166,7 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         &c->restore_from,
         &c->restore_to,
         &c->restore_cluster,
+        &c->restore_timeline,
     };
     size_t size = 0;
     char *at;

@@ -103,7 +103,7 @@ struct postgres_config {
     /* docs/guide/backup-and-recovery.md; "" = not set. With restore_from, the first data are
      * restored, not made. */
     const char *backup_program, *backup_repository;
-    const char *restore_from, *restore_to, *restore_cluster;
+    const char *restore_from, *restore_to, *restore_cluster, *restore_timeline;
     char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* its database members, on the same port */
     size_t n_other_site;
     struct postgres_callbacks callbacks;

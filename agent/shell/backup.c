@@ -17,6 +17,7 @@
 
 #define EVERY_MS 1000
 #define BUSY_MS 100
+#define SERVE_AGAIN_MS 2000
 #define REQUEST_MS 12000 /* hactl waits 15 s for an answer */
 #define NEWS_S 60        /* an older result is no event: the log is being replayed */
 #define SUSPECT_STATUS 3 /* of habackup */
@@ -45,6 +46,7 @@ struct agent_backup {
     /* As the primary. */
     struct backup_run server;
     int64_t served; /* the attempt */
+    struct mono serve_at;
     struct mono runner_seen_at;
 
     /* Requests, one of each kind. */
@@ -232,7 +234,26 @@ serve_listing(struct agent *agent, struct mono now)
     }
 }
 
+const char *
+agent_backup_restore_failure(const struct agent *agent)
+{
+    return agent->postgres == NULL || agent->config.backup.restore_from[0] == '\0'
+               ? NULL
+               : pg_backup_restore_failure(agent->postgres);
+}
+
 /* ---- the runner ---- */
+
+struct api_copy
+agent_backup_copy(const struct agent *agent)
+{
+    if (agent->backup == NULL || agent->backup->job.child == NULL) {
+        return (struct api_copy){0};
+    }
+    const struct pg_progress *p = &agent->backup->job.progress;
+
+    return (struct api_copy){p->done_bytes, p->total_bytes, p->rate};
+}
 
 static void
 on_job_ended(struct agent *agent, int status)
@@ -263,7 +284,8 @@ start_job(struct agent *agent, const struct picture *p)
     const struct backup_job *job = &b->record.job;
     const enum backup_topic topic = backup_topic_of(job->kind);
     const bool is_backup = topic == TOPIC_BACKUP;
-    const struct backup_order order = {.verb = backup_topic_name(topic),
+    const struct backup_order order = {.verb = job->is_unasked != 0 ? "drill-if-room"
+                                                                    : backup_topic_name(topic),
                                        .argument = is_backup ? backup_kind_name(job->kind) : NULL,
                                        .job = is_backup && !p->is_leader ? job : NULL,
                                        .lsn = p->leader->status.pg.unarchived.lsn};
@@ -343,6 +365,8 @@ on_server_ended(struct agent *agent, int status)
 {
     if (agent->backup->served != 0) {
         log_write(LOG_LEVEL_WARN, "backup", "the server on HA_BACKUP_PORT ended with %d", status);
+        agent->backup->served = 0;
+        agent->backup->serve_at = mono_add(clock_mono(), SERVE_AGAIN_MS);
     }
     look_in(agent->backup, 1);
 }
@@ -361,7 +385,7 @@ run_server(struct agent *agent)
     if (b->server.child != NULL && (!is_wanted || b->served != job->attempt)) {
         b->served = 0;
         backup_run_kill(&b->server);
-    } else if (is_wanted && b->served != job->attempt) {
+    } else if (is_wanted && b->served != job->attempt && mono_reached(clock_mono(), b->serve_at)) {
         b->served = job->attempt;
         backup_run_start(&b->server,
                          agent,

@@ -27,4 +27,10 @@ bool agent_backup_on_request(struct agent *agent,
 /* EFFECT_REPLY with AGENT_TOKEN_BACKUP. */
 void agent_backup_on_proposed(struct agent *agent, int rc);
 
+/* As struct api_view has it. */
+const char *agent_backup_restore_failure(const struct agent *agent);
+
+/* How far the job is that runs here. */
+struct api_copy agent_backup_copy(const struct agent *agent);
+
 #endif

@@ -35,7 +35,8 @@ on_line(void *data, const char *line)
         if (run->on_row != NULL) {
             run->on_row(run->agent);
         }
-    } else if (strncmp(line, GUARDIAN_SAYS, strlen(GUARDIAN_SAYS)) != 0) {
+    } else if (!pg_progress_take(&run->progress, line, uv_now(&run->agent->loop)) &&
+               strncmp(line, GUARDIAN_SAYS, strlen(GUARDIAN_SAYS)) != 0) {
         log_write(LOG_LEVEL_INFO, "backup_output", "%.400s", line);
     }
 }
@@ -134,7 +135,8 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
     char lsn[LSN_TEXT_MAX];
 
     backup_run_drill_path(c, drill);
-    if (strcmp(order->verb, "drill") == 0 && make_drill_directory(c, drill, err) != HA_OK) {
+    if (strncmp(order->verb, "drill", strlen("drill")) == 0 &&
+        make_drill_directory(c, drill, err) != HA_OK) {
         return err->code;
     }
     lsn_format(order->lsn, lsn);

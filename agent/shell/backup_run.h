@@ -7,6 +7,7 @@
 #define HA_SHELL_BACKUP_RUN_H
 
 #include "agent/net/backup/backup_record.h"
+#include "agent/postgres/pg_progress.h"
 #include "agent/postgres/pg_text.h"
 #include "agent/shell/agent.h"
 
@@ -19,7 +20,8 @@ struct backup_run {
     void (*done)(struct agent *agent, int status);
     void (*on_row)(struct agent *agent);
     char said[BACKUP_TEXT_MAX]; /* its last sentence */
-    struct pg_text rows;        /* its lines of JSON, with commas between */
+    struct pg_progress progress;
+    struct pg_text rows; /* its lines of JSON, with commas between */
 };
 
 /* What is asked of it, beyond what this member's configuration says. */

@@ -63,6 +63,7 @@ struct config_backup {
     char restore_from[CONFIG_PATH_MAX];
     char restore_to[64];
     char restore_cluster[64];
+    char restore_timeline[12]; /* "0" = the one that has the target */
 };
 
 struct config {

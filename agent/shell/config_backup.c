@@ -53,7 +53,10 @@ read_keep(struct backup_plan *plan, struct err *err)
 {
     const char *value = config_env("HA_BACKUP_KEEP");
 
-    value = value == NULL ? "2" : value;
+    plan->keep[0] = '\0';
+    if (value == NULL) {
+        return HA_OK;
+    }
     const size_t n = strspn(value, DIGITS);
 
     if (n == 0 || n > 4 || value[0] == '0' || (value[n] != '\0' && strcmp(value + n, "d") != 0)) {
@@ -77,13 +80,14 @@ config_read_backup_plan(struct backup_plan *plan, struct err *err)
     if (read_interval("HA_BACKUP_EVERY", DAY_S, &plan->every_s, err) != HA_OK ||
         read_interval("HA_BACKUP_FULL_EVERY", 7 * DAY_S, &plan->full_every_s, err) != HA_OK ||
         read_interval("HA_BACKUP_VERIFY_EVERY", 0, &plan->verify_every_s, err) != HA_OK ||
-        read_interval("HA_BACKUP_DRILL_EVERY", 0, &plan->drill_every_s, err) != HA_OK ||
+        read_interval("HA_BACKUP_DRILL_EVERY", 7 * DAY_S, &plan->drill_every_s, err) != HA_OK ||
         read_interval("HA_BACKUP_MAX_AGE", 2 * plan->every_s, &plan->max_age_s, err) != HA_OK ||
         read_interval("HA_BACKUP_WAL_MAX_AGE", 0, &plan->wal_max_age_s, err) != HA_OK ||
         read_time_of_day(&plan->at_s, err) != HA_OK || read_keep(plan, err) != HA_OK ||
         (from != NULL && config_parse_choice("HA_BACKUP_FROM", from, SOURCES, &source, err) != 0)) {
         return HA_EINVAL;
     }
+    plan->is_drill_unasked = config_env("HA_BACKUP_DRILL_EVERY") == NULL;
     plan->is_primary_only = source != 0;
     plan->is_clone_source = clone_from != NULL && strcmp(clone_from, "backup") == 0;
     return HA_OK;
@@ -136,6 +140,14 @@ is_target(const char *text)
 static int
 read_restore(struct config_backup *b, struct err *err)
 {
+    const char *timeline = config_env("HA_RESTORE_TIMELINE");
+    uint64_t number = 0;
+
+    if (timeline != NULL &&
+        config_parse_number("HA_RESTORE_TIMELINE", timeline, 1, UINT32_MAX, &number, err) != 0) {
+        return HA_EINVAL;
+    }
+    (void)snprintf(b->restore_timeline, sizeof b->restore_timeline, "%u", (unsigned)number);
     if (read_repository("HA_RESTORE_FROM", b->restore_from, err) != HA_OK ||
         config_text("HA_RESTORE_TO", "", b->restore_to, sizeof b->restore_to, err) != HA_OK ||
         config_text("HA_RESTORE_CLUSTER", "", b->restore_cluster, sizeof b->restore_cluster, err) !=
@@ -143,11 +155,12 @@ read_restore(struct config_backup *b, struct err *err)
         return HA_EINVAL;
     }
     if (b->restore_from[0] == '\0') {
-        return b->restore_to[0] == '\0' && b->restore_cluster[0] == '\0'
+        return b->restore_to[0] == '\0' && b->restore_cluster[0] == '\0' && timeline == NULL
                    ? HA_OK
                    : err_set(err,
                              HA_EINVAL,
-                             "HA_RESTORE_TO, HA_RESTORE_CLUSTER: allowed: with HA_RESTORE_FROM");
+                             "HA_RESTORE_TO, HA_RESTORE_CLUSTER, HA_RESTORE_TIMELINE: allowed: "
+                             "with HA_RESTORE_FROM");
     }
     if (!is_target(b->restore_to)) {
         return err_set(err,
@@ -195,6 +208,35 @@ check_places(const struct config *c, struct err *err)
                          b->drill_dir);
 }
 
+/* A refusal would stop a cluster that has run with them so far. */
+static void
+warn_of_ignored_options(struct config *out)
+{
+    static const char *const IGNORED[] = {"STANZA",
+                                          "REPO1_PATH",
+                                          "REPO1_S3_BUCKET",
+                                          "PG1_PATH",
+                                          "PG1_PORT",
+                                          "PG1_USER",
+                                          "PG1_SOCKET_PATH",
+                                          "LOCK_PATH",
+                                          "TYPE",
+                                          "FORCE",
+                                          "LINK_ALL",
+                                          "LINK_MAP",
+                                          "TABLESPACE_MAP",
+                                          "DB_INCLUDE",
+                                          "DB_EXCLUDE"};
+    char name[48];
+
+    for (size_t i = 0; i < HA_COUNT_OF(IGNORED); i++) {
+        (void)snprintf(name, sizeof name, "PGBACKREST_%s", IGNORED[i]);
+        if (config_env_has(name)) {
+            config_warn(out, "%s has no effect: with HA_BACKUP, Hawser decides that", name);
+        }
+    }
+}
+
 int
 config_read_backup(struct config *out, struct err *err)
 {
@@ -221,6 +263,9 @@ config_read_backup(struct config *out, struct err *err)
                        HA_EINVAL,
                        "HA_BACKUP, HA_RESTORE_FROM: a program is missing; allowed: with pgbackrest "
                        "in PATH, and habackup next to haguard");
+    }
+    if (b->repository[0] != '\0') {
+        warn_of_ignored_options(out);
     }
     return check_places(out, err);
 }

@@ -284,6 +284,7 @@ postgres_config_of(const struct config *c)
         .restore_from = c->backup.restore_from,
         .restore_to = c->backup.restore_to,
         .restore_cluster = c->backup.restore_cluster,
+        .restore_timeline = c->backup.restore_timeline,
         .clone_rate = c->clone_rate,
         .n_other_site = c->n_other_site};
 

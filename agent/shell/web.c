@@ -135,6 +135,8 @@ view_now(const struct agent *agent)
                                  agent->rotation.fault[0] == 0 ? NULL : agent->rotation.fault,
                              .audit_problem = agent->audit_problem,
                              .restart_waits = restart_waits(agent),
+                             .restore_failure = agent_backup_restore_failure(agent),
+                             .backup_copy = agent_backup_copy(agent),
                              .declared = agent_declared_view(agent),
                              .document = agent_document(agent),
                              .settings_problem = untuned[0] != '\0' ? untuned : NULL,
@@ -287,8 +289,11 @@ answer_uncached(const struct agent *agent,
     } else if (strcmp(request->path, "/hawser/events") == 0) {
         journal_page(agent, request->query, &answer);
     } else if (strcmp(request->path, "/hawser/upgrade/report") == 0) {
-        api_upgrade_report(agent->postgres == NULL ? "" : pg_upgrade_report(agent->postgres),
-                           &answer);
+        uint64_t number = 0;
+        const char *lines =
+            agent->postgres == NULL ? "" : pg_upgrade_report(agent->postgres, &number);
+
+        api_upgrade_report(lines, number, &answer);
     } else if (strcmp(request->path, "/hawser/log") == 0 ||
                strcmp(request->path, "/hawser/log/all") == 0) {
         log_page(agent, request, &answer);

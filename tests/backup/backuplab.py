@@ -43,14 +43,15 @@ class Run(clusters.Run):
         self.notes_dir = directory(f"{self.dir}/notes")
         self.lab = None
 
-    def backed_up(self, nodes=3, start=True, **env):
+    def backed_up(self, nodes=3, start=True, witnesses=0, **env):
         """A cluster that has made its first backup by itself."""
         program(f"{self.dir}/hooks/note", HOOK.format(dir=self.notes_dir))
         program(f"{self.dir}/gate/pgbackrest",
                 GATE.format(dir=self.notes_dir, real=shutil.which("pgbackrest")))
-        self.lab = self.cluster(nodes, failover="auto", lease_ms=4000, start=False, env={
+        self.lab = self.cluster(nodes, failover="auto", lease_ms=4000, start=False,
+                                witnesses=witnesses, env={
             "HA_BACKUP": self.repository, "HA_HOOKS": f"{self.dir}/hooks", "HA_LOG_LEVEL": "info",
-            "HA_BACKUP_EVERY": "0", "HA_SICK_MS": "60000",
+            "HA_BACKUP_EVERY": "0", "HA_BACKUP_DRILL_EVERY": "0", "HA_SICK_MS": "60000",
             "PATH": f"{self.dir}/gate:{os.environ['PATH']}",
             "POSTGRES_INITDB_ARGS": "--wal-segsize=1", **env})
         if start:

@@ -118,6 +118,8 @@ def wrong_variables_are_refused(run):
             ("HA_CLONE_FROM=backup", {"HA_BACKUP": "", "HA_CLONE_FROM": "backup"}),
             ("a program is missing", {"PATH": "/nowhere"}),
             ("allowed: with HA_RESTORE_FROM", {"HA_RESTORE_TO": "latest"}),
+            ("HA_RESTORE_TIMELINE=last", {"HA_RESTORE_FROM": "/old", "HA_RESTORE_TO": "latest",
+                                          "HA_RESTORE_TIMELINE": "last"}),
             ("HA_RESTORE_TO=:", {"HA_RESTORE_FROM": "/old"}),
             ("with its zone", {"HA_RESTORE_FROM": "/old", "HA_RESTORE_TO": "2027-01-31 03:00"}),
             ("HA_RESTORE_CLUSTER=../x", {"HA_RESTORE_FROM": "/old", "HA_RESTORE_TO": "0/1",

@@ -34,7 +34,10 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
         swarm.hawser("deploy")
         check("/mnt/old" not in merged(), "a restore that has ended is deployed again")
         extras.write(swarm, "status", "Drift: n1: initdb fails: restore: x\n")
-        swarm.hawser("restore --from /mnt/old --latest --cluster 00c0ffee", "the restore fails")
+        swarm.hawser("restore --from /mnt/old --latest --cluster 00c0ffee --timeline 7",
+                     "the restore fails")
+        if 'HA_RESTORE_TIMELINE: "7"' not in merged():
+            yield f"--timeline is not in {merged()}"
         if "HA_RESTORE_CLUSTER: 00c0ffee" not in merged():
             yield f"--cluster is not in {merged()}"
         swarm.hawser("deploy")

@@ -217,7 +217,15 @@ catalog_read_segments(struct catalog *c, const struct catalog_backup *of, const 
 {
     memcpy(c->archive, of->archive, sizeof c->archive);
     c->segment_bytes = of->segment_bytes;
+    /* In the first segment of each 4 GB, position and name fit any size. */
+    for (size_t i = 0; i < c->n_backups && c->segment_bytes == SEGMENT_BYTES_USUAL; i++) {
+        if (strcmp(c->backups[i].archive, of->archive) == 0) {
+            c->segment_bytes = c->backups[i].segment_bytes;
+        }
+    }
     c->newest_timeline = of->timeline;
+    free(c->segments);
+    c->n_segments = 0;
     c->segments = calloc(strlen(paths) / SEGMENT_DIGITS + 1, sizeof *c->segments);
     REQUIRE(c->segments != NULL, "there is memory");
     for (const char *line = paths; *line != '\0'; line += strspn(line, "\n")) {
@@ -311,6 +319,12 @@ timeline_at(const struct catalog *c, uint64_t segment_lsn)
     return 0;
 }
 
+bool
+catalog_is_in_history(const struct catalog *c, const struct catalog_segment *segment)
+{
+    return segment->timeline == timeline_at(c, segment->lsn);
+}
+
 void
 catalog_segment_name(const struct catalog *c,
                      uint32_t timeline,
@@ -333,7 +347,7 @@ catalog_walk(const struct catalog *c, const struct catalog_backup *from, uint64_
     for (size_t i = 0; i < c->n_segments && !walk.has_hole; i++) {
         const struct catalog_segment *s = &c->segments[i];
 
-        if (s->lsn < walk.end_lsn || s->timeline != timeline_at(c, s->lsn)) {
+        if (s->lsn < walk.end_lsn || !catalog_is_in_history(c, s)) {
             continue;
         }
         walk.has_hole = s->lsn > walk.end_lsn;

@@ -91,6 +91,9 @@ int catalog_read_history(struct catalog *c, uint32_t timeline, const char *text,
 /* False for a backup of another system, or of WAL that a failover has given up. */
 bool catalog_is_ancestor(const struct catalog *c, const struct catalog_backup *backup);
 
+/* False for a segment that recovery along the history does not read. */
+bool catalog_is_in_history(const struct catalog *c, const struct catalog_segment *segment);
+
 /* The newest backup that ends before the target, or NULL. Its archive is the one to read: LSNs go
  * on rising through a major upgrade. */
 const struct catalog_backup *catalog_before(const struct catalog *c, struct catalog_target target);

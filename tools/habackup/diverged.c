@@ -11,6 +11,7 @@
 #include "tools/habackup/driver.h"
 #include "tools/habackup/process.h"
 #include "tools/habackup/recovery.h"
+#include "tools/habackup/session.h"
 
 #define RELATIONS_SHOWN_MAX 200
 
@@ -183,22 +184,6 @@ diverged_discard(const struct task *task, struct err *said)
 
 /* ---- open ---- */
 
-static unsigned
-major_of(const char *data)
-{
-    char path[CASES_PATH_MAX + 16];
-    char text[16] = "";
-
-    (void)snprintf(path, sizeof path, "%s/PG_VERSION", data);
-    FILE *file = fopen(path, "re");
-
-    if (file != NULL) {
-        text[fread(text, 1, sizeof text - 1, file)] = '\0';
-        (void)fclose(file);
-    }
-    return (unsigned)strtoul(text, NULL, 10);
-}
-
 int
 diverged_open(const struct task *task, struct err *said)
 {
@@ -211,7 +196,7 @@ diverged_open(const struct task *task, struct err *said)
         return said->code;
     }
     reading.into = cases_path(task, task->arguments[0], "data", data);
-    r.major = major_of(data);
+    r.major = session_major_of(data);
     r.read_timeline = (uint32_t)cases_number(summary, "timeline");
     int rc = r.major != 0 ? recovery_read(&r, said)
                           : err_set(said,

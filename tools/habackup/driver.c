@@ -1,7 +1,7 @@
 #include "tools/habackup/driver.h"
 
+#include <errno.h>
 #include <sched.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,30 +10,17 @@
 
 #include "agent/postgres/pg_wal.h"
 #include "tools/habackup/key.h"
+#include "tools/habackup/option.h"
 #include "tools/habackup/process.h"
+#include "tools/habackup/progress.h"
+#include "tools/habackup/repository.h"
+#include "tools/habackup/session.h"
 
 #define TOOL "pgbackrest", "--no-config"
-#define S3 "s3://"
+#define SEGMENT_DIRECTORY_DIGITS 16
 #define NOT_IN_ARCHIVE 1
 #define RESTORE_PROCESSES_MAX 8
 #define ENDS_RECOVERY 200 /* PostgreSQL takes a status up to 125 for "there is no such file" */
-
-static void set(const char *option, const char *fmt, ...) HA_PRINTF(2, 3);
-
-/* An empty value removes it. */
-static void
-set(const char *option, const char *fmt, ...)
-{
-    char name[64];
-    char value[2 * TASK_PATH_MAX];
-    va_list values;
-
-    (void)snprintf(name, sizeof name, "PGBACKREST_%s", option);
-    va_start(values, fmt);
-    (void)vsnprintf(value, sizeof value, fmt, values);
-    va_end(values);
-    REQUIRE((value[0] == '\0' ? unsetenv(name) : setenv(name, value, 1)) == 0, "there is memory");
-}
 
 int
 driver_open(const struct task *task, struct err *err)
@@ -46,28 +33,22 @@ driver_open(const struct task *task, struct err *err)
         {"PGBACKREST_LOG_TIMESTAMP", "n"},
         {"PGBACKREST_SPOOL_PATH", "/tmp/pgbackrest-spool"}, /* /var is read-only in the image */
     };
-    const bool is_s3 = strncmp(task->repository, S3, strlen(S3)) == 0;
-    const char *bucket = task->repository + (is_s3 ? strlen(S3) : 0);
-    const char *path = bucket + strcspn(bucket, "/");
 
-    if (!is_s3 && task->repository[0] != '/') {
-        return err_set(err, HA_EINVAL, "--repository: allowed: /DIRECTORY or " S3 "BUCKET/PATH");
+    if (repository_open(task->repository, err) != HA_OK) {
+        return err->code;
     }
     for (size_t i = 0; i < HA_COUNT_OF(DEFAULTS); i++) {
         REQUIRE(setenv(DEFAULTS[i][0], DEFAULTS[i][1], 0) == 0, "there is memory");
     }
-    set("LOG_LEVEL_CONSOLE", "off");
-    set("LOG_LEVEL_STDERR", "warn");
-    set("REPO1_TYPE", is_s3 ? "s3" : "posix");
-    set("REPO1_S3_BUCKET", "%.*s", (int)(path - bucket), bucket);
-    set("REPO1_PATH", "%s", path[0] == '\0' ? "/" : path);
-    set("STANZA", "%s", task->cluster);
-    set("PG1_PATH", "%s", task->pgdata);
-    set("PG1_SOCKET_PATH", "%s", task->run_dir);
-    set("PG1_PORT", "%s", task->port);
-    set("PG1_USER", "%s", task->user);
+    option_set("LOG_LEVEL_CONSOLE", "off");
+    option_set("LOG_LEVEL_STDERR", "warn");
+    option_set("STANZA", "%s", task->cluster);
+    option_set("PG1_PATH", "%s", task->pgdata);
+    option_set("PG1_SOCKET_PATH", "%s", task->run_dir);
+    option_set("PG1_PORT", "%s", task->port);
+    option_set("PG1_USER", "%s", task->user);
     if (task->run_dir[0] != '\0') {
-        set("LOCK_PATH", "%s/pgbackrest", task->run_dir);
+        option_set("LOCK_PATH", "%s/pgbackrest", task->run_dir);
     }
     return HA_OK;
 }
@@ -79,7 +60,7 @@ set_own_directory(void)
 {
     char here[TASK_PATH_MAX];
 
-    set("PG1_PATH", "%s", getcwd(here, sizeof here) == NULL ? "" : here);
+    option_set("PG1_PATH", "%s", getcwd(here, sizeof here) == NULL ? "" : here);
 }
 
 int
@@ -117,11 +98,12 @@ driver_fetch(const struct task *task)
 /* ---- backups ---- */
 
 int
-driver_prepare(struct err *err)
+driver_prepare(const struct task *task, struct err *err)
 {
     const char *const create[] = {TOOL, "stanza-create", NULL};
     const char *const upgrade[] = {TOOL, "stanza-upgrade", NULL};
 
+    session_pin(session_major_of(task->pgdata));
     /* The stanza has this cluster's id, so no other cluster's can be taken over. */
     return process_run(create, NULL, err) == HA_OK || process_run(upgrade, NULL, NULL) == HA_OK
                ? HA_OK
@@ -172,12 +154,13 @@ driver_serve(const struct task *task, struct err *err)
     if (key_write(task, key, err) != HA_OK) {
         return err->code;
     }
+    session_pin(session_major_of(task->pgdata));
     (void)snprintf(client, sizeof client, "--tls-server-auth=%s=%s", task->primary, task->cluster);
-    set("TLS_SERVER_ADDRESS", "%s", task->listen);
-    set("TLS_SERVER_PORT", "%s", task->tls_port);
-    set("TLS_SERVER_CA_FILE", "%s", key);
-    set("TLS_SERVER_CERT_FILE", "%s", key);
-    set("TLS_SERVER_KEY_FILE", "%s", key);
+    option_set("TLS_SERVER_ADDRESS", "%s", task->listen);
+    option_set("TLS_SERVER_PORT", "%s", task->tls_port);
+    option_set("TLS_SERVER_CA_FILE", "%s", key);
+    option_set("TLS_SERVER_CERT_FILE", "%s", key);
+    option_set("TLS_SERVER_KEY_FILE", "%s", key);
     return process_become(argv, err);
 }
 
@@ -185,22 +168,23 @@ driver_serve(const struct task *task, struct err *err)
 static int
 set_primary(const struct task *task, struct err *err)
 {
-    char key[TASK_PATH_MAX];
+    static char key[TASK_PATH_MAX]; /* its seed can be read once, and each repository needs it */
 
-    if (key_write(task, key, err) != HA_OK) {
+    if (key[0] == '\0' && key_write(task, key, err) != HA_OK) {
+        key[0] = '\0';
         return err->code;
     }
-    set("BACKUP_STANDBY", "y");
-    set("PG2_HOST", "%s", task->primary);
-    set("PG2_HOST_TYPE", "tls");
-    set("PG2_HOST_PORT", "%s", task->tls_port);
-    set("PG2_HOST_CA_FILE", "%s", key);
-    set("PG2_HOST_CERT_FILE", "%s", key);
-    set("PG2_HOST_KEY_FILE", "%s", key);
-    set("PG2_PATH", "%s", task->primary_pgdata);
-    set("PG2_SOCKET_PATH", "%s", task->primary_run_dir);
-    set("PG2_PORT", "%s", task->port);
-    set("PG2_USER", "%s", task->user);
+    option_set("BACKUP_STANDBY", "y");
+    option_set("PG2_HOST", "%s", task->primary);
+    option_set("PG2_HOST_TYPE", "tls");
+    option_set("PG2_HOST_PORT", "%s", task->tls_port);
+    option_set("PG2_HOST_CA_FILE", "%s", key);
+    option_set("PG2_HOST_CERT_FILE", "%s", key);
+    option_set("PG2_HOST_KEY_FILE", "%s", key);
+    option_set("PG2_PATH", "%s", task->primary_pgdata);
+    option_set("PG2_SOCKET_PATH", "%s", task->primary_run_dir);
+    option_set("PG2_PORT", "%s", task->port);
+    option_set("PG2_USER", "%s", task->user);
     return HA_OK;
 }
 
@@ -210,24 +194,23 @@ driver_backup(const struct task *task, const char *type, struct err *err)
     /* What the agent keeps in a PGDATA that is a mount point (agent/postgres/pg_side.h). */
     const char *const argv[] = {TOOL,
                                 "backup",
+                                "--no-expire-auto",
                                 "--exclude=.hawser.new",
                                 "--exclude=.hawser.old",
                                 "--exclude=.hawser.upgrade",
                                 "--exclude=.hawser.before-upgrade",
                                 NULL};
 
-    set("TYPE", "%s", type);
-    set("EXPIRE_AUTO", "n");
-    set("REPO1_RETENTION_FULL", "%lu", strtoul(task->keep, NULL, 10));
-    set("REPO1_RETENTION_FULL_TYPE", strchr(task->keep, 'd') != NULL ? "time" : "count");
+    option_set("TYPE", "%s", type);
+    session_pin(session_major_of(task->pgdata));
     if (task->primary[0] != '\0' && set_primary(task, err) != HA_OK) {
         return err->code;
     }
-    const int rc = process_run(argv, NULL, err);
+    const int rc = progress_run(argv, NULL, err);
 
-    set("TYPE", "%s", "");
-    set("PG2_HOST", "%s", "");
-    set("PG2_PATH", "%s", "");
+    option_set("TYPE", "%s", "");
+    option_set("PG2_HOST", "%s", "");
+    option_set("PG2_PATH", "%s", "");
     return rc;
 }
 
@@ -236,7 +219,7 @@ driver_expire(struct err *err)
 {
     const char *const argv[] = {TOOL, "expire", NULL};
 
-    return process_run(argv, NULL, err);
+    return strcmp(option_get("EXPIRE_AUTO"), "n") == 0 ? HA_OK : process_run(argv, NULL, err);
 }
 
 /* ---- reading ---- */
@@ -277,7 +260,7 @@ driver_list(const struct task *task, struct catalog *out, struct err *err)
         rc = catalog_read_backups(out, info, task->cluster, err);
     }
     if (rc == HA_OK) {
-        set("STANZA", "%s", out->cluster);
+        option_set("STANZA", "%s", out->cluster);
     }
     free(info);
     return rc;
@@ -308,7 +291,7 @@ driver_list_archive(struct catalog *c,
     (void)snprintf(path, sizeof path, "archive/%s/%s/%s", c->cluster, of->archive, name);
     if (strstr(paths, name) != NULL) {
         rc = process_run(get, &history, err);
-    } else if (timeline != of->timeline) {
+    } else if (timeline != of->timeline && timeline != 1) {
         rc = err_set(err, HA_ENOTFOUND, "the archive lacks %s", name);
     }
     if (rc == HA_OK) {
@@ -316,6 +299,32 @@ driver_list_archive(struct catalog *c,
     }
     free(paths);
     free(history);
+    return rc;
+}
+
+int
+driver_archived_at(const struct catalog *c, const char *name, int64_t *out_s, struct err *err)
+{
+    const int directory = strchr(name, '.') == NULL ? SEGMENT_DIRECTORY_DIGITS : 0;
+    char path[4 * CATALOG_NAME_MAX];
+    char filter[2 * CATALOG_NAME_MAX];
+    const char *const argv[] = {TOOL, "repo-ls", "--output=json", filter, path, NULL};
+    char *files = NULL;
+
+    (void)snprintf(path,
+                   sizeof path,
+                   "archive/%s/%s%s%.*s",
+                   c->cluster,
+                   c->archive,
+                   directory == 0 ? "" : "/",
+                   directory,
+                   name);
+    (void)snprintf(filter, sizeof filter, "--filter=^%s(-|$)", name);
+    const int rc = process_run(argv, &files, err);
+    const char *time = rc == HA_OK ? strstr(files, "\"time\":") : NULL;
+
+    *out_s = time == NULL ? 0 : strtoll(time + strlen("\"time\":"), NULL, 10);
+    free(files);
     return rc;
 }
 
@@ -329,15 +338,42 @@ use_all_processors(void)
         sched_getaffinity(0, sizeof own, &own) == 0) {
         const int n = CPU_COUNT(&own);
 
-        set("PROCESS_MAX", "%d", n < RESTORE_PROCESSES_MAX ? n : RESTORE_PROCESSES_MAX);
+        option_set("PROCESS_MAX", "%d", n < RESTORE_PROCESSES_MAX ? n : RESTORE_PROCESSES_MAX);
     }
 }
 
 void
 driver_work_in(const char *locks, const char *spool)
 {
-    set("LOCK_PATH", "%s", locks);
-    set("SPOOL_PATH", "%s", spool);
+    option_set("LOCK_PATH", "%s", locks);
+    option_set("SPOOL_PATH", "%s", spool);
+}
+
+/* pgBackRest appends them, and the server is told its own on the command line. */
+static int
+remove_recovery_settings(const char *data, struct err *err)
+{
+    static const char MARK[] = "# Recovery settings generated by pgBackRest";
+    char path[2 * TASK_PATH_MAX];
+    char *line = NULL;
+    size_t size = 0;
+    off_t mark = -1;
+    ssize_t len;
+
+    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", data);
+    FILE *file = fopen(path, "r+e");
+
+    if (file == NULL) {
+        return err_set(err, HA_EIO, "%s: %s", path, strerror(errno));
+    }
+    for (off_t at = 0; (len = getline(&line, &size, file)) > 0; at += len) {
+        mark = strncmp(line, MARK, strlen(MARK)) == 0 ? at : mark;
+    }
+    const bool is_cut = mark >= 0 && ftruncate(fileno(file), mark) == 0 && fsync(fileno(file)) == 0;
+
+    free(line);
+    (void)fclose(file);
+    return is_cut ? HA_OK : err_set(err, HA_EIO, "%s keeps pgBackRest's recovery settings", path);
 }
 
 int
@@ -347,18 +383,21 @@ driver_restore(const char *label,
                const struct confine *confine,
                struct err *err)
 {
-    struct process p;
-    const char *const argv[] = {TOOL, "restore", "--type=none", "--set", label, NULL};
+    /* With any other type, 2.55 refuses a backup from which the highest timeline does not come. */
+    const char *const argv[] = {
+        TOOL, "restore", "--type=default", "--target-timeline=current", "--set", label, NULL};
     /* With these it could write through a link into live data, or leave databases out. */
     static const char *const UNSAFE[] = {
         "DELTA", "FORCE", "LINK_ALL", "LINK_MAP", "TABLESPACE_MAP", "DB_INCLUDE", "DB_EXCLUDE"};
 
     for (size_t i = 0; i < HA_COUNT_OF(UNSAFE); i++) {
-        set(UNSAFE[i], "%s", "");
+        option_set(UNSAFE[i], "%s", "");
     }
     use_all_processors();
-    set("PG1_PATH", "%s", into);
-    set("TABLESPACE_MAP_ALL", "%s", tablespaces == NULL ? "" : tablespaces);
-    return process_start(&p, argv, confine, err) == HA_OK ? process_finish(&p, NULL, err)
-                                                          : err->code;
+    option_set("PG1_PATH", "%s", into);
+    option_set("TABLESPACE_MAP_ALL", "%s", tablespaces == NULL ? "" : tablespaces);
+    if (progress_run(argv, confine, err) != HA_OK) {
+        return err->code;
+    }
+    return remove_recovery_settings(into, err);
 }

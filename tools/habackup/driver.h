@@ -24,7 +24,7 @@ int driver_serve(const struct task *task, struct err *err) HA_MUST_CHECK;
 int driver_fetch(const struct task *task);
 
 /* Makes the cluster's place in the repository, or adapts it to a new major version. */
-int driver_prepare(struct err *err) HA_MUST_CHECK;
+int driver_prepare(const struct task *task, struct err *err) HA_MUST_CHECK;
 
 /* Archives the history file of the newest timeline, which may have begun before the archive. */
 int driver_push_history(const struct task *task, struct err *err) HA_MUST_CHECK;
@@ -50,6 +50,10 @@ int driver_list_archive(struct catalog *c,
                         const struct catalog_backup *of,
                         uint32_t timeline,
                         struct err *err) HA_MUST_CHECK;
+
+/* When a segment or a history file of that archive was stored; 0 = it is not there. */
+int driver_archived_at(const struct catalog *c, const char *name, int64_t *out_s, struct err *err)
+    HA_MUST_CHECK;
 
 /* All later calls leave the locks and the spool of a live server alone. */
 void driver_work_in(const char *locks, const char *spool);

@@ -16,6 +16,7 @@
 #include "tools/habackup/driver.h"
 #include "tools/habackup/keep.h"
 #include "tools/habackup/recovery.h"
+#include "tools/habackup/repository.h"
 #include "tools/habackup/restore.h"
 
 #define NICENESS 10 /* clients come first */
@@ -30,6 +31,7 @@ read_newest(const struct task *task, struct err *err)
 {
     const uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
 
+    catalog_free(&catalog);
     if (driver_list(task, &catalog, err) != HA_OK) {
         return NULL;
     }
@@ -52,17 +54,22 @@ read_newest(const struct task *task, struct err *err)
 }
 
 static int
-back_up(const struct task *task, struct err *said)
+back_up_into_one(const struct task *task, struct err *said)
 {
     const char *type = task->arguments[0];
     const bool is_first = strcmp(type, "init") == 0;
+    struct err contradiction = {0};
+    const bool may_expire = repository_set_retention(task->keep, &contradiction) == HA_OK;
 
-    if ((is_first && driver_prepare(said) != HA_OK) || driver_push_history(task, said) != HA_OK ||
-        driver_backup(task, is_first ? "full" : type, said) != HA_OK) {
+    if (driver_backup(task, is_first ? "full" : type, said) != HA_OK) {
         return said->code;
     }
     const struct catalog_backup *b = read_newest(task, said);
 
+    if (b != NULL && !may_expire) {
+        *said = contradiction;
+        return EXIT_SUSPECT;
+    }
     /* A damaged backup must not take the place of a good one. */
     if (b == NULL || driver_expire(said) != HA_OK) {
         return EXIT_SUSPECT;
@@ -91,17 +98,23 @@ back_up(const struct task *task, struct err *said)
                    (unsigned long long)(b->stored_bytes >> 20));
 }
 
+static int
+back_up(const struct task *task, struct err *said)
+{
+    if ((strcmp(task->arguments[0], "init") == 0 && driver_prepare(task, said) != HA_OK) ||
+        driver_push_history(task, said) != HA_OK) {
+        return said->code;
+    }
+    return repository_each(task, back_up_into_one, said);
+}
+
 /* A hole that a later backup has passed is history: it is named, and is no failure any more. */
 static int
-verify(const struct task *task, struct err *said)
+verify_one(const struct task *task, struct err *said)
 {
     char older[2 * CATALOG_NAME_MAX] = "";
     char since[TIMESTAMP_MAX];
     uint64_t until_lsn = 0;
-
-    if (driver_push_history(task, said) != HA_OK) {
-        return said->code;
-    }
     const struct catalog_backup *newest = read_newest(task, said);
 
     if (newest == NULL) {
@@ -138,10 +151,18 @@ verify(const struct task *task, struct err *said)
     return err_set(said, HA_ENOTFOUND, "there is no backup");
 }
 
+static int
+verify(const struct task *task, struct err *said)
+{
+    return driver_push_history(task, said) == HA_OK ? repository_each(task, verify_one, said)
+                                                    : said->code;
+}
+
 /* One line of JSON for each backup. */
 static int
-list(const struct task *task, struct err *said)
+list_one(const struct task *task, struct err *said)
 {
+    catalog_free(&catalog);
     if (driver_list(task, &catalog, said) != HA_OK) {
         return said->code;
     }
@@ -153,13 +174,14 @@ list(const struct task *task, struct err *said)
         timestamp_format(b->stop_s, ended);
         lsn_format(b->stop_lsn, lsn);
         /* clang-format off */
-        json_t *o = json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:I, s:b}",
+        json_t *o = json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:I, s:b, s:i}",
                               "label", b->label, "type", b->type, "ended", ended,
                               "seconds", (json_int_t)(b->stop_s - b->start_s),
                               "major", (json_int_t)b->major, "timeline", (json_int_t)b->timeline,
                               "lsn", lsn, "data_bytes", (json_int_t)b->data_bytes,
                               "stored_bytes", (json_int_t)b->stored_bytes,
-                              "has_bad_pages", b->has_bad_pages);
+                              "has_bad_pages", b->has_bad_pages,
+                              "repository", (int)repository_number());
         /* clang-format on */
 
         (void)json_dumpf(o, stdout, JSON_COMPACT);
@@ -167,6 +189,29 @@ list(const struct task *task, struct err *said)
         json_decref(o);
     }
     return err_set(said, HA_OK, "%zu backups of cluster %s", catalog.n_backups, catalog.cluster);
+}
+
+static int
+list(const struct task *task, struct err *said)
+{
+    return repository_each(task, list_one, said);
+}
+
+static int
+drill(const struct task *task, struct err *said)
+{
+    return repository_each(task, restore_drill, said);
+}
+
+static int
+drill_if_room(const struct task *task, struct err *said)
+{
+    struct task unasked = *task;
+
+    unasked.is_unasked = true;
+    const int rc = drill(&unasked, said);
+
+    return rc == HA_ENOSPC ? EXIT_SUSPECT : rc;
 }
 
 static int
@@ -196,7 +241,8 @@ static const struct verb {
     {"serve", 0, true, driver_serve, true},
     {"backup", 1, true, back_up, true},
     {"verify", 0, true, verify, true},
-    {"drill", 0, true, restore_drill, true},
+    {"drill", 0, true, drill, true},
+    {"drill-if-room", 0, true, drill_if_room, true},
     {"clean", 0, true, clean, true},
     {"list", 0, false, list, true},
     {"restore", 0, false, restore_primary, true},

@@ -167,19 +167,21 @@ process_run(const char *const argv[], char **out, struct err *err)
     return rc == HA_OK ? process_finish(&p, out, err) : rc;
 }
 
-int
-process_each_line(const char *const argv[],
-                  void (*on_line)(void *data, const char *line),
-                  void *data)
+/* Returns when the program has closed its standard output, which is then an empty file. */
+static int
+follow(struct process *p,
+       const char *const argv[],
+       const struct confine *confine,
+       void (*on_line)(void *data, const char *line),
+       void *data,
+       struct err *err)
 {
-    struct process p;
-    struct err err = {0};
     char *line = NULL;
     size_t size = 0;
     int ends[2];
 
     REQUIRE(pipe2(ends, O_CLOEXEC) == 0, "there are descriptors");
-    const int rc = start(&p, argv, NULL, ends[1], &err);
+    const int rc = start(p, argv, confine, ends[1], err);
     FILE *from = fdopen(ends[0], "r");
 
     REQUIRE(from != NULL, "there is memory");
@@ -189,6 +191,33 @@ process_each_line(const char *const argv[],
     }
     free(line);
     (void)fclose(from);
+    p->out = memfd_create("out", MFD_CLOEXEC);
+    return rc;
+}
+
+int
+process_follow(const char *const argv[],
+               const struct confine *confine,
+               void (*on_line)(void *data, const char *line),
+               void *data,
+               struct err *err)
+{
+    struct process p;
+    const int rc = follow(&p, argv, confine, on_line, data, err);
+
+    return rc == HA_OK ? process_finish(&p, NULL, err) : rc;
+}
+
+int
+process_each_line(const char *const argv[],
+                  void (*on_line)(void *data, const char *line),
+                  void *data)
+{
+    struct process p;
+    struct err err = {0};
+    const int rc = follow(&p, argv, NULL, on_line, data, &err);
+
     (void)close(p.errors);
+    (void)close(p.out);
     return rc == HA_OK && reap(&p, 0) ? p.status : NOT_STARTED;
 }

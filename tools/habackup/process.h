@@ -45,6 +45,13 @@ int process_finish(struct process *p, char **out, struct err *err) HA_MUST_CHECK
 /* Both at once. */
 int process_run(const char *const argv[], char **out, struct err *err) HA_MUST_CHECK;
 
+/* As process_run(), but hands over each line of the standard output as it comes. */
+int process_follow(const char *const argv[],
+                   const struct confine *confine,
+                   void (*on_line)(void *data, const char *line),
+                   void *data,
+                   struct err *err) HA_MUST_CHECK;
+
 /* For much output: hands over each line, and drops the standard error. Returns its status. */
 int process_each_line(const char *const argv[],
                       void (*on_line)(void *data, const char *line),

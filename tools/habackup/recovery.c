@@ -11,15 +11,20 @@
 #include <unistd.h>
 
 #include "tools/habackup/driver.h"
+#include "tools/habackup/session.h"
 #include "tools/habackup/tablespace.h"
 
 #define LOOK_EVERY_US 20000
-#define SETTINGS_MAX 56
+#define SETTINGS_MAX 60
 #define SPOOL "pgsql_tmp.spool" /* in the data; no backup takes such a name along */
 #define COMPLAINTS_MAX 8192     /* a standby that cannot stream says so again and again */
 #define OPEN_DIRS_MAX 16
 #define ORIGINS_MAX "1000" /* one a subscription; no server starts that has no room for all */
-#define PORT "5432"        /* only a part of the socket's name */
+#define SEGMENT_SIZE "Bytes per WAL segment:"
+#define PREPARED "max_prepared_xacts setting:"
+#define LOCKS "max_locks_per_xact setting:"
+#define SPARE 100
+#define PORT "5432" /* only a part of the socket's name */
 
 struct command_line {
     const char *argv[SETTINGS_MAX + 4];
@@ -104,6 +109,7 @@ recovery_open(struct recovery *r, struct err *err)
                    : r->is_disposable    ? "drill"
                                          : "restore");
     recovery_empty(r->scratch);
+    memset(&confine, 0, sizeof confine);
     r->confine = &confine;
     for (size_t i = 0; i < HA_COUNT_OF(dirs); i++) {
         if (mkdir(dirs[i], 0700) != 0 && errno != EEXIST) {
@@ -134,32 +140,68 @@ prepare_files(struct recovery *r, struct err *err)
     return r->catalog == NULL ? HA_OK : forbid_forked_segments(r, err);
 }
 
-/* Prepared transactions and a hot standby need tables of the size that the primary had. */
+/* `out` gets the text of pg_controldata, to be freed. */
 static int
-add_sizes(const struct recovery *r, struct command_line *line, struct err *err)
+read_control(const struct recovery *r, char **out, struct err *err)
 {
-    static const char *const SIZES[][2] = {
-        {"max_connections setting:", "max_connections"},
-        {"max_prepared_xacts setting:", "max_prepared_transactions"},
-        {"max_locks_per_xact setting:", "max_locks_per_transaction"},
-        {"max_worker_processes setting:", "max_worker_processes"},
-        {"max_wal_senders setting:", "max_wal_senders"}};
-    /* Only a hot standby needs the last two, and a promotion would record them. */
-    const size_t n_sizes = HA_COUNT_OF(SIZES) - (r->read_timeline != 0 ? 0 : 2);
     char program[TASK_PATH_MAX];
     const char *const argv[] = {"env", "LC_ALL=C", program, r->data, NULL};
-    char *text = NULL;
 
     (void)snprintf(program, sizeof program, "%s/pg_controldata", r->task->bin_dir);
-    if (process_run(argv, &text, err) != HA_OK) {
+    return process_run(argv, out, err);
+}
+
+static unsigned long
+number_in(const char *control, const char *label)
+{
+    const char *at = strstr(control, label);
+
+    return at == NULL ? 0 : strtoul(at + strlen(label), NULL, 10);
+}
+
+/* Replay notes in the control file when the primary was given more room for prepared transactions
+ * or locks. A server that has failed with less can then go on with that. */
+static bool
+needs_more_room(const struct recovery *r)
+{
+    char *text = NULL;
+    struct err err = {0};
+    const bool has_grown =
+        read_control(r, &text, &err) == HA_OK &&
+        (number_in(text, PREPARED) > r->max_prepared || number_in(text, LOCKS) > r->max_locks);
+
+    free(text);
+    return has_grown;
+}
+
+/* Prepared transactions and a hot standby need tables of the size that the primary had. A promotion
+ * records the sizes, so a server that is promoted gets no more than that. */
+static int
+add_sizes(struct recovery *r, struct command_line *line, struct err *err)
+{
+    static const char *const OF_HOT_STANDBY[][2] = {
+        {"max_worker_processes setting:", "max_worker_processes"},
+        {"max_wal_senders setting:", "max_wal_senders"}};
+    const bool is_hot = r->read_timeline != 0;
+    char *text = NULL;
+
+    if (read_control(r, &text, err) != HA_OK) {
         return err->code;
     }
-    for (size_t i = 0; i < n_sizes; i++) {
-        const char *at = strstr(text, SIZES[i][0]);
-        const unsigned long n = at == NULL ? 0 : strtoul(at + strlen(SIZES[i][0]), NULL, 10);
-
-        add(line, "--%s=%lu", SIZES[i][1], n < 100 ? 100 : n);
+    r->max_prepared = number_in(text, PREPARED) + (is_hot ? SPARE : 0);
+    r->max_locks = number_in(text, LOCKS) + (is_hot ? SPARE : 0);
+    add(line, "--max_prepared_transactions=%lu", r->max_prepared);
+    add(line, "--max_locks_per_transaction=%lu", r->max_locks);
+    /* The agent's server records its own, and none asks for this one. */
+    add(line, "--max_connections=%lu", number_in(text, "max_connections setting:") + SPARE);
+    for (size_t i = 0; is_hot && i < HA_COUNT_OF(OF_HOT_STANDBY); i++) {
+        add(line, "--%s=%lu", OF_HOT_STANDBY[i][1], number_in(text, OF_HOT_STANDBY[i][0]) + SPARE);
     }
+    const unsigned long mb = number_in(text, SEGMENT_SIZE) >> 20;
+
+    /* No server starts that has less than two segments for either. */
+    add(line, "--min_wal_size=%luMB", 2 * mb < 80 ? 80 : 2 * mb);
+    add(line, "--max_wal_size=%luMB", 4 * mb < 1024 ? 1024 : 4 * mb);
     free(text);
     return HA_OK;
 }
@@ -185,6 +227,7 @@ add_recovery(const struct recovery *r, struct command_line *line)
     }
     if (r->target != NULL) {
         add(line, "--%s", r->target);
+        add(line, "--recovery_target_inclusive=%s", r->is_target_excluded ? "off" : "on");
     }
     add(line, "--recovery_target_action=%s", task->conninfo[0] != '\0' ? "shutdown" : "promote");
     add(line, "--primary_conninfo=%s", task->conninfo);
@@ -358,7 +401,8 @@ recovery_run(struct recovery *r, struct err *err)
     /* A server's confinement cannot be widened, so a new one continues from the restartpoint. */
     do {
         rc = replay(r, location, err);
-    } while (rc != HA_OK && location[0] != '\0' && admit_tablespace(r, location, err) == HA_OK);
+    } while (rc != HA_OK && (location[0] != '\0' ? admit_tablespace(r, location, err) == HA_OK
+                                                 : r->server.has_ended && needs_more_room(r)));
     /* Replay may have linked a tablespace, and written nothing to it. */
     while (rc == HA_OK && tablespace_stray(r->data, r->confine, false, location)) {
         rc = admit_tablespace(r, location, err);
@@ -381,6 +425,11 @@ set_login(const struct recovery *r)
     REQUIRE(setenv("PGHOST", r->scratch, 1) == 0 && setenv("PGPORT", PORT, 1) == 0 &&
                 setenv("PGUSER", r->task->user, 1) == 0 && setenv("PGTZ", "UTC", 1) == 0,
             "there is memory");
+    if (r->is_unprivileged) {
+        session_unpin();
+    } else {
+        session_pin(r->major);
+    }
 }
 
 int

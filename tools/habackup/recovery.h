@@ -17,11 +17,15 @@ struct recovery {
     const struct catalog *catalog;
     const char *data;
     unsigned major;
-    const char *target;     /* a setting such as recovery_target_lsn=0/3000060, or NULL */
-    bool is_disposable;     /* nothing is synced */
-    uint32_t read_timeline; /* recovery_read(): the one that it follows; else 0 */
+    const char *target;      /* a setting such as recovery_target_lsn=0/3000060, or NULL */
+    bool is_target_excluded; /* it stops before the target, not after it */
+    bool is_unprivileged;    /* task->user is no superuser */
+    bool is_disposable;      /* nothing is synced */
+    uint32_t read_timeline;  /* recovery_read(): the one that it follows; else 0 */
 
     struct confine *confine;
+    unsigned long max_prepared; /* what the server was started with */
+    unsigned long max_locks;
     struct process server;
     char scratch[TASK_PATH_MAX]; /* with its socket */
 };

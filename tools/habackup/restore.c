@@ -11,6 +11,9 @@
 #include "base/lsn.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/recovery.h"
+#include "tools/habackup/repository.h"
+#include "tools/habackup/tablespace.h"
+#include "tools/habackup/timeline.h"
 
 #define SPARE_BYTES (1ULL << 30) /* for replayed WAL, and for the server that shares the disk */
 
@@ -24,10 +27,18 @@ static const char UNSUBSCRIBE_SQL[] =
     "WITH s AS (UPDATE pg_catalog.pg_subscription SET subenabled = false WHERE subenabled"
     " RETURNING 1) SELECT pg_catalog.count(*) FROM s";
 
+/* DROP DATABASE marks the database as invalid before it removes the files. */
+static const char HALF_DROPPED_SQL[] = "SELECT count(*) FROM pg_database WHERE datconnlimit = -2";
+static const char BEFORE_LAST_COMMIT_SQL[] =
+    "SELECT coalesce('recovery_target_time=' || to_char(pg_last_xact_replay_timestamp(),"
+    " 'YYYY-MM-DD HH24:MI:SS.USOF'), 'recovery_target=immediate')";
+static const char NEXT_RECORD_SQL[] = "SELECT 'recovery_target_lsn=' || pg_last_wal_replay_lsn()";
+
 /* The operator's query may call anybody's functions, so it is not a superuser's. */
 #define READER "hawser_drill"
 static const char READER_SQL[] =
     "SET search_path = pg_catalog; CREATE ROLE " READER " LOGIN BYPASSRLS;"
+    "ALTER ROLE " READER " SET statement_timeout = 0;"
     "DO $$DECLARE d name; BEGIN"
     " IF to_regrole('pg_read_all_data') IS NOT NULL THEN GRANT pg_read_all_data TO " READER
     "; END IF;"
@@ -40,6 +51,7 @@ struct plan {
     char setting[128]; /* that tells PostgreSQL the target; "" = the end of the archive */
     const struct catalog_backup *backup;
     struct catalog_walk walk;
+    uint32_t known_timeline; /* a drill's, for where a restore would ask; else 0 */
 };
 
 /* PostgreSQL reads its settings before it knows the names of time zones, so the time is in UTC. */
@@ -118,13 +130,42 @@ refuse_too_early(const struct catalog *c, struct err *err)
         err, HA_ENOTFOUND, "no backup leads to the target; the oldest ends at %s, %s", at, lsn);
 }
 
+/* Reads the history of the timeline that was asked for, or of the one that has the target. */
+static int
+follow_timeline(const struct task *task,
+                const struct catalog_backup *newest,
+                struct plan *p,
+                struct err *err)
+{
+    struct catalog *c = &p->catalog;
+    uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
+
+    if (task->conninfo[0] != '\0') {
+        return driver_list_archive(c, newest, timeline, err);
+    }
+    if (driver_list_archive(c, newest, 0, err) != HA_OK) {
+        return err->code;
+    }
+    int rc = timeline != 0 ? timeline_check(c, timeline, err)
+                           : timeline_choose(c, p->target, &timeline, err);
+
+    if (rc == HA_EREFUSED && p->known_timeline != 0) {
+        timeline = p->known_timeline;
+        rc = HA_OK;
+    }
+    return rc != HA_OK || timeline == c->newest_timeline
+               ? rc
+               : driver_list_archive(c, newest, timeline, err);
+}
+
 /* Decides before anything is downloaded. */
 static int
 make_plan(const struct task *task, const char *target, struct plan *p, struct err *err)
 {
     struct catalog *c = &p->catalog;
-    const uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
 
+    catalog_free(c);
+    p->setting[0] = '\0';
     if (read_target(target, p, err) != HA_OK || driver_list(task, c, err) != HA_OK) {
         return err->code;
     }
@@ -133,8 +174,7 @@ make_plan(const struct task *task, const char *target, struct plan *p, struct er
     if (newest == NULL) {
         return refuse_too_early(c, err);
     }
-    if (check_major(task, newest, err) != HA_OK ||
-        driver_list_archive(c, newest, timeline, err) != HA_OK) {
+    if (check_major(task, newest, err) != HA_OK || follow_timeline(task, newest, p, err) != HA_OK) {
         return err->code;
     }
     /* An older backup and its WAL may lead past the damage. */
@@ -167,6 +207,23 @@ refuse_hole(const struct plan *p, struct err *err)
 }
 
 static int
+refuse_too_late(const struct plan *p, struct err *err)
+{
+    const unsigned followed = p->catalog.history[0].timeline;
+
+    if (followed == p->catalog.newest_timeline) {
+        return err_set(err, HA_EFAILED, "the archive ends before the target; try latest");
+    }
+    return err_set(err,
+                   HA_EFAILED,
+                   "timeline %u ends before the target; allowed: latest with "
+                   "HA_RESTORE_TIMELINE=%u, or this target with HA_RESTORE_TIMELINE=%u",
+                   followed,
+                   followed,
+                   (unsigned)p->catalog.newest_timeline);
+}
+
+static int
 recover(const struct plan *p, struct recovery *r, const char *tablespaces, struct err *err)
 {
     const bool is_beyond = p->target.lsn != UINT64_MAX && p->target.lsn >= p->walk.end_lsn;
@@ -190,9 +247,7 @@ recover(const struct plan *p, struct recovery *r, const char *tablespaces, struc
     const int rc = recovery_run(r, err);
 
     if (rc != HA_OK && strstr(err->text, "before configured recovery target") != NULL) {
-        return p->walk.has_hole
-                   ? refuse_hole(p, err)
-                   : err_set(err, rc, "the archive ends before the target; try latest");
+        return p->walk.has_hole ? refuse_hole(p, err) : refuse_too_late(p, err);
     }
     return rc;
 }
@@ -211,14 +266,61 @@ finish(const struct plan *p, struct recovery *r, int rc, struct err *said)
     if (rc == HA_OK && stopped == HA_OK) {
         (void)err_set(said,
                       HA_OK,
-                      "backup %s%s of cluster %s, replayed to %s",
+                      "backup %s%s of cluster %s, replayed to %s, on timeline %u",
                       p->backup->label,
                       p->backup->has_bad_pages ? ", WITH DAMAGED PAGES," : "",
                       p->catalog.cluster,
-                      reached);
+                      reached,
+                      (unsigned)p->catalog.history[0].timeline);
     }
     free(reached);
     return rc != HA_OK ? rc : stopped;
+}
+
+/* Asks the restored server for another target, and starts over with that. */
+static int
+recover_again(struct plan *p, struct recovery *r, const char *target_sql, struct err *err)
+{
+    char *setting = NULL;
+    const int rc = recovery_ask(r, "template1", target_sql, &setting, err);
+
+    if (recovery_stop(r, rc == HA_OK ? err : NULL) != HA_OK || rc != HA_OK) {
+        free(setting);
+        return err->code;
+    }
+    (void)snprintf(p->setting, sizeof p->setting, "%s", setting);
+    free(setting);
+    tablespace_each(r->data, r->major, recovery_empty);
+    recovery_empty(r->data);
+    return recover(p, r, NULL, err);
+}
+
+/* Recovery to a time ends before the next commit, and if that is of a DROP DATABASE, its work is
+ * done by then. PostgreSQL does not say where the last commit was, but it can stop before it, and
+ * then after the next record. */
+static int
+stop_at_last_commit(struct plan *p, struct recovery *r, struct err *err)
+{
+    char *n_half_dropped = NULL;
+
+    if (recovery_ask(r, "template1", HALF_DROPPED_SQL, &n_half_dropped, err) != HA_OK) {
+        (void)!recovery_stop(r, NULL);
+        return err->code;
+    }
+    const bool is_whole = strcmp(n_half_dropped, "0") == 0;
+
+    free(n_half_dropped);
+    if (is_whole) {
+        return HA_OK;
+    }
+    (void)fputs("a DROP DATABASE had begun; restoring again, to the last commit\n", stderr);
+    r->is_target_excluded = true;
+    if (recover_again(p, r, BEFORE_LAST_COMMIT_SQL, err) != HA_OK) {
+        return err->code;
+    }
+    r->is_target_excluded = false;
+    return strstr(p->setting, "immediate") != NULL ? HA_OK
+                                                   : recover_again(p, r, NEXT_RECORD_SQL, err);
 }
 
 int
@@ -227,7 +329,10 @@ restore_primary(const struct task *task, struct err *said)
     static struct plan p;
     struct recovery r = {.task = task, .data = task->into};
 
-    if (make_plan(task, task->target, &p, said) != HA_OK || recover(&p, &r, NULL, said) != HA_OK) {
+    repository_choose_given();
+    if (make_plan(task, task->target, &p, said) != HA_OK || recover(&p, &r, NULL, said) != HA_OK ||
+        (p.target.before_s != CATALOG_LATEST.before_s &&
+         stop_at_last_commit(&p, &r, said) != HA_OK)) {
         return said->code;
     }
     char *n_disabled = NULL;
@@ -249,6 +354,7 @@ restore_standby(const struct task *task, struct err *said)
     static struct plan p;
     struct recovery r = {.task = task, .data = task->into};
 
+    repository_choose_given();
     if (make_plan(task, task->lsn, &p, said) != HA_OK) {
         return said->code;
     }
@@ -266,7 +372,9 @@ restore_standby(const struct task *task, struct err *said)
 static int
 check_room(const struct task *task, const struct catalog_backup *backup, struct err *err)
 {
-    const uint64_t needed = backup->data_bytes + backup->data_bytes / 8 + SPARE_BYTES;
+    /* One that nobody asked for must not bring the live server's disk near its end. */
+    const uint64_t needed =
+        backup->data_bytes + backup->data_bytes / (task->is_unasked ? 1 : 8) + SPARE_BYTES;
     struct statvfs fs;
 
     if (statvfs(task->into, &fs) != 0) {
@@ -294,6 +402,7 @@ ask_own_question(const struct recovery *r, struct err *err)
     answer = NULL;
     task.user = READER;
     as_reader.task = &task;
+    as_reader.is_unprivileged = true;
     /* Neither answer nor error is shown: the status is open, and the data are not. */
     if (rc == HA_OK && recovery_ask(&as_reader, task.database, task.sql, &answer, err) != HA_OK) {
         rc = err_set(err, HA_EFAILED, "HA_BACKUP_DRILL_SQL fails: see that node's log");
@@ -314,6 +423,7 @@ restore_drill(const struct task *task, struct err *said)
     struct task of_archive = *task;
 
     of_archive.timeline = ""; /* as a restore would find it, with no cluster left to ask */
+    p.known_timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
     (void)snprintf(data, sizeof data, "%s/data", task->into);
     (void)snprintf(tablespaces, sizeof tablespaces, "%s/tablespaces", task->into);
     recovery_empty(task->into);

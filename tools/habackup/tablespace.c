@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -104,4 +105,19 @@ tablespace_claim(const char *location, unsigned major, struct confine *c, struct
                              "where it is empty",
                              location)
                    : confine_allow(c, location, err);
+}
+
+void
+tablespace_each(const char *data, unsigned major, void (*empty)(const char *dir))
+{
+    char pattern[2 * TASK_PATH_MAX];
+    glob_t found;
+
+    (void)snprintf(pattern, sizeof pattern, "%s/pg_tblspc/*/PG_%u_*", data, major);
+    if (glob(pattern, 0, NULL, &found) == 0) {
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+            empty(found.gl_pathv[i]);
+        }
+        globfree(&found);
+    }
 }

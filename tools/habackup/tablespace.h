@@ -26,4 +26,7 @@ bool tablespace_stray(const char *data,
 int tablespace_claim(const char *location, unsigned major, struct confine *c, struct err *err)
     HA_MUST_CHECK;
 
+/* Calls `empty` with the directory that these data have in each of their tablespaces. */
+void tablespace_each(const char *data, unsigned major, void (*empty)(const char *dir));
+
 #endif

@@ -23,11 +23,12 @@ struct task {
     const char *database;
     const char *timeline; /* the cluster's newest */
     const char *lsn;      /* verify: the archive has all before it; clone: replay goes so far */
-    const char *keep;     /* full backups, or days with a d */
+    const char *keep;     /* full backups, or days with a d; "" = not set */
     const char *into;     /* the directory that is made */
     const char *target;   /* latest, a time or an LSN */
     const char *conninfo; /* clone: the server that has the newest WAL */
     const char *sql;      /* drill */
+    bool is_unasked;      /* drill: of the default schedule */
 
     /* A backup by a standby: the primary's side. */
     const char *primary;

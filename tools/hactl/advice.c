@@ -249,6 +249,12 @@ advise_holder(const struct view *v, struct advice *out)
         add_start(v, out);
         return true;
     }
+    if (json_object_get(v->picture, "restore") != NULL) {
+        add(out,
+            rule == RULE_INITDB_FAILS ? "Fix what the line `Restore fails` names"
+                                      : "Wait: a restore takes as long as its data need");
+        return true;
+    }
     if (mend == NULL) {
         return false;
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/hactl/change.h"
+#include "tools/hactl/progress.h"
 #include "tools/hactl/render.h"
 #include "tools/hactl/table.h"
 
@@ -10,19 +11,24 @@
 #define LOOK_AGAIN_MS 300
 #define SILENCE_MS 60000
 
-/* "backups" of the agent that knows the newest document, to be released; NULL = there is none. */
+/* "backups" of the agent that knows the newest document, to be released; NULL = there is none.
+ * Only the agent that runs a job knows its progress. */
 static json_t *
-look(const struct context *c)
+look(const struct context *c, char progress[PROGRESS_TEXT_MAX])
 {
     struct answers answers;
     const json_t *best = NULL;
 
+    progress[0] = '\0';
     client_ask_all(&c->agents, "/hawser/status", &answers);
     for (size_t i = 0; i < answers.n; i++) {
         const json_t *page = answers.at[i].json;
 
         if (picture_int(page, "document_version") > picture_int(best, "document_version")) {
             best = page;
+        }
+        if (progress[0] == '\0') {
+            (void)progress_text(page, "backups.job.", progress);
         }
     }
     json_t *backups = json_incref(json_object_get(best, "backups"));
@@ -41,10 +47,12 @@ wait_for_end(struct change *ch, int64_t number)
     int64_t heard_ms = client_now_ms();
 
     for (;;) {
-        json_t *b = look(c);
+        char progress[PROGRESS_TEXT_MAX];
+        json_t *b = look(c, progress);
         const int64_t newest = picture_int(b, "job.number");
         const bool runs = picture_text(b, "job.kind")[0] != 0;
 
+        progress_show(c->err, "");
         if ((!runs && newest >= number) || (number != 0 && newest > number)) {
             return b != NULL ? b : json_object();
         }
@@ -68,6 +76,7 @@ wait_for_end(struct change *ch, int64_t number)
         if (c->options.timeout_ms != 0 && client_now_ms() >= ch->until_ms) {
             return NULL;
         }
+        progress_show(c->err, progress);
         client_sleep_ms(LOOK_AGAIN_MS);
     }
 }
@@ -136,13 +145,19 @@ run_job(struct context *c, const char *action, const char *topic)
     }
     status = picture_int(result, "job") >= number && picture_bool(result, "is_good") ? EXIT_YES
                                                                                      : EXIT_NO;
+    const bool has_verdict = strcmp(topic, "drill") == 0 && picture_int(result, "job") >= number;
+
     json_decref(b);
     if (status == EXIT_NO && !c->options.is_json) {
         (void)fprintf(c->err, "hactl: failed: %s\n", ch.text);
-        return status;
+    } else {
+        memcpy(done, ch.text, sizeof done);
+        status = change_report(&ch, status, done);
     }
-    memcpy(done, ch.text, sizeof done);
-    return change_report(&ch, status, done);
+    if (has_verdict && !c->options.is_json) {
+        (void)fprintf(c->out, "The drill has %s\n", status == EXIT_YES ? "passed" : "failed");
+    }
+    return status;
 }
 
 enum exit_status
@@ -166,7 +181,15 @@ print_list(const json_t *rows, FILE *to)
         const json_t *row = json_array_get(rows, i);
 
         table_row(&t, NULL);
-        table_cell(&t, 0, "%s", picture_word(row, "label"));
+        if (picture_int(row, "repository") > 1) {
+            table_cell(&t,
+                       0,
+                       "%s in repo%s",
+                       picture_word(row, "label"),
+                       picture_number(row, "repository"));
+        } else {
+            table_cell(&t, 0, "%s", picture_word(row, "label"));
+        }
         table_cell(&t,
                    1,
                    "%s%s",

@@ -249,6 +249,17 @@ check_disks(struct doctor *d)
 }
 
 static void
+check_backups(struct doctor *d)
+{
+    const bool is_proven = picture_text(d->picture, "backups.drill.last_good")[0] != 0 &&
+                           picture_bool(d->picture, "backups.drill.is_good");
+
+    if (json_object_get(d->picture, "backups") != NULL) {
+        find_lines(d, is_proven ? OK : WARNING, render_backups, NULL);
+    }
+}
+
+static void
 check_drift(struct doctor *d)
 {
     find_lines(d, WARNING, render_drift, NULL);
@@ -480,6 +491,7 @@ static const struct {
     {"Standbys", check_standbys, NULL},
     {"Health", check_health, "no server that answers is sick or stuck"},
     {"Disks", check_disks, NULL},
+    {"Backups", check_backups, NULL},
     {"Drift", check_drift, "no member differs from the others or from the declaration"},
     {"Settings", check_settings, "none is refused, and none waits for a restart"},
     {"Schedules", check_schedules, "nothing is scheduled"},

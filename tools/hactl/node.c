@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/rules.h"
+#include "tools/hactl/progress.h"
 
 #define LOOK_AGAIN_MS 250
 #define START_TIME_MAX 48
@@ -71,7 +72,10 @@ ask_start_time(const struct change *ch, char out[START_TIME_MAX])
 
 /* EXIT_NO: not yet. ch->text says what the member does. */
 static enum exit_status
-judge_copy(struct change *ch, const struct selected *member, const char *started_before)
+judge_copy(struct change *ch,
+           const struct selected *member,
+           const char *started_before,
+           char progress[PROGRESS_TEXT_MAX])
 {
     char started[START_TIME_MAX];
     struct answers answers;
@@ -89,6 +93,7 @@ judge_copy(struct change *ch, const struct selected *member, const char *started
         (picture_bool(m, "is_streaming") || strcmp(picture_text(m, "state"), "delayed") == 0);
 
     (void)snprintf(ch->text, sizeof ch->text, "%s: %s", member->name, picture_word(m, "why"));
+    (void)progress_text(m, "clone_", progress);
     answers_free(&answers);
     if (rule == RULE_CANNOT_COPY || rule == RULE_COPY_FAILED || rule == RULE_REBUILD_OVERDUE) {
         return EXIT_REFUSED;
@@ -102,16 +107,20 @@ wait_for_copy(struct change *ch, const struct selected *member, const char *star
 {
     const struct context *c = ch->context;
     char told[sizeof ch->text] = "";
+    char progress[PROGRESS_TEXT_MAX];
     enum exit_status status;
 
-    while ((status = judge_copy(ch, member, started_before)) == EXIT_NO &&
+    while ((status = judge_copy(ch, member, started_before, progress)) == EXIT_NO &&
            (c->options.timeout_ms == 0 || client_now_ms() < ch->until_ms)) {
         if (strcmp(told, ch->text) != 0) {
+            progress_show(c->err, "");
             (void)fprintf(c->err, "%s\n", ch->text);
             memcpy(told, ch->text, sizeof told);
         }
+        progress_show(c->err, progress);
         client_sleep_ms(LOOK_AGAIN_MS);
     }
+    progress_show(c->err, "");
     return status == EXIT_REFUSED ? EXIT_NO : status; /* the agent goes on trying */
 }
 

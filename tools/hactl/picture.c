@@ -192,6 +192,19 @@ add_document_versions(json_t *best, const struct answers *answers)
     }
 }
 
+/* Only the member that restores a backup knows of it. */
+static void
+add_restore(json_t *best, const struct answers *answers)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        json_t *restore = json_object_get(answers->at[i].json, "restore");
+
+        if (restore != NULL && answers->at[i].json != best) {
+            (void)json_object_set(best, "restore", restore);
+        }
+    }
+}
+
 const json_t *
 picture_best(const struct answers *answers)
 {
@@ -206,6 +219,7 @@ picture_best(const struct answers *answers)
     }
     add_doubles(best, answers);
     add_document_versions(best, answers);
+    add_restore(best, answers);
     return best;
 }
 

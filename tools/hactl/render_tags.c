@@ -98,34 +98,3 @@ render_settings_problems(const struct answers *answers, FILE *to)
         }
     }
 }
-
-/* What has failed is among the drift. */
-void
-render_backups(const json_t *picture, FILE *to)
-{
-    static const char *const GOOD[][2] = {{"verify", "verified"}, {"drill", "drilled"}};
-    const json_t *b = json_object_get(picture, "backups");
-    const char *good = picture_text(b, "backup.last_good");
-
-    if (picture_text(picture, "restored")[0] != 0) {
-        (void)fprintf(to, "Restored: %s\n", picture_text(picture, "restored"));
-    }
-    if (b == NULL) {
-        return;
-    }
-    (void)fprintf(to, "Backup: %s%s", good[0] == 0 ? "none yet" : "last good ", good);
-    for (size_t i = 0; i < HA_COUNT_OF(GOOD); i++) {
-        good = picture_text(json_object_get(b, GOOD[i][0]), "last_good");
-        if (good[0] != 0) {
-            (void)fprintf(to, ", %s %.10s", GOOD[i][1], good);
-        }
-    }
-    if (picture_text(b, "job.kind")[0] != 0) {
-        (void)fprintf(to,
-                      "; %s %s%s",
-                      picture_text(b, "job.kind"),
-                      picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
-                      picture_text(b, "job.node"));
-    }
-    (void)fputc('\n', to);
-}

@@ -91,6 +91,11 @@ job_json(const struct picture *p, const struct backup_job *job)
     put_text_or_null(o, "kind", backup_kind_name(job->kind));
     put_text_or_null(o, "node", m != NULL ? m->name : job->runner);
     put_time(o, "since", job->begun_s);
+    if (p->view->backup_copy.total_bytes != 0) {
+        put_u64(o, "done_bytes", p->view->backup_copy.done_bytes);
+        put_u64(o, "total_bytes", p->view->backup_copy.total_bytes);
+        put_u64(o, "bytes_per_second", p->view->backup_copy.rate);
+    }
     return o;
 }
 
@@ -100,7 +105,8 @@ result_json(const struct backup_result *result)
     json_t *o = json_object();
 
     put_int(o, "job", result->job);
-    put_bool(o, "is_good", result->n_failures == 0);
+    put_bool(o, "is_good", result->n_failures == 0 && result->is_skipped == 0);
+    put_bool(o, "is_skipped", result->is_skipped != 0);
     put_time(o, "ended", result->ended_s);
     put_time(o, "last_good", result->good_s);
     put_text(o, "node", result->node);
@@ -111,11 +117,18 @@ result_json(const struct backup_result *result)
 void
 backup_put_status(json_t *object, const struct picture *p)
 {
+    const uint16_t rule = p->self == NULL ? 0 : p->self->status.rule;
     struct backup_record r;
 
     backup_record_read(p->view->document, &r);
     if (r.origin[0] != '\0') {
         put_text(object, "restored", r.origin);
+    }
+    if (p->view->restore_failure != NULL && (rule == RULE_INITDB || rule == RULE_INITDB_FAILS)) {
+        json_t *restore = json_object();
+
+        put_text(restore, "failure", p->view->restore_failure);
+        (void)json_object_set_new(object, "restore", restore);
     }
     if (r.repository == 0) {
         return;

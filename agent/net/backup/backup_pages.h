@@ -25,7 +25,7 @@ struct backup_problem backup_problem_of(const struct backup_record *r, enum back
 /* All of them; returns their number. */
 size_t backup_problems(const struct api_view *view, struct backup_problem out[BACKUP_PROBLEMS_MAX]);
 
-/* "backup" and "restored", each only if there is something to show. */
+/* "backups", "restore" and "restored", each only if there is something to show. */
 void backup_put_status(json_t *object, const struct picture *p);
 
 void backup_put_metrics(struct metrics_page *page, const struct api_view *view);

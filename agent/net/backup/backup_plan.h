@@ -16,9 +16,10 @@ struct backup_plan {
     uint32_t drill_every_s;
     uint32_t max_age_s;
     uint32_t wal_max_age_s;
+    bool is_drill_unasked; /* HA_BACKUP_DRILL_EVERY is not set */
     bool is_primary_only;
     bool is_clone_source; /* HA_CLONE_FROM=backup */
-    char keep[8];         /* a number of full backups, or of days with a d */
+    char keep[8];         /* a number of full backups, or of days with a d; "" = not set */
 };
 
 #endif

@@ -35,6 +35,7 @@ struct backup_job {
     int64_t kind;    /* enum backup_kind */
     int64_t attempt; /* grows whenever any job is given to a member */
     int64_t needs_primary;
+    int64_t is_unasked; /* a drill of the default schedule, which is skipped without room */
     char runner[HA_ADDRESS_MAX]; /* "" = it waits for the primary to choose one */
 
     /* Of the primary that has chosen: */
@@ -52,6 +53,7 @@ struct backup_result {
     int64_t ended_s;
     int64_t n_failures; /* in a row; 0 = this one is good */
     int64_t good_s;     /* when the last good one began; 0 = never */
+    int64_t is_skipped;
     char node[HA_NAME_MAX];
     char text[BACKUP_TEXT_MAX];
 };

@@ -8,6 +8,7 @@
 
 #define RETRY_S 60 /* doubled after each failure */
 #define RETRY_DOUBLINGS_MAX 6
+#define DRILL_RETRY_S 86400
 
 int64_t
 backup_repository_sum(const char *repository)
@@ -39,14 +40,16 @@ backup_is_fit(const struct picture *p, const char *address)
 
 /* The backup waits until its standby has replayed the checkpoint that begins it. */
 static const char *
-choose_runner(const struct picture *p, bool needs_primary)
+choose_runner(const struct picture *p, bool needs_primary, enum backup_kind kind)
 {
     const struct picture_member *best = NULL;
 
     for (size_t i = 0; !needs_primary && i < p->n; i++) {
         const struct picture_member *m = &p->members[i];
+        /* The drill of an earlier version can write into the live server's tablespaces. */
+        const bool is_safe = kind != BACKUP_DRILL || m->status.level_highest >= LEVEL_POSITION;
 
-        if (is_fit_standby(p, m) && (best == NULL || m->replay_lag < best->replay_lag)) {
+        if (is_safe && is_fit_standby(p, m) && (best == NULL || m->replay_lag < best->replay_lag)) {
             best = m;
         }
     }
@@ -69,15 +72,25 @@ is_backup_due(const struct backup_plan *plan, const struct backup_result *last, 
 }
 
 static bool
-is_check_due(const struct backup_record *r,
-             enum backup_topic topic,
-             uint32_t every_s,
-             int64_t now_s)
+is_verify_due(const struct backup_plan *plan, const struct backup_record *r, int64_t now_s)
 {
-    const struct backup_result *last = &r->results[topic];
+    const struct backup_result *last = &r->results[TOPIC_VERIFY];
 
-    return every_s != 0 && r->results[TOPIC_BACKUP].good_s != 0 &&
-           now_s >= (last->job != 0 ? last->ended_s : r->since_s) + every_s;
+    return plan->verify_every_s != 0 &&
+           now_s >= (last->job != 0 ? last->ended_s : r->since_s) + plan->verify_every_s;
+}
+
+/* The first backup is drilled at once. */
+static bool
+is_drill_due(const struct backup_plan *plan, const struct backup_result *last, int64_t now_s)
+{
+    const bool has_passed = last->n_failures == 0 && last->is_skipped == 0;
+    const int64_t every_s = plan->drill_every_s;
+
+    return every_s != 0 &&
+           (last->job == 0 ||
+            now_s >=
+                last->ended_s + (has_passed || every_s < DRILL_RETRY_S ? every_s : DRILL_RETRY_S));
 }
 
 static enum backup_kind
@@ -90,9 +103,10 @@ kind_due(const struct backup_plan *plan, const struct backup_record *r, int64_t 
                    ? BACKUP_FULL
                    : BACKUP_INCR;
     }
-    return is_check_due(r, TOPIC_VERIFY, plan->verify_every_s, now_s) ? BACKUP_VERIFY
-           : is_check_due(r, TOPIC_DRILL, plan->drill_every_s, now_s) ? BACKUP_DRILL
-                                                                      : BACKUP_NONE;
+    return r->results[TOPIC_BACKUP].good_s == 0                  ? BACKUP_NONE
+           : is_verify_due(plan, r, now_s)                       ? BACKUP_VERIFY
+           : is_drill_due(plan, &r->results[TOPIC_DRILL], now_s) ? BACKUP_DRILL
+                                                                 : BACKUP_NONE;
 }
 
 static void
@@ -142,8 +156,12 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
         const bool is_urgent = p->view->core->pg.has_archive_hole &&
                                r->reign != (int64_t)s->reign &&
                                r->results[TOPIC_BACKUP].n_failures == 0;
+        const enum backup_kind kind = is_urgent ? BACKUP_INCR : kind_due(me->plan, r, now_s);
+        const bool is_unasked = kind == BACKUP_DRILL && me->plan->is_drill_unasked;
 
-        begin_job(r, is_urgent ? BACKUP_INCR : kind_due(me->plan, r, now_s));
+        /* During an update, a primary of the earlier version could take the job over. */
+        begin_job(r, is_unasked && s->level < LEVEL_POSITION ? BACKUP_NONE : kind);
+        job->is_unasked = is_unasked && job->kind != BACKUP_NONE;
     }
     if (job->kind == BACKUP_NONE || (job->runner[0] != '\0' && job->reign == (int64_t)s->reign &&
                                      job->sysid == (int64_t)s->sysid && !me->is_runner_lost)) {
@@ -157,7 +175,9 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
     const bool needs_primary =
         job->kind == BACKUP_INIT || job->needs_primary != 0 || me->plan->is_primary_only;
 
-    backup_text_copy(job->runner, sizeof job->runner, choose_runner(p, needs_primary));
+    backup_text_copy(job->runner,
+                     sizeof job->runner,
+                     choose_runner(p, needs_primary, (enum backup_kind)job->kind));
     backup_text_copy(job->primary, sizeof job->primary, p->view->core->config.address);
     (void)snprintf(job->pgdata, sizeof job->pgdata, "%s", me->pgdata);
     (void)snprintf(job->run_dir, sizeof job->run_dir, "%s", me->run_dir);
@@ -169,8 +189,24 @@ note(struct backup_result *result, const struct backup_job *job, bool is_good, i
     result->job = job->number;
     result->attempt = job->attempt;
     result->ended_s = now_s;
+    result->is_skipped = 0;
     result->n_failures = is_good ? 0 : result->n_failures + 1;
     result->good_s = is_good ? job->begun_s : result->good_s;
+}
+
+/* A drill that was not made neither ends an earlier failure nor hides its reason. */
+static void
+note_skipped(struct backup_result *result,
+             const struct backup_job *job,
+             const char *text,
+             int64_t now_s)
+{
+    result->job = job->number;
+    result->ended_s = now_s;
+    if (result->n_failures == 0) {
+        result->is_skipped = 1;
+        backup_text_copy(result->text, sizeof result->text, text);
+    }
 }
 
 void
@@ -186,6 +222,11 @@ backup_finish(struct backup_record *r,
     const bool is_good =
         outcome == BACKUP_DONE || (outcome == BACKUP_SUSPECT && topic == TOPIC_BACKUP);
 
+    if (outcome == BACKUP_SUSPECT && job->is_unasked != 0) {
+        note_skipped(result, job, text, now_s);
+        begin_job(r, BACKUP_NONE);
+        return;
+    }
     note(result, job, is_good, now_s);
     backup_text_copy(result->node, sizeof result->node, node);
     backup_text_copy(result->text, sizeof result->text, text);

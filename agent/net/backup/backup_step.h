@@ -28,7 +28,7 @@ struct backup_primary {
 enum backup_outcome {
     BACKUP_DONE = 0,
     BACKUP_FAILED,
-    BACKUP_SUSPECT, /* the backup is there, and is no proof of good data */
+    BACKUP_SUSPECT, /* the backup is there, and is no proof of good data; a drill had no room */
 };
 
 /* What the record has of a repository's name. */

@@ -1,4 +1,4 @@
-// The smaller sections: settings, drift and gateways.
+// The smaller sections: settings, backups, drift and gateways.
 
 import { bytes, count, h, pageOf } from "./dom.js";
 import { memberAt } from "./judge.js";
@@ -37,6 +37,20 @@ function settings(status, entries) {
             h("p.note", "Sign in to see the declared settings of PostgreSQL."));
 }
 
+function lastGood(result, never) {
+    const when = result?.last_good?.slice(0, 16).replace("T", " ");
+    return [when ? `${when} UTC` : never, result?.is_good === false &&
+        h("p.note", `${result.is_skipped ? "No room for a drill" : "Failed"}: ${result.text}`)];
+}
+
+function backups({ backups: b }) {
+    return b !== undefined && panel("backups", "Backups", h("dl.rows",
+        row("Last good backup", lastGood(b.backup, "none yet")),
+        row("Last restored, in a drill", lastGood(b.drill, "never")),
+        b.verify && row("Last verified", lastGood(b.verify, "never")),
+        b.job.kind && row("Running", `${b.job.kind} on ${b.job.node ?? "no node yet"}`)));
+}
+
 function drift(status) {
     const isKnown = Array.isArray(status.drift) &&
         status.members.every((m) => m.is_fresh || m.is_watched === false);
@@ -57,5 +71,5 @@ function gateways(status) {
 }
 
 export function panels(status, entries) {
-    return [settings(status, entries), drift(status), gateways(status)];
+    return [settings(status, entries), backups(status), drift(status), gateways(status)];
 }

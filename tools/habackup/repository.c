@@ -1,0 +1,152 @@
+#include "tools/habackup/repository.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/habackup/option.h"
+
+#define S3 "s3://"
+#define REPOSITORIES_MAX 256 /* pgBackRest's limit */
+#define KEEP_USUAL "2"
+#define NAME_MAX_BYTES 48
+
+static unsigned given = 1;
+static unsigned chosen = 1;
+
+static const char *
+name_of(unsigned number, const char *option, char out[NAME_MAX_BYTES])
+{
+    (void)snprintf(out, NAME_MAX_BYTES, "REPO%u_%s", number, option);
+    return out;
+}
+
+static const char *
+get(unsigned number, const char *option)
+{
+    char name[NAME_MAX_BYTES];
+
+    return option_get(name_of(number, option, name));
+}
+
+static bool
+exists(unsigned number)
+{
+    return get(number, "PATH")[0] != '\0' || get(number, "TYPE")[0] != '\0';
+}
+
+static bool
+is_at(unsigned number, const char *place)
+{
+    const bool is_s3 = strcmp(get(number, "TYPE"), "s3") == 0;
+    const char *path = get(number, "PATH");
+    char own[2 * TASK_PATH_MAX];
+
+    (void)snprintf(own,
+                   sizeof own,
+                   "%s%s%s",
+                   is_s3 ? S3 : "",
+                   is_s3 ? get(number, "S3_BUCKET") : "",
+                   strcmp(path, "/") == 0 ? "" : path);
+    return strcmp(own, place) == 0;
+}
+
+static void
+choose(unsigned number)
+{
+    chosen = number;
+    option_set("REPO", "%u", number);
+}
+
+int
+repository_open(const char *place, struct err *err)
+{
+    const bool is_s3 = strncmp(place, S3, strlen(S3)) == 0;
+    const char *bucket = place + (is_s3 ? strlen(S3) : 0);
+    const char *path = bucket + strcspn(bucket, "/");
+
+    if (!is_s3 && place[0] != '/') {
+        return err_set(err, HA_EINVAL, "--repository: allowed: /DIRECTORY or " S3 "BUCKET/PATH");
+    }
+    /* Two clouds may have the same path, so a type of its own makes the first a different one. */
+    for (unsigned n = 2; n <= REPOSITORIES_MAX && given == 1; n++) {
+        const char *type = get(1, "TYPE");
+
+        if (is_at(n, place) && (is_s3 || type[0] == '\0' || strcmp(type, get(n, "TYPE")) == 0 ||
+                                strcmp(type, "posix") == 0)) {
+            given = n;
+        }
+    }
+    if (given != 1) {
+        option_set("REPO1_TYPE", "posix");
+        option_set("REPO1_PATH", "/nonexistent");
+        return HA_OK;
+    }
+    if (is_s3 || strcmp(get(1, "TYPE"), "s3") == 0) {
+        option_set("REPO1_TYPE", is_s3 ? "s3" : "posix");
+    }
+    option_set("REPO1_S3_BUCKET", "%.*s", (int)(path - bucket), bucket);
+    option_set("REPO1_PATH", "%s", path[0] == '\0' ? "/" : path);
+    return HA_OK;
+}
+
+void
+repository_choose_given(void)
+{
+    choose(given);
+}
+
+unsigned
+repository_number(void)
+{
+    return chosen;
+}
+
+int
+repository_each(const struct task *task, repository_job job, struct err *said)
+{
+    repository_choose_given();
+    int rc = job(task, said);
+
+    for (unsigned n = 2; given == 1 && n <= REPOSITORIES_MAX; n++) {
+        struct err further = {0};
+        const struct err before = *said;
+
+        if (!exists(n)) {
+            continue;
+        }
+        choose(n);
+        const int own = job(task, &further);
+
+        /* The text may be cut, so a failure comes first. */
+        if (rc == HA_OK && own != HA_OK) {
+            (void)err_set(said, further.code, "repository %u: %s", n, further.text);
+            rc = own;
+        } else {
+            (void)err_set(said, before.code, "%s; repository %u: %s", before.text, n, further.text);
+        }
+    }
+    return rc;
+}
+
+int
+repository_set_retention(const char *keep, struct err *err)
+{
+    const char *own = get(chosen, "RETENTION_FULL");
+    const bool is_own_days = strcmp(get(chosen, "RETENTION_FULL_TYPE"), "time") == 0;
+    const bool is_days = strchr(keep, 'd') != NULL;
+    const unsigned long n = strtoul(keep[0] == '\0' ? KEEP_USUAL : keep, NULL, 10);
+    char name[NAME_MAX_BYTES];
+
+    if (own[0] == '\0') {
+        option_set(name_of(chosen, "RETENTION_FULL", name), "%lu", n);
+        option_set(name_of(chosen, "RETENTION_FULL_TYPE", name), is_days ? "time" : "count");
+    } else if (chosen == 1 && keep[0] != '\0' &&
+               (strtoul(own, NULL, 10) != n || is_own_days != is_days)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "the backup was made, but none expires: HA_BACKUP_KEEP and "
+                       "PGBACKREST_REPO1_RETENTION_FULL differ; remove one");
+    }
+    return HA_OK;
+}

@@ -1,0 +1,31 @@
+/*
+ * repository.h - pgBackRest's repositories: the first is the one that Hawser is given, and further
+ * ones are the operator's PGBACKREST_REPO2_* and so on. pgBackRest archives to all of them, but
+ * backs up, expires and restores in one at a time.
+ */
+#ifndef HA_HABACKUP_REPOSITORY_H
+#define HA_HABACKUP_REPOSITORY_H
+
+#include "base/err.h"
+#include "tools/habackup/task.h"
+
+typedef int (*repository_job)(const struct task *task, struct err *said);
+
+/* `place` is /DIRECTORY or s3://BUCKET/PATH. If it is that of a further repository, only that one
+ * is used. */
+int repository_open(const char *place, struct err *err) HA_MUST_CHECK;
+
+/* Later calls of the driver are about the repository that repository_open() was given. */
+void repository_choose_given(void);
+
+/* The number of the one that is chosen. */
+unsigned repository_number(void);
+
+/* Runs the job in each, even after a failure. Returns the first result that is not HA_OK. */
+int repository_each(const struct task *task, repository_job job, struct err *said) HA_MUST_CHECK;
+
+/* Tells pgBackRest the retention of the chosen one. `keep` is HA_BACKUP_KEEP, or "". It fails if
+ * that contradicts pgBackRest's own option, and nothing may expire then. */
+int repository_set_retention(const char *keep, struct err *err) HA_MUST_CHECK;
+
+#endif

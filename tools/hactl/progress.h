@@ -1,0 +1,20 @@
+/*
+ * progress.h - how far a copy is, for people who wait.
+ */
+#ifndef HA_HACTL_PROGRESS_H
+#define HA_HACTL_PROGRESS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+#define PROGRESS_TEXT_MAX 96
+
+/* "120 of 900 MB, 13 %, 40 s left", from the keys done_bytes, total_bytes and bytes_per_second
+ * behind `prefix`. False, and "", if nothing is being copied. */
+bool progress_text(const json_t *of, const char *prefix, char out[PROGRESS_TEXT_MAX]);
+
+/* At a terminal, writes the text over the last one; "" removes it. Elsewhere it does nothing. */
+void progress_show(FILE *to, const char *text);
+
+#endif
