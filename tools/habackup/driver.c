@@ -206,8 +206,13 @@ driver_backup(const struct task *task, const char *type, struct err *err)
     if (task->primary[0] != '\0' && set_primary(task, err) != HA_OK) {
         return err->code;
     }
-    const int rc = progress_run(argv, NULL, err);
+    int rc = progress_run(argv, NULL, err);
 
+    /* pgBackRest reads the control file before it asks for a checkpoint. Until the first one after a
+     * promotion that file has the old timeline; the failed attempt has made that checkpoint. */
+    if (rc != HA_OK && strstr(err->text, "does not match pg_control timeline") != NULL) {
+        rc = progress_run(argv, NULL, err);
+    }
     option_set("TYPE", "%s", "");
     option_set("PG2_HOST", "%s", "");
     option_set("PG2_PATH", "%s", "");
