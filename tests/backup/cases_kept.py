@@ -1,6 +1,7 @@
 """WAL that a failover has left behind goes to the archive."""
 import json
 import os
+import time
 
 from backuplab import archive, directory
 from harness import check, scenario, wait_for
@@ -27,10 +28,12 @@ def kept_wal_is_archived_and_a_restore_of_its_timeline_has_the_commits(run):
     wait_for("the case to be archived", lambda: any(
         c["is_archived"] for c in json.loads(lab.hactl("diverged", "--json").stdout or "[]")),
         90, every=0.5)
+    time.sleep(1.1)  # "latest" is the timeline that was archived last, by whole seconds
+    archive(new, 4)
     run.says("no hole", "backups", "verify")
 
     habackup = os.path.join(os.path.dirname(lab.hactl_path), "../habackup/habackup")
-    for timeline, wanted in ("", "1,3"), ("1", "1,2"):
+    for timeline, wanted in ("", "1,3,4"), ("1", "1,2"):
         place = directory(f"{run.dir}/restored{timeline}")
         postgres = ("runuser", "-u", "postgres", "--")
         n1.exec(*postgres, habackup, "--repository", run.repository,

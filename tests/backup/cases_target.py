@@ -84,9 +84,9 @@ def promote_a_copy(run, node):
     """It archives its history file and a segment, as a standby of the cluster would."""
     place = directory(f"{run.dir}/stray")
     postgres = ("runuser", "-u", "postgres", "--")
-    node.exec(*postgres, "env", f"PGPASSWORD={run.lab.secret('replication')}",
-              f"{BIN}/pg_basebackup", "-D", f"{place}/data", "-h", node.ip, "-U", "replicator",
-              "--checkpoint=fast", "--no-sync")
+    node.sql("CHECKPOINT")  # nothing but the canary writes afterwards, so a plain copy is whole
+    node.exec(*postgres, "cp", "-a", node.pgdata, f"{place}/data")
+    os.unlink(f"{place}/data/postmaster.pid")
     command = node.sql("SHOW archive_command").replace("'", "''")
     with open(f"{place}/conf", "w", encoding="utf-8") as f:
         f.write(f"archive_mode = on\narchive_command = '{command}'\nlisten_addresses = ''\n"
