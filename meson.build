@@ -33,7 +33,7 @@ if get_option('b_sanitize') == 'none' and get_option('buildtype') != 'debug'
 endif
 add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
 
-# Every include is written from the project's root: "store/state.h".
+# Every include is written from the project's root: "store/state/state.h".
 root_inc = include_directories('.')
 
 uv = dependency('libuv')
@@ -49,6 +49,7 @@ subdir('trust')
 subdir('store')
 subdir('agent/core')
 subdir('agent/net')
+subdir('agent/api')
 subdir('raft')
 subdir('fence')
 subdir('agent/postgres')
@@ -56,6 +57,8 @@ subdir('agent/pcp')
 subdir('agent/audit')
 subdir('agent/events')
 subdir('agent/ui')
+subdir('agent/config')
+subdir('agent/log')
 subdir('agent/shell')
 subdir('tools')
 subdir('docs')

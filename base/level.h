@@ -21,10 +21,10 @@
 
 #define LEVEL_LOWEST 1   /* older files and messages are refused */
 #define LEVEL_VERIFIED 2 /* members have keys of their own, and their servers verified TLS */
-#define LEVEL_DOCUMENT 3 /* the replicated document: store/document.h */
+#define LEVEL_DOCUMENT 3 /* the replicated document: store/document/document.h */
 #define LEVEL_LIFE 4     /* major upgrades, a second site, members without a vote */
 #define LEVEL_MILE 5     /* what a dead server left of its WAL is on record */
-#define LEVEL_POSITION 6 /* how much WAL there was is on record: store/position.h */
+#define LEVEL_POSITION 6 /* how much WAL there was is on record: store/state/position.h */
 #define LEVEL_CURRENT 6  /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL

@@ -10,3 +10,12 @@ base_lib = static_library('base',
   'text.c',
   include_directories: root_inc)
 base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc)
+
+# What needs the operating system, and so is not for the pure core.
+system_lib = static_library('system',
+  'system/address.c',
+  'system/notify.c',
+  'system/span.c',
+  'system/timestamp.c',
+  dependencies: base_dep)
+system_dep = declare_dependency(link_with: system_lib, dependencies: base_dep)

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of deploy/hawser. tools/dev/variables makes this from agent/shell/variables.def.
+# Part of deploy/hawser. tools/dev/variables makes this from agent/config/variables.def.
 # shellcheck disable=SC2034
 
 # What hawser.env may set.

@@ -6,7 +6,7 @@ services:
   pgbouncer:
     image: ${HAWSER_PGBOUNCER_IMAGE:-hawser-pgbouncer}
     environment:
-      # tools/dev/variables makes this from agent/shell/variables.def.
+      # tools/dev/variables makes this from agent/config/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       READER_IPS: ${READER_IPS:-}

@@ -136,8 +136,9 @@ struct pulse {
     uint32_t receiver;            /* enum pulse_receiver */
     int32_t receiver_pid;         /* 0 = there is no such process */
 
-    uint32_t synchronous_commit;       /* enum pulse_commit */
-    uint32_t least[PULSE_LEAST_COUNT]; /* settings, in the order of agent/postgres/pg_control.h */
+    uint32_t synchronous_commit; /* enum pulse_commit */
+    uint32_t least
+        [PULSE_LEAST_COUNT]; /* settings, in the order of agent/postgres/datadir/pg_control.h */
     struct pulse_canary canary;
 
     char fence_text[PULSE_TEXT_MAX];  /* what the fence says of its lease */

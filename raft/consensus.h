@@ -1,8 +1,8 @@
 /*
  * consensus.h - agreement on the order of commands: libraft's core behind one door.
  *
- * No other folder includes <raft.h>. Below is our own raft_io: store/log.h for
- * the disk, agent/net/peer.h for the network. See docs/internals/architecture.md, decision 1,
+ * No other folder includes <raft.h>. Below is our own raft_io: store/disk/log.h for
+ * the disk, agent/net/peer/peer.h for the network. See docs/internals/architecture.md, decision 1,
  * for the two guards of libraft 0.15 that live here.
  *
  * Threads: the loop's. Disk writes of entries run in the thread pool.
@@ -16,12 +16,12 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "agent/net/peer.h"
+#include "agent/net/peer/peer.h"
 #include "base/err.h"
 #include "raft/view.h"
-#include "store/command.h"
-#include "store/fs.h"
-#include "store/state.h"
+#include "store/commands/command.h"
+#include "store/disk/fs.h"
+#include "store/state/state.h"
 
 struct consensus;
 

@@ -10,8 +10,8 @@
 #ifndef HA_RAFT_CONTENT_H
 #define HA_RAFT_CONTENT_H
 
-#include "store/command.h"
-#include "store/state.h"
+#include "store/commands/command.h"
+#include "store/state/state.h"
 
 /* `own` is the state that this member has applied; it may be far behind. */
 const char *content_command_fault(const struct state *own, const struct command *command);

@@ -8,7 +8,7 @@
 
 #include <uv.h>
 
-#include "agent/net/peer.h"
+#include "agent/net/peer/peer.h"
 #include "raft/env.h"
 #include "raft/node.h"
 

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "base/require.h"
-#include "store/apply.h"
-#include "store/form.h"
-#include "store/snapshot.h"
-#include "store/state_check.h"
+#include "store/commands/apply.h"
+#include "store/commands/snapshot.h"
+#include "store/disk/form.h"
+#include "store/state/state_check.h"
 
 /* Its bytes passed their CRC: a program that knows more wrote them. */
 static void

@@ -1,5 +1,5 @@
 /*
- * fsm.h - libraft's state machine interface over store/apply.h.
+ * fsm.h - libraft's state machine interface over store/commands/apply.h.
  *
  * A command that apply rejects is an entry without effect, with the same answer on every member.
  * One that cannot be read would be that on this member alone: it and all behind it are left out, no
@@ -14,8 +14,8 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "store/document_history.h"
-#include "store/state.h"
+#include "store/document/document_history.h"
+#include "store/state/state.h"
 
 struct fsm {
     struct raft_fsm raft; /* what raft_init() gets */

@@ -1,5 +1,5 @@
 /*
- * raft_io over store/log.h: one queue of disk work, done in the order asked.
+ * raft_io over store/disk/log.h: one queue of disk work, done in the order asked.
  *
  * libraft changes its memory first and asks for the disk afterwards; it relies
  * on appends, truncations and snapshots reaching the disk in that order, and on

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "agent/net/peer.h"
+#include "agent/net/peer/peer.h"
 #include "base/codec.h"
 #include "base/next_level.h"
 #include "base/require.h"
 #include "raft/compat.h"
 #include "raft/configuration.h"
-#include "store/log.h"
+#include "store/disk/log.h"
 
 #define ENTRY_HEADER_BYTES 14
 /* Beyond any honest index; keeps every sum below from wrapping. */

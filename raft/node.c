@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/peer.h"
+#include "agent/net/peer/peer.h"
 #include "base/require.h"
 #include "raft/io_disk.h"
 #include "raft/node_internal.h"

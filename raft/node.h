@@ -14,8 +14,8 @@
 #include "base/err.h"
 #include "raft/env.h"
 #include "raft/view.h"
-#include "store/command.h"
-#include "store/fs.h"
+#include "store/commands/command.h"
+#include "store/disk/fs.h"
 
 struct raft_node;
 

@@ -30,7 +30,7 @@
 #include "raft/guard.h"
 #include "raft/message.h"
 #include "raft/node.h"
-#include "store/log.h"
+#include "store/disk/log.h"
 
 #define SNAPSHOT_THRESHOLD 512 /* entries between two snapshots; the state is small */
 #define SNAPSHOT_TRAILING 1024 /* entries kept behind one: a snapshot is rarely sent */

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/peer.h"
+#include "agent/net/peer/peer.h"
 #include "base/codec.h"
 #include "base/next_level.h"
 #include "base/require.h"

@@ -6,8 +6,8 @@
 #include "base/crc32c.h"
 #include "raft/content.h"
 #include "raft/node_internal.h"
-#include "store/snapshot.h"
-#include "store/state_check.h"
+#include "store/commands/snapshot.h"
+#include "store/state/state_check.h"
 
 /*
  * A term grows by one with each election. Elections take a tenth of a second at least, so a member

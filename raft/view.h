@@ -12,7 +12,7 @@
 
 #include "base/err.h"
 #include "base/raft_role.h"
-#include "store/state.h"
+#include "store/state/state.h"
 
 #define RAFT_SERVERS_MAX (HA_MEMBERS_MAX + HA_VOTERS_MAX)
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "store/fs_replace.h"
+#include "store/disk/fs_replace.h"
 
 #define PAUSE_S 2 /* before a failed write is repeated, and between writes that can wait */
 

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 
 #include "agent/audit/record.h"
-#include "store/fs.h"
+#include "store/disk/fs.h"
 
 #define AUDIT_KEPT_MANY 1000
 #define AUDIT_KEPT_FEW 200

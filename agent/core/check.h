@@ -8,8 +8,8 @@
 #ifndef HA_CORE_CHECK_H
 #define HA_CORE_CHECK_H
 
-#include "agent/core/effect.h"
-#include "agent/core/view.h"
+#include "agent/core/io/effect.h"
+#include "agent/core/view/view.h"
 
 void check_core(const struct core *core, const struct effect_list *fx);
 

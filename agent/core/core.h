@@ -11,7 +11,7 @@
 #ifndef HA_CORE_CORE_H
 #define HA_CORE_CORE_H
 
-#include "agent/core/view.h"
+#include "agent/core/view/view.h"
 
 /*
  * Begins the life of a member. `durable` is what its disk remembers, with `boots` counted up

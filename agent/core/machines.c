@@ -4,15 +4,15 @@
  */
 #include "agent/core/machines.h"
 
-#include "agent/core/machine.h"
-#include "agent/core/rules_handover.h"
-#include "agent/core/rules_rebuild.h"
-#include "agent/core/rules_recover.h"
-#include "agent/core/rules_restart.h"
-#include "agent/core/rules_stop.h"
-#include "agent/core/rules_survey.h"
-#include "agent/core/rules_vacate.h"
-#include "agent/core/server.h"
+#include "agent/core/bootstrap/rules_rebuild.h"
+#include "agent/core/bootstrap/rules_survey.h"
+#include "agent/core/lease/rules_vacate.h"
+#include "agent/core/membership/rules_recover.h"
+#include "agent/core/switchover/rules_handover.h"
+#include "agent/core/switchover/rules_restart.h"
+#include "agent/core/switchover/rules_stop.h"
+#include "agent/core/view/machine.h"
+#include "agent/core/view/server.h"
 
 const struct machine_table *const MACHINES[MACHINES_COUNT] = {
     &HANDOVER_MACHINE,

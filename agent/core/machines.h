@@ -4,7 +4,7 @@
 #ifndef HA_CORE_MACHINES_H
 #define HA_CORE_MACHINES_H
 
-#include "agent/core/view.h"
+#include "agent/core/view/view.h"
 
 #define MACHINES_COUNT 8
 

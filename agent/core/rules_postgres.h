@@ -4,7 +4,7 @@
 #ifndef HA_CORE_RULES_POSTGRES_H
 #define HA_CORE_RULES_POSTGRES_H
 
-#include "agent/core/view.h"
+#include "agent/core/view/view.h"
 
 void rules_postgres(struct core *core, struct effect_list *fx);
 

@@ -6,18 +6,18 @@
 
 #include <string.h>
 
-#include "agent/core/cascade.h"
-#include "agent/core/effects.h"
-#include "agent/core/promise.h"
-#include "agent/core/readers.h"
-#include "agent/core/rules_declare.h"
-#include "agent/core/rules_slots.h"
-#include "agent/core/tags.h"
+#include "agent/core/membership/rules_declare.h"
+#include "agent/core/replication/rules_slots.h"
+#include "agent/core/standby/cascade.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/promise.h"
+#include "agent/core/view/readers.h"
+#include "agent/core/view/tags.h"
 #include "base/beat.h"
 #include "base/next_level.h"
 #include "base/require.h"
 #include "base/text.h"
-#include "store/voters.h"
+#include "store/state/voters.h"
 
 static int32_t
 lease_left_ms(const struct core *core)

@@ -4,7 +4,7 @@
 #ifndef HA_CORE_STATUS_H
 #define HA_CORE_STATUS_H
 
-#include "agent/core/view.h"
+#include "agent/core/view/view.h"
 
 #define STATUS_EVERY_MS 100
 

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/state.h"
+#include "store/state/state.h"
 
 #define CLUSTER_EVENT_TEXT_MAX 480
 #define CLUSTER_EVENT_ID_MAX 64

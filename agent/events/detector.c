@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/readers.h"
-#include "agent/core/readiness.h"
-#include "agent/core/rules.h"
+#include "agent/core/failover/readiness.h"
+#include "agent/core/io/rules.h"
+#include "agent/core/view/readers.h"
 #include "agent/events/outage.h"
 #include "base/require.h"
 

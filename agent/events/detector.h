@@ -11,7 +11,7 @@
 #ifndef HA_EVENTS_DETECTOR_H
 #define HA_EVENTS_DETECTOR_H
 
-#include "agent/core/view.h"
+#include "agent/core/view/view.h"
 #include "agent/events/cluster_event.h"
 
 /* Something that is lost, and comes back. */

@@ -8,8 +8,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_child.h"
-#include "agent/postgres/pg_tool.h"
+#include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/process/pg_tool.h"
 #include "base/log_level.h"
 #include "base/require.h"
 

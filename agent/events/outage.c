@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/rules.h"
-#include "store/voters.h"
+#include "agent/core/io/rules.h"
+#include "store/state/voters.h"
 
 #define ASK_HACTL "`hactl status` says what to type."
 

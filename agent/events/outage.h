@@ -6,7 +6,7 @@
 #ifndef HA_EVENTS_OUTAGE_H
 #define HA_EVENTS_OUTAGE_H
 
-#include "agent/core/candidate.h"
+#include "agent/core/replication/candidate.h"
 #include "agent/events/cluster_event.h"
 
 /* The members as this one sees them at core->now. It points into the core. */

@@ -3,7 +3,7 @@
  *
  * Names are resolved again every GATEWAY_RESOLVE_MS, off the loop; every address behind a
  * name is a gateway of its own. One that hangs delays none of the others. Nothing is decided
- * here: the core says what is asked and told (agent/core/rules_gateway.c).
+ * here: the core says what is asked and told (agent/core/gateway/rules_gateway.c).
  *
  * Threads: the loop's; names are resolved in libuv's pool.
  * Memory:  copies what it is given, but for the passwords: those are read for each session.
@@ -14,7 +14,7 @@
 
 #include <uv.h>
 
-#include "agent/core/gateway_facts.h"
+#include "agent/core/io/gateway_facts.h"
 #include "base/err.h"
 
 #define GATEWAY_RESOLVE_MS 5000

@@ -8,7 +8,7 @@
 #ifndef HA_PCP_PCP_FACTS_H
 #define HA_PCP_PCP_FACTS_H
 
-#include "agent/core/gateway_facts.h"
+#include "agent/core/io/gateway_facts.h"
 #include "agent/pcp/pcp_wire.h"
 
 /* The nodes that Pgpool listed, into `facts`; the session must have them. */

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_child.h"
+#include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/pg_parts.h"
 #include "agent/postgres/pg_state.h"
-#include "agent/postgres/pg_tls.h"
+#include "agent/postgres/process/pg_child.h"
 #include "base/require.h"
 
 void

@@ -3,11 +3,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "agent/postgres/log/pg_log.h"
 #include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_log.h"
-#include "agent/postgres/pg_query.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/sql/pg_query.h"
 #include "base/require.h"
 
 void

@@ -11,10 +11,10 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "agent/core/pg_op.h"
+#include "agent/core/io/pg_op.h"
 #include "agent/postgres/pg_limits.h"
 #include "base/err.h"
-#include "store/state.h"
+#include "store/state/state.h"
 
 struct pg_session;
 struct postgres;

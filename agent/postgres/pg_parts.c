@@ -1,7 +1,7 @@
 #include "agent/postgres/pg_parts.h"
 
 #include "agent/postgres/pg_state.h"
-#include "agent/postgres/pg_text.h"
+#include "agent/postgres/sql/pg_text.h"
 
 #define CLIENTS_FIRST_MS 1000
 

@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "agent/core/pg_facts.h"
+#include "agent/core/io/pg_facts.h"
 
 struct postgres;
 

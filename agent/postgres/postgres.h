@@ -18,14 +18,14 @@
 #include <sys/types.h>
 #include <uv.h>
 
-#include "agent/core/mile_facts.h"
-#include "agent/core/pg_facts.h"
-#include "agent/core/pg_op.h"
-#include "agent/core/pg_probe.h"
-#include "agent/core/pg_slots.h"
-#include "agent/core/pg_sync.h"
-#include "agent/core/site_facts.h"
-#include "agent/core/upgrade_facts.h"
+#include "agent/core/io/mile_facts.h"
+#include "agent/core/io/pg_facts.h"
+#include "agent/core/io/pg_op.h"
+#include "agent/core/io/pg_probe.h"
+#include "agent/core/io/pg_slots.h"
+#include "agent/core/io/pg_sync.h"
+#include "agent/core/io/site_facts.h"
+#include "agent/core/io/upgrade_facts.h"
 #include "base/err.h"
 
 struct pooler_login;

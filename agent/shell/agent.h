@@ -14,22 +14,22 @@
 #include <stdint.h>
 #include <uv.h>
 
+#include "agent/api/api.h"
+#include "agent/api/api_cache.h"
+#include "agent/api/metrics/api_figures.h"
+#include "agent/api/patroni/patroni_verbs.h"
 #include "agent/audit/trail.h"
+#include "agent/config/config.h"
 #include "agent/core/core.h"
-#include "agent/net/api.h"
-#include "agent/net/api_cache.h"
-#include "agent/net/api_figures.h"
-#include "agent/net/http.h"
-#include "agent/net/http_auth.h"
-#include "agent/net/patroni/patroni_verbs.h"
-#include "agent/net/peer.h"
+#include "agent/log/log.h"
+#include "agent/net/http/http.h"
+#include "agent/net/peer/peer.h"
 #include "agent/pcp/gateway.h"
 #include "agent/postgres/postgres.h"
-#include "agent/shell/config.h"
-#include "agent/shell/log.h"
 #include "fence/death_file.h"
 #include "fence/lease_page.h"
 #include "raft/consensus.h"
+#include "trust/requests/http_auth.h"
 
 #define AGENT_REPLIES_MAX 16
 #define AGENT_TOKEN_SIGNAL (AGENT_REPLIES_MAX + 1)   /* who waits for the answer is the log */

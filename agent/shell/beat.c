@@ -1,7 +1,7 @@
 #include "agent/shell/beat.h"
 
 #include "agent/core/status.h"
-#include "agent/postgres/pg_watch.h"
+#include "agent/postgres/health/pg_watch.h"
 #include "agent/shell/agent.h"
 #include "base/beat.h"
 #include "base/raft_role.h"

@@ -1,8 +1,8 @@
 /* The end of an agent: no lease from now on, then everything is closed, PostgreSQL first. */
-#include "agent/postgres/pg_watch.h"
+#include "agent/log/log.h"
+#include "agent/postgres/health/pg_watch.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/journal.h"
-#include "agent/shell/log.h"
 
 #define END_PATIENCE_MS 5000
 

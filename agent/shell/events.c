@@ -1,17 +1,17 @@
 /* What the peer link, Raft and PostgreSQL say becomes events. */
 #include <string.h>
 
-#include "agent/core/rules_admission.h"
-#include "agent/core/rules_double.h"
+#include "agent/core/membership/rules_admission.h"
+#include "agent/core/membership/rules_double.h"
+#include "agent/log/log.h"
 #include "agent/shell/agent.h"
-#include "agent/shell/audit.h"
-#include "agent/shell/certificates.h"
-#include "agent/shell/death.h"
-#include "agent/shell/document.h"
+#include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
-#include "agent/shell/log.h"
+#include "agent/shell/membership/certificates.h"
+#include "agent/shell/membership/death.h"
+#include "agent/shell/settings/document.h"
 #include "raft/node.h"
-#include "store/admission.h"
+#include "store/state/admission.h"
 
 /* ---- the peer link ---- */
 

@@ -2,8 +2,8 @@
  * The gateways' place in the agent: their names and facts become events, the core's words
  * become sessions.
  */
+#include "agent/log/log.h"
 #include "agent/shell/agent.h"
-#include "agent/shell/log.h"
 
 static void
 on_list(void *data, const struct gateway_list *list)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "agent/events/detector.h"
-#include "agent/shell/audit.h"
+#include "agent/shell/http/audit.h"
 
 #define EVENTS_KEPT 300
 #define CLOSE_PATIENCE_S 1

@@ -6,10 +6,10 @@
  */
 #include <sys/statvfs.h>
 
+#include "agent/log/log.h"
 #include "agent/shell/agent.h"
-#include "agent/shell/audit.h"
-#include "agent/shell/log.h"
-#include "store/durable.h"
+#include "agent/shell/http/audit.h"
+#include "store/disk/durable.h"
 
 #define SPACE_EVERY_MS 1000
 

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/shell/log.h"
+#include "agent/log/log.h"
 #include "base/log_level.h"
 
 #define OTHERS_WRITE ((mode_t)(S_IWGRP | S_IWOTH))

@@ -11,8 +11,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "agent/shell/config.h"
-#include "agent/shell/log.h"
+#include "agent/config/config.h"
+#include "agent/log/log.h"
 #include "agent/shell/own_dir.h"
 #include "base/require.h"
 

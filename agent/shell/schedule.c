@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/schedule/schedule_pages.h"
-#include "agent/net/schedule/schedule_step.h"
-#include "agent/shell/audit.h"
+#include "agent/api/schedule/schedule_pages.h"
+#include "agent/api/schedule/schedule_step.h"
 #include "agent/shell/clock.h"
+#include "agent/shell/http/audit.h"
 
 #define BUSY_MS 100      /* between two looks while something is due, or a request waits */
 #define IDLE_MS 10000    /* otherwise, because the wall clock may be set */

@@ -8,7 +8,7 @@
 #ifndef HA_SHELL_SCHEDULE_H
 #define HA_SHELL_SCHEDULE_H
 
-#include "agent/shell/document.h"
+#include "agent/shell/settings/document.h"
 
 /* A consumer of the document. */
 void

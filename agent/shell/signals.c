@@ -5,12 +5,12 @@
 #include <signal.h>
 #include <string.h>
 
-#include "agent/postgres/pg_declared.h"
+#include "agent/log/log.h"
+#include "agent/postgres/settings/pg_declared.h"
 #include "agent/shell/agent.h"
-#include "agent/shell/audit.h"
-#include "agent/shell/declared.h"
-#include "agent/shell/log.h"
-#include "agent/shell/tuning.h"
+#include "agent/shell/http/audit.h"
+#include "agent/shell/settings/declared.h"
+#include "agent/shell/settings/tuning.h"
 
 enum meaning {
     MEANS_STRAY = 0, /* caught, and told */

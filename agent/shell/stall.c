@@ -9,8 +9,8 @@
 
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
+#include "base/system/span.h"
 #include "fence/urgency.h"
-#include "store/span.h"
 
 #define STALL_MS 250
 #define ACCOUNT_MS 1000    /* the account before a stall is this old at most, or one turn */

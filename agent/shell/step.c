@@ -2,14 +2,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/core/rules.h"
-#include "agent/net/notify.h"
+#include "agent/core/io/rules.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/beat.h"
 #include "agent/shell/clock.h"
-#include "agent/shell/diverged.h"
+#include "agent/shell/failover/diverged.h"
 #include "agent/shell/slots_lost.h"
-#include "store/span.h"
+#include "base/system/notify.h"
+#include "base/system/span.h"
 
 /* An event with copies of what it borrows, for those that come while a step runs. */
 struct queued_event {

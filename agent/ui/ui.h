@@ -7,7 +7,7 @@
 #ifndef HA_UI_UI_H
 #define HA_UI_UI_H
 
-#include "agent/net/http.h"
+#include "agent/net/http/http.h"
 
 /* Finds the answer to a GET or HEAD of `path`; it points to constant memory. Returns false, and
  * leaves `out` alone, when the path is neither /ui nor below it. */

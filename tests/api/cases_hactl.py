@@ -17,7 +17,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 GOLDEN = "tests/golden/hactl_patronictl.txt"
 STARTED = "SELECT pg_postmaster_start_time()"
 ONLY_READ = ("list", "topology", "history", "show-config", "query", "dsn", "version")
-# What differs from run to run. tests/unit/test_hactl_patronictl.c has the tables to the letter.
+# What differs from run to run. test_hactl_patronictl.c has the tables to the letter.
 VARYING = ((r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", "TIME"), (r"\b[0-9A-F]+/[0-9A-F]{5,}\b", "LSN"),
            (r"\d+\.\d\d s", "N s"), (r"\(\d{15,}\)", "(SYSID)"), (r" [-+]{3,}$|^[-+]{9,}$", ""),
            (r"(?<=hactl )[\d.]+$|(?<=agent )[\d.]+", "VERSION"), (r"[ \t]+", " "),

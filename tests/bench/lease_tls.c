@@ -14,8 +14,8 @@
 #include <time.h>
 #include <uv.h>
 
-#include "agent/core/message.h"
-#include "agent/net/peer.h"
+#include "agent/core/io/message.h"
+#include "agent/net/peer/peer.h"
 #include "base/require.h"
 
 #define HOLDER "127.0.0.21"

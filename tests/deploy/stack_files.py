@@ -94,7 +94,7 @@ def names(text, pattern):
 
 
 def the_table_has_every_variable_and_every_one_is_used():
-    table = names(read("agent/shell/variables.def"), r'^(?:VARIABLE|OTHER)\("(\w+)"')
+    table = names(read("agent/config/variables.def"), r'^(?:VARIABLE|OTHER)\("(\w+)"')
     settable = set(ask("variables"))
     of_gateways, of_files, of_scripts = set(), set(), set()
     for path in glob.glob("tools/hapool/**/*.c", root_dir=ROOT, recursive=True):
@@ -115,7 +115,7 @@ def the_table_has_every_variable_and_every_one_is_used():
 def the_gateways_have_the_defaults_of_the_table():
     """Their pages are made from the table, so they say what hapool does."""
     table = dict(re.findall(r'^(?:VARIABLE|OTHER)\("(\w+)", "([^"]*)"',
-                            read("agent/shell/variables.def"), re.M))
+                            read("agent/config/variables.def"), re.M))
     defaults = []
     for path in glob.glob("tools/hapool/**/*.c", root_dir=ROOT, recursive=True):
         defaults += re.findall(r'env_(?:port|number|text|name)\(\s*"(\w+)",\s*(\d+|"[^"]+")',

@@ -18,7 +18,8 @@ MAP = "docs/internals/architecture.md"
 VARIABLE = re.compile(r"(?<![\w$])((?:HA|HAPOOL|HAWSER|POSTGRES|POSTGRESQL|PGPOOL|PCP)"
                       r"_[A-Z][A-Z0-9_]*)\b(?![*_])")
 # Whatever reads variables: the agent, the gateway container, the deploy script, the images.
-READERS = ["agent/shell", "tools", "deploy", "tests/swarm", "tests/gateway", "Dockerfile", "demo"]
+READERS = ["agent/shell", "agent/config", "tools", "deploy", "tests/swarm", "tests/gateway",
+           "Dockerfile", "demo"]
 # What a document quotes as a mistake.
 MISTAKES = {"HA_FAILOVR", "POSTGRESQL_CONFIG"}
 

@@ -1,14 +1,14 @@
 /*
- * Goal:   no bytes of a peer crash the decoder of agent/core/message.h, and what it reads is what
- *         the peer said: said again, also with more behind it that only a later version knows, it
- *         is the same.
+ * Goal:   no bytes of a peer crash the decoder of agent/core/io/message.h, and what it reads is
+ *         what the peer said: said again, also with more behind it that only a later version knows,
+ *         it is the same.
  * Method: the first byte is the kind, the rest the message; written and read once more, a message
  *         has the same bytes.
  */
 #include <string.h>
 
-#include "agent/core/message.h"
-#include "agent/core/mile_facts.h"
+#include "agent/core/io/message.h"
+#include "agent/core/io/mile_facts.h"
 #include "base/require.h"
 #include "tests/fuzz/fuzz.h"
 

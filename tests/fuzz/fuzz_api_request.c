@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/membership/api_ca.h"
 #include "agent/audit/record.h"
-#include "agent/net/api_ca.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
 #include "tests/lib/corelab.h"

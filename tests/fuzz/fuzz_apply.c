@@ -9,9 +9,9 @@
 
 #include "base/codec.h"
 #include "base/require.h"
-#include "store/apply.h"
-#include "store/snapshot.h"
-#include "store/state_check.h"
+#include "store/commands/apply.h"
+#include "store/commands/snapshot.h"
+#include "store/state/state_check.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/story.h"
 

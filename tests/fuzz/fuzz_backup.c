@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/backup/backup_pages.h"
-#include "agent/net/backup/backup_step.h"
+#include "agent/api/backup/backup_pages.h"
+#include "agent/api/backup/backup_step.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
 #include "tools/habackup/catalog.h"

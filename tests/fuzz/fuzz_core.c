@@ -9,8 +9,8 @@
 
 #include "base/codec.h"
 #include "raft/content.h"
-#include "store/snapshot.h"
-#include "store/state_check.h"
+#include "store/commands/snapshot.h"
+#include "store/state/state_check.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/corelab.h"
 

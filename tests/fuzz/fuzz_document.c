@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "store/document_history.h"
-#include "store/document_mask.h"
+#include "store/document/document_history.h"
+#include "store/document/document_mask.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct document_store store;

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/api_document.h"
+#include "agent/api/settings/api_document.h"
 #include "base/level.h"
 #include "tests/fuzz/fuzz.h"
-#include "tools/hactl/document_merge.h"
-#include "tools/hactl/document_text.h"
-#include "tools/hactl/yaml_text.h"
+#include "tools/hactl/output/yaml_text.h"
+#include "tools/hactl/settings/document_merge.h"
+#include "tools/hactl/settings/document_text.h"
 
 static void
 post(const char *body, size_t len)

@@ -1,14 +1,14 @@
 /*
- * Goal:   no record of a disk ends an agent: store/durable.h refuses it with words, or what it read
- *         can be kept and is then the same.
+ * Goal:   no record of a disk ends an agent: store/disk/durable.h refuses it with words, or what it
+ *         read can be kept and is then the same.
  * Method: the bytes are the first slot of the file, and go on in the second, which is damaged else.
  */
 #include <string.h>
 
 #include "base/level.h"
 #include "base/require.h"
-#include "store/durable.h"
-#include "store/slots.h"
+#include "store/disk/durable.h"
+#include "store/disk/slots.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/fs_mem.h"
 

@@ -10,7 +10,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "tools/client/call.h"
 #include "tools/client/greeting.h"
-#include "tools/hactl/hactl.h"
+#include "tools/hactl/common/hactl.h"
 
 #define EDITS_BYTES 24
 #define PLACES_MAX 1024

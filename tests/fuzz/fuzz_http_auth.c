@@ -4,8 +4,8 @@
  */
 #include <string.h>
 
-#include "agent/net/http_auth.h"
 #include "tests/fuzz/fuzz.h"
+#include "trust/requests/http_auth.h"
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

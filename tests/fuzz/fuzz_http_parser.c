@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "agent/net/http_parser.h"
+#include "agent/net/http/http_parser.h"
 #include "base/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,12 +1,12 @@
 /*
- * Goal:   no file of a Raft log ends an agent: store/log.h refuses it with words, or what it read
- *         goes on, and is the same at the next start.
+ * Goal:   no file of a Raft log ends an agent: store/disk/log.h refuses it with words, or what it
+ *         read goes on, and is the same at the next start.
  * Method: log_files.h makes a directory of the bytes.
  */
 #include <string.h>
 
 #include "base/require.h"
-#include "store/log.h"
+#include "store/disk/log.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/log_files.h"
 

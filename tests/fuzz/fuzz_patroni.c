@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/api_document.h"
-#include "agent/net/http_login.h"
-#include "agent/net/patroni/patroni_config.h"
-#include "agent/net/patroni/patroni_verbs.h"
-#include "agent/net/schedule/schedule_step.h"
+#include "agent/api/patroni/patroni_config.h"
+#include "agent/api/patroni/patroni_verbs.h"
+#include "agent/api/schedule/schedule_step.h"
+#include "agent/api/settings/api_document.h"
+#include "agent/net/http/http_login.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
-#include "tests/unit/core_scenes.h"
+#include "tests/unit/core/core_scenes.h"
 
 static struct core core;
 

@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "agent/net/peer.h"
-#include "agent/net/peer_frame.h"
+#include "agent/net/peer/peer.h"
+#include "agent/net/peer/peer_frame.h"
 #include "base/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -7,7 +7,7 @@
 #include <openssl/ssl.h>
 #include <string.h>
 
-#include "agent/net/peer_tls.h"
+#include "agent/net/peer/peer_tls.h"
 #include "base/require.h"
 #include "tests/fuzz/fuzz.h"
 

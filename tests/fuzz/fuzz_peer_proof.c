@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "agent/net/peer_proof.h"
+#include "agent/net/peer/peer_proof.h"
 #include "tests/fuzz/fuzz.h"
 
 int

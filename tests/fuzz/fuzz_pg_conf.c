@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_initdb_args.h"
+#include "agent/postgres/bootstrap/pg_initdb_args.h"
 #include "agent/postgres/pg_state.h"
-#include "agent/postgres/pg_syntax.h"
-#include "agent/postgres/pg_text.h"
+#include "agent/postgres/settings/pg_syntax.h"
+#include "agent/postgres/sql/pg_text.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
 

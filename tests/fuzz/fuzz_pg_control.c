@@ -4,7 +4,7 @@
  */
 #include <stdlib.h>
 
-#include "agent/postgres/pg_control.h"
+#include "agent/postgres/datadir/pg_control.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
 

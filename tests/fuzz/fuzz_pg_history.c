@@ -4,9 +4,9 @@
  */
 #include <stdlib.h>
 
-#include "agent/core/pg_facts.h"
-#include "agent/postgres/pg_history.h"
-#include "agent/postgres/pg_wal.h"
+#include "agent/core/io/pg_facts.h"
+#include "agent/postgres/wal/pg_history.h"
+#include "agent/postgres/wal/pg_wal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
 

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "agent/postgres/pg_wal_end.h"
+#include "agent/postgres/wal/pg_wal_end.h"
 #include "base/require.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/wal_writer.h"

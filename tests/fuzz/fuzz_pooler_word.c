@@ -5,7 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "agent/net/api_hold.h"
+#include "agent/api/gateway/api_hold.h"
 #include "tests/fuzz/fuzz.h"
 
 static void

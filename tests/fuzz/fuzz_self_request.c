@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "agent/shell/self_request.h"
+#include "agent/shell/membership/self_request.h"
 #include "base/require.h"
 #include "tests/fuzz/fuzz.h"
 

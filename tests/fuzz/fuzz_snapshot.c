@@ -1,13 +1,13 @@
 /*
- * Goal:   no bytes of a disk or a peer crash the decoder of store/snapshot.h; a state that passes
- *         state_fault() can be kept, and is then the same, byte by byte.
+ * Goal:   no bytes of a disk or a peer crash the decoder of store/commands/snapshot.h; a state that
+ *         passes state_fault() can be kept, and is then the same, byte by byte.
  * Method: the bytes are the snapshot.
  */
 #include <string.h>
 
 #include "base/require.h"
-#include "store/snapshot.h"
-#include "store/state_check.h"
+#include "store/commands/snapshot.h"
+#include "store/state/state_check.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/story.h"
 

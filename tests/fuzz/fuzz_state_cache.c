@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/require.h"
-#include "store/durable.h"
-#include "store/state_check.h"
+#include "store/disk/durable.h"
+#include "store/state/state_check.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/story.h"
 #include "tests/lib/fs_mem.h"

@@ -6,8 +6,8 @@
 #include "base/codec.h"
 #include "base/require.h"
 #include "raft/compat.h"
-#include "store/log.h"
-#include "store/snapshot.h"
+#include "store/commands/snapshot.h"
+#include "store/disk/log.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/story.h"
 

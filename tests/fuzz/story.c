@@ -5,7 +5,7 @@
 
 #include "base/level.h"
 #include "base/require.h"
-#include "store/apply.h"
+#include "store/commands/apply.h"
 
 static void
 fit_counters(struct command *c, const struct state *s)

@@ -7,7 +7,7 @@
 #ifndef HA_TESTS_FUZZ_STORY_H
 #define HA_TESTS_FUZZ_STORY_H
 
-#include "store/command.h"
+#include "store/commands/command.h"
 
 /* Which fields of a command story_fit() takes from the state. */
 #define STORY_COUNTERS 1U /* reign, generations, epoch, era */

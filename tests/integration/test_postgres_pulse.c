@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "agent/core/pg_probe.h"
-#include "agent/postgres/pg_collation.h"
+#include "agent/core/io/pg_probe.h"
+#include "agent/postgres/catalog/pg_collation.h"
 #include "fence/lease_page.h"
 #include "tests/integration/pg_fixture.h"
 

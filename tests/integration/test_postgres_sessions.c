@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/pg_query.h"
+#include "agent/postgres/sql/pg_query.h"
 #include "tests/integration/pg_fixture.h"
 
 #define A "127.0.0.11"

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/pg_history.h"
+#include "agent/postgres/wal/pg_history.h"
 #include "tests/integration/pg_fixture.h"
 
 #define A "127.0.0.11"

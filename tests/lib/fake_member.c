@@ -17,14 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/message.h"
-#include "agent/net/peer.h"
-#include "agent/net/secrets.h"
-#include "agent/shell/identity.h"
+#include "agent/core/io/message.h"
+#include "agent/net/peer/peer.h"
+#include "agent/shell/membership/identity.h"
 #include "base/codec.h"
-#include "store/command.h"
-#include "store/durable.h"
-#include "store/snapshot.h"
+#include "store/commands/command.h"
+#include "store/commands/snapshot.h"
+#include "store/disk/durable.h"
+#include "trust/secrets/secrets.h"
 
 #undef MESSAGE_BYTES_MAX /* both kinds of messages have one */
 #include "raft/message.h"

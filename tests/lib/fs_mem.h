@@ -13,7 +13,7 @@
 #ifndef HA_TESTS_LIB_FS_MEM_H
 #define HA_TESTS_LIB_FS_MEM_H
 
-#include "store/fs.h"
+#include "store/disk/fs.h"
 
 /* What becomes of the writes that were not durable. */
 enum fs_mem_loss {

@@ -7,7 +7,7 @@
 #ifndef HA_TESTS_LIB_LOG_SCRIPT_H
 #define HA_TESTS_LIB_LOG_SCRIPT_H
 
-#include "store/log.h"
+#include "store/disk/log.h"
 
 #define LOG_SCRIPT_DIR "/state"
 #define LOG_MODEL_MAX 64

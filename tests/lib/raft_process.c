@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "store/state.h"
+#include "store/state/state.h"
 #include "tests/lib/raft_process_child.h"
 
 uint64_t

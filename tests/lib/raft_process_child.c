@@ -10,10 +10,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/net/peer.h"
+#include "agent/net/peer/peer.h"
 #include "base/crc32c.h"
 #include "raft/consensus.h"
-#include "store/snapshot.h"
+#include "store/commands/snapshot.h"
 
 #define BENCH_MAX 5000
 static const char SECRET[] = "a secret of these tests alone";

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/peer.h"
+#include "agent/net/peer/peer.h"
 #include "raft/node_internal.h"
-#include "store/log_internal.h"
+#include "store/disk/log_internal.h"
 #include "tests/lib/chance.h"
 
 #define ELECTION_MS 300

@@ -19,7 +19,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "store/state.h"
+#include "store/state/state.h"
 #include "tests/lib/raft_process.h"
 
 #define MEMBERS_MAX 6

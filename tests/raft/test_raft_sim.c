@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "store/snapshot.h"
+#include "store/commands/snapshot.h"
 #include "tests/lib/raft_sim.h"
 
 static const int SIZES[] = {3, 3, 5, 3, 2, 1};

@@ -1,7 +1,7 @@
 /* Deployments: another environment for everybody, with other members, or other votes. */
 #include <string.h>
 
-#include "store/voters.h"
+#include "store/state/voters.h"
 #include "tests/sim/faults.h"
 
 /* One that goes stays on for a while, or is taken away at once; the last of two stays on, else what

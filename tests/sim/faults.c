@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/level.h"
-#include "store/voters.h"
+#include "store/state/voters.h"
 
 static const char *const TEXTS[FAULT_KIND_COUNT] = {
     [FAULT_ISOLATE] = "is cut off",

@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/core/rules.h"
+#include "agent/core/io/rules.h"
 #include "base/level.h"
 #include "tests/sim/faults.h"
 

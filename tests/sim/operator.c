@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/candidate.h"
-#include "agent/core/rejoin.h"
-#include "agent/core/rules.h"
-#include "store/voters.h"
+#include "agent/core/io/rules.h"
+#include "agent/core/replication/candidate.h"
+#include "agent/core/replication/rejoin.h"
+#include "store/state/voters.h"
 #include "tests/sim/faults.h"
 
 #define PATIENCE_US (30000LL * SIM_MS)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/rules.h"
+#include "agent/core/io/rules.h"
 #include "tests/sim/faults.h"
 
 #define TICK_US (100 * SIM_MS)
@@ -95,7 +95,7 @@ type(const struct story *y, struct sim_node *at, uint8_t request, bool is_forced
     agent_give(at, &e);
 }
 
-/* What agent/postgres/pg_site.c reports. */
+/* What agent/postgres/site/pg_site.c reports. */
 static void
 answer(const struct story *y, struct sim_node *n)
 {

@@ -20,59 +20,59 @@ AUDIT = {
         events/hook_files.c scandir
         postgres/access/access_judge.c pg_file_remove_tree pg_judge_run
         postgres/access/pg_access.c pg_file_remove_tree pg_file_write
-        postgres/pg_archive_marks.c fsync
-        postgres/pg_archiver.c opendir
-        postgres/pg_child.c getgrouplist getpwuid
-        postgres/pg_find.c getpwuid pg_judge_ask
-        postgres/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
-        postgres/pg_judge_run.c fork pg_judge_ask pg_judge_run
-        postgres/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
-        postgres/pg_probe_host.c opendir posix_fallocate statvfs
-        postgres/pg_room.c nftw
-        postgres/pg_scripts.c pg_judge_ask
-        postgres/pg_swap_old.c pg_file_remove_tree
-        postgres/pg_unlogged.c opendir
-        shell/config_find.c getpwnam
-        shell/config_members.c getaddrinfo
-        shell/config_passed.c opendir
-        shell/document.c document_file_save
-        shell/identity.c fs_replace
+        postgres/backup/pg_archive_marks.c fsync
+        postgres/backup/pg_archiver.c opendir
+        postgres/process/pg_child.c getgrouplist getpwuid
+        postgres/datadir/pg_find.c getpwuid pg_judge_ask
+        postgres/settings/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
+        postgres/settings/pg_judge_run.c fork pg_judge_ask pg_judge_run
+        postgres/wal/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
+        postgres/health/pg_probe_host.c opendir posix_fallocate statvfs
+        postgres/datadir/pg_room.c nftw
+        postgres/bootstrap/pg_scripts.c pg_judge_ask
+        postgres/datadir/pg_swap_old.c pg_file_remove_tree
+        postgres/replication/pg_unlogged.c opendir
+        config/config_find.c getpwnam
+        config/config_members.c getaddrinfo
+        config/config_passed.c opendir
+        shell/settings/document.c document_file_save
+        shell/membership/identity.c fs_replace
         shell/main.c durable_save
         shell/memory.c durable_save state_cache_save statvfs
         shell/own_dir.c opendir""",
     "helpers, whose callers are listed": """
-        postgres/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
-        postgres/pg_file.c pg_file_write_standby_signal""",
+        postgres/datadir/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
+        postgres/datadir/pg_file.c pg_file_write_standby_signal""",
     "on the loop while no server runs: small files that must be durable before the next step": """
-        postgres/pg_backup.c pg_file_write
-        postgres/pg_clone.c pg_file_write_standby_signal
-        postgres/pg_diverged.c pg_side_sync
-        postgres/pg_history.c pg_file_write
-        postgres/pg_initdb.c pg_file_write
-        postgres/pg_own_wal.c pg_side_sync
-        postgres/pg_owned.c pg_file_write
-        postgres/pg_rewind.c pg_file_write_standby_signal
-        postgres/pg_room.c statvfs
-        postgres/pg_server.c pg_file_write_standby_signal
-        postgres/pg_settings.c statvfs
-        postgres/pg_side.c fsync pg_file_write pg_side_sync
-        postgres/pg_swap.c pg_side_sync""",
+        postgres/backup/pg_backup.c pg_file_write
+        postgres/bootstrap/pg_clone.c pg_file_write_standby_signal
+        postgres/wal/pg_diverged.c pg_side_sync
+        postgres/wal/pg_history.c pg_file_write
+        postgres/bootstrap/pg_initdb.c pg_file_write
+        postgres/bootstrap/pg_own_wal.c pg_side_sync
+        postgres/settings/pg_owned.c pg_file_write
+        postgres/bootstrap/pg_rewind.c pg_file_write_standby_signal
+        postgres/datadir/pg_room.c statvfs
+        postgres/process/pg_server.c pg_file_write_standby_signal
+        postgres/settings/pg_settings.c statvfs
+        postgres/datadir/pg_side.c fsync pg_file_write pg_side_sync
+        postgres/datadir/pg_swap.c pg_side_sync""",
     "on the loop of a standby, after its stream broke at a fork: up to a segment": """
-        postgres/pg_fork.c fdatasync""",
+        postgres/wal/pg_fork.c fdatasync""",
     "on the loop: a few entries are read or removed; whole trees go in the pool or in a job": """
-        postgres/pg_adopt.c scandir
-        postgres/pg_dirs.c opendir
-        postgres/pg_diverged.c opendir
-        postgres/pg_least.c opendir
-        postgres/pg_scripts.c opendir
-        postgres/pg_side.c opendir pg_file_remove_tree
-        postgres/pg_slots_lost.c opendir
-        postgres/pg_tblspc.c opendir pg_file_remove_tree""",
+        postgres/settings/pg_adopt.c scandir
+        postgres/datadir/pg_dirs.c opendir
+        postgres/wal/pg_diverged.c opendir
+        postgres/settings/pg_least.c opendir
+        postgres/bootstrap/pg_scripts.c opendir
+        postgres/datadir/pg_side.c opendir pg_file_remove_tree
+        postgres/replication/pg_slots_lost.c opendir
+        postgres/datadir/pg_tblspc.c opendir pg_file_remove_tree""",
     "on the loop: no disk; the agent is small, and the child is not waited for": """
-        postgres/pg_child.c fork
-        postgres/pg_proc.c opendir""",
+        postgres/process/pg_child.c fork
+        postgres/process/pg_proc.c opendir""",
     "on the loop at a promotion and at a clean stop; the pool keeps the directory in the cache": """
-        postgres/pg_archive_marks.c fdopendir""",
+        postgres/backup/pg_archive_marks.c fdopendir""",
     "on the loop of a holder, once for each stage of a major upgrade: a known gap": """
         postgres/upgrade/upgrade_dirs.c pg_file_write pg_side_sync""",
 }

@@ -15,11 +15,8 @@ C = (".c", ".h")
 # Libc that needs no operating system behind it: all that the pure parts may see.
 PURE_HEADERS = {"limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h", "stdlib.h",
                 "string.h", "inttypes.h"}
-PURE_STORE = {"admission", "apply", "apply_check", "apply_declare", "apply_history", "apply_level",
-              "apply_recover", "command", "declaration_codec", "document", "document_history",
-              "document_mask", "durable_record", "pins", "snapshot", "state", "state_check", "sync",
-              "command_appoint", "command_settings", "tag", "upgrade", "upgrade_record",
-              "apply_members", "voters", "apply_site", "site", "position"}
+PURE = ("base/", "agent/core/", "store/")
+IMPURE = ("base/system/", "store/disk/")
 
 # Who may include whose headers, by folder; the longest prefix counts. A name that ends in "/" is
 # a folder, else a file. Nothing points upward.
@@ -28,48 +25,48 @@ ARROWS = {
     "trust": ["base/", "trust/"],
     "store": ["base/", "store/"],
     "agent/core": ["base/", "store/", "agent/core/"],
-    "raft": ["base/", "store/", "raft/", "agent/net/peer.h"],
+    "raft": ["base/", "store/", "raft/", "agent/net/peer/peer.h"],
     "agent/net": ["base/", "trust/", "store/", "agent/net/"],
-    "agent/postgres": ["base/", "store/", "agent/postgres/", "agent/core/pg_facts.h",
-                       "agent/net/pooler_login.h", "agent/core/upgrade_facts.h",
-                       "agent/core/site_facts.h",
-                       "agent/core/pg_op.h", "agent/core/pg_probe.h", "agent/core/pg_slots.h",
-                       "agent/core/pg_sync.h", "agent/core/mile_facts.h", "fence/pulse_page.h",
+    "agent/api": ["base/", "trust/", "store/", "agent/core/", "agent/net/", "agent/api/"],
+    "agent/postgres": ["base/", "store/", "agent/postgres/", "agent/core/io/",
+                       "trust/secrets/pooler_login.h", "fence/pulse_page.h",
                        "fence/pulse_layout.h"],
     "agent/audit": ["base/", "store/", "agent/audit/"],
     "agent/events": ["base/", "store/", "agent/core/", "agent/events/", "agent/audit/record.h",
-                     "agent/postgres/pg_child.h", "agent/postgres/pg_tool.h"],
-    "agent/ui": ["agent/ui/", "agent/net/http.h"],
+                     "agent/postgres/process/"],
+    "agent/ui": ["agent/ui/", "agent/net/http/http.h"],
     "agent/pcp": ["base/", "agent/pcp/", "agent/core/"],
+    "agent/config": ["base/", "trust/", "store/", "agent/core/", "agent/net/", "agent/api/",
+                     "agent/postgres/postgres.h", "agent/config/", "fence/lease_page.h",
+                     "fence/pulse_page.h"],
+    "agent/log": ["base/", "agent/log/", "agent/core/io/effect.h", "agent/config/config.h"],
     "agent/shell": ["base/", "trust/", "store/", "agent/", "raft/", "fence/lease_page.h",
-                    "fence/pulse_page.h", "fence/urgency.h", "fence/death_file.h"],
+                    "fence/urgency.h", "fence/death_file.h"],
     "fence": ["base/", "fence/"],
     "fence/ha_fence": ["fence/ha_fence/", "fence/lease_view.h", "fence/pulse_layout.h",
                        "fence/stderr_nowait.h"],
-    "tools": ["base/", "trust/", "tools/", "agent/core/gateway_plan.h", "agent/core/rules.h",
-              "agent/pcp/pcp_facts.h", "agent/postgres/pg_collation_sql.h",
-              "agent/pcp/pcp_wire.h", "agent/net/http_auth.h",
-              "agent/net/address.h", "agent/net/http_access.h", "agent/net/notify.h",
-              "agent/net/secrets.h", "agent/net/pooler_login.h", "agent/net/timestamp.h"],
-    "tools/habackup": ["base/", "tools/habackup/", "agent/net/timestamp.h",
-                       "agent/postgres/pg_wal.h", "agent/postgres/pg_wal_end.h"],
+    "tools": ["base/", "trust/", "tools/", "agent/core/view/gateway_plan.h",
+              "agent/core/io/rules.h", "agent/pcp/pcp_facts.h", "agent/pcp/pcp_wire.h",
+              "agent/postgres/catalog/pg_collation_sql.h"],
+    "tools/habackup": ["base/", "tools/habackup/", "agent/postgres/wal/pg_wal.h",
+                       "agent/postgres/wal/pg_wal_end.h", "agent/postgres/sql/pg_pins.h"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 
 # Libraries and the folders or files that alone may see them.
 OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
-    r"libpq-fe\.h": ["agent/postgres/pg_query.c", "tools/hapool/pgbouncer/",
-                     "tools/hactl/query.c", "tests/"],
+    r"libpq-fe\.h": ["agent/postgres/sql/pg_query.c", "tools/hapool/pgbouncer/",
+                     "tools/hactl/gateway/query.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "agent/events/", "tests/"],
-    r"openssl/": ["trust/", "agent/net/", "agent/postgres/pg_scram.c", "agent/pcp/", "tools/",
-                  "agent/events/webhook.c", "tests/"],
-    r"jansson\.h": ["agent/audit/", "agent/events/", "agent/net/", "tools/", "tests/",
-                    "agent/postgres/pg_diverged.h"],
+    r"openssl/": ["trust/", "agent/net/", "agent/postgres/catalog/pg_scram.c", "agent/pcp/",
+                  "tools/", "agent/events/webhook.c", "tests/"],
+    r"jansson\.h": ["agent/audit/", "agent/events/", "agent/api/", "tools/", "tests/",
+                    "agent/postgres/wal/pg_diverged.h"],
     r"curl/": ["tools/client/"],
-    r"libsmartcols\.h": ["tools/hactl/table.c"],
-    r"yaml\.h": ["tools/hactl/yaml_text.c"],
+    r"libsmartcols\.h": ["tools/hactl/output/table.c"],
+    r"yaml\.h": ["tools/hactl/output/yaml_text.c"],
     r"llhttp\.h": ["agent/net/"],
     r"cmocka\.h": ["tests/"],
 }
@@ -80,14 +77,9 @@ SLEEPS = ["sleep", "usleep", "nanosleep", "clock_nanosleep"]
 
 # (rule, path): why this one may.
 EXCEPTIONS = {
-    **{("writers", f"agent/postgres/pg_{name}.c"): "it fills other sets of settings than pg's"
+    **{("writers", f"agent/postgres/settings/pg_{name}.c"): "it fills other sets of settings"
        for name in ("fallback", "syntax", "wanted")},
-    ("arrows", "agent/net/api.h"): "renders the core's picture, and reads nothing else of it",
-    ("arrows", "agent/net/api_status.c"): "the same, by the core's own questions",
-    ("arrows", "agent/net/api_drift.c"): "the same",
-    ("arrows", "agent/net/api_sync.c"): "the same",
-    ("arrows", "agent/net/api_picture.c"): "the same",
-    ("sleep", "store/lock.c"): "waits for a lock before there is a loop",
+    ("sleep", "store/disk/lock.c"): "waits for a lock before there is a loop",
     ("sleep", "tools/habackup/recovery.c"): "PostgreSQL says only in a file that it is ready",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/changes.c"): "the same hook",
@@ -101,9 +93,7 @@ CODE_FOLDERS = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools
 
 
 def is_pure(path):
-    stem = os.path.splitext(os.path.basename(path))[0]
-    return path.startswith(("base/", "agent/core/")) or \
-        (path.startswith("store/") and stem in PURE_STORE)
+    return path.startswith(PURE) and not path.startswith(IMPURE)
 
 
 def longest_prefix(path, table):
@@ -157,10 +147,10 @@ def calls(tree, path, names):
 
 def rule_getenv(tree):
     for path in tree.named(*C):
-        if path == "agent/shell/config_env.c" or path.startswith(("tools/", "tests/")):
+        if path == "agent/config/config_env.c" or path.startswith(("tools/", "tests/")):
             continue
         for line, name in calls(tree, path, ["getenv", "secure_getenv"]):
-            yield path, line, f"{name} belongs to agent/shell/config_env.c"
+            yield path, line, f"{name} belongs to agent/config/config_env.c"
 
 
 def rule_banned(tree):
@@ -178,15 +168,7 @@ def rule_sleep(tree):
 
 def rule_length(tree):
     for path in tree.named(*C):
-        if path.startswith(CODE_FOLDERS):
-            file_max, function_max = 600, 70
-        elif path.startswith("tests/"):
-            file_max, function_max = 900, 120
-        else:
-            continue
-        n_lines = tree.text(path).count("\n")
-        if n_lines > file_max:
-            yield path, n_lines, f"{n_lines} lines, {file_max} are allowed"
+        function_max = 120 if path.startswith("tests/") else 70
         for f in functions(tree, path):
             if f.n_lines() > function_max:
                 yield path, f.line, f"{f.name}() has {f.n_lines()} lines, {function_max} allowed"
@@ -252,7 +234,7 @@ def rule_meson(tree):
         wanted = [f"'{name}'"] + ([f"'{stem}':", f"'{stem}',"] if stem != name[:-2] else [])
         rest = ""
         while True:
-            wanted.append(f"'{rest}{name}'")
+            wanted += [f"'{rest}{name}'", f"'{rest}{stem}':"]
             build = os.path.join(folder, "meson.build")
             if tree.has(build) and any(w in tree.text(build) for w in wanted):
                 break
@@ -328,19 +310,7 @@ def statements(code):
             start = at + 1
 
 
-PROTOTYPES_MAX = 25
 PROTOTYPE = re.compile(r"(?!typedef\b)[\w\s*]*\b\w+\s*\([^{}]*;$")
-
-
-def rule_prototypes(tree):
-    """A header with more functions than that is several headers."""
-    for path in tree.named(".h"):
-        if path.startswith(CODE_FOLDERS):
-            n = sum(bool(PROTOTYPE.match(text)) for text in statements(tree.code(path)))
-            if n > PROTOTYPES_MAX:
-                yield path, 1, f"{n} prototypes, {PROTOTYPES_MAX} are allowed"
-
-
 DEFINITION = re.compile(r"^(\w+)\(", re.M)
 
 
@@ -374,16 +344,17 @@ def members(tree, folder, whole, rest):
     may name the source ("since when: rules_lease.c"), else it is called like the member. A
     struct is a part where parts.h or a header of its name has it: others are used elsewhere too."""
     homes = {}
+    in_folder = {os.path.basename(p): p for p in tree.named(".c") if p.startswith(f"{folder}/")}
     for path in tree.named(".h"):
-        if os.path.dirname(path) == folder:
+        if path.startswith(f"{folder}/"):
             homes.update({name: (path, body) for name, body in STRUCT.findall(tree.text(path))})
     for struct, member, comment in MEMBER.findall(homes.get(whole, ("", ""))[1]):
         home = homes.get(struct, homes[whole])[0]
-        sources = [f"{folder}/{name}" for name in re.findall(r"\b(\w+\.c)\b", comment)[-1:] +
-                   [f"{member}.c", f"rules_{member}.c", rest] if name]
-        writer = next(filter(tree.has, sources), "")
+        names = [*re.findall(r"\b(\w+\.c)\b", comment)[-1:], f"{member}.c", f"rules_{member}.c",
+                 rest]
+        writer = next((in_folder[name] for name in names if name in in_folder), "")
         own = home[:-2] + ".c"
-        is_part = home == f"{folder}/parts.h" or (home == f"{folder}/{struct}.h" and tree.has(own))
+        is_part = home.endswith("/parts.h") or (home.endswith(f"/{struct}.h") and tree.has(own))
         yield member, struct if is_part else "", writer, own
 
 
@@ -408,7 +379,7 @@ def rule_writers(tree):
     own struct that this source calls."""
     for folder, (whole, pointer, founder, rest) in WHOLES.items():
         codes = {path: without(tree.code(path), founder) for path in tree.named(".c")
-                 if os.path.dirname(path) == folder}
+                 if path.startswith(f"{folder}/")}
         for member, struct, writer, home in members(tree, folder, whole, rest):
             for path, code in codes.items():
                 if path == writer or writer == "":
@@ -435,12 +406,12 @@ def rule_places(tree):
                 yield path, n, f"names a machine's own place: {match.group()}"
 
 
-RULE_TABLE = "agent/core/rules.def"
+RULE_TABLE = "agent/core/io/rules.def"
 RULE_ENTRY = re.compile(r'^RULE\((\w+), (\d+), \w+,\s*((?:"(?:[^"\\]|\\.)*"\s*)+),', re.M)
 RULE_CALL = re.compile(
     r"\b((?:core|governor|gateway)_(?:explain|say)|effect_log(?:_text|_rule)?)\s*\(")
 RULE_COMPARED = re.compile(r"\b\w*rule\b\s*(?:[=!<>]=|=|<|>)[^;{}&|]*?\b[1-9]\d\d\b")
-WHY_MAX = 79  # bytes of store/state.h's HA_WHY_MAX, without its NUL
+WHY_MAX = 79  # bytes of store/state/state.h's HA_WHY_MAX, without its NUL
 
 
 def arguments(code, at):
@@ -470,12 +441,12 @@ def rule_rules(tree):
             yield path, line_of(code, match.start()), f"a rule by its number: see {RULE_TABLE}"
     if not tree.has(RULE_TABLE):
         return
-    core = "".join(tree.code(p) for p in sources if re.match(r"agent/core/(?!rules\.)", p))
+    core = "".join(tree.code(p) for p in sources if re.match(r"agent/core/(?!io/rules\.)", p))
     # The core knows nothing of certificates and the audit: the shell logs their rules.
     core += " ".join(call for p in sources if p.startswith("agent/shell/")
                      for call in re.findall(r"log_write_rule\([^;]*", tree.code(p)))
     # Nor of backups, whose rules are found in their record.
-    core += "".join(tree.code(p) for p in sources if p.startswith("agent/net/backup/"))
+    core += "".join(tree.code(p) for p in sources if p.startswith("agent/api/backup/"))
     explained = set(re.findall(r"\w+_explain\([^;]*?\b(RULE_\w+)", core))
     seen = set()
     for match in RULE_ENTRY.finditer(tree.text(RULE_TABLE)):

@@ -14,10 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/apply.h"
-#include "store/command.h"
-#include "store/snapshot.h"
-#include "store/state.h"
+#include "store/commands/apply.h"
+#include "store/commands/command.h"
+#include "store/commands/snapshot.h"
+#include "store/state/state.h"
 
 #define CLUSTER_ID 0xc1u
 #define IP_A "10.0.0.1"

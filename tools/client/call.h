@@ -14,7 +14,7 @@
 #include <jansson.h>
 #include <poll.h>
 
-#include "agent/net/http_auth.h"
+#include "trust/requests/http_auth.h"
 
 #define CALL_BODY_MAX ((size_t)4 * 1024 * 1024) /* of an answer, and of one line of a stream */
 #define CALL_ERROR_MAX 320

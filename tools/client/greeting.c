@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/net/address.h"
+#include "base/system/address.h"
 
 #define TIME_MAX_S 99999999999
 

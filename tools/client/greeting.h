@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "agent/net/http_auth.h"
+#include "trust/requests/http_auth.h"
 
 #define GREETING_TARGET_MAX (64 + HTTP_AUTH_KEYS_MAX * HTTP_AUTH_ID_SIZE)
 

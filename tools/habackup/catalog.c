@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/pg_wal.h"
+#include "agent/postgres/wal/pg_wal.h"
 
 #define SEGMENT_DIGITS 24
 #define SEGMENT_BYTES_USUAL (16U << 20)

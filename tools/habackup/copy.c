@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_wal_end.h"
+#include "agent/postgres/wal/pg_wal_end.h"
 #include "tools/habackup/task.h"
 
 static int

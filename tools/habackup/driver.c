@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_wal.h"
+#include "agent/postgres/wal/pg_wal.h"
 #include "tools/habackup/key.h"
 #include "tools/habackup/option.h"
 #include "tools/habackup/process.h"
@@ -191,7 +191,7 @@ set_primary(const struct task *task, struct err *err)
 int
 driver_backup(const struct task *task, const char *type, struct err *err)
 {
-    /* What the agent keeps in a PGDATA that is a mount point (agent/postgres/pg_side.h). */
+    /* What the agent keeps in a PGDATA that is a mount point (agent/postgres/datadir/pg_side.h). */
     const char *const argv[] = {TOOL,
                                 "backup",
                                 "--no-expire-auto",
@@ -208,8 +208,8 @@ driver_backup(const struct task *task, const char *type, struct err *err)
     }
     int rc = progress_run(argv, NULL, err);
 
-    /* pgBackRest reads the control file before it asks for a checkpoint. Until the first one after a
-     * promotion that file has the old timeline; the failed attempt has made that checkpoint. */
+    /* pgBackRest reads the control file before it asks for a checkpoint. Until the first one after
+     * a promotion that file has the old timeline; the failed attempt has made the checkpoint. */
     if (rc != HA_OK && strstr(err->text, "does not match pg_control timeline") != NULL) {
         rc = progress_run(argv, NULL, err);
     }

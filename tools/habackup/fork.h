@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/postgres/pg_wal.h"
+#include "agent/postgres/wal/pg_wal.h"
 #include "base/err.h"
 #include "tools/habackup/task.h"
 

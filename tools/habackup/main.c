@@ -9,9 +9,9 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#include "agent/net/timestamp.h"
-#include "agent/postgres/pg_wal.h"
+#include "agent/postgres/wal/pg_wal.h"
 #include "base/lsn.h"
+#include "base/system/timestamp.h"
 #include "tools/habackup/diverged.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/keep.h"

@@ -1,6 +1,6 @@
 # What the agent and PostgreSQL run for backups; pgBackRest is behind it.
 habackup_catalog_lib = static_library('habackup_catalog', 'catalog.c', 'commits.c',
-  '../../agent/postgres/pg_wal.c', '../../agent/postgres/pg_wal_end.c',
+  '../../agent/postgres/wal/pg_wal.c', '../../agent/postgres/wal/pg_wal_end.c',
   include_directories: root_inc, dependencies: [base_dep, store_dep, jansson])
 habackup_catalog_dep = declare_dependency(link_with: habackup_catalog_lib,
   include_directories: root_inc, dependencies: [base_dep, store_dep, jansson])
@@ -24,6 +24,6 @@ habackup = executable('habackup',
   'session.c',
   'tablespace.c',
   'timeline.c',
-  '../../agent/postgres/pg_pins.c',
+  '../../agent/postgres/sql/pg_pins.c',
   include_directories: root_inc, install: true, install_dir: get_option('libdir') / 'hawser',
   dependencies: [habackup_catalog_dep, net_auth_dep, openssl])

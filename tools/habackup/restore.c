@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "agent/net/timestamp.h"
-#include "agent/postgres/pg_wal.h"
+#include "agent/postgres/wal/pg_wal.h"
 #include "base/lsn.h"
+#include "base/system/timestamp.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/recovery.h"
 #include "tools/habackup/repository.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/postgres/pg_pins.h"
+#include "agent/postgres/sql/pg_pins.h"
 #include "base/require.h"
 #include "tools/habackup/task.h"
 

@@ -1,7 +1,7 @@
 /*
  * session.h - the settings with which the programs that habackup starts log in.
  *
- * They get those of the agent's own sessions (agent/postgres/pg_pins.h), so that no time-out or
+ * They get those of the agent's own sessions (agent/postgres/sql/pg_pins.h), so that no time-out or
  * library that is meant for clients breaks a backup or a drill.
  */
 #ifndef HA_HABACKUP_SESSION_H

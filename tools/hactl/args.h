@@ -4,7 +4,7 @@
 #ifndef HA_TOOLS_ARGS_H
 #define HA_TOOLS_ARGS_H
 
-#include "tools/hactl/hactl.h"
+#include "tools/hactl/common/hactl.h"
 
 /* Reads the command line. out->verb is NULL only with --help. */
 int args_parse(int argc, char **argv, struct options *out, struct err *err) HA_MUST_CHECK;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tools/hactl/args.h"
-#include "tools/hactl/options.h"
+#include "tools/hactl/common/options.h"
 
 /*
  * Both shells run this function. It sets `offer` to what may follow the arguments that it gets, or

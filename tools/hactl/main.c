@@ -1,7 +1,7 @@
 /*
  * hactl - asks the agents, and steers them.
  */
-#include "tools/hactl/hactl.h"
+#include "tools/hactl/common/hactl.h"
 
 int
 main(int argc, char **argv)

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "tools/hactl/args.h"
+#include "tools/hactl/common/environment.h"
+#include "tools/hactl/common/picture.h"
 #include "tools/hactl/completion.h"
-#include "tools/hactl/environment.h"
-#include "tools/hactl/picture.h"
 
 /* For a verb whose only argument is patronictl's name of the cluster. A script that names another
  * cluster must not change this one. */

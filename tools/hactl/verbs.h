@@ -4,7 +4,7 @@
 #ifndef HA_TOOLS_VERBS_H
 #define HA_TOOLS_VERBS_H
 
-#include "tools/hactl/hactl.h"
+#include "tools/hactl/common/hactl.h"
 
 enum exit_status verb_leader(struct context *context); /* show.c */
 enum exit_status verb_status(struct context *context);

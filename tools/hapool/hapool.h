@@ -15,10 +15,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/net/pooler_login.h"
-#include "agent/net/secrets.h"
 #include "base/err.h"
 #include "tools/hapool/settings.h"
+#include "trust/secrets/pooler_login.h"
+#include "trust/secrets/secrets.h"
 
 struct hapool_driver; /* driver.h */
 struct json_t;        /* jansson.h */

@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/net/notify.h"
+#include "base/system/notify.h"
 #include "tools/hapool/env.h"
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"

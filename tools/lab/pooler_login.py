@@ -1,5 +1,5 @@
-"""The role that gateways log in as: agent/net/pooler_login.c once more, so that tests notice when
-the derivation changes, which would lock the gateways of another version out."""
+"""The role that gateways log in as: trust/secrets/pooler_login.c once more, so that tests notice
+when the derivation changes, which would lock the gateways of another version out."""
 import hmac
 
 

@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_file.h"
-#include "agent/postgres/pg_judge_run.h"
+#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/settings/pg_judge_run.h"
 
 #define SAID_MAX 8192
 #define PATH_BYTES (PG_PATH_MAX + 64)

@@ -10,7 +10,7 @@
 #ifndef HA_POSTGRES_ACCESS_LINES_H
 #define HA_POSTGRES_ACCESS_LINES_H
 
-#include "agent/postgres/pg_text.h"
+#include "agent/postgres/sql/pg_text.h"
 #include "base/err.h"
 
 #define ACCESS_TEXT_MAX 65536 /* bytes of one file */

@@ -9,7 +9,7 @@
 #ifndef HA_POSTGRES_ACCESS_OUTSIDE_H
 #define HA_POSTGRES_ACCESS_OUTSIDE_H
 
-#include "agent/postgres/pg_text.h"
+#include "agent/postgres/sql/pg_text.h"
 
 /* `networks`: numeric addresses and CIDRs, with commas or blanks between. Others are left out. */
 void access_outside_reject(const char *networks, struct pg_text *out);

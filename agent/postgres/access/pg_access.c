@@ -8,16 +8,16 @@
 #include <unistd.h>
 
 #include "agent/postgres/access/access_judge.h"
+#include "agent/postgres/access/pg_hba.h"
+#include "agent/postgres/datadir/pg_dirs.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/log/pg_log.h"
 #include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_dirs.h"
-#include "agent/postgres/pg_file.h"
-#include "agent/postgres/pg_hba.h"
-#include "agent/postgres/pg_judge_run.h"
-#include "agent/postgres/pg_log.h"
-#include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
-#include "store/document.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/settings/pg_judge_run.h"
+#include "store/document/document.h"
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_MAX_MS 60000

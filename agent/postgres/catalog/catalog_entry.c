@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/net/pooler_login.h"
-#include "agent/postgres/pg_way.h"
+#include "agent/postgres/sql/pg_way.h"
+#include "trust/secrets/pooler_login.h"
 
 #define ROLE (1U << DOCUMENT_ROLE)
 #define DATABASE (1U << DOCUMENT_DATABASE)

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "store/document.h"
+#include "store/document/document.h"
 
 #define CATALOG_NAME_MAX 64 /* PostgreSQL's limit, with the NUL */
 #define CATALOG_OPTIONS_MAX 64

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/pg_file.h"
-#include "agent/postgres/pg_query.h"
-#include "agent/postgres/pg_scram.h"
+#include "agent/postgres/catalog/pg_scram.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/sql/pg_query.h"
 
 #define PASSWORD_MAX 1000
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "agent/postgres/pg_sql.h"
+#include "agent/postgres/sql/pg_sql.h"
 
 /* clang-format off */
 

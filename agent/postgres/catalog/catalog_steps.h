@@ -8,8 +8,8 @@
 #define HA_POSTGRES_CATALOG_STEPS_H
 
 #include "agent/postgres/catalog/catalog_entry.h"
-#include "agent/postgres/pg_query.h"
-#include "agent/postgres/pg_text.h"
+#include "agent/postgres/sql/pg_query.h"
+#include "agent/postgres/sql/pg_text.h"
 
 #define CATALOG_TIMEOUT_MS (600 * 1000) /* CREATE DATABASE copies its template */
 

@@ -10,11 +10,11 @@
 
 #include "agent/postgres/catalog/catalog_password.h"
 #include "agent/postgres/catalog/catalog_steps.h"
+#include "agent/postgres/log/pg_log.h"
 #include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_log.h"
-#include "agent/postgres/pg_postmaster.h"
-#include "agent/postgres/pg_rounds.h"
 #include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/sql/pg_rounds.h"
 
 #define PROBLEM_MAX 320
 

@@ -7,14 +7,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/log/pg_log.h"
 #include "agent/postgres/log/pg_reader.h"
 #include "agent/postgres/log/pg_record.h"
 #include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_file.h"
-#include "agent/postgres/pg_log.h"
-#include "agent/postgres/pg_postmaster.h"
 #include "agent/postgres/pg_state.h"
-#include "agent/postgres/pg_text.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/sql/pg_text.h"
 
 #define PIPE_NAME "postgresql"
 #define SUMMARY_MAX 512

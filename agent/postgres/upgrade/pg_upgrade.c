@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/pg_child.h"
-#include "agent/postgres/pg_data.h"
+#include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/pg_state.h"
-#include "agent/postgres/pg_text.h"
+#include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/upgrade/upgrade_dirs.h"
 #include "base/require.h"
-#include "store/document.h"
-#include "store/upgrade.h"
+#include "store/commands/upgrade.h"
+#include "store/document/document.h"
 
 #define REPORT_MAX 8192
 #define REPORT_LINE_MAX 400

@@ -8,7 +8,7 @@
 #ifndef HA_POSTGRES_PG_UPGRADE_H
 #define HA_POSTGRES_PG_UPGRADE_H
 
-#include "agent/core/upgrade_facts.h"
+#include "agent/core/io/upgrade_facts.h"
 #include "base/err.h"
 
 struct postgres;

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_control.h"
-#include "agent/postgres/pg_file.h"
+#include "agent/postgres/datadir/pg_control.h"
+#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/pg_state.h"
 
 #define STAGE_FILE "stage"

@@ -10,8 +10,8 @@
 #ifndef HA_POSTGRES_UPGRADE_DIRS_H
 #define HA_POSTGRES_UPGRADE_DIRS_H
 
-#include "agent/core/upgrade_facts.h"
-#include "agent/postgres/pg_side.h"
+#include "agent/core/io/upgrade_facts.h"
+#include "agent/postgres/datadir/pg_side.h"
 
 /* `fresh` is the first of the two, `old` the second. */
 void upgrade_dirs_paths(const struct postgres *pg, struct pg_side_paths *paths);

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/readers.h"
+#include "agent/core/view/readers.h"
 #include "base/level.h"
-#include "store/durable.h"
+#include "store/disk/durable.h"
 #include "tests/lib/sim/claim.h"
 #include "tests/lib/sim/sim.h"
 

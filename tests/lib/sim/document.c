@@ -1,7 +1,7 @@
 /*
  * The replicated document: a person changes it through any agent, each member remembers the newest
- * that it has applied, as agent/shell/document.c does, and takes its settings from there. What
- * must hold: one version is one document, and an answer to that person is true.
+ * that it has applied, as agent/shell/settings/document.c does, and takes its settings from there.
+ * What must hold: one version is one document, and an answer to that person is true.
  */
 #include <stdio.h>
 #include <stdlib.h>

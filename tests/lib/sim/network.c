@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/rules_admission.h"
+#include "agent/core/membership/rules_admission.h"
 #include "base/level.h"
 #include "raft/election.h"
 #include "tests/lib/sim/claim.h"

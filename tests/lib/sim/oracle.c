@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/voters.h"
+#include "store/state/voters.h"
 #include "tests/lib/sim/sim.h"
 
 /* ---- eras ---- */

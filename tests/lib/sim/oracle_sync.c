@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "store/sync.h"
+#include "store/state/sync.h"
 #include "tests/lib/sim/sim.h"
 
 /* The node that is this member still: not one that lost its disk and is another by now. */

@@ -3,8 +3,8 @@
  * at once. "Nothing that was acknowledged" is a promise, and is judged when the next reign opens.
  * A member that has not got the newest record yet speaks of the past, and is not judged.
  */
-#include "agent/core/loss.h"
-#include "agent/core/readiness.h"
+#include "agent/core/failover/loss.h"
+#include "agent/core/failover/readiness.h"
 #include "tests/lib/sim/sim.h"
 
 #define EVERY_STEPS 251         /* anybody may ask, in any state */

@@ -4,8 +4,8 @@
  */
 #include <string.h>
 
-#include "agent/core/server.h"
-#include "agent/core/successor.h"
+#include "agent/core/replication/successor.h"
+#include "agent/core/view/server.h"
 #include "tests/lib/sim/sim.h"
 
 #define WRITE_US (40 * SIM_MS)
@@ -579,7 +579,7 @@ is_broken_start(const struct sim_node *n)
 static int
 try_promote(struct sim_node *n)
 {
-    /* As agent/shell/promotion.c. Without a successor that one asks until the hook agrees. */
+    /* As promotion.c of the shell. Without a successor that one asks until the hook agrees. */
     if (n->is_vetoing && n->is_on && !n->config.is_nofailover && !n->core.state.is_paused &&
         core_has_successor(&n->core)) {
         sim_trace(n->sim, n, "its hook vetoes the promotion");

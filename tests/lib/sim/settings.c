@@ -3,8 +3,8 @@
  *
  * A server that begins to write with other values than its control file has puts them into the WAL.
  * A standby that replays that record takes them into its own control file, and pauses if it runs
- * with less; a promotion ends it then. As agent/postgres/pg_least.c has it, a standby starts with
- * the greater of what is configured and what its control file says.
+ * with less; a promotion ends it then. As agent/postgres/settings/pg_least.c has it, a standby
+ * starts with the greater of what is configured and what its control file says.
  */
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/level.h"
-#include "store/voters.h"
+#include "store/state/voters.h"
 #include "tests/lib/chance.h"
 
 int64_t

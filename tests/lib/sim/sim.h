@@ -1,7 +1,7 @@
 /*
  * sim.h - the whole cluster on virtual time: one seed, one history, bit for bit.
  *
- * Real: agent/core, raft/node.h with the store's log, store/durable.h and the messages' bytes.
+ * Real: agent/core, raft/node.h with the store's log, store/disk/durable.h and the messages' bytes.
  * Virtual: the network, the clocks (each node has its own rate), the disks (tests/lib/fs_mem.h)
  * and PostgreSQL, of which each data directory is a position in a tree of histories. Time goes from
  * event to event. Oracle (oracle.c) looks after each of them and knows true time.
@@ -18,7 +18,7 @@
 
 #include "agent/core/core.h"
 #include "raft/node.h"
-#include "store/document_history.h"
+#include "store/document/document_history.h"
 #include "tests/lib/fs_mem.h"
 #include "tests/lib/sim_events.h"
 
@@ -171,7 +171,7 @@ struct sim_pg {
     int32_t exit_status;
     uint8_t op;
     char op_from[HA_ADDRESS_MAX];
-    uint32_t promote_to; /* the number of the timeline that a promotion begins */
+    uint32_t promote_to;     /* the number of the timeline that a promotion begins */
     uint64_t least_fork_lsn; /* on the lease page */
     uint64_t op_life;
     uint64_t work;           /* what is seen of an operation's progress */

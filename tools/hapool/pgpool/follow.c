@@ -1,6 +1,6 @@
 /*
  * Beside Pgpool: what it sees is compared with what the agents say, and repaired when none of them
- * does. What to tell it is decided where the agents decide it: agent/core/gateway_plan.c.
+ * does. What to tell it is decided where the agents decide it: agent/core/view/gateway_plan.c.
  */
 #include "tools/hapool/pgpool/pgpool.h"
 

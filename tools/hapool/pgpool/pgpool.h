@@ -7,7 +7,7 @@
 #ifndef HA_HAPOOL_PGPOOL_PGPOOL_H
 #define HA_HAPOOL_PGPOOL_PGPOOL_H
 
-#include "agent/core/gateway_plan.h"
+#include "agent/core/view/gateway_plan.h"
 #include "agent/pcp/pcp_wire.h"
 #include "tools/hapool/driver.h"
 

@@ -1,0 +1,27 @@
+/*
+ * api_answer.h - a whole answer: status, type and text.
+ */
+#ifndef HA_NET_API_ANSWER_H
+#define HA_NET_API_ANSWER_H
+
+#include <jansson.h>
+
+#include "agent/api/api.h"
+
+/* Takes the reference. */
+void api_answer_json(struct api_answer *out, int status, json_t *take_json);
+
+/* Takes a malloc()ed text; NULL: there was no memory for it. */
+void api_answer_text(struct api_answer *out, int status, const char *content_type, char *take_text);
+void api_answer_empty(struct api_answer *out, int status);
+
+/* {"code":..., "text":...} */
+void api_answer_error(struct api_answer *out, int status, const char *fmt, ...) HA_PRINTF(3, 4);
+
+/* A sentence and nothing else, as Patroni answers a request. */
+void api_answer_plain(struct api_answer *out, int status, const char *fmt, ...) HA_PRINTF(3, 4);
+
+/* The status, and the sentence or the "text" if the answer has one. */
+void api_answer_summarize(const struct api_answer *answer, char *out, size_t size);
+
+#endif

@@ -1,0 +1,77 @@
+#include "agent/api/api_json.h"
+
+#include <stdio.h>
+
+#include "agent/net/http/http.h"
+#include "base/lsn.h"
+
+json_t *
+api_request_object(const struct http_request *request)
+{
+    json_t *body = request->body_len == 0
+                       ? json_object()
+                       : json_loadb(request->body, request->body_len, JSON_REJECT_DUPLICATES, NULL);
+
+    if (body != NULL && !json_is_object(body)) {
+        json_decref(body);
+        return NULL;
+    }
+    return body;
+}
+
+static json_t *
+text_json(const char *text)
+{
+    json_t *json = json_string(text);
+
+    return json != NULL ? json : json_string("?");
+}
+
+void
+put_text(json_t *object, const char *key, const char *text)
+{
+    (void)json_object_set_new(object, key, text_json(text));
+}
+
+void
+put_text_or_null(json_t *object, const char *key, const char *text)
+{
+    (void)json_object_set_new(
+        object, key, text == NULL || text[0] == 0 ? json_null() : text_json(text));
+}
+
+void
+put_int(json_t *object, const char *key, int64_t value)
+{
+    (void)json_object_set_new(object, key, json_integer(value));
+}
+
+void
+put_u64(json_t *object, const char *key, uint64_t value)
+{
+    put_int(object, key, value > INT64_MAX ? INT64_MAX : (int64_t)value);
+}
+
+void
+put_bool(json_t *object, const char *key, bool value)
+{
+    (void)json_object_set_new(object, key, json_boolean(value));
+}
+
+void
+put_lsn(json_t *object, const char *key, uint64_t lsn)
+{
+    char text[LSN_TEXT_MAX];
+
+    lsn_format(lsn, text);
+    put_text_or_null(object, key, lsn == 0 ? NULL : text);
+}
+
+void
+put_id(json_t *object, const char *key, uint64_t id)
+{
+    char text[24];
+
+    (void)snprintf(text, sizeof text, "%016llx", (unsigned long long)id);
+    put_text_or_null(object, key, id == 0 ? NULL : text);
+}

@@ -1,0 +1,268 @@
+#include "agent/api/backup/backup_step.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/crc32c.h"
+#include "base/level.h"
+
+#define RETRY_S 60 /* doubled after each failure */
+#define RETRY_DOUBLINGS_MAX 6
+#define DRILL_RETRY_S 86400
+
+int64_t
+backup_repository_sum(const char *repository)
+{
+    return repository[0] == '\0' ? 0 : 1 + (int64_t)crc32c(0, repository, strlen(repository));
+}
+
+/* An agent below this level would never start the job. */
+static bool
+is_fit_standby(const struct picture *p, const struct picture_member *m)
+{
+    const struct status *st = &m->status;
+
+    return m->is_fresh && !m->is_leader && st->pg.is_streaming && st->level_highest >= LEVEL_LIFE &&
+           st->pg.timeline == p->view->core->state.timeline && st->delay_ms == 0 &&
+           !st->is_leaving && !st->pg.lacks_snapshot;
+}
+
+bool
+backup_is_fit(const struct picture *p, const char *address)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        if (strcmp(p->members[i].address, address) == 0) {
+            return p->members[i].is_leader || is_fit_standby(p, &p->members[i]);
+        }
+    }
+    return false;
+}
+
+/* The backup waits until its standby has replayed the checkpoint that begins it. */
+static const char *
+choose_runner(const struct picture *p, bool needs_primary, enum backup_kind kind)
+{
+    const struct picture_member *best = NULL;
+
+    for (size_t i = 0; !needs_primary && i < p->n; i++) {
+        const struct picture_member *m = &p->members[i];
+        /* The drill of an earlier version can write into the live server's tablespaces. */
+        const bool is_safe = kind != BACKUP_DRILL || m->status.level_highest >= LEVEL_POSITION;
+
+        if (is_safe && is_fit_standby(p, m) && (best == NULL || m->replay_lag < best->replay_lag)) {
+            best = m;
+        }
+    }
+    return best != NULL ? best->address : p->view->core->config.address;
+}
+
+static bool
+is_backup_due(const struct backup_plan *plan, const struct backup_result *last, int64_t now_s)
+{
+    if (last->n_failures > 0) {
+        const int64_t n = last->n_failures - 1;
+
+        return now_s >=
+               last->ended_s + (RETRY_S << (n < RETRY_DOUBLINGS_MAX ? n : RETRY_DOUBLINGS_MAX));
+    }
+    /* Not "later than": one with a date in the future must not hold up all others. */
+    return last->good_s == 0 ||
+           (plan->every_s != 0 &&
+            (now_s - plan->at_s) / plan->every_s != (last->good_s - plan->at_s) / plan->every_s);
+}
+
+static bool
+is_verify_due(const struct backup_plan *plan, const struct backup_record *r, int64_t now_s)
+{
+    const struct backup_result *last = &r->results[TOPIC_VERIFY];
+
+    return plan->verify_every_s != 0 &&
+           now_s >= (last->job != 0 ? last->ended_s : r->since_s) + plan->verify_every_s;
+}
+
+/* The first backup is drilled at once. */
+static bool
+is_drill_due(const struct backup_plan *plan, const struct backup_result *last, int64_t now_s)
+{
+    const bool has_passed = last->n_failures == 0 && last->is_skipped == 0;
+    const int64_t every_s = plan->drill_every_s;
+
+    return every_s != 0 &&
+           (last->job == 0 ||
+            now_s >=
+                last->ended_s + (has_passed || every_s < DRILL_RETRY_S ? every_s : DRILL_RETRY_S));
+}
+
+static enum backup_kind
+kind_due(const struct backup_plan *plan, const struct backup_record *r, int64_t now_s)
+{
+    if (is_backup_due(plan, &r->results[TOPIC_BACKUP], now_s)) {
+        /* Half an interval early, or a second's difference would put it off by a whole one. */
+        return plan->full_every_s != 0 &&
+                       now_s + plan->every_s / 2 >= r->full_s + plan->full_every_s
+                   ? BACKUP_FULL
+                   : BACKUP_INCR;
+    }
+    return r->results[TOPIC_BACKUP].good_s == 0                  ? BACKUP_NONE
+           : is_verify_due(plan, r, now_s)                       ? BACKUP_VERIFY
+           : is_drill_due(plan, &r->results[TOPIC_DRILL], now_s) ? BACKUP_DRILL
+                                                                 : BACKUP_NONE;
+}
+
+static void
+begin_job(struct backup_record *r, enum backup_kind kind)
+{
+    const struct backup_job last = r->job;
+
+    memset(&r->job, 0, sizeof r->job);
+    r->job.number = last.number + (kind != BACKUP_NONE);
+    r->job.attempt = last.attempt;
+    r->job.kind = kind;
+}
+
+/* Nothing that is known of one repository, or of one system, holds for the next. */
+static void
+start_over(struct backup_record *r, int64_t repository, int64_t now_s)
+{
+    r->repository = repository;
+    r->since_s = repository == 0 ? 0 : now_s;
+    r->sysid = r->full_s = 0;
+    memset(r->results, 0, sizeof r->results);
+    begin_job(r, BACKUP_NONE);
+}
+
+void
+backup_rest(struct backup_record *r)
+{
+    start_over(r, 0, 0);
+    r->max_age_s = 0;
+}
+
+void
+backup_lead(const struct picture *p, const struct backup_primary *me, struct backup_record *r)
+{
+    const struct state *s = &p->view->core->state;
+    const int64_t now_s = (int64_t)(p->view->wall_ms / 1000);
+    const int64_t repository = backup_repository_sum(me->repository);
+    struct backup_job *job = &r->job;
+
+    REQUIRE(p->is_leader, "only the primary's agent begins jobs");
+    if (r->repository != repository || (r->sysid != 0 && r->sysid != (int64_t)s->sysid)) {
+        start_over(r, repository, now_s);
+    }
+    r->max_age_s = repository == 0 ? 0 : me->plan->max_age_s;
+    if (repository != 0 && job->kind == BACKUP_NONE) {
+        /* Nothing behind the hole that this primary has inherited can be restored until then. */
+        const bool is_urgent = p->view->core->pg.has_archive_hole &&
+                               r->reign != (int64_t)s->reign &&
+                               r->results[TOPIC_BACKUP].n_failures == 0;
+        const enum backup_kind kind = is_urgent ? BACKUP_INCR : kind_due(me->plan, r, now_s);
+        const bool is_unasked = kind == BACKUP_DRILL && me->plan->is_drill_unasked;
+
+        /* During an update, a primary of the earlier version could take the job over. */
+        begin_job(r, is_unasked && s->level < LEVEL_POSITION ? BACKUP_NONE : kind);
+        job->is_unasked = is_unasked && job->kind != BACKUP_NONE;
+    }
+    if (job->kind == BACKUP_NONE || (job->runner[0] != '\0' && job->reign == (int64_t)s->reign &&
+                                     job->sysid == (int64_t)s->sysid && !me->is_runner_lost)) {
+        return;
+    }
+    job->kind = r->sysid == 0 ? BACKUP_INIT : job->kind;
+    job->attempt++;
+    job->begun_s = now_s;
+    job->reign = (int64_t)s->reign;
+    job->sysid = (int64_t)s->sysid;
+    const bool needs_primary =
+        job->kind == BACKUP_INIT || job->needs_primary != 0 || me->plan->is_primary_only;
+
+    backup_text_copy(job->runner,
+                     sizeof job->runner,
+                     choose_runner(p, needs_primary, (enum backup_kind)job->kind));
+    backup_text_copy(job->primary, sizeof job->primary, p->view->core->config.address);
+    (void)snprintf(job->pgdata, sizeof job->pgdata, "%s", me->pgdata);
+    (void)snprintf(job->run_dir, sizeof job->run_dir, "%s", me->run_dir);
+}
+
+static void
+note(struct backup_result *result, const struct backup_job *job, bool is_good, int64_t now_s)
+{
+    result->job = job->number;
+    result->attempt = job->attempt;
+    result->ended_s = now_s;
+    result->is_skipped = 0;
+    result->n_failures = is_good ? 0 : result->n_failures + 1;
+    result->good_s = is_good ? job->begun_s : result->good_s;
+}
+
+/* A drill that was not made neither ends an earlier failure nor hides its reason. */
+static void
+note_skipped(struct backup_result *result,
+             const struct backup_job *job,
+             const char *text,
+             int64_t now_s)
+{
+    result->job = job->number;
+    result->ended_s = now_s;
+    if (result->n_failures == 0) {
+        result->is_skipped = 1;
+        backup_text_copy(result->text, sizeof result->text, text);
+    }
+}
+
+void
+backup_finish(struct backup_record *r,
+              enum backup_outcome outcome,
+              const char *node,
+              const char *text,
+              int64_t now_s)
+{
+    struct backup_job *job = &r->job;
+    const enum backup_topic topic = backup_topic_of(job->kind);
+    struct backup_result *result = &r->results[topic];
+    const bool is_good =
+        outcome == BACKUP_DONE || (outcome == BACKUP_SUSPECT && topic == TOPIC_BACKUP);
+
+    if (outcome == BACKUP_SUSPECT && job->is_unasked != 0) {
+        note_skipped(result, job, text, now_s);
+        begin_job(r, BACKUP_NONE);
+        return;
+    }
+    note(result, job, is_good, now_s);
+    backup_text_copy(result->node, sizeof result->node, node);
+    backup_text_copy(result->text, sizeof result->text, text);
+    /* It is not repeated: full backups of damaged data would expire the good ones within hours. */
+    if (is_good && outcome == BACKUP_SUSPECT) {
+        note(&r->results[TOPIC_VERIFY], job, false, now_s);
+        memcpy(r->results[TOPIC_VERIFY].node, result->node, sizeof result->node);
+        memcpy(r->results[TOPIC_VERIFY].text, result->text, sizeof result->text);
+    }
+    r->reign = is_good && topic == TOPIC_BACKUP ? job->reign : r->reign;
+    if (is_good && (job->kind == BACKUP_INIT || job->kind == BACKUP_FULL)) {
+        r->full_s = job->begun_s;
+        r->sysid = job->sysid;
+    }
+    if (!is_good && topic == TOPIC_BACKUP && strcmp(job->runner, job->primary) != 0) {
+        job->needs_primary = 1; /* perhaps only the way between the two is closed */
+        memset(job->runner, 0, sizeof job->runner);
+    } else {
+        begin_job(r, BACKUP_NONE);
+    }
+}
+
+const char *
+backup_ask(struct backup_record *r, enum backup_kind kind)
+{
+    if (r->repository == 0) {
+        return "the primary has no HA_BACKUP, or this cluster has no primary: see "
+               "docs/guide/backup-and-recovery.md";
+    }
+    if ((kind == BACKUP_NONE) == (r->job.kind == BACKUP_NONE)) {
+        return kind == BACKUP_NONE ? "no job is running"
+                                   : "another job is running; hactl backups cancel ends it";
+    }
+    if (backup_topic_of(kind) != TOPIC_BACKUP && r->sysid == 0) {
+        return "there is no backup yet; hactl backup makes one";
+    }
+    begin_job(r, kind);
+    return NULL;
+}

@@ -1,0 +1,271 @@
+/*
+ * Requests that change something: a signed POST becomes an event for the core.
+ */
+#include <string.h>
+
+#include "agent/api/api_answer.h"
+#include "agent/api/api_json.h"
+#include "agent/api/failover/api_conditions.h"
+#include "agent/api/site/api_site.h"
+#include "agent/api/upgrade/api_upgrade.h"
+#include "base/system/address.h"
+
+static const struct {
+    const char *path;
+    uint8_t type;
+} REQUESTS[] = {
+    {"/hawser/declare", REQUEST_DECLARE},
+    {"/hawser/pause", REQUEST_PAUSE},
+    {"/hawser/resume", REQUEST_RESUME},
+    {"/hawser/restart", REQUEST_RESTART},
+    {"/hawser/reload", REQUEST_RELOAD},
+    {"/hawser/reinit", REQUEST_REINIT},
+    {"/hawser/recover", REQUEST_RECOVER},
+    {"/hawser/accept", REQUEST_ACCEPT},
+    {"/hawser/expel", REQUEST_EXPEL},
+    {"/hawser/readmit", REQUEST_READMIT},
+    {"/hawser/upgrade", REQUEST_UPGRADE},
+    {"/hawser/promote-cluster", REQUEST_PROMOTE},
+    {"/hawser/demote-cluster", REQUEST_DEMOTE},
+    {"/hawser/level/hold", REQUEST_LEVEL_HOLD},
+    {"/hawser/level/release", REQUEST_LEVEL_RELEASE},
+};
+
+bool
+api_is_change(const struct http_request *request)
+{
+    return request->method != HTTP_METHOD_GET && request->method != HTTP_METHOD_HEAD &&
+           request->method != HTTP_METHOD_OPTIONS;
+}
+
+static bool
+has_only(const json_t *body, const char *const keys[])
+{
+    size_t n = 0;
+
+    for (size_t i = 0; keys[i] != NULL; i++) {
+        n += json_object_get(body, keys[i]) != NULL;
+    }
+    return n == json_object_size(body);
+}
+
+static bool
+parse_declare(const struct api_view *view,
+              const json_t *body,
+              struct event *out,
+              struct api_answer *refusal)
+{
+    static const char *const keys[] = {"primary", "number", "anew", NULL};
+    const char *primary = json_string_value(json_object_get(body, "primary"));
+    const json_t *number = json_object_get(body, "number");
+    const json_t *anew = json_object_get(body, "anew");
+    const struct member *m;
+
+    if (!has_only(body, keys) || primary == NULL || (anew != NULL && !json_is_boolean(anew)) ||
+        (number != NULL && (!json_is_integer(number) || json_integer_value(number) < 0))) {
+        api_answer_error(refusal,
+                         400,
+                         "wanted: {\"primary\": \"IP address\", \"number\": 0 or more, "
+                         "\"anew\": true or false}");
+        return false;
+    }
+    memset(out->request.primary, 0, sizeof out->request.primary);
+    if (!address_normalise(primary, out->request.primary)) {
+        api_answer_error(refusal, 422, "%.60s is not an IP address", primary);
+        return false;
+    }
+    m = state_member_at(&view->core->state, out->request.primary);
+    if (m == NULL || m->kind != MEMBER_DATABASE) {
+        api_answer_error(refusal,
+                         422,
+                         m == NULL ? "%s is not a member of this cluster"
+                         : m->kind == MEMBER_READER
+                             ? "%s is a reader: move it from READER_IPS to REPLICAS_IP first"
+                             : "%s is a witness: it has no database",
+                         out->request.primary);
+        return false;
+    }
+    out->request.is_anew = json_is_true(anew);
+    out->request.number = number == NULL ? 0 : (uint64_t)json_integer_value(number);
+    return true;
+}
+
+static bool
+parse_recover(const json_t *body, struct event *out, struct api_answer *refusal)
+{
+    static const char *const keys[] = {"dead", "failover", NULL};
+    const json_t *dead = json_object_get(body, "dead");
+    const json_t *failover = json_object_get(body, "failover");
+    const size_t n = json_array_size(dead);
+
+    if (!has_only(body, keys) || !json_is_array(dead) || n == 0 || n > HA_VOTERS_MAX ||
+        (failover != NULL && !json_is_boolean(failover))) {
+        api_answer_error(
+            refusal, 400, "wanted: {\"dead\": [\"IP address\", ...], \"failover\": true or false}");
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const char *address = json_string_value(json_array_get(dead, i));
+
+        if (address == NULL || !address_normalise(address, out->request.dead[i])) {
+            api_answer_error(refusal, 422, "\"dead\": an entry is not an IP address");
+            return false;
+        }
+    }
+    out->request.n_dead = (uint32_t)n;
+    out->request.is_failover = json_is_true(failover);
+    return true;
+}
+
+static bool
+parse_accept(const json_t *body, struct event *out, struct api_answer *refusal)
+{
+    const json_t *force = json_object_get(body, "force");
+
+    if (json_object_size(body) != 1 || !json_is_boolean(force)) {
+        api_answer_error(refusal, 400, "wanted: {\"force\": true or false}");
+        return false;
+    }
+    out->request.is_forced = json_is_true(force);
+    return true;
+}
+
+static bool
+parse_address(const json_t *body, struct event *out, struct api_answer *refusal)
+{
+    const char *address = json_string_value(json_object_get(body, "address"));
+
+    if (json_object_size(body) != 1 || address == NULL) {
+        api_answer_error(refusal, 400, "wanted: {\"address\": \"IP address\"}");
+        return false;
+    }
+    if (!address_normalise(address, out->request.address)) {
+        api_answer_error(refusal, 422, "%.60s is neither a member nor an IP address", address);
+        return false;
+    }
+    return true;
+}
+
+static bool
+parse_restart(const struct api_view *view, const json_t *body, struct api_answer *refusal)
+{
+    static const char *const keys[] = {"role", "postgres_version", "restart_pending", NULL};
+    struct restart_conditions conditions;
+    struct err err = {0};
+
+    if (!has_only(body, keys)) {
+        api_answer_error(refusal, 400, "allowed keys: role, postgres_version and restart_pending");
+        return false;
+    }
+    if (conditions_read(body, &conditions, &err) != HA_OK ||
+        conditions_judge(view, &conditions, &err) != HA_OK) {
+        api_answer_error(refusal,
+                         err.code == HA_EINVAL     ? 400
+                         : err.code == HA_EREFUSED ? 412
+                                                   : 409,
+                         "%s",
+                         err.text);
+        return false;
+    }
+    return true;
+}
+
+bool
+api_parse_request(const struct api_view *view,
+                  const struct http_request *request,
+                  struct event *out,
+                  struct api_answer *refusal)
+{
+    json_t *body;
+    bool is_good;
+
+    memset(out, 0, sizeof *out);
+    out->type = EVENT_REQUEST;
+    for (size_t i = 0; i < HA_COUNT_OF(REQUESTS); i++) {
+        if (strcmp(REQUESTS[i].path, request->path) == 0) {
+            out->request.type = REQUESTS[i].type;
+        }
+    }
+    if (out->request.type == 0 || request->method != HTTP_METHOD_POST) {
+        api_answer_error(refusal,
+                         out->request.type == 0 ? 404 : 405,
+                         "no such request; there are POST /hawser/declare, /hawser/pause, "
+                         "/hawser/resume, /hawser/restart, /hawser/reload, /hawser/reinit, "
+                         "/hawser/recover, /hawser/accept, /hawser/level/hold, "
+                         "/hawser/level/release, /hawser/expel, /hawser/readmit, "
+                         "/hawser/promote-cluster, /hawser/demote-cluster and /hawser/plan");
+        return false;
+    }
+    body = api_request_object(request);
+    if (body == NULL) {
+        api_answer_error(refusal, 400, "the body is not a JSON object");
+        return false;
+    }
+    if (out->request.type == REQUEST_DECLARE) {
+        is_good = parse_declare(view, body, out, refusal);
+    } else if (out->request.type == REQUEST_RECOVER) {
+        is_good = parse_recover(body, out, refusal);
+    } else if (out->request.type == REQUEST_ACCEPT) {
+        is_good = parse_accept(body, out, refusal);
+    } else if (out->request.type == REQUEST_UPGRADE) {
+        is_good = api_upgrade_parse(body, out, refusal);
+    } else if (out->request.type == REQUEST_PROMOTE || out->request.type == REQUEST_DEMOTE) {
+        is_good = api_site_parse(body, out, refusal);
+    } else if (out->request.type == REQUEST_RESTART) {
+        is_good = parse_restart(view, body, refusal);
+    } else if (out->request.type == REQUEST_EXPEL || out->request.type == REQUEST_READMIT) {
+        is_good = parse_address(body, out, refusal);
+    } else {
+        is_good = json_object_size(body) == 0;
+        if (!is_good) {
+            api_answer_error(refusal, 400, "the body must be empty");
+        }
+    }
+    json_decref(body);
+    return is_good;
+}
+
+/* What a client makes of an outcome: hactl's exit code hangs on it. */
+static int
+http_status(int rc)
+{
+    switch ((enum ha_error)rc) {
+    case HA_OK:
+        return 200;
+    case HA_EAUTH:
+        return 401;
+    case HA_EINVAL:
+        return 422;
+    case HA_EREFUSED:
+    case HA_EEXIST:
+        return 409;
+    case HA_EBUSY:
+    case HA_ENOTLEADER:
+    case HA_EUNREACHABLE:
+        return 503;
+    case HA_EUNKNOWN:
+    case HA_ETIMEOUT:
+        return 504;
+    case HA_EIO:
+    case HA_ENOSPC:
+    case HA_ECORRUPT:
+    case HA_ENOTFOUND:
+    case HA_ETOOBIG:
+    case HA_ENOMEM:
+    case HA_EVERSION:
+    case HA_ECANCELED:
+    case HA_EFAILED:
+    default:
+        return 500;
+    }
+}
+
+void
+api_reply(int rc, const char *text, struct api_answer *out)
+{
+    json_t *o = json_object();
+
+    put_int(o, "code", rc);
+    put_text(o, "text", rc == HA_OK ? "done" : text);
+    api_answer_json(out, http_status(rc), o);
+}

@@ -1,0 +1,551 @@
+/*
+ * /metrics: Patroni's metrics, then Hawser's own, whose names begin with hawser_. Each agent
+ * reports on its own member, and on the cluster as it sees it.
+ */
+#include "agent/api/metrics/api_metrics.h"
+
+#include "agent/api/backup/backup_pages.h"
+#include "agent/api/metrics/api_figures.h"
+#include "agent/api/metrics_page.h"
+#include "agent/api/patroni/patroni_metrics.h"
+#include "agent/api/schedule/schedule_pages.h"
+#include "agent/api/settings/api_declared.h"
+#include "agent/api/site/api_site.h"
+#include "agent/api/status/api_drift.h"
+#include "agent/api/upgrade/api_upgrade.h"
+#include "store/state/admission.h"
+#include "store/state/sync.h"
+
+static uint64_t
+us_of(int64_t ms)
+{
+    return ms > 0 ? (uint64_t)ms * 1000 : 0;
+}
+
+/* hawser_members counts those with a vote. Only who hears the readers says how many answer. */
+static void
+put_readers(struct metrics_page *page, const struct picture *p)
+{
+    size_t n = 0;
+    size_t n_fresh = 0;
+    bool is_watching = true;
+
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        n += m->kind == MEMBER_READER;
+        n_fresh += m->kind == MEMBER_READER && m->is_fresh;
+        is_watching = is_watching && !m->is_unwatched;
+    }
+    metrics_gauge(page, "hawser_readers", "Members without a vote.", n);
+    metrics_gauge(page,
+                  "hawser_is_reader",
+                  "1 if this node has no vote.",
+                  p->self != NULL && p->self->kind == MEMBER_READER);
+    if (is_watching) {
+        metrics_gauge(
+            page, "hawser_readers_heard", "Readers that sent their status recently.", n_fresh);
+    }
+}
+
+static void
+put_mile(struct metrics_page *page, const struct state *s)
+{
+    const struct reign_row *row = state_reign(s, s->opened_reign);
+
+    metrics_gauge(page,
+                  "hawser_last_mile_carried_bytes",
+                  "WAL that the newest primary got from the disk of the one before.",
+                  row == NULL ? 0 : row->mile.carried_bytes);
+    metrics_gauge(page,
+                  "hawser_last_mile_left_bytes",
+                  "WAL on that disk that the newest primary is known to lack.",
+                  row == NULL ? 0 : reign_left_bytes(row));
+}
+
+static void
+put_cluster(struct metrics_page *page, const struct picture *p)
+{
+    const struct core *core = p->view->core;
+    const struct state *s = &core->state;
+    json_t *drift = api_drift_json(p);
+    char labels[128];
+    size_t n_voters = 0;
+    size_t n_fresh = 0;
+    uint64_t n_unknown = 0;
+
+    for (size_t i = 0; i < p->n; i++) {
+        n_voters += p->members[i].kind != MEMBER_READER;
+        n_fresh += p->members[i].kind != MEMBER_READER && p->members[i].is_fresh;
+    }
+    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        n_unknown += core->peers[i].n_unknown;
+    }
+    (void)snprintf(labels,
+                   sizeof labels,
+                   ",version=\"%s\",failover=\"%s\",sync=\"%s\"",
+                   HAWSER_VERSION,
+                   s->declaration.failover == FAILOVER_AUTO ? "auto" : "declared",
+                   sync_mode_text(s->declaration.sync));
+    metrics_head(page, "hawser_info", "gauge", "Version of the agent, HA_FAILOVER and HA_SYNC.");
+    metrics_sample(page, "hawser_info", labels, 1);
+    metrics_gauge(page, "hawser_level", "Level of the protocol that is in force.", s->level);
+    metrics_gauge(page, "hawser_reign", "Number of the newest reign.", s->reign);
+    metrics_gauge(page, "hawser_switchover_running", "1 during a switchover.", s->handover != 0);
+    metrics_gauge(
+        page, "hawser_declaration_generation", "Generation of the declaration.", s->generation);
+    metrics_gauge(
+        page, "hawser_document_version", "Version of the declared settings.", s->document_version);
+    metrics_gauge(
+        page, "hawser_drift", "Lines of drift in this agent's status.", json_array_size(drift));
+    metrics_gauge(page,
+                  "hawser_schedules_waiting",
+                  "Scheduled switchovers and restarts that have not begun.",
+                  schedule_count(p, SCHEDULE_WAITING));
+    metrics_gauge(page,
+                  "hawser_schedules_missed",
+                  "Scheduled switchovers and restarts that have not happened.",
+                  schedule_count(p, SCHEDULE_MISSED));
+    metrics_gauge(page, "hawser_members", "Members of the cluster.", n_voters);
+    metrics_gauge(
+        page, "hawser_members_heard", "Members that sent their status recently.", n_fresh);
+    metrics_gauge(page, "hawser_rule", "Rule that this member follows now.", core->rule);
+    metrics_gauge(page,
+                  "hawser_governor_rule",
+                  "Rule of the governor, 0 unless this node leads Raft.",
+                  core->raft.is_ready ? core->governor_rule : 0);
+    metrics_counter(page,
+                    "hawser_messages_unknown_total",
+                    "Messages of other agents that only their later version knows: ignored.",
+                    n_unknown);
+    json_decref(drift);
+    put_readers(page, p);
+    put_mile(page, s);
+}
+
+static void
+put_lease(struct metrics_page *page, const struct picture *p, const struct api_figures *f)
+{
+    const struct api_view *view = p->view;
+    int64_t margin_ms = 0;
+
+    metrics_seconds(page,
+                    "hawser_lease_length_seconds",
+                    "HA_LEASE_MS as it is in force.",
+                    us_of(view->core->state.declaration.lease_ms));
+    metrics_seconds(page,
+                    "hawser_lease_left_seconds",
+                    "Remaining time of this node's lease, 0 without one.",
+                    p->has_lease ? us_of(mono_sub(view->core->lease.deadline, view->now)) : 0);
+    if (api_figures_margin(f, view->now, &margin_ms)) {
+        metrics_seconds(
+            page,
+            "hawser_lease_margin_seconds",
+            "The least that was left of the lease at a renewal, in the last minute or two.",
+            us_of(margin_ms));
+    }
+    metrics_counter(
+        page, "hawser_lease_lapses_total", "Times that this node's lease ran out.", f->n_lapses);
+    metrics_counter(page,
+                    "hawser_fence_refusals_total",
+                    "Commands that PostgreSQL refused because it had no lease.",
+                    view->server.n_refused);
+    metrics_counter(page,
+                    "hawser_fence_cuts_total",
+                    "Connections that PostgreSQL cut instead of acknowledging without a lease.",
+                    view->server.n_cut);
+}
+
+static void
+put_raft(struct metrics_page *page, const struct api_view *view, const struct api_figures *f)
+{
+    const struct raft_facts *raft = &view->core->raft;
+
+    metrics_gauge(page, "hawser_raft_term", "Raft's term.", raft->term);
+    metrics_gauge(
+        page, "hawser_raft_leader", "1 if this node leads Raft.", raft->role == RAFT_ROLE_LEADER);
+    metrics_gauge(
+        page, "hawser_raft_has_leader", "1 if this node knows a leader.", raft->leader != 0);
+    metrics_counter(page,
+                    "hawser_raft_elections_total",
+                    "Terms in which this agent saw a leader.",
+                    f->n_elections);
+    metrics_gauge(
+        page, "hawser_raft_appended", "Newest entry in this node's log.", view->raft_appended);
+    metrics_gauge(
+        page, "hawser_raft_committed", "Newest entry known as committed.", view->raft_committed);
+    metrics_gauge(page, "hawser_raft_applied", "Newest entry applied.", view->core->state_index);
+    metrics_head(page,
+                 "hawser_raft_commit_seconds",
+                 "summary",
+                 "From a proposal of this agent until it was committed and applied.");
+    metrics_sample_seconds(page, "hawser_raft_commit_seconds_sum", us_of(f->commits_ms));
+    metrics_sample(page, "hawser_raft_commit_seconds_count", "", f->n_commits);
+    metrics_counter(page,
+                    "hawser_raft_proposals_failed_total",
+                    "Proposals that found no leader, or whose outcome is not known.",
+                    f->n_failed);
+}
+
+static void
+put_replication(struct metrics_page *page, const struct picture *p)
+{
+    const struct core *core = p->view->core;
+
+    metrics_gauge(
+        page, "hawser_delay_seconds", "This node's tag delay.", core->config.delay_ms / 1000);
+    if (p->self != NULL && p->self->has_lag) {
+        metrics_gauge(
+            page, "hawser_lag_bytes", "WAL that this standby has not received.", p->self->lag);
+        metrics_gauge(
+            page, "hawser_replay_lag_bytes", "WAL that it has not replayed.", p->self->replay_lag);
+    }
+    metrics_gauge(page,
+                  "hawser_sync_wanted",
+                  "Standbys that a commit should wait for.",
+                  sync_count_wanted(&core->state));
+    metrics_gauge(page,
+                  "hawser_sync_guaranteed",
+                  "Standbys that are recorded to have each acknowledged commit.",
+                  core->state.sync_count);
+    metrics_gauge(page,
+                  "hawser_sync_streaming",
+                  "Streaming standbys that the primary's commits can wait for.",
+                  p->leader == NULL ? 0 : p->leader->status.n_sync);
+    metrics_gauge(
+        page,
+        "hawser_sync_overridden",
+        "1 if this primary's commits do not wait as HA_SYNC says: somebody changed its settings.",
+        core->sync.phase == SYNC_PHASE_FOREIGN || core->sync.phase == SYNC_PHASE_UNASKED);
+    metrics_gauge(page,
+                  "hawser_copy_size_bytes",
+                  "Size of the base backup or rewind under way, else 0.",
+                  core->pg.clone_total_bytes);
+    metrics_gauge(
+        page, "hawser_copy_done_bytes", "How much of it is done.", core->pg.clone_done_bytes);
+}
+
+static void
+put_hooks(struct metrics_page *page, const struct api_hooks *hooks)
+{
+    metrics_gauge(page,
+                  "hawser_hook_failing",
+                  "1 if the last run of a hook or of the webhook has failed.",
+                  hooks->problem != NULL);
+    metrics_gauge(page,
+                  "hawser_hook_queue_events",
+                  "Events that wait for the slowest hook.",
+                  hooks->n_waiting);
+    metrics_counter(page,
+                    "hawser_hook_failures_total",
+                    "Hooks and requests that failed, vetoes, and events that were dropped.",
+                    hooks->n_failures);
+}
+
+static void
+put_health(struct metrics_page *page, const struct api_view *view)
+{
+    const struct core *core = view->core;
+    const struct status *st = &core->status;
+
+    metrics_gauge(page,
+                  "hawser_sick",
+                  "1 if PostgreSQL hangs, or its disk is nearly full, read-only or gone.",
+                  st->health != HEALTH_WELL && st->health != HEALTH_UNKNOWN);
+    metrics_gauge(page,
+                  "hawser_stuck_processes",
+                  "Processes of PostgreSQL that are stopped or blocked.",
+                  st->n_stuck);
+    if (view->server.has_pulse) {
+        metrics_seconds(page,
+                        "hawser_pulse_age_seconds",
+                        "Time since PostgreSQL last reported to the agent.",
+                        view->server.pulse_age_us);
+    }
+    if (st->commit_us != 0) {
+        metrics_seconds(page,
+                        "hawser_canary_seconds",
+                        "How long the primary's last test write to the WAL took.",
+                        st->commit_us);
+    }
+    if (st->disk_free != 0) {
+        metrics_gauge(
+            page, "hawser_wal_disk_free_bytes", "Free space where WAL is written.", st->disk_free);
+    }
+    metrics_gauge(page,
+                  "hawser_state_disk_low",
+                  "1 if the disk of HA_STATE_DIR is nearly full.",
+                  core->state_disk.is_low);
+    if (core->state_disk.at.ms != 0) {
+        metrics_gauge(page,
+                      "hawser_state_disk_free_bytes",
+                      "Free space on the disk of HA_STATE_DIR.",
+                      core->state_disk.free_bytes);
+    }
+}
+
+/* Only Raft's leader asks Pgpool-II. */
+static void
+put_gateways(struct metrics_page *page, const struct core *core)
+{
+    const struct gateways_view *all = &core->gateways;
+    size_t n_unreached = 0;
+    size_t n_wrong = 0;
+
+    for (uint32_t i = 0; core->raft.is_ready && i < all->n && i < GATEWAYS_MAX; i++) {
+        n_unreached += !all->at[i].has_view;
+        n_wrong += all->at[i].has_view && !gateway_is_right(&all->at[i]);
+    }
+    metrics_gauge(page, "hawser_gateways", "Addresses of Pgpool-II behind PGPOOL_HOSTS.", all->n);
+    metrics_gauge(page,
+                  "hawser_gateways_unreached",
+                  "Those that cannot be asked; 0 unless this node leads Raft.",
+                  n_unreached);
+    metrics_gauge(page,
+                  "hawser_gateways_wrong",
+                  "Those with a wrong view of the servers; 0 unless this node leads Raft.",
+                  n_wrong);
+}
+
+static void
+put_loop(struct metrics_page *page, const struct api_figures *f)
+{
+    static const char *const CAUSES[API_STALL_COUNT] = {
+        [API_STALL_CPU] = ",cause=\"cpu\"",
+        [API_STALL_WORK] = ",cause=\"work\"",
+        [API_STALL_MEMORY] = ",cause=\"memory\"",
+        [API_STALL_BLOCKED] = ",cause=\"blocked\"",
+    };
+
+    metrics_head(
+        page, "hawser_loop_stalls_total", "counter", "Times that the event loop was 250 ms late.");
+    for (size_t i = 0; i < API_STALL_COUNT; i++) {
+        metrics_sample(page, "hawser_loop_stalls_total", CAUSES[i], f->n_stalls[i]);
+    }
+    metrics_seconds(page,
+                    "hawser_loop_stall_last_seconds",
+                    "How late it was last time.",
+                    us_of(f->last_stall_ms));
+    metrics_gauge(page, "hawser_loop_priority", "1 if it has a raised priority.", f->has_priority);
+    metrics_gauge(
+        page, "hawser_memory_locked", "1 if the agent cannot be swapped out.", f->is_memory_locked);
+}
+
+static void
+put_queues(struct metrics_page *page, const struct api_view *view)
+{
+    metrics_gauge(
+        page, "hawser_log_queued", "Log lines that wait for their reader.", view->log_queued);
+    metrics_gauge(
+        page, "hawser_requests_waiting", "Changes that wait for their answer.", view->n_waiting);
+}
+
+static void
+add_diverged(struct metrics_page *page, const struct pg_diverged_facts *d)
+{
+    metrics_gauge(
+        page, "hawser_diverged_cases", "Cases of hactl diverged on this member.", d->n_cases);
+    metrics_gauge(page,
+                  "hawser_diverged_commits",
+                  "Commits in them, which the cluster's history lacks.",
+                  d->n_commits);
+    metrics_gauge(
+        page, "hawser_diverged_unsaved", "Cases that this member cannot save.", d->n_unsaved);
+}
+
+static void
+put_problems(struct metrics_page *page, const struct picture *p)
+{
+    const struct core *core = p->view->core;
+
+    metrics_gauge(page,
+                  "hawser_archiver_failing",
+                  "1 if WAL archiving fails, or a file has waited for five minutes.",
+                  core->pg.archiver_fails_at[0] != 0);
+    metrics_gauge(page,
+                  "hawser_archiver_waiting",
+                  "Files that wait for this server's archiver.",
+                  core->pg.archiver_waiting);
+    metrics_gauge(page,
+                  "hawser_agent_settings_refused",
+                  "1 if the agent keeps its former settings, because the new ones are wrong here.",
+                  p->view->settings_problem != NULL);
+    metrics_gauge(page,
+                  "hawser_collation_differs",
+                  "1 if this server's library is not the one that sorted the indexes on text.",
+                  core->pg.stale_collation[0] != 0);
+    add_diverged(page, &core->pg.diverged);
+    metrics_gauge(page,
+                  "hawser_slots_lost",
+                  "Slots of users that this member has lost within a day, and that are missing.",
+                  core->pg.lost_slots.n);
+    metrics_gauge(page,
+                  "hawser_audit_problem",
+                  "1 if the audit cannot be written.",
+                  p->view->audit_problem != NULL);
+    metrics_gauge(page,
+                  "hawser_restart_waits",
+                  "1 while hawser-node waits until it can restart this agent.",
+                  p->view->restart_waits != NULL);
+    metrics_gauge(page,
+                  "hawser_access_problem",
+                  "1 if lines of pg_hba or pg_ident were refused.",
+                  p->view->declared.access_problem != NULL);
+    metrics_gauge(page,
+                  "hawser_catalog_problem",
+                  "1 if a role or database is not as declared.",
+                  api_declared_has_catalog_problem(&p->view->declared));
+    metrics_counter(
+        page, "hawser_log_lost_total", "Log lines that were dropped.", p->view->log_lost);
+}
+
+static void
+put_settings(struct metrics_page *page, const struct pg_settings_facts *facts)
+{
+    metrics_gauge(page,
+                  "hawser_settings_problem",
+                  "Rule that says what is wrong with PostgreSQL's settings here, 0 if nothing is.",
+                  health_settings_rule(facts));
+}
+
+static void
+put_secrets(struct metrics_page *page, const struct api_view *view)
+{
+    metrics_gauge(page,
+                  "hawser_secrets_rotating",
+                  "Secrets of which two generations are valid.",
+                  (uint64_t)__builtin_popcount(view->secrets_rotating));
+    metrics_gauge(page,
+                  "hawser_secrets_refused",
+                  "1 if a secret's file was refused, so that the former secrets are in force.",
+                  view->secrets_fault != NULL);
+}
+
+static void
+put_hold(struct metrics_page *page, const struct hold *h)
+{
+    metrics_gauge(
+        page, "hawser_poolers", "Connected gateways that can hold their clients.", h->n_poolers);
+    metrics_gauge(page, "hawser_holding", "1 while this member asks them to.", h->id != 0);
+    metrics_seconds(
+        page, "hawser_hold_last_seconds", "Length of its last hold.", h->last_ms * 1000);
+    metrics_counter(page, "hawser_holds_total", "Holds that it asked for.", h->n_begun);
+    metrics_counter(page,
+                    "hawser_holds_forced_total",
+                    "Planned stops of PostgreSQL while a gateway was busy or silent.",
+                    h->n_forced);
+    metrics_counter(page,
+                    "hawser_holds_called_off_total",
+                    "Switchovers and restarts that were called off for a running transaction.",
+                    h->n_called_off);
+}
+
+static void
+put_http(struct metrics_page *page, const struct http_server *server)
+{
+    struct http_figures figures = {0};
+
+    if (server != NULL) {
+        http_get_figures(server, &figures);
+    }
+    metrics_gauge(page,
+                  "hawser_http_connections",
+                  "Open connections of the HTTP port.",
+                  figures.n_connections);
+    metrics_head(page,
+                 "hawser_http_refused_total",
+                 "counter",
+                 "Clients of the HTTP port that were refused or delayed.");
+    for (size_t i = 0; i < HA_COUNT_OF(figures.n_refused); i++) {
+        char label[48];
+
+        (void)snprintf(
+            label, sizeof label, ",reason=\"%s\"", http_refusal_reason((enum http_refusal)i));
+        metrics_sample(page, "hawser_http_refused_total", label, figures.n_refused[i]);
+    }
+}
+
+static void
+put_certificates(struct metrics_page *page, const struct api_view *view)
+{
+    metrics_gauge(page,
+                  "hawser_certificate_problem",
+                  "1 if a certificate file cannot be used, or expires soon.",
+                  view->certificate_problem != NULL);
+    metrics_gauge(page,
+                  "hawser_certificate_expiry_timestamp_seconds",
+                  "When the first of the certificates in force expires.",
+                  view->certificate_expiry_s);
+}
+
+static void
+put_admission(struct metrics_page *page, const struct core *core)
+{
+    const struct declaration *d = &core->state.declaration;
+    size_t n = 0;
+
+    for (size_t i = 0; i < d->n_members; i++) {
+        n += admission_is_expelled(&core->state, d->members[i].address);
+    }
+    metrics_gauge(page, "hawser_members_expelled", "Declared addresses that are expelled.", n);
+    metrics_counter(page,
+                    "hawser_false_claims_total",
+                    "Messages that were refused: not sent with the key and id of their member.",
+                    core->impostor.n);
+}
+
+static void
+put_readiness(struct metrics_page *page, const struct core *core)
+{
+    struct readiness r;
+
+    core_readiness(core, &r);
+    metrics_gauge(
+        page, "hawser_ready", "1 if a standby could take over from the primary now.", r.is_ready);
+    if (r.is_ready) {
+        metrics_gauge(
+            page, "hawser_ready_lost_bytes", "Acknowledged WAL that it would lack.", r.lost_bytes);
+        metrics_gauge(page,
+                      "hawser_ready_lossless",
+                      "1 if no acknowledged write could be lost.",
+                      r.is_lossless);
+    }
+    metrics_gauge(page,
+                  "hawser_waits_for_operator",
+                  "1 if this member, or the governor on it, waits for an operator.",
+                  rule_waits_for_operator(core->rule) ||
+                      rule_waits_for_operator(core->governor_rule));
+}
+
+char *
+api_metrics_text(const struct picture *p)
+{
+    static const struct api_figures NONE = {0};
+    const struct api_view *view = p->view;
+    const struct api_figures *figures = view->figures != NULL ? view->figures : &NONE;
+    struct metrics_page page;
+
+    if (!metrics_open(&page, picture_scope(p), view->core->config.name)) {
+        return NULL;
+    }
+    patroni_metrics_put(&page, p);
+    put_cluster(&page, p);
+    put_readiness(&page, view->core);
+    api_upgrade_put_metrics(&page, view->core);
+    put_lease(&page, p, figures);
+    put_raft(&page, view, figures);
+    put_replication(&page, p);
+    api_site_put_metrics(&page, p);
+    put_health(&page, view);
+    put_problems(&page, p);
+    put_hooks(&page, &view->hooks);
+    backup_put_metrics(&page, view);
+    put_settings(&page, &view->core->pg.settings);
+    put_gateways(&page, view->core);
+    put_hold(&page, &view->core->hold);
+    put_loop(&page, figures);
+    put_queues(&page, view);
+    put_http(&page, view->http);
+    put_secrets(&page, view);
+    put_certificates(&page, view);
+    put_admission(&page, view->core);
+    return metrics_close(&page);
+}

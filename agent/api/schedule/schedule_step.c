@@ -1,0 +1,280 @@
+#include "agent/api/schedule/schedule_step.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/patroni/patroni_verbs.h"
+
+/* Each function here gets a step of no kind with a schedule that is due, and may give it one. */
+
+static int64_t
+overdue_s(const struct picture *p, const struct schedule *s)
+{
+    return (int64_t)(p->view->wall_ms / 1000) - s->at_s;
+}
+
+static bool
+is_late(const struct picture *p, const struct schedule *s)
+{
+    return overdue_s(p, s) > SCHEDULE_GRACE_S;
+}
+
+static void
+finish(struct schedule_step *step, const char *why_unnecessary)
+{
+    step->kind = SCHEDULE_STEP_REMOVE;
+    (void)snprintf(step->schedule.why, sizeof step->schedule.why, "%s", why_unnecessary);
+}
+
+static void
+miss(struct schedule_step *step, const char *why)
+{
+    step->kind = SCHEDULE_STEP_RECORD;
+    step->schedule.phase = SCHEDULE_MISSED;
+    (void)snprintf(step->schedule.why, sizeof step->schedule.why, "%s", why);
+}
+
+/* True when there is no obstacle and it is not too late. `obstacle` may be NULL. */
+static bool
+may_go_on(const struct picture *p, struct schedule_step *step, const char *obstacle)
+{
+    if (is_late(p, &step->schedule)) {
+        miss(step, obstacle != NULL ? obstacle : "it could not begin within ten minutes");
+        return false;
+    }
+    return obstacle == NULL;
+}
+
+/* The switchover comes first, then the restarts of standbys, and that of the primary last. */
+static unsigned
+rank(const struct picture *p, const struct schedule *s)
+{
+    if (s->action == SCHEDULE_SWITCHOVER) {
+        return 0;
+    }
+    return p->leader != NULL && strcmp(p->leader->address, s->member) == 0 ? 2 : 1;
+}
+
+/* Why `own` is not next, or NULL. A member that is away, or a switchover that has no candidate,
+ * holds nobody up. */
+static const char *
+why_not_its_turn(const struct picture *p, const struct schedule *own)
+{
+    struct schedule s;
+
+    if (p->view->core->state.is_paused) {
+        return "the cluster was paused";
+    }
+    if (p->leader == NULL) {
+        return "there was no primary";
+    }
+    for (size_t at = 0;
+         own->phase == SCHEDULE_WAITING && schedule_next(p->view->document, &at, &s);) {
+        const bool is_restart = s.action == SCHEDULE_RESTART;
+        const struct picture_member *m =
+            is_restart || s.candidate[0] != '\0'
+                ? conditions_member(p, is_restart ? s.member : s.candidate)
+                : conditions_best_candidate(p);
+        const bool is_here = m != NULL && m->is_fresh;
+        const bool is_able = is_here && (is_restart ? m->status.pg.run == PG_RUN_UP
+                                                    : conditions_why_no_candidate(p, m) == NULL);
+        const bool is_before =
+            s.phase == SCHEDULE_WAITING && overdue_s(p, &s) >= 0 && rank(p, &s) < rank(p, own);
+
+        if (is_restart && own->action == SCHEDULE_RESTART && s.phase == SCHEDULE_MISSED &&
+            s.at_s == own->at_s && is_here && !is_able) {
+            return "another member did not come back from its restart";
+        }
+        if ((s.phase == SCHEDULE_BEGUN && (is_here || (m != NULL && m->is_unwatched))) ||
+            (is_before && is_able)) {
+            return "another scheduled switchover or restart came first";
+        }
+    }
+    return NULL;
+}
+
+/* ---- the switchover ---- */
+
+/* After the declaration it ends as a request of Patroni's does. But nobody is watching, so one that
+ * is still put off when its time is over is taken back. */
+static void
+follow_switchover(const struct picture *p, struct schedule_step *step)
+{
+    const struct schedule *s = &step->schedule;
+    const struct picture_member *from = conditions_member(p, s->member);
+    struct patroni_asked asked = {.verb = PATRONI_SWITCHOVER,
+                                  .holder = from == NULL ? 0 : from->id,
+                                  .reign = s->reign,
+                                  .generation = s->generation,
+                                  .deadline = mono_add(p->view->now, is_late(p, s) ? 0 : 1)};
+    const char *declared = p->view->core->state.declaration.primary;
+    const bool is_overdue = is_late(p, s) && from != NULL && p->leader == from;
+    struct api_answer answer = {0};
+
+    if (is_overdue && strcmp(declared, s->candidate) == 0) {
+        step->kind = SCHEDULE_STEP_DECLARE;
+        memcpy(step->schedule.candidate, from->address, strlen(from->address) + 1);
+        return;
+    }
+    if (is_overdue && strcmp(declared, s->member) == 0) {
+        miss(step, "it was not complete within ten minutes; the primary stays");
+        return;
+    }
+    memcpy(asked.candidate, s->candidate, sizeof asked.candidate);
+    if (!patroni_verb_follow(p->view, &asked, &answer)) {
+        return;
+    }
+    if (answer.http.status == 200 && p->leader != NULL &&
+        strcmp(p->leader->address, s->candidate) == 0) {
+        finish(step, "");
+    } else {
+        miss(step, answer.memory != NULL ? answer.memory : "see hactl history");
+    }
+    api_answer_free(&answer);
+}
+
+static void
+step_switchover(const struct picture *p, struct schedule_step *step)
+{
+    const struct state *state = &p->view->core->state;
+    struct schedule *s = &step->schedule;
+    const struct picture_member *to =
+        s->candidate[0] == '\0' ? conditions_best_candidate(p) : conditions_member(p, s->candidate);
+    const char *obstacle = why_not_its_turn(p, s);
+    char unfit[HA_ERR_TEXT_MAX];
+
+    if (p->leader != NULL && to == p->leader) {
+        finish(step, "the candidate is the primary already");
+        return;
+    }
+    if (p->leader != NULL && s->member[0] != '\0' && strcmp(p->leader->address, s->member) != 0) {
+        finish(step, "another member is the primary already");
+        return;
+    }
+    if (obstacle == NULL && to == NULL) {
+        obstacle = "there was no candidate";
+    } else if (obstacle == NULL && conditions_why_no_candidate(p, to) != NULL) {
+        (void)snprintf(unfit,
+                       sizeof unfit,
+                       "%s could not take over: %s",
+                       to->name,
+                       conditions_why_no_candidate(p, to));
+        obstacle = unfit;
+    }
+    if (!may_go_on(p, step, obstacle) || to == NULL || p->leader == NULL) {
+        return;
+    }
+    step->kind = s->phase == SCHEDULE_BEGUN ? SCHEDULE_STEP_DECLARE : SCHEDULE_STEP_RECORD;
+    s->phase = SCHEDULE_BEGUN;
+    s->generation = state->generation;
+    s->reign = state->reign;
+    (void)snprintf(s->member, sizeof s->member, "%s", p->leader->address);
+    (void)snprintf(s->candidate, sizeof s->candidate, "%s", to->address);
+}
+
+/* ---- a restart ---- */
+
+static void
+begin_restart(const struct picture *p, struct schedule_step *step)
+{
+    const struct core *core = p->view->core;
+    const char *obstacle = why_not_its_turn(p, &step->schedule);
+    struct err err = {0};
+
+    if (obstacle == NULL && core->pg.run != PG_RUN_UP) {
+        obstacle = "its PostgreSQL did not run";
+    }
+    if (obstacle == NULL && conditions_judge(p->view, &step->schedule.conditions, &err) != HA_OK) {
+        obstacle = err.text;
+    }
+    if (err.code == HA_EREFUSED) {
+        finish(step, err.text);
+    } else if (may_go_on(p, step, obstacle)) {
+        step->kind = SCHEDULE_STEP_RECORD;
+        step->schedule.phase = SCHEDULE_BEGUN;
+        step->schedule.boots = core->durable.boots;
+    }
+}
+
+static void
+follow_restart(const struct picture *p,
+               const struct schedule_memory *memory,
+               struct schedule_step *step)
+{
+    const struct schedule *s = &step->schedule;
+    const bool has_ended = memory->restarted_at_s == s->at_s;
+
+    if (memory->is_restarting) {
+        return;
+    }
+    if (has_ended && memory->restart.code != HA_OK) {
+        miss(step, memory->restart.text);
+    } else if (has_ended) {
+        finish(step, "");
+    } else if (s->boots != p->view->core->durable.boots) {
+        finish(step, "PostgreSQL was restarted together with its agent");
+    } else if (is_late(p, s)) {
+        miss(step, "its PostgreSQL was busy, or did not run");
+    } else {
+        step->kind = SCHEDULE_STEP_RESTART;
+    }
+}
+
+/* An agent that answers has more time, to record a better reason itself. */
+static void
+watch_other_restart(const struct picture *p, struct schedule_step *step)
+{
+    const struct picture_member *m = conditions_member(p, step->schedule.member);
+
+    if (is_late(p, &step->schedule) && (m == NULL || (!m->is_fresh && !m->is_unwatched))) {
+        miss(step, "its agent did not answer");
+    } else if (overdue_s(p, &step->schedule) > 2 * (int64_t)SCHEDULE_GRACE_S) {
+        miss(step, "its agent did not carry it out; it may be of an earlier version");
+    }
+}
+
+static void
+step_one(const struct picture *p, const struct schedule_memory *memory, struct schedule_step *step)
+{
+    const struct core *core = p->view->core;
+    const struct schedule *s = &step->schedule;
+    const bool is_begun = s->phase == SCHEDULE_BEGUN;
+
+    if (s->action == SCHEDULE_RESTART && strcmp(s->member, core->config.address) == 0) {
+        if (is_begun) {
+            follow_restart(p, memory, step);
+        } else {
+            begin_restart(p, step);
+        }
+    } else if (!core->raft.is_ready) {
+        return;
+    } else if (s->action == SCHEDULE_RESTART) {
+        watch_other_restart(p, step);
+    } else if (is_begun &&
+               (core->state.generation != s->generation || memory->declared_at_s == s->at_s)) {
+        follow_switchover(p, step);
+    } else {
+        step_switchover(p, step);
+    }
+}
+
+struct schedule_step
+schedule_step(const struct picture *p, const struct schedule_memory *memory)
+{
+    const struct core *core = p->view->core;
+    const struct document *doc = p->view->document;
+    struct schedule_step step = {0};
+
+    /* After a start the document is the remembered one, and may be newer than the state. */
+    if (core->raft.leader == 0 || doc == NULL || doc->version != core->state.document_version) {
+        return step;
+    }
+    for (size_t at = 0;
+         step.kind == SCHEDULE_STEP_NONE && schedule_next(doc, &at, &step.schedule);) {
+        if (step.schedule.phase == SCHEDULE_BEGUN ||
+            (step.schedule.phase == SCHEDULE_WAITING && overdue_s(p, &step.schedule) >= 0)) {
+            step_one(p, memory, &step);
+        }
+    }
+    return step;
+}

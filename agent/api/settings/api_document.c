@@ -1,0 +1,514 @@
+#include "agent/api/settings/api_document.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/api/api_answer.h"
+#include "agent/api/api_json.h"
+#include "agent/api/backup/backup_record.h"
+#include "agent/api/schedule/schedule.h"
+#include "base/label.h"
+#include "base/level.h"
+#include "base/system/address.h"
+#include "store/document/document_mask.h"
+
+#define CHANGES_MAX (2 * (size_t)DOCUMENT_ENTRIES_MAX)
+#define MESSAGE_MAX 1024
+
+/* ---- what is shown ---- */
+
+static json_t *
+entry_json(const struct document_entry *entry)
+{
+    char shown[DOCUMENT_SHOWN_MAX];
+    json_t *o = json_object();
+
+    document_mask_value(entry, shown);
+    put_text(o, "section", document_section_name(entry->section));
+    put_text(o, "scope", entry->scope);
+    put_text(o, "name", entry->name);
+    put_text(o, "value", shown);
+    return o;
+}
+
+static void
+add_edit(json_t *diff, const struct document_edit *edit)
+{
+    json_t *o = entry_json(&edit->entry);
+
+    put_bool(o, "is_added", edit->is_added);
+    (void)json_array_append_new(diff, o);
+}
+
+static json_t *
+document_json(const struct document *doc)
+{
+    json_t *entries = json_array();
+    struct document_entry e;
+
+    for (size_t at = 0; document_next(doc, &at, &e);) {
+        if (!schedule_is_entry(&e)) {
+            (void)json_array_append_new(entries, entry_json(&e));
+        }
+    }
+    return json_pack("{s:I, s:o}", "version", (json_int_t)doc->version, "entries", entries);
+}
+
+static json_t *
+history_json(const struct document_store *store)
+{
+    json_t *list = json_array();
+    struct document_revision revision;
+    struct document_edit edit;
+
+    for (uint64_t v = document_store_oldest(store) + 1;
+         document_store_revision(store, v, &revision);
+         v++) {
+        if (strcmp(revision.note, BACKUP_NOTE) == 0 && strncmp(revision.who, "agent ", 6) == 0) {
+            continue;
+        }
+        json_t *o = json_object();
+        json_t *diff = json_array();
+
+        while (document_revision_next(&revision, &edit)) {
+            add_edit(diff, &edit);
+        }
+        put_u64(o, "version", v);
+        put_u64(o, "wall_ms", revision.wall_ms);
+        put_text(o, "who", revision.who);
+        put_text(o, "note", revision.note);
+        (void)json_object_set_new(o, "diff", diff);
+        (void)json_array_append_new(list, o);
+    }
+    return json_pack("{s:I, s:o}", "version", (json_int_t)store->current.version, "history", list);
+}
+
+static int
+recall(const struct document_store *store, uint64_t version, struct document *out, struct err *err)
+{
+    if (document_store_at(store, version, out)) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "there is no version %" PRIu64 ": the history has versions %" PRIu64
+                   " to %" PRIu64,
+                   version,
+                   document_store_oldest(store),
+                   store->current.version);
+}
+
+static void
+answer_version(const struct document_store *store, const char *query, struct api_answer *out)
+{
+    struct document *doc = malloc(sizeof *doc);
+    struct err err = {0};
+    char number[19];
+
+    REQUIRE(doc != NULL, "there is memory");
+    if (!http_query_get(query, "version", number, sizeof number) || number[0] == 0 ||
+        number[strspn(number, "0123456789")] != 0) {
+        api_answer_error(out, 400, "allowed: ?version= with a number, or no query");
+    } else if (recall(store, strtoull(number, NULL, 10), doc, &err) != HA_OK) {
+        api_reply(err.code, err.text, out);
+    } else {
+        api_answer_json(out, 200, document_json(doc));
+    }
+    free(doc);
+}
+
+void
+api_document_page(const struct document_store *store,
+                  const struct http_request *request,
+                  struct api_answer *out)
+{
+    if (strcmp(request->path, API_DOCUMENT_HISTORY_PATH) == 0) {
+        api_answer_json(out, 200, history_json(store));
+    } else if (request->query[0] == 0) {
+        api_answer_json(out, 200, document_json(&store->current));
+    } else {
+        answer_version(store, request->query, out);
+    }
+}
+
+/* A text that was cut may end in the middle of a character, and JSON would not take it. */
+void
+api_edit_put_masked(json_t *object, const char *key, const char *text)
+{
+    char shown[MESSAGE_MAX];
+    json_t *string;
+
+    document_mask_text(text, shown, sizeof shown);
+    for (size_t len = strlen(shown); (string = json_stringn(shown, len)) == NULL && len > 0;) {
+        len--;
+    }
+    (void)json_object_set_new(object, key, string);
+}
+
+void
+api_edit_refuse(int rc, const char *text, struct api_answer *out)
+{
+    json_t *o = json_object();
+
+    api_edit_put_masked(o, "text", text);
+    const char *shown = json_string_value(json_object_get(o, "text"));
+
+    api_reply(rc, shown != NULL ? shown : "", out);
+    json_decref(o);
+}
+
+void
+api_edit_done(const struct api_edit *edit, const char *warning, struct api_answer *out)
+{
+    struct document_diff walk = document_diff_of(&edit->before, &edit->candidate);
+    struct document_edit e;
+    json_t *o = json_object();
+    json_t *diff = json_array();
+    char text[64];
+
+    while (document_diff_next(&walk, &e)) {
+        add_edit(diff, &e);
+    }
+    const bool is_changed = json_array_size(diff) > 0 && !edit->is_dry_run;
+    const uint64_t version = is_changed ? edit->candidate.version : edit->before.version;
+
+    (void)snprintf(
+        text, sizeof text, "%s %" PRIu64, is_changed ? "version" : "still version", version);
+    put_int(o, "code", HA_OK);
+    put_text(o, "text", text);
+    put_u64(o, "version", version);
+    put_bool(o, "is_changed", is_changed);
+    api_edit_put_masked(o, "warning", warning);
+    (void)json_object_set_new(o, "diff", diff);
+    api_answer_json(out, 200, o);
+}
+
+void
+api_edit_summarize(const struct api_edit *edit, const char *asked, char *out, size_t size)
+{
+    struct document_diff walk = document_diff_of(&edit->before, &edit->candidate);
+    struct document_edit e;
+    size_t len = (size_t)snprintf(out, size, "%s%s", asked, edit->is_dry_run ? " (dry run)" : "");
+
+    while (len < size && document_diff_next(&walk, &e)) {
+        const bool is_for_all = strcmp(e.entry.scope, DOCUMENT_SCOPE_ALL) == 0;
+        char shown[DOCUMENT_SHOWN_MAX];
+
+        document_mask_value(&e.entry, shown);
+        len += (size_t)snprintf(out + len,
+                                size - len,
+                                " %c[%s%s%s] %s%s%s",
+                                e.is_added ? '+' : '-',
+                                document_section_name(e.entry.section),
+                                is_for_all ? "" : " ",
+                                is_for_all ? "" : e.entry.scope,
+                                e.entry.name,
+                                e.entry.name[0] == 0 ? "" : "=",
+                                shown);
+    }
+    if (len >= size) {
+        memcpy(out + size - sizeof "...", "...", sizeof "...");
+    }
+}
+
+/* ---- one change of a request ---- */
+
+struct change {
+    const char *op;
+    json_int_t line;
+    struct document_entry entry; /* points into the texts below, or into the request */
+    char scope[HA_ADDRESS_MAX];
+    char name[DOCUMENT_NAME_MAX + 1]; /* what is cut to fit is still too long */
+    char value[DOCUMENT_VALUE_MAX + 1];
+};
+
+/* Spellings that mean the same become one. */
+static void
+normalize(struct change *c)
+{
+    struct document_entry *e = &c->entry;
+
+    if (address_normalise(e->scope, c->scope)) {
+        e->scope = c->scope;
+    }
+    (void)snprintf(c->name, sizeof c->name, "%s", e->name);
+    (void)snprintf(c->value, sizeof c->value, "%s", e->value);
+    e->name = c->name;
+    e->value = c->value;
+    for (char *at = c->name; e->section == DOCUMENT_POSTGRES && *at != 0; at++) {
+        *at = (char)(*at >= 'A' && *at <= 'Z' ? *at - 'A' + 'a' : *at);
+    }
+    for (char *at = c->value; document_section_is_ordered(e->section) && *at != 0; at++) {
+        *at = (char)(*at == '\t' ? ' ' : *at);
+    }
+}
+
+static int
+read_change(json_t *json, struct change *c, struct err *err)
+{
+    struct document_entry *e = &c->entry;
+    const char *section = "";
+
+    *c = (struct change){.op = "", .entry = {.scope = DOCUMENT_SCOPE_ALL, .name = "", .value = ""}};
+    /* clang-format off */
+    if (json_unpack(json, "{s:s, s:s, s?s, s?s, s?s, s?I !}", "op", &c->op, "section", &section,
+                    "scope", &e->scope, "name", &e->name, "value", &e->value, "line", &c->line) != 0 ||
+        c->line < 0 || c->line > DOCUMENT_ENTRIES_MAX + 1) {
+        /* clang-format on */
+        return err_set(err,
+                       HA_EINVAL,
+                       "a change has the texts \"op\" and \"section\", and may have the texts "
+                       "\"scope\", \"name\" and \"value\" and the number of a \"line\"");
+    }
+    e->section = document_section_of(section);
+    if (e->section == DOCUMENT_SECTION_COUNT) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "there is no section \"%.40s\"; there are postgres, hba, ident, role, "
+                       "database, tag and agent",
+                       section);
+    }
+    normalize(c);
+    return HA_OK;
+}
+
+/* What is wrong with an entry beyond its form. An entry of a member that has left may stay. */
+static int
+check_new_entry(const struct state *state, const struct document_entry *e, struct err *err)
+{
+    char address[HA_ADDRESS_MAX];
+
+    if (strstr(e->value, DOCUMENT_MASK) != NULL) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "the value has " DOCUMENT_MASK ", which stands for a secret that is not "
+                       "shown: write the secret in its place");
+    }
+    if (strcmp(e->scope, DOCUMENT_SCOPE_ALL) == 0 ||
+        strcmp(e->scope, DOCUMENT_SCOPE_PRIMARY) == 0 ||
+        strcmp(e->scope, DOCUMENT_SCOPE_STANDBY) == 0 ||
+        (address_normalise(e->scope, address) && state_member_at(state, address) != NULL)) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "\"%.48s\" is neither all, primary, standby nor the address of a member",
+                   e->scope);
+}
+
+static int
+make_change(const struct state *state,
+            const struct change *c,
+            struct document *doc,
+            struct err *err)
+{
+    const bool is_ordered = document_section_is_ordered(c->entry.section);
+
+    if (strcmp(c->op, is_ordered ? "add" : "set") == 0) {
+        if (check_new_entry(state, &c->entry, err) != HA_OK) {
+            return HA_EINVAL;
+        }
+        return is_ordered ? document_add_line(doc, &c->entry, (size_t)c->line, err)
+                          : document_set(doc, &c->entry, err);
+    }
+    if (is_ordered && strcmp(c->op, "remove") == 0) {
+        return document_remove_line(doc, c->entry.section, (size_t)c->line)
+                   ? HA_OK
+                   : err_set(err, HA_EINVAL, "there is no line %lld", (long long)c->line);
+    }
+    if (!is_ordered && strcmp(c->op, "unset") == 0) {
+        (void)document_unset(doc, &c->entry);
+        return document_entry_check(&c->entry, err);
+    }
+    return err_set(
+        err, HA_EINVAL, "\"op\" is %s here", is_ordered ? "add or remove" : "set or unset");
+}
+
+static int
+make_changes(const struct state *state, json_t *changes, struct document *doc, struct err *err)
+{
+    struct change c;
+
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        if (read_change(json_array_get(changes, i), &c, err) != HA_OK) {
+            return err_prefix(err, "change %zu", i + 1);
+        }
+        if (make_change(state, &c, doc, err) != HA_OK) {
+            err->code = HA_EINVAL; /* a full document is the client's to mend, too */
+            return err_prefix(
+                err, "%.64s", c.name[0] != 0 ? c.name : document_section_name(c.entry.section));
+        }
+    }
+    return HA_OK;
+}
+
+/* ---- a request ---- */
+
+struct asked {
+    json_int_t version; /* that it is to replace */
+    json_int_t revert;  /* -1 = `changes` say what is to be done */
+    json_t *changes;
+    int is_dry_run;
+};
+
+static int
+read_request(json_t *body, struct asked *a, struct err *err)
+{
+    /* clang-format off */
+    if (json_unpack(body, "{s?I, s?I, s?o, s?b !}", "version", &a->version, "revert", &a->revert,
+                    "changes", &a->changes, "dry_run", &a->is_dry_run) != 0 || a->version < 0 ||
+        (a->changes == NULL ? a->revert < 0 : a->revert != -1 || !json_is_array(a->changes)) ||
+        json_array_size(a->changes) > CHANGES_MAX) {
+        /* clang-format on */
+        return err_set(err,
+                       HA_EINVAL,
+                       "wanted: a JSON object with either \"changes\" (a list of at most %zu) or "
+                       "\"revert\" (a version), and perhaps \"version\" and \"dry_run\"",
+                       CHANGES_MAX);
+    }
+    return HA_OK;
+}
+
+static int
+check_member(const struct state *state, uint64_t known, uint64_t wanted, struct err *err)
+{
+    if (state->cluster_id == 0) {
+        return err_set(err, HA_EBUSY, "this agent belongs to no cluster yet");
+    }
+    if (wanted > known) {
+        return err_set(err, HA_EBUSY, "this agent does not have version %" PRIu64 " yet", wanted);
+    }
+    if (state->level < LEVEL_DOCUMENT) {
+        return err_set(err,
+                       HA_EREFUSED,
+                       "it needs level 3, and the cluster is at level %u: finish the update, "
+                       "then type: hactl level release",
+                       state->level);
+    }
+    return HA_OK;
+}
+
+static bool
+has_same_entries(const struct document *a, const struct document *b)
+{
+    return a->len == b->len && memcmp(a->bytes, b->bytes, a->len) == 0;
+}
+
+/* A client that heard no answer asks again, and its change may have been made meanwhile. */
+static bool
+is_made_already(const struct document_store *store, const struct api_edit *edit)
+{
+    struct document *made = malloc(sizeof *made);
+
+    REQUIRE(made != NULL, "there is memory");
+    const bool is_made = !edit->is_dry_run &&
+                         document_store_at(store, edit->candidate.version, made) &&
+                         has_same_entries(made, &edit->candidate);
+
+    free(made);
+    return is_made;
+}
+
+static int
+conflict(const struct document_store *store, const struct asked *a, struct err *err)
+{
+    return err_set(err,
+                   HA_EEXIST,
+                   "this change is for version %lld, but somebody has made version %" PRIu64
+                   " meanwhile",
+                   (long long)a->version,
+                   store->current.version);
+}
+
+static bool
+is_label(const struct document_entry *e)
+{
+    return e->section == DOCUMENT_TAG && strncmp(e->name, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0;
+}
+
+/* They belong to the deployment, which does not send them again while they stay the same. */
+static int
+keep_labels(const struct document *now, struct document *reverted, struct err *err)
+{
+    struct document *old = malloc(sizeof *old);
+    struct document_entry e;
+    int rc = HA_OK;
+
+    REQUIRE(old != NULL, "there is memory");
+    *old = *reverted;
+    for (size_t at = 0; document_next(old, &at, &e);) {
+        if (is_label(&e)) {
+            (void)document_unset(reverted, &e);
+        }
+    }
+    free(old);
+    for (size_t at = 0; rc == HA_OK && document_next(now, &at, &e);) {
+        rc = is_label(&e) ? document_set(reverted, &e, err) : HA_OK;
+    }
+    return rc;
+}
+
+static int
+make_candidate(const struct state *state,
+               const struct document_store *store,
+               const struct asked *a,
+               struct api_edit *edit,
+               struct err *err)
+{
+    int rc = check_member(state, store->current.version, (uint64_t)a->version, err);
+
+    if (rc != HA_OK) {
+        return rc;
+    }
+    if (!document_store_at(store, (uint64_t)a->version, &edit->before)) {
+        return conflict(store, a, err);
+    }
+    edit->is_dry_run = a->is_dry_run != 0;
+    edit->candidate = edit->before;
+    if (a->changes != NULL) {
+        rc = make_changes(state, a->changes, &edit->candidate, err);
+    } else {
+        (void)snprintf(
+            edit->note, sizeof edit->note, "revert to version %lld", (long long)a->revert);
+        rc = recall(store, (uint64_t)a->revert, &edit->candidate, err);
+        rc = rc == HA_OK ? keep_labels(&edit->before, &edit->candidate, err) : rc;
+        rc = rc == HA_OK ? schedule_carry_over(&edit->before, &edit->candidate, err) : rc;
+    }
+    edit->candidate.version = edit->before.version + 1;
+    if (rc == HA_OK && edit->before.version != store->current.version &&
+        !is_made_already(store, edit)) {
+        return conflict(store, a, err);
+    }
+    return rc;
+}
+
+bool
+api_edit_parse(const struct state *state,
+               const struct document_store *store,
+               const struct http_request *request,
+               struct api_edit *edit,
+               struct api_answer *out)
+{
+    json_t *body = json_loadb(request->body, request->body_len, JSON_REJECT_DUPLICATES, NULL);
+    struct asked asked = {.version = (json_int_t)store->current.version, .revert = -1};
+    struct err err = {0};
+    int rc = read_request(body, &asked, &err);
+
+    if (rc == HA_OK) {
+        rc = make_candidate(state, store, &asked, edit, &err);
+    }
+    json_decref(body);
+    if (rc != HA_OK) {
+        edit->candidate = edit->before;
+        api_edit_refuse(rc, err.text, out);
+        return false;
+    }
+    if (edit->before.version != store->current.version ||
+        has_same_entries(&edit->before, &edit->candidate)) {
+        api_edit_done(edit, "", out);
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,292 @@
+#include "agent/api/status/api_drift.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/api_json.h"
+#include "agent/api/backup/backup_pages.h"
+#include "agent/api/settings/api_settings.h"
+#include "agent/core/membership/rules_double.h"
+#include "store/state/pins.h"
+#include "store/state/voters.h"
+
+#define TEXT_MAX 200
+
+/* Returns the new entry, which belongs to the list. */
+static json_t *
+add(json_t *list, const struct picture_member *m, const char *what, const char *to_do)
+{
+    json_t *o = json_object();
+
+    put_text(o, "address", m->address);
+    put_text(o, "name", m->name);
+    put_text(o, "what", what);
+    put_text(o, "do", to_do[0] != 0 ? to_do : "Nothing: it ends by itself.");
+    return json_array_append_new(list, o) == 0 ? o : NULL;
+}
+
+/* Another machine has a member's NODE_IP. hactl takes this line from whoever has it: the member
+ * itself is never called by its double. */
+static void
+add_double(json_t *list, const struct core *core, const struct picture_member *m)
+{
+    for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        const struct peer_view *peer = &core->peers[i];
+        char text[TEXT_MAX];
+
+        if (strcmp(peer->address, m->address) != 0 || !peer_has_double(core, peer)) {
+            continue;
+        }
+        (void)snprintf(text,
+                       sizeof text,
+                       "another agent, at %s, uses its NODE_IP and is refused",
+                       peer->other.source[0] != 0 ? peer->other.source : "?");
+        put_bool(add(list, m, text, "Correct the NODE_IP there."), "is_double", true);
+    }
+}
+
+/* Its rule says that something lasts, or does not end by itself: an operator has to know. */
+static bool
+is_amiss(uint16_t rule)
+{
+    static const uint16_t RULES[] = {
+        RULE_PRIMARY_NEEDS_RESTART,
+        RULE_STANDBY_NEEDS_RESTART,
+        RULE_PRIMARY_DOES_NOT_START,
+        RULE_STANDBY_DOES_NOT_START,
+        RULE_INITDB_FAILS,
+        RULE_UPGRADE_CONVERTS,
+        RULE_UPGRADE_HELD,
+        RULE_OLD_MAJOR_WAITS,
+        RULE_MAJOR_MISSING,
+        RULE_UPGRADE_STEP_FAILS,
+        RULE_STATE_DISK_FAILS,
+        RULE_LOG_TAKES_NOTHING,
+        RULE_RECOVERY_HANGS,
+        RULE_REBUILD_OVERDUE,
+        RULE_STANDBY_DATA_UNREADABLE,
+        RULE_SETTING_REFUSED,
+        RULE_PRIMARY_SWEPT,
+        RULE_REPLAYING_AT_START,
+        RULE_LOGINS_LOCKED,
+        RULE_SUPERUSER_LOCKED_OUT,
+        RULE_DATABASE_CLOSED,
+        RULE_GATEWAY_LOGINS_FAIL,
+        RULE_PRIMARY_SORTS_OTHERWISE,
+        RULE_STANDBY_SORTS_OTHERWISE,
+        RULE_REPLAY_PAUSED,
+        RULE_REPLAY_DELAYED,
+        RULE_REPLAY_BLOCKED,
+        RULE_STANDBY_LACKS_SNAPSHOT,
+        RULE_SWITCHOVER_PUT_OFF,
+        RULE_CASCADE_FALLS_BACK,
+        RULE_DELAY_SUSPENDED,
+        RULE_ARCHIVE_HOLE,
+        RULE_ARCHIVER_FAILS,
+        RULE_SESSION_LIBRARY_MISSING,
+        RULE_WRAPAROUND_STOP,
+        RULE_CONNECTIONS_TAKEN,
+        RULE_TABLESPACE_FULL,
+        RULE_READ_ONLY_BY_DEFAULT,
+        RULE_SITE_NO_PRIMARY,
+        RULE_SITE_NO_STREAM,
+        RULE_SITE_LACKS_WRITES,
+        RULE_SITE_WENT_BACK,
+        RULE_SITE_UNRELATED,
+        RULE_SITE_UNNAMED,
+        RULE_SITE_NEEDS_BACKUP,
+        RULE_SITE_UNDECIDED,
+        RULE_SITE_BOTH_WRITE,
+    };
+    bool is_found = false;
+
+    for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {
+        is_found = is_found || RULES[i] == rule;
+    }
+    return is_found;
+}
+
+/*
+ * True for an environment that says what is in force, but for who the primary is. A deploy job or
+ * an operator moves the primary and leaves the environments as they are. Of what an environment
+ * says only the digest is known, so those of all other primaries are compared.
+ */
+static bool
+names_another_primary(const struct declaration *in_force, uint64_t said)
+{
+    const uint64_t numbers[] = {in_force->number, 0}; /* the job may count, and they may not */
+    struct declaration d = *in_force;
+
+    for (size_t i = 0; i < in_force->n_members * HA_COUNT_OF(numbers); i++) {
+        memcpy(d.primary, in_force->members[i / HA_COUNT_OF(numbers)].address, sizeof d.primary);
+        d.number = numbers[i % HA_COUNT_OF(numbers)];
+        if (declaration_digest(&d) == said) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if the last `hactl declare`, which is a stack's deploy job, named this member. The state has
+ * only a digest of the address and of the job's number. */
+static bool
+was_deployed_as_primary(const struct state *s, const struct picture_member *m)
+{
+    struct declaration said = {0};
+
+    (void)snprintf(said.primary, sizeof said.primary, "%s", m->address);
+    if (declaration_digest(&said) == s->job_declared) {
+        return true;
+    }
+    said.number = s->declaration.number;
+    return declaration_digest(&said) == s->job_declared;
+}
+
+/* After a switchover the operator's files still name the old primary. */
+static void
+add_undeployed_move(json_t *list, const struct state *s, const struct picture_member *m)
+{
+    char what[TEXT_MAX];
+    char to_do[TEXT_MAX];
+
+    if (strcmp(m->address, s->declaration.primary) == 0 || !was_deployed_as_primary(s, m)) {
+        return;
+    }
+    (void)snprintf(what,
+                   sizeof what,
+                   "it was deployed as the primary, and %s was declared since; the next deployment "
+                   "can move the primary back",
+                   s->declaration.primary);
+    (void)snprintf(to_do,
+                   sizeof to_do,
+                   "To keep the primary there, deploy with PRIMARY_IP=%s; that restarts nothing.",
+                   s->declaration.primary);
+    put_bool(add(list, m, what, to_do), "is_undeployed", true);
+}
+
+/* What a silent member has kept is still there, so its last word counts. */
+static void
+add_diverged(json_t *list, const struct picture_member *m)
+{
+    const struct pg_diverged_facts *d = &m->status.pg.diverged;
+    const uint16_t rule = d->n_unsaved > 0 ? RULE_DIVERGED_UNSAVED : RULE_DIVERGED_KEPT;
+    char text[TEXT_MAX];
+
+    if (m->is_known && d->n_cases > 0) {
+        (void)snprintf(text,
+                       sizeof text,
+                       "it %s %llu %s not in the cluster's history (rule %u)",
+                       d->n_unsaved > 0 ? "cannot save all of" : "keeps",
+                       (unsigned long long)d->n_commits,
+                       d->n_commits == 1 ? "commit that is" : "commits that are",
+                       (unsigned)rule);
+        put_bool(add(list, m, text, rule_to_do(rule)), "is_diverged", true);
+    }
+}
+
+static void
+add_lost_slots(json_t *list, const struct picture_member *m)
+{
+    char text[TEXT_MAX];
+
+    if (m->is_fresh && m->status.pg.lost_slots.n > 0) {
+        (void)snprintf(text,
+                       sizeof text,
+                       "it has lost the replication slots %s (rule %u)",
+                       m->status.pg.lost_slots.names,
+                       (unsigned)RULE_SLOTS_LOST);
+        (void)add(list, m, text, rule_to_do(RULE_SLOTS_LOST));
+    }
+}
+
+/* `generation` is the newest that any member has applied. */
+static void
+add_member(json_t *list,
+           const struct core *core,
+           const struct picture_member *m,
+           uint64_t generation)
+{
+    const struct state *s = &core->state;
+    const struct declaration *own = &core->config.declaration;
+    const struct declaration deployed = pins_deployed(s); /* a pin is no drift */
+    const struct status *st = &m->status;
+    char fault[API_SETTINGS_FAULT_MAX];
+
+    if (m->is_self && !declaration_fits_level(own, s->level)) {
+        add(list,
+            m,
+            "its READER_IPS are not declared: they need level 4 (rule 795)",
+            rule_to_do(RULE_READERS_NEED_LEVEL));
+    } else if (st->declared != declaration_digest(&deployed) &&
+               !names_another_primary(&deployed, st->declared)) {
+        add(list,
+            m,
+            "its environment (HA_*, members) differs from the declaration",
+            "Nothing while an update runs; otherwise deploy again.");
+    }
+    if (st->generation < generation) {
+        char text[TEXT_MAX];
+
+        (void)snprintf(text,
+                       sizeof text,
+                       "it has applied declaration %llu of %llu",
+                       (unsigned long long)st->generation,
+                       (unsigned long long)generation);
+        add(list, m, text, "Nothing: it catches up. If this lasts, `hactl explain NODE` says why.");
+    }
+    if (is_amiss(st->rule)) {
+        add(list, m, st->why, rule_to_do(st->rule));
+    }
+    api_settings_fault(&st->pg.settings, fault);
+    if (fault[0] != 0) {
+        add(list, m, fault, rule_to_do(health_settings_rule(&st->pg.settings)));
+    }
+    if (s->sysid != 0 && st->pg.sysid != 0 && st->pg.sysid != s->sysid &&
+        st->pg.sysid != s->upgrade.old_sysid) {
+        add(list,
+            m,
+            "its data belong to another cluster",
+            "`hactl explain NODE` says whether they are being replaced, or what it waits for.");
+    }
+}
+
+/* They are the cluster's, and stand with the primary, whose agent is in charge of them. */
+static void
+add_backups(json_t *list, const struct picture *p)
+{
+    struct backup_problem problems[BACKUP_PROBLEMS_MAX];
+    const size_t n = p->leader == NULL ? 0 : backup_problems(p->view, problems);
+
+    for (size_t i = 0; i < n; i++) {
+        add(list, p->leader, problems[i].text, rule_to_do(problems[i].rule));
+    }
+}
+
+json_t *
+api_drift_json(const struct picture *picture)
+{
+    const struct state *s = &picture->view->core->state;
+    uint64_t generation = s->generation;
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < picture->n; i++) {
+        const struct picture_member *m = &picture->members[i];
+
+        if (m->is_fresh && m->status.generation > generation) {
+            generation = m->status.generation;
+        }
+    }
+    for (size_t i = 0; s->cluster_id != 0 && i < picture->n; i++) {
+        const struct picture_member *m = &picture->members[i];
+
+        add_double(list, picture->view->core, m);
+        add_undeployed_move(list, s, m);
+        add_diverged(list, m);
+        add_lost_slots(list, m);
+        if (m->is_fresh) {
+            add_member(list, picture->view->core, m, generation);
+        }
+    }
+    add_backups(list, picture);
+    return list;
+}

@@ -1,0 +1,220 @@
+/*
+ * config.h - everything that the environment says, read once and checked.
+ *
+ * The only place that reads the environment. A wrong or contradictory one is refused with
+ * a text that names the variable, its value (never a secret's) and what is allowed. Once
+ * read, secrets are wiped from the process's environment, so that no child inherits them.
+ *
+ * Memory: struct config is the caller's, plain data; config_wipe() takes the secrets out.
+ */
+#ifndef HA_SHELL_CONFIG_H
+#define HA_SHELL_CONFIG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "agent/api/backup/backup_plan.h"
+#include "agent/core/core.h"
+#include "agent/net/http/http_demands.h"
+#include "agent/net/http/http_login.h"
+#include "base/err.h"
+#include "trust/keeper.h"
+#include "trust/secrets/secrets.h"
+
+#define CONFIG_PATH_MAX 256
+#define CONFIG_USER_MAX 64 /* PostgreSQL's limit of a name, with its NUL */
+#define CONFIG_TEXT_MAX 4096
+#define CONFIG_HOSTS_MAX 1024
+#define CONFIG_WARNINGS_MAX 24
+
+enum log_format {
+    LOG_FORMAT_PLAIN = 0,
+    LOG_FORMAT_JSON,
+    LOG_FORMAT_COUNT,
+};
+
+/* HA_POSTGRES_LOG */
+enum postgres_log {
+    POSTGRES_LOG_AGENT = 0,
+    POSTGRES_LOG_STDOUT,
+    POSTGRES_LOG_FILE,
+};
+
+/* What archiving tools and their proxies need; HA_SERVER_ENV adds to it. */
+#define CONFIG_SERVER_ENV                                                                          \
+    "WALG_* AWS_* PGBACKREST_* http_proxy https_proxy no_proxy HTTP_PROXY HTTPS_PROXY NO_PROXY"
+
+/* The text of HA_SETTINGS_FILE, with a NUL in the place of each newline. */
+struct config_file {
+    size_t len;
+    char lines[2 * CONFIG_TEXT_MAX];
+};
+
+/* docs/guide/backup-and-recovery.md. Texts that are not set are "". */
+struct config_backup {
+    struct backup_plan plan;
+    char program[CONFIG_PATH_MAX]; /* habackup */
+    char repository[CONFIG_PATH_MAX];
+    uint16_t port;
+    char drill_dir[CONFIG_PATH_MAX];
+    char drill_sql[CONFIG_HOSTS_MAX];
+    char restore_from[CONFIG_PATH_MAX];
+    char restore_to[64];
+    char restore_cluster[64];
+    char restore_timeline[12]; /* "0" = the one that has the target */
+};
+
+struct config {
+    /* For core_init(). `random` is left 0: making it is the shell's work. */
+    struct core_config core;
+
+    /* They change while the agent runs (rotation.c), like what config_live.h is about. */
+    struct secrets secrets;
+
+    /* For postgres_open(); a witness has none of it. */
+    char pg_bin[CONFIG_PATH_MAX]; /* "" = to be found */
+    char pgdata[CONFIG_PATH_MAX];
+    char initdb_scripts[CONFIG_PATH_MAX]; /* "" when there is no such directory */
+    char initdb_args[CONFIG_TEXT_MAX];
+    char extra_conf[CONFIG_TEXT_MAX];      /* POSTGRESQL_CONF */
+    char conf_file[CONFIG_PATH_MAX];       /* POSTGRESQL_CONF_FILE, or "" */
+    char client_networks[CONFIG_TEXT_MAX]; /* CIDRs with a comma between; "" = all */
+    char hba_file[CONFIG_PATH_MAX];        /* "" = none */
+    char ident_file[CONFIG_PATH_MAX];
+    char role_secrets_dir[CONFIG_PATH_MAX];
+    char server_env[CONFIG_TEXT_MAX]; /* base/names.h */
+    uint8_t postgres_log;             /* enum postgres_log */
+    bool is_local_trusted;
+    char superuser[CONFIG_USER_MAX];
+    char database[CONFIG_USER_MAX];
+    char replication_user[CONFIG_USER_MAX];
+    char fence_library[CONFIG_PATH_MAX]; /* of ha_fence.so; "" = none found */
+    bool is_fence_off;
+    char guardian[CONFIG_PATH_MAX];        /* of haguard; "" = none found */
+    char upgrade_program[CONFIG_PATH_MAX]; /* of upgrade-job; "" = none found */
+    uid_t uid;                             /* to run PostgreSQL as; never 0 for a database member */
+    gid_t gid;
+    uint16_t port_database;
+    uint64_t clone_rate;                             /* bytes a second; 0 = any */
+    uint8_t diverged;                                /* enum pg_diverged_mode */
+    uint64_t diverged_max;                           /* bytes */
+    unsigned keep_old;                               /* data directories that were replaced */
+    char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* STANDBY_OF or HA_OTHER_SITE */
+    size_t n_other_site;
+    struct config_backup backup;
+
+    /* For peer_open() and the HTTP API. */
+    char listen[HA_ADDRESS_MAX];
+    uint16_t port_peer;
+    uint16_t port_http;
+    struct http_demands http_demands;
+    char http_networks[CONFIG_TEXT_MAX]; /* as client_networks */
+    struct http_login_names http_names;
+    char scope[HA_NAME_MAX]; /* HA_SCOPE */
+
+    /* The gateways; hosts "" = none. */
+    char gateway_hosts[CONFIG_HOSTS_MAX];
+    char pcp_user[CONFIG_USER_MAX];
+    uint16_t port_pcp;
+
+    /* For hooks_open(); "" = not set. */
+    char hooks_dir[CONFIG_PATH_MAX];
+    char webhook_url[CONFIG_HOSTS_MAX];
+    struct secret_text webhook_secret;
+    uint32_t hook_timeout_ms;
+
+    struct trust_config trust;
+    bool is_client_tls_required;
+
+    char settings_path[CONFIG_PATH_MAX]; /* HA_SETTINGS_FILE; "" = none */
+    struct config_file file;
+
+    char state_dir[CONFIG_PATH_MAX];
+    char run_dir[CONFIG_PATH_MAX];
+    uint8_t log_level;  /* enum log_level */
+    uint8_t log_format; /* enum log_format */
+
+    /* What is allowed, but should be said at each start. */
+    unsigned n_warnings;
+    char warnings[CONFIG_WARNINGS_MAX][HA_ERR_TEXT_MAX];
+};
+
+/* Who gets a variable in the stack of deploy/; bits. */
+enum config_to {
+    TO_SCRIPT = 1, /* no container: deploy/hawser uses it */
+    TO_DATABASE = 2,
+    TO_WITNESS = 4,
+    TO_PGPOOL = 8,
+    TO_PGBOUNCER = 16,
+    /* What a witness lacks of the declaration, it declares to be the default for the cluster. */
+    TO_AGENTS = TO_DATABASE | TO_WITNESS,
+    TO_ALL = TO_AGENTS | TO_PGPOOL | TO_PGBOUNCER,
+};
+
+/* How a variable can change while the agent runs. */
+enum config_live {
+    LIVE_NEVER = 0,
+    LIVE_NODE,    /* by hactl settings, also for one member or role, and by HA_SETTINGS_FILE */
+    LIVE_CLUSTER, /* by hactl settings, for all: it is part of the declaration */
+    LIVE_TAG,     /* by hactl tags, and by HA_SETTINGS_FILE */
+};
+
+/* A row of variables.def. Texts that are not given are NULL. */
+struct config_variable {
+    const char *name;
+    const char *fallback; /* what holds when it is not set, in words */
+    const char *help;
+    bool is_other;  /* the agent does not read it */
+    bool is_secret; /* NAME_FILE is read as well; the value is never shown */
+    uint8_t live;   /* enum config_live */
+
+    /* For tools/dev/variables: */
+    bool is_shown;       /* hawser.env has it without a # */
+    unsigned to;         /* enum config_to */
+    const char *preset;  /* what the stack gives where hawser.env does not set it */
+    const char *value;   /* what the stack gives instead of ${NAME:-preset} */
+    const char *why_not; /* why hawser.env may not set it */
+    const char *example; /* its value in hawser.env, instead of the default */
+    const char *hint;    /* what hawser.env says after the meaning */
+};
+
+/* The table of all variables. */
+const struct config_variable *config_variables(size_t *n);
+
+/*
+ * Finds out which of the addresses is the own one, where no interface tells and NODE_IP is not
+ * set; `config` has the ports and `listen`. It may take its time. HA_ENOTFOUND: none is.
+ */
+typedef int (*config_self_fn)(const struct config *config,
+                              const char *const addresses[],
+                              size_t n,
+                              size_t *index,
+                              struct err *err);
+
+/*
+ * Reads and checks. On failure `out` holds no secret. Once: secrets leave the environment. `ask`
+ * may be NULL: then an interface or NODE_IP must tell who this is.
+ */
+int config_from_env(struct config *out, config_self_fn ask, struct err *err) HA_MUST_CHECK;
+
+/* Only where the agent of this very environment answers: `listen`, the ports, `run_dir`. */
+int config_http_from_env(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/*
+ * HA_EVERSION, with the versions and what to do, where haguard or ha_fence read another lease page
+ * than this agent writes. Reads both files, which can be replaced at any time.
+ */
+int config_check_fence(const struct config *config, struct err *err) HA_MUST_CHECK;
+
+/* For --secret: the secret of that name to standard output. Returns the exit status. */
+int config_print_secret(const char *name);
+
+/* Overwrites the secrets. */
+void config_wipe(struct config *config);
+
+/* notify_open(), if systemd has started this agent. */
+void config_open_notify(void);
+
+#endif

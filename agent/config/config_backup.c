@@ -1,0 +1,271 @@
+/*
+ * Backups and restores: HA_BACKUP, HA_BACKUP_*, HA_RESTORE_*. docs/guide/backup-and-recovery.md
+ */
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/config/config_internal.h"
+#include "base/system/timestamp.h"
+
+#define DAY_S 86400U
+#define INTERVAL_MAX_S (366 * DAY_S)
+#define PORT 8432
+#define S3 "s3://"
+#define DIGITS "0123456789"
+#define HEX DIGITS "abcdefABCDEF"
+
+static int
+read_interval(const char *name, uint32_t fallback_s, uint32_t *out, struct err *err)
+{
+    const char *value = config_env(name);
+
+    *out = fallback_s;
+    if (value == NULL || config_parse_seconds(value, INTERVAL_MAX_S, out)) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "%s=%.40s: allowed: a number with s, min, h or d, up to 366d; or 0",
+                   name,
+                   value);
+}
+
+static int
+read_time_of_day(uint32_t *out, struct err *err)
+{
+    const char *value = config_env("HA_BACKUP_AT");
+    char whole[TIMESTAMP_MAX];
+    int64_t at_s = 0;
+
+    value = value == NULL ? "02:00" : value;
+    (void)snprintf(whole, sizeof whole, "1970-01-02T%.5sZ", value);
+    if (strlen(value) != strlen("02:00") || timestamp_parse(whole, &at_s) != TIMESTAMP_ZONED) {
+        return err_set(err, HA_EINVAL, "HA_BACKUP_AT=%.40s: allowed: HH:MM, in UTC", value);
+    }
+    *out = (uint32_t)(at_s % DAY_S);
+    return HA_OK;
+}
+
+static int
+read_keep(struct backup_plan *plan, struct err *err)
+{
+    const char *value = config_env("HA_BACKUP_KEEP");
+
+    plan->keep[0] = '\0';
+    if (value == NULL) {
+        return HA_OK;
+    }
+    const size_t n = strspn(value, DIGITS);
+
+    if (n == 0 || n > 4 || value[0] == '0' || (value[n] != '\0' && strcmp(value + n, "d") != 0)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_BACKUP_KEEP=%.40s: allowed: 1 to 9999 full backups, or days such as 30d",
+                       value);
+    }
+    (void)snprintf(plan->keep, sizeof plan->keep, "%.5s", value);
+    return HA_OK;
+}
+
+int
+config_read_backup_plan(struct backup_plan *plan, struct err *err)
+{
+    static const char *const SOURCES[] = {"standby", "primary", NULL};
+    const char *from = config_env("HA_BACKUP_FROM");
+    const char *clone_from = config_env("HA_CLONE_FROM");
+    uint8_t source = 0;
+
+    if (read_interval("HA_BACKUP_EVERY", DAY_S, &plan->every_s, err) != HA_OK ||
+        read_interval("HA_BACKUP_FULL_EVERY", 7 * DAY_S, &plan->full_every_s, err) != HA_OK ||
+        read_interval("HA_BACKUP_VERIFY_EVERY", 0, &plan->verify_every_s, err) != HA_OK ||
+        read_interval("HA_BACKUP_DRILL_EVERY", 7 * DAY_S, &plan->drill_every_s, err) != HA_OK ||
+        read_interval("HA_BACKUP_MAX_AGE", 2 * plan->every_s, &plan->max_age_s, err) != HA_OK ||
+        read_interval("HA_BACKUP_WAL_MAX_AGE", 0, &plan->wal_max_age_s, err) != HA_OK ||
+        read_time_of_day(&plan->at_s, err) != HA_OK || read_keep(plan, err) != HA_OK ||
+        (from != NULL && config_parse_choice("HA_BACKUP_FROM", from, SOURCES, &source, err) != 0)) {
+        return HA_EINVAL;
+    }
+    plan->is_drill_unasked = config_env("HA_BACKUP_DRILL_EVERY") == NULL;
+    plan->is_primary_only = source != 0;
+    plan->is_clone_source = clone_from != NULL && strcmp(clone_from, "backup") == 0;
+    return HA_OK;
+}
+
+/* It becomes a part of archive_command. No message shows it: somebody may put a key into it. */
+static int
+read_repository(const char *name, char out[CONFIG_PATH_MAX], struct err *err)
+{
+    const char *value = config_env(name);
+    const bool is_s3 = value != NULL && strncmp(value, S3, strlen(S3)) == 0;
+    const char *at = is_s3 ? value + strlen(S3) : value;
+    bool is_valid = value == NULL || (is_s3 ? isalnum((unsigned char)*at) != 0 : *at == '/');
+
+    for (; at != NULL && *at != '\0'; at++) {
+        is_valid = is_valid && (isalnum((unsigned char)*at) != 0 || strchr("/._-", *at) != NULL) &&
+                   (at[0] != '/' || (at[1] != '/' && at[1] != '.' && at[1] != '\0'));
+    }
+    if (!is_valid || (value != NULL && strlen(value) >= CONFIG_PATH_MAX)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s: no repository; allowed: /DIRECTORY or " S3 "BUCKET/PATH, of letters, "
+                       "digits and ._- and without a / at the end",
+                       name);
+    }
+    (void)snprintf(out, CONFIG_PATH_MAX, "%s", value == NULL ? "" : value);
+    if (is_s3 && (!config_env_has("PGBACKREST_REPO1_S3_ENDPOINT") ||
+                  !config_env_has("PGBACKREST_REPO1_S3_REGION"))) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s=%s: allowed: with PGBACKREST_REPO1_S3_ENDPOINT and "
+                       "PGBACKREST_REPO1_S3_REGION",
+                       name,
+                       value);
+    }
+    return HA_OK;
+}
+
+static bool
+is_target(const char *text)
+{
+    const size_t high = strspn(text, HEX);
+    const size_t low = text[high] == '/' ? strspn(text + high + 1, HEX) : 0;
+    int64_t at_s;
+
+    return strcmp(text, "latest") == 0 || timestamp_parse(text, &at_s) == TIMESTAMP_ZONED ||
+           (high >= 1 && high <= 8 && low >= 1 && low <= 8 && text[high + 1 + low] == '\0');
+}
+
+static int
+read_restore(struct config_backup *b, struct err *err)
+{
+    const char *timeline = config_env("HA_RESTORE_TIMELINE");
+    uint64_t number = 0;
+
+    if (timeline != NULL &&
+        config_parse_number("HA_RESTORE_TIMELINE", timeline, 1, UINT32_MAX, &number, err) != 0) {
+        return HA_EINVAL;
+    }
+    (void)snprintf(b->restore_timeline, sizeof b->restore_timeline, "%u", (unsigned)number);
+    if (read_repository("HA_RESTORE_FROM", b->restore_from, err) != HA_OK ||
+        config_text("HA_RESTORE_TO", "", b->restore_to, sizeof b->restore_to, err) != HA_OK ||
+        config_text("HA_RESTORE_CLUSTER", "", b->restore_cluster, sizeof b->restore_cluster, err) !=
+            HA_OK) {
+        return HA_EINVAL;
+    }
+    if (b->restore_from[0] == '\0') {
+        return b->restore_to[0] == '\0' && b->restore_cluster[0] == '\0' && timeline == NULL
+                   ? HA_OK
+                   : err_set(err,
+                             HA_EINVAL,
+                             "HA_RESTORE_TO, HA_RESTORE_CLUSTER, HA_RESTORE_TIMELINE: allowed: "
+                             "with HA_RESTORE_FROM");
+    }
+    if (!is_target(b->restore_to)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_RESTORE_TO=%s: allowed: latest, an LSN such as 0/3000060, or a time "
+                       "with its zone such as 2027-01-31T03:00:00+01:00",
+                       b->restore_to);
+    }
+    const size_t n = strspn(b->restore_cluster, DIGITS "abcdef");
+
+    return b->restore_cluster[n] == '\0' && (n == 0 || n == 16)
+               ? HA_OK
+               : err_set(err,
+                         HA_EINVAL,
+                         "HA_RESTORE_CLUSTER=%s: allowed: a cluster id of 16 hexadecimal digits",
+                         b->restore_cluster);
+}
+
+static int
+check_places(const struct config *c, struct err *err)
+{
+    const struct config_backup *b = &c->backup;
+    const size_t len = strlen(c->pgdata);
+
+    if (b->repository[0] == '\0') {
+        return !b->plan.is_clone_source
+                   ? HA_OK
+                   : err_set(err, HA_EINVAL, "HA_CLONE_FROM=backup: allowed: with HA_BACKUP");
+    }
+    if (strncmp(b->repository, c->pgdata, len) == 0 && strchr("/", b->repository[len]) != NULL) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_BACKUP=%s: it lies in PGDATA; allowed: another disk",
+                       b->repository);
+    }
+    if (b->port == c->port_database || b->port == c->port_peer || b->port == c->port_http) {
+        return err_set(
+            err, HA_EINVAL, "HA_BACKUP_PORT=%u: it is in use; allowed: a separate port", b->port);
+    }
+    return b->drill_dir[0] == '/'
+               ? HA_OK
+               : err_set(err,
+                         HA_EINVAL,
+                         "HA_BACKUP_DRILL_DIR=%s: not absolute; allowed: a path from /",
+                         b->drill_dir);
+}
+
+/* A refusal would stop a cluster that has run with them so far. */
+static void
+warn_of_ignored_options(struct config *out)
+{
+    static const char *const IGNORED[] = {"STANZA",
+                                          "REPO1_PATH",
+                                          "REPO1_S3_BUCKET",
+                                          "PG1_PATH",
+                                          "PG1_PORT",
+                                          "PG1_USER",
+                                          "PG1_SOCKET_PATH",
+                                          "LOCK_PATH",
+                                          "TYPE",
+                                          "FORCE",
+                                          "LINK_ALL",
+                                          "LINK_MAP",
+                                          "TABLESPACE_MAP",
+                                          "DB_INCLUDE",
+                                          "DB_EXCLUDE"};
+    char name[48];
+
+    for (size_t i = 0; i < HA_COUNT_OF(IGNORED); i++) {
+        (void)snprintf(name, sizeof name, "PGBACKREST_%s", IGNORED[i]);
+        if (config_env_has(name)) {
+            config_warn(out, "%s has no effect: with HA_BACKUP, Hawser decides that", name);
+        }
+    }
+}
+
+int
+config_read_backup(struct config *out, struct err *err)
+{
+    struct config_backup *b = &out->backup;
+    const char *port = config_env("HA_BACKUP_PORT");
+    uint64_t number = PORT;
+
+    if (out->core.kind != MEMBER_DATABASE) {
+        return HA_OK;
+    }
+    if (read_repository("HA_BACKUP", b->repository, err) != HA_OK ||
+        read_restore(b, err) != HA_OK ||
+        config_text("HA_BACKUP_DRILL_SQL", "", b->drill_sql, sizeof b->drill_sql, err) != HA_OK ||
+        config_text("HA_BACKUP_DRILL_DIR", out->state_dir, b->drill_dir, CONFIG_PATH_MAX, err) !=
+            0 ||
+        (port != NULL &&
+         config_parse_number("HA_BACKUP_PORT", port, 1, 65535, &number, err) != 0)) {
+        return HA_EINVAL;
+    }
+    b->port = (uint16_t)number;
+    if ((b->repository[0] != '\0' || b->restore_from[0] != '\0') &&
+        (b->program[0] == '\0' || out->guardian[0] == '\0' || !config_env_finds("pgbackrest"))) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_BACKUP, HA_RESTORE_FROM: a program is missing; allowed: with pgbackrest "
+                       "in PATH, and habackup next to haguard");
+    }
+    if (b->repository[0] != '\0') {
+        warn_of_ignored_options(out);
+    }
+    return check_places(out, err);
+}

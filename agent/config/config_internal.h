@@ -1,0 +1,90 @@
+/*
+ * config_internal.h - what the files of the configuration share. Nobody else includes it.
+ */
+#ifndef HA_SHELL_CONFIG_INTERNAL_H
+#define HA_SHELL_CONFIG_INTERNAL_H
+
+#include "agent/config/config.h"
+#include "agent/config/config_value.h"
+
+/* ---- config_env.c ---- */
+
+/* The value of a variable, or NULL when it is not set or empty. REQUIREs that the table has it. */
+const char *config_env(const char *name);
+
+/* Until it is called with NULL, config_env() asks `look_up` first. NULL from there: the environment
+ * counts; "": the variable is not set. */
+typedef const char *(*config_overlay_fn)(const void *data, const struct config_variable *v);
+void config_env_overlay(config_overlay_fn look_up, const void *data);
+
+/* secrets_read() from this environment. */
+int config_env_secrets(struct secrets *out, unsigned wanted, struct err *err) HA_MUST_CHECK;
+
+void config_warn(struct config *config, const char *fmt, ...) HA_PRINTF(2, 3);
+
+/* Copies a text that must fit. `fallback` stands in when the variable is not set. */
+int config_text(const char *name, const char *fallback, char *out, size_t size, struct err *err)
+    HA_MUST_CHECK;
+
+/* The same, but NAME_FILE may name a file that has the text. */
+int config_text_or_file(
+    const char *name, const char *fallback, char *out, size_t size, struct err *err) HA_MUST_CHECK;
+
+/* A secret from NAME, or from the file that NAME_FILE names; its length is 0 without either. */
+int config_secret_text(const char *name, struct secret_text *out, struct err *err) HA_MUST_CHECK;
+
+/* Refuses a variable that looks like the agent's and is not, and one that is set twice. */
+int config_env_check_names(struct err *err) HA_MUST_CHECK;
+
+/* Whether the first `len` bytes of `name` name a variable of Hawser or of libpq. */
+bool config_env_is_reserved(const char *name, size_t len);
+
+/* Whether a variable of another program is set, and whether PATH has a program. */
+bool config_env_has(const char *name);
+bool config_env_finds(const char *program);
+
+/* Sets a variable for children. False if it has another value already. */
+bool config_env_add(const char *name, const char *value);
+
+/* Nothing that the agent starts inherits its secrets, or what people set for psql. */
+void config_env_clean(void);
+
+/* ---- config.c ---- */
+
+/* Reads the variables that can change while the agent runs, and some that stand with them. */
+int config_read_changeable(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* ---- what config.c puts together ---- */
+
+/* config_members.c: the lists of members, POSTGRES_PRIMARY_NODE, NODE_IP. */
+int config_read_members(struct config *out, config_self_fn ask, struct err *err) HA_MUST_CHECK;
+
+/* config_members.c: HA_LISTEN. */
+int config_read_listen(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_backup.c: what can change of HA_BACKUP_*; and the rest, which needs config_read_host(). */
+int config_read_backup_plan(struct backup_plan *plan, struct err *err) HA_MUST_CHECK;
+int config_read_backup(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_hooks.c: HA_HOOKS, HA_HOOK_TIMEOUT_MS, HA_WEBHOOK_*. */
+int config_read_hooks(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_http.c: HA_SCOPE, and HA_HTTP_* but for the port. */
+int config_read_http(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_passed.c: HA_SERVER_ENV, HA_INITDB_ENV, HA_ENV_DIR; needs the secrets. */
+int config_read_passed(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_rebuild.c: how data that must be replaced are. */
+int config_read_rebuild(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_secret.c: all secrets; needs the member's kind. */
+int config_read_secrets(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_tls.c: HA_TLS_*; needs the member's address and name. */
+int config_read_tls(struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* config_find.c: programs, the fence, the user to run PostgreSQL as. */
+int config_read_host(struct config *out, struct err *err) HA_MUST_CHECK;
+
+#endif

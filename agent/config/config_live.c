@@ -1,0 +1,268 @@
+#include "agent/config/config_live.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/config/config_internal.h"
+#include "agent/config/config_tags.h"
+#include "store/state/pins.h"
+
+struct sources {
+    const struct config_file *file;
+    const struct document *doc;
+    struct document_place place;
+};
+
+/* The row of a variable that can change, or NULL and why not. */
+static const struct config_variable *
+find_live(const char *name, size_t len, struct err *err)
+{
+    size_t n;
+    const struct config_variable *all = config_variables(&n);
+    const char *like = NULL;
+    size_t best = 3;
+
+    for (const struct config_variable *v = all; v < all + n; v++) {
+        const size_t distance = config_distance(name, len, v->name);
+
+        if (distance == 0 && v->live != LIVE_NEVER) {
+            return v;
+        }
+        if (distance == 0) {
+            (void)err_set(err,
+                          HA_EINVAL,
+                          "%s cannot change while the agent runs; allowed: to set it in the "
+                          "environment, and deploy",
+                          v->name);
+            return NULL;
+        }
+        if (distance < best) {
+            best = distance;
+            like = v->name;
+        }
+    }
+    (void)err_set(
+        err,
+        HA_EINVAL,
+        "%.*s: no such variable; %s%s%sallowed: those that haagent --help marks as changeable",
+        (int)(len < 64 ? len : 64),
+        name,
+        like == NULL ? "" : "is ",
+        like == NULL ? "" : like,
+        like == NULL ? "" : " meant? ");
+    return NULL;
+}
+
+/* ---- the file ---- */
+
+static const char *
+file_value(const struct config_file *file, const char *name)
+{
+    const size_t len = strlen(name);
+
+    for (size_t at = 0; at < file->len; at += strlen(file->lines + at) + 1) {
+        if (strncmp(file->lines + at, name, len) == 0 && file->lines[at + len] == '=') {
+            return file->lines + at + len + 1;
+        }
+    }
+    return NULL;
+}
+
+static int
+check_line(const struct config_file *file, const char *line, struct err *err)
+{
+    const size_t len = strcspn(line, "=");
+    const struct config_variable *v;
+
+    if (line[0] == 0 || line[0] == '#') {
+        return HA_OK;
+    }
+    if (line[len] != '=' || line[len + 1] == 0) {
+        return err_set(err, HA_EINVAL, "allowed: NAME=value, a comment or an empty line");
+    }
+    v = find_live(line, len, err);
+    if (v == NULL) {
+        return HA_EINVAL;
+    }
+    if (v->live == LIVE_CLUSTER) {
+        return err_set(
+            err, HA_EINVAL, "%s is the same for all members; allowed: hactl settings set", v->name);
+    }
+    return file_value(file, v->name) == line + len + 1
+               ? HA_OK
+               : err_set(err, HA_EINVAL, "%s is set twice", v->name);
+}
+
+int
+config_live_read_file(const char *path, struct config_file *out, struct err *err)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const ssize_t len = fd < 0 ? -1 : read(fd, out->lines, sizeof out->lines);
+    const int why = errno;
+    unsigned number = 1;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (len < 0) {
+        return err_set(err, HA_EINVAL, "HA_SETTINGS_FILE=%s: %s", path, strerror(why));
+    }
+    if ((size_t)len == sizeof out->lines || memchr(out->lines, 0, (size_t)len) != NULL) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_SETTINGS_FILE=%s: allowed: a text of less than %zu bytes",
+                       path,
+                       sizeof out->lines);
+    }
+    out->len = (size_t)len;
+    out->lines[len] = 0;
+    for (size_t i = 0; i < out->len; i++) {
+        if (out->lines[i] == '\n') {
+            out->lines[i] = 0;
+        }
+    }
+    for (size_t at = 0; at < out->len; at += strlen(out->lines + at) + 1, number++) {
+        if (check_line(out, out->lines + at, err) != HA_OK) {
+            err_prefix(err, "HA_SETTINGS_FILE=%s, line %u", path, number);
+            return HA_EINVAL;
+        }
+    }
+    return HA_OK;
+}
+
+/* ---- what holds ---- */
+
+static const char *
+declared(const struct sources *from, const char *name)
+{
+    return from->doc == NULL ? NULL : document_value(from->doc, DOCUMENT_AGENT, from->place, name);
+}
+
+static const char *
+look_up(const void *data, const struct config_variable *v)
+{
+    const struct sources *from = data;
+    const char *value = v->live == LIVE_NEVER ? NULL : declared(from, v->name);
+    const char *sync = strcmp(v->name, "HA_SYNC_COUNT") == 0 ? declared(from, "HA_SYNC") : NULL;
+
+    if (value == NULL && sync != NULL && strcmp(sync, "off") == 0) {
+        return ""; /* the environment's count went with the environment's mode */
+    }
+    return value != NULL ? value : file_value(from->file, v->name);
+}
+
+int
+config_live_read(const struct config *running,
+                 const struct config_file *file,
+                 const struct document *doc,
+                 struct document_place place,
+                 struct config *out,
+                 struct err *err)
+{
+    const struct sources from = {file, doc, place};
+    uint8_t mask = 0;
+    int rc;
+
+    memset(out, 0, sizeof *out);
+    out->core = running->core;
+    config_env_overlay(look_up, &from);
+    rc = config_read_changeable(out, err);
+    config_env_overlay(NULL, NULL);
+    for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
+        mask |= declared(&from, pin_variable(pin)) != NULL ? PIN_BIT(pin) : 0;
+    }
+    out->core.pins = pins_take(&out->core.declaration, mask);
+    out->core.has_pins = doc != NULL;
+    out->core.declaration = running->core.declaration;
+    out->core.lapse_ms = running->core.lapse_ms;
+    return rc;
+}
+
+int
+config_live_begin(struct config *config, struct err *err)
+{
+    static struct config read;
+    const struct document_place place = {.address = config->core.address};
+    const char *labels = config_env("HA_NODE_LABELS");
+
+    if (labels != NULL && config_tags_judge_labels(labels, &config->core, err) != HA_OK) {
+        return err_prefix(err, "the labels database.* of the nodes");
+    }
+    if (config_text("HA_SETTINGS_FILE", "", config->settings_path, CONFIG_PATH_MAX, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    if (config->settings_path[0] == 0) {
+        return HA_OK;
+    }
+    if (config_live_read_file(config->settings_path, &config->file, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    if (config_live_read(config, &config->file, NULL, place, &read, err) != HA_OK) {
+        return err_prefix(err, "HA_SETTINGS_FILE=%s", config->settings_path);
+    }
+    return HA_OK;
+}
+
+/* ---- a change of the document ---- */
+
+static int
+check_entry(const struct document_entry *entry, struct err *err)
+{
+    const struct config_variable *v = find_live(entry->name, strlen(entry->name), err);
+
+    if (v == NULL) {
+        return HA_EINVAL;
+    }
+    if (v->live == LIVE_TAG) {
+        return err_set(
+            err, HA_EINVAL, "%s is a tag of one member; allowed: hactl tags set", v->name);
+    }
+    if (v->live == LIVE_CLUSTER && strcmp(entry->scope, DOCUMENT_SCOPE_ALL) != 0) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s is the same for all members; allowed: without --on and --role",
+                       v->name);
+    }
+    if (entry->value[0] == 0) {
+        return err_set(
+            err, HA_EINVAL, "%s: the value is empty; allowed: hactl settings unset", v->name);
+    }
+    return HA_OK;
+}
+
+int
+config_live_judge(const struct config *running,
+                  const struct declaration *deployed,
+                  const struct document *before,
+                  const struct document *candidate,
+                  struct err *err)
+{
+    static struct config read;
+    struct declaration d = *deployed;
+    struct document_entry entry;
+    uint32_t slot_ttl_ms = 0;
+
+    for (size_t at = 0; document_next(candidate, &at, &entry);) {
+        if (entry.section == DOCUMENT_AGENT && check_entry(&entry, err) != HA_OK) {
+            return HA_EINVAL;
+        }
+    }
+    for (size_t i = 0; i < 2 * (size_t)d.n_members; i++) {
+        const struct document_place place = {d.members[i / 2].address, i % 2 == 0};
+
+        if (config_live_read(running, &running->file, candidate, place, &read, err) != HA_OK) {
+            return HA_EINVAL;
+        }
+        if (read.core.slot_ttl_ms != 0 &&
+            (slot_ttl_ms == 0 || read.core.slot_ttl_ms < slot_ttl_ms)) {
+            slot_ttl_ms = read.core.slot_ttl_ms;
+        }
+    }
+    pins_lay_over(&read.core.pins, &d);
+    if (declaration_fault(&d) != NULL) {
+        return err_set(err, HA_EINVAL, "%s", declaration_fault(&d));
+    }
+    return config_tags_judge(before, candidate, &d, slot_ttl_ms, err);
+}

@@ -1,0 +1,152 @@
+/*
+ * Variables that are not for the agent, but for init scripts and for the server's tools.
+ */
+#include "agent/config/config_internal.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/names.h"
+#include "trust/secrets/key.h"
+
+#define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
+#define VALUE_MAX 32768 /* a PGP key of WAL-G fits */
+
+/* Why a variable cannot be passed on; NULL when it can. */
+static const char *
+fault_of(const char *name, size_t len)
+{
+    if (len == 0 || strspn(name, LETTERS) < len || (name[0] >= '0' && name[0] <= '9')) {
+        return "not the name of a variable";
+    }
+    return config_env_is_reserved(name, len) ? "a variable of Hawser or of libpq" : NULL;
+}
+
+static int
+read_list(const char *variable, char *out, size_t size, struct err *err)
+{
+    const char *at = out;
+
+    if (config_text(variable, "", out, size, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    for (size_t len; (len = names_next(&at)) > 0; at += len) {
+        const char *fault = fault_of(at, len - (at[len - 1] == '*'));
+
+        if (fault != NULL) {
+            const size_t shown = strcspn(at, "=") < len ? strcspn(at, "=") + 1 : len;
+
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s: %.*s: %s; allowed: other names, or their beginnings with a *",
+                           variable,
+                           (int)(shown < 64 ? shown : 64),
+                           at,
+                           fault);
+        }
+    }
+    return HA_OK;
+}
+
+static bool
+is_a_secret(const struct secrets *secrets, const char *value)
+{
+    for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        for (unsigned g = 0; g < secrets->of[p].n; g++) {
+            if (strcmp(secrets->of[p].generations[g].bytes, value) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The text of a file without its last line ends; else why there is none. */
+static const char *
+read_value(int dir, const char *name, char value[VALUE_MAX])
+{
+    const int fd = openat(dir, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    ssize_t len = fd < 0 ? -1 : read(fd, value, VALUE_MAX);
+    const char *fault = len < 0 ? strerror(errno) : NULL;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (len < 0 || len == VALUE_MAX) {
+        return len < 0 ? fault : "longer than 32 kB";
+    }
+    while (len > 0 && (value[len - 1] == '\n' || value[len - 1] == '\r')) {
+        len--;
+    }
+    value[len] = '\0';
+    return len == 0 ? "empty" : strlen(value) != (size_t)len ? "it contains a NUL byte" : NULL;
+}
+
+static int
+add_file(const struct config *config, int dir, const char *name, struct err *err)
+{
+    static char value[VALUE_MAX];
+    const char *fault = fault_of(name, strlen(name));
+
+    if (fault == NULL) {
+        fault = read_value(dir, name, value);
+    }
+    if (fault == NULL && is_a_secret(&config->secrets, value)) {
+        fault = "it contains a secret of the cluster";
+    }
+    if (fault == NULL && !config_env_add(name, value)) {
+        fault = "the environment sets that variable as well";
+    }
+    key_wipe(value, sizeof value);
+    return fault == NULL ? HA_OK
+                         : err_set(err,
+                                   HA_EINVAL,
+                                   "HA_ENV_DIR: %.64s: %s; allowed: a text file for each variable "
+                                   "of another program",
+                                   name,
+                                   fault);
+}
+
+static int
+read_directory(const struct config *config, struct err *err)
+{
+    const char *path = config_env("HA_ENV_DIR");
+    DIR *dir = path == NULL ? NULL : opendir(path);
+    const struct dirent *entry;
+    int rc = HA_OK;
+
+    if (dir == NULL) {
+        return path == NULL ? HA_OK
+                            : err_set(err,
+                                      HA_EINVAL,
+                                      "HA_ENV_DIR=%s: %s; allowed: a readable directory",
+                                      path,
+                                      strerror(errno));
+    }
+    while (rc == HA_OK && (entry = readdir(dir)) != NULL) {
+        if (entry->d_name[0] != '.') {
+            rc = add_file(config, dirfd(dir), entry->d_name, err);
+        }
+    }
+    (void)closedir(dir);
+    return rc;
+}
+
+int
+config_read_passed(struct config *out, struct err *err)
+{
+    const size_t used = strlen(CONFIG_SERVER_ENV " ");
+    char of_scripts[CONFIG_TEXT_MAX];
+
+    memcpy(out->server_env, CONFIG_SERVER_ENV " ", used);
+    if (read_list("HA_SERVER_ENV", out->server_env + used, CONFIG_TEXT_MAX - used, err) != HA_OK ||
+        read_list("HA_INITDB_ENV", of_scripts, sizeof of_scripts, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    return read_directory(out, err);
+}

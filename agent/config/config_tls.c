@@ -1,0 +1,105 @@
+/*
+ * Certificates: where they come from. What the files contain is judged in trust/.
+ */
+#include "agent/config/config_internal.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+static int
+check_needed(const char *name, const char *needed, struct err *err)
+{
+    if (config_env(name) != NULL && config_env(needed) == NULL) {
+        return err_set(err, HA_EINVAL, "%s is set, but %s is not; allowed: both", name, needed);
+    }
+    return HA_OK;
+}
+
+static int
+read_files(struct trust_config *t, struct err *err)
+{
+    const struct {
+        const char *name;
+        char *path;
+        const char *needs[2];
+    } files[] = {
+        {"HA_TLS_CA_FILE", t->ca_file, {NULL}},
+        {"HA_TLS_CERT_FILE", t->cert_file, {"HA_TLS_KEY_FILE", "HA_TLS_CA_FILE"}},
+        {"HA_TLS_KEY_FILE", t->key_file, {"HA_TLS_CERT_FILE"}},
+        {"HA_TLS_POSTGRES_CERT_FILE",
+         t->postgres_cert_file,
+         {"HA_TLS_POSTGRES_KEY_FILE", "HA_TLS_CA_FILE"}},
+        {"HA_TLS_POSTGRES_KEY_FILE", t->postgres_key_file, {"HA_TLS_POSTGRES_CERT_FILE"}},
+    };
+    int rc = HA_OK;
+
+    for (size_t i = 0; rc == HA_OK && i < HA_COUNT_OF(files); i++) {
+        rc = config_text(files[i].name, "", files[i].path, TRUST_PATH_MAX, err);
+        for (size_t j = 0; rc == HA_OK && j < 2 && files[i].needs[j] != NULL; j++) {
+            rc = check_needed(files[i].name, files[i].needs[j], err);
+        }
+    }
+    return rc;
+}
+
+static int
+read_names(struct config *out, struct err *err)
+{
+    const char *node = out->core.name;
+    char more[TRUST_NAMES_MAX - sizeof out->core.name - 1];
+
+    if (config_text("HA_TLS_NAMES", "", more, sizeof more, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    if (trust_names_check(more, TRUST_AGENT, err) != HA_OK) {
+        (void)err_prefix(err, "HA_TLS_NAMES");
+        return HA_EINVAL;
+    }
+    /* A node may be called anything, and is not refused for it. */
+    if (trust_names_check(node, TRUST_AGENT, NULL) != HA_OK) {
+        node = "";
+    }
+    (void)snprintf(out->trust.names, sizeof out->trust.names, "%s %s", node, more);
+    return HA_OK;
+}
+
+static void
+warn_if_exposed(struct config *out, const char *name, const char *path)
+{
+    struct stat st;
+
+    if (stat(path, &st) == 0 && (st.st_mode & (S_IRGRP | S_IROTH)) != 0) {
+        config_warn(out,
+                    "%s=%.100s: other users can read it (mode %04o); set mode 0400",
+                    name,
+                    path,
+                    (unsigned)st.st_mode & 0777);
+    }
+}
+
+int
+config_read_tls(struct config *out, struct err *err)
+{
+    static const char *const CHOICES[] = {"optional", "required", NULL};
+    const char *clients = config_env("HA_CLIENT_TLS");
+    struct trust_config *t = &out->trust;
+    uint8_t is_required = 0;
+
+    if (read_files(t, err) != HA_OK || read_names(out, err) != HA_OK ||
+        (clients != NULL &&
+         config_parse_choice("HA_CLIENT_TLS", clients, CHOICES, &is_required, err) != HA_OK)) {
+        return HA_EINVAL;
+    }
+    out->is_client_tls_required = is_required != 0;
+    (void)snprintf(t->address, sizeof t->address, "%s", out->core.address);
+    warn_if_exposed(out, "HA_TLS_KEY_FILE", t->key_file);
+    warn_if_exposed(out, "HA_TLS_POSTGRES_KEY_FILE", t->postgres_key_file);
+    if (out->core.kind == MEMBER_DATABASE && t->key_file[0] != '\0' &&
+        t->postgres_key_file[0] == '\0') {
+        config_warn(out,
+                    "HA_TLS_KEY_FILE is PostgreSQL's key as well, so an SQL superuser can read it "
+                    "and pass as this agent's HTTP port; set HA_TLS_POSTGRES_CERT_FILE and "
+                    "HA_TLS_POSTGRES_KEY_FILE");
+    }
+    return HA_OK;
+}

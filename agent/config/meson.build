@@ -1,0 +1,17 @@
+config_sources = files(
+  'config.c',
+  'config_backup.c',
+  'config_env.c',
+  'config_find.c',
+  'config_hooks.c',
+  'config_http.c',
+  'config_live.c',
+  'config_members.c',
+  'config_passed.c',
+  'config_rebuild.c',
+  'config_secret.c',
+  'config_site.c',
+  'config_tags.c',
+  'config_tls.c',
+  'config_value.c',
+)

@@ -1,0 +1,574 @@
+/*
+ * The governor: the duty of a ready Raft leader to found, to keep the members
+ * what the declaration says, and to appoint. docs/internals/protocol.md, section 4.
+ *
+ * It never makes anything safe: that is the promises' work. It only must not
+ * take a reign from a holder that may still live.
+ */
+#include "agent/core/failover/governor.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/bootstrap/governor_first.h"
+#include "agent/core/bootstrap/rules_rebuild.h"
+#include "agent/core/failover/governor_position.h"
+#include "agent/core/failover/governor_sync.h"
+#include "agent/core/failover/governor_timeline.h"
+#include "agent/core/failover/loss.h"
+#include "agent/core/membership/governor_members.h"
+#include "agent/core/replication/candidate.h"
+#include "agent/core/replication/copies.h"
+#include "agent/core/site/site.h"
+#include "agent/core/switchover/governor_handover.h"
+#include "agent/core/upgrade/governor_level.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/proposer.h"
+#include "agent/core/wal/governor_mile.h"
+#include "base/level.h"
+#include "base/require.h"
+#include "store/state/voters.h"
+
+#define MOST_WAL "the primary is gone; this one has the most WAL"
+#define FREEZE_PATIENCE_MS 5000   /* for a standby that answers but cannot disconnect */
+#define FETCH_PATIENCE_MS 30000   /* for a declared member to get what an undeclared one has */
+#define PROOF_PATIENCE_MS 1000    /* for a standby to report the last record of a planned stop */
+#define DEMOTED_PATIENCE_MS 15000 /* the same where no client waits: the old primary has it */
+#define HANDOVERS_OFF_MAX 7       /* that count: the longest pause is about ten minutes */
+#define TRANSFER_EVERY_MS 5000
+#define LEASE_FIRST_MS 1000
+
+static void
+freeze(struct core *core)
+{
+    if (core->governor.freeze_reign != core->state.reign) {
+        core->governor.freeze_reign = core->state.reign;
+        core->governor.freeze_at = core->now;
+        core->governor.fetch_member = 0;
+        core->governor.is_surplus_given_up = false;
+        core->governor.freeze_generation = core->state.generation;
+    }
+}
+
+/* The standbys may follow the holder again: nobody is being chosen any more. */
+static void
+thaw(struct core *core)
+{
+    core->governor.freeze_reign = 0;
+    core->governor.fetch_member = 0;
+    core->governor.fetch_from = 0;
+    core->governor.fetch_lsn = 0;
+}
+
+/* Names the reign and the synchronous epoch that it believes in: the log refuses it when either has
+ * changed meanwhile. */
+static void
+appoint(struct core *core, struct effect_list *fx, const struct candidate *c, const char *why)
+{
+    struct command cmd = {.type = COMMAND_APPOINT};
+
+    REQUIRE(c->is_fresh && member_is_current(c->member), "a member that is here is appointed");
+    REQUIRE(!core->state.is_paused, "while a cluster is paused nobody is appointed");
+    cmd.appoint.reign = core->state.reign + 1;
+    cmd.appoint.holder = c->member->id;
+    cmd.appoint.epoch = core->state.sync_epoch;
+    cmd.appoint.wall_ms = core->wall_ms;
+    cmd.appoint.mile = governor_mile_record(core, c);
+    cmd.appoint.lsn = governor_whole_lsn(core, c);
+    (void)snprintf(cmd.appoint.why, sizeof cmd.appoint.why, "%s", why);
+    if (effect_propose(core, fx, &cmd)) {
+        governor_explain(core, fx, RULE_APPOINTING, c->member->address, why);
+    }
+}
+
+/* ---- failover ---- */
+
+/* True when every candidate that answers has disconnected from the old primary. */
+static bool
+is_frozen(const struct core *core, const struct candidate *list, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (list[i].unfit == NULL && !candidate_is_frozen(core, &list[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* After a planned stop it is known what the successor must have: no need to freeze anybody. */
+static const struct candidate *
+proven_successor(const struct core *core, const struct candidate *list, size_t n)
+{
+    const struct state *s = &core->state;
+    const struct candidate *d = candidate_declared(core, list, n);
+    const struct candidate *to = candidate_find(list, n, s->handover);
+
+    /* Of a reign whose timeline is not on record nobody can have the writes: a position on the
+     * timeline before proves nothing. */
+    if (!s->is_vacant || s->final_lsn == 0 || !s->is_opened) {
+        return NULL;
+    }
+    if (to != NULL && to->unfit == NULL && to->status->pg.replay_lsn > s->final_lsn) {
+        return to;
+    }
+    if (d != NULL && d->unfit == NULL && d->status->pg.replay_lsn > s->final_lsn) {
+        return d;
+    }
+    to = NULL;
+    for (size_t i = 0; s->declaration.failover == FAILOVER_AUTO && i < n; i++) {
+        if (list[i].unfit == NULL && list[i].member->id != s->holder &&
+            list[i].status->pg.replay_lsn > s->final_lsn &&
+            (to == NULL || (list[i].is_listed && !to->is_listed))) {
+            to = &list[i];
+        }
+    }
+    return to;
+}
+
+/* HA_FAILOVER=auto prefers a member that stays to one that is to be removed, whatever either has:
+ * it fetches the difference, for which it has half a minute. */
+static const struct candidate *
+choice(const struct core *core, const struct candidate *list, size_t n)
+{
+    const struct candidate *listed = candidate_best_listed(core, list, n);
+    const bool is_patient = mono_sub(core->now, core->governor.freeze_at) < FETCH_PATIENCE_MS;
+
+    return listed != NULL && is_patient ? listed : candidate_best(core, list, n);
+}
+
+/* For how long `to` has got nothing of what it fetches. */
+static int64_t
+fetch_still_ms(struct core *core, const struct candidate *to)
+{
+    struct governor *g = &core->governor;
+
+    if (g->fetch_member != to->member->id || g->fetched_lsn != to->status->pg.lsn) {
+        g->fetched_lsn = to->status->pg.lsn;
+        g->fetched_at = core->now;
+    }
+    return mono_sub(core->now, g->fetched_at);
+}
+
+/* True when `to` lacks something that `most` has, and gets it from there first. Only an operator
+ * gives up what it cannot get. */
+static bool
+fetches(struct core *core,
+        struct effect_list *fx,
+        const struct candidate *to,
+        const struct candidate *most)
+{
+    const int64_t still_ms = fetch_still_ms(core, to);
+
+    REQUIRE(core->governor.freeze_reign == core->state.reign,
+            "WAL is fetched from a standby that was asked to freeze");
+    if (to == most || !candidate_has_more(&most->status->pg, &to->status->pg)) {
+        if (to->status->pg.lsn < core->governor.fetch_lsn) { /* its source is gone */
+            core->governor.fetch_member = 0;
+        }
+        return false;
+    }
+    if (governor_is_accepted(core, to) &&
+        (most->status->pg.lacks_snapshot || still_ms >= FREEZE_PATIENCE_MS)) {
+        return false;
+    }
+    if (most->status->pg.lacks_snapshot) { /* it refuses WAL senders, too */
+        core->governor.fetch_member = 0;
+        governor_explain(core, fx, RULE_SOURCE_CLOSED, most->member->address);
+        return true;
+    }
+    core->governor.fetch_member = to->member->id;
+    core->governor.fetch_from = most->member->id;
+    core->governor.fetch_lsn = most->status->pg.lsn;
+    if (still_ms > FETCH_PATIENCE_MS) {
+        governor_explain(core, fx, RULE_BEST_COPY_STUCK, most->member->address);
+    } else {
+        governor_explain(
+            core, fx, RULE_SUCCESSOR_FETCHES, to->member->address, most->member->address);
+    }
+    return true;
+}
+
+/* The limits end no last mile without which nobody could be appointed. */
+static void
+appoint_unless_short(struct core *core,
+                     struct effect_list *fx,
+                     const struct candidate *to,
+                     const char *why)
+{
+    if (governor_is_short(core, fx, to)) {
+        governor_mile_insists(core, to);
+    } else {
+        appoint(core, fx, to, why);
+    }
+}
+
+/* The successor first gets what any member that answers has more (S2). */
+static void
+complete(struct core *core, struct effect_list *fx, const struct candidate *to, const char *why)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list_all(core, all);
+
+    REQUIRE(core->state.sync_count == 0,
+            "INV-9: the most WAL decides alone where commits waited for nobody");
+    if (fetches(core, fx, to, copies_fullest(core, all, n, to)) ||
+        governor_mile_waits(core, fx, to)) {
+        return;
+    }
+    if (governor_is_accepted(core, to) || !copies_are_awaited(core, fx, to)) {
+        appoint_unless_short(core, fx, to, why);
+    }
+}
+
+/* HA_FAILOVER=declared appoints the declared primary and nobody else. */
+static void
+choose_declared(struct core *core, struct effect_list *fx, const struct candidate *d)
+{
+    if (d == NULL || d->unfit != NULL) {
+        governor_explain(core,
+                         fx,
+                         RULE_DECLARED_UNFIT,
+                         core->state.declaration.primary,
+                         d == NULL ? "it is not a member" : d->unfit);
+        return;
+    }
+    complete(core, fx, d, "the primary is gone; this one is declared");
+}
+
+/* `most` has all that the guarantee covers. A member that no commit waits for, such as a reader,
+ * may have more, of sessions that wait for nobody. It is the source while its WAL arrives. */
+static const struct candidate *
+source_of_surplus(struct core *core,
+                  struct candidate all[HA_MEMBER_SLOTS],
+                  const struct candidate *to,
+                  const struct candidate *most)
+{
+    const struct candidate *fullest =
+        copies_fullest(core, all, candidates_list_all(core, all), most);
+    struct governor *g = &core->governor;
+
+    if (fullest == most || !candidate_can_send(core, fullest)) {
+        return most;
+    }
+    g->is_surplus_given_up |= fetch_still_ms(core, to) >= FREEZE_PATIENCE_MS;
+    return g->is_surplus_given_up ? most : fullest;
+}
+
+/* Commits were synchronous: nobody is chosen who might lack an acknowledged write. */
+static void
+choose_synchronous(struct core *core,
+                   struct effect_list *fx,
+                   const struct candidate *list,
+                   size_t n,
+                   const struct candidate *d)
+{
+    const bool is_auto = core->state.declaration.failover == FAILOVER_AUTO;
+    const struct candidate *to = is_auto ? choice(core, list, n) : d;
+    const struct candidate *most;
+    struct candidate all[HA_MEMBER_SLOTS];
+    struct loss loss;
+
+    REQUIRE(core->governor.freeze_reign == core->state.reign,
+            "INV-9: the standbys are asked to freeze before one is chosen");
+    if (!governor_is_sure(core, fx, list, n, &most)) {
+        return;
+    }
+    if (to == NULL || to->unfit != NULL) {
+        governor_explain(core,
+                         fx,
+                         RULE_DECLARED_UNFIT,
+                         to == NULL ? "a standby" : to->member->address,
+                         to == NULL ? "none is fit" : to->unfit);
+        return;
+    }
+    if (fetches(core, fx, to, source_of_surplus(core, all, to, most))) {
+        return;
+    }
+    core->governor.fetch_member = 0;
+    if (!candidate_is_frozen(core, to)) {
+        governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+        return;
+    }
+    if (governor_mile_waits(core, fx, to)) {
+        return;
+    }
+    loss_judge(core, to, false, &loss);
+    if (loss.commits != LOSS_NEWEST) {
+        appoint_unless_short(
+            core, fx, to, "the primary is gone; this one has every acknowledged write");
+    } else if (governor_is_accepted(core, to) || !copies_are_awaited(core, fx, to)) {
+        appoint_unless_short(core, fx, to, MOST_WAL); /* the guarantee had been set aside */
+    }
+}
+
+/* The standbys restart after an accept. The member whose data were accepted is waited for. */
+static bool
+awaits_accepted(const struct core *core, const struct candidate *list, size_t n)
+{
+    const struct state *s = &core->state;
+    const struct member *m = state_member_at(s, s->history[s->n_history - 1].holder_address);
+    const struct candidate *c = m == NULL ? NULL : candidate_find(list, n, m->id);
+
+    return state_is_accepting(s) && c != NULL && c->is_fresh && !candidate_is_frozen(core, c) &&
+           core->governor.fetch_member != c->member->id && !c->status->is_leaving &&
+           !rule_waits_for_operator(c->status->rule) &&
+           (c->status->pg.run != PG_RUN_STOPPED || c->status->rule != RULE_NO_SOURCE ||
+            c->status->reign != s->reign);
+}
+
+static void
+choose_unfit(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
+{
+    const struct candidate *c = site_best_unfit(core, list, n);
+
+    if (c == NULL || mono_sub(core->now, core->governor.freeze_at) < FREEZE_PATIENCE_MS) {
+        governor_explain(core, fx, RULE_NO_STANDBY_FIT);
+    } else {
+        appoint(core, fx, c, "no standby is fit; this one gets its data from the other site");
+    }
+}
+
+static const char *
+why_planned(const struct state *s)
+{
+    if (state_is_demoting(s)) {
+        return "the cluster is demoted";
+    }
+    if (s->site.follows_from == 0 && !site_wrote_last(s) && s->site.changes != 0) {
+        return "the cluster is promoted";
+    }
+    return s->handover != 0 ? "handover" : "planned shutdown of the primary";
+}
+
+static void
+choose(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
+{
+    const struct state *s = &core->state;
+    const struct candidate *d = candidate_declared(core, list, n);
+    const struct candidate *best = candidate_best(core, list, n);
+
+    REQUIRE(core->governor.freeze_reign == s->reign, "the standbys freeze before one is chosen");
+    if (awaits_accepted(core, list, n)) {
+        governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+        return;
+    }
+    if (best == NULL && state_is_following(s)) {
+        choose_unfit(core, fx, list, n);
+        return;
+    }
+    if (best == NULL) {
+        governor_go_back(core, fx, list, n);
+        return;
+    }
+    if (!is_frozen(core, list, n) &&
+        mono_sub(core->now, core->governor.freeze_at) < FREEZE_PATIENCE_MS &&
+        core->governor.fetch_member == 0) {
+        governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+        return;
+    }
+    if (s->sync_count != 0) {
+        choose_synchronous(core, fx, list, n, d);
+    } else if (s->declaration.failover == FAILOVER_DECLARED) {
+        choose_declared(core, fx, d);
+    } else {
+        complete(core, fx, choice(core, list, n), MOST_WAL);
+    }
+}
+
+/* A holder that has not given its reign back goes on by itself when it is here. */
+static bool
+misses_last_primary(const struct core *core, const struct candidate *list, size_t n)
+{
+    const struct candidate *holder = candidate_find(list, n, core->state.holder);
+
+    return !core->state.is_vacant || (holder != NULL && !holder->is_fresh);
+}
+
+/* Before one is chosen the standbys disconnect from the old primary: what they have does not change
+ * any more then, and that primary can finish no synchronous commit behind the choice. */
+void
+governor_fail_over(struct core *core, struct effect_list *fx)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+    const struct state *s = &core->state;
+    const struct candidate *d = candidate_declared(core, list, n);
+    const struct candidate *proven = proven_successor(core, list, n);
+    const struct candidate *to = candidate_find(list, n, s->handover);
+
+    REQUIRE(s->reign != 0 && !s->is_paused,
+            "a failover ends a reign of a cluster that is not paused");
+    if (proven != NULL) {
+        appoint(core, fx, proven, why_planned(s));
+        return;
+    }
+    if (s->is_vacant && s->final_lsn != 0 &&
+        mono_sub(core->now, core->vacant_seen_at) <
+            (state_is_demoting(s) ? DEMOTED_PATIENCE_MS : PROOF_PATIENCE_MS)) {
+        governor_explain(core,
+                         fx,
+                         RULE_LAST_RECORD_UNSEEN,
+                         to == NULL          ? "none has reported it"
+                         : to->unfit != NULL ? to->unfit
+                                             : to->member->address);
+        return;
+    }
+    if (s->declaration.failover == FAILOVER_DECLARED && !s->is_vacant && d != NULL &&
+        d->member->id == s->holder) {
+        thaw(core);
+        governor_explain(core, fx, RULE_PRIMARY_LOST, d->member->address);
+        return;
+    }
+    if (s->declaration.failover == FAILOVER_AUTO && misses_last_primary(core, list, n) &&
+        candidates_are_in_boot_grace(core, list, n)) {
+        governor_explain(core, fx, RULE_BOOT_GRACE);
+        return;
+    }
+    freeze(core);
+    choose(core, fx, list, n);
+}
+
+/* ---- Raft's own leader ---- */
+
+static bool
+is_voting_member(const struct core *core, uint64_t id)
+{
+    const struct member *m = state_member(&core->state, id);
+
+    return m != NULL && member_votes(m);
+}
+
+/* Losing the primary should cost no election, nor should the end of an agent. One that was removed
+ * cannot take itself out of Raft: another must lead for that. Never one that is leaving: its
+ * successor would wait for an election to hear that its reign is open. */
+static void
+move_leadership(struct core *core, struct effect_list *fx)
+{
+    const bool is_removed = !is_voting_member(core, core->durable.id);
+    /* A switchover that finds Raft without a leader is called off. And the first lease of a reign
+     * would wait for the disks behind the votes. */
+    const bool is_due = (core_is_holder(core) && core->state.handover == 0 &&
+                         mono_sub(core->now, core->reign_seen_at) >= LEASE_FIRST_MS) ||
+                        core_is_stopping(core);
+    /* A state's index may count barriers behind its last command, and then no other reaches it. */
+    const bool is_overdue =
+        is_removed && mono_sub(core->now, core->leader_since) >= TRANSFER_EVERY_MS;
+    struct effect *e;
+
+    if (!(is_removed || (is_due && core_majority(core) >= 2)) || core->raft.is_changing ||
+        mono_sub(core->now, core->governor.transfer_at) < TRANSFER_EVERY_MS ||
+        mono_sub(core->now, core->leader_since) < STATUS_FRESH_MS) {
+        return;
+    }
+    for (uint32_t i = 0; i < core->raft.n_servers; i++) {
+        const uint64_t id = core->raft.servers[i].id;
+        const struct peer_view *p = core_peer(core, id);
+
+        if (id != core->durable.id && core->raft.servers[i].is_voter &&
+            is_voting_member(core, id) && peer_is_fresh(core, p) && p->status.id == id &&
+            !p->status.is_leaving &&
+            p->status.raft_applied >= (is_overdue ? 1 : core->state_index)) {
+            core->governor.transfer_at = core->now;
+            e = effect_push(fx, EFFECT_RAFT_TRANSFER);
+            e->raft_server.id = id;
+            (void)snprintf(e->raft_server.address, HA_ADDRESS_MAX, "%s", p->address);
+            return;
+        }
+    }
+}
+
+/* At a level that the other founders speak: without them there may be no majority. */
+static void
+found_cluster(struct core *core, struct effect_list *fx)
+{
+    struct command c = {.type = COMMAND_FOUND, .level = level_of_founding()};
+
+    for (size_t i = 0; i < core->n_peers; i++) {
+        const struct peer_view *p = &core->peers[i];
+        const uint8_t level = p->is_heard ? p->status.level_highest : p->probe.level_highest;
+
+        if (level_is_spoken(level) && level < c.level &&
+            declaration_fits_level(&core->config.declaration, level) &&
+            declaration_lists(&core->config.declaration, p->address)) {
+            c.level = level;
+        }
+    }
+    c.found.cluster_id = core->config.random;
+    c.found.declaration = core->config.declaration;
+    (void)effect_propose(core, fx, &c);
+}
+
+void
+governor_step(struct core *core, struct effect_list *fx)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    size_t n;
+
+    governor_mile_rest(core);
+    if (!core->raft.is_ready || !mono_reached(core->now, core->tilt_until) ||
+        core->durable.is_recovering) {
+        thaw(core);
+        governor_explain_nothing(core);
+        return;
+    }
+    if (core->state.cluster_id == 0) {
+        found_cluster(core, fx);
+        return;
+    }
+    move_leadership(core, fx);
+    if (!is_voting_member(core, core->durable.id)) {
+        thaw(core);
+        governor_explain(core, fx, RULE_LEADER_REMOVED);
+        return;
+    }
+    governor_members(core, fx);
+    governor_level(core, fx);
+    rebuild_expire(core, fx);
+    n = candidates_list(core, list);
+    if (!core->state.is_paused && governor_is_first_due(core, list, n)) {
+        const struct candidate *first = governor_choose_first(core, fx, list, n);
+
+        if (first != NULL) {
+            appoint(core, fx, first, "the first reign: the declared primary");
+        }
+        return;
+    }
+    if (core_lacks_grants(core)) {
+        thaw(core);
+        governor_explain(core, fx, RULE_GRANTS_MISSING);
+        return;
+    }
+    if (governor_take_vacancy(core, fx, list, n)) {
+        return;
+    }
+    if (core->state.reign != 0 && !core->state.is_vacant && !candidates_say_lapsed(core, list, n)) {
+        if (candidates_may_freeze_early(core, list, n)) {
+            freeze(core);
+            governor_explain(core, fx, RULE_FREEZING_STANDBYS);
+            return;
+        }
+        thaw(core);
+        governor_keep_or_hand_over(core, fx, list, n);
+        return;
+    }
+    if (core->state.is_paused) {
+        thaw(core);
+        governor_explain(core, fx, RULE_PAUSED);
+        return;
+    }
+    governor_fail_over(core, fx);
+}
+
+void
+governor_on_handover_off(struct core *core)
+{
+    struct governor *g = &core->governor;
+
+    if (g->off_reign != core->state.reign || g->off_generation != core->state.generation) {
+        g->off_reign = core->state.reign;
+        g->off_generation = core->state.generation;
+        g->n_handovers_off = 0;
+    }
+    g->n_handovers_off += g->n_handovers_off < HANDOVERS_OFF_MAX;
+    g->handover_after = mono_add(core->now, HANDOVER_PAUSE_MS);
+}

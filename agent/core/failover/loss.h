@@ -1,0 +1,38 @@
+/*
+ * loss.h - what a change of the primary would lose, from the facts (S2).
+ *
+ * Whatever tells an operator that nothing is lost asks here: readiness, plans, the guarantee, and
+ * the advice in the status.
+ *
+ * Memory: plain data.
+ * Errors: none.
+ */
+#ifndef HA_CORE_LOSS_H
+#define HA_CORE_LOSS_H
+
+#include "agent/core/replication/candidate.h"
+
+#define LOSS_WORDS_MAX 352
+#define LOSS_UNLOGGED "the rows of unlogged tables"
+
+enum loss_commits {
+    LOSS_NONE = 0,       /* the successor has, or gets, the last record */
+    LOSS_UNACKNOWLEDGED, /* it has every commit that was acknowledged */
+    LOSS_NEWEST,         /* acknowledged ones may be missing */
+};
+
+struct loss {
+    uint8_t commits;            /* enum loss_commits */
+    uint64_t bytes;             /* LOSS_NEWEST: the WAL that the successor is known to lack */
+    char slots[PG_PENDING_MAX]; /* the logical ones that no standby has; "" = none */
+    bool has_unlogged_rows;
+    char text[LOSS_WORDS_MAX]; /* all that is lost; "" = nothing */
+};
+
+/* If `to` took over; NULL: whoever does. `is_switchover`: from a primary that hands over. */
+void loss_judge(const struct core *core,
+                const struct candidate *to,
+                bool is_switchover,
+                struct loss *out);
+
+#endif

@@ -1,0 +1,268 @@
+#include "agent/core/failover/readiness.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/failover/loss.h"
+#include "agent/core/failover/plan.h"
+#include "agent/core/io/rules.h"
+#include "agent/core/replication/candidate.h"
+#include "base/require.h"
+#include "store/state/sync.h"
+
+struct cluster {
+    const struct core *core;
+    struct candidate list[HA_MEMBER_SLOTS];
+    size_t n;
+    const struct candidate *holder;
+};
+
+static void say(struct readiness *out, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+static void
+say(struct readiness *out, const char *fmt, ...)
+{
+    const size_t len = strlen(out->text);
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(out->text + len, sizeof out->text - len, fmt, args);
+    va_end(args);
+}
+
+static const char *
+name_of(const struct candidate *c)
+{
+    return c->member->name[0] != 0 ? c->member->name : c->member->address;
+}
+
+static bool
+is_serving(const struct cluster *cl)
+{
+    const struct state *s = &cl->core->state;
+    const struct candidate *h = cl->holder;
+
+    return s->is_opened && !s->is_vacant && h != NULL && h->is_fresh &&
+           h->status->reign == s->reign && h->status->lease_left_ms > 0 &&
+           core_suits_holder(cl->core, &h->status->pg);
+}
+
+/* A member that Raft has not taken in yet, or that cannot write down a promise, elects nobody. */
+static bool
+votes(const struct core *core, const struct candidate *c)
+{
+    for (uint32_t i = 0; c->is_fresh && i < core->raft.n_servers; i++) {
+        if (core->raft.servers[i].id == c->member->id) {
+            return core->raft.servers[i].is_voter && c->status->rule != RULE_STATE_DISK_FAILS;
+        }
+    }
+    return false;
+}
+
+/* Those of Raft that vote, or are to. */
+static size_t
+count_servers(const struct core *core)
+{
+    size_t n = 0;
+
+    for (uint32_t i = 0; i < core->raft.n_servers; i++) {
+        const struct member *m = state_member(&core->state, core->raft.servers[i].id);
+
+        n += core->raft.servers[i].is_voter || m == NULL || m->kind != MEMBER_READER;
+    }
+    return n;
+}
+
+/* What keeps any governor from choosing, or NULL. */
+static const char *
+why_no_election(const struct cluster *cl)
+{
+    const struct state *s = &cl->core->state;
+    unsigned n_left = 0;
+
+    if (core_self(cl->core) == NULL || !is_serving(cl)) {
+        return "there is no primary";
+    }
+    if (cl->holder->status->pg.rejects_clients) {
+        return "the primary rejects all clients (rule 620)";
+    }
+    if (s->is_paused) {
+        return "the cluster is paused (hactl resume)";
+    }
+    if (s->handover != 0) {
+        return "a switchover is under way";
+    }
+    if (cl->n <= core_majority(cl->core)) {
+        return "a failover needs three members, one of which may be a witness";
+    }
+    for (size_t i = 0; i < cl->n; i++) {
+        n_left += &cl->list[i] != cl->holder && votes(cl->core, &cl->list[i]);
+    }
+    if (n_left < core_majority(cl->core)) {
+        return "without the primary no majority would be left";
+    }
+    if (s->settled_generation != s->members_generation || count_servers(cl->core) != cl->n) {
+        return "the members are changing";
+    }
+    return NULL;
+}
+
+static bool
+is_guaranteed(const struct cluster *cl)
+{
+    const uint8_t phase = cl->holder->status->sync;
+    struct loss loss;
+
+    loss_judge(cl->core, NULL, false, &loss);
+    return loss.commits != LOSS_NEWEST && phase != SYNC_PHASE_NONE && phase != SYNC_PHASE_WAITING;
+}
+
+/* Why the governor's choice would not end well, or NULL. A few bytes of WAL decide between the fit
+ * standbys, so each of them must replay. */
+static const char *
+why_not_well(const struct cluster *cl, const struct candidate *to)
+{
+    const struct state *s = &cl->core->state;
+    const bool never_goes_alone = s->declaration.sync != SYNC_OFF && s->declaration.sync != SYNC_ON;
+    unsigned n_followers = 0;
+
+    for (size_t i = 0; i < cl->n; i++) {
+        const struct candidate *c = &cl->list[i];
+
+        if (c->unfit == NULL && c->status->pg.replay != PG_REPLAY_RUNS) {
+            return "a standby that may be chosen does not replay";
+        }
+        if (c->unfit == NULL && c->status->health > HEALTH_WELL) {
+            return "a standby that may be chosen is sick";
+        }
+        n_followers += c != to && c->is_fresh && !c->status->is_nosync &&
+                       candidate_why_held_up(&c->status->pg) == NULL;
+    }
+    if (!to->status->pg.is_streaming) {
+        return "the best standby does not stream";
+    }
+    if (state_is_following(s)) {
+        return NULL; /* nobody commits here */
+    }
+    if (s->declaration.sync != SYNC_OFF && !is_guaranteed(cl)) {
+        return "commits do not reach standbys as HA_SYNC says (hactl guarantee)";
+    }
+    if (never_goes_alone && n_followers < sync_count_wanted(s)) {
+        return "the successor's commits would wait for more standbys than are left";
+    }
+    return NULL;
+}
+
+/* Each member that is not as it should be, in its own words where it has some. */
+static void
+say_causes(const struct cluster *cl, struct readiness *out)
+{
+    for (size_t i = 0; i < cl->n; i++) {
+        const struct candidate *c = &cl->list[i];
+        const bool is_standby = c != cl->holder && c->member->kind == MEMBER_DATABASE;
+
+        if (!c->is_fresh) {
+            say(out, "; %s does not answer", name_of(c));
+        } else if (is_standby && c->status->delay_ms == 0 &&
+                   candidate_why_held_up(&c->status->pg) != NULL) {
+            say(out, "; %s: %s (rule %u)", name_of(c), c->status->why, c->status->rule);
+        } else if (is_standby && c->unfit != NULL) {
+            say(out, "; %s: %s", name_of(c), c->unfit);
+        } else if (is_standby && c->status->health > HEALTH_WELL) {
+            say(out, "; %s: %s", name_of(c), health_text(c->status->health));
+        }
+    }
+}
+
+static void
+say_ready(const struct cluster *cl, const struct candidate *to, struct readiness *out)
+{
+    struct loss loss;
+
+    REQUIRE(to->unfit == NULL, "only a fit standby is named as the successor");
+    out->is_ready = true;
+    out->successor = to->member->id;
+    out->is_lossless = is_guaranteed(cl);
+    say(out, "%s takes over", name_of(to));
+    if (out->needs_operator) {
+        say(out, " when you declare it");
+    }
+    if (candidate_backlog(&to->status->pg) != 0) {
+        say(out,
+            " after it has replayed %llu MB",
+            (unsigned long long)(candidate_backlog(&to->status->pg) >> 20));
+    }
+    if (state_is_following(&cl->core->state)) {
+        say(out, ", as the standby leader");
+        return;
+    }
+    loss_judge(cl->core, to, false, &loss);
+    out->lost_bytes = loss.bytes;
+    if (!out->is_lossless) {
+        say(out,
+            "; the newest writes may be lost (%llu bytes now)",
+            (unsigned long long)out->lost_bytes);
+    } else {
+        say(out, loss.text[0] == 0 ? ", nothing lost" : ", no commit lost");
+    }
+    if (loss.slots[0] != 0) {
+        say(out, "; it lacks the logical slots %s", loss.slots);
+    }
+    if (loss.has_unlogged_rows) {
+        say(out, "; it lacks " LOSS_UNLOGGED);
+    }
+}
+
+/* Its lease lives, so nobody takes over unless it gives way. True if that was said. */
+static bool
+say_sick_primary(const struct cluster *cl, struct readiness *out)
+{
+    const struct candidate *h = cl->holder;
+    const struct candidate *to = candidate_best_listed(cl->core, cl->list, cl->n);
+
+    if (!is_serving(cl) || !health_bars_writes(h->status->health)) {
+        return false;
+    }
+    say(out, "the primary is sick (%s)", health_text(h->status->health));
+    if (h->status->health == HEALTH_HUNG) {
+        say(out, "; type: hactl restart %s", name_of(h));
+    }
+    if (to != NULL && !cl->core->state.is_paused) {
+        say(out, "; to replace it, type: hactl switchover %s", name_of(to));
+    }
+    return true;
+}
+
+void
+core_readiness(const struct core *core, struct readiness *out)
+{
+    struct cluster cl = {.core = core};
+    const struct candidate *to = NULL;
+    const char *why;
+    struct plan plan;
+
+    memset(out, 0, sizeof *out);
+    cl.n = candidates_list(core, cl.list);
+    cl.holder = candidate_find(cl.list, cl.n, core->state.holder);
+    if (say_sick_primary(&cl, out)) {
+        return;
+    }
+    why = why_no_election(&cl);
+    if (why == NULL) {
+        core_plan_loss(core, core->state.declaration.failover, &plan);
+        out->needs_operator =
+            plan.kind != PLAN_FAILOVER && core->state.declaration.failover == FAILOVER_DECLARED;
+        if (out->needs_operator) { /* who would declare the one that `auto` chooses */
+            core_plan_loss(core, FAILOVER_AUTO, &plan);
+        }
+        to = candidate_find(cl.list, cl.n, plan.successor);
+        why = to == NULL ? plan.waits.text : why_not_well(&cl, to);
+    }
+    if (why == NULL) {
+        say_ready(&cl, to, out);
+        return;
+    }
+    say(out, "%s", why);
+    say_causes(&cl, out);
+}

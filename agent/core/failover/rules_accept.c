@@ -1,0 +1,160 @@
+#include "agent/core/failover/rules_accept.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/replication/candidate.h"
+#include "agent/core/replication/rejoin.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/proposer.h"
+#include "base/require.h"
+
+#define LOSS_TEXT_MAX 200
+
+/* It is not enough that this member does not hear the holder. */
+static bool
+is_primary_lost(const struct core *core)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+    const struct candidate *holder = candidate_find(list, n, core->state.holder);
+
+    if (holder != NULL && holder->is_fresh && !core->state.is_vacant) {
+        return holder->status->pg.run != PG_RUN_UP && rule_waits_for_operator(holder->status->rule);
+    }
+    return core->state.is_vacant || candidates_say_lapsed(core, list, n);
+}
+
+/* Its WAL differs from that of the standbys of the same timeline, and nobody could tell. */
+static bool
+wrote_on_anothers_timeline(const struct core *core, uint32_t timeline)
+{
+    const struct reign_row *row = state_timeline(&core->state, timeline);
+
+    return core->pg.run == PG_RUN_STOPPED &&
+           (core->pg.data == PG_DATA_PRIMARY || core->pg.was_primary) && row != NULL &&
+           row->lineage == core->pg.lineage &&
+           strcmp(row->holder_address, core->config.address) != 0;
+}
+
+static bool
+is_better_one_here(const struct core *core, uint32_t timeline)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+
+    return timeline < core->state.timeline && candidate_best(core, list, n) != NULL;
+}
+
+static const char *
+refusal(const struct core *core, uint32_t timeline)
+{
+    if (core_self(core) == NULL || core->state.opened_reign == 0) {
+        return "this agent knows no cluster with data: use hactl switchover";
+    }
+    if (core->raft.leader == 0) {
+        return "there is no majority: start the other members, or use hactl failover --force first";
+    }
+    if (core_self(core)->kind == MEMBER_READER) {
+        return "it is a reader: move it from READER_IPS to REPLICAS_IP first";
+    }
+    if (core->state.is_paused) {
+        return "the cluster is paused: hactl resume";
+    }
+    if (core_is_holder(core) || !is_primary_lost(core)) {
+        return "the primary is not lost: use hactl switchover";
+    }
+    if (timeline == 0) {
+        return "this member has no data of this cluster that could be started";
+    }
+    if (core->status.is_nofailover) {
+        return "its tags or HA_NOFAILOVER keep this member from taking over: see hactl tags";
+    }
+    if (core->server.op != PG_OP_NONE || core_is_stopping(core)) {
+        return "an operation on its PostgreSQL is under way: try again in a moment";
+    }
+    if (is_better_one_here(core, timeline)) {
+        return "a standby on the newest timeline is here and would be rewound: accept that one";
+    }
+    if (wrote_on_anothers_timeline(core, timeline)) {
+        return "it was started as a primary by hand, without a promotion: save its data with "
+               "pg_dump";
+    }
+    return NULL;
+}
+
+static void
+describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MAX])
+{
+    const struct state *s = &core->state;
+    const struct reign_row *last = state_timeline(s, s->timeline);
+    const struct peer_view *p = last == NULL ? NULL : core_peer(core, last->holder);
+    const uint64_t seen = p != NULL && rejoin_timeline(s, &p->status.pg) == s->timeline
+                              ? rejoin_lsn(&p->status.pg)
+                              : 0;
+    const uint64_t own = rejoin_lsn(&core->pg);
+    const uint64_t from = rejoin_shared_lsn(s, &core->pg);
+    char amount[48] = "an unknown amount";
+
+    if (seen > from) {
+        (void)snprintf(
+            amount, sizeof amount, "at least %llu bytes", (unsigned long long)(seen - from));
+    }
+    (void)snprintf(
+        text,
+        LOSS_TEXT_MAX,
+        "it continues from timeline %u, at least at %X/%X; lost is what it lacks of timeline %u, "
+        "written by %s: %s of WAL%s",
+        timeline,
+        (unsigned)(own >> 32),
+        (unsigned)own,
+        s->timeline,
+        last == NULL ? "the last primary" : last->holder_address,
+        amount,
+        s->sync_count != 0 ? ", also synchronous commits" : "");
+}
+
+static bool
+propose(struct core *core, struct effect_list *fx, uint32_t timeline, uint64_t token)
+{
+    struct command c = {.type = COMMAND_ACCEPT};
+
+    REQUIRE(core->pg.sysid == core->state.sysid,
+            "INV-7: data of another cluster are never accepted");
+    REQUIRE(!core_has_lease(core), "a primary that serves is not replaced by an accept");
+    c.accept.reign = core->state.reign;
+    c.accept.epoch = core->state.sync_epoch;
+    c.accept.member = core->durable.id;
+    c.accept.wall_ms = core->wall_ms;
+    c.accept.timeline = timeline;
+    c.accept.lineage = core->pg.lineage;
+    c.accept.fork_lsn = core->pg.fork_lsn;
+    c.accept.is_forced = true;
+    return proposer_send_now(core, fx, &c, token);
+}
+
+void
+accept_on_request(struct core *core, struct effect_list *fx, const struct event *event)
+{
+    const uint32_t timeline = rejoin_timeline(&core->state, &core->pg);
+    const char *why = refusal(core, timeline);
+    char loss[LOSS_TEXT_MAX];
+    struct effect *e;
+
+    describe_loss(core, timeline, loss);
+    if (why == NULL && event->request.is_forced) {
+        if (propose(core, fx, timeline, event->request.token)) {
+            effect_log_rule(fx, "accept", RULE_ACCEPTED, loss);
+            return;
+        }
+        why = "another change is under way: try again in a moment";
+    }
+    e = effect_push(fx, EFFECT_REPLY);
+    e->reply.token = event->request.token;
+    e->reply.rc = HA_EREFUSED;
+    (void)snprintf(e->reply.text,
+                   sizeof e->reply.text,
+                   "%s%s",
+                   why != NULL ? why : "add --force, and ",
+                   why != NULL ? "" : loss);
+}

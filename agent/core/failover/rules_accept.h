@@ -1,0 +1,13 @@
+/*
+ * rules_accept.h - `hactl accept`: an operator makes this member's data the cluster's, although the
+ * log knows of newer ones. docs/internals/decisions/0013-the-record-never-locks-the-data-out.md
+ */
+#ifndef HA_CORE_RULES_ACCEPT_H
+#define HA_CORE_RULES_ACCEPT_H
+
+#include "agent/core/view/view.h"
+
+/* Without `is_forced` the request is refused with what would be lost. */
+void accept_on_request(struct core *core, struct effect_list *fx, const struct event *event);
+
+#endif

@@ -1,0 +1,162 @@
+/*
+ * A sick PostgreSQL: what health.c judges, said aloud; and what a holder does about it.
+ *
+ * Under `auto`, with a standby that can take over: who can still stop cleanly hands over,
+ * who cannot is killed, and the reign is given back once nothing of it lives (INV-5). In
+ * every other case it is an alarm, until an operator asks for a restart or for another primary.
+ */
+#include "agent/core/health/rules_sick.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/io/health.h"
+#include "agent/core/replication/successor.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/server.h"
+#include "base/require.h"
+
+static bool
+is_sick(uint8_t verdict)
+{
+    return verdict > HEALTH_WELL;
+}
+
+/* A silent file system alone is no reason to act: what needs it will not commit. */
+static bool
+is_reason_to_leave(uint8_t verdict)
+{
+    return is_sick(verdict) && verdict != HEALTH_DISK_SILENT;
+}
+
+void
+rules_health(struct core *core, struct effect_list *fx)
+{
+    const uint8_t before = core->sick.verdict;
+    char why[HA_WHY_MAX];
+
+    if (core->pg.run != PG_RUN_UP) {
+        health_reset(&core->health);
+    }
+    core->sick.verdict = (uint8_t)health_judge(&core->health, core->config.sick_ms, core->now);
+    if (core->sick.verdict == before || (!is_sick(before) && !is_sick(core->sick.verdict))) {
+        return;
+    }
+    health_why(&core->health, core->sick.verdict, core->now, why, sizeof why);
+    if (is_sick(core->sick.verdict)) {
+        effect_log(fx, LOG_LEVEL_ERROR, RULE_SICK, "sick", "PostgreSQL is sick: %s", why);
+    } else if (core->sick.verdict == HEALTH_WELL) {
+        effect_log(fx, LOG_LEVEL_INFO, RULE_SICK, "recovered", "PostgreSQL is well again");
+    }
+}
+
+/* An operator wants another primary, and this one could never stop cleanly for the switchover. Once
+ * it is killed it starts again and hands over, or fails to start and gives the reign up. One that
+ * has only lost its socket still stops cleanly. */
+static bool
+is_in_the_way(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return health_bars_writes(core->sick.verdict) && core->pg.logins != PG_LOGINS_SWEPT &&
+           s->generation != s->acted_generation &&
+           strcmp(s->declaration.primary, core->config.address) != 0 && !s->is_paused &&
+           core_has_successor(core);
+}
+
+/* Why the holder stays in spite of it, or NULL. */
+static const char *
+reason_to_stay(const struct core *core)
+{
+    if (core->sick.verdict == HEALTH_DISK_SILENT) {
+        return "it still commits";
+    }
+    if (is_in_the_way(core)) {
+        return NULL;
+    }
+    if (core->state.declaration.failover != FAILOVER_AUTO) {
+        return "HA_FAILOVER=declared allows no automatic failover";
+    }
+    if (core->state.is_paused) {
+        return "the cluster is paused";
+    }
+    if (!core_fails_over_on_crash(core)) {
+        return "HA_ON_CRASH=restart allows no failover";
+    }
+    return core_has_successor(core) ? NULL : "nobody can take over";
+}
+
+/* One that can still stop cleanly hands over and loses nothing. One that cannot is killed, and
+ * another takes over when no process of it is left. */
+bool
+sick_holder_step(struct core *core, struct effect_list *fx)
+{
+    const char *stays = reason_to_stay(core);
+    char why[HA_WHY_MAX];
+
+    REQUIRE(core_is_holder(core), "only the holder steps down for an illness");
+    core->sick.is_leaving = false;
+    if (stays != NULL && core->pg.logins == PG_LOGINS_SWEPT) {
+        core_explain(core, fx, RULE_PRIMARY_SWEPT, core->config.address);
+        return true;
+    }
+    if (!is_sick(core->sick.verdict)) {
+        return false;
+    }
+    health_why(&core->health, core->sick.verdict, core->now, why, sizeof why);
+    if (stays != NULL || !is_reason_to_leave(core->sick.verdict)) {
+        core_explain(core, fx, RULE_SICK, why, stays == NULL ? "it stays" : stays);
+        return true;
+    }
+    if (core->sick.verdict == HEALTH_DISK_LOW) {
+        core->sick.is_leaving = true;
+        core_explain(core, fx, RULE_SICK_STEPS_DOWN, why);
+        return true;
+    }
+    core_explain(core, fx, RULE_SICK_KILLED, why);
+    effect_pg_kill(core, fx, core->why);
+    core->sick.is_killed = true;
+    return true;
+}
+
+bool
+sick_standby_step(struct core *core, struct effect_list *fx)
+{
+    REQUIRE(core->pg.is_in_recovery, "no primary is restarted unasked");
+    if (core->pg.logins != PG_LOGINS_SWEPT) {
+        return false;
+    }
+    core_explain(core, fx, RULE_SWEPT_RESTARTS);
+    (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
+    return true;
+}
+
+/* The ballast's room is for a clean end, or for the recovery after an unclean one. */
+void
+sick_release_ballast(struct core *core, struct effect_list *fx)
+{
+    if (core->sick.verdict == HEALTH_DISK_LOW || core->sick.was_disk_low ||
+        core->server.start_failures > 0) {
+        core->sick.was_disk_low = false;
+        effect_log_rule(fx, "ballast", RULE_BALLAST_REMOVED);
+        (void)effect_push(fx, EFFECT_PG_BALLAST);
+    }
+}
+
+void
+sick_on_stopped(struct core *core)
+{
+    core->sick.is_killed = false;
+}
+
+void
+sick_on_end(struct core *core)
+{
+    core->sick.was_disk_low = core->sick.was_disk_low || core->sick.verdict == HEALTH_DISK_LOW;
+}
+
+void
+sick_stay(struct core *core)
+{
+    core->sick.is_leaving = false;
+}

@@ -1,0 +1,201 @@
+/*
+ * pg_facts.h - what is known of the local PostgreSQL, as plain data.
+ *
+ * Filled by agent/postgres, read by the rules and sent to the peers inside a
+ * status. LSNs are byte positions (the number behind PostgreSQL's "0/3000060").
+ */
+#ifndef HA_CORE_PG_FACTS_H
+#define HA_CORE_PG_FACTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/state/state.h"
+
+enum pg_run {
+    PG_RUN_UNKNOWN = 0, /* not looked yet, or in a state that only a later version knows */
+    PG_RUN_STOPPED,     /* no process of ours; the volume's lock is ours, so none of anybody's */
+    PG_RUN_STARTING,    /* its postmaster lives, and it is not up yet */
+    PG_RUN_UP,          /* it takes connections, or would but for lacks_snapshot */
+    PG_RUN_STOPPING,
+    PG_RUN_COUNT,
+};
+
+enum pg_data {
+    PG_DATA_UNKNOWN = 0,
+    PG_DATA_EMPTY,   /* no PGDATA, or an empty directory */
+    PG_DATA_PRIMARY, /* a data directory without standby.signal */
+    PG_DATA_STANDBY, /* a data directory with standby.signal */
+    PG_DATA_TORN,    /* pg_rewind began to change it and did not end: never started */
+    PG_DATA_DAMAGED, /* something is there, but no control file that can be read */
+    PG_DATA_UNCLEAR, /* what a later version says: there may be data; never sent */
+    PG_DATA_COUNT,
+};
+
+/* Why a standby does not replay WAL that it has. */
+enum pg_replay {
+    PG_REPLAY_RUNS = 0, /* it does, or it has replayed all of it */
+    PG_REPLAY_PAUSED,
+    PG_REPLAY_DELAYED, /* by recovery_min_apply_delay */
+    PG_REPLAY_BLOCKED, /* by a query */
+    PG_REPLAY_UNCLEAR, /* for a reason that only a later version knows; never sent */
+    PG_REPLAY_COUNT,
+};
+
+/* What keeps a session of the agent from its usual way into a server; bits. */
+enum pg_detour {
+    PG_DETOUR_ROLE = 1,     /* POSTGRES_USER cannot log in as a superuser */
+    PG_DETOUR_DATABASE = 2, /* the database `postgres` is gone or closed */
+};
+
+/* Why no new session begins on a server that runs. */
+enum pg_logins {
+    PG_LOGINS_ANSWERED = 0, /* one does, or the reason is not known */
+    PG_LOGINS_SWEPT,        /* its socket or its shared memory was removed */
+    PG_LOGINS_LOCKED,       /* they wait for a lock on a catalog */
+};
+
+/* What keeps ordinary clients from writing to a primary that is otherwise well. */
+enum pg_obstacle {
+    PG_OBSTACLE_NONE = 0,
+    PG_OBSTACLE_LIBRARY,
+    PG_OBSTACLE_WRAPAROUND,
+    PG_OBSTACLE_FULL,
+    PG_OBSTACLE_READ_ONLY,
+};
+
+/* Where the files begin that a primary has not archived yet. */
+struct pg_unarchived {
+    uint64_t lsn;      /* of the first such segment; 0 = not said, or it has no archive */
+    uint32_t timeline; /* of the first such history file */
+};
+
+#define PG_PENDING_MAX 64
+
+/* What is wrong with the settings of a server; of several, the first one here. */
+enum pg_settings_fault {
+    PG_SETTINGS_FINE = 0,
+    PG_SETTINGS_SET_ASIDE, /* it did not start with these, and has the values of its last start */
+    PG_SETTINGS_REFUSED,   /* declared, but this node's PostgreSQL does not accept them */
+    PG_SETTINGS_FILE,      /* POSTGRESQL_CONF_FILE has become wrong; what it said before holds */
+    PG_SETTINGS_UNREAD,    /* it ignores reloads */
+    PG_SETTINGS_UNSAFE,    /* it runs with these, such as fsync=off */
+    PG_SETTINGS_UNCLEAR,   /* what a later version says; never sent */
+    PG_SETTINGS_FAULT_COUNT,
+};
+
+#define PG_FAULTY_MAX 40
+
+/* Of a server that is up. Not said: all zero. Names are "a, b", or "a, ..." if there are more. */
+struct pg_settings_facts {
+    uint64_t version; /* of the document whose settings it has read */
+    bool is_read;     /* it has read all that the agent has written, and the rest here is current */
+    bool only_lowers; /* all that is pending lowers settings that its primary must lower first */
+    uint8_t fault;    /* enum pg_settings_fault */
+    char faulty[PG_FAULTY_MAX];
+    char pending[PG_PENDING_MAX]; /* these need a restart */
+};
+
+/* Commits that this member had beyond a fork of the cluster's history. Not said: all zero. */
+struct pg_diverged_facts {
+    uint32_t n_cases;
+    uint32_t n_unsaved; /* of those: there was no room */
+    uint64_t n_commits;
+    /* Not sent: the last case that this run of the agent has found; "" = none. */
+    char newest[16];
+    uint64_t newest_commits;
+};
+
+/* Slots that people made, and that this member has lost lately. Not said: all zero. */
+struct pg_lost_slots {
+    uint32_t n;
+    char names[PG_PENDING_MAX];
+    /* Not sent: how often this run of the agent has found some, and the last ones. */
+    uint32_t n_news;
+    char newest[PG_PENDING_MAX];
+};
+
+struct pg_facts {
+    uint8_t run;    /* enum pg_run */
+    uint8_t data;   /* enum pg_data; looked at while stopped, derived while up */
+    uint64_t sysid; /* 0 = unknown */
+
+    /* While up (kept from the last answer): */
+    bool is_in_recovery;
+    bool is_streaming;             /* its WAL receiver is in state streaming */
+    bool has_receiver;             /* a WAL receiver process exists */
+    char upstream[HA_ADDRESS_MAX]; /* whom it is told to follow; "" = nobody (frozen) */
+    uint32_t
+        timeline; /* primary: of the WAL it writes; standby: the newest it received or replayed */
+    uint64_t lsn; /* primary: flushed; standby: max(received and flushed, replayed) */
+    uint64_t replay_lsn;      /* standby */
+    uint32_t timeline_before; /* the parent, from its own history file; 0 on timeline 1 */
+    uint64_t fork_lsn;        /* where its timeline began, from the same */
+    uint64_t lineage; /* of `timeline`, of control_timeline while stopped; 0 = no history file */
+    uint8_t replay;   /* enum pg_replay; not said: it runs, and replay_lsn alone tells */
+    /* A standby that follows and can be promoted, but lets no client in: it does not know yet which
+     * transactions run on the primary. Not said: false. */
+    bool lacks_snapshot;
+    bool rejects_clients;       /* it lacks its declared pg_hba lines; not said: false */
+    bool has_only_member_slots; /* no user has made one; not said: false, and standbys ask */
+    uint32_t slots_sum; /* changes with the users' slots; not said: 0, and standbys keep asking */
+    /* It was started as a primary, and what gateways log in with may not be there yet. Not said:
+     * false. */
+    bool prepares_gateways;
+    /* As "a, b" or "a, ...". Of a primary: its logical slots that are not copied to standbys. Of a
+     * standby: those of its primary of which it has no usable copy. Not said: none. */
+    char logical_slots[PG_PENDING_MAX];
+    bool has_unlogged_rows; /* primary; not said: false */
+    struct pg_lost_slots lost_slots;
+    struct pg_unarchived unarchived; /* primary; also once it has stopped */
+    struct pg_settings_facts settings;
+    struct pg_diverged_facts diverged; /* also while stopped */
+
+    /* While stopped, from the control file: */
+    bool is_shut_down;         /* "shut down" or "shut down in recovery" */
+    uint32_t control_timeline; /* of the latest checkpoint, or min. recovery end's if greater */
+    uint64_t checkpoint_lsn;   /* latest checkpoint location */
+    uint64_t min_recovery_lsn; /* 0 for a primary */
+    bool was_primary;          /* it last ran as a primary, whatever lies there now */
+
+    int32_t exit_status; /* of the postmaster's last end: exit code, or -signal; 0 = clean */
+    uint32_t version;    /* PG_VERSION_NUM / 10000, of the binaries */
+
+    bool is_fresh_copy; /* the data are a copy, or rewound, and were not started yet */
+    bool has_old;       /* what they replaced is kept aside until they stream */
+    bool misses_wal;    /* its upstream has removed the WAL that it needs */
+
+    /* Of the own server only; the status message has no place for them: */
+    uint64_t work;         /* grows while the processes of an operation do something */
+    bool waits_for_wal;    /* a standby that is starting has replayed all, and that is not enough */
+    bool is_held;          /* replay has paused: a setting is lower than the primary's was */
+    bool has_unread_wal;   /* delayed or held since its start: it may have WAL beyond `lsn` */
+    bool awaits_replay;    /* a commit waits under remote_apply, or the whole server has that */
+    bool is_replay_at_end; /* recovery finds no further record */
+    uint8_t detours;       /* enum pg_detour, of the newest session that was tried */
+    bool fails_gateways;   /* their roles or their lookup cannot be put right */
+    uint8_t logins;        /* enum pg_logins */
+    uint8_t obstacle;      /* enum pg_obstacle */
+    uint64_t lingers_lsn;  /* its shutdown checkpoint, while it does not end after it; else 0 */
+    char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
+    char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
+
+    bool has_archive_hole; /* of a primary: WAL that nobody has archived is lost. Not sent. */
+
+    /* Of its archiver, not sent: the files that wait; the first, if it fails or hangs. */
+    uint32_t archiver_waiting;
+    char archiver_fails_at[PG_PENDING_MAX];
+
+    /* "DATABASE (VERSION, here VERSION)" of a collation that differs from the record. Not sent. */
+    char stale_collation[PG_PENDING_MAX];
+
+    /* While it starts: rate and rest of its replay, for people; "" = not known. Not sent. */
+    char recovery[PG_PENDING_MAX];
+
+    /* While a copy is made, or data are rewound: */
+    uint64_t clone_done_bytes;
+    uint64_t clone_total_bytes;
+    uint64_t clone_rate; /* bytes a second, lately */
+};
+
+#endif

@@ -1,0 +1,101 @@
+/*
+ * What a member itself tells the log: who it is, what its environment declares,
+ * and what a person asked it to say.
+ */
+#include "agent/core/membership/rules_declare.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/view/effects.h"
+#include "agent/core/view/proposer.h"
+#include "base/level.h"
+#include "store/state/pins.h"
+#include "store/state/voters.h"
+
+/* Fixes which state directory speaks for this address. Another one means that the disk was lost,
+ * and then the member is replaced. */
+static void
+propose_registration(struct core *core, struct effect_list *fx, const struct member *self)
+{
+    if (self->nonce == core->durable.nonce && self->level == level_highest() &&
+        strcmp(self->name, core->config.name) == 0) {
+        return;
+    }
+    if (self->nonce != 0 && self->nonce != core->durable.nonce) {
+        return; /* the governor replaces this member */
+    }
+    struct command c = {.type = COMMAND_REGISTER};
+
+    memcpy(c.member_register.address, core->config.address, sizeof c.member_register.address);
+    memcpy(c.member_register.name, core->config.name, sizeof c.member_register.name);
+    c.member_register.nonce = core->durable.nonce;
+    c.member_register.level = level_highest();
+    (void)effect_propose(core, fx, &c);
+}
+
+uint64_t
+declare_digest(struct core *core)
+{
+    const struct declaration *d = &core->config.declaration;
+    const size_t used = offsetof(struct declaration, members) + d->n_members * sizeof d->members[0];
+
+    /* Padding that differs costs one more digest. NOLINTNEXTLINE(*-memory-comparison) */
+    if (memcmp(&core->environment.of, d, used) != 0) {
+        memcpy(&core->environment.of, d, sizeof *d);
+        core->environment.digest = declaration_digest(d);
+    }
+    return core->environment.digest;
+}
+
+/* Only what differs from what this member declared last is news: a node that comes back with an
+ * old environment that it spoke before changes nothing. */
+static void
+propose_declaration(struct core *core, struct effect_list *fx, const struct member *self)
+{
+    if (self->declared == declare_digest(core)) {
+        return;
+    }
+    if (!declaration_fits_level(&core->config.declaration, core->state.level)) {
+        if (!core->environment.is_held_back) {
+            core->environment.is_held_back = true;
+            effect_log_rule(fx, "declare", RULE_READERS_NEED_LEVEL, core->state.level);
+        }
+        return;
+    }
+    struct command c = {.type = COMMAND_DECLARE};
+
+    memcpy(c.declare.declarer, core->config.address, sizeof c.declare.declarer);
+    c.declare.declaration = core->config.declaration;
+    if (effect_propose(core, fx, &c)) {
+        effect_log_rule(fx, "declare", RULE_ENVIRONMENT_CHANGED, c.declare.declaration.primary);
+    }
+}
+
+/* The leader has the newest document, and brings the declaration in line with it. */
+static void
+propose_pins(struct core *core, struct effect_list *fx)
+{
+    if (core->config.has_pins && core->raft.is_ready && core->state.level >= LEVEL_DOCUMENT &&
+        !pins_equal(&core->config.pins, &core->state.pins)) {
+        struct command c = {.type = COMMAND_PINS, .pins = core->config.pins};
+
+        (void)effect_propose(core, fx, &c);
+    }
+}
+
+void
+rules_declare(struct core *core, struct effect_list *fx)
+{
+    const struct member *self = core_self(core);
+
+    if (self == NULL || core->raft.leader == 0 || core_is_stopping(core)) {
+        return;
+    }
+    if (proposer_send_request(core, fx)) {
+        return;
+    }
+    propose_registration(core, fx, self);
+    propose_declaration(core, fx, self);
+    propose_pins(core, fx);
+}

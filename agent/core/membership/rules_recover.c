@@ -1,0 +1,294 @@
+/*
+ * An operator's force: the majority is gone for good, and one member goes on without it.
+ * docs/internals/protocol.md, section 7, says what that guarantees and what it does not.
+ *
+ * The operator's word replaces the grants of those that are named dead, and nothing else: this
+ * member's own promise still runs out first, the reign still needs a lease, and whoever turns out
+ * to live finds a newer era and stops at once.
+ */
+#include "agent/core/membership/rules_recover.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/bootstrap/rules_found.h"
+#include "agent/core/membership/rules_removed.h"
+#include "agent/core/replication/candidate.h"
+#include "agent/core/view/durable.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/machine.h"
+#include "agent/core/view/proposer.h"
+#include "base/require.h"
+#include "store/state/voters.h"
+
+#define SILENT_MS 5000 /* who spoke since then is not dead; nor was it listened to for less */
+#define ERA_SHIFT 48
+
+#define ONWARD (MACHINE_BIT(RECOVER_RAFT) | MACHINE_BIT(RECOVER_LOG) | MACHINE_BIT(RECOVER_NONE))
+
+static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
+
+/* Each is tried again until it succeeds: what was forced is on disk, and a restart of the agent
+ * goes on with it. */
+/* clang-format off */
+static const struct machine_row ROWS[] = {
+    [RECOVER_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RECOVER_DISK) | ONWARD),
+    [RECOVER_DISK] = WAITS_FOR_OPERATOR(RECOVER_DISK, "disk", ONWARD, WAITS_FOR_DISK, 5000, RULE_STATE_DISK_FAILS),
+    [RECOVER_RAFT] = WAITS_FOR_OPERATOR(RECOVER_RAFT, "raft", ONWARD, WAITS_FOR_RAFT, 10000, RULE_RECOVERY_HANGS),
+    [RECOVER_LOG] = MACHINE_WAITS("log", ONWARD, WAITS_FOR_RAFT, 10000, RECOVER_RAFT),
+};
+/* clang-format on */
+
+const struct machine_table RECOVER_MACHINE = {
+    .name = "recover",
+    .about = "an operator's force: this member goes on without the majority",
+    .rows = ROWS,
+    .n = RECOVER_COUNT,
+    .at = offsetof(struct core, recover.machine),
+    .on_late = on_late,
+};
+
+static void
+move(struct core *core, struct effect_list *fx, enum recover_state to)
+{
+    if (core->recover.machine.state != to) {
+        machine_move(&RECOVER_MACHINE, &core->recover.machine, fx, (uint8_t)to, core->now);
+    }
+}
+
+/* A lease that rests on a dead member's grant must have run out (tests/model: force-too-soon). */
+static int64_t
+silent_ms(const struct core *core)
+{
+    const int64_t promise = promise_length_ms(core->state.declaration.lease_ms);
+
+    return promise > SILENT_MS ? promise : SILENT_MS;
+}
+
+/* They could renew the old holder's lease without this member (tests/model: force-quorum-lives). */
+static bool
+do_enough_others_live(const struct core *core)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+    unsigned n_living = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        /* One of two renews alone, so the witness of two adds nothing to the risk of a reader. */
+        const bool is_harmless = n <= 2 && list[i].member->kind == MEMBER_WITNESS &&
+                                 core_self(core)->kind == MEMBER_READER;
+
+        n_living += list[i].is_fresh && list[i].member->id != core->durable.id && !is_harmless;
+    }
+    return n_living >= lease_renew_quorum((unsigned)n);
+}
+
+static bool
+is_named(const struct event *event, const char *address)
+{
+    for (uint32_t i = 0; i < event->request.n_dead; i++) {
+        if (strcmp(event->request.dead[i], address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *
+why_member_hinders(const struct core *core, const struct event *event, const struct member *m)
+{
+    const struct peer_view *p = core_peer(core, m->id);
+    const bool is_it = p != NULL && p->is_heard && p->status.id == m->id;
+
+    if (m->id == core->durable.id) {
+        return is_named(event, m->address) ? "is named dead, but is the member that was asked"
+                                           : NULL;
+    }
+    if (is_named(event, m->address)) {
+        return is_it && mono_sub(core->now, p->heard_at) < silent_ms(core)
+                   ? "is named dead, but is alive"
+                   : NULL;
+    }
+    if (!is_it || !peer_is_fresh(core, p)) {
+        return member_votes(m) ? "does not answer and is not named dead" : NULL;
+    }
+    return p->status.raft_applied > core->state_index
+               ? "has a newer log: force that one; if it is no member any more, stop it and name "
+                 "it dead"
+               : NULL;
+}
+
+/* Forcing a member breaks A + R > N, so everything that speaks against it counts: a majority that
+ * is here, a dead member that is alive, another one with a newer log. */
+static bool
+is_refused(const struct core *core, const struct event *event, char text[160])
+{
+    const struct state *s = &core->state;
+    const bool is_failover = event->request.is_failover;
+    const char *why = NULL;
+
+    text[0] = 0;
+    if (core_self(core) == NULL || core->durable.id == 0) {
+        why = "this agent belongs to no cluster";
+    } else if (core->durable.is_recovering || core_is_stopping(core)) {
+        why = "it is being forced or stopped already";
+    } else if (core->raft.leader != 0 && !core_lacks_grants(core)) {
+        why = "a majority is here: use a declaration instead";
+    } else if (mono_sub(core->now, core->started_at) < silent_ms(core)) {
+        why = "this agent started a moment ago: try again in a few seconds";
+    } else if (is_failover && core->config.kind != MEMBER_DATABASE) {
+        why = "a witness cannot be the primary";
+    } else if (is_failover && !declaration_may_lead(&s->declaration, core->config.address) &&
+               !declaration_lists_reader(&s->declaration, core->config.address)) {
+        why = "this member is not declared, or as a witness";
+    }
+    if (why != NULL) {
+        (void)snprintf(text, 160, "%s", why);
+        return true;
+    }
+    for (size_t i = 0; i < HA_MEMBER_SLOTS && text[0] == 0; i++) {
+        const struct member *m = &s->members[i];
+
+        why = member_is_current(m) ? why_member_hinders(core, event, m) : NULL;
+        if (why != NULL) {
+            (void)snprintf(text, 160, "%s %s", m->address, why);
+        }
+    }
+    for (uint32_t i = 0; i < event->request.n_dead && text[0] == 0; i++) {
+        if (state_member_at(s, event->request.dead[i]) == NULL) {
+            (void)snprintf(text, 160, "%s is not a member", event->request.dead[i]);
+        }
+    }
+    if (text[0] == 0 && do_enough_others_live(core)) {
+        (void)snprintf(text,
+                       160,
+                       "%s",
+                       core_self(core)->kind == MEMBER_READER
+                           ? "voters answer: use one of them, or stop them and name them dead"
+                       : !member_is_current(core_self(core))
+                           ? "this member is being removed: use one that stays"
+                           : "a majority answers: wait for its election, then use a declaration");
+    }
+    return text[0] != 0;
+}
+
+static void
+reply(struct core *core, struct effect_list *fx, int rc, const char *text)
+{
+    struct effect *e;
+
+    if (core->recover.token == 0) {
+        return;
+    }
+    e = effect_push(fx, EFFECT_REPLY);
+    e->reply.token = core->recover.token;
+    e->reply.rc = rc;
+    (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", text);
+    core->recover.token = 0;
+}
+
+/* Newer than every one of before; two that are forced apart are ordered by chance. */
+static uint64_t
+next_era(const struct core *core)
+{
+    const uint64_t count = (core->durable.era >> ERA_SHIFT) + 1;
+    const uint64_t chance = core->config.random ^ (core->seq * 0x9e3779b97f4a7c15ULL);
+
+    return count << ERA_SHIFT | (chance & ((1ULL << ERA_SHIFT) - 1));
+}
+
+void
+recover_on_request(struct core *core, struct effect_list *fx, const struct event *event)
+{
+    char text[160];
+
+    if (is_refused(core, event, text)) {
+        struct effect *e = effect_push(fx, EFFECT_REPLY);
+
+        e->reply.token = event->request.token;
+        e->reply.rc = HA_EREFUSED;
+        (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", text);
+        return;
+    }
+    core->recover.token = event->request.token;
+    durable_recover(core, next_era(core), event);
+    move(core, fx, RECOVER_DISK);
+    effect_log_rule(fx, "recover", RULE_FORCED_ALONE, core->durable.n_dead);
+}
+
+static void
+finish(struct core *core, struct effect_list *fx, int rc, const char *text)
+{
+    durable_recovered(core);
+    move(core, fx, RECOVER_NONE);
+    reply(core, fx, rc, text);
+}
+
+static void
+propose(struct core *core, struct effect_list *fx)
+{
+    struct command c = {.type = COMMAND_RECOVER};
+
+    REQUIRE(core->is_raft_alone, "a force is recorded by Raft with this member alone");
+    c.recover.era = core->durable.era;
+    c.recover.survivor = core->durable.id;
+    c.recover.wall_ms = core->wall_ms;
+    c.recover.is_failover = core->durable.is_failover;
+    c.recover.n_dead = core->durable.n_dead;
+    memcpy(c.recover.dead, core->durable.dead, sizeof c.recover.dead);
+    (void)effect_propose(core, fx, &c);
+}
+
+/* The one before ends, with its words. */
+static void
+start_raft(struct core *core, struct effect_list *fx)
+{
+    REQUIRE(core->durable.is_recovering, "INV-8: Raft starts alone only by an operator's force");
+    proposer_forget(core);
+    found_start_raft(core, fx);
+    move(core, fx, RECOVER_RAFT);
+}
+
+static void
+on_late(struct core *core, struct effect_list *fx, uint8_t from)
+{
+    if (from != RECOVER_DISK) {
+        start_raft(core, fx);
+    }
+}
+
+void
+rules_recover(struct core *core, struct effect_list *fx)
+{
+    if (!core->durable.is_recovering || core->durable_saved.era != core->durable.era) {
+        return;
+    }
+    if (core->state.era == core->durable.era) {
+        finish(core, fx, HA_OK, "done");
+        return;
+    }
+    if (core->is_raft_started &&
+        (!core->is_raft_alone || core->recover.machine.state == RECOVER_DISK)) {
+        start_raft(core, fx);
+    } else if (core->raft.is_ready) {
+        propose(core, fx);
+        move(core, fx, RECOVER_LOG);
+    } else if (core->is_raft_started) { /* after a restart of this agent */
+        move(core, fx, RECOVER_RAFT);
+    }
+}
+
+/* Another history went on without this member. It stops acknowledging in this very step, and comes
+ * back as an empty one. */
+void
+recover_outlived(struct core *core, struct effect_list *fx, const char *by)
+{
+    if (core->durable.id == 0) {
+        return;
+    }
+    core_explain(core, fx, RULE_LEFT_OUT_OF_RECOVERY, by);
+    finish(core, fx, HA_EREFUSED, "another member was forced before");
+    removed_forget(core);
+    durable_set_must_copy(core, true);
+    ENSURE(!core_is_holder(core), "S1: a member that was left out has no lease from this step on");
+}

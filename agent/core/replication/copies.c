@@ -1,0 +1,172 @@
+#include "agent/core/replication/copies.h"
+
+#include "agent/core/replication/rejoin.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/wal/governor_mile.h"
+#include "store/state/voters.h"
+
+#define SETTLED_MS 1000 /* a status that comes so much later shows a position of afterwards */
+#define HOLDER_MS 30000 /* for a holder without a lease to get one, or to end its server */
+
+static const struct status *
+fresh_status(const struct core *core, uint64_t id)
+{
+    const struct peer_view *p = core_peer(core, id);
+
+    if (id == core->durable.id) {
+        return core->status_at.ms != 0 ? &core->status : NULL;
+    }
+    return peer_is_fresh(core, p) && p->status.id == id ? &p->status : NULL;
+}
+
+/* A standby that has taken no WAL since some moment has no more than the primary had after it. So a
+ * long start holds up no failover to a standby that streamed meanwhile. */
+void
+copies_watch(struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct status *holder = fresh_status(core, s->holder);
+    const bool is_serving = holder != NULL && s->is_opened && holder->lease_left_ms > 0 &&
+                            holder->pg.run == PG_RUN_UP && holder->pg.timeline == s->timeline;
+
+    for (size_t i = 0; i < state_slots(s); i++) {
+        const uint64_t id = s->members[i].id;
+        const struct status *st = id == 0 ? NULL : fresh_status(core, id);
+        struct copy *copy = &core->copies[i];
+
+        if (st == NULL || id != copy->id || id == s->holder || copy->reign != s->opened_reign ||
+            (st->pg.run == PG_RUN_UP && st->pg.has_receiver)) {
+            *copy = (struct copy){.id = id, .reign = s->opened_reign, .idle_since = core->now};
+        } else if (copy->most_lsn == 0 && is_serving &&
+                   mono_sub(core->now, copy->idle_since) >= SETTLED_MS) {
+            copy->most_lsn = holder->pg.lsn;
+        }
+    }
+}
+
+/* Sick or not: if it sends nothing, an operator decides. */
+static bool
+is_running_standby(const struct core *core, const struct candidate *c)
+{
+    const struct state *s = &core->state;
+    const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;
+
+    return pg != NULL && pg->run == PG_RUN_UP && pg->is_in_recovery && pg->sysid == s->sysid &&
+           pg->timeline == s->timeline && rejoin_is_of_ledger(s, pg->timeline, pg->lineage);
+}
+
+const struct candidate *
+copies_fullest(const struct core *core,
+               const struct candidate *all,
+               size_t n,
+               const struct candidate *to)
+{
+    const struct candidate *most = to;
+
+    for (const struct candidate *c = all; c < all + n; c++) {
+        if (is_running_standby(core, c) && candidate_has_more(&c->status->pg, &most->status->pg)) {
+            most = c;
+        }
+    }
+    return most;
+}
+
+bool
+copies_is_complete(const struct core *core, const struct candidate *to)
+{
+    const struct state *s = &core->state;
+    const struct status *writer = fresh_status(core, state_timeline_writer(s));
+    const uint64_t own = governor_mile_lsn(core, to);
+
+    if (s->is_vacant && s->is_opened && s->final_lsn != 0) {
+        return own > s->final_lsn;
+    }
+    if (writer != NULL && writer->pg.run == PG_RUN_UP && writer->pg.is_in_recovery &&
+        writer->pg.timeline == s->timeline && writer->frozen_reign == s->reign) {
+        return own >= writer->pg.lsn;
+    }
+    return governor_mile_is_complete(core, to);
+}
+
+/* Its data are the cluster's, and its agent starts them without a primary. The control file of a
+ * standby may name an older timeline than its WAL has. */
+static bool
+will_start(const struct core *core, const struct candidate *c)
+{
+    const struct pg_facts *pg = &c->status->pg;
+    const char *why;
+
+    if (c->member->rebuild_rung == REBUILD_REWIND || c->member->rebuild_rung == REBUILD_COPY ||
+        c->status->rule == RULE_NO_SOURCE || c->status->rule == RULE_STANDBY_WAITS ||
+        pg->data == PG_DATA_EMPTY) {
+        return false;
+    }
+    if (pg->data == PG_DATA_UNKNOWN) {
+        return true;
+    }
+    return rejoin_judge(&core->state, pg, c->member->address, &why) == REJOIN_STREAM &&
+           (!pg->was_primary || pg->control_timeline == core->state.timeline);
+}
+
+/* Its status does not show all its WAL, or it cannot send that yet. */
+static bool
+is_on_its_way(const struct core *core, const struct candidate *c, const struct candidate *to)
+{
+    const struct state *s = &core->state;
+    const struct status *st = c->status;
+
+    if (rule_waits_for_operator(st->rule)) {
+        return false;
+    }
+    /* It is heard, but may hear nobody: then it never learns that its reign is over. */
+    if (c->member->id == s->holder && !s->is_vacant &&
+        (st->raft_leader != core->raft.leader ||
+         mono_sub(core->now, core->governor.freeze_at) >= HOLDER_MS)) {
+        return false;
+    }
+    if (st->pg.run != PG_RUN_UP) {
+        return will_start(core, c);
+    }
+    return !st->pg.is_in_recovery && c->member->id == state_timeline_writer(s) &&
+           st->pg.timeline == s->timeline && st->pg.lsn > governor_mile_lsn(core, to);
+}
+
+/* A standby that does not start, and whose control file shows more. A primary that does not start
+ * is what a failover is for: HA_MAX_LAG judges what it has more. */
+static bool
+is_stuck_with_more(const struct core *core, const struct candidate *c, const struct candidate *to)
+{
+    const struct pg_facts *pg = &c->status->pg;
+
+    return c->status->rule == RULE_STANDBY_DOES_NOT_START && pg->run != PG_RUN_UP &&
+           c->member->id != state_timeline_writer(&core->state) && will_start(core, c) &&
+           pg->control_timeline == core->state.timeline &&
+           rejoin_lsn(pg) > governor_mile_lsn(core, to);
+}
+
+bool
+copies_are_awaited(struct core *core, struct effect_list *fx, const struct candidate *to)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+    const struct state *s = &core->state;
+    const size_t n = copies_is_complete(core, to) ? 0 : candidates_list_all(core, all);
+
+    for (const struct candidate *c = all; c < all + n; c++) {
+        const uint64_t most_lsn = core->copies[c->member - s->members].most_lsn;
+
+        if (!c->is_fresh || c->member == to->member || !kind_has_database(c->member->kind) ||
+            (most_lsn != 0 && most_lsn <= governor_mile_lsn(core, to)) ||
+            (c->member->id == state_timeline_writer(s) && governor_mile_is_waived(core, c, to))) {
+            continue;
+        }
+        if (is_stuck_with_more(core, c, to)) {
+            governor_explain(core, fx, RULE_BEST_COPY_STUCK, c->member->address);
+            return true;
+        }
+        if (is_on_its_way(core, c, to)) {
+            governor_explain(core, fx, RULE_AWAITS_COPY, c->member->address);
+            return true;
+        }
+    }
+    return false;
+}

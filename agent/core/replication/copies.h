@@ -1,0 +1,27 @@
+/*
+ * copies.h - which member has more WAL than the successor, or may have (S2).
+ *
+ * Every member with a database counts, whether or not it may be the primary itself.
+ * docs/protocol.md, section 4.
+ */
+#ifndef HA_CORE_COPIES_H
+#define HA_CORE_COPIES_H
+
+#include "agent/core/replication/candidate.h"
+
+/* In each step, on every member: any of them may lead Raft when the primary is lost. */
+void copies_watch(struct core *core);
+
+/* Of `all`, the running standby with the most WAL if that is more than `to` has; else `to`. */
+const struct candidate *copies_fullest(const struct core *core,
+                                       const struct candidate *all,
+                                       size_t n,
+                                       const struct candidate *to);
+
+/* `to` is known to have all that the last primary wrote. */
+bool copies_is_complete(const struct core *core, const struct candidate *to);
+
+/* True, and said, while a member that cannot send WAL now may have more than `to`. */
+bool copies_are_awaited(struct core *core, struct effect_list *fx, const struct candidate *to);
+
+#endif

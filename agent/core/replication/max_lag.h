@@ -1,0 +1,16 @@
+/*
+ * max_lag.h - HA_MAX_LAG: how far behind a standby may be when it takes over.
+ */
+#ifndef HA_CORE_MAX_LAG_H
+#define HA_CORE_MAX_LAG_H
+
+#include "agent/core/replication/candidate.h"
+
+/* How far the newest recorded timeline is known to reach: by the log, by the holder's last status,
+ * or by what a dead primary has left on its disk. 0 = not known. */
+uint64_t max_lag_written_lsn(const struct core *core);
+
+/* In bytes, for decisions that need a limit even where HA_MAX_LAG sets none. */
+uint64_t max_lag_or_default(const struct core *core);
+
+#endif

@@ -1,0 +1,267 @@
+#include "agent/core/switchover/governor_handover.h"
+
+#include <string.h>
+
+#include "agent/core/replication/max_lag.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/proposer.h"
+#include "base/require.h"
+
+static void
+hand_over(struct core *core, struct effect_list *fx, uint64_t to, const char *address)
+{
+    struct command c = {.type = COMMAND_HANDOVER};
+
+    REQUIRE(to == 0 || (core->state.is_opened && core->state.handover == 0),
+            "a switchover begins under an opened reign, one at a time");
+    c.handover.reign = core->state.reign;
+    c.handover.to = to;
+    if (effect_propose(core, fx, &c)) {
+        if (to != 0) {
+            governor_explain(core, fx, RULE_SWITCHOVER_BEGINS, address);
+        } else {
+            governor_explain(core, fx, RULE_SWITCHOVER_CANCELED, address);
+        }
+    }
+}
+
+/* A switchover stops the primary until the successor has replayed everything: a standby that is far
+ * behind would make clients wait for that. */
+static bool
+is_close(const struct core *core, const struct candidate *holder, const struct candidate *c)
+{
+    const uint64_t max_lag = max_lag_or_default(core);
+
+    return candidate_why_held_up(&c->status->pg) == NULL && c->status->health <= HEALTH_WELL &&
+           holder->is_fresh && holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag;
+}
+
+static const char *
+why_not_close(const struct candidate *c)
+{
+    const char *why = candidate_why_held_up(&c->status->pg);
+
+    return why != NULL ? why : c->status->health > HEALTH_WELL ? "it is sick" : "it lags";
+}
+
+/* In a rolling update the others were started a moment ago. The successor would have no lease until
+ * their quiet time is over, so the primary serves on until then. */
+static bool
+is_too_quiet(const struct core *core, const struct candidate *list, size_t n)
+{
+    unsigned n_here = 0;
+    unsigned n_quiet = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        n_here += list[i].is_fresh;
+        n_quiet += list[i].is_fresh && list[i].status->is_quiet;
+    }
+    return n_quiet != 0 && n_here - n_quiet < core_majority(core);
+}
+
+static void
+begin(struct core *core,
+      struct effect_list *fx,
+      const struct candidate *list,
+      size_t n,
+      const struct candidate *to)
+{
+    if (is_too_quiet(core, list, n)) {
+        governor_explain(
+            core, fx, RULE_SWITCHOVER_WAITS, to->member->address, "members have just restarted");
+    } else {
+        hand_over(core, fx, to->member->id, to->member->address);
+    }
+}
+
+/* Each one that is called off may have stopped the primary, so the pause doubles. A new
+ * declaration, and a holder that has to leave, wait for the first pause only. */
+static bool
+is_too_soon(const struct core *core, bool is_urgent)
+{
+    const struct governor *g = &core->governor;
+    const bool is_again = !is_urgent && g->n_handovers_off > 1 &&
+                          g->off_reign == core->state.reign &&
+                          g->off_generation == core->state.generation;
+    const int64_t more = is_again ? (INT64_C(1) << (g->n_handovers_off - 1)) - 1 : 0;
+
+    return !mono_reached(core->now, mono_add(g->handover_after, more * HANDOVER_PAUSE_MS));
+}
+
+/* Either gets all of it before it takes over: the priority counts more than a moment's lag. One
+ * that is about to be removed would have to hand over again. */
+static bool
+goes_first(const struct candidate *a, const struct candidate *b)
+{
+    if (a->is_listed != b->is_listed) {
+        return a->is_listed;
+    }
+    if (a->status->priority != b->status->priority) {
+        return a->status->priority > b->status->priority;
+    }
+    return candidate_has_more(&a->status->pg, &b->status->pg);
+}
+
+/* The successor of a holder that leaves: the declared primary, else the highest priority, else the
+ * most WAL. */
+static const struct candidate *
+successor_of(const struct core *core,
+             const struct candidate *list,
+             size_t n,
+             const struct candidate *holder)
+{
+    const struct candidate *best = candidate_declared(core, list, n);
+
+    if (best != NULL && best->unfit == NULL && is_close(core, holder, best)) {
+        return best;
+    }
+    best = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (list[i].unfit == NULL && is_close(core, holder, &list[i]) &&
+            (best == NULL || goes_first(&list[i], best))) {
+            best = &list[i];
+        }
+    }
+    return best;
+}
+
+/* The holder wants to step down, because its agent is stopping or its server is sick. Nothing is
+ * lost by a switchover, so `declared` allows it too. */
+static void
+relieve(struct core *core,
+        struct effect_list *fx,
+        const struct candidate *list,
+        size_t n,
+        const struct candidate *holder)
+{
+    const struct candidate *to = successor_of(core, list, n, holder);
+
+    if (core->state.handover != 0 || is_too_soon(core, true)) {
+        return;
+    }
+    if (to == NULL || core->state.is_paused || !core->state.is_opened) {
+        governor_explain(core,
+                         fx,
+                         RULE_NO_SUCCESSOR,
+                         holder->member->address,
+                         core->state.is_paused ? "the cluster is paused"
+                                               : "no standby is fit and close");
+        return;
+    }
+    begin(core, fx, list, n, to);
+}
+
+/* The holder is to be removed, and gives way to any member that stays: but for the declared primary
+ * where only that one may be, or while it is newly declared and may still come. */
+static bool
+gives_way(const struct core *core, const struct candidate *holder, const struct candidate *d)
+{
+    const struct state *s = &core->state;
+
+    return !holder->is_listed && s->declaration.failover == FAILOVER_AUTO &&
+           (s->generation == s->acted_generation || candidate_is_long_gone(core, d));
+}
+
+/* The holder lives. Is it the one that is wanted? */
+void
+governor_keep_or_hand_over(struct core *core,
+                           struct effect_list *fx,
+                           const struct candidate *list,
+                           size_t n)
+{
+    const struct state *s = &core->state;
+    const struct candidate *d = candidate_declared(core, list, n);
+    const struct candidate *holder = candidate_find(list, n, s->holder);
+    const struct candidate *to = d;
+
+    REQUIRE(s->reign != 0 && !s->is_vacant, "only a reign that is held is handed over");
+    if (d == NULL || holder == NULL) {
+        governor_explain(core, fx, RULE_NOT_A_MEMBER);
+        return;
+    }
+    if (holder->is_fresh && holder->status->is_leaving) {
+        relieve(core, fx, list, n, holder);
+        return;
+    }
+    if (s->handover != 0) {
+        to = candidate_find(list, n, s->handover);
+        if (to != d && !(to != NULL && to->is_listed && gives_way(core, holder, d))) {
+            hand_over(core, fx, 0, d->member->address);
+        }
+        return;
+    }
+    if (d == holder) {
+        governor_explain(core, fx, RULE_DECLARED_IS_PRIMARY, d->member->address);
+        return;
+    }
+    if (gives_way(core, holder, d)) {
+        to = successor_of(core, list, n, holder);
+        to = to != NULL && to->is_listed ? to : d;
+    } else if (s->declaration.failover == FAILOVER_AUTO && s->generation == s->acted_generation) {
+        governor_explain(core, fx, RULE_OTHER_IS_PRIMARY, holder->member->address);
+        return;
+    } else if (core->config.on_return == ON_RETURN_NEVER && holder->is_listed &&
+               s->generation == s->acted_generation) {
+        governor_explain(core, fx, RULE_NO_RETURN, holder->member->address);
+        return;
+    }
+    if (is_too_soon(core, false)) {
+        if (holder->is_fresh && holder->status->rule == RULE_SWITCHOVER_PUT_OFF) {
+            governor_explain(core,
+                             fx,
+                             RULE_SWITCHOVER_WAITS,
+                             to->member->address,
+                             "a transaction outlasts HA_PAUSE_MS");
+        }
+        return; /* one was called off a moment ago */
+    }
+    if (!s->is_opened || s->is_paused || to->unfit != NULL || !is_close(core, holder, to)) {
+        governor_explain(core,
+                         fx,
+                         RULE_SWITCHOVER_WAITS,
+                         to->member->address,
+                         s->is_paused    ? "the cluster is paused"
+                         : !s->is_opened ? "the reign is not open yet"
+                         : to->unfit     ? to->unfit
+                                         : why_not_close(to));
+        return;
+    }
+    begin(core, fx, list, n, to);
+}
+
+/* A release is final, so the holder's last status counts however old it is. */
+bool
+governor_take_vacancy(struct core *core,
+                      struct effect_list *fx,
+                      const struct candidate *list,
+                      size_t n)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *holder = core_peer(core, s->holder);
+    const struct candidate *to = NULL;
+    struct command c = {.type = COMMAND_VACATE, .vacate.why = "the primary needs a newer version"};
+
+    if (s->is_vacant || s->is_paused || !s->is_opened || holder == NULL ||
+        holder->status.id != s->holder || holder->status.reign != s->reign ||
+        holder->status.vacated_lsn == 0) {
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (list[i].unfit == NULL && list[i].status->pg.replay_lsn > holder->status.vacated_lsn &&
+            (to == NULL || goes_first(&list[i], to))) {
+            to = &list[i];
+        }
+    }
+    if (to == NULL) {
+        return false;
+    }
+    if (s->handover == 0) {
+        hand_over(core, fx, to->member->id, to->member->address);
+        return true;
+    }
+    c.vacate.reign = s->reign;
+    c.vacate.holder = s->holder;
+    c.vacate.final_lsn = holder->status.vacated_lsn;
+    (void)effect_propose(core, fx, &c);
+    return true;
+}

@@ -1,0 +1,242 @@
+/*
+ * A restart of PostgreSQL in place, because a person asked for it (hactl restart): checkpoint while
+ * clients are served, gateways hold them, clean stop under a kept lease, start. It is no crash:
+ * nobody takes over. A standby needs no checkpoint, and gateways move its readers away first.
+ */
+#include "agent/core/switchover/rules_restart.h"
+
+#include <stdio.h>
+
+#include "agent/core/switchover/rules_hold.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/machine.h"
+#include "agent/core/view/server.h"
+#include "base/err.h"
+#include "base/require.h"
+
+#define OVER MACHINE_BIT(RESTART_NONE)
+
+static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
+
+/* clang-format off */
+static const struct machine_row ROWS[] = {
+    [RESTART_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RESTART_CHECKPOINT) | MACHINE_BIT(RESTART_QUIET)),
+    [RESTART_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(RESTART_QUIET) | OVER,
+                                         WAITS_FOR_OPERATION, 120000, RESTART_NONE),
+    [RESTART_QUIET] = MACHINE_WAITS("quiet", MACHINE_BIT(RESTART_STOP) | OVER,
+                                    WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, RESTART_NONE),
+    [RESTART_STOP] = MACHINE_WAITS("stop", MACHINE_BIT(RESTART_START) | OVER,
+                                   WAITS_FOR_OPERATION, 120000, RESTART_NONE),
+    [RESTART_START] = MACHINE_WAITS("start", OVER, WAITS_FOR_SERVER, 120000, RESTART_NONE),
+};
+/* clang-format on */
+
+const struct machine_table RESTART_MACHINE = {
+    .name = "restart",
+    .about = "a restart of PostgreSQL that an operator asked for",
+    .rows = ROWS,
+    .n = RESTART_COUNT,
+    .at = offsetof(struct core, restart.machine),
+    .on_late = on_late,
+};
+
+static void
+move(struct core *core, struct effect_list *fx, enum restart_state to)
+{
+    machine_move(&RESTART_MACHINE, &core->restart.machine, fx, (uint8_t)to, core->now);
+}
+
+static void
+answer(struct core *core, struct effect_list *fx, uint64_t token, int rc, const char *text)
+{
+    struct effect *e = effect_push(fx, EFFECT_REPLY);
+
+    (void)core;
+    e->reply.token = token;
+    e->reply.rc = rc;
+    (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", text);
+}
+
+static void
+finish(struct core *core, struct effect_list *fx, int rc, const char *text)
+{
+    if (core->restart.machine.state != RESTART_NONE) {
+        move(core, fx, RESTART_NONE);
+    }
+    effect_log(fx, LOG_LEVEL_INFO, 0, "restart", "%s", rc == HA_OK ? "PostgreSQL is back" : text);
+    if (!core->restart.is_stop_only) {
+        answer(core, fx, core->restart.token, rc, text);
+    }
+}
+
+/* Whatever still runs goes on; the rules of every day take care of it. */
+static void
+on_late(struct core *core, struct effect_list *fx, uint8_t from)
+{
+    finish(core,
+           fx,
+           HA_ETIMEOUT,
+           from == RESTART_CHECKPOINT ? "the checkpoint takes too long; nothing was stopped"
+           : from == RESTART_QUIET    ? "PostgreSQL could not be stopped"
+                                      : "PostgreSQL did not come back in time; see its log");
+}
+
+/* Why PostgreSQL cannot be touched now, or NULL. */
+static const char *
+refusal(const struct core *core)
+{
+    if (core->config.kind != MEMBER_DATABASE) {
+        return "a witness has no PostgreSQL";
+    }
+    if (core_self(core) == NULL || core->pg.run != PG_RUN_UP) {
+        return "its PostgreSQL does not run";
+    }
+    if (core_is_stopping(core) || core->server.is_killing ||
+        core->restart.machine.state != RESTART_NONE) {
+        return "it is stopping or starting already";
+    }
+    if (core->handover.machine.state != HANDOVER_NONE || core->state.handover != 0) {
+        return "a switchover is under way";
+    }
+    if (core->server.op != PG_OP_NONE) {
+        return "another operation on it is under way";
+    }
+    return NULL;
+}
+
+/* It would finish no checkpoint and no transaction. If it does not stop either, it is killed. */
+static bool
+is_hung(const struct core *core)
+{
+    return core->sick.verdict == HEALTH_HUNG;
+}
+
+static void
+stop(struct core *core, struct effect_list *fx)
+{
+    if (effect_pg(core, fx, PG_OP_STOP_FAST, NULL)) {
+        move(core, fx, RESTART_STOP);
+        server_stops_by_plan(core);
+        core_explain(core, fx, RULE_RESTART_STOP);
+    }
+}
+
+static void
+stop_when_quiet(struct core *core, struct effect_list *fx)
+{
+    enum hold_verdict verdict;
+
+    if (core->pg.run != PG_RUN_UP || core->server.is_killing) {
+        finish(core, fx, HA_ECANCELED, "PostgreSQL ended before it was stopped");
+        return;
+    }
+    if (hold_is_in_the_way(core)) {
+        finish(core, fx, HA_ECANCELED, "the primary is changing; nothing was stopped");
+        return;
+    }
+    verdict = hold_judge(core, fx, core->config.on_busy == ON_BUSY_CALL_OFF && !is_hung(core));
+    if (verdict == HOLD_CALL_OFF) {
+        finish(core, fx, HA_EREFUSED, "a transaction outlasts HA_PAUSE_MS; nothing was stopped");
+    } else if (verdict == HOLD_GO) {
+        stop(core, fx);
+    }
+}
+
+static void
+begin_quiet(struct core *core, struct effect_list *fx)
+{
+    move(core, fx, RESTART_QUIET);
+    hold_begin(core, fx);
+    stop_when_quiet(core, fx);
+}
+
+static void
+begin_checkpoint(struct core *core, struct effect_list *fx)
+{
+    move(core, fx, RESTART_CHECKPOINT);
+    core_explain(core, fx, RULE_RESTART_CHECKPOINT);
+    (void)effect_pg(core, fx, PG_OP_CHECKPOINT, NULL);
+    ENSURE(core->server.op == PG_OP_CHECKPOINT, "a restart waits for a checkpoint that has begun");
+}
+
+bool
+restart_stop_only(struct core *core, struct effect_list *fx)
+{
+    if (refusal(core) != NULL) {
+        return false;
+    }
+    core->restart.is_stop_only = true;
+    begin_checkpoint(core, fx);
+    return true;
+}
+
+void
+restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bool is_reload)
+{
+    const char *why = refusal(core);
+
+    if (why != NULL) {
+        answer(core, fx, token, HA_EREFUSED, why);
+        return;
+    }
+    if (is_reload) {
+        core->restart.reload_token = token;
+        (void)effect_pg(core, fx, PG_OP_RELOAD, NULL);
+        ENSURE(core->server.op == PG_OP_RELOAD, "an operator waits for a reload that has begun");
+        return;
+    }
+    core->restart.token = token;
+    core->restart.is_stop_only = false;
+    if (core->pg.is_in_recovery || is_hung(core)) {
+        begin_quiet(core, fx);
+        return;
+    }
+    begin_checkpoint(core, fx);
+}
+
+void
+restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
+{
+    if (op == PG_OP_RELOAD && core->restart.reload_token != 0) {
+        answer(core, fx, core->restart.reload_token, rc, err_code_text(rc));
+        core->restart.reload_token = 0;
+    } else if (op == PG_OP_CHECKPOINT && core->restart.machine.state == RESTART_CHECKPOINT) {
+        if (server_may_stop_after(core, rc)) {
+            begin_quiet(core, fx);
+        } else {
+            finish(core, fx, rc, "the checkpoint failed; nothing was stopped");
+        }
+    } else if (op == PG_OP_STOP_FAST && core->restart.machine.state == RESTART_STOP) {
+        move(core, fx, core->restart.is_stop_only ? RESTART_NONE : RESTART_START);
+    }
+}
+
+/* The starts go on; the operator need not wait for them to learn why they fail. */
+static void
+tell_failed_start(struct core *core, struct effect_list *fx)
+{
+    char text[sizeof core->server.start_why + 40];
+
+    (void)snprintf(
+        text, sizeof text, "PostgreSQL does not start again: %s", core->server.start_why);
+    finish(core, fx, HA_EFAILED, text);
+}
+
+void
+restart_step(struct core *core, struct effect_list *fx)
+{
+    if (core->restart.machine.state == RESTART_NONE) {
+        return;
+    }
+    if (core->restart.machine.state == RESTART_START && core->pg.run == PG_RUN_UP &&
+        core->server.op == PG_OP_NONE) {
+        finish(core, fx, HA_OK, "");
+    } else if (core->restart.machine.state == RESTART_START &&
+               core->server.start_failures >= START_FAILURES_MAX) {
+        tell_failed_start(core, fx);
+    } else if (core_is_stopping(core)) {
+        finish(core, fx, HA_ECANCELED, "the agent is stopping");
+    } else if (core->restart.machine.state == RESTART_QUIET) {
+        stop_when_quiet(core, fx);
+    }
+}

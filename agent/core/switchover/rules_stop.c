@@ -1,0 +1,268 @@
+/*
+ * The way out when the agent is told to end (SIGTERM). A holder hands its reign over first,
+ * while clients are served; where that cannot be, it stops PostgreSQL cleanly under a kept
+ * lease and gives the reign back where somebody may take it. docs/internals/decisions/0005.
+ */
+#include "agent/core/switchover/rules_stop.h"
+
+#include "agent/core/lease/rules_vacate.h"
+#include "agent/core/replication/successor.h"
+#include "agent/core/switchover/rules_handover.h"
+#include "agent/core/switchover/rules_hold.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/machine.h"
+#include "agent/core/view/server.h"
+#include "agent/core/wal/rules_mile.h"
+#include "agent/core/wal/rules_position.h"
+#include "base/level.h"
+#include "base/require.h"
+
+static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
+
+/* In a rolling update the task before this one was started again a moment ago: its server may not
+ * stream yet, and a stop without a successor costs writers the whole restart. */
+#define ASK_MS 5000
+#define HAND_OVER_MS 30000 /* more than its steps together have, without HA_PAUSE_MS */
+#define SERVER_MS 20000
+#define KILL_MS 10000
+#define RELEASE_MS 3000
+#define SUCCESSOR_MS 2000 /* this member's grant may be needed */
+#define MILE_MS 20000     /* since the reign was given back, while a standby asks for WAL */
+#define RECORD_MS 1000
+
+#define DOWN (MACHINE_BIT(STOP_RELEASE) | MACHINE_BIT(STOP_RECORD) | MACHINE_BIT(STOP_END))
+
+/* clang-format off */
+static const struct machine_row ROWS[] = {
+    [STOP_NONE] = MACHINE_RESTS("none", MACHINE_BIT(STOP_ASK)),
+    [STOP_ASK] = MACHINE_WAITS("ask", MACHINE_BIT(STOP_HAND_OVER), WAITS_FOR_PEER, ASK_MS, STOP_QUIET),
+    [STOP_HAND_OVER] = MACHINE_WAITS("hand over", MACHINE_BIT(STOP_QUIET), WAITS_FOR_PEER, HAND_OVER_MS, STOP_SERVER),
+    [STOP_QUIET] = MACHINE_WAITS("quiet", 0, WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, STOP_SERVER),
+    [STOP_SERVER] = MACHINE_WAITS("stop server", DOWN, WAITS_FOR_OPERATION, SERVER_MS, STOP_KILL),
+    [STOP_KILL] = MACHINE_WAITS("kill server", DOWN, WAITS_FOR_SERVER, KILL_MS, STOP_END),
+    [STOP_RELEASE] = MACHINE_WAITS("release", MACHINE_BIT(STOP_SUCCESSOR), WAITS_FOR_RAFT, RELEASE_MS, STOP_END),
+    [STOP_SUCCESSOR] = MACHINE_WAITS("wait for successor", 0, WAITS_FOR_PEER, SUCCESSOR_MS, STOP_END),
+    [STOP_RECORD] = MACHINE_WAITS("record position", 0, WAITS_FOR_RAFT, RECORD_MS, STOP_END),
+    [STOP_END] = MACHINE_RESTS("end", MACHINE_BIT(STOP_END)),
+};
+/* clang-format on */
+
+const struct machine_table STOP_MACHINE = {
+    .name = "stop",
+    .about = "shutdown was requested; after the last state the agent exits",
+    .rows = ROWS,
+    .n = STOP_COUNT,
+    .at = offsetof(struct core, stop.machine),
+    .on_late = on_late,
+};
+
+static void
+move(struct core *core, struct effect_list *fx, enum stop_state to)
+{
+    machine_move(&STOP_MACHINE, &core->stop.machine, fx, (uint8_t)to, core->now);
+}
+
+static void
+on_late(struct core *core, struct effect_list *fx, uint8_t from)
+{
+    if (from == STOP_SERVER) {
+        effect_pg_kill(core, fx, "the agent is stopping");
+    }
+}
+
+void
+stop_begin(struct core *core, struct effect_list *fx, uint8_t status)
+{
+    if (status != 0) {
+        core->stop.status = status;
+    }
+    if (core->stop.machine.state == STOP_NONE) {
+        move(core, fx, STOP_ASK);
+    }
+}
+
+/* True while the handover goes on, or may still begin. */
+static bool
+hand_over_first(struct core *core, struct effect_list *fx)
+{
+    const bool is_open = core_suits_holder(core, &core->pg) && core->state.is_opened &&
+                         core_has_lease(core) && !core->server.is_killing;
+
+    if (core->config.on_stop != ON_STOP_HANDOVER || !core_is_holder(core)) {
+        return false;
+    }
+    if (core->handover.machine.state != HANDOVER_NONE) {
+        handover_step(core, fx);
+    } else if (core->stop.machine.state == STOP_HAND_OVER || !is_open) {
+        return false; /* it was called off: a stopped server need not serve again */
+    } else {
+        handover_follow_log(core, fx);
+    }
+    if (core->handover.machine.state != HANDOVER_NONE) {
+        if (core->stop.machine.state == STOP_ASK) {
+            move(core, fx, STOP_HAND_OVER);
+            machine_excuse(&core->stop.machine, core->config.pause_ms);
+        }
+        return true;
+    }
+    if (core->stop.machine.state == STOP_HAND_OVER || !core_may_get_successor(core) ||
+        core->state.is_paused || core->stop.status != 0) { /* the log would name it in vain */
+        return false;
+    }
+    core_explain(core, fx, RULE_STOP_REQUESTS_HANDOVER);
+    return true;
+}
+
+/* Before its first process is there, a server that is being started counts as one that runs: its
+ * reign is given back when it has ended (INV-5). */
+static bool
+is_server_there(const struct core *core)
+{
+    return core->config.kind == MEMBER_DATABASE &&
+           (core->pg.run != PG_RUN_STOPPED || core->server.op == PG_OP_START_PRIMARY ||
+            core->server.op == PG_OP_START_STANDBY);
+}
+
+/* True while it runs. */
+static bool
+end_server(struct core *core, struct effect_list *fx)
+{
+    if (!is_server_there(core)) {
+        return false;
+    }
+    core_explain(core, fx, RULE_STOPPING);
+    if (core->pg.run == PG_RUN_UP && core->stop.machine.state == STOP_SERVER) {
+        (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
+    } else if (core->server.op != PG_OP_STOP_FAST || core->stop.machine.state == STOP_KILL) {
+        effect_pg_kill(core, fx, "the agent is stopping");
+    }
+    return true;
+}
+
+/* Under `declared` only a switchover moves the reign. A holder that cannot read the log does not
+ * learn of one: it stops first, and the leader completes it (governor_take_vacancy()). */
+static bool
+may_another_take_over(const struct core *core)
+{
+    return core->state.declaration.failover == FAILOVER_AUTO ||
+           (core->stop.status != 0 && core->server.was_primary_up && core_has_successor(core));
+}
+
+/* While the cluster is paused nobody would be appointed, and this member never again. Of an
+ * unopened reign the timeline is on no record: only it can go on with it. After a stop that was not
+ * clean it is given back for the sake of the last mile. */
+static void
+give_back(struct core *core, struct effect_list *fx)
+{
+    REQUIRE(!is_server_there(core),
+            "INV-5: an agent that stops gives its reign back after its server");
+    if (core_is_holder(core) && core->config.on_stop == ON_STOP_HANDOVER &&
+        may_another_take_over(core) && !core->state.is_paused && core->state.is_opened) {
+        if (core->pg.is_shut_down) {
+            vacate_begin(core, fx, core->pg.checkpoint_lsn, "the agent is stopping");
+        } else if (core->config.mile_bytes != 0 && core->stop.status == 0 &&
+                   core_has_successor(core)) {
+            vacate_begin(core, fx, 0, "the agent is stopping, and PostgreSQL did not stop cleanly");
+        }
+    }
+    if (core->vacate.reign != 0 && core->vacate.reign == core->state.reign) {
+        core->stop.vacated = core->vacate.reign;
+        move(core, fx, STOP_RELEASE);
+    } else {
+        move(core, fx, position_owes_stop(core) ? STOP_RECORD : STOP_END);
+    }
+}
+
+/* The log has the vacancy, and, where somebody can take over, that one has opened its reign. */
+static void
+await_successor(struct core *core, struct effect_list *fx)
+{
+    const struct state *s = &core->state;
+
+    REQUIRE(core->stop.vacated != 0, "a successor is awaited for a reign that was given back");
+    if (s->reign == core->stop.vacated && !s->is_vacant) {
+        core_explain(core, fx, RULE_RELEASING);
+        return;
+    }
+    if (core->stop.machine.state == STOP_RELEASE) {
+        move(core, fx, STOP_SUCCESSOR);
+        machine_excuse(&core->stop.machine, core->mile.offer.reign != 0 ? core->config.mile_ms : 0);
+    }
+    if (mile_is_giving(core) && mono_before(core->stop.machine.since, core->now) &&
+        mono_sub(core->now, core->vacate.begun_at) < MILE_MS) {
+        machine_excuse(&core->stop.machine, mono_sub(core->now, core->stop.machine.since));
+    }
+    if ((s->reign > core->stop.vacated && s->is_opened) || !core_has_successor(core)) {
+        move(core, fx, STOP_END);
+    } else {
+        core_explain(core, fx, RULE_STOP_AWAITS_SUCCESSOR);
+    }
+}
+
+/* A command of the log does not say who wrote it; the members say what they run. */
+static const char *
+newer_version(const struct core *core)
+{
+    for (size_t i = 0; i < core->n_peers; i++) {
+        if (core->peers[i].is_heard && core->peers[i].status.level_highest > level_highest()) {
+            return core->peers[i].status.version;
+        }
+    }
+    return "that of the other members";
+}
+
+static void
+leave(struct core *core, struct effect_list *fx)
+{
+    const bool runs = core->config.kind == MEMBER_DATABASE && core->pg.run != PG_RUN_STOPPED;
+    const char *left = runs ? "; PostgreSQL was killed but does not exit" : "";
+
+    if (core->stop.status == 0) {
+        effect_exit(core, fx, runs ? 1 : 0, "shutdown requested%s", left);
+    } else {
+        effect_exit(core,
+                    fx,
+                    core->stop.status,
+                    "another version of Hawser must be started here: %s, not %s%s",
+                    newer_version(core),
+                    HAWSER_VERSION,
+                    left);
+    }
+}
+
+/* A holder that is stopped hands over first, also with HA_FAILOVER=declared: nothing is lost by it.
+ * */
+void
+stop_step(struct core *core, struct effect_list *fx)
+{
+    REQUIRE(core_is_stopping(core), "an agent ends its server only when it was asked to stop");
+    if (core->stop.machine.state <= STOP_HAND_OVER) {
+        if (core->config.kind == MEMBER_DATABASE && hand_over_first(core, fx)) {
+            return;
+        }
+        move(core, fx, STOP_QUIET);
+    }
+    if (core->stop.machine.state == STOP_QUIET) {
+        hold_begin(core, fx);
+        if (core->pg.run == PG_RUN_UP && hold_judge(core, fx, false) == HOLD_WAIT) {
+            return;
+        }
+        move(core, fx, STOP_SERVER);
+    }
+    if (core->stop.machine.state <= STOP_KILL) {
+        if (end_server(core, fx)) {
+            return;
+        }
+        give_back(core, fx);
+    }
+    if (core->stop.machine.state == STOP_RECORD) {
+        if (!position_owes_stop(core)) {
+            move(core, fx, STOP_END);
+        }
+    } else if (core->stop.machine.state != STOP_END) {
+        await_successor(core, fx);
+    }
+    if (core->stop.machine.state == STOP_END) {
+        leave(core, fx);
+    }
+}

@@ -1,0 +1,53 @@
+#include "agent/core/view/tags.h"
+
+#include <string.h>
+
+bool
+tags_stand_aside(const struct core_config *config)
+{
+    return config->delay_ms != 0 || config->upstream[0] != 0;
+}
+
+void
+tags_say(const struct core *core, struct status *status)
+{
+    const struct core_config *config = &core->config;
+    /* As tags, so that earlier versions and the gateways also pass this server over. */
+    const bool is_closed = core->pg.rejects_clients;
+
+    status->is_nofailover = config->is_nofailover || tags_stand_aside(config) || is_closed;
+    status->is_nosync = config->is_nosync || tags_stand_aside(config);
+    status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0 || is_closed;
+    status->is_clonefrom = config->is_clonefrom;
+    status->is_cascaded = config->upstream[0] != 0;
+    status->delay_ms = config->delay_ms;
+    status->priority = config->priority;
+}
+
+const char *
+tags_why_no_failover(const struct status *status)
+{
+    if (!status->is_nofailover) {
+        return NULL;
+    }
+    if (status->pg.rejects_clients) {
+        return "it rejects all clients (rule 620)";
+    }
+    if (status->delay_ms != 0) {
+        return "it is tagged delay";
+    }
+    return status->is_cascaded ? "it is tagged upstream" : "it is tagged nofailover";
+}
+
+bool
+tags_forbid_sync(const struct core *core, const struct member *member)
+{
+    const struct peer_view *p = core_peer(core, member->id);
+
+    for (size_t i = 0; i < HA_MEMBERS_MAX && core->config.nosync[i][0] != 0; i++) {
+        if (strcmp(core->config.nosync[i], member->address) == 0) {
+            return true;
+        }
+    }
+    return p != NULL && p->is_heard && p->status.id == member->id && p->status.is_nosync;
+}

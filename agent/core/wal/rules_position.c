@@ -1,0 +1,192 @@
+#include "agent/core/wal/rules_position.h"
+
+#include "agent/core/lease/rules_vacate.h"
+#include "agent/core/replication/max_lag.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/proposer.h"
+#include "agent/core/view/server.h"
+#include "base/level.h"
+#include "store/commands/upgrade.h"
+#include "store/state/voters.h"
+
+#define EVERY_MS 1000
+#define STEP_BYTES_MAX (1U << 20)
+#define AT_END_MS 1000 /* recovery looks into pg_wal again several times meanwhile */
+#define STILL_MS 5000
+
+/* ---- the record ---- */
+
+static void
+propose(struct core *core, struct effect_list *fx, uint64_t lsn, bool is_required)
+{
+    struct command c = {.type = COMMAND_POSITION};
+
+    c.position.reign = core->state.reign;
+    c.position.sysid = core->state.sysid;
+    c.position.timeline = core->state.timeline;
+    c.position.lsn = lsn;
+    c.position.is_required = is_required;
+    if (effect_propose(core, fx, &c)) {
+        core->position.proposed_at = core->now;
+    }
+}
+
+static bool
+may_record(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return s->level >= LEVEL_POSITION && s->opened_reign != 0 && !state_is_following(s) &&
+           core->raft.leader != 0 && core->stop.status == 0;
+}
+
+static bool
+writes_the_timeline(const struct core *core, uint32_t timeline)
+{
+    const struct state *s = &core->state;
+
+    return core_is_holder(core) && s->is_opened && core->pg.sysid == s->sysid &&
+           timeline == s->timeline && core->pg.data == PG_DATA_PRIMARY &&
+           core->handover.machine.state == HANDOVER_NONE;
+}
+
+bool
+position_owes_stop(const struct core *core)
+{
+    const struct pg_facts *pg = &core->pg;
+
+    return core_is_stopping(core) && may_record(core) && pg->run == PG_RUN_STOPPED &&
+           pg->is_shut_down && writes_the_timeline(core, pg->control_timeline) &&
+           !upgrade_is_live(&core->state) &&
+           core->state.position.required_lsn <= pg->checkpoint_lsn;
+}
+
+/* The standbys that are away, or on their way beyond HA_MAX_LAG. */
+static uint64_t
+behind(const struct core *core)
+{
+    const struct state *s = &core->state;
+    uint64_t set = 0;
+
+    for (size_t i = 0; i < state_slots(s); i++) {
+        const struct member *m = &s->members[i];
+
+        if (!member_votes(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id) {
+            continue;
+        }
+        const struct peer_view *p = core_peer(core, m->id);
+
+        if (!peer_is_fresh(core, p) || p->status.pg.run != PG_RUN_UP ||
+            p->status.pg.lsn + max_lag_or_default(core) / 2 < core->pg.lsn) {
+            set |= 1ULL << i;
+        }
+    }
+    return set;
+}
+
+/* While all standbys keep up, any of them is within HA_MAX_LAG, and the log is left alone. */
+static void
+record_as_primary(struct core *core, struct effect_list *fx)
+{
+    const uint64_t written = core->state.position.written_lsn;
+    const uint64_t eighth = max_lag_or_default(core) / 8;
+    const uint64_t step = eighth < STEP_BYTES_MAX ? eighth : STEP_BYTES_MAX;
+    const uint64_t set = behind(core);
+    struct position_part *p = &core->position;
+
+    p->behind &= set;
+    if (core->pg.lsn <= written || mono_sub(core->now, p->proposed_at) < EVERY_MS ||
+        (written != 0 && mono_sub(core->now, core->reign_seen_at) < EVERY_MS)) {
+        return;
+    }
+    if (written == 0 || set != p->behind || (set != 0 && core->pg.lsn - written >= step)) {
+        propose(core, fx, core->pg.lsn, false);
+        p->behind = p->proposed_at.ms == core->now.ms ? set : p->behind;
+    }
+}
+
+void
+rules_position(struct core *core, struct effect_list *fx)
+{
+    if (core->is_exiting || !may_record(core)) {
+        return;
+    }
+    if (position_owes_stop(core)) {
+        propose(core, fx, core->pg.checkpoint_lsn + 1, true);
+    } else if (core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery && core_has_lease(core) &&
+               !core_is_stopping(core) && writes_the_timeline(core, core->pg.timeline)) {
+        record_as_primary(core, fx);
+    } else if (core->raft.is_ready && core->governor_rule == RULE_LAGS_TOO_MUCH &&
+               max_lag_written_lsn(core) > core->state.position.written_lsn) {
+        propose(core, fx, max_lag_written_lsn(core), false); /* the next leader may not know it */
+    }
+}
+
+/* ---- the promotion ---- */
+
+/* Recovery takes a damaged record for the end of the WAL. So the server is promoted when it has
+ * replayed what it was chosen for, and is no primary before that is known. */
+bool
+position_holds_promotion(struct core *core, struct effect_list *fx)
+{
+    const struct pg_facts *pg = &core->pg;
+    struct position_part *p = &core->position;
+
+    if (pg->replay_lsn >= core->state.position.appointed_lsn) {
+        return false;
+    }
+    if (p->replay_reign != core->state.reign || p->replay_lsn != pg->replay_lsn) {
+        p->replay_reign = core->state.reign;
+        p->replay_lsn = pg->replay_lsn;
+        p->replayed_at = core->now;
+    }
+    const int64_t still_ms = mono_sub(core->now, p->replayed_at);
+
+    if (pg->replay == PG_REPLAY_PAUSED) {
+        core_explain(core, fx, RULE_RESTART_TO_PROMOTE, "its replay is paused");
+        (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
+    } else if (pg->is_replay_at_end && still_ms >= AT_END_MS) {
+        p->short_reign = core->state.reign;
+        core_explain(core, fx, RULE_WAL_ENDS_SHORT);
+        (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
+    } else if (pg->replay != PG_REPLAY_RUNS || still_ms >= STILL_MS) {
+        return false; /* only a promotion ends a delay or a conflict: the fence judges its fork */
+    } else {
+        core_explain(core, fx, RULE_REPLAYING_TO_POSITION);
+    }
+    return true;
+}
+
+bool
+position_forked_short(struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct pg_facts *pg = &core->pg;
+
+    if (s->is_opened || pg->fork_lsn >= s->position.appointed_lsn ||
+        pg->lineage != lineage_extend(s->lineage, s->timeline, pg->fork_lsn)) {
+        return false;
+    }
+    core->position.short_reign = s->reign; /* after a kill the control file may not show it */
+    return true;
+}
+
+/* With synchronous commits it may have confirmed what it now lacks, so an election that hears it
+ * proves nothing: the vacancy names the position, and the log requires it of the next one. */
+bool
+position_gives_way(struct core *core, struct effect_list *fx)
+{
+    const struct state *s = &core->state;
+    const bool must_be_kept = s->sync_count != 0 || s->declaration.sync == SYNC_ON;
+
+    core->position.replay_reign = 0;
+    if (core->position.short_reign != s->reign && !position_forked_short(core)) {
+        return false;
+    }
+    core_explain(core, fx, RULE_WAL_ENDS_SHORT);
+    vacate_begin(core,
+                 fx,
+                 must_be_kept ? s->position.appointed_lsn - 1 : 0,
+                 "its WAL ends before the position of its appointment");
+    return true;
+}

@@ -1,0 +1,254 @@
+#include "agent/postgres/access/pg_hba.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/postgres/access/access_outside.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/sql/pg_text.h"
+#include "agent/postgres/sql/pg_way.h"
+#include "trust/secrets/pooler_login.h"
+
+static const char *const LOOPBACK[] = {"127.0.0.1", "::1"};
+
+/* Loopback, then the members; NULL behind the last. */
+static const char *
+near_address(const struct postgres *pg, size_t i)
+{
+    if (i < HA_COUNT_OF(LOOPBACK)) {
+        return LOOPBACK[i];
+    }
+    i -= HA_COUNT_OF(LOOPBACK);
+    return i < pg->hba.n_members ? pg->hba.members[i] : NULL;
+}
+
+/* The same, and before them the other site's servers. */
+static const char *
+replicating_address(const struct postgres *pg, size_t i)
+{
+    const size_t n = pg->config.n_other_site;
+
+    return i < n ? pg->config.other_site[i] : near_address(pg, i - n);
+}
+
+/* The end of a line that lets somebody in. */
+static void
+add_address(struct pg_text *text, const char *address)
+{
+    const char *const width =
+        strchr(address, '/') != NULL ? "" : (strchr(address, ':') != NULL ? "/128" : "/32");
+
+    pg_text_add(text, " %s%s scram-sha-256\n", address, width);
+}
+
+/* pg_rewind and the agent's questions need SQL in one database. Everything else is rejected ahead
+ * of the clients' lines, whose `all` would let replication=database take a base backup. */
+static void
+add_replication(const struct postgres *pg, const char *role, struct pg_text *text)
+{
+    const char *const type = pg->tls.verify_with[0] != '\0' ? "hostssl" : "host";
+    const char *address;
+
+    for (size_t i = 0; (address = replicating_address(pg, i)) != NULL; i++) {
+        pg_text_add(text, "%s replication," PG_USUAL_DATABASE "," PG_SPARE_DATABASE " ", type);
+        pg_text_add_name(text, role);
+        add_address(text, address);
+    }
+    pg_text_add(text, "host all ");
+    pg_text_add_name(text, role);
+    pg_text_add(text, " all reject\nlocal all ");
+    pg_text_add_name(text, role);
+    pg_text_add(text, " reject\n");
+}
+
+/* The networks are comma-separated; pg_find.c has checked their characters. */
+static void
+add_clients(const struct postgres *pg, struct pg_text *text)
+{
+    static const char SEPARATORS[] = ", ";
+    const char *const type = pg->config.is_client_tls_required ? "hostssl" : "host";
+    const char *networks = pg->config.client_networks;
+    const char *address;
+    char one[64];
+
+    pg_text_add(
+        text, "local all all %s\n", pg->config.is_local_trusted ? "trust" : "scram-sha-256");
+    if (networks[strspn(networks, SEPARATORS)] == '\0') {
+        pg_text_add(text, "%s all all all scram-sha-256\n", type);
+        return;
+    }
+    for (size_t i = 0; (address = near_address(pg, i)) != NULL; i++) {
+        pg_text_add(text, "%s all all", type);
+        add_address(text, address);
+    }
+    while (*(networks += strspn(networks, SEPARATORS)) != '\0') {
+        const size_t len = strcspn(networks, SEPARATORS);
+
+        (void)snprintf(one, sizeof one, "%.*s", (int)len, networks);
+        pg_text_add(text, "%s all all", type);
+        add_address(text, one);
+        networks += len;
+    }
+}
+
+static void
+add_outside(const struct postgres *pg, struct pg_text *text)
+{
+    struct pg_text networks = {0};
+    const char *address;
+
+    pg_text_add(&networks, "%s", pg->config.client_networks);
+    for (size_t i = 0; (address = near_address(pg, i)) != NULL; i++) {
+        pg_text_add(&networks, ",%s", address);
+    }
+    text->has_failed |= networks.has_failed;
+    if (!networks.has_failed) {
+        pg_text_add(text, "# Outside HA_CLIENT_NETWORKS:\n");
+        access_outside_reject(networks.data, text);
+    }
+    pg_text_free(&networks);
+}
+
+/* The first line that matches decides. So whatever the operator's lines must not change is decided
+ * before them: for Hawser's roles, and for the clients that the environment keeps out. */
+static void
+add_own(const struct postgres *pg, struct pg_text *text)
+{
+    const char *const roles[] = {pg->config.replication_user, PG_SPARE_ROLE};
+    const char *networks = pg->config.client_networks;
+
+    for (size_t i = 0; i < HA_COUNT_OF(roles); i++) {
+        pg_text_add(text, "host replication ");
+        pg_text_add_name(text, roles[i]);
+        pg_text_add(text, " all reject\nlocal replication ");
+        pg_text_add_name(text, roles[i]);
+        pg_text_add(text, " reject\n");
+    }
+    if (pg->config.is_client_tls_required) {
+        pg_text_add(text, "# HA_CLIENT_TLS=required:\nhostnossl all,replication all all reject\n");
+    }
+    if (networks[strspn(networks, ", ")] != '\0') {
+        add_outside(pg, text);
+    }
+    pg_text_add(text,
+                "# Gateways:\nhost all +" POOLER_GROUP " all scram-sha-256\n"
+                "local all +" POOLER_GROUP " scram-sha-256\n%s# The default:\n",
+                pg->hba.own_hba.data);
+}
+
+int
+pg_hba_write(struct postgres *pg, struct err *err)
+{
+    struct pg_text hba = {0};
+    struct pg_text ident = {0};
+    int rc;
+
+    pg_text_add(&hba, "# Written by the agent; changes are lost.\nlocal all ");
+    pg_text_add_name(&hba, pg->config.superuser);
+    pg_text_add(&hba,
+                " peer map=hawser\nlocal all " PG_SPARE_ROLE
+                " peer map=hawser\nhost all " PG_SPARE_ROLE " all reject\n");
+    add_replication(pg, pg->config.replication_user, &hba);
+    if (!pg->hba.is_closed && pg->hba.own_hba.len > 0) {
+        add_own(pg, &hba);
+    }
+    if (!pg->hba.is_closed) {
+        add_clients(pg, &hba);
+    }
+
+    pg_text_add(&ident, "# Written by the agent; changes are lost.\nhawser root ");
+    pg_text_add_name(&ident, pg->config.superuser);
+    pg_text_add(&ident, "\nhawser ");
+    pg_text_add_name(&ident, pg->paths.os_user);
+    pg_text_add(&ident, " ");
+    pg_text_add_name(&ident, pg->config.superuser);
+    pg_text_add(&ident, "\nhawser root " PG_SPARE_ROLE "\nhawser ");
+    pg_text_add_name(&ident, pg->paths.os_user);
+    pg_text_add(&ident, " " PG_SPARE_ROLE "\n");
+    if (pg->hba.own_ident.len > 0) {
+        pg_text_add(&ident, "%s", pg->hba.own_ident.data);
+    }
+
+    rc = pg_file_put(pg, pg->paths.ident, &ident, err);
+    if (rc != HA_OK) {
+        pg_text_free(&hba);
+        return rc;
+    }
+    return pg_file_put(pg, pg->paths.hba, &hba, err);
+}
+
+void
+pg_hba_put_in_force(struct postgres *pg)
+{
+    struct err err = {0};
+
+    if (!pg_postmaster_is_real(pg)) {
+        return;
+    }
+    if (pg_hba_write(pg, &err) != HA_OK) {
+        pg_log(pg, LOG_LEVEL_ERROR, "access_files", "%s", err.text);
+        return;
+    }
+    pg_postmaster_reload(pg);
+}
+
+void
+pg_hba_set_gate(struct postgres *pg, bool is_open)
+{
+    if (pg->hba.is_closed != !is_open) {
+        pg->hba.is_closed = !is_open;
+        pg_hba_put_in_force(pg);
+    }
+}
+
+void
+pg_hba_set_members(struct postgres *pg, const char *const addresses[], size_t n)
+{
+    char members[HA_COUNT_OF(pg->hba.members)][HA_ADDRESS_MAX];
+
+    memset(members, 0, sizeof members);
+    n = n < HA_COUNT_OF(members) ? n : HA_COUNT_OF(members);
+    for (size_t i = 0; i < n; i++) {
+        (void)snprintf(members[i], sizeof members[i], "%s", addresses[i]);
+    }
+    if (n != pg->hba.n_members || memcmp(members, pg->hba.members, sizeof members) != 0) {
+        memcpy(pg->hba.members, members, sizeof members);
+        pg->hba.n_members = n;
+        pg_hba_put_in_force(pg);
+    }
+}
+
+static bool
+replace_text(struct pg_text *have, struct pg_text *take_text)
+{
+    const bool is_same =
+        have->len == take_text->len && (have->len == 0 || strcmp(have->data, take_text->data) == 0);
+
+    REQUIRE(!take_text->has_failed, "there is memory");
+    pg_text_free(have);
+    *have = *take_text;
+    *take_text = (struct pg_text){0};
+    return !is_same;
+}
+
+bool
+pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *take_ident)
+{
+    const bool is_hba_new = replace_text(&pg->hba.own_hba, take_hba);
+    const bool is_new = replace_text(&pg->hba.own_ident, take_ident) || is_hba_new;
+
+    if (is_new) {
+        pg_hba_put_in_force(pg);
+    }
+    return is_new;
+}
+
+void
+pg_hba_free(struct postgres *pg)
+{
+    pg_text_free(&pg->hba.own_hba);
+    pg_text_free(&pg->hba.own_ident);
+}

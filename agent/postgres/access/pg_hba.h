@@ -1,0 +1,40 @@
+/*
+ * pg_hba.h - who may log in: pg_hba.conf and pg_ident.conf.
+ *
+ * Both lie in the agent's state directory, where no copy of a data directory takes them along.
+ */
+#ifndef HA_POSTGRES_PG_HBA_H
+#define HA_POSTGRES_PG_HBA_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "agent/postgres/sql/pg_text.h"
+#include "base/err.h"
+#include "store/state/state.h"
+
+struct postgres;
+
+struct pg_hba {
+    size_t n_members;
+    char members[HA_MEMBERS_MAX * 2][HA_ADDRESS_MAX];
+    bool is_closed; /* no client is let in: only the agent itself and standbys */
+    /* The operator's lines, which were judged: see access/pg_access.h. */
+    struct pg_text own_hba;
+    struct pg_text own_ident;
+};
+
+int pg_hba_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/* Writes them for a running server; any other gets them when it starts. */
+void pg_hba_put_in_force(struct postgres *pg);
+
+/* Both count at once in a running server: see postgres_set_members() and postgres_set_gate(). */
+void pg_hba_set_members(struct postgres *pg, const char *const addresses[], size_t n);
+void pg_hba_set_gate(struct postgres *pg, bool is_open);
+
+/* The same for the operator's lines. Takes both texts; false if they were already in force. */
+bool pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *take_ident);
+void pg_hba_free(struct postgres *pg);
+
+#endif

@@ -1,0 +1,60 @@
+/*
+ * pg_tls.h - TLS of PostgreSQL: the server's files, and how other members' servers are verified.
+ *
+ * The files lie in the run directory, so no key reaches a disk or a backup. Certificate and key
+ * are one file: a reload never sees one without the other. docs/guide/security.md
+ */
+#ifndef HA_POSTGRES_PG_TLS_H
+#define HA_POSTGRES_PG_TLS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/sql/pg_text.h"
+#include "base/err.h"
+
+#define PG_TLS_ARGS 3
+
+struct postgres;
+
+struct pg_tls {
+    struct pg_text server; /* certificate and key; empty = the server has no TLS */
+    struct pg_text cas;
+    char cert_option[PG_PATH_MAX + 32];
+    char key_option[PG_PATH_MAX + 32];
+    /* What other servers are verified with; "" while some of them may have no certificate. */
+    char verify_with[PG_PATH_MAX];
+    uint64_t refused_ms; /* when the server last kept its old TLS settings at a reload; 0 = never */
+    uint64_t retried_ms;
+};
+
+/* Keeps the PEM texts, and writes them. */
+int
+pg_tls_set(struct postgres *pg, const char *server, const char *cas, struct err *err) HA_MUST_CHECK;
+
+/* Writes them again, for a start: PostgreSQL's user could have changed them. */
+int pg_tls_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/* From now on other servers are verified. False if they already were. */
+bool pg_tls_demand(struct postgres *pg);
+
+/* Options of the server's command line, which ALTER SYSTEM cannot override. Returns how many. */
+size_t pg_tls_args(const struct postgres *pg, const char *argv[PG_TLS_ARGS]);
+
+/* Adds to a conninfo for PostgreSQL's programs how they protect a connection to a member. */
+void pg_tls_add_conninfo(const struct postgres *pg, struct pg_text *info);
+
+/* A line of the server's log, which alone tells that a reload left TLS as it was. */
+void pg_tls_on_line(struct postgres *pg, const char *line);
+
+/* True once in ten seconds after such a reload: repeat it, so a repaired file needs no command. */
+bool pg_tls_take_retry(struct postgres *pg);
+
+/* A static text while the server takes no new certificate; else NULL. */
+const char *pg_tls_problem(const struct postgres *pg);
+
+void pg_tls_free(struct postgres *pg);
+
+#endif

@@ -1,0 +1,260 @@
+#include "agent/postgres/backup/pg_archive.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/postgres/backup/pg_archive_marks.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/site/pg_site.h"
+#include "agent/postgres/sql/pg_query.h"
+#include "agent/postgres/sql/pg_sql.h"
+#include "base/lsn.h"
+#include "base/system/span.h"
+
+#define EVERY_MS 1000
+#define TIMEOUT_MS 5000
+
+/* clang-format off */
+/*
+ * The file of an earlier timeline at which the archiver has failed since it was offered. Segments
+ * are archived in their order: once the archive has taken one, it does not have the next already,
+ * and a failure is the archive's own.
+ */
+static const char REFUSED_SQL[] =
+    "SELECT f FROM pg_catalog.pg_stat_archiver, LATERAL"
+    " (SELECT last_failed_wal COLLATE pg_catalog.\"C\", coalesce(last_archived_wal, '')) x(f, a)"
+    " WHERE pg_catalog.left(f, 8)" SQL_LT
+    "  pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()), 8)"
+    " AND NOT (pg_catalog.length(f)" SQL_EQ "24 AND pg_catalog.length(a)" SQL_EQ "24"
+    "  AND a" SQL_LT "f)"
+    " AND last_failed_time" SQL_GT "(interval '1 s'" SQL_OP("+") "(pg_catalog.pg_stat_file("
+    "  pg_catalog.concat('pg_wal/archive_status/', f, '.ready'), true)).change)";
+/* clang-format on */
+
+struct pg_archive {
+    struct pg_session *session;
+    uv_work_t work;
+    struct pg_archive_job asked;
+    struct pg_archive_job job; /* with its answer, which stands while the marks are as before */
+    uint64_t stamp;
+    bool is_job_running;
+    bool is_job_primarys;
+    bool is_hole_new; /* found before the promotion, and not noted yet */
+    uint64_t at_ms;   /* of the next job */
+    struct pg_unarchived heard;
+    char refused[PG_ARCHIVE_NAME_MAX]; /* for the next job */
+};
+
+static bool
+is_on(const struct postgres *pg)
+{
+    return pg->look.n != 0 && pg->look.archives_as_primary && pg->look.segment_bytes != 0;
+}
+
+static struct pg_archive_job
+job_of(const struct postgres *pg)
+{
+    return (struct pg_archive_job){.pgdata = pg->config.pgdata,
+                                   .segment_bytes = pg->look.segment_bytes,
+                                   .timeline = pg->facts.timeline,
+                                   .lsn = pg->facts.lsn,
+                                   .unarchived = pg->archive->heard};
+}
+
+static void
+on_refused(void *data, const struct pg_answer *answer)
+{
+    const struct postgres *pg = data;
+    struct pg_archive *a = pg->archive;
+    const char *name = pg_answer_get(answer, 0, 0);
+
+    if (pg->facts.run == PG_RUN_UP && strchr(name, '/') == NULL) {
+        (void)snprintf(a->refused, sizeof a->refused, "%s", name);
+    }
+}
+
+static void
+job_run(uv_work_t *work)
+{
+    const struct postgres *pg = work->data;
+
+    if (pg_archive_marks_are_as_before(pg->config.pgdata, &pg->archive->stamp)) {
+        return;
+    }
+    pg->archive->job = pg->archive->asked;
+    if (pg->archive->is_job_primarys) {
+        pg_archive_marks_lead(&pg->archive->job);
+    } else {
+        pg_archive_marks_follow(&pg->archive->job);
+    }
+}
+
+static void
+job_done(uv_work_t *work, int status)
+{
+    struct postgres *pg = work->data;
+    struct pg_archive *a = pg->archive;
+
+    a->is_job_running = false;
+    if (a->session == NULL) {
+        pg_close_release(pg);
+        return;
+    }
+    if (status != 0 || !a->is_job_primarys || pg->facts.run != PG_RUN_UP) {
+        return;
+    }
+    a->is_hole_new = a->is_hole_new && !a->job.has_hole;
+    pg_report_unarchived(pg, &a->job.unarchived, a->is_hole_new || a->job.has_hole);
+    if (a->job.is_given_up) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "archive_refused",
+               "the archive takes other files, but not %s: the previous primary has probably "
+               "stored it. Compare it there with pg_wal/%s.refused, then remove that",
+               a->job.refused,
+               a->job.refused);
+    }
+    if (a->job.is_changed) {
+        pg_postmaster_reload(pg); /* wakes an archiver that rests after its failures */
+    }
+    if (a->job.has_inherited && !pg->look.is_refused) {
+        (void)pg_session_ask(a->session, REFUSED_SQL, TIMEOUT_MS, on_refused, pg);
+    } else {
+        pg_session_reset(a->session);
+    }
+}
+
+static bool
+asks_the_same(const struct pg_archive_job *a, const struct pg_archive_job *b)
+{
+    return a->timeline == b->timeline && a->lsn / b->segment_bytes == b->lsn / b->segment_bytes &&
+           a->unarchived.lsn == b->unarchived.lsn &&
+           a->unarchived.timeline == b->unarchived.timeline && !b->has_hole && b->refused[0] == 0;
+}
+
+void
+pg_archive_on_look(struct postgres *pg)
+{
+    struct pg_archive *a = pg->archive;
+    const uint64_t now = uv_now(pg->config.loop);
+    const bool is_primary = !pg->facts.is_in_recovery;
+
+    /* After a demotion nobody archives, and the last primary's word would keep all later WAL. */
+    if (is_primary || pg_site_is_following(pg)) {
+        a->heard = (struct pg_unarchived){0};
+    }
+    if (!is_on(pg) || a->is_job_running || now < a->at_ms || pg_session_is_busy(a->session) ||
+        (!is_primary && (a->heard.lsn == 0 || pg->op.type == PG_OP_PROMOTE))) {
+        return;
+    }
+    a->at_ms = now + EVERY_MS;
+    struct pg_archive_job job = job_of(pg);
+
+    memcpy(job.refused, a->refused, sizeof a->refused);
+    a->refused[0] = '\0';
+    job.has_hole = a->is_hole_new;
+    if (a->is_job_primarys != is_primary || !asks_the_same(&a->asked, &job)) {
+        a->stamp = 0;
+    }
+    a->asked = job;
+    a->is_job_primarys = is_primary;
+    a->is_job_running = uv_queue_work(pg->config.loop, &a->work, job_run, job_done) == 0;
+}
+
+void
+pg_archive_hear(struct postgres *pg, const struct pg_unarchived *unarchived)
+{
+    if (unarchived->lsn != 0) {
+        pg->archive->heard = *unarchived;
+    }
+}
+
+uint64_t
+pg_archive_kept_lsn(const struct postgres *pg)
+{
+    return is_on(pg) && pg->archive->heard.lsn != 0 ? pg->archive->heard.lsn : UINT64_MAX;
+}
+
+static void
+mark_at_once(void (*mark)(struct pg_archive_job *job), struct pg_archive_job *job)
+{
+    const int64_t begun = span_begin();
+
+    mark(job);
+    span_end(begun, "reading pg_wal/archive_status");
+}
+
+void
+pg_archive_inherit(struct postgres *pg)
+{
+    struct pg_archive_job job = job_of(pg);
+    char lsn[LSN_TEXT_MAX];
+
+    if (!is_on(pg) || job.unarchived.lsn == 0) {
+        return;
+    }
+    if (pg->archive->is_job_running) {
+        (void)uv_cancel((uv_req_t *)&pg->archive->work);
+    }
+    pg->archive->at_ms = 0;
+    mark_at_once(pg_archive_marks_follow, &job);
+    pg->archive->is_hole_new = job.has_hole;
+    if (job.has_hole) {
+        lsn_format(job.unarchived.lsn, lsn);
+        pg_log(pg,
+               LOG_LEVEL_ERROR,
+               "archive_hole",
+               "the previous primary has not archived the WAL at %s, and this server does not "
+               "have it: take a new base backup",
+               lsn);
+    }
+}
+
+/* After a clean stop the successor gets the exact end, and so offers nothing twice. */
+void
+pg_archive_stop(struct postgres *pg)
+{
+    pg_session_reset(pg->archive->session);
+    pg->archive->refused[0] = '\0';
+    if (is_on(pg) && !pg->facts.is_in_recovery && pg->op.type == PG_OP_STOP_FAST &&
+        !pg->op.is_canceled && pg->facts.run == PG_RUN_STOPPING) {
+        struct pg_archive_job job = job_of(pg);
+
+        mark_at_once(pg_archive_marks_lead, &job);
+        pg_report_unarchived(pg, &job.unarchived, pg->facts.has_archive_hole);
+    }
+}
+
+void
+pg_archive_close(struct postgres *pg)
+{
+    pg_session_close(pg->archive->session);
+    pg->archive->session = NULL;
+    if (pg->archive->is_job_running) {
+        pg_close_hold(pg); /* until the pool gives the job back */
+    }
+}
+
+void
+pg_archive_free(struct postgres *pg)
+{
+    free(pg->archive);
+    pg->archive = NULL;
+}
+
+int
+pg_archive_open(struct postgres *pg, struct err *err)
+{
+    pg->archive = calloc(1, sizeof *pg->archive);
+    if (pg->archive == NULL) {
+        return err_set(err, HA_ENOMEM, "archive: %s", err_code_text(HA_ENOMEM));
+    }
+    pg->archive->work.data = pg;
+    return pg_postmaster_session(
+        pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archive->session, err);
+}

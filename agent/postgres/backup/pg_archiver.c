@@ -1,0 +1,223 @@
+#include "agent/postgres/backup/pg_archiver.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "agent/postgres/backup/pg_archive_marks.h"
+#include "agent/postgres/backup/pg_backup.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/sql/pg_query.h"
+#include "agent/postgres/sql/pg_sql.h"
+
+#define EVERY_MS 2000
+#define SELDOM_MS 30000 /* the pulse does not tell archive_mode `always` from `off` */
+#define TIMEOUT_MS 5000
+#define READY ".ready"
+
+/* No row: it has no archiver, and the marks are left over. */
+static const char FAILS_SQL[] =
+    "SELECT last_failed_time" SQL_GT "coalesce(last_archived_time, '-infinity')"
+    " FROM pg_catalog.pg_stat_archiver"
+    " WHERE pg_catalog.current_setting('archive_mode')" SQL_NE "'off'";
+
+/* What waits for the archiver. */
+struct backlog {
+    uint32_t n;
+    char first[PG_PENDING_MAX]; /* by name */
+    bool is_overdue;
+};
+
+struct pg_archiver {
+    struct pg_session *session;
+    uv_work_t work;
+    bool is_job_running;
+    uint64_t at_ms;       /* of the next job */
+    uint32_t overdue_s;   /* for the job */
+    struct backlog found; /* the job's, while it runs */
+    uint64_t stamp;       /* of the directory that `found` tells of */
+    struct backlog known;
+};
+
+static void
+read_backlog(const char *path, struct backlog *b)
+{
+    const struct dirent *entry;
+    DIR *dir = opendir(path);
+
+    memset(b, 0, sizeof *b);
+    while (dir != NULL && (entry = readdir(dir)) != NULL) {
+        const size_t len = strlen(entry->d_name) - strlen(READY);
+
+        /* `len` wraps around for a shorter name. */
+        if (len >= sizeof b->first || strcmp(entry->d_name + len, READY) != 0) {
+            continue;
+        }
+        if (b->n++ == 0 || strcmp(entry->d_name, b->first) < 0) {
+            memcpy(b->first, entry->d_name, len);
+            b->first[len] = '\0';
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+}
+
+static void
+job_run(uv_work_t *work)
+{
+    const struct postgres *pg = work->data;
+    struct pg_archiver *a = pg->archiver;
+    char path[PG_PATH_MAX + PG_PENDING_MAX + 32];
+    struct stat st;
+
+    if (!pg_archive_marks_are_as_before(pg->config.pgdata, &a->stamp)) {
+        (void)snprintf(path, sizeof path, "%s/pg_wal/archive_status", pg->config.pgdata);
+        read_backlog(path, &a->found);
+    }
+    (void)snprintf(
+        path, sizeof path, "%s/pg_wal/archive_status/%s" READY, pg->config.pgdata, a->found.first);
+    a->found.is_overdue =
+        a->found.n > 0 && stat(path, &st) == 0 && time(NULL) - st.st_mtime > a->overdue_s;
+}
+
+static void
+set_facts(struct postgres *pg, uint32_t n_waiting, const char *fails_at)
+{
+    struct pg_facts f;
+
+    if (pg->facts.archiver_waiting == n_waiting &&
+        strcmp(pg->facts.archiver_fails_at, fails_at) == 0) {
+        return;
+    }
+    memcpy(&f, &pg->facts, sizeof f);
+    f.archiver_waiting = n_waiting;
+    memset(f.archiver_fails_at, 0, sizeof f.archiver_fails_at);
+    memcpy(f.archiver_fails_at, fails_at, strnlen(fails_at, sizeof f.archiver_fails_at - 1));
+    pg_report_take(pg, &f);
+    pg_report_tell(pg);
+}
+
+static void
+report(struct postgres *pg, bool fails)
+{
+    const struct backlog *b = &pg->archiver->known;
+    const bool failed = pg->facts.archiver_fails_at[0] != '\0';
+
+    if (fails && !failed) {
+        pg_log(pg, LOG_LEVEL_ERROR, "archiver", "WAL archiving fails or hangs at %s", b->first);
+    } else if (failed && !fails) {
+        pg_log(pg, LOG_LEVEL_INFO, "archiver", "WAL archiving works again");
+    }
+    set_facts(pg, b->n, fails ? b->first : "");
+}
+
+static void
+on_answer(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_archiver *a = pg->archiver;
+
+    if (pg->facts.run != PG_RUN_UP) {
+        return;
+    }
+    if (answer->rc != HA_OK) { /* a server without a lease, or without a free connection */
+        report(pg, a->known.is_overdue || pg->facts.archiver_fails_at[0] != '\0');
+    } else if (answer->n_rows == 0) {
+        memset(&a->known, 0, sizeof a->known);
+        a->at_ms = uv_now(pg->config.loop) + SELDOM_MS;
+        report(pg, false);
+    } else {
+        report(pg, a->known.is_overdue || pg_answer_get(answer, 0, 0)[0] == 't');
+    }
+}
+
+static void
+job_done(uv_work_t *work, int status)
+{
+    struct postgres *pg = work->data;
+    struct pg_archiver *a = pg->archiver;
+    const bool is_same = strcmp(a->found.first, a->known.first) == 0;
+
+    a->is_job_running = false;
+    if (a->session == NULL) {
+        pg_close_release(pg);
+        return;
+    }
+    if (status != 0 || pg->facts.run != PG_RUN_UP) {
+        return;
+    }
+    a->known = a->found;
+    if (a->known.n > 0 || pg->look.archives_as_primary) {
+        a->at_ms = uv_now(pg->config.loop) + EVERY_MS;
+    }
+    if (a->known.n > 0 && (is_same || pg->facts.archiver_fails_at[0] != '\0')) {
+        (void)pg_session_ask(a->session, FAILS_SQL, TIMEOUT_MS, on_answer, pg);
+    } else {
+        pg_session_reset(a->session);
+        report(pg, false);
+    }
+}
+
+void
+pg_archiver_on_look(struct postgres *pg)
+{
+    struct pg_archiver *a = pg->archiver;
+    const uint64_t now = uv_now(pg->config.loop);
+
+    /* With archive_mode = on a standby has no archiver, and its marks are those of pg_archive.c. */
+    if (a->is_job_running || now < a->at_ms || pg_session_is_busy(a->session) ||
+        (pg->facts.is_in_recovery && pg->look.archives_as_primary)) {
+        return;
+    }
+    a->at_ms = now + (pg->look.archives_as_primary ? EVERY_MS : SELDOM_MS);
+    a->overdue_s = pg_backup_wal_max_age_s(pg);
+    a->is_job_running = uv_queue_work(pg->config.loop, &a->work, job_run, job_done) == 0;
+}
+
+void
+pg_archiver_stop(struct postgres *pg)
+{
+    struct pg_archiver *a = pg->archiver;
+
+    pg_session_reset(a->session);
+    memset(&a->known, 0, sizeof a->known);
+    a->at_ms = 0;
+    set_facts(pg, 0, "");
+}
+
+void
+pg_archiver_close(struct postgres *pg)
+{
+    pg_session_close(pg->archiver->session);
+    pg->archiver->session = NULL;
+    if (pg->archiver->is_job_running) {
+        pg_close_hold(pg); /* until the pool gives the job back */
+    }
+}
+
+void
+pg_archiver_free(struct postgres *pg)
+{
+    free(pg->archiver);
+    pg->archiver = NULL;
+}
+
+int
+pg_archiver_open(struct postgres *pg, struct err *err)
+{
+    pg->archiver = calloc(1, sizeof *pg->archiver);
+    if (pg->archiver == NULL) {
+        return err_set(err, HA_ENOMEM, "archiver: %s", err_code_text(HA_ENOMEM));
+    }
+    pg->archiver->work.data = pg;
+    return pg_postmaster_session(
+        pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archiver->session, err);
+}

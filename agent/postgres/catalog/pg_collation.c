@@ -1,0 +1,220 @@
+/*
+ * A round lists the databases and enters one after the other, until one has a collation that
+ * differs. The library does not change under a running server, but the record does, so rounds are
+ * repeated; once all databases were found right, each enters only the next few. Between them there
+ * is no session.
+ */
+#include "agent/postgres/catalog/pg_collation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/postgres/catalog/pg_collation_sql.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/sql/pg_query.h"
+
+#define SELDOM_MS 300000
+#define SOON_MS 5000     /* while somebody may be repairing it, and after the first failure */
+#define DATABASE_MS 1000 /* is added to a pause for each database that was entered */
+#define FEW 4
+#define DOUBLINGS_MAX 6
+#define TIMEOUT_MS 10000
+#define NO_WAITING "SET lock_timeout = '1s';"
+#define NAME_BYTES (4 * 63 + 1) /* a name of PostgreSQL, converted to UTF-8 */
+
+struct pg_collation {
+    struct pg_session *session; /* NULL = no round is under way */
+    char (*databases)[NAME_BYTES];
+    size_t n_databases;
+    size_t next;      /* of them */
+    size_t n_entered; /* in this round */
+    bool are_all_right;
+    const char *sql;     /* for this server's major */
+    bool has_failed;     /* a database of this round did not answer */
+    unsigned n_failures; /* such rounds in a row */
+    uint64_t at_ms;      /* of the next round */
+};
+
+static void enter_next(struct postgres *pg);
+
+static void
+leave(struct pg_collation *c)
+{
+    pg_session_close(c->session);
+    c->session = NULL;
+}
+
+static void
+set_fact(struct postgres *pg, const char *text)
+{
+    struct pg_facts f;
+
+    if (strcmp(pg->facts.stale_collation, text) == 0) {
+        return;
+    }
+    memcpy(&f, &pg->facts, sizeof f);
+    memset(f.stale_collation, 0, sizeof f.stale_collation);
+    (void)snprintf(f.stale_collation, sizeof f.stale_collation, "%s", text);
+    pg_report_take(pg, &f);
+    pg_report_tell(pg);
+}
+
+/* `found` is "" if no database that answered differs. That proves nothing about the others. */
+static void
+end_round(struct postgres *pg, const char *found)
+{
+    struct pg_collation *c = pg->collation;
+    const bool is_known = found[0] != '\0' || !c->has_failed;
+    const uint64_t pause_ms = !is_known          ? (uint64_t)SOON_MS << c->n_failures
+                              : found[0] != '\0' ? SOON_MS
+                                                 : SELDOM_MS;
+
+    leave(c);
+    c->n_failures = is_known ? 0 : c->n_failures + (c->n_failures < DOUBLINGS_MAX);
+    c->at_ms = uv_now(pg->config.loop) + pause_ms + c->n_entered * DATABASE_MS;
+    if (is_known) {
+        c->are_all_right = found[0] == '\0';
+        set_fact(pg, found);
+    }
+}
+
+static void
+ask(struct postgres *pg, const char *database, const char *sql, pg_answer_fn done)
+{
+    struct pg_collation *c = pg->collation;
+    struct err err = {0};
+
+    leave(c);
+    if (pg_postmaster_session(pg, pg->config.run_dir, database, &c->session, &err) != HA_OK ||
+        pg_session_ask(c->session, sql, TIMEOUT_MS, done, pg) != HA_OK) {
+        c->has_failed = true;
+        end_round(pg, "");
+    }
+}
+
+/* The text is cut, and goes into JSON; a database's owner chooses its name and the version. */
+static void
+make_plain(char *text)
+{
+    for (; *text != '\0'; text++) {
+        if ((unsigned char)*text < ' ' || (unsigned char)*text > '~') {
+            *text = '?';
+        }
+    }
+}
+
+static void
+on_collations(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_collation *c = pg->collation;
+    char found[PG_PENDING_MAX];
+
+    c->has_failed |= answer->rc != HA_OK;
+    if (answer->rc != HA_OK || answer->n_rows == 0) {
+        enter_next(pg);
+        return;
+    }
+    (void)snprintf(found,
+                   sizeof found,
+                   "%.18s (%.12s, here %.12s)",
+                   c->databases[c->next - 1],
+                   pg_answer_get(answer, 0, 2),
+                   pg_answer_get(answer, 0, 3));
+    make_plain(found);
+    if (pg->facts.stale_collation[0] == '\0') {
+        pg_log(pg,
+               LOG_LEVEL_ERROR,
+               "collation",
+               "the collation version of database %s differs: indexes on text may give wrong "
+               "answers here (hactl status says what to do)",
+               found);
+    }
+    end_round(pg, found);
+}
+
+static void
+enter_next(struct postgres *pg)
+{
+    struct pg_collation *c = pg->collation;
+
+    if (c->n_entered == c->n_databases || (c->are_all_right && c->n_entered == FEW)) {
+        end_round(pg, "");
+    } else {
+        c->next = c->next < c->n_databases ? c->next : 0;
+        c->n_entered++;
+        ask(pg, c->databases[c->next++], c->sql, on_collations);
+    }
+}
+
+static void
+on_databases(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_collation *c = pg->collation;
+
+    free(c->databases);
+    c->databases = answer->rc == HA_OK ? calloc((size_t)answer->n_rows + 1, NAME_BYTES) : NULL;
+    c->has_failed = c->databases == NULL;
+    c->n_databases = c->has_failed ? 0 : (size_t)answer->n_rows;
+    for (size_t i = 0; i < c->n_databases; i++) {
+        (void)snprintf(c->databases[i], NAME_BYTES, "%s", pg_answer_get(answer, (int)i, 0));
+    }
+    c->sql = answer->version / 10000 >= SQL_COLLATIONS_SINCE
+                 ? NO_WAITING SQL_STALE_COLLATIONS
+                 : NO_WAITING SQL_STALE_COLLATIONS_BEFORE;
+    enter_next(pg);
+}
+
+void
+pg_collation_on_look(struct postgres *pg)
+{
+    struct pg_collation *c = pg->collation;
+
+    if (c->session != NULL || pg->facts.run != PG_RUN_UP || pg->look.is_refused ||
+        pg->facts.lacks_snapshot || uv_now(pg->config.loop) < c->at_ms) {
+        return;
+    }
+    c->n_entered = 0;
+    if (!c->are_all_right) {
+        /* The one that differs comes first, and ends the round until it is repaired. */
+        c->next = pg->facts.stale_collation[0] != '\0' && c->next > 0 ? c->next - 1 : 0;
+    }
+    ask(pg, PG_ANY_DATABASE, NO_WAITING SQL_OPEN_DATABASES, on_databases);
+}
+
+/* The finding stays until the next server's first round: a restart repairs nothing. */
+void
+pg_collation_stop(struct postgres *pg)
+{
+    struct pg_collation *c = pg->collation;
+
+    leave(c);
+    c->are_all_right = false;
+    c->next = 0;
+    c->n_failures = 0;
+    c->at_ms = 0;
+}
+
+void
+pg_collation_free(struct postgres *pg)
+{
+    if (pg->collation != NULL) {
+        free(pg->collation->databases);
+    }
+    free(pg->collation);
+    pg->collation = NULL;
+}
+
+int
+pg_collation_open(struct postgres *pg, struct err *err)
+{
+    pg->collation = calloc(1, sizeof *pg->collation);
+    return pg->collation != NULL
+               ? HA_OK
+               : err_set(err, HA_ENOMEM, "collations: %s", err_code_text(HA_ENOMEM));
+}

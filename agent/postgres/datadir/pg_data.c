@@ -1,0 +1,115 @@
+#include "agent/postgres/datadir/pg_data.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/postgres/datadir/pg_control.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/datadir/pg_side.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/pg_operation.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/settings/pg_least.h"
+#include "agent/postgres/wal/pg_history.h"
+
+static void
+look_done(struct postgres *pg)
+{
+    void (*const done)(struct postgres *) = pg->data.done;
+
+    pg->data.done = NULL;
+    pg->data.is_running = false;
+    pg_report_run(pg, PG_RUN_STOPPED);
+    pg_report_tell(pg);
+    if (done != NULL) {
+        done(pg);
+    } else {
+        (void)pg_op_check_canceled(pg);
+    }
+}
+
+static void
+take_control(struct postgres *pg, const struct pg_control *control)
+{
+    struct pg_facts f;
+
+    memcpy(&f, &pg->facts, sizeof f);
+    if (control->sysid != 0) {
+        f.sysid = control->sysid;
+    }
+    pg_least_take_control(pg, control->least);
+    f.is_shut_down = control->is_shut_down;
+    f.control_timeline = control->timeline;
+    f.checkpoint_lsn = control->checkpoint_lsn;
+    f.min_recovery_lsn = control->min_recovery_lsn;
+    f.was_primary = control->was_primary && !pg_file_has_backup_label(pg->config.pgdata);
+    pg_history_read(pg->config.pgdata, control->timeline, &f);
+    pg_report_take(pg, &f);
+    look_done(pg);
+}
+
+static void
+on_controldata(struct postgres *pg, int status)
+{
+    struct pg_control control = {0};
+    struct err err = {0};
+
+    if (status != 0) {
+        (void)err_set(
+            &err, HA_ECORRUPT, "pg_controldata ended with %d: %.300s", status, pg->tool.output);
+    }
+    if (status != 0 || pg_control_parse(pg->tool.output, &control, &err) != HA_OK) {
+        pg_log(pg, LOG_LEVEL_ERROR, "damaged", "%s: %s", pg->config.pgdata, err.text);
+        pg_report_data(pg, PG_DATA_DAMAGED);
+    }
+    take_control(pg, &control);
+}
+
+void
+pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
+{
+    const char *const pgdata = pg->config.pgdata;
+    char program[PG_PATH_MAX + 32];
+    const char *const argv[] = {program, "-D", pgdata, NULL};
+    struct pg_control control;
+    struct err err = {0};
+    struct pg_facts f;
+
+    memcpy(&f, &pg->facts, sizeof f);
+    pg->data.done = done;
+    pg->data.is_running = true;
+    f.has_receiver = f.is_streaming = false;
+    f.has_old = pg_side_has_old(pg);
+    f.is_fresh_copy = pg_file_has_backup_label(pgdata);
+    if (pg_side_is_empty(pgdata)) {
+        f.data = pg_side_is_torn(pg) ? PG_DATA_TORN : PG_DATA_EMPTY;
+        f.sysid = f.checkpoint_lsn = f.min_recovery_lsn = 0;
+        f.control_timeline = f.timeline_before = 0;
+        f.lineage = f.fork_lsn = 0;
+        f.is_shut_down = f.was_primary = false;
+        if (f.data == PG_DATA_TORN) {
+            char data[PG_PATH_MAX];
+
+            pg_side_old_data(pg, data);
+            if (pg_control_read_sysid(data, &f.sysid, &err) != HA_OK) {
+                pg_log(pg, LOG_LEVEL_ERROR, "damaged", "%s", err.text);
+            }
+        }
+        pg_report_take(pg, &f);
+        look_done(pg);
+        return;
+    }
+    f.data = pg_file_has_standby_signal(pgdata) ? PG_DATA_STANDBY : PG_DATA_PRIMARY;
+    (void)snprintf(program, sizeof program, "%s/pg_controldata", pg->paths.bin_dir);
+    pg_report_take(pg, &f);
+    if (pg_control_read(pgdata, &control)) {
+        take_control(pg, &control);
+    } else if (pg_tool_capture(pg, argv, on_controldata, &err) != HA_OK) {
+        pg_log(pg, LOG_LEVEL_ERROR, "damaged", "%s", err.text);
+        pg_report_data(pg, PG_DATA_DAMAGED);
+        look_done(pg);
+    }
+}

@@ -1,0 +1,424 @@
+#include "agent/postgres/datadir/pg_swap_old.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/postgres/bootstrap/pg_own_wal.h"
+#include "agent/postgres/datadir/pg_data.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/datadir/pg_room.h"
+#include "agent/postgres/datadir/pg_side.h"
+#include "agent/postgres/datadir/pg_tblspc.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/pg_operation.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+#include "base/require.h"
+
+#define OLDS_MAX 9            /* HA_KEEP_OLD */
+#define WAL_PLACE "wal_place" /* in a side directory: where pg_wal of its removed data led */
+
+struct removal {
+    uv_work_t work;
+    struct postgres *pg;
+    struct pg_side_paths paths;
+    const char *pgdata;
+    unsigned keep;   /* HA_KEEP_OLD */
+    bool is_rebuild; /* what is kept must make room for what comes next */
+    void (*done)(struct postgres *pg);
+    int stuck; /* why a kept one could not be moved on, an errno; 0 = all were */
+};
+
+/* False when the agent has no such side directory; a person's may have that name. */
+static bool
+numbered(const struct removal *r, unsigned i, char out[PG_PATH_MAX + 64])
+{
+    enum pg_side_mark mark;
+
+    (void)snprintf(out, PG_PATH_MAX + 64, i == 0 ? "%s" : "%s.%u", r->paths.old, i);
+    mark = pg_side_mark_read(out);
+    return mark != MARK_ABSENT && mark != MARK_FOREIGN;
+}
+
+static bool
+numbered_data(const struct removal *r, unsigned i, char out[PG_PATH_MAX + 64])
+{
+    char side[PG_PATH_MAX + 64];
+    const bool is_ours = numbered(r, i, side);
+
+    pg_side_data_in(side, out);
+    return is_ours && access(out, F_OK) == 0;
+}
+
+/* Its tablespaces too, but for those that another data directory here uses. */
+static void
+release_tablespaces(const struct removal *r, const char *data)
+{
+    char olds[OLDS_MAX + 1][PG_PATH_MAX + 64];
+    const char *live[OLDS_MAX + 2];
+    size_t n = 0;
+
+    live[n++] = r->pgdata;
+    for (unsigned i = 0; i <= OLDS_MAX; i++) {
+        (void)numbered_data(r, i, olds[i]);
+        live[n++] = olds[i];
+    }
+    pg_tblspc_release(r->pg, data, live, n);
+}
+
+static void
+remove_side(struct removal *r, const char *side)
+{
+    char data[PG_PATH_MAX + 64];
+
+    pg_side_data_in(side, data);
+    release_tablespaces(r, data);
+    release_tablespaces(r, side); /* of a copy that was cut short: pg_tblspc_note() */
+    pg_tblspc_forget(side);
+    if (!pg_side_remove(side)) {
+        r->stuck = ENOTEMPTY;
+    }
+}
+
+/* .old becomes .old.1, and so on; what has no place any more goes. */
+static void
+rotate(struct removal *r, unsigned keep)
+{
+    char from[PG_PATH_MAX + 64];
+    char to[PG_PATH_MAX + 64];
+
+    for (unsigned i = keep; i <= OLDS_MAX; i++) {
+        if (numbered(r, i, from)) {
+            remove_side(r, from);
+        }
+    }
+    for (unsigned i = keep; i-- > 0;) {
+        (void)numbered(r, i + 1, to);
+        if (numbered(r, i, from) && rename(from, to) != 0) {
+            r->stuck = errno; /* it stays, and so does what would have taken its place */
+        }
+    }
+}
+
+static void
+on_done(uv_work_t *work, int status)
+{
+    struct removal *r = work->data;
+    struct postgres *pg = r->pg;
+    void (*const done)(struct postgres *) = r->done;
+
+    (void)status;
+    if (r->stuck != 0) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "swap",
+               "%s: an older copy could not be moved or removed: %s; it is tried again",
+               r->paths.old,
+               strerror(r->stuck));
+    }
+    free(r);
+    pg->removal.is_running = false;
+    pg_report_has_old(pg, pg_side_has_old(pg));
+    if (done == NULL) {
+        if (pg->closing.is_begun) {
+            pg_close_step(pg);
+        }
+    } else if (pg->op.is_canceled && !pg->closing.is_begun) {
+        pg_data_look(pg, NULL); /* the swap took place all the same */
+    } else if (!pg_op_check_canceled(pg)) {
+        done(pg);
+    }
+}
+
+static struct removal *
+removal_new(struct postgres *pg, void (*done)(struct postgres *pg), struct err *err)
+{
+    struct removal *r = calloc(1, sizeof *r);
+
+    if (r == NULL) {
+        (void)err_set(err, HA_ENOMEM, "side directory: %s", err_code_text(HA_ENOMEM));
+        return NULL;
+    }
+    pg_side_paths(pg, &r->paths);
+    r->pg = pg;
+    r->pgdata = pg->config.pgdata;
+    r->keep = pg->config.keep_old < OLDS_MAX ? pg->config.keep_old : OLDS_MAX;
+    r->done = done;
+    r->work.data = r;
+    return r;
+}
+
+/* From here on it is the thread's. */
+static void
+removal_queue(struct removal *take_r, uv_work_cb work)
+{
+    int rc;
+
+    take_r->pg->removal.is_running = true;
+    take_r->pg->removal.is_for_op = take_r->done != NULL;
+    rc = uv_queue_work(take_r->pg->config.loop, &take_r->work, work, on_done);
+    ENSURE(rc == 0, "the loop has a thread pool");
+}
+
+/* --- before an operation, and at the start --- */
+
+static void
+rest_work(uv_work_t *work)
+{
+    struct removal *r = work->data;
+    const enum pg_side_mark old = pg_side_mark_read(r->paths.old);
+
+    if (old == MARK_ASIDE || old == MARK_REWOUND) {
+        char older[PG_PATH_MAX + 64];
+
+        /* Its data are back in their place; what made way for them still waits for its removal. */
+        if (pg_side_remove(r->paths.old) && r->keep == 0 && numbered(r, 1, older) &&
+            rename(older, r->paths.old) != 0) {
+            r->stuck = errno;
+        }
+    } else if (old == MARK_REWINDING) {
+        char links[PG_PATH_MAX + 32]; /* they would hold room that a copy needs */
+
+        (void)snprintf(links, sizeof links, "%s/" PG_OWN_WAL_DIR, r->paths.old);
+        pg_file_remove_tree(links);
+    } else if (old == MARK_KEPT && r->is_rebuild) {
+        rotate(r, r->keep > 0 ? r->keep : 1);
+    }
+    if (pg_side_mark_read(r->paths.fresh) != MARK_ABSENT) {
+        remove_side(r, r->paths.fresh);
+    }
+}
+
+int
+pg_swap_remove_rest(struct postgres *pg,
+                    const struct pg_side_paths *p,
+                    bool has_swapped,
+                    void (*done)(struct postgres *pg),
+                    struct err *err)
+{
+    struct removal *r;
+
+    if (pg->removal.is_running) {
+        return err_set(err, HA_EBUSY, "data that were replaced earlier are still being removed");
+    }
+    if (pg_side_mark_read(p->fresh) != MARK_ABSENT) {
+        pg_log(pg, LOG_LEVEL_INFO, "swap", "removing %s", p->fresh);
+    }
+    r = removal_new(pg, done, err);
+    if (r == NULL) {
+        return HA_ENOMEM;
+    }
+    r->is_rebuild = !has_swapped && (pg->op.type == PG_OP_CLONE || pg->op.type == PG_OP_REWIND);
+    removal_queue(r, rest_work);
+    return HA_OK;
+}
+
+/* --- the new data stream --- */
+
+static void
+discard_work(uv_work_t *work)
+{
+    struct removal *r = work->data;
+
+    rotate(r, r->keep);
+}
+
+void
+pg_swap_discard(struct postgres *pg)
+{
+    struct removal *r;
+
+    if (pg->removal.is_running || !pg_side_has_old(pg) ||
+        (r = removal_new(pg, NULL, NULL)) == NULL) {
+        return;
+    }
+    pg_log(pg,
+           LOG_LEVEL_INFO,
+           "swap",
+           "the new data are streaming: keeping %u of the replaced directories",
+           pg->config.keep_old);
+    removal_queue(r, discard_work);
+}
+
+/* --- room for a copy --- */
+
+/* What is kept and what is in use, with their tablespaces. */
+static uint64_t
+used_on(const struct removal *r, dev_t dev)
+{
+    char path[PG_PATH_MAX + 64];
+    uint64_t bytes = pg_tblspc_used(r->pg, r->pgdata, dev);
+
+    for (unsigned i = 0; i <= OLDS_MAX; i++) {
+        if (numbered_data(r, i, path)) {
+            bytes += pg_tblspc_used(r->pg, path, dev);
+            bytes -= r->paths.is_inside ? pg_room_of_tree(path, dev) : 0; /* counted with PGDATA */
+        }
+    }
+    return bytes;
+}
+
+/* On each disk there would be room if nothing of ours were left there. */
+static bool
+would_fit(const struct removal *r)
+{
+    const struct pg_room *need = &r->pg->removal.need;
+
+    for (size_t i = 0; i < need->n; i++) {
+        const uint64_t missing = pg_room_missing(&need->disks[i]);
+
+        if (missing != 0 && missing > used_on(r, need->disks[i].dev)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Some of it lies on a disk that lacks room. */
+static bool
+makes_room(const struct removal *r, const char *data)
+{
+    const struct pg_room *need = &r->pg->removal.need;
+
+    for (size_t i = 0; i < need->n; i++) {
+        if (pg_room_missing(&need->disks[i]) != 0 &&
+            pg_tblspc_used(r->pg, data, need->disks[i].dev) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The copy for which they are removed may fail, and the next one must know it too. */
+static void
+note_wal_place(const struct removal *r, unsigned i, const char *data)
+{
+    char side[PG_PATH_MAX + 64];
+    char target[PG_PATH_MAX];
+    const int dir = numbered(r, i, side) && pg_tblspc_wal_link(data, target)
+                        ? pg_file_open_dir(side, r->pg->config.uid)
+                        : -1;
+
+    if (dir >= 0) {
+        (void)!symlinkat(target, dir, WAL_PLACE);
+        (void)close(dir);
+    }
+}
+
+bool
+pg_swap_wal_place(const struct postgres *pg, char out[PG_PATH_MAX])
+{
+    struct removal r = {0};
+    char side[PG_PATH_MAX + 64];
+    char note[PG_PATH_MAX + 96];
+    ssize_t len = 0;
+
+    pg_side_effective(pg, side);
+    if (pg_tblspc_wal_link(side, out) || !pg_side_is_empty(pg->config.pgdata)) {
+        return out[0] == '/';
+    }
+    pg_side_paths(pg, &r.paths);
+    for (unsigned i = 0; i <= OLDS_MAX && len <= 0; i++) {
+        if (numbered(&r, i, side)) {
+            (void)snprintf(note, sizeof note, "%s/" WAL_PLACE, side);
+            len = readlink(note, out, PG_PATH_MAX - 1);
+        }
+    }
+    out[len > 0 ? len : 0] = '\0';
+    return out[0] == '/';
+}
+
+/* The markers stay: the new data do not stream yet. What makes room is this thread's until
+ * it is done. */
+static void
+olds_work(uv_work_t *work)
+{
+    struct removal *r = work->data;
+    char path[PG_PATH_MAX + 64];
+
+    r->pg->removal.is_useless = !would_fit(r);
+    for (unsigned i = OLDS_MAX + 1; i-- > 0 && !r->pg->removal.is_useless;) {
+        if (numbered_data(r, i, path) && makes_room(r, path)) {
+            note_wal_place(r, i, path);
+            release_tablespaces(r, path);
+            pg_file_remove_tree(path);
+        }
+    }
+}
+
+static void
+on_olds_removed(struct postgres *pg)
+{
+    const struct pg_room_disk *disk = pg_room_lacks(&pg->removal.need);
+    struct pg_side_paths paths;
+    struct removal *r;
+    struct err err = {0};
+
+    if (disk == NULL || pg_side_is_empty(pg->config.pgdata)) {
+        pg->removal.done(pg);
+        return;
+    }
+    if (pg->removal.is_useless) {
+        pg_op_finish(pg,
+                     HA_ENOSPC,
+                     "free %llu MB for a base backup on the disk of %s; removing the old data "
+                     "would not be enough, so they are kept",
+                     (unsigned long long)(pg_room_missing(disk) >> 20) + 1,
+                     disk->path);
+        return;
+    }
+    if (pg->removal.instead != NULL) {
+        pg->removal.instead(pg);
+        return;
+    }
+    pg_log(pg, LOG_LEVEL_WARN, "no_room", "removing the data in %s", pg->config.pgdata);
+    pg_side_paths(pg, &paths);
+    r = removal_new(pg, pg->removal.done, &err);
+    if (r == NULL || pg_side_move_out(pg, &paths, "kept", &err) != HA_OK) {
+        free(r);
+        pg_op_finish_err(pg, &err);
+        return;
+    }
+    removal_queue(r, olds_work);
+    pg_report_data(pg, PG_DATA_EMPTY);
+    pg_report_has_old(pg, true);
+}
+
+int
+pg_swap_make_room(struct postgres *pg,
+                  const struct pg_room *need,
+                  void (*instead)(struct postgres *pg),
+                  void (*done)(struct postgres *pg),
+                  struct err *err)
+{
+    const struct pg_room_disk *disk = pg_room_lacks(need);
+    struct removal *r;
+
+    if (disk == NULL) {
+        pg_op_step_after(pg, 0, done);
+        return HA_OK;
+    }
+    pg_log(pg,
+           LOG_LEVEL_WARN,
+           "no_room",
+           "no room for a base backup next to %s (system %llu), which needs %llu MB on the disk of "
+           "%s: removing old copies if that helps, and the old data if it is not enough",
+           pg->config.pgdata,
+           (unsigned long long)pg->facts.sysid,
+           (unsigned long long)(disk->bytes >> 20),
+           disk->path);
+    pg->removal.need = *need;
+    pg->removal.instead = instead;
+    pg->removal.done = done;
+    r = removal_new(pg, on_olds_removed, err);
+    if (r == NULL) {
+        return HA_ENOMEM;
+    }
+    removal_queue(r, olds_work);
+    return HA_OK;
+}

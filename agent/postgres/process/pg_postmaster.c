@@ -1,0 +1,204 @@
+#include "agent/postgres/process/pg_postmaster.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/pg_operation.h"
+#include "agent/postgres/pg_parts.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/process/pg_proc.h"
+#include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/sql/pg_query.h"
+#include "base/require.h"
+
+#define CONNECT_MS 2000
+
+int
+pg_postmaster_session(struct postgres *pg,
+                      const char *socket_dir,
+                      const char *database,
+                      struct pg_session **out,
+                      struct err *err)
+{
+    const struct pg_session_config config = {
+        .loop = pg->config.loop,
+        .host = socket_dir,
+        .port = pg->config.port,
+        .user = pg->config.superuser,
+        .database = database,
+        .passfile = "",
+        .is_superuser = true,
+        .major = pg->facts.version,
+        .connect_ms = CONNECT_MS,
+    };
+
+    return pg_session_open(&config, out, err);
+}
+
+/* --- its end --- */
+
+static void
+on_gone(void *data, int status)
+{
+    struct postgres *pg = data;
+    void (*const gone)(struct postgres *, int) = pg->postmaster.gone;
+    const bool was_temporary = pg->postmaster.is_temporary;
+
+    pg->postmaster = (struct pg_postmaster){0};
+    if (pg->closing.is_begun) {
+        pg_close_step(pg);
+    } else if (!was_temporary || !pg_op_check_canceled(pg)) {
+        gone(pg, status);
+    }
+}
+
+static void
+on_exit_of_it(void *data, int status)
+{
+    struct postgres *pg = data;
+
+    if (!pg->postmaster.is_temporary) {
+        pg_parts_stop(pg);
+        pg_report_exit(pg, status);
+    }
+}
+
+void
+pg_postmaster_on_gone(struct postgres *pg, void (*gone)(struct postgres *pg, int status))
+{
+    pg->postmaster.gone = gone;
+}
+
+/* --- its start --- */
+
+/* The WAL receiver ends with it. A client's text comes with another severity, in quotes, or in a
+ * further line behind a tab. In another language it takes the long way: 30 s unstreamed. */
+static bool
+says_wal_is_gone(const char *line)
+{
+    const char *fatal = strstr(line, "FATAL:  ");
+
+    return line[0] != '\t' && fatal != NULL && strstr(line, ":  ") == fatal + strlen("FATAL") &&
+           strchr(fatal, '"') == NULL && strstr(fatal, "requested WAL segment") != NULL &&
+           strstr(fatal, "has already been removed") != NULL;
+}
+
+void
+pg_postmaster_read_line(struct postgres *pg, const char *line)
+{
+    if (pg->postmaster.child != NULL && !pg->facts.misses_wal && pg->facts.is_in_recovery &&
+        says_wal_is_gone(line)) {
+        pg_report_misses_wal(pg);
+    }
+    pg_tls_on_line(pg, line);
+}
+
+static void
+on_line(void *data, const char *line)
+{
+    pg_postmaster_read_line(data, line);
+    pg_log_forward(data, line);
+}
+
+int
+pg_postmaster_start(struct postgres *pg,
+                    const char *const argv[],
+                    bool is_temporary,
+                    void (*gone)(struct postgres *pg, int status),
+                    struct err *err)
+{
+    struct pg_guarded guarded;
+    struct pg_child_spec spec = {
+        .loop = pg->config.loop,
+        .argv = pg_guarded_argv(pg, argv, !is_temporary, &guarded),
+        .uid = pg->config.uid,
+        .gid = pg->config.gid,
+        .is_guardian = pg->config.guardian[0] != '\0',
+        .quit_signal = SIGQUIT,
+        .n_keep_fds = pg->config.n_inherit_fds,
+        .data = pg,
+        /* It sets its handler before it reads its files, so no reload is missed. */
+        .ignores_hangup = true,
+        .quotes_clients = true,
+        .on_line = on_line,
+        .has_room = pg_log_has_room,
+        .on_exit = on_exit_of_it,
+        .on_gone = on_gone,
+    };
+    char **env = pg_child_server_env(pg->config.server_env, pg->paths.os_home, err);
+    int rc;
+
+    REQUIRE(pg->postmaster.child == NULL, "one server at a time");
+    if (env == NULL) {
+        return HA_ENOMEM;
+    }
+    for (size_t i = 0; i < spec.n_keep_fds; i++) {
+        spec.keep_fds[i] = pg->config.inherit_fds[i];
+    }
+    spec.env = env;
+    pg_log_forget_tail(pg);
+    rc = pg_child_start(&spec, &pg->postmaster.child, err);
+    free(env);
+    if (rc == HA_OK) {
+        pg->postmaster.is_temporary = is_temporary;
+        pg->postmaster.gone = gone;
+    }
+    return rc;
+}
+
+/*
+ * The volume's lock is ours, so what a postmaster.pid says is history; but the process id in it
+ * may be somebody else's by now, in a container even likely, and PostgreSQL would not start. Only
+ * a server that was started by hand runs without the lock: it is ended, and the next try succeeds.
+ */
+void
+pg_postmaster_remove_stale_pid_file(struct postgres *pg)
+{
+    char path[PG_PATH_MAX + 32];
+    const struct postgres_config *c = &pg->config;
+    char *text = NULL;
+    pid_t pid = 0;
+
+    if (c->n_inherit_fds == 0) {
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", c->pgdata);
+    if (pg_file_read(path, &text, NULL) == HA_OK) {
+        pid = (pid_t)strtol(text, NULL, 10);
+        free(text);
+    }
+    if (pg_proc_is_server(pid, c->pgdata, c->uid, c->gid)) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "started_by_hand",
+               "ending a server that this agent did not start: use hactl restart");
+        (void)kill(pid, SIGQUIT);
+    } else if (unlink(path) == 0) {
+        pg_log(pg, LOG_LEVEL_INFO, "stale_pid_file", "%s removed", path);
+    }
+}
+
+/* --- while it runs --- */
+
+bool
+pg_postmaster_is_real(const struct postgres *pg)
+{
+    return pg->postmaster.child != NULL && !pg->postmaster.is_temporary;
+}
+
+void
+pg_postmaster_reload(struct postgres *pg)
+{
+    if (pg->postmaster.child != NULL) {
+        pg_child_signal(pg->postmaster.child, SIGHUP);
+    }
+}

@@ -1,0 +1,152 @@
+#include "agent/postgres/process/pg_work.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_child.h"
+
+#define EVERY_MS 1000
+#define YOUNG_S 2    /* a session that is tried and refused is no work */
+#define DEPTH_MAX 4  /* guardian, postmaster or tool, its processes, theirs */
+#define LITTLE_LOG 4 /* who only waits wakes up now and then: less than 16 ticks count as nothing */
+#define READ_IN_STOP 32 /* the oldest children, among them the checkpointer */
+
+struct pg_work {
+    uv_timer_t timer;
+    uint64_t n_removals; /* files are removed by a thread, not by a process */
+};
+
+static double
+seconds_since_boot(void)
+{
+    struct timespec t = {0};
+
+    (void)clock_gettime(CLOCK_BOOTTIME, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+/* Ticks of the processor and pages it touched first; 0 of one that is gone, or has just begun. */
+static uint64_t
+work_of(int pid, char *state)
+{
+    unsigned long long minor = 0;
+    unsigned long long major = 0;
+    unsigned long long user = 0;
+    unsigned long long system = 0;
+    unsigned long long start = 0;
+    char path[64];
+    char text[1024];
+    const char *end;
+    FILE *file;
+    size_t len;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
+    file = fopen(path, "re");
+    if (file == NULL) {
+        return 0;
+    }
+    len = fread(text, 1, sizeof text - 1, file);
+    (void)fclose(file);
+    text[len] = '\0';
+    end = strrchr(text, ')'); /* the name before it may hold anything */
+    if (end == NULL ||
+        /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
+        sscanf(end + 1,
+               " %c %*d %*d %*d %*d %*d %*u %llu %*u %llu %*u %llu %llu %*d %*d %*d %*d %*d %*d "
+               "%llu",
+               state,
+               &minor,
+               &major,
+               &user,
+               &system,
+               &start) != 6 ||
+        (double)start / (double)sysconf(_SC_CLK_TCK) + YOUNG_S > seconds_since_boot()) {
+        return 0;
+    }
+    return minor + major + user + system;
+}
+
+/* Of all below it; those above `from` levels do not count. Beyond `most` children of a process, it
+ * only counts that they are there. The sessions of a stopped postmaster go on, and lead nowhere. */
+static uint64_t
+work_below(int pid, int depth, int from, size_t most)
+{
+    char state = '?';
+    const uint64_t own = work_of(pid, &state);
+    uint64_t sum = depth >= from ? own : 0;
+    char path[80];
+    FILE *file;
+    int child;
+
+    if (depth >= DEPTH_MAX || state == 'T') {
+        return sum;
+    }
+    (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", pid, pid);
+    file = fopen(path, "re");
+    if (file == NULL) {
+        return sum;
+    }
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
+    for (size_t n = 0; fscanf(file, "%d", &child) == 1; n++) {
+        sum += n < most ? work_below(child, depth + 1, from, most) : UINT64_C(1) << LITTLE_LOG;
+    }
+    (void)fclose(file);
+    return sum;
+}
+
+/* The postmaster forks for each session that is tried while it starts: that is no progress.
+ * While it stops, clients wait, and reading thousands of sessions would hold them up. */
+static void
+on_timer(uv_timer_t *timer)
+{
+    struct postgres *pg = timer->data;
+    const int guardian = pg->config.guardian[0] != '\0';
+    const size_t most = pg->op.type == PG_OP_STOP_FAST ? READ_IN_STOP : SIZE_MAX;
+    uint64_t sum = 0;
+
+    if (pg->op.type == PG_OP_NONE) {
+        return;
+    }
+    if (pg->postmaster.child != NULL) {
+        sum += work_below((int)pg_child_pid(pg->postmaster.child), 0, guardian + 1, most);
+    }
+    if (pg->tool.child != NULL) {
+        sum += work_below((int)pg_child_pid(pg->tool.child), 0, guardian, most);
+    }
+    pg->work->n_removals += pg->removal.is_running;
+    pg_report_work(pg, (sum >> LITTLE_LOG) + pg->work->n_removals);
+}
+
+void
+pg_work_close(struct postgres *pg)
+{
+    pg_close_handle(pg, (uv_handle_t *)&pg->work->timer);
+}
+
+void
+pg_work_free(struct postgres *pg)
+{
+    free(pg->work);
+    pg->work = NULL;
+}
+
+int
+pg_work_open(struct postgres *pg, struct err *err)
+{
+    pg->work = calloc(1, sizeof *pg->work);
+    if (pg->work == NULL) {
+        return err_set(err, HA_ENOMEM, "work: %s", err_code_text(HA_ENOMEM));
+    }
+    (void)uv_timer_init(pg->config.loop, &pg->work->timer);
+    pg->work->timer.data = pg;
+    (void)uv_timer_start(&pg->work->timer, on_timer, EVERY_MS, EVERY_MS);
+    return HA_OK;
+}

@@ -1,0 +1,584 @@
+/*
+ * Replication slots. Every member keeps a physical slot for every other one, a standby too: whoever
+ * is promoted has them at once, and a standby can be followed. On a standby nobody advances them,
+ * so the agent does, never beyond what their owner has; who is away has none for ever.
+ *
+ * Slots that people made are the cluster's: a standby keeps the physical ones as its primary has
+ * them, so that they outlive a switchover, and remembers the names of the logical ones, so that
+ * what a promotion loses is said by name.
+ */
+#include "agent/postgres/replication/pg_slots.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/postgres/access/pg_passfile.h"
+#include "agent/postgres/backup/pg_archive.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/replication/pg_conninfo.h"
+#include "agent/postgres/replication/pg_slot_name.h"
+#include "agent/postgres/replication/pg_slots_known.h"
+#include "agent/postgres/replication/pg_slots_lost.h"
+#include "agent/postgres/replication/pg_slots_sql.h"
+#include "agent/postgres/settings/pg_user_conf.h"
+#include "agent/postgres/sql/pg_query.h"
+#include "agent/postgres/sql/pg_text.h"
+#include "agent/postgres/wal/pg_wal.h"
+#include "base/lsn.h"
+
+#define CARE_MS 5000
+#define REST_MS 60000          /* while the pulse page shows nothing to do */
+#define REST_BYTES (16U << 20) /* of WAL, that a standby's slots may hold back meanwhile */
+#define RETRY_MS 1000
+#define TIMEOUT_MS 5000
+#define USERS_MS 2000
+#define CONNECT_MS 3000
+#define NO_LEASE_STATE "25006"
+#define LOGICAL_ON_STANDBY 16 /* from this major on a standby can have logical slots of its own */
+#define LOGICAL_COPIED 17     /* and from this one PostgreSQL copies the primary's: pg_logical.c */
+
+struct pg_slots_control {
+    struct pg_slots wish;
+    bool is_told; /* there is a wish: before that nothing is dropped */
+    struct pg_session *own;
+    struct pg_session *users; /* of this server, about slots that people made */
+    struct pg_session *upstream;
+    char upstream_of[HA_ADDRESS_MAX];
+    uint64_t care_at_ms;
+    uint64_t rests_until_ms;  /* the members' slots were as wished, */
+    uint64_t rests_until_lsn; /* and need not be moved before this is replayed */
+    uint64_t users_at_ms;
+    uint64_t users_rest_ms; /* until then the users' slots need no care, while these two hold: */
+    uint32_t own_sum;
+    uint32_t primary_sum;
+    bool was_in_recovery;
+    bool is_following; /* the cluster has no primary: its standby leader has the users' slots */
+    bool is_check_due; /* a standby: which of the logical slots it has a copy of */
+    struct known_slots known;
+    struct lost_slots lost;
+    size_t n_next; /* what is known once this standby's slots are like that */
+    struct user_slot next[USER_SLOTS_MAX];
+};
+
+/* --- the members' slots --- */
+
+static void
+on_care(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+
+    if (answer->rc == HA_EREFUSED && strcmp(answer->sqlstate, NO_LEASE_STATE) != 0) {
+        pg_log(pg, LOG_LEVEL_WARN, "slots", "%s", answer->text);
+    }
+    if (answer->rc != HA_OK) {
+        pg->slots->care_at_ms = uv_now(pg->config.loop) + RETRY_MS;
+        pg->slots->rests_until_ms = 0;
+    }
+    for (int i = 0; answer->rc == HA_OK && i < answer->n_rows; i++) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "slot_dropped",
+               "%s: its member was removed, or away for longer than HA_SLOT_TTL",
+               pg_answer_get(answer, i, 0));
+    }
+    pg_session_reset(pg->slots->own);
+}
+
+/* The slots also hold the WAL that is not archived yet, whoever the primary is by then. */
+static void
+add_wish(const struct postgres *pg, bool is_only_elsewhere, struct pg_text *values)
+{
+    const struct pg_slots *wish = &pg->slots->wish;
+    const uint64_t kept = pg_archive_kept_lsn(pg);
+    char name[PG_SLOT_NAME_MAX];
+    char lsn[LSN_TEXT_MAX];
+
+    pg_text_add(values, SLOTS_VALUES);
+    for (uint32_t i = 0; i < wish->n; i++) {
+        if (is_only_elsewhere && !wish->at[i].is_elsewhere) {
+            continue;
+        }
+        pg_slot_name(wish->at[i].address, name);
+        lsn_format(kept < wish->at[i].lsn ? kept : wish->at[i].lsn, lsn);
+        pg_text_add(values, ",('%s','%s')", name, lsn);
+    }
+    pg_text_add(values, ") v(n, l)");
+}
+
+static bool
+is_any_elsewhere(const struct pg_slots *wish)
+{
+    for (uint32_t i = 0; i < wish->n; i++) {
+        if (wish->at[i].is_elsewhere) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* How far the slots that nobody streams through can be moved. */
+static uint64_t
+movable_lsn(const struct postgres *pg)
+{
+    return !pg->facts.is_in_recovery && is_any_elsewhere(&pg->slots->wish) ? pg->facts.lsn
+                                                                           : pg->facts.replay_lsn;
+}
+
+/* A session costs an idle server more than all else that it does. */
+static bool
+may_rest(const struct postgres *pg, uint64_t now)
+{
+    const struct pg_slots_control *s = pg->slots;
+
+    return pg->look.beats != 0 && pg->look.n_member_slots == s->wish.n && now < s->rests_until_ms &&
+           movable_lsn(pg) < s->rests_until_lsn;
+}
+
+/* pg_hba.conf keeps out new sessions only. */
+static void
+add_expelled(const struct pg_slots *wish, struct pg_text *sql)
+{
+    for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+        const char *address = wish->expelled[i];
+
+        if (address[0] != 0 && address[strspn(address, "0123456789abcdef.:")] == 0) {
+            pg_text_add(sql, SLOTS_END_SENDERS, address);
+        }
+    }
+}
+
+/* What fell out of max_slot_wal_keep_size is of no use and is made anew. The last question is the
+ * one whose rows are the answer. */
+static void
+members_care(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+    const uint64_t now = uv_now(pg->config.loop);
+    struct pg_text values = {0};
+    struct pg_text elsewhere = {0};
+    struct pg_text sql = {0};
+
+    if (!s->is_told || now < s->care_at_ms || pg_session_is_busy(s->own) || may_rest(pg, now)) {
+        return;
+    }
+    s->care_at_ms = now + CARE_MS;
+    s->rests_until_ms = now + REST_MS;
+    s->rests_until_lsn = movable_lsn(pg) + REST_BYTES;
+    add_wish(pg, false, &values);
+    add_wish(pg, true, &elsewhere);
+    add_expelled(&s->wish, &sql);
+    if (is_any_elsewhere(&s->wish)) {
+        pg_text_add(&sql, SLOTS_DROP_WITH_XMIN, elsewhere.data);
+    }
+    pg_text_add(&sql, SLOTS_DROP_LOST SLOTS_CREATE, values.data, values.data);
+    if (pg->facts.is_in_recovery) {
+        pg_text_add(&sql, SLOTS_ADVANCE, values.data);
+    } else if (is_any_elsewhere(&s->wish)) {
+        pg_text_add(&sql, SLOTS_ADVANCE_ON_PRIMARY, elsewhere.data);
+    }
+    pg_text_add(&sql, SLOTS_DROP_OTHER_MEMBERS, values.data);
+    if (!values.has_failed && !elsewhere.has_failed && !sql.has_failed) {
+        (void)pg_session_ask(s->own, sql.data, TIMEOUT_MS, on_care, pg);
+    }
+    pg_text_free(&elsewhere);
+    pg_text_free(&values);
+    pg_text_free(&sql);
+}
+
+/* --- slots that people made --- */
+
+static size_t
+take_users(const struct pg_answer *answer, struct user_slot list[USER_SLOTS_MAX])
+{
+    size_t n = 0;
+
+    for (int i = 0; i < answer->n_rows && n < USER_SLOTS_MAX; i++) {
+        struct user_slot *u = &list[n];
+
+        if (!user_slot_is_name(pg_answer_get(answer, i, 1))) {
+            continue; /* the first row, which says whether this is a primary */
+        }
+        memset(u, 0, sizeof *u);
+        (void)snprintf(u->name, sizeof u->name, "%s", pg_answer_get(answer, i, 1));
+        u->is_logical = strcmp(pg_answer_get(answer, i, 2), "logical") == 0;
+        (void)pg_lsn_parse(pg_answer_get(answer, i, 3), &u->lsn);
+        n++;
+    }
+    return n;
+}
+
+static bool
+is_primarys(const struct pg_answer *answer)
+{
+    return answer->rc == HA_OK && answer->n_rows > 0 && pg_answer_get(answer, 0, 0)[0] == 'f';
+}
+
+/* The list of logical slots in the facts, emptied. */
+static char *
+begin_names(struct postgres *pg)
+{
+    char *names = pg->look.logical_slots;
+
+    return memset(names, 0, sizeof pg->look.logical_slots);
+}
+
+/* PostgreSQL copies only those with `failover` to the standbys. */
+static void
+name_logical(struct postgres *pg, const struct pg_answer *answer)
+{
+    char *names = begin_names(pg);
+
+    for (int i = 0; i < answer->n_rows; i++) {
+        if (strcmp(pg_answer_get(answer, i, 2), "logical") == 0 &&
+            strcmp(pg_answer_get(answer, i, 4), "true") != 0) {
+            pg_user_conf_list_name(
+                names, sizeof pg->look.logical_slots, pg_answer_get(answer, i, 1));
+        }
+    }
+}
+
+/* Of the primary itself: after a promotion the logical ones that did not come along are named. */
+static void
+on_own_users(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_slots_control *s = pg->slots;
+    struct user_slot list[USER_SLOTS_MAX];
+    size_t n;
+
+    if (is_primarys(answer)) {
+        name_logical(pg, answer);
+        n = take_users(answer, list);
+        for (size_t i = 0; !s->known.is_own && i < s->known.n; i++) {
+            if (user_slot_find(list, n, s->known.at[i].name) == NULL) {
+                pg_log(pg,
+                       LOG_LEVEL_ERROR,
+                       "slot_lost",
+                       "the %s slot \"%s\" of the previous primary does not exist here: its "
+                       "consumer must be set up again",
+                       s->known.at[i].is_logical ? "logical" : "physical",
+                       s->known.at[i].name);
+                lost_slots_suspect(pg, &s->lost, s->known.at[i].name);
+            }
+        }
+        s->users_rest_ms = uv_now(pg->config.loop) + REST_MS;
+        known_slots_set(pg, &s->known, list, n, true);
+    }
+    pg_session_reset(s->users);
+}
+
+/* The copy of a slot for failover is temporary at first, and loses its WAL if it is invalidated. */
+static void
+on_copies(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_slots_control *s = pg->slots;
+    struct user_slot list[USER_SLOTS_MAX];
+
+    if (answer->rc == HA_OK) {
+        const size_t n = take_users(answer, list);
+        char *names = begin_names(pg);
+
+        for (size_t i = 0; i < s->known.n; i++) {
+            const struct user_slot *copy = user_slot_find(list, n, s->known.at[i].name);
+
+            if (s->known.at[i].is_logical && (copy == NULL || copy->lsn == 0)) {
+                pg_user_conf_list_name(names, sizeof pg->look.logical_slots, s->known.at[i].name);
+            }
+        }
+    }
+    pg_session_reset(s->users);
+}
+
+static void
+on_mirrored(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+
+    if (answer->rc == HA_EREFUSED) {
+        pg_log(pg, LOG_LEVEL_WARN, "slots", "%s", answer->text);
+    }
+    for (int i = 0; answer->rc == HA_OK && i < answer->n_rows; i++) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "slot_dropped",
+               "\"%s\": the primary has no such slot, or this server had it as the primary",
+               pg_answer_get(answer, i, 0));
+    }
+    if (answer->rc == HA_OK) {
+        pg->slots->users_rest_ms = uv_now(pg->config.loop) + REST_MS;
+        for (size_t i = 0; i < pg->slots->n_next; i++) {
+            if (pg->slots->next[i].lsn > pg->facts.replay_lsn) {
+                pg->slots->users_rest_ms = 0; /* its copy has stopped where replay is */
+            }
+        }
+        pg->slots->is_check_due = pg->look.logical_slots[0] != '\0';
+        for (size_t i = 0; i < pg->slots->n_next; i++) {
+            pg->slots->is_check_due |= pg->slots->next[i].is_logical;
+        }
+        known_slots_set(pg, &pg->slots->known, pg->slots->next, pg->slots->n_next, false);
+    }
+    pg_session_reset(pg->slots->users);
+}
+
+/*
+ * Those that were known before and are no more, and logical ones that are left of when this server
+ * was the primary: they hold back WAL for nobody, and one that is to survive a failover stands in
+ * the way of its copy. Which these are: before standbys could have logical slots, all of them; then
+ * those that this server had as the primary, and those that no standby can have made.
+ */
+static void
+add_drops(const struct postgres *pg, const struct user_slot *list, size_t n, struct pg_text *sql)
+{
+    const struct pg_slots_control *s = pg->slots;
+    const bool has_copies = pg->facts.version >= LOGICAL_COPIED;
+
+    pg_text_add(sql, SLOTS_DROP "NOT temporary AND (" SLOT_IS_PHYSICAL " AND " SLOT_IS_AMONG);
+    for (size_t i = 0; i < s->known.n; i++) {
+        if (!s->known.at[i].is_logical && user_slot_find(list, n, s->known.at[i].name) == NULL) {
+            pg_text_add(sql, ",'%s'", s->known.at[i].name);
+        }
+    }
+    if (pg->facts.version < LOGICAL_ON_STANDBY) {
+        pg_text_add(sql, "]) OR " SLOT_IS_LOGICAL " AND NOT " SLOT_IS_MEMBERS ")");
+        return;
+    }
+    pg_text_add(sql,
+                "]) OR " SLOT_IS_LOGICAL " AND %s (%s " SLOT_IS_AMONG,
+                has_copies ? "NOT synced AND" : "",
+                has_copies ? "failover OR" : "");
+    for (size_t i = 0; s->known.is_own && i < s->known.n; i++) {
+        if (s->known.at[i].is_logical) {
+            pg_text_add(sql, ",'%s'", s->known.at[i].name);
+        }
+    }
+    pg_text_add(sql, "])))");
+}
+
+static void
+mirror(struct postgres *pg, const struct user_slot *list, size_t n)
+{
+    struct pg_slots_control *s = pg->slots;
+    struct pg_text values = {0};
+    struct pg_text sql = {0};
+    char lsn[LSN_TEXT_MAX];
+
+    pg_text_add(&values, SLOTS_VALUES);
+    for (size_t i = 0; i < n; i++) {
+        if (list[i].is_logical) {
+            continue;
+        }
+        pg_text_add(&values, ",('%s',", list[i].name);
+        if (list[i].lsn == 0) {
+            pg_text_add(&values, "NULL)");
+        } else {
+            lsn_format(list[i].lsn, lsn);
+            pg_text_add(&values, "'%s')", lsn);
+        }
+    }
+    pg_text_add(&values, ") v(n, l)");
+    pg_text_add(&sql, SLOTS_CREATE SLOTS_ADVANCE, values.data, values.data);
+    add_drops(pg, list, n, &sql);
+    if (!values.has_failed && !sql.has_failed) {
+        (void)pg_session_ask(s->users, sql.data, TIMEOUT_MS, on_mirrored, pg);
+    }
+    pg_text_free(&values);
+    pg_text_free(&sql);
+}
+
+static void
+on_upstream_users(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+    struct pg_slots_control *s = pg->slots;
+    struct user_slot list[USER_SLOTS_MAX];
+    size_t n;
+
+    if ((is_primarys(answer) ||
+         (answer->rc == HA_OK && s->is_following && !pg_conninfo_is_of_other_site(pg))) &&
+        pg->facts.run == PG_RUN_UP && pg->facts.is_in_recovery && !pg_session_is_busy(s->users)) {
+        n = take_users(answer, list);
+        memcpy(s->next, list, n * sizeof *list);
+        s->n_next = n;
+        mirror(pg, list, n);
+    }
+    pg_session_reset(s->upstream);
+}
+
+/* A session with the primary, as the role that it follows with. */
+static bool
+upstream_open(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+    const char *primary = s->wish.primary[0] != '\0' ? s->wish.primary : pg->settings.follow;
+    const struct pg_session_config config = pg_passfile_session(pg, primary, CONNECT_MS);
+
+    if (s->upstream != NULL && strcmp(s->upstream_of, primary) == 0) {
+        return true;
+    }
+    pg_session_close(s->upstream);
+    s->upstream = NULL;
+    memcpy(s->upstream_of, primary, sizeof s->upstream_of);
+    return pg_session_open(&config, &s->upstream, NULL) == HA_OK;
+}
+
+static void
+users_care(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+    const uint64_t now = uv_now(pg->config.loop);
+
+    if (!s->known.is_loaded) {
+        known_slots_load(pg, &s->known);
+    }
+    if (s->was_in_recovery && !pg->facts.is_in_recovery) {
+        s->is_check_due = false;
+        (void)begin_names(pg);
+        s->users_at_ms = s->users_rest_ms = 0;
+    }
+    s->was_in_recovery = pg->facts.is_in_recovery;
+    lost_slots_care(pg, &s->lost, &s->known);
+    if (s->is_check_due && !pg_session_is_busy(s->users)) {
+        s->is_check_due = false;
+        (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_copies, pg);
+    }
+    if (now < s->users_at_ms || pg_session_is_busy(s->users) || pg->look.is_refused) {
+        return;
+    }
+    if (s->known.n == 0 && pg->facts.has_only_member_slots &&
+        (!pg->facts.is_in_recovery || s->wish.is_nothing_to_copy)) {
+        return;
+    }
+    const uint32_t primary_sum = pg->facts.is_in_recovery ? s->wish.slots_sum : pg->facts.slots_sum;
+
+    if (now < s->users_rest_ms && primary_sum != 0 && primary_sum == s->primary_sum &&
+        pg->facts.slots_sum != 0 && pg->facts.slots_sum == s->own_sum) {
+        return;
+    }
+    if (pg->facts.is_in_recovery && s->upstream != NULL && pg_session_is_busy(s->upstream)) {
+        return;
+    }
+    s->users_rest_ms = 0;
+    s->primary_sum = primary_sum;
+    s->own_sum = pg->facts.slots_sum;
+    s->users_at_ms = now + USERS_MS;
+    if (!pg->facts.is_in_recovery) {
+        (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_own_users, pg);
+    } else if (pg->settings.follow[0] != '\0' && pg->facts.is_streaming && upstream_open(pg)) {
+        (void)pg_session_ask(s->upstream, SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
+    }
+}
+
+void
+pg_slots_on_look(struct postgres *pg)
+{
+    if (pg->facts.run == PG_RUN_UP) {
+        members_care(pg);
+        users_care(pg);
+    }
+}
+
+void
+pg_slots_stop(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+
+    s->care_at_ms = s->rests_until_ms = s->users_at_ms = s->users_rest_ms = 0;
+    s->was_in_recovery = s->is_check_due = false;
+    pg_session_close(s->upstream);
+    s->upstream = NULL;
+}
+
+void
+pg_slots_set(struct postgres *pg, const struct pg_slots *wish)
+{
+    struct pg_slots_control *s = pg->slots;
+    bool is_same = s->is_told && s->wish.n == wish->n;
+
+    for (uint32_t i = 0; is_same && i < wish->n; i++) {
+        is_same = strcmp(s->wish.at[i].address, wish->at[i].address) == 0 &&
+                  s->wish.at[i].is_elsewhere == wish->at[i].is_elsewhere;
+    }
+    s->wish = *wish;
+    s->is_told = true;
+    pg_archive_hear(pg, &wish->unarchived);
+    if (!is_same) {
+        s->care_at_ms = s->rests_until_ms = 0;
+    }
+}
+
+void
+pg_slots_before_replacing(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+
+    if (!s->known.is_loaded) {
+        known_slots_load(pg, &s->known);
+    }
+    lost_slots_suspect_own(pg, &s->lost, &s->known);
+}
+
+void
+pg_slots_set_following(struct postgres *pg, bool is_following)
+{
+    pg->slots->is_following = is_following;
+}
+
+bool
+pg_slots_is_heard(const struct postgres *pg, const char *name)
+{
+    const struct pg_slots *wish = &pg->slots->wish;
+    char slot[PG_SLOT_NAME_MAX];
+
+    for (uint32_t i = 0; i < wish->n; i++) {
+        pg_slot_name(wish->at[i].address, slot);
+        if (strcmp(slot, name) == 0) {
+            return wish->at[i].lsn != 0 && !wish->at[i].is_reader;
+        }
+    }
+    return false;
+}
+
+void
+pg_slots_close(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+
+    pg_session_close(s->own);
+    pg_session_close(s->users);
+    pg_session_close(s->upstream);
+    s->own = s->users = s->upstream = NULL;
+}
+
+void
+pg_slots_free(struct postgres *pg)
+{
+    free(pg->slots);
+    pg->slots = NULL;
+}
+
+int
+pg_slots_open(struct postgres *pg, struct err *err)
+{
+    struct pg_slots_control *s = calloc(1, sizeof *s);
+    int rc;
+
+    if (s == NULL) {
+        return err_set(err, HA_ENOMEM, "slots: %s", err_code_text(HA_ENOMEM));
+    }
+    rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->own, err);
+    if (rc == HA_OK) {
+        rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->users, err);
+    }
+    if (rc != HA_OK) {
+        pg_session_close(s->own);
+        free(s);
+        return rc;
+    }
+    pg->slots = s;
+    return HA_OK;
+}

@@ -1,0 +1,140 @@
+#include "agent/postgres/replication/pg_unlogged.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "agent/postgres/pg_close.h"
+#include "agent/postgres/pg_report.h"
+#include "agent/postgres/pg_state.h"
+
+#define EVERY_MS 10000
+#define REST_FACTOR 200 /* the pause grows by so many times what a search took */
+
+struct pg_unlogged {
+    uv_work_t work;
+    bool is_job_running;
+    bool is_closed;
+    uint64_t at_ms;   /* of the next job */
+    bool is_found;    /* the job's, while it runs, */
+    uint64_t took_ns; /* and this */
+};
+
+/* Only unlogged relations have an init fork, and that of a table is empty. */
+static bool
+is_table_with_pages(int dir, const char *name)
+{
+    const size_t len = strspn(name, "0123456789");
+    char main_fork[16];
+    struct stat st;
+
+    if (strcmp(name + len, "_init") != 0 || fstatat(dir, name, &st, 0) != 0 || st.st_size != 0) {
+        return false;
+    }
+    (void)snprintf(main_fork, sizeof main_fork, "%.*s", (int)len, name);
+    return fstatat(dir, main_fork, &st, 0) == 0 && st.st_size != 0;
+}
+
+/* The files of relations lie `depth` directories below. NOLINTNEXTLINE(misc-no-recursion) */
+static bool
+search(const char *parent, const char *name, unsigned depth)
+{
+    char path[2 * PG_PATH_MAX];
+    bool is_found = false;
+
+    (void)snprintf(path, sizeof path, "%s/%s", parent, name);
+    DIR *dir = opendir(path);
+
+    if (dir == NULL) {
+        return false;
+    }
+    for (const struct dirent *e; !is_found && (e = readdir(dir)) != NULL;) {
+        is_found = e->d_name[0] != '.' && (depth == 0 ? is_table_with_pages(dirfd(dir), e->d_name)
+                                                      : search(path, e->d_name, depth - 1));
+    }
+    (void)closedir(dir);
+    return is_found;
+}
+
+static void
+job_run(uv_work_t *work)
+{
+    const struct postgres *pg = work->data;
+    const uint64_t began_ns = uv_hrtime();
+
+    pg->unlogged->is_found =
+        search(pg->config.pgdata, "base", 1) || search(pg->config.pgdata, "pg_tblspc", 3);
+    pg->unlogged->took_ns = uv_hrtime() - began_ns;
+}
+
+static void
+report(struct postgres *pg, bool has_rows)
+{
+    struct pg_facts f;
+
+    if (pg->facts.has_unlogged_rows != has_rows) {
+        memcpy(&f, &pg->facts, sizeof f);
+        f.has_unlogged_rows = has_rows;
+        pg_report_take(pg, &f);
+        pg_report_tell(pg);
+    }
+}
+
+static void
+job_done(uv_work_t *work, int status)
+{
+    struct postgres *pg = work->data;
+    struct pg_unlogged *u = pg->unlogged;
+
+    u->is_job_running = false;
+    if (u->is_closed) {
+        pg_close_release(pg);
+    } else if (status == 0) {
+        u->at_ms += u->took_ns * REST_FACTOR / 1000000;
+        report(pg, u->is_found);
+    }
+}
+
+void
+pg_unlogged_on_look(struct postgres *pg)
+{
+    struct pg_unlogged *u = pg->unlogged;
+    const uint64_t now = uv_now(pg->config.loop);
+
+    if (pg->facts.is_in_recovery) {
+        report(pg, false);
+    } else if (!u->is_job_running && now >= u->at_ms) {
+        u->at_ms = now + EVERY_MS;
+        u->is_job_running = uv_queue_work(pg->config.loop, &u->work, job_run, job_done) == 0;
+    }
+}
+
+void
+pg_unlogged_close(struct postgres *pg)
+{
+    pg->unlogged->is_closed = true;
+    if (pg->unlogged->is_job_running) {
+        pg_close_hold(pg); /* until the pool gives the job back */
+    }
+}
+
+void
+pg_unlogged_free(struct postgres *pg)
+{
+    free(pg->unlogged);
+    pg->unlogged = NULL;
+}
+
+int
+pg_unlogged_open(struct postgres *pg, struct err *err)
+{
+    pg->unlogged = calloc(1, sizeof *pg->unlogged);
+    if (pg->unlogged == NULL) {
+        return err_set(err, HA_ENOMEM, "unlogged tables: %s", err_code_text(HA_ENOMEM));
+    }
+    pg->unlogged->work.data = pg;
+    return HA_OK;
+}

@@ -1,0 +1,243 @@
+#include "agent/postgres/settings/pg_adopt.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/log/pg_log.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/sql/pg_text.h"
+
+#define FILES_MAX 100 /* ends a file that includes itself */
+#define CONNECTIONS_DEFAULT 100
+#define BLANKS " \t\r"
+
+enum {
+    LIBRARIES,
+    WAL_LEVEL,
+    SENDERS,
+    SLOTS,
+    CONNECTIONS,
+    FOR_SUPERUSERS,
+    FOR_ROLES,
+    CERTIFICATE,
+    FIRST_REPLACED
+};
+
+static const char *const NAMES[] = {"shared_preload_libraries",
+                                    "wal_level",
+                                    "max_wal_senders",
+                                    "max_replication_slots",
+                                    "max_connections",
+                                    "superuser_reserved_connections",
+                                    "reserved_connections",
+                                    "ssl_cert_file",
+                                    "wal_keep_size",
+                                    "max_slot_wal_keep_size",
+                                    "wal_sender_timeout",
+                                    "authentication_timeout"};
+
+struct reading {
+    const char *skipped; /* the agent's own file */
+    unsigned n_files;
+    struct pg_text values[HA_COUNT_OF(NAMES)]; /* the last of each */
+};
+
+static void read_file(struct reading *r, const char *dir, const char *name);
+
+/* Cuts the value out of the rest of its line, in place. */
+static char *
+unquote(char *value)
+{
+    char *to = value;
+
+    if (*value != '\'') {
+        value[strcspn(value, BLANKS "#")] = '\0';
+        return value;
+    }
+    for (const char *at = value + 1; *at != '\0' && (*at != '\'' || at[1] == '\''); at++) {
+        at += (*at == '\'' || *at == '\\') && at[1] != '\0';
+        *to++ = *at;
+    }
+    *to = '\0';
+    return value;
+}
+
+static bool
+join(const char *dir, const char *name, char out[PG_PATH_MAX])
+{
+    const bool is_absolute = name[0] == '/';
+
+    return snprintf(out, PG_PATH_MAX, "%s/%s", is_absolute ? "" : dir, name + is_absolute) <
+           PG_PATH_MAX;
+}
+
+static int
+is_conf(const struct dirent *entry)
+{
+    const char *dot = strrchr(entry->d_name, '.');
+
+    return entry->d_name[0] != '.' && dot != NULL && strcmp(dot, ".conf") == 0;
+}
+
+static void
+read_dir(struct reading *r, const char *dir, const char *name)
+{
+    char path[PG_PATH_MAX];
+    struct dirent **entries = NULL;
+    const int n = join(dir, name, path) ? scandir(path, &entries, is_conf, alphasort) : 0;
+
+    for (int i = 0; i < n; i++) {
+        read_file(r, path, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+}
+
+static void
+read_line(struct reading *r, const char *dir, char *line)
+{
+    char *name = line + strspn(line, BLANKS);
+    char *end = name + strcspn(name, BLANKS "=");
+    const char *value = unquote(end + strspn(end, BLANKS "="));
+
+    *end = '\0';
+    if (strcasecmp(name, "include") == 0 || strcasecmp(name, "include_if_exists") == 0) {
+        read_file(r, dir, value);
+    } else if (strcasecmp(name, "include_dir") == 0) {
+        read_dir(r, dir, value);
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(NAMES); i++) {
+        if (strcasecmp(name, NAMES[i]) == 0) {
+            pg_text_free(&r->values[i]);
+            pg_text_add_bytes(&r->values[i], value, strlen(value));
+        }
+    }
+}
+
+static void
+read_file(struct reading *r, const char *dir, const char *name)
+{
+    char path[PG_PATH_MAX];
+    char *text;
+
+    if (!join(dir, name, path) || strcmp(path, r->skipped) == 0 || ++r->n_files > FILES_MAX ||
+        pg_file_read(path, &text, NULL) != HA_OK) {
+        return;
+    }
+    *strrchr(path, '/') = '\0';
+    for (char *rest = text; rest != NULL;) {
+        read_line(r, path, strsep(&rest, "\n"));
+    }
+    free(text);
+}
+
+static const char *
+value_of(const struct reading *r, size_t i)
+{
+    return r->values[i].data == NULL ? "" : r->values[i].data;
+}
+
+static void
+reading_free(struct reading *r)
+{
+    for (size_t i = 0; i < HA_COUNT_OF(NAMES); i++) {
+        pg_text_free(&r->values[i]);
+    }
+}
+
+/* A setting as the server will have it, but for the agent's defaults; "" when nobody gives it. */
+static const char *
+configured(const struct postgres *pg,
+           const struct reading *files,
+           const struct reading *altered,
+           size_t i)
+{
+    const char *own = pg_user_conf_get(&pg->user_conf, NAMES[i]);
+
+    if (altered->values[i].len != 0) {
+        return value_of(altered, i);
+    }
+    return own != NULL ? own : value_of(files, i);
+}
+
+/* A server does not start with more reserved connections than it has, whoever has set them. */
+static void
+read_connections(struct postgres *pg, const struct reading *files)
+{
+    struct reading altered = {.skipped = pg->paths.settings};
+
+    read_file(&altered, pg->config.pgdata, "postgresql.auto.conf");
+    const char *most = configured(pg, files, &altered, CONNECTIONS);
+
+    pg->adopted.max_connections = most[0] == '\0' ? CONNECTIONS_DEFAULT : strtoul(most, NULL, 0);
+    pg->adopted.has_reserve = configured(pg, files, &altered, FOR_SUPERUSERS)[0] != '\0' ||
+                              configured(pg, files, &altered, FOR_ROLES)[0] != '\0';
+    reading_free(&altered);
+}
+
+/* postgresql.auto.conf outranks the agent's file by itself. */
+void
+pg_adopt_read(struct postgres *pg)
+{
+    struct reading r = {.skipped = pg->paths.settings};
+
+    read_file(&r, pg->config.pgdata, "postgresql.conf");
+    pg->adopted = (struct pg_adopted){
+        .is_logical = strcasecmp(value_of(&r, WAL_LEVEL), "logical") == 0,
+        .max_wal_senders = strtoul(value_of(&r, SENDERS), NULL, 0),
+        .max_replication_slots = strtoul(value_of(&r, SLOTS), NULL, 0),
+    };
+    read_connections(pg, &r);
+    if (r.values[CERTIFICATE].len != 0) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "setting_ignored",
+               "ssl_cert_file of postgresql.conf is replaced by the agent's certificate: name it "
+               "in HA_TLS_POSTGRES_CERT_FILE");
+    }
+    for (size_t i = FIRST_REPLACED; i < HA_COUNT_OF(NAMES); i++) {
+        if (r.values[i].len != 0 && pg_user_conf_get(&pg->user_conf, NAMES[i]) == NULL) {
+            pg_log(pg,
+                   LOG_LEVEL_WARN,
+                   "setting_ignored",
+                   "%s of postgresql.conf is replaced by the agent's default: set it in "
+                   "POSTGRESQL_CONF",
+                   NAMES[i]);
+        }
+    }
+    reading_free(&r);
+}
+
+/* A second ha_fence, of another path, would be loaded too. PostgreSQL loads any other name once. */
+static void
+add_list(struct pg_text *out, size_t begin, const char *list)
+{
+    while (list != NULL && *list != '\0') {
+        const size_t len = strcspn(list, ",");
+
+        if (strspn(list, BLANKS "\"") < len && memmem(list, len, "ha_fence", 8) == NULL) {
+            pg_text_add_bytes(out, ",", out->len > begin);
+            pg_text_add_bytes(out, list, len);
+        }
+        list += len + (list[len] == ',');
+    }
+}
+
+void
+pg_adopt_add_libraries(const struct postgres *pg, struct pg_text *out)
+{
+    struct reading r = {.skipped = pg->paths.settings};
+    const size_t begin = out->len;
+
+    read_file(&r, pg->config.pgdata, "postgresql.conf");
+    read_file(&r, pg->config.pgdata, "postgresql.auto.conf");
+    pg_text_add(out, "%s", pg->config.fence_library);
+    add_list(out, begin, pg_user_conf_get(&pg->user_conf, NAMES[LIBRARIES]));
+    add_list(out, begin, value_of(&r, LIBRARIES));
+    out->has_failed |= r.values[LIBRARIES].has_failed;
+    reading_free(&r);
+}

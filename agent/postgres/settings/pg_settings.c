@@ -1,0 +1,172 @@
+#include "agent/postgres/settings/pg_settings.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "agent/postgres/access/pg_passfile.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/pg_parts.h"
+#include "agent/postgres/pg_state.h"
+#include "agent/postgres/replication/pg_conninfo.h"
+#include "agent/postgres/settings/pg_least.h"
+#include "agent/postgres/settings/pg_user_conf.h"
+#include "agent/postgres/sql/pg_text.h"
+
+#define SLOT_KEEP_MB_MAX (16U * 1024)
+#define SLOT_KEEP_MB_MIN 128U
+#define FAILOVER_SLOTS_SINCE 17 /* major version */
+#define RESERVING_FROM 40       /* max_connections; a smaller server keeps PostgreSQL's three */
+#define OWNED_REFUSED_SINCE 17
+
+bool
+pg_settings_has_failover_slots(const struct postgres *pg)
+{
+    const char *level = pg_user_conf_get(&pg->fallback.started, "wal_level");
+
+    return pg->facts.version >= FAILOVER_SLOTS_SINCE && level != NULL &&
+           strcasecmp(level, "logical") == 0;
+}
+
+void
+pg_settings_follow(struct postgres *pg, const char *upstream)
+{
+    memset(pg->settings.follow, 0, sizeof pg->settings.follow);
+    (void)snprintf(pg->settings.follow, sizeof pg->settings.follow, "%s", upstream);
+}
+
+void
+pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside)
+{
+    pg->settings.delay_ms = delay_ms;
+    pg->settings.is_aside = is_aside;
+}
+
+/* What an absent member may hold back: half of what is free when the agent starts. */
+static unsigned
+slot_keep_mb(struct postgres *pg)
+{
+    struct statvfs fs;
+    uint64_t half;
+
+    if (pg->settings.slot_keep_mb == 0 && statvfs(pg->config.pgdata, &fs) == 0) {
+        half = (uint64_t)fs.f_bavail * fs.f_frsize / 2 >> 20;
+        pg->settings.slot_keep_mb = half > SLOT_KEEP_MB_MAX   ? SLOT_KEEP_MB_MAX
+                                    : half < SLOT_KEEP_MB_MIN ? SLOT_KEEP_MB_MIN
+                                                              : (unsigned)half;
+    }
+    return pg->settings.slot_keep_mb == 0 ? SLOT_KEEP_MB_MAX : pg->settings.slot_keep_mb;
+}
+
+/* For these the module refuses ALTER SYSTEM. */
+static void
+add_owned_names(const struct postgres *pg, struct pg_text *text)
+{
+    const char *name;
+
+    if (pg->facts.version < OWNED_REFUSED_SINCE || pg->config.fence_library[0] == '\0') {
+        return;
+    }
+    pg_text_add(text, "ha_fence.owned = 'ha_fence.* recovery_target*");
+    for (size_t i = 0; (name = pg_user_conf_owned_at(i)) != NULL; i++) {
+        pg_text_add(text, " %s", name);
+    }
+    pg_text_add(text, "'\n");
+}
+
+/* The module keeps this role from all SQL that copying a server does not need. */
+static void
+add_replication_role(const struct postgres *pg, struct pg_text *text)
+{
+    if (pg->config.fence_library[0] != '\0') {
+        pg_text_add(text, "ha_fence.replication_role = ");
+        pg_text_add_conf(text, pg->config.replication_user);
+        pg_text_add(text, "\n");
+    }
+}
+
+/*
+ * Whoever has not logged in yet takes a connection as well, and so gets little time. The agent's
+ * sessions are a superuser's; those of a member that rewinds are the replication role's.
+ */
+static void
+add_connection_defaults(const struct postgres *pg, struct pg_text *text)
+{
+    pg_text_add(text, "authentication_timeout = 5s\n");
+    if (pg->adopted.has_reserve || pg->adopted.max_connections < RESERVING_FROM) {
+        return;
+    }
+    pg_text_add(text, "superuser_reserved_connections = 8\n");
+    if (pg->facts.version >= PG_RESERVED_FOR_ROLES_SINCE) {
+        pg_text_add(text, "reserved_connections = 2\n");
+    }
+}
+
+/* Feedback of a delayed standby would keep the primary from vacuuming for as long as the delay.
+ * Failover slots are of use only on a standby that may be promoted. */
+static void
+add_tags(const struct postgres *pg, struct pg_text *text)
+{
+    if (pg->settings.delay_ms != 0) {
+        pg_text_add(text,
+                    "recovery_min_apply_delay = %ums\nhot_standby_feedback = off\n",
+                    (unsigned)pg->settings.delay_ms);
+    }
+    if (pg->settings.is_aside && pg->facts.version >= FAILOVER_SLOTS_SINCE) {
+        pg_text_add(text, "sync_replication_slots = off\n");
+    }
+}
+
+/* Defaults of ours that an operator may override, then the operator's, then what we own. */
+int
+pg_settings_write(struct postgres *pg, struct err *err)
+{
+    struct pg_text text = {0};
+    int rc;
+
+    pg_text_add(&text,
+                "# Written by the agent; changes are lost. Use hactl settings.\n"
+                "wal_level = %s\n"
+                "wal_keep_size = 512MB\n"
+                "max_slot_wal_keep_size = %uMB\n"
+                "wal_sender_timeout = 10s\n",
+                pg->adopted.is_logical ? "logical" : "replica",
+                slot_keep_mb(pg));
+    add_connection_defaults(pg, &text);
+    pg_least_add_senders(pg, &text);
+    pg_parts_add_defaults(pg, &text);
+    pg_user_conf_write(&pg->user_conf, "shared_preload_libraries", &text);
+    pg_text_add(&text,
+                "hot_standby = on\n"
+                "wal_log_hints = on\n"
+                "password_encryption = 'scram-sha-256'\n"
+                "restart_after_crash = off\n"
+                "recovery_target = ''\n"
+                "recovery_target_lsn = ''\n"
+                "recovery_target_name = ''\n"
+                "recovery_target_time = ''\n"
+                "recovery_target_xid = ''\n"
+                "recovery_target_timeline = 'latest'\n"
+                "wal_retrieve_retry_interval = 200ms\n"
+                "wal_receiver_timeout = 5s\n"
+                "wal_receiver_status_interval = 1s\n");
+    add_owned_names(pg, &text);
+    add_replication_role(pg, &text);
+    pg_parts_add_settings(pg, &text);
+    add_tags(pg, &text);
+    if (pg->settings.follow[0] == '\0') {
+        /* A WAL receiver that starts after this with the old conninfo finds no password. */
+        (void)unlink(pg->paths.follow_passfile);
+        pg_text_add(&text, "primary_conninfo = ''\nprimary_slot_name = ''\n");
+    } else {
+        rc = pg_passfile_write(pg, pg->paths.follow_passfile, err);
+        if (rc != HA_OK) {
+            pg_text_free(&text);
+            return rc;
+        }
+        pg_conninfo_add(pg, pg_settings_has_failover_slots(pg), &text);
+    }
+    return pg_file_put(pg, pg->paths.settings, &text, err);
+}

@@ -1,0 +1,35 @@
+/*
+ * pg_settings.h - the settings that the agent writes: max_wal_senders, primary_conninfo, all.
+ *
+ * The file lies in the agent's state directory, outside PGDATA, where no copy of a data directory
+ * takes it along; postgresql.conf includes it (pg_owned.h). What a part cares for it adds itself:
+ * synchronous_standby_names stands in pg_sync.c.
+ */
+#ifndef HA_POSTGRES_PG_SETTINGS_H
+#define HA_POSTGRES_PG_SETTINGS_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "store/state/state.h"
+
+struct postgres;
+
+struct pg_settings {
+    char follow[HA_ADDRESS_MAX]; /* whom the file names as the upstream; "" = nobody */
+    unsigned slot_keep_mb;       /* default of max_slot_wal_keep_size; 0 = not looked */
+    uint32_t delay_ms;           /* of the tag `delay`; 0 = none */
+    bool is_aside;               /* it is tagged `delay` or `upstream` */
+};
+
+/* From the next time that they are written. */
+void pg_settings_follow(struct postgres *pg, const char *upstream);
+void pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
+
+/* Defaults, then pg->user_conf, then what the agent owns; and the passfile for the upstream. */
+int pg_settings_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/* PostgreSQL keeps failover slots here: its version can, and wal_level is logical. */
+bool pg_settings_has_failover_slots(const struct postgres *pg);
+
+#endif

@@ -1,0 +1,207 @@
+#include "agent/postgres/wal/pg_wal_end.h"
+
+#include <string.h>
+
+#include "base/crc32c.h"
+
+#define PAGE PG_WAL_PAGE_BYTES
+#define SHORT_HEADER_BYTES 24
+#define LONG_HEADER_BYTES 40 /* of the first page of a segment */
+#define MAGIC_FAMILY 0xd1    /* the high byte, in every major version */
+#define CONTINUES_RECORD 0x1
+#define REPLACES_RECORD 0x8 /* after a crash: the record that was to continue here is void */
+#define INFO_MASK 0xf0
+#define INFO_SWITCH 0x40 /* of resource manager 0: the rest of the segment is unused */
+
+struct page_header {
+    uint16_t magic;
+    uint16_t info;
+    uint32_t timeline;
+    uint64_t lsn;
+    uint32_t rest_bytes; /* of the record that it continues */
+};
+
+struct record_header {
+    uint32_t bytes;
+    uint32_t xid;
+    uint64_t previous_lsn;
+    uint8_t info;
+    uint8_t manager;
+    uint16_t unused;
+    uint32_t crc;
+};
+
+struct reader {
+    const struct pg_wal_pages *pages;
+    bool is_loaded;
+    struct page_header header;
+    uint8_t page[PAGE];
+    uint64_t at;           /* the next byte */
+    uint64_t previous_lsn; /* of the last whole record; 0 = none was read */
+};
+
+enum outcome { TORN, WHOLE, REPLACED };
+
+static uint64_t
+aligned(uint64_t lsn)
+{
+    return (lsn + 7) & ~UINT64_C(7);
+}
+
+bool
+pg_wal_page_is_at(const uint8_t page[PAGE], uint64_t lsn)
+{
+    struct page_header header;
+
+    memcpy(&header, page, sizeof header);
+    return header.magic >> 8 == MAGIC_FAMILY && header.lsn == lsn;
+}
+
+bool
+pg_wal_has_sizes(const uint8_t page[PAGE], uint32_t segment_bytes)
+{
+    const uint32_t sizes[] = {segment_bytes, PAGE};
+
+    return memcmp(page + LONG_HEADER_BYTES - sizeof sizes, sizes, sizeof sizes) == 0;
+}
+
+static bool
+load(struct reader *r, uint64_t lsn)
+{
+    const uint64_t page_lsn = lsn - lsn % PAGE;
+
+    if (!r->is_loaded || r->header.lsn != page_lsn) {
+        r->is_loaded = r->pages->read(r->pages->data, page_lsn, r->page) &&
+                       pg_wal_page_is_at(r->page, page_lsn);
+        memcpy(&r->header, r->page, sizeof r->header);
+    }
+    return r->is_loaded;
+}
+
+static uint32_t
+header_bytes(const struct reader *r)
+{
+    return r->header.lsn % r->pages->segment_bytes == 0 ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES;
+}
+
+static uint32_t
+rest_bytes(const struct reader *r)
+{
+    return (r->header.info & CONTINUES_RECORD) != 0 ? r->header.rest_bytes : 0;
+}
+
+/* Goes over the record at r->at, which may continue on further pages. */
+static enum outcome
+read_bytes(struct reader *r, struct record_header *header, uint32_t *crc)
+{
+    uint32_t bytes;
+
+    memcpy(&bytes, r->page + r->at % PAGE, sizeof bytes);
+    if (bytes < sizeof *header) {
+        return TORN;
+    }
+    for (uint32_t done = 0; done < bytes;) {
+        if (r->at % PAGE == 0) {
+            if (!load(r, r->at)) {
+                return TORN;
+            }
+            if (rest_bytes(r) != bytes - done) {
+                return (r->header.info & REPLACES_RECORD) != 0 ? REPLACED : TORN;
+            }
+            r->at += header_bytes(r);
+        }
+        const uint32_t offset = (uint32_t)(r->at % PAGE);
+        const uint32_t wanted = (done < sizeof *header ? (uint32_t)sizeof *header : bytes) - done;
+        const uint32_t n = wanted < PAGE - offset ? wanted : PAGE - offset;
+
+        if (done < sizeof *header) {
+            memcpy((uint8_t *)header + done, r->page + offset, n);
+        } else {
+            *crc = crc32c(*crc, r->page + offset, n);
+        }
+        done += n;
+        r->at += n;
+    }
+    return WHOLE;
+}
+
+static enum outcome
+read_record(struct reader *r)
+{
+    struct record_header header = {0};
+    uint32_t crc = 0;
+
+    if (!load(r, r->at) || (r->at % PAGE == 0 && rest_bytes(r) != 0)) {
+        return TORN;
+    }
+    r->at += r->at % PAGE == 0 ? header_bytes(r) : 0;
+    const uint64_t lsn = r->at;
+    const enum outcome outcome = read_bytes(r, &header, &crc);
+
+    if (outcome != WHOLE) {
+        return outcome;
+    }
+    if (crc32c(crc, &header, offsetof(struct record_header, crc)) != header.crc ||
+        (r->previous_lsn != 0 ? header.previous_lsn != r->previous_lsn
+                              : header.previous_lsn >= lsn)) {
+        return TORN;
+    }
+    r->previous_lsn = lsn;
+    r->at = aligned(r->at);
+    if (header.manager == 0 && (header.info & INFO_MASK) == INFO_SWITCH) {
+        const uint32_t segment = r->pages->segment_bytes;
+
+        r->at += (segment - r->at % segment) % segment;
+    }
+    return WHOLE;
+}
+
+/* PostgreSQL syncs a segment before it writes to the next one. */
+static uint64_t
+skip_segments(struct reader *r, uint64_t flushed_lsn)
+{
+    const uint32_t segment = r->pages->segment_bytes;
+
+    while (load(r, flushed_lsn - flushed_lsn % segment + segment)) {
+        flushed_lsn = r->header.lsn;
+    }
+    return flushed_lsn;
+}
+
+/* The first record that begins on the last page before flushed_lsn on which one does. */
+static uint64_t
+last_beginning(struct reader *r, uint64_t record_lsn, uint64_t flushed_lsn)
+{
+    for (uint64_t lsn = (flushed_lsn - 1) / PAGE * PAGE; lsn > record_lsn; lsn -= PAGE) {
+        if (!load(r, lsn)) {
+            continue;
+        }
+        const uint64_t offset = rest_bytes(r) == 0 ? 0 : header_bytes(r) + aligned(rest_bytes(r));
+
+        if (offset < PAGE && lsn + offset < flushed_lsn) {
+            return lsn + offset;
+        }
+    }
+    return record_lsn;
+}
+
+uint64_t
+pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flushed_lsn)
+{
+    struct reader r = {.pages = pages};
+    uint64_t end_lsn = 0;
+
+    if (record_lsn == 0 || record_lsn % 8 != 0) {
+        return 0;
+    }
+    if (flushed_lsn < record_lsn || !load(&r, flushed_lsn - 1)) {
+        flushed_lsn = record_lsn;
+    }
+    const uint64_t first_lsn = last_beginning(&r, record_lsn, skip_segments(&r, flushed_lsn));
+
+    r.at = first_lsn;
+    for (enum outcome o = read_record(&r); o != TORN; o = read_record(&r)) {
+        end_lsn = o == WHOLE ? r.at : end_lsn;
+    }
+    return end_lsn == 0 && first_lsn != record_lsn ? first_lsn : end_lsn;
+}

@@ -1,0 +1,194 @@
+#include "agent/shell/backup/backup_run.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/postgres/backup/pg_backup.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/wal/pg_diverged.h"
+#include "base/lsn.h"
+#include "trust/secrets/key.h"
+#include "trust/secrets/secret_derive.h"
+
+#define SAYS "habackup: "
+#define ROW "{\""
+#define GUARDIAN_SAYS "haguard: ends the server"
+
+static void
+on_line(void *data, const char *line)
+{
+    struct backup_run *run = data;
+
+    if (strncmp(line, SAYS, strlen(SAYS)) == 0) {
+        backup_text_copy(run->said, sizeof run->said, line + strlen(SAYS));
+    } else if (strncmp(line, ROW, strlen(ROW)) == 0) {
+        pg_text_add(&run->rows, "%s%s", run->rows.len == 0 ? "" : ",", line);
+        if (run->on_row != NULL) {
+            run->on_row(run->agent);
+        }
+    } else if (!pg_progress_take(&run->progress, line, uv_now(&run->agent->loop)) &&
+               strncmp(line, GUARDIAN_SAYS, strlen(GUARDIAN_SAYS)) != 0) {
+        log_write(LOG_LEVEL_INFO, "backup_output", "%.400s", line);
+    }
+}
+
+static void
+on_gone(void *data, int status)
+{
+    struct backup_run *run = data;
+
+    run->child = NULL;
+    if (!run->agent->is_ending) {
+        run->done(run->agent, status);
+    }
+}
+
+void
+backup_run_drill_path(const struct config *config, char out[BACKUP_DRILL_PATH_MAX])
+{
+    (void)snprintf(out, BACKUP_DRILL_PATH_MAX, "%s/hawser-drill", config->backup.drill_dir);
+}
+
+static int
+make_drill_directory(const struct config *c, const char *path, struct err *err)
+{
+    const char *name = NULL;
+    const int parent = pg_file_open_parent(path, 0, &name);
+    const bool is_made =
+        parent >= 0 && (mkdirat(parent, name, 0700) == 0
+                            ? fchownat(parent, name, c->uid, c->gid, AT_SYMLINK_NOFOLLOW) == 0
+                            : errno == EEXIST);
+    const int rc = is_made ? HA_OK : pg_file_fail(err, path);
+
+    if (parent >= 0) {
+        (void)close(parent);
+    }
+    return rc;
+}
+
+/* A descriptor with the seed of this attempt's key (tools/habackup/key.h), or -1. */
+static int
+open_seed(const struct agent *agent, const struct backup_job *job)
+{
+    const struct secret_text *cluster = secrets_used(&agent->config.secrets, SECRET_CLUSTER);
+    struct secret_text seed = {0};
+    char purpose[48];
+    int fd = memfd_create("seed", MFD_CLOEXEC);
+
+    (void)snprintf(purpose,
+                   sizeof purpose,
+                   "backup %lld %lld",
+                   (long long)job->attempt,
+                   (long long)job->begun_s);
+    if (fd >= 0 && (secret_derive_purpose(cluster, purpose, &seed) != HA_OK ||
+                    pwrite(fd, seed.bytes, seed.len, 0) != (ssize_t)seed.len)) {
+        (void)close(fd);
+        fd = -1;
+    }
+    key_wipe(&seed, sizeof seed);
+    return fd;
+}
+
+static int
+spawn(struct backup_run *run, const char *const argv[], int input_fd, struct err *err)
+{
+    const struct config *c = &run->agent->config;
+    const struct pg_guard guard = {.guardian = c->guardian, .uid = c->uid, .gid = c->gid};
+    struct pg_guarded guarded;
+    char **env = pg_child_server_env(c->server_env, "/", err);
+    const struct pg_child_spec spec = {.loop = &run->agent->loop,
+                                       .argv = pg_guard_argv(&guard, argv, &guarded),
+                                       .env = env,
+                                       .uid = c->uid,
+                                       .gid = c->gid,
+                                       .is_guardian = true,
+                                       .quit_signal = SIGQUIT,
+                                       .input_fd = input_fd,
+                                       .data = run,
+                                       .on_line = on_line,
+                                       .on_gone = on_gone};
+    const int rc = env == NULL ? HA_ENOMEM : pg_child_start(&spec, &run->child, err);
+
+    free(env);
+    return rc;
+}
+
+static int
+start(struct backup_run *run, const struct backup_order *order, struct err *err)
+{
+    static const struct backup_job ALONE = {0};
+    const struct config *c = &run->agent->config;
+    const struct state *s = &run->agent->core.state;
+    const struct backup_job *job = order->job != NULL ? order->job : &ALONE;
+    char drill[BACKUP_DRILL_PATH_MAX];
+    char cases[CONFIG_PATH_MAX + 16];
+    char numbers[4][24];
+    char lsn[LSN_TEXT_MAX];
+
+    backup_run_drill_path(c, drill);
+    if (strncmp(order->verb, "drill", strlen("drill")) == 0 &&
+        make_drill_directory(c, drill, err) != HA_OK) {
+        return err->code;
+    }
+    lsn_format(order->lsn, lsn);
+    (void)snprintf(cases, sizeof cases, "%s/" PG_DIVERGED_DIR, c->state_dir);
+    (void)snprintf(numbers[0], sizeof numbers[0], "%016llx", (unsigned long long)s->cluster_id);
+    (void)snprintf(numbers[1], sizeof numbers[1], "%u", (unsigned)c->port_database);
+    (void)snprintf(numbers[2], sizeof numbers[2], "%u", (unsigned)c->backup.port);
+    (void)snprintf(numbers[3], sizeof numbers[3], "%u", (unsigned)s->timeline);
+    /* clang-format off */
+    const char *const argv[] = {
+        c->backup.program, "--repository", c->backup.repository, "--cluster", numbers[0],
+        "--run-dir", c->run_dir, "--bin-dir", c->pg_bin,
+        "--pgdata", pg_backup_pgdata(run->agent->postgres),
+        "--port", numbers[1], "--user", c->superuser, "--database", c->database,
+        "--timeline", numbers[3], "--lsn", lsn, "--keep", c->backup.plan.keep,
+        "--into", drill, "--sql", c->backup.drill_sql, "--cases", cases,
+        "--primary", job->primary, "--primary-pgdata", job->pgdata,
+        "--primary-run-dir", job->run_dir,
+        "--listen", c->listen, "--tls-port", numbers[2], order->verb, order->argument, NULL};
+    /* clang-format on */
+    const int seed = order->job == NULL ? 0 : open_seed(run->agent, job);
+    const int rc =
+        seed < 0 ? err_set(err, HA_ENOMEM, "no memory for a key") : spawn(run, argv, seed, err);
+
+    if (seed > 0) {
+        (void)close(seed);
+    }
+    return rc;
+}
+
+void
+backup_run_start(struct backup_run *run,
+                 struct agent *agent,
+                 const struct backup_order *order,
+                 void (*done)(struct agent *agent, int status))
+{
+    struct err err = {0};
+
+    REQUIRE(run->child == NULL, "its last run has ended");
+    pg_text_free(&run->rows);
+    *run = (struct backup_run){
+        .agent = agent, .done = done, .on_row = order->on_row, .said = "habackup was killed"};
+    if (start(run, order, &err) != HA_OK) {
+        backup_text_copy(run->said, sizeof run->said, err.text);
+        done(agent, 1);
+    }
+}
+
+void
+backup_run_kill(struct backup_run *run)
+{
+    if (run->child != NULL) {
+        pg_child_kill(run->child);
+    }
+}

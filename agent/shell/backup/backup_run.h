@@ -1,0 +1,46 @@
+/*
+ * backup_run.h - one run of habackup, as PostgreSQL's user and below haguard.
+ *
+ * Threads: the loop's. Nothing waits for it when the agent ends: the guardian ends it.
+ */
+#ifndef HA_SHELL_BACKUP_RUN_H
+#define HA_SHELL_BACKUP_RUN_H
+
+#include "agent/api/backup/backup_record.h"
+#include "agent/postgres/bootstrap/pg_progress.h"
+#include "agent/postgres/sql/pg_text.h"
+#include "agent/shell/agent.h"
+
+#define BACKUP_DRILL_PATH_MAX (CONFIG_PATH_MAX + 16)
+
+/* Begins as zeroes. */
+struct backup_run {
+    struct agent *agent;
+    struct pg_child *child; /* NULL = it does not run */
+    void (*done)(struct agent *agent, int status);
+    void (*on_row)(struct agent *agent);
+    char said[BACKUP_TEXT_MAX]; /* its last sentence */
+    struct pg_progress progress;
+    struct pg_text rows; /* its lines of JSON, with commas between */
+};
+
+/* What is asked of it, beyond what this member's configuration says. */
+struct backup_order {
+    const char *verb;
+    const char *argument;         /* may be NULL */
+    const struct backup_job *job; /* where a standby and the primary work together, else NULL */
+    uint64_t lsn;
+    void (*on_row)(struct agent *agent); /* after each line of JSON; may be NULL */
+};
+
+/* `done` is called once, also if it cannot be started; then at once, with status 1. */
+void backup_run_start(struct backup_run *run,
+                      struct agent *agent,
+                      const struct backup_order *order,
+                      void (*done)(struct agent *agent, int status));
+void backup_run_kill(struct backup_run *run);
+
+/* The directory that a drill fills and empties. */
+void backup_run_drill_path(const struct config *config, char out[BACKUP_DRILL_PATH_MAX]);
+
+#endif

@@ -1,0 +1,494 @@
+/*
+ * The HTTP port: reads are answered from the core's picture, changes are checked
+ * for their sender's role, given to the core, and answered when it replies.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "agent/api/api.h"
+#include "agent/api/api_answer.h"
+#include "agent/api/backup/backup_record.h"
+#include "agent/api/membership/api_certificate.h"
+#include "agent/api/patroni/patroni_config.h"
+#include "agent/api/upgrade/api_upgrade.h"
+#include "agent/log/log.h"
+#include "agent/log/log_recent.h"
+#include "agent/net/http/liveness.h"
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/health/pg_watch.h"
+#include "agent/postgres/upgrade/pg_upgrade.h"
+#include "agent/shell/agent.h"
+#include "agent/shell/backup/backup.h"
+#include "agent/shell/clock.h"
+#include "agent/shell/failover/diverged.h"
+#include "agent/shell/http/access.h"
+#include "agent/shell/http/audit.h"
+#include "agent/shell/http/stream.h"
+#include "agent/shell/http/watch.h"
+#include "agent/shell/journal.h"
+#include "agent/shell/membership/certificates.h"
+#include "agent/shell/schedule.h"
+#include "agent/shell/settings/declared.h"
+#include "agent/shell/settings/document.h"
+#include "agent/shell/settings/document_edit.h"
+#include "agent/shell/settings/settings.h"
+#include "agent/ui/ui.h"
+#include "base/system/span.h"
+
+#define RESTART_NOTE_S 120
+
+static struct api_server
+server_now(const struct agent *agent)
+{
+    if (agent->postgres == NULL) {
+        return (struct api_server){0};
+    }
+    const struct pulse_about about = pg_watch_about(agent->postgres);
+    const struct pg_pulse_figures pulse = pg_watch_figures(agent->postgres);
+
+    return (struct api_server){.started_us = about.started_us,
+                               .replayed_us = about.replayed_us,
+                               .version = about.version,
+                               .has_restore_command = about.has_restore_command != 0,
+                               .has_pulse = pulse.is_expected,
+                               .pulse_age_us = pulse.age_us,
+                               .n_refused = pulse.fenced.n_refused,
+                               .n_cut = pulse.fenced.n_cut};
+}
+
+static unsigned
+count_waiting(const struct agent *agent)
+{
+    unsigned n = 0;
+
+    for (size_t i = 0; i < AGENT_REPLIES_MAX; i++) {
+        n += agent->replies[i].is_used;
+    }
+    return n;
+}
+
+static struct api_hooks
+hooks_now(const struct agent *agent)
+{
+    if (agent->hooks == NULL) {
+        return (struct api_hooks){0};
+    }
+    const struct hooks_figures figures = hooks_get_figures(agent->hooks);
+    const char *veto = agent->promotion.problem;
+
+    return (struct api_hooks){.problem = veto[0] != 0 ? veto : figures.problem,
+                              .n_failures = figures.n_failures,
+                              .n_waiting = figures.n_waiting};
+}
+
+/* hawser-node writes this file again and again while it waits; an old one is of a killed script. */
+static const char *
+restart_waits(const struct agent *agent)
+{
+    static char why[200];
+    char path[CONFIG_PATH_MAX + 16];
+    char *text = NULL;
+    struct stat st;
+
+    (void)snprintf(path, sizeof path, "%s/restart-waits", agent->config.run_dir);
+    if (lstat(path, &st) != 0 || st.st_uid != 0 ||
+        (int64_t)(clock_wall_ms() / 1000) - st.st_mtime > RESTART_NOTE_S ||
+        pg_file_read(path, &text, NULL) != HA_OK) {
+        return NULL;
+    }
+    backup_text_copy(why, sizeof why, text);
+    free(text);
+    return why;
+}
+
+static struct api_view
+view_now(const struct agent *agent)
+{
+    const char *problem = agent_certificates_problem(agent);
+    const struct agent_tuning *tuning = &agent->tuning;
+    const char *untuned = tuning->problem[0] != '\0' ? tuning->problem : tuning->file_problem;
+    const struct http_demands *demands = &agent->config.http_demands;
+    struct raft_view raft = {0};
+    struct log_figures figures;
+
+    if (agent->consensus != NULL) {
+        consensus_get_view(agent->consensus, &raft);
+    }
+    log_get_figures(&figures);
+    return (struct api_view){.core = &agent->core,
+                             .now = clock_mono(),
+                             .wall_ms = clock_wall_ms(),
+                             .authorities = api_certificate_authorities(&agent->trust),
+                             .port_database = agent->config.port_database,
+                             .port_http = agent->config.port_http,
+                             .needs_tls = demands->needs_tls || demands->needs_certificate,
+                             .scope = agent->config.scope,
+                             .replication_user = agent->config.replication_user,
+                             .server = server_now(agent),
+                             .http = agent->http,
+                             .certificate_expiry_s = (uint64_t)trust_keeper_expiry(&agent->trust),
+                             .certificate_problem = problem[0] != '\0' ? problem : NULL,
+                             .secrets_rotating = secrets_rotating(&agent->config.secrets),
+                             .secrets_fault =
+                                 agent->rotation.fault[0] == 0 ? NULL : agent->rotation.fault,
+                             .audit_problem = agent->audit_problem,
+                             .restart_waits = restart_waits(agent),
+                             .restore_failure = agent_backup_restore_failure(agent),
+                             .backup_copy = agent_backup_copy(agent),
+                             .declared = agent_declared_view(agent),
+                             .document = agent_document(agent),
+                             .settings_problem = untuned[0] != '\0' ? untuned : NULL,
+                             .raft_appended = raft.last_index,
+                             .raft_committed = raft.commit_index,
+                             .n_waiting = count_waiting(agent),
+                             .figures = &agent->figures,
+                             .hooks = hooks_now(agent),
+                             .log_queued = figures.n_queued,
+                             .log_lost = figures.n_lost};
+}
+
+/* A place among those that wait for an answer, or -1. */
+static int
+free_place(const struct agent *agent)
+{
+    for (int i = 0; i < AGENT_REPLIES_MAX; i++) {
+        if (!agent->replies[i].is_used) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+static void
+refuse(struct agent *agent, struct http_exchange *exchange, struct api_answer *take_answer)
+{
+    audit_answered(agent, &agent->asked, take_answer);
+    http_answer(exchange, &take_answer->http);
+    api_answer_free(take_answer);
+}
+
+static void
+ask_core(struct agent *agent,
+         struct event *event,
+         const struct patroni_asked *patroni,
+         struct http_exchange *exchange)
+{
+    const int place = free_place(agent);
+    struct api_answer answer = {0};
+
+    if (place < 0) {
+        api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
+        refuse(agent, exchange, &answer);
+        return;
+    }
+    audit_received(agent, &agent->asked);
+    agent->replies[place] = (struct agent_reply){.asked = agent->asked,
+                                                 .is_used = true,
+                                                 .ticket = http_defer(exchange),
+                                                 .patroni = *patroni};
+    event->request.token = (uint64_t)place + 1;
+    agent_event(agent, event);
+}
+
+static void
+change_config(struct agent *agent,
+              const struct http_request *request,
+              struct http_exchange *exchange)
+{
+    struct patroni_change wanted;
+    struct api_answer answer = {0};
+
+    if (!patroni_config_read(
+            &agent->core.state, agent_document(agent), request, &wanted, &answer)) {
+        refuse(agent, exchange, &answer);
+    } else if (wanted.changes != NULL) {
+        document_on_config(agent, request, wanted.changes, exchange);
+        free(wanted.changes);
+    } else {
+        const struct patroni_asked asked = {.verb = PATRONI_PAUSE, .is_pause = wanted.is_pause};
+        struct event event = {.type = EVENT_REQUEST};
+
+        event.request.type = wanted.is_pause ? REQUEST_PAUSE : REQUEST_RESUME;
+        audit_record_set_request(&agent->asked.record,
+                                 request->method_text,
+                                 request->path,
+                                 wanted.is_pause ? "{\"pause\":true}" : "{\"pause\":false}");
+        ask_core(agent, &event, &asked, exchange);
+    }
+}
+
+/* Fills either the event or asked->change. False: `refusal` is the answer. */
+static bool
+read_request(const struct api_view *view,
+             const struct http_request *request,
+             struct event *event,
+             struct patroni_asked *asked,
+             struct api_answer *refusal)
+{
+    if (strcmp(request->path, SCHEDULE_PATH) == 0) {
+        return schedule_change_parse(view, request, &asked->change, refusal);
+    }
+    return patroni_is_verb(request->path) ? patroni_verb_read(view, request, event, asked, refusal)
+                                          : api_parse_request(view, request, event, refusal);
+}
+
+static void
+change(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+{
+    const struct api_view view = view_now(agent);
+    struct patroni_asked patroni = {0};
+    struct api_answer answer = {0};
+    struct event event;
+
+    if (strcmp(request->path, "/hawser/plan") == 0) {
+        api_plan(&view, request, &answer);
+        http_answer(exchange, &answer.http);
+        api_answer_free(&answer);
+    } else if (strcmp(request->path, PATRONI_CONFIG_PATH) == 0) {
+        change_config(agent, request, exchange);
+    } else if (!read_request(&view, request, &event, &patroni, &answer)) {
+        refuse(agent, exchange, &answer);
+    } else if (patroni.change.kind != SCHEDULE_NO_CHANGE) {
+        agent_schedule_on_request(agent, &patroni.change, exchange);
+    } else {
+        ask_core(agent, &event, &patroni, exchange);
+    }
+}
+
+_Static_assert(LOG_RECENT_PAGE_MAX <= HTTP_ANSWER_MAX, "all recent lines are one answer");
+
+static void
+log_page(const struct agent *agent, const struct http_request *request, struct api_answer *out)
+{
+    const bool with_postgres = strcmp(request->path, "/hawser/log/all") == 0;
+    char after[HTTP_TARGET_MAX] = "";
+
+    if (request->query[0] != 0 && !http_query_get(request->query, "after", after, sizeof after)) {
+        api_answer_error(out, 400, "allowed: ?after= with cursors of earlier answers, or no query");
+        return;
+    }
+    api_answer_text(out,
+                    200,
+                    "application/json",
+                    log_recent_page(agent->config.core.name, after, with_postgres));
+}
+
+/* A page that needs a role, or is not made of the core's picture: it never passes the cache. False
+ * for any other. */
+static bool
+answer_uncached(const struct agent *agent,
+                const struct http_request *request,
+                struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    if (strcmp(request->path, "/hawser/audit") == 0) {
+        audit_page_of(agent->audit, agent->core.config.address, request->query, &answer);
+    } else if (strcmp(request->path, "/hawser/events") == 0) {
+        journal_page(agent, request->query, &answer);
+    } else if (strcmp(request->path, "/hawser/upgrade/report") == 0) {
+        uint64_t number = 0;
+        const char *lines =
+            agent->postgres == NULL ? "" : pg_upgrade_report(agent->postgres, &number);
+
+        api_upgrade_report(lines, number, &answer);
+    } else if (strcmp(request->path, "/hawser/log") == 0 ||
+               strcmp(request->path, "/hawser/log/all") == 0) {
+        log_page(agent, request, &answer);
+    } else if (strcmp(request->path, PATRONI_CONFIG_PATH) == 0 &&
+               http_role_includes(agent->asked.role, HTTP_ROLE_OBSERVER)) {
+        api_answer_json(
+            &answer, 200, patroni_config_json(&agent->core.state, agent_document(agent), true));
+    } else {
+        return false;
+    }
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
+    return true;
+}
+
+/* False when the request has been answered, because its connection is not good enough. */
+static bool
+meets_demands(struct agent *agent,
+              const struct http_request *request,
+              struct http_exchange *exchange)
+{
+    const char *why = http_demands_unmet(&agent->config.http_demands, request);
+    struct api_answer answer = {0};
+
+    if (why == NULL) {
+        return true;
+    }
+    if (log_limit_passes(&agent->http_refused, uv_now(&agent->loop))) {
+        log_write(LOG_LEVEL_WARN, "http_refused", "from %s: %s", request->remote, why);
+    }
+    api_answer_error(&answer, 403, "%s", why);
+    if (api_is_change(request)) {
+        audit_identify(agent, request, NULL, false);
+        audit_answered(agent, &agent->asked, &answer);
+    }
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
+    return false;
+}
+
+/* The status page and its stream. False when the request is for neither. */
+static bool
+serves_browser(struct agent *agent,
+               const struct http_request *request,
+               struct http_exchange *exchange)
+{
+    struct http_answer file;
+
+    if (!ui_answer(request->path, &file)) {
+        return watch_on_request(agent, request, exchange);
+    }
+    http_answer(exchange, &file);
+    return true;
+}
+
+static void
+serve(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+{
+    struct api_view view;
+
+    if (!meets_demands(agent, request, exchange)) {
+        return;
+    }
+    if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange) ||
+        document_on_request(agent, request, exchange) ||
+        agent_backup_on_request(agent, request, exchange) ||
+        agent_diverged_on_request(agent, request, exchange) ||
+        settings_on_request(agent, request, exchange)) {
+        return;
+    }
+    if (strcmp(request->path, "/hawser/certificate") == 0) {
+        struct api_answer answer = {0};
+
+        api_certificate(&agent->trust, request, (time_t)(clock_wall_ms() / 1000), &answer);
+        audit_answered(agent, &agent->asked, &answer);
+        http_answer(exchange, &answer.http);
+        api_answer_free(&answer);
+        return;
+    }
+    if (api_is_change(request)) {
+        change(agent, request, exchange);
+        return;
+    }
+    if (serves_browser(agent, request, exchange) || answer_uncached(agent, request, exchange)) {
+        return;
+    }
+    view = view_now(agent);
+    http_answer(exchange, api_cache_get(&agent->pages, &view, request));
+}
+
+static void
+on_request(void *data, const struct http_request *request, struct http_exchange *exchange)
+{
+    const int64_t begun = span_begin();
+    char remote[HTTP_ADDRESS_MAX];
+
+    memcpy(remote, request->remote, sizeof remote); /* the answer may end the connection */
+    serve(data, request, exchange);
+    span_end(begun, "an HTTP request from %s", remote);
+}
+
+static void
+on_stream_closed(void *data, struct http_ticket ticket)
+{
+    stream_on_closed(data, ticket);
+    watch_on_closed(data, ticket);
+}
+
+static bool
+is_member(void *data, const char *address)
+{
+    const struct agent *agent = data;
+
+    for (size_t i = 0; i < agent->n_members; i++) {
+        if (strcmp(agent->members[i], address) == 0) {
+            return true;
+        }
+    }
+    return strcmp(agent->config.core.address, address) == 0;
+}
+
+static void
+on_log(void *data, int level, const char *event, const char *text)
+{
+    (void)data;
+    log_write((uint8_t)level, event, "%s", text);
+}
+
+int
+agent_web_open(struct agent *agent, struct err *err)
+{
+    const struct config *c = &agent->config;
+    const struct http_config config = {.loop = &agent->loop,
+                                       .host = c->listen,
+                                       .port = c->port_http,
+                                       .tls = &agent->trust.http,
+                                       .networks = c->http_networks,
+                                       .data = agent,
+                                       .is_member = is_member,
+                                       .on_request = on_request,
+                                       .on_stream_closed = on_stream_closed,
+                                       .on_log = on_log};
+
+    agent->streams.view = view_now;
+    access_open(agent);
+    const int rc = http_open(&config, &agent->http, err);
+
+    return rc == HA_OK ? liveness_pin(c->run_dir, agent->trust.http.cert, err) : rc;
+}
+
+static void
+finish(struct agent *agent, struct agent_reply *reply, struct api_answer *take_answer)
+{
+    reply->is_used = false;
+    audit_answered(agent, &reply->asked, take_answer);
+    (void)http_finish(agent->http, reply->ticket, &take_answer->http);
+    api_answer_free(take_answer);
+}
+
+void
+agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text)
+{
+    struct api_answer answer = {0};
+    struct agent_reply *reply;
+
+    REQUIRE(token >= 1 && token <= AGENT_REPLIES_MAX, "a token is one that we gave");
+    reply = &agent->replies[token - 1];
+    if (!reply->is_used || agent->http == NULL) {
+        return;
+    }
+    if (reply->patroni.verb == PATRONI_NONE) {
+        api_reply(rc, text, &answer);
+    } else {
+        const struct api_view view = view_now(agent);
+
+        if (!patroni_verb_reply(&view, &reply->patroni, rc, text, &answer)) {
+            return;
+        }
+    }
+    finish(agent, reply, &answer);
+}
+
+void
+agent_web_follow(struct agent *agent)
+{
+    for (size_t i = 0; i < AGENT_REPLIES_MAX && agent->http != NULL; i++) {
+        struct agent_reply *reply = &agent->replies[i];
+
+        if (reply->is_used && reply->patroni.is_declared) {
+            const struct api_view view = view_now(agent);
+            struct api_answer answer = {0};
+
+            if (patroni_verb_follow(&view, &reply->patroni, &answer)) {
+                finish(agent, reply, &answer);
+            }
+        }
+    }
+}

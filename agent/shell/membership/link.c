@@ -1,0 +1,45 @@
+#include "agent/shell/membership/link.h"
+
+#include "agent/net/peer/peer_proof.h"
+#include "agent/shell/agent.h"
+#include "agent/shell/membership/identity.h"
+
+int
+agent_identity_load(struct agent *agent, uint64_t nonce, struct err *err)
+{
+    struct config *c = &agent->config;
+    uint8_t key[KEY_BYTES];
+    int rc = identity_key(c->state_dir, nonce, key, err);
+
+    if (rc == HA_OK && !peer_proof_public(key, &c->core.key)) {
+        rc = err_set(err, HA_EFAILED, "OpenSSL cannot make an Ed25519 key");
+    }
+    key_wipe(key, sizeof key);
+    return rc == HA_OK ? identity_keep_address(c->state_dir, c->core.address, err) : rc;
+}
+
+int
+agent_link_open(struct agent *agent, struct err *err)
+{
+    const struct config *c = &agent->config;
+    const struct secret_text *secret = secrets_used(&c->secrets, SECRET_CLUSTER);
+    uint8_t key[KEY_BYTES];
+    int rc = identity_key(c->state_dir, agent->core.durable.nonce, key, err);
+    const struct peer_config config = {.loop = &agent->loop,
+                                       .self = c->core.address,
+                                       .listen_host = c->listen,
+                                       .port = c->port_peer,
+                                       .secret = (const uint8_t *)secret->bytes,
+                                       .secret_len = secret->len,
+                                       .key = key,
+                                       .callbacks = agent_peer_callbacks(agent)};
+
+    if (rc == HA_OK) {
+        rc = peer_open(&config, &agent->link, err);
+    }
+    if (rc == HA_OK) {
+        peer_set_secret(agent->link, &c->secrets.of[SECRET_CLUSTER]);
+    }
+    key_wipe(key, sizeof key);
+    return rc;
+}

@@ -1,0 +1,141 @@
+#include "agent/shell/settings/declared.h"
+
+#include <string.h>
+
+#include "agent/core/io/rules.h"
+#include "agent/log/log.h"
+#include "agent/postgres/access/pg_access.h"
+#include "agent/postgres/catalog/pg_catalog.h"
+
+/* Roles and databases are the same on all servers. Lines that came with a promotion would be judged
+ * after the first clients are in. */
+static int
+check_scope(const struct document_entry *entry, struct err *err)
+{
+    return strcmp(entry->scope, DOCUMENT_SCOPE_ALL) == 0
+               ? HA_OK
+               : err_set(err,
+                         HA_EINVAL,
+                         "%s: an entry for %s only; allowed: for all members",
+                         document_section_name(entry->section),
+                         entry->scope);
+}
+
+/* --- access --- */
+
+static void
+on_access_verdict(void *data, int rc, const char *text)
+{
+    struct agent *agent = data;
+
+    agent->access_verdict(agent, rc, text);
+}
+
+void
+agent_access_judge(struct agent *agent,
+                   const struct document *before,
+                   const struct document *candidate,
+                   document_verdict verdict)
+{
+    struct document_entry e;
+    struct err err = {0};
+
+    (void)before;
+    for (size_t at = 0; document_next(candidate, &at, &e);) {
+        if (document_section_is_ordered(e.section) && check_scope(&e, &err) != HA_OK) {
+            verdict(agent, err.code, err.text);
+            return;
+        }
+    }
+    agent->access_verdict = verdict;
+    pg_access_judge(agent->postgres, candidate, on_access_verdict);
+}
+
+static void
+on_access_problem(const char *text)
+{
+    log_write_rule(LOG_LEVEL_ERROR, RULE_ACCESS_REFUSED, "own_lines", "%s", text);
+}
+
+void
+agent_access_follow(struct agent *agent, const struct document *doc, struct document_place place)
+{
+    (void)place;
+    if (agent->postgres != NULL) {
+        pg_access_follow(agent->postgres, doc, on_access_problem);
+    }
+}
+
+/* --- roles and databases --- */
+
+void
+agent_catalog_judge(struct agent *agent,
+                    const struct document *before,
+                    const struct document *candidate,
+                    document_verdict verdict)
+{
+    const struct document_place everywhere = {.address = ""};
+    struct document_entry e;
+    struct err err = {0};
+
+    for (size_t at = 0; err.code == HA_OK && document_next(candidate, &at, &e);) {
+        if ((e.section != DOCUMENT_ROLE && e.section != DOCUMENT_DATABASE) ||
+            check_scope(&e, &err) != HA_OK) {
+            continue;
+        }
+        /* An entry that has become wrong must not stand in the way of other changes. */
+        const char *old = document_value(before, e.section, everywhere, e.name);
+
+        if (old == NULL || strcmp(old, e.value) != 0) {
+            err.code = pg_catalog_judge(agent->postgres, &e, &err);
+        }
+    }
+    verdict(agent, err.code, err.text);
+}
+
+static void
+on_catalog_problem(const struct document_entry *problem)
+{
+    log_write_rule(LOG_LEVEL_WARN,
+                   RULE_NOT_AS_DECLARED,
+                   "catalog",
+                   "%s \"%s\" is not as declared: %s",
+                   document_section_name(problem->section),
+                   problem->name,
+                   problem->value);
+}
+
+void
+agent_catalog_follow(struct agent *agent, const struct document *doc, struct document_place place)
+{
+    (void)place;
+    if (agent->postgres != NULL) {
+        pg_catalog_follow(agent->postgres, doc, on_catalog_problem);
+    }
+}
+
+/* --- both --- */
+
+void
+agent_declared_reload(struct agent *agent)
+{
+    if (agent->postgres != NULL && !agent->is_ending) {
+        pg_access_reload(agent->postgres);
+        pg_catalog_reload(agent->postgres);
+    }
+}
+
+struct api_declared
+agent_declared_view(const struct agent *agent)
+{
+    const struct postgres *pg = agent->postgres;
+    const uint64_t version = agent_document(agent)->version;
+
+    if (pg == NULL) {
+        return (struct api_declared){0};
+    }
+    return (struct api_declared){.access_version = pg_access_is_settled(pg) ? version : 0,
+                                 .catalog_version = pg_catalog_is_settled(pg) ? version : 0,
+                                 .access_problem = pg_access_problem(pg),
+                                 .catalog_problems = pg_catalog_problems(pg)};
+}

@@ -1,0 +1,227 @@
+#include "agent/shell/settings/document_edit.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/api/patroni/patroni_config.h"
+#include "agent/api/settings/api_document.h"
+#include "agent/shell/clock.h"
+#include "agent/shell/http/audit.h"
+#include "agent/shell/settings/document.h"
+
+struct agent_edit {
+    struct api_edit change;
+    struct agent_asked asked;
+    struct http_ticket ticket;
+    bool is_config;                       /* it came as Patroni's /config, and is answered so */
+    const struct document_consumer *next; /* to judge it */
+    char warning[2 * HA_ERR_TEXT_MAX];
+    struct command command;
+};
+
+static void
+finish(struct agent *agent, int rc, const char *text)
+{
+    struct agent_edit *edit = agent->edit;
+    struct api_answer answer = {0};
+
+    if (rc == HA_OK) {
+        api_edit_done(&edit->change, edit->warning, &answer);
+    } else {
+        api_edit_refuse(rc, text, &answer);
+    }
+    audit_answered(agent, &edit->asked, &answer);
+    if (edit->is_config && rc == HA_OK) {
+        api_answer_free(&answer);
+        patroni_config_done(&agent->core.state, &edit->change.candidate, edit->warning, &answer);
+    }
+    if (agent->http != NULL) {
+        (void)http_finish(agent->http, edit->ticket, &answer.http);
+    }
+    api_answer_free(&answer);
+    agent->edit = NULL;
+    free(edit);
+}
+
+static void
+propose(struct agent *agent)
+{
+    struct agent_edit *edit = agent->edit;
+    const struct audit_record *by = &edit->asked.record;
+    struct command *c = &edit->command;
+    struct event event = {.type = EVENT_REQUEST};
+
+    c->type = COMMAND_DOCUMENT;
+    c->document.replaces = edit->change.before.version;
+    c->document.wall_ms = clock_wall_ms();
+    c->document.bytes = edit->change.candidate.bytes;
+    c->document.len = edit->change.candidate.len;
+    memcpy(c->document.note, edit->change.note, sizeof c->document.note);
+    (void)snprintf(c->document.who,
+                   sizeof c->document.who,
+                   "%.10s%s%.64s at %.47s",
+                   by->who,
+                   by->certificate[0] == 0 ? "" : " ",
+                   document_text_is_printable(by->certificate) ? by->certificate : "?",
+                   by->address);
+    event.request.type = REQUEST_DOCUMENT;
+    event.request.token = AGENT_TOKEN_DOCUMENT;
+    event.request.command = c;
+    agent_event(agent, &event);
+}
+
+static bool
+is_concerned(const struct document_consumer *consumer, const struct api_edit *change)
+{
+    for (unsigned section = 0; section < DOCUMENT_SECTION_COUNT; section++) {
+        if (consumer->judge != NULL && (consumer->sections & DOCUMENT_BIT(section)) != 0 &&
+            document_section_differs(&change->before, &change->candidate, (uint8_t)section)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The verdict of one judge, which asks the next; after the last one the change is proposed. */
+static void
+on_verdict(struct agent *agent, int rc, const char *text)
+{
+    struct agent_edit *edit = agent->edit;
+
+    REQUIRE(edit != NULL, "a judge gives one verdict");
+    if (rc != HA_OK || agent->is_ending) {
+        finish(agent, rc != HA_OK ? rc : HA_EBUSY, rc != HA_OK ? text : "this agent is stopping");
+        return;
+    }
+    if (text != NULL && text[0] != 0) {
+        const size_t len = strlen(edit->warning);
+
+        (void)snprintf(
+            edit->warning + len, sizeof edit->warning - len, "%s%s", len > 0 ? "; " : "", text);
+    }
+    while (edit->next->sections != 0) {
+        const struct document_consumer *consumer = edit->next++;
+
+        if (is_concerned(consumer, &edit->change)) {
+            consumer->judge(agent, &edit->change.before, &edit->change.candidate, on_verdict);
+            return;
+        }
+    }
+    if (edit->change.is_dry_run) {
+        finish(agent, HA_OK, "");
+    } else {
+        propose(agent);
+    }
+}
+
+void
+document_on_reply(struct agent *agent, int rc, const char *text)
+{
+    REQUIRE(agent->edit != NULL, "the core answers what it was asked");
+    /* Asked again, this agent knows by then whose change came first. */
+    if (rc == HA_EREFUSED) {
+        finish(agent, HA_EBUSY, "another change came first, or this agent is not a member");
+    } else {
+        finish(agent, rc, text);
+    }
+}
+
+/* False: `answer` says why this agent does not work on the request. */
+static bool
+may_edit(const struct agent *agent, struct api_answer *answer)
+{
+    if (agent->postgres == NULL) {
+        api_reply(HA_EBUSY,
+                  "this agent has no PostgreSQL to check a change with: ask a database member",
+                  answer);
+    } else if (agent->edit != NULL) {
+        api_reply(HA_EBUSY,
+                  agent->edit->command.type == COMMAND_DOCUMENT
+                      ? "an earlier change waits for a majority of the members"
+                      : "another change is being checked",
+                  answer);
+    }
+    return answer->http.status == 0;
+}
+
+/* True when the answer comes later. */
+static bool
+begin_edit(struct agent *agent,
+           const struct http_request *request,
+           struct http_exchange *exchange,
+           struct api_answer *answer)
+{
+    struct agent_edit *edit = calloc(1, sizeof *edit);
+
+    REQUIRE(edit != NULL, "there is memory");
+    const bool is_new = api_edit_parse(
+        &agent->core.state, agent_document_store(agent), request, &edit->change, answer);
+    struct audit_record *record = &agent->asked.record;
+    char asked[32];
+
+    (void)snprintf(asked, sizeof asked, "%s %s", request->method_text, request->path);
+    api_edit_summarize(&edit->change, asked, record->what, sizeof record->what);
+    if (!is_new) {
+        free(edit);
+        return false;
+    }
+    audit_received(agent, &agent->asked);
+    edit->asked = agent->asked;
+    edit->is_config = strcmp(request->path, PATRONI_CONFIG_PATH) == 0;
+    edit->ticket = http_defer(exchange);
+    edit->next = agent_document_consumers(agent);
+    agent->edit = edit;
+    on_verdict(agent, HA_OK, "");
+    return true;
+}
+
+void
+document_on_config(struct agent *agent,
+                   const struct http_request *request,
+                   const char *changes,
+                   struct http_exchange *exchange)
+{
+    struct http_request translated = *request;
+    struct api_answer answer = {0};
+
+    translated.body = changes;
+    translated.body_len = strlen(changes);
+    if (may_edit(agent, &answer) && begin_edit(agent, &translated, exchange, &answer)) {
+        return;
+    }
+    audit_answered(agent, &agent->asked, &answer);
+    if (answer.http.status == 200) { /* nothing changes */
+        api_answer_free(&answer);
+        patroni_config_done(&agent->core.state, agent_document(agent), "", &answer);
+    }
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
+}
+
+bool
+document_on_request(struct agent *agent,
+                    const struct http_request *request,
+                    struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    if (strcmp(request->path, API_DOCUMENT_PATH) != 0 &&
+        strcmp(request->path, API_DOCUMENT_HISTORY_PATH) != 0) {
+        return false;
+    }
+    if (!api_is_change(request)) {
+        api_document_page(agent_document_store(agent), request, &answer);
+    } else if (request->method != HTTP_METHOD_POST ||
+               strcmp(request->path, API_DOCUMENT_PATH) != 0) {
+        api_reply(HA_EINVAL, "the only change here is POST " API_DOCUMENT_PATH, &answer);
+        audit_answered(agent, &agent->asked, &answer);
+    } else if (may_edit(agent, &answer) && begin_edit(agent, request, exchange, &answer)) {
+        return true;
+    } else {
+        audit_answered(agent, &agent->asked, &answer);
+    }
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
+    return true;
+}

@@ -1,0 +1,185 @@
+#include "agent/shell/settings/tuning.h"
+
+#include <string.h>
+
+#include "agent/config/config_live.h"
+#include "agent/config/config_tags.h"
+#include "store/state/pins.h"
+
+void
+tuning_judge(struct agent *agent,
+             const struct document *before,
+             const struct document *candidate,
+             document_verdict verdict)
+{
+    const struct declaration deployed = pins_deployed(&agent->core.state);
+    struct err err = {0};
+
+    if (deployed.n_members == 0) {
+        verdict(agent, HA_EBUSY, "this agent belongs to no cluster yet");
+        return;
+    }
+    const int rc = config_live_judge(&agent->config, &deployed, before, candidate, &err);
+
+    verdict(agent, rc, rc == HA_OK ? "" : err.text);
+}
+
+/* The HTTP server reads its networks from the configuration itself. */
+static void
+put_in_force(struct agent *agent, const struct config *next)
+{
+    struct config *c = &agent->config;
+
+    c->core = next->core;
+    c->log_level = next->log_level;
+    c->clone_rate = next->clone_rate;
+    c->keep_old = next->keep_old;
+    c->diverged = next->diverged;
+    c->diverged_max = next->diverged_max;
+    c->backup.plan = next->backup.plan;
+    memcpy(c->client_networks, next->client_networks, sizeof c->client_networks);
+    memcpy(c->http_networks, next->http_networks, sizeof c->http_networks);
+    c->http_names = next->http_names;
+    log_write_up_to(c->log_level);
+    if (agent->postgres != NULL) {
+        const struct postgres_config tuned = {.client_networks = c->client_networks,
+                                              .sick_ms = c->core.sick_ms,
+                                              .keep_old = c->keep_old,
+                                              .diverged = c->diverged,
+                                              .diverged_max = c->diverged_max,
+                                              .clone_rate = c->clone_rate};
+
+        postgres_tune(agent->postgres, &tuned);
+    }
+}
+
+/* Only the variables that stand for tags are read again, so that a tag that was removed is gone. */
+static void
+keep_settings(struct agent *agent, struct config *scratch)
+{
+    struct config *c = &agent->config;
+
+    c->core.has_pins = false;
+    if (config_live_read(c, &c->file, NULL, agent_document_place(agent), scratch, NULL) == HA_OK) {
+        c->core.is_nofailover = scratch->core.is_nofailover;
+        c->core.is_nosync = scratch->core.is_nosync;
+        c->core.is_noloadbalance = scratch->core.is_noloadbalance;
+        c->core.priority = scratch->core.priority;
+    }
+}
+
+void
+tuning_tell_core(struct agent *agent)
+{
+    struct core_config *config = &agent->tuning.of_core;
+    const struct event changed = {.type = EVENT_CONFIG, .config = config};
+
+    *config = agent->config.core;
+    /* It is not appointed again, and under either policy it gives back the reign that it holds:
+     * while that is neither open nor vacant, not even an operator could move the primary. */
+    if (agent->promotion.is_aside) {
+        config->is_nofailover = true;
+        config->on_crash = ON_CRASH_FAILOVER;
+    }
+    if (agent->core.status_at.ms == 0) {
+        core_configure(&agent->core, config);
+    } else {
+        agent_event(agent, &changed);
+    }
+}
+
+/* The tags count whatever becomes of the settings: a delay must not be lost to a wrong one. */
+static int
+take(struct agent *agent, const struct config_file *file, struct err *err)
+{
+    static struct config next;
+    const struct document *doc = agent_document(agent);
+    const int rc =
+        config_live_read(&agent->config, file, doc, agent_document_place(agent), &next, err);
+
+    if (rc == HA_OK) {
+        put_in_force(agent, &next);
+    } else {
+        keep_settings(agent, &next);
+    }
+    config_tags_apply(doc, &agent->config.core);
+    tuning_tell_core(agent);
+    return rc;
+}
+
+static void
+report(char problem[HA_ERR_TEXT_MAX], int rc, const struct err *err)
+{
+    if (rc == HA_OK) {
+        problem[0] = 0;
+        return;
+    }
+    memcpy(problem, err->text, HA_ERR_TEXT_MAX);
+    log_write_rule(LOG_LEVEL_ERROR,
+                   RULE_SETTINGS_REFUSED,
+                   "agent_settings",
+                   TEXT_OF_RULE_SETTINGS_REFUSED,
+                   problem);
+}
+
+void
+tuning_follow(struct agent *agent, const struct document *doc, struct document_place place)
+{
+    struct err err = {0};
+
+    (void)doc;
+    (void)place;
+    report(agent->tuning.problem, take(agent, &agent->config.file, &err), &err);
+}
+
+static void
+read_in_pool(uv_work_t *work)
+{
+    struct agent *agent = work->data;
+    struct agent_tuning *t = &agent->tuning;
+
+    t->rc = config_live_read_file(agent->config.settings_path, &t->file, &t->err);
+}
+
+static void
+on_read(uv_work_t *work, int status)
+{
+    struct agent *agent = work->data;
+    struct agent_tuning *t = &agent->tuning;
+
+    t->is_busy = false;
+    if (status != 0 || agent->is_ending) {
+        return;
+    }
+    if (t->rc == HA_OK) {
+        t->rc = take(agent, &t->file, &t->err);
+        if (t->rc != HA_OK) {
+            err_prefix(&t->err, "HA_SETTINGS_FILE=%s", agent->config.settings_path);
+            tuning_follow(agent, agent_document(agent), agent_document_place(agent));
+        }
+    }
+    if (t->rc == HA_OK) {
+        agent->config.file = t->file;
+        t->problem[0] = 0;
+        log_write(LOG_LEVEL_INFO, "agent_settings", "HA_SETTINGS_FILE was read again");
+    }
+    report(t->file_problem, t->rc, &t->err);
+    if (t->is_due) {
+        tuning_read_file(agent);
+    }
+}
+
+void
+tuning_read_file(struct agent *agent)
+{
+    struct agent_tuning *t = &agent->tuning;
+
+    t->is_due = t->is_busy;
+    if (t->is_busy || agent->is_ending || agent->config.settings_path[0] == 0) {
+        return;
+    }
+    t->is_busy = true;
+    t->work.data = agent;
+    REQUIRE(uv_queue_work(&agent->loop, &t->work, read_in_pool, on_read) == 0,
+            "work can be queued");
+}

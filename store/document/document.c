@@ -1,0 +1,454 @@
+#include "store/document/document.h"
+
+#include <string.h>
+
+#include "store/state/state.h"
+
+static const char *const SECTION_NAMES[DOCUMENT_SECTION_COUNT] = {
+    [DOCUMENT_POSTGRES] = "postgres",
+    [DOCUMENT_HBA] = "hba",
+    [DOCUMENT_IDENT] = "ident",
+    [DOCUMENT_ROLE] = "role",
+    [DOCUMENT_DATABASE] = "database",
+    [DOCUMENT_TAG] = "tag",
+    [DOCUMENT_AGENT] = "agent",
+};
+
+const char *
+document_section_name(uint8_t section)
+{
+    return section < DOCUMENT_SECTION_COUNT ? SECTION_NAMES[section] : "unknown";
+}
+
+uint8_t
+document_section_of(const char *name)
+{
+    uint8_t section = 0;
+
+    while (section < DOCUMENT_SECTION_COUNT && strcmp(SECTION_NAMES[section], name) != 0) {
+        section++;
+    }
+    return section;
+}
+
+bool
+document_section_is_ordered(uint8_t section)
+{
+    return section == DOCUMENT_HBA || section == DOCUMENT_IDENT;
+}
+
+/* ---- one entry ---- */
+
+size_t
+document_entry_read(const char *bytes, size_t len, struct document_entry *out)
+{
+    const char **const texts[] = {&out->scope, &out->name, &out->value};
+    size_t at = 1;
+
+    for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
+        const char *end = at < len ? memchr(bytes + at, 0, len - at) : NULL;
+
+        if (end == NULL) {
+            return 0;
+        }
+        *texts[i] = bytes + at;
+        at = (size_t)(end - bytes) + 1;
+    }
+    out->section = (uint8_t)bytes[0];
+    return at;
+}
+
+/* The more specific a scope, the higher. */
+static int
+scope_rank(const char *scope)
+{
+    if (strcmp(scope, DOCUMENT_SCOPE_ALL) == 0) {
+        return 0;
+    }
+    if (strcmp(scope, DOCUMENT_SCOPE_PRIMARY) == 0) {
+        return 1;
+    }
+    return strcmp(scope, DOCUMENT_SCOPE_STANDBY) == 0 ? 2 : 3;
+}
+
+int
+document_entry_compare(const struct document_entry *a, const struct document_entry *b)
+{
+    int order = a->section - b->section;
+
+    if (order != 0 || document_section_is_ordered(a->section)) {
+        return order;
+    }
+    order = strcmp(a->name, b->name);
+    order = order != 0 ? order : scope_rank(a->scope) - scope_rank(b->scope);
+    return order != 0 ? order : strcmp(a->scope, b->scope);
+}
+
+/* The length of the character at `c`; 0 for a control character, or for what is not UTF-8. */
+static size_t
+character_length(const unsigned char *c)
+{
+    static const uint32_t LOWEST[] = {0, 0, 0xa0, 0x800, 0x10000};
+    const size_t n = c[0] >= 0xf0 ? 4 : c[0] >= 0xe0 ? 3 : 2;
+    uint32_t code = c[0] & (0xffU >> (n + 1));
+
+    if (c[0] < 0xc0 || c[0] > 0xf4) {
+        return c[0] >= 0x20 && c[0] < 0x7f ? 1 : 0;
+    }
+    for (size_t i = 1; i < n; i++) {
+        if ((c[i] & 0xc0) != 0x80) {
+            return 0;
+        }
+        code = code << 6 | (c[i] & 0x3fU);
+    }
+    return code >= LOWEST[n] && code <= 0x10ffff && (code < 0xd800 || code > 0xdfff) ? n : 0;
+}
+
+bool
+document_text_is_printable(const char *text)
+{
+    size_t n = 1;
+
+    for (; n > 0 && *text != 0; text += n) {
+        n = character_length((const unsigned char *)text);
+    }
+    return n > 0;
+}
+
+static bool
+has_only(const char *text, const char *allowed)
+{
+    return text[strspn(text, allowed)] == 0;
+}
+
+/* It must be the same after it has been a line in an editor. */
+static bool
+fits_a_line(const char *text)
+{
+    return text[0] != 0 && strchr(" #[", text[0]) == NULL && text[strlen(text) - 1] != ' ';
+}
+
+static const char *
+name_fault(const struct document_entry *e)
+{
+    if (document_section_is_ordered(e->section)) {
+        return e->name[0] == 0 ? NULL : "a line has no name";
+    }
+    if (strlen(e->name) >= DOCUMENT_NAME_MAX) {
+        return "a name has at most 127 bytes";
+    }
+    if (!fits_a_line(e->name) || strchr(e->name, '=') != NULL ||
+        !document_text_is_printable(e->name)) {
+        return "a name is not empty, has no '=' or control character, no space at either end, and "
+               "does not begin with '#' or '['";
+    }
+    if (e->section == DOCUMENT_POSTGRES &&
+        !has_only(e->name, "abcdefghijklmnopqrstuvwxyz0123456789_.$")) {
+        return "the name of a setting consists of letters, digits, '_', '$' and '.'";
+    }
+    return NULL;
+}
+
+static const char *
+entry_fault(const struct document_entry *e)
+{
+    if (e->section >= DOCUMENT_SECTION_COUNT) {
+        return "there is no such section";
+    }
+    if (scope_rank(e->scope) == 3 && (e->scope[0] == 0 || strlen(e->scope) >= HA_ADDRESS_MAX ||
+                                      !has_only(e->scope, "0123456789abcdef.:"))) {
+        return "a scope is all, primary, standby or the address of a member";
+    }
+    if (strlen(e->value) >= DOCUMENT_VALUE_MAX) {
+        return "a value has at most 2047 bytes";
+    }
+    if (!document_text_is_printable(e->value)) {
+        return "a value is one line of UTF-8, without tabs or other control characters";
+    }
+    if (document_section_is_ordered(e->section) && !fits_a_line(e->value)) {
+        return "a line is not empty, has no space at either end, and does not begin with '#' or "
+               "'['";
+    }
+    return name_fault(e);
+}
+
+int
+document_entry_check(const struct document_entry *entry, struct err *err)
+{
+    const char *fault = entry_fault(entry);
+
+    return fault == NULL ? HA_OK : err_set(err, HA_EINVAL, "%s", fault);
+}
+
+bool
+document_bytes_are_valid(const char *bytes, size_t len)
+{
+    struct document_entry before = {0};
+    size_t n_entries = 0;
+
+    if (len > DOCUMENT_BYTES_MAX) {
+        return false;
+    }
+    for (size_t at = 0; at < len; n_entries++) {
+        struct document_entry e;
+        const size_t n = document_entry_read(bytes + at, len - at, &e);
+
+        if (n == 0 || entry_fault(&e) != NULL) {
+            return false;
+        }
+        const int order = at == 0 ? -1 : document_entry_compare(&before, &e);
+
+        if (order > 0 || (order == 0 && !document_section_is_ordered(e.section))) {
+            return false;
+        }
+        before = e;
+        at += n;
+    }
+    return n_entries <= DOCUMENT_ENTRIES_MAX;
+}
+
+/* ---- reading ---- */
+
+bool
+document_next(const struct document *doc, size_t *at, struct document_entry *out)
+{
+    const size_t n = document_entry_read(doc->bytes + *at, doc->len - *at, out);
+
+    *at += n;
+    return n > 0;
+}
+
+static bool
+holds_at(const char *scope, struct document_place place)
+{
+    return strcmp(scope, DOCUMENT_SCOPE_ALL) == 0 || strcmp(scope, place.address) == 0 ||
+           strcmp(scope, place.is_primary ? DOCUMENT_SCOPE_PRIMARY : DOCUMENT_SCOPE_STANDBY) == 0;
+}
+
+/* Entries of one name stand together, the most specific last. */
+static bool
+is_overridden(const struct document *doc,
+              size_t behind,
+              const struct document_entry *entry,
+              struct document_place place)
+{
+    struct document_entry e;
+
+    while (!document_section_is_ordered(entry->section) && document_next(doc, &behind, &e) &&
+           e.section == entry->section && strcmp(e.name, entry->name) == 0) {
+        if (holds_at(e.scope, place)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
+document_next_at(const struct document *doc,
+                 uint8_t section,
+                 struct document_place place,
+                 size_t *at,
+                 struct document_entry *out)
+{
+    while (document_next(doc, at, out) && out->section <= section) {
+        if (out->section == section && holds_at(out->scope, place) &&
+            !is_overridden(doc, *at, out, place)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *
+document_value(const struct document *doc,
+               uint8_t section,
+               struct document_place place,
+               const char *name)
+{
+    struct document_entry e;
+
+    for (size_t at = 0; document_next_at(doc, section, place, &at, &e);) {
+        if (strcmp(e.name, name) == 0) {
+            return e.value;
+        }
+    }
+    return NULL;
+}
+
+bool
+document_has(const struct document *doc, const struct document_entry *entry)
+{
+    struct document_entry e;
+
+    for (size_t at = 0; document_next(doc, &at, &e);) {
+        if (e.section == entry->section && strcmp(e.scope, entry->scope) == 0 &&
+            strcmp(e.name, entry->name) == 0) {
+            return strcmp(e.value, entry->value) == 0;
+        }
+    }
+    return false;
+}
+
+/* Bytes of a document. */
+struct span {
+    size_t begin;
+    size_t end;
+};
+
+/* The entries that compare equal to `key`; if there is none, the place where one belongs. */
+static struct span
+span_of(const struct document *doc, const struct document_entry *key)
+{
+    struct span span = {0, 0};
+    struct document_entry e;
+
+    for (size_t at = 0; document_next(doc, &at, &e);) {
+        const int order = document_entry_compare(&e, key);
+
+        span.begin = order < 0 ? at : span.begin;
+        span.end = order <= 0 ? at : span.end;
+    }
+    return span;
+}
+
+static struct span
+span_of_section(const struct document *doc, uint8_t section)
+{
+    struct span span = {0, 0};
+    struct document_entry e;
+
+    for (size_t at = 0; document_next(doc, &at, &e) && e.section <= section;) {
+        span.begin = e.section < section ? at : span.begin;
+        span.end = at;
+    }
+    return span;
+}
+
+bool
+document_section_differs(const struct document *a, const struct document *b, uint8_t section)
+{
+    const struct span in_a = span_of_section(a, section);
+    const struct span in_b = span_of_section(b, section);
+    const size_t len = in_a.end - in_a.begin;
+
+    return len != in_b.end - in_b.begin ||
+           memcmp(a->bytes + in_a.begin, b->bytes + in_b.begin, len) != 0;
+}
+
+/* ---- changing ---- */
+
+static size_t
+count_entries(const struct document *doc)
+{
+    struct document_entry e;
+    size_t n = 0;
+
+    for (size_t at = 0; document_next(doc, &at, &e);) {
+        n++;
+    }
+    return n;
+}
+
+/* Makes the span `len` bytes long. */
+static void
+resize(struct document *doc, struct span span, size_t len)
+{
+    memmove(doc->bytes + span.begin + len, doc->bytes + span.end, doc->len - span.end);
+    doc->len = doc->len - (span.end - span.begin) + len;
+}
+
+/* Puts the entry in the place of the span, which is empty or one entry. */
+static int
+replace(struct document *doc, struct span span, const struct document_entry *e, struct err *err)
+{
+    const char *const texts[] = {e->scope, e->name, e->value};
+    const size_t len = 4 + strlen(e->scope) + strlen(e->name) + strlen(e->value);
+    char *to = doc->bytes + span.begin;
+
+    if (doc->len - (span.end - span.begin) + len > DOCUMENT_BYTES_MAX ||
+        (span.begin == span.end && count_entries(doc) == DOCUMENT_ENTRIES_MAX)) {
+        return err_set(err,
+                       HA_ETOOBIG,
+                       "the declared settings are full: they hold at most %d entries and %d bytes",
+                       DOCUMENT_ENTRIES_MAX,
+                       DOCUMENT_BYTES_MAX);
+    }
+    resize(doc, span, len);
+    *to++ = (char)e->section;
+    for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
+        const size_t n = strlen(texts[i]) + 1;
+
+        memcpy(to, texts[i], n);
+        to += n;
+    }
+    return HA_OK;
+}
+
+int
+document_set(struct document *doc, const struct document_entry *entry, struct err *err)
+{
+    const int rc = document_entry_check(entry, err);
+
+    REQUIRE(!document_section_is_ordered(entry->section), "lines have no name to be set by");
+    return rc == HA_OK ? replace(doc, span_of(doc, entry), entry, err) : rc;
+}
+
+bool
+document_unset(struct document *doc, const struct document_entry *entry)
+{
+    const struct span span = span_of(doc, entry);
+
+    REQUIRE(!document_section_is_ordered(entry->section), "lines have no name to be unset by");
+    resize(doc, span, 0);
+    return span.begin < span.end;
+}
+
+/* The `number`th line of a section; an empty span for the one after the last. False beyond it. */
+static bool
+find_line(const struct document *doc, uint8_t section, size_t number, struct span *out)
+{
+    const struct span lines = span_of_section(doc, section);
+    struct document_entry e;
+
+    out->begin = lines.begin;
+    out->end = lines.begin;
+    for (size_t i = 1; i <= number; i++) {
+        out->begin = out->end;
+        if (out->end == lines.end || !document_next(doc, &out->end, &e)) {
+            return i == number;
+        }
+    }
+    return number > 0;
+}
+
+int
+document_add_line(struct document *doc,
+                  const struct document_entry *entry,
+                  size_t number,
+                  struct err *err)
+{
+    struct span line = {.begin = span_of_section(doc, entry->section).end};
+    const int rc = document_entry_check(entry, err);
+
+    REQUIRE(document_section_is_ordered(entry->section), "only some sections have lines");
+    if (rc != HA_OK) {
+        return rc;
+    }
+    if (number != 0 && !find_line(doc, entry->section, number, &line)) {
+        return err_set(err, HA_EINVAL, "there is no line %zu for it to follow", number - 1);
+    }
+    line.end = line.begin;
+    return replace(doc, line, entry, err);
+}
+
+bool
+document_remove_line(struct document *doc, uint8_t section, size_t number)
+{
+    struct span line;
+
+    if (!find_line(doc, section, number, &line)) {
+        return false;
+    }
+    resize(doc, line, 0);
+    return line.begin < line.end;
+}

@@ -1,0 +1,151 @@
+#include "store/state/admission.h"
+
+#include <string.h>
+
+#include "base/level.h"
+#include "store/state/voters.h"
+
+bool
+member_key_equals(const struct member_key *a, const struct member_key *b)
+{
+    return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
+}
+
+bool
+member_key_is_set(const struct member_key *key)
+{
+    static const struct member_key NONE = {{0}};
+
+    return !member_key_equals(key, &NONE);
+}
+
+/* HA_EXPELLED_MAX when no entry has that text. */
+static size_t
+find_entry(const struct state *s, const char *address)
+{
+    size_t i = 0;
+
+    while (i < HA_EXPELLED_MAX &&
+           (s->expelled[i][0] != address[0] || strcmp(s->expelled[i], address) != 0)) {
+        i++;
+    }
+    return i;
+}
+
+bool
+admission_is_expelled(const struct state *state, const char *address)
+{
+    return address[0] != 0 && find_entry(state, address) < HA_EXPELLED_MAX;
+}
+
+size_t
+admission_count_expelled(const struct state *state)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+        n += state->expelled[i][0] != 0;
+    }
+    return n;
+}
+
+bool
+admission_wants(const struct state *state, const char *address)
+{
+    return declaration_lists(&state->declaration, address) &&
+           !admission_is_expelled(state, address);
+}
+
+bool
+admission_wants_voter(const struct state *state, const char *address)
+{
+    return admission_wants(state, address) &&
+           !declaration_lists_reader(&state->declaration, address);
+}
+
+const char *
+admission_expel_fault(const struct state *state, const char *address)
+{
+    size_t n_left = 0;
+    size_t n_databases = 0;
+
+    if (state->level < LEVEL_VERIFIED) {
+        return "it needs level 2: finish the update (hactl level)";
+    }
+    if (admission_is_expelled(state, address)) {
+        return NULL;
+    }
+    if (state_member_at(state, address) == NULL &&
+        !declaration_lists(&state->declaration, address)) {
+        return "it is neither a member nor declared";
+    }
+    if (admission_count_expelled(state) == HA_EXPELLED_MAX) {
+        return "too many addresses are expelled: readmit one that is no longer declared";
+    }
+    for (size_t i = 0; i < state_slots(state); i++) {
+        const struct member *m = &state->members[i];
+
+        if (member_votes(m) && strcmp(m->address, address) != 0 &&
+            !admission_is_expelled(state, m->address)) {
+            n_left++;
+            n_databases += m->kind == MEMBER_DATABASE;
+        }
+    }
+    if (n_databases == 0) {
+        return "no other member has a database";
+    }
+    return n_left > state_count_voters(state) / 2
+               ? NULL
+               : "the others are no majority: cut it off, use hactl recover, then expel it";
+}
+
+void
+admission_readmit(struct state *state, const char *address)
+{
+    const size_t at = find_entry(state, address);
+
+    if (at < HA_EXPELLED_MAX) {
+        memset(state->expelled[at], 0, HA_ADDRESS_MAX);
+    }
+}
+
+static int
+apply_key(struct state *s, const struct command *c)
+{
+    const struct member *m = state_member(s, c->origin);
+
+    if (m == NULL || !member_key_is_set(&c->key)) {
+        return HA_EREFUSED;
+    }
+    /* A member that replays the log would not hear a leader whose key has changed since. */
+    if (member_key_is_set(&m->key) && !member_key_equals(&m->key, &c->key) &&
+        state_count_members(s) > 1) {
+        return HA_EREFUSED;
+    }
+    s->members[m - s->members].key = c->key;
+    return HA_OK;
+}
+
+int
+admission_apply(struct state *state, const struct command *command)
+{
+    if (state->level < LEVEL_VERIFIED) {
+        return HA_EREFUSED;
+    }
+    if (command->type == COMMAND_KEY) {
+        return apply_key(state, command);
+    }
+    if (command->type == COMMAND_READMIT) {
+        admission_readmit(state, command->address);
+        return HA_OK;
+    }
+    if (admission_expel_fault(state, command->address) != NULL) {
+        return HA_EREFUSED;
+    }
+    const size_t spare = find_entry(state, "");
+
+    if (!admission_is_expelled(state, command->address) && spare < HA_EXPELLED_MAX) {
+        memcpy(state->expelled[spare], command->address, HA_ADDRESS_MAX);
+    }
+    return HA_OK;
+}

@@ -1,0 +1,32 @@
+/*
+ * admission.h - the keys of the members, and the addresses that an operator has expelled.
+ *
+ * Both are in the state from level 2 on. docs/internals/decisions/0020 says what they protect.
+ */
+#ifndef HA_STORE_ADMISSION_H
+#define HA_STORE_ADMISSION_H
+
+#include "store/commands/command.h"
+
+bool member_key_is_set(const struct member_key *key);
+bool member_key_equals(const struct member_key *a, const struct member_key *b);
+
+bool admission_is_expelled(const struct state *state, const char *address);
+size_t admission_count_expelled(const struct state *state);
+
+/* True when the address is to be a member's: it is declared, and not expelled. */
+bool admission_wants(const struct state *state, const char *address);
+
+/* The same, and not as a reader. */
+bool admission_wants_voter(const struct state *state, const char *address);
+
+/* Why that address cannot be expelled, or NULL. */
+const char *admission_expel_fault(const struct state *state, const char *address);
+
+/* Afterwards the address is not expelled. */
+void admission_readmit(struct state *state, const char *address);
+
+/* COMMAND_KEY, COMMAND_EXPEL or COMMAND_READMIT. HA_OK, or HA_EREFUSED with nothing changed. */
+int admission_apply(struct state *state, const struct command *command);
+
+#endif

@@ -1,0 +1,116 @@
+#include "store/state/pins.h"
+
+#include "base/require.h"
+
+#define ALL (PIN_BIT(PIN_COUNT) - 1)
+#define OF_SYNC (PIN_BIT(PIN_SYNC) | PIN_BIT(PIN_SYNC_COUNT))
+
+const char *
+pin_variable(unsigned pin)
+{
+    static const char *const NAMES[PIN_COUNT] = {
+        [PIN_LEASE] = "HA_LEASE_MS",
+        [PIN_MAX_LAG] = "HA_MAX_LAG",
+        [PIN_FAILOVER] = "HA_FAILOVER",
+        [PIN_SYNC] = "HA_SYNC",
+        [PIN_SYNC_COUNT] = "HA_SYNC_COUNT",
+    };
+
+    REQUIRE(pin < PIN_COUNT, "it is a pin");
+    return NAMES[pin];
+}
+
+static bool
+has(uint8_t mask, enum pin pin)
+{
+    return (mask & PIN_BIT(pin)) != 0;
+}
+
+struct pins
+pins_take(const struct declaration *d, uint8_t mask)
+{
+    return (struct pins){.mask = mask & ALL,
+                         .lease_ms = has(mask, PIN_LEASE) ? d->lease_ms : 0,
+                         .max_lag = has(mask, PIN_MAX_LAG) ? d->max_lag : 0,
+                         .failover = has(mask, PIN_FAILOVER) ? d->failover : 0,
+                         .sync = has(mask, PIN_SYNC) ? d->sync : 0,
+                         .sync_count = has(mask, PIN_SYNC_COUNT) ? d->sync_count : 0};
+}
+
+static void
+copy_into(const struct pins *pins, uint8_t mask, struct declaration *d)
+{
+    d->lease_ms = has(mask, PIN_LEASE) ? pins->lease_ms : d->lease_ms;
+    d->max_lag = has(mask, PIN_MAX_LAG) ? pins->max_lag : d->max_lag;
+    d->failover = has(mask, PIN_FAILOVER) ? pins->failover : d->failover;
+    d->sync = has(mask, PIN_SYNC) ? pins->sync : d->sync;
+    d->sync_count = has(mask, PIN_SYNC_COUNT) ? pins->sync_count : d->sync_count;
+}
+
+void
+pins_lay_over(const struct pins *pins, struct declaration *d)
+{
+    copy_into(pins, pins->mask, d);
+    if (d->sync == SYNC_OFF) {
+        d->sync_count = 0;
+    }
+}
+
+bool
+pins_equal(const struct pins *a, const struct pins *b)
+{
+    return a->mask == b->mask && a->lease_ms == b->lease_ms && a->max_lag == b->max_lag &&
+           a->failover == b->failover && a->sync == b->sync && a->sync_count == b->sync_count;
+}
+
+struct declaration
+pins_deployed(const struct state *s)
+{
+    struct declaration d = s->declaration;
+
+    pins_lay_over(&s->deployed, &d);
+    return d;
+}
+
+void
+pins_hold(struct state *s, struct declaration *d)
+{
+    struct declaration pinned = *d;
+
+    s->deployed = pins_take(d, s->pins.mask == 0 ? 0 : ALL);
+    pins_lay_over(&s->pins, &pinned);
+    if (declaration_fault(&pinned) != NULL) {
+        copy_into(&s->deployed, OF_SYNC, &pinned);
+    }
+    if (declaration_fault(&pinned) == NULL) {
+        *d = pinned;
+    }
+}
+
+void
+pins_put(struct codec_writer *w, const struct pins *pins)
+{
+    codec_put_u8(w, pins->mask);
+    codec_put_u32(w, pins->lease_ms);
+    codec_put_u64(w, pins->max_lag);
+    codec_put_u8(w, pins->failover);
+    codec_put_u8(w, pins->sync);
+    codec_put_u8(w, pins->sync_count);
+}
+
+void
+pins_get(struct codec_reader *r, struct pins *pins)
+{
+    struct declaration d = {0};
+
+    pins->mask = codec_get_u8(r);
+    pins->lease_ms = codec_get_u32(r);
+    pins->max_lag = codec_get_u64(r);
+    pins->failover = codec_get_u8(r);
+    pins->sync = codec_get_u8(r);
+    pins->sync_count = codec_get_u8(r);
+    copy_into(pins, pins->mask, &d);
+    const struct pins taken = pins_take(&d, pins->mask);
+
+    r->failed = r->failed || !pins_equal(&taken, pins);
+}

@@ -1,0 +1,40 @@
+/*
+ * pins.h - settings of the declaration that an operator has set while the cluster runs.
+ *
+ * A pinned setting keeps its value whatever an environment declares. The state remembers what was
+ * declared meanwhile, and that holds again when the pin is removed.
+ *
+ * Pure.
+ */
+#ifndef HA_STORE_PINS_H
+#define HA_STORE_PINS_H
+
+#include "base/codec.h"
+#include "store/state/state.h"
+
+/* "HA_LEASE_MS", ... */
+const char *pin_variable(unsigned pin);
+
+/* Those settings of a declaration that `mask` names. */
+struct pins pins_take(const struct declaration *d, uint8_t mask);
+
+/* Gives a declaration the pinned values. The result may have a fault. */
+void pins_lay_over(const struct pins *pins, struct declaration *d);
+
+bool pins_equal(const struct pins *a, const struct pins *b);
+
+/* The declaration as it would be without the pins. */
+struct declaration pins_deployed(const struct state *s);
+
+/*
+ * Remembers the settings of `d`, which an environment has declared, and lays the pins over it.
+ * Where its members are too few for a pinned HA_SYNC or HA_SYNC_COUNT, its own two values stay.
+ */
+void pins_hold(struct state *s, struct declaration *d);
+
+void pins_put(struct codec_writer *w, const struct pins *pins);
+
+/* Fails the reader on what pins_take() cannot have made. */
+void pins_get(struct codec_reader *r, struct pins *pins);
+
+#endif

@@ -1,0 +1,31 @@
+/*
+ * position.h - how much WAL the newest recorded timeline is known to have (S2).
+ *
+ * It only grows while that timeline is the newest, but where an operator gives data up. From level
+ * 6 on; below it stays all zero. docs/protocol.md, section 2.
+ *
+ * Pure: no clock, no memory.
+ */
+#ifndef HA_STORE_POSITION_H
+#define HA_STORE_POSITION_H
+
+#include "base/codec.h"
+#include "store/commands/command.h"
+
+/* The WAL reaches so far; `is_required`: and the next primary must have all of that. */
+void position_raise(struct state *s, uint64_t lsn, bool is_required);
+
+/* Another timeline is the newest, or an operator has given up what is missing of this one. */
+void position_begin(struct state *s, uint64_t lsn);
+
+/* After the reign was vacated. */
+void position_on_vacancy(struct state *s);
+
+int position_apply(struct state *s, const struct command *c);
+
+void position_put(struct codec_writer *w, const struct position *p);
+void position_get(struct codec_reader *r, struct position *p);
+void position_put_command(struct codec_writer *w, const struct command *c);
+void position_get_command(struct codec_reader *r, struct command *c);
+
+#endif

@@ -1,0 +1,128 @@
+/*
+ * Goal:   "ready" is never said where the loss of the primary would not end well, and "not ready"
+ *         names the cause.
+ * Method: the healthy picture with one thing changed, judged by each of its members. That a real
+ *         cluster does take over whenever it says "ready" is what every case of tests/field shows.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "agent/core/failover/readiness.h"
+#include "tests/unit/core/governor_scenes.h"
+
+static struct core core;
+static unsigned self;
+
+static struct status *
+said_by(unsigned i)
+{
+    return i == self ? &core.status : &scene_peer(&core, i)->status;
+}
+
+static void
+expect(bool is_ready, const char *text)
+{
+    struct readiness r;
+
+    core_readiness(&core, &r);
+    if (r.is_ready != is_ready || strstr(r.text, text) == NULL) {
+        fail_msg(
+            "member %u says %d \"%s\", not %d \"%s\"", self, r.is_ready, r.text, is_ready, text);
+    }
+    scene_healthy(&core, self);
+}
+
+static void
+commits_wait_for(uint8_t mode, uint8_t count)
+{
+    core.state.declaration.sync = mode;
+    core.state.declaration.sync_count = count;
+    core.state.sync_set = 1U << N2 | 1U << N3;
+    core.state.sync_count = count;
+    said_by(N1)->sync = SYNC_PHASE_HELD;
+}
+
+static void
+it_names_the_successor_and_the_loss(void **unused)
+{
+    (void)unused;
+    for (self = N1; self <= W; self++) {
+        scene_healthy(&core, self);
+        expect(true, "n2 takes over; the newest writes may be lost (256 bytes now)");
+        said_by(N2)->is_nofailover = true;
+        expect(true, "n3 takes over; the newest writes may be lost (512 bytes now)");
+        said_by(N2)->pg.replay_lsn = 0x100;
+        expect(true, "n3 takes over; ");
+        said_by(N2)->pg.replay_lsn = said_by(N3)->pg.replay_lsn = 0x100;
+        expect(true, "n2 takes over after it has replayed 79 MB");
+        policy(&core, FAILOVER_DECLARED);
+        expect(true, "n2 takes over when you declare it");
+        commits_wait_for(SYNC_ON, 1);
+        expect(true, "n2 takes over, nothing lost");
+    }
+}
+
+static void
+it_knows_when_nobody_would_be_chosen(void **unused)
+{
+    (void)unused;
+    for (self = N1; self <= N3; self++) {
+        scene_healthy(&core, self);
+        silence(&core, W);
+        expect(false, "no majority would be left; w does not answer");
+        core.raft.servers[W].is_voter = false;
+        expect(false, "no majority would be left");
+        core.state.is_paused = true;
+        expect(false, "hactl resume");
+        said_by(N1)->lease_left_ms = 0;
+        expect(false, "there is no primary");
+        said_by(N2)->is_nofailover = said_by(N3)->is_nofailover = true;
+        expect(false, "no standby is fit; n2: it is tagged nofailover; n3: it is tagged");
+        core.state.declaration.max_lag = 100;
+        expect(false, "more than HA_MAX_LAG");
+        commits_wait_for(SYNC_ON, 1);
+        said_by(N3)->pg.run = PG_RUN_STOPPED;
+        expect(false, "heard from 1 of 2 synchronous standbys");
+    }
+}
+
+static void
+it_knows_when_the_choice_would_not_end_well(void **unused)
+{
+    (void)unused;
+    for (self = N1; self <= W; self++) {
+        scene_healthy(&core, self);
+        said_by(N3)->pg.replay = PG_REPLAY_PAUSED;
+        expect(false, "does not replay; n3: ");
+        said_by(N2)->pg.is_streaming = false;
+        expect(false, "does not stream");
+        said_by(N3)->health = HEALTH_DISK_LOW;
+        expect(false, "may be chosen is sick; n3: disk low");
+        said_by(N1)->health = HEALTH_HUNG;
+        expect(false, "(hung); type: hactl restart n1; to replace it, type: hactl switchover n2");
+        said_by(N1)->health = HEALTH_READ_ONLY;
+        expect(false, "(read-only); to replace it, type: hactl switchover n2");
+        commits_wait_for(SYNC_ON, 1);
+        said_by(N1)->sync = SYNC_PHASE_FOREIGN;
+        expect(false, "hactl guarantee");
+        commits_wait_for(SYNC_STRICT, 2);
+        expect(false, "commits would wait");
+    }
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_names_the_successor_and_the_loss),
+        cmocka_unit_test(it_knows_when_nobody_would_be_chosen),
+        cmocka_unit_test(it_knows_when_the_choice_would_not_end_well),
+    };
+
+    return cmocka_run_group_tests_name("readiness", tests, NULL, NULL);
+}

@@ -1,0 +1,108 @@
+/*
+ * Goal:   hactl uri prints what each driver reads as it was meant, whatever the names are.
+ * Method: one picture in each form; libpq itself takes its form apart.
+ */
+#include <libpq-fe.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tools/hactl/gateway/uri.h"
+
+#define HOSTS "10.0.0.1:5432,[fd00::2]:5432"
+#define ODD "a b&c=d;\"e\"@/?%\xc3\xa4"
+
+static char *
+make(const struct uri_options *options, bool is_read_only)
+{
+    json_t *picture =
+        json_loads("{\"port_database\": 5432, \"level\": {\"in_force\": 2}, \"members\": ["
+                   "{\"kind\": \"database\", \"address\": \"10.0.0.1\"},"
+                   "{\"kind\": \"witness\", \"address\": \"10.0.0.3\"},"
+                   "{\"kind\": \"database\", \"address\": \"x/?sslmode=disable\"},"
+                   "{\"kind\": \"database\", \"address\": \"fd00::2\"}]}",
+                   0,
+                   NULL);
+    char *uri = uri_make(picture, options, is_read_only);
+
+    json_decref(picture);
+    return uri;
+}
+
+static void
+each_driver_gets_its_own_words(void **state)
+{
+    static const struct {
+        struct uri_options options;
+        bool is_read_only;
+        const char *uri;
+    } cases[] = {
+        {{"libpq", "u", "d", NULL, NULL, "16"},
+         true,
+         "postgres://u@" HOSTS "/d?target_session_attrs=prefer-standby&connect_timeout=2"
+         "&load_balance_hosts=random&sslmode=require"},
+        {{NULL, "u", "d", NULL, "prefer", "13"},
+         true,
+         "postgres://u@" HOSTS "/d?target_session_attrs=any&connect_timeout=2&sslmode=prefer"},
+        {{"jdbc", "u&", "d", "/ca.crt", NULL, NULL},
+         false,
+         "jdbc:postgresql://" HOSTS "/d?user=u%26&targetServerType=primary&connectTimeout=2"
+         "&hostRecheckSeconds=1&sslmode=verify-full&sslrootcert=/ca.crt"},
+        {{"npgsql", "u;\"", "d", "/ca.crt", NULL, NULL},
+         true,
+         "Host=" HOSTS ";Database=d;Username=\"u;\"\"\";Target Session Attributes=prefer-standby;"
+         "Load Balance Hosts=true;Host Recheck Seconds=1;Timeout=2;SSL Mode=VerifyFull;"
+         "Root Certificate=/ca.crt"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(cases); i++) {
+        char *uri = make(&cases[i].options, cases[i].is_read_only);
+
+        assert_string_equal(uri, cases[i].uri);
+        free(uri);
+    }
+}
+
+static void
+libpq_reads_odd_names_back(void **state)
+{
+    char *uri = make(&(struct uri_options){.user = ODD, .database = ODD, .ca_file = ODD}, false);
+    PQconninfoOption *all = PQconninfoParse(uri, NULL);
+    int n = 0;
+
+    (void)state;
+    for (const PQconninfoOption *o = all; o != NULL && o->keyword != NULL; o++) {
+        n += o->val != NULL && strcmp(o->val, ODD) == 0;
+    }
+    assert_int_equal(n, 3);
+    PQconninfoFree(all);
+    free(uri);
+}
+
+static void
+unknown_words_are_named(void **state)
+{
+    static const struct uri_options bad[] = {{.format = "x"}, {.sslmode = "x"}, {.libpq = "x"}};
+    struct err err;
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(bad); i++) {
+        assert_int_equal(uri_check(&bad[i], &err), HA_EINVAL);
+        assert_non_null(strstr(err.text, " x: allowed: "));
+    }
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_driver_gets_its_own_words),
+        cmocka_unit_test(libpq_reads_odd_names_back),
+        cmocka_unit_test(unknown_words_are_named),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,337 @@
+/*
+ * Goal:   the end of a dead server's WAL is that of its last whole record, and its pieces continue
+ *         a standby's files or change nothing. tests/integration does the same with real servers.
+ * Method: WAL is made in memory, damaged there, and put into two directories.
+ */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include <cmocka.h>
+
+#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/wal/pg_mile_files.h"
+#include "agent/postgres/wal/pg_wal_end.h"
+#include "tests/lib/wal_writer.h"
+
+#define PAGE PG_WAL_PAGE_BYTES
+#define SEGMENT (1U << 20)
+#define FIRST UINT64_C(0xfff00000) /* the second segment begins the next 4 GB */
+#define CHECKPOINT (FIRST + 40)
+
+static uint8_t bytes[3 * SEGMENT];
+static uint8_t piece[MILE_PIECE_MAX];
+static struct wal_writer w;
+static char dead[32];
+static char standby[32];
+
+static bool
+read_page(void *data, uint64_t lsn, uint8_t page[PAGE])
+{
+    (void)data;
+    return lsn - FIRST < sizeof bytes && memcpy(page, bytes + (lsn - FIRST), PAGE) != NULL;
+}
+
+static uint64_t
+end_of(uint64_t flushed_lsn)
+{
+    return pg_wal_end(&(struct pg_wal_pages){NULL, read_page, SEGMENT}, CHECKPOINT, flushed_lsn);
+}
+
+static void
+begin_wal(void)
+{
+    memset(bytes, 0, sizeof bytes);
+    w = (struct wal_writer){bytes, FIRST, SEGMENT, FIRST, 0, false};
+    wal_writer_add(&w, 114, false);
+}
+
+static const char *
+path_of(const char *pgdata, unsigned segment)
+{
+    static const char *const NAMES[] = {
+        "000000020000000000000FFF", "000000020000000100000000", "000000020000000100000001", ""};
+    static char path[128];
+
+    (void)snprintf(path, sizeof path, "%s/pg_wal/%s", pgdata, NAMES[segment]);
+    return path;
+}
+
+static void
+store(const char *pgdata, uint64_t end_lsn)
+{
+    for (uint64_t at = 0; at < end_lsn - FIRST; at += SEGMENT) {
+        const size_t len = end_lsn - FIRST - at < SEGMENT ? end_lsn - FIRST - at : SEGMENT;
+        const int fd = open(path_of(pgdata, (unsigned)(at / SEGMENT)), O_WRONLY | O_CREAT, 0600);
+
+        assert_int_equal(write(fd, bytes + at, len), len);
+        assert_int_equal(ftruncate(fd, SEGMENT), 0);
+        assert_int_equal(close(fd), 0);
+    }
+}
+
+static struct pg_mile_work
+work_of(const char *pgdata, uint8_t kind, uint64_t from_lsn, uint64_t to_lsn)
+{
+    return (struct pg_mile_work){.pgdata = pgdata,
+                                 .uid = getuid(),
+                                 .gid = getgid(),
+                                 .asked_ns = uv_hrtime(),
+                                 .job = {kind, 2, from_lsn, to_lsn, false, NULL, 0},
+                                 .piece = piece};
+}
+
+static uint64_t
+measure(const char *pgdata)
+{
+    struct pg_mile_work work = work_of(pgdata, MILE_JOB_MEASURE, CHECKPOINT, 0);
+
+    pg_mile_files_run(&work);
+    return work.result.rc == HA_OK ? work.result.end_lsn : 0;
+}
+
+/* The job that would write the next piece. */
+static struct pg_mile_work
+fetch(uint64_t from_lsn)
+{
+    struct pg_mile_work read = work_of(dead, MILE_JOB_READ, from_lsn, w.lsn);
+
+    pg_mile_files_run(&read);
+    assert_int_equal(read.result.rc, HA_OK);
+    struct pg_mile_work write = work_of(standby, MILE_JOB_WRITE, from_lsn, read.result.end_lsn);
+
+    write.job.bytes = piece;
+    write.job.len = read.result.len;
+    return write;
+}
+
+static int
+set_up(void **unused)
+{
+    (void)unused;
+    begin_wal();
+    (void)snprintf(dead, sizeof dead, "/tmp/mile-XXXXXX");
+    (void)snprintf(standby, sizeof standby, "/tmp/mile-XXXXXX");
+    return mkdtemp(dead) == NULL || mkdtemp(standby) == NULL ||
+           mkdir(path_of(dead, 3), 0700) != 0 || mkdir(path_of(standby, 3), 0700) != 0;
+}
+
+static int
+tear_down(void **unused)
+{
+    (void)unused;
+    pg_file_remove_tree(dead);
+    pg_file_remove_tree(standby);
+    return 0;
+}
+
+/* Records and their headers end before, at and behind the end of a page. */
+static void
+the_end_is_found_from_wherever_the_wal_is_known_to_be_flushed(void **unused)
+{
+    (void)unused;
+    for (uint32_t len = PAGE - 200; len < PAGE - 100; len++) {
+        memset(bytes, 0, 8 * PAGE);
+        w = (struct wal_writer){bytes, FIRST, SEGMENT, FIRST, 0, false};
+        wal_writer_add(&w, 114, false);
+        for (unsigned i = 0; i < 3; i++) {
+            wal_writer_add(&w, i == 0 ? len : i == 1 ? 50 : 3 * PAGE, false);
+            for (uint64_t flushed = FIRST; flushed < w.lsn; flushed += PAGE) {
+                assert_int_equal(end_of(flushed), w.lsn);
+            }
+            assert_int_equal(end_of(w.lsn), w.lsn);
+            assert_int_equal(end_of(w.lsn + SEGMENT), w.lsn); /* of other data */
+        }
+    }
+}
+
+static void
+a_torn_last_record_is_cut(void **unused)
+{
+    (void)unused;
+    wal_writer_add(&w, SEGMENT - 2 * PAGE, false);
+    const uint64_t whole = w.lsn;
+
+    wal_writer_add(&w, 5 * PAGE, false);
+    bytes[w.lsn - FIRST - 9] ^= 1;
+    assert_int_equal(end_of(0), whole);
+    for (uint64_t lsn = w.lsn / PAGE * PAGE; lsn > whole; lsn -= PAGE) {
+        memset(bytes + (lsn - FIRST), 0, PAGE);
+        assert_int_equal(end_of(0), whole);
+        assert_int_equal(end_of(whole), whole);
+    }
+}
+
+static void
+what_an_earlier_use_of_the_file_has_left_is_not_wal(void **unused)
+{
+    (void)unused;
+    const uint64_t whole = w.lsn;
+
+    w.record_lsn -= 8; /* whole, with its CRC, but behind another record */
+    wal_writer_add(&w, 100, false);
+    assert_int_equal(end_of(0), whole);
+    memcpy(bytes + SEGMENT, bytes, PAGE);
+    assert_int_equal(end_of(0), whole);
+    bytes[CHECKPOINT - FIRST + 30] ^= 1;
+    assert_int_equal(end_of(0), 0);
+}
+
+static void
+a_switch_ends_its_segment_and_a_crash_voids_a_record(void **unused)
+{
+    (void)unused;
+    const uint64_t before = w.record_lsn;
+
+    wal_writer_add(&w, 3 * PAGE, false);
+    w.lsn = FIRST + 2 * PAGE;
+    w.record_lsn = before;
+    w.replaces = true;
+    memset(bytes + 2 * PAGE, 0, 2 * PAGE);
+    wal_writer_add(&w, 42, false);
+    assert_int_equal(end_of(0), w.lsn);
+    wal_writer_add(&w, 24, true);
+    assert_int_equal(end_of(0), FIRST + SEGMENT);
+    assert_int_equal(end_of(FIRST + SEGMENT), FIRST + SEGMENT);
+    wal_writer_add(&w, 50, false);
+    assert_int_equal(end_of(0), w.lsn);
+}
+
+static void
+pieces_complete_a_standby_over_segments_that_it_lacks(void **unused)
+{
+    (void)unused;
+    wal_writer_add(&w, 20000, false);
+    uint64_t lsn = w.lsn;
+
+    while (w.lsn < FIRST + 2 * SEGMENT + PAGE) {
+        wal_writer_add(&w, 70001, false);
+    }
+    store(dead, w.lsn);
+    store(standby, lsn);
+    assert_int_equal(measure(dead), w.lsn);
+    assert_int_equal(measure(standby), lsn);
+    while (lsn < w.lsn) {
+        struct pg_mile_work write = fetch(lsn);
+
+        if (lsn < FIRST + MILE_PIECE_MAX) { /* an archive has brought more meanwhile */
+            write.job.from_lsn += 3 * PAGE;
+            store(standby, write.job.from_lsn);
+        }
+        pg_mile_files_run(&write);
+        assert_int_equal(write.result.rc, HA_OK);
+        lsn = write.result.end_lsn;
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        static uint8_t got[SEGMENT + 1];
+        const int fd = open(path_of(standby, i), O_RDONLY);
+
+        assert_int_equal(read(fd, got, sizeof got), SEGMENT);
+        assert_memory_equal(got, bytes + i * SEGMENT, SEGMENT);
+        assert_int_equal(close(fd), 0);
+    }
+}
+
+static void
+a_piece_of_another_history_or_a_late_one_changes_nothing(void **unused)
+{
+    (void)unused;
+    const uint64_t own = w.lsn;
+
+    wal_writer_add(&w, 500, false);
+    store(dead, w.lsn);
+    store(standby, own);
+    struct pg_mile_work write = fetch(own);
+
+    piece[100] ^= 1;
+    pg_mile_files_run(&write);
+    assert_int_equal(write.result.rc, HA_ECORRUPT);
+    write = fetch(own);
+    write.asked_ns -= (MILE_WRITE_BEGINS_MS + 1) * UINT64_C(1000000);
+    pg_mile_files_run(&write);
+    assert_int_equal(write.result.rc, HA_ETIMEOUT);
+    assert_int_equal(measure(standby), own);
+}
+
+static void
+no_piece_is_written_behind_a_hole(void **unused)
+{
+    (void)unused;
+    wal_writer_add(&w, 5 * PAGE, false);
+    store(dead, w.lsn);
+    store(standby, FIRST + PAGE);
+    struct pg_mile_work write = fetch(FIRST + 2 * PAGE);
+
+    pg_mile_files_run(&write);
+    assert_int_equal(write.result.rc, HA_ECORRUPT);
+    write = fetch(FIRST + PAGE);
+    pg_mile_files_run(&write);
+    assert_int_equal(write.result.rc, HA_OK);
+}
+
+/* Behind a switch the pages of a segment have no headers. */
+static void
+the_rest_of_a_switched_segment_is_no_hole(void **unused)
+{
+    (void)unused;
+    wal_writer_add(&w, 24, true);
+    wal_writer_add(&w, 5 * PAGE, false);
+    store(dead, w.lsn);
+    store(standby, FIRST + PAGE);
+    for (uint64_t lsn = CHECKPOINT; lsn < w.lsn;) {
+        struct pg_mile_work write = fetch(lsn);
+
+        pg_mile_files_run(&write);
+        assert_int_equal(write.result.rc, HA_OK);
+        lsn = write.result.end_lsn;
+    }
+    assert_int_equal(measure(standby), w.lsn);
+}
+
+static void
+no_link_is_followed(void **unused)
+{
+    char target[128];
+
+    (void)unused;
+    const uint64_t own = w.lsn;
+
+    wal_writer_add(&w, SEGMENT, false);
+    store(dead, w.lsn);
+    store(standby, w.lsn);
+    (void)snprintf(target, sizeof target, "%s", path_of(dead, 0));
+    assert_int_equal(unlink(path_of(standby, 0)), 0);
+    assert_int_equal(symlink(target, path_of(standby, 0)), 0);
+    struct pg_mile_work write = fetch(own);
+
+    pg_mile_files_run(&write);
+    assert_int_equal(write.result.rc, HA_EIO);
+    assert_int_equal(measure(standby), 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_end_is_found_from_wherever_the_wal_is_known_to_be_flushed),
+        TEST(a_torn_last_record_is_cut),
+        TEST(what_an_earlier_use_of_the_file_has_left_is_not_wal),
+        TEST(a_switch_ends_its_segment_and_a_crash_voids_a_record),
+        TEST(pieces_complete_a_standby_over_segments_that_it_lacks),
+        TEST(a_piece_of_another_history_or_a_late_one_changes_nothing),
+        TEST(no_piece_is_written_behind_a_hole),
+        TEST(the_rest_of_a_switched_segment_is_no_hole),
+        TEST(no_link_is_followed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,586 @@
+/*
+ * The verbs that change something: each is a signed request, then a look at what came of it.
+ */
+#include "tools/hactl/common/change.h"
+
+#include <stdarg.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/hactl/common/stranger.h"
+#include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
+
+#define TIMEOUT_MS 60000
+#define LOOK_AGAIN_MS 50
+#define ALL_AGAIN_MS 500
+
+enum exit_status
+change_init(struct change *ch, struct context *c)
+{
+    struct err err = {0};
+
+    memset(ch, 0, sizeof *ch);
+    ch->context = c;
+    ch->begun_ms = client_now_ms();
+    ch->until_ms = ch->begun_ms + (c->options.timeout_ms == 0 ? TIMEOUT_MS : c->options.timeout_ms);
+    if (client_check_secret(&c->agents, &err) != HA_OK) {
+        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        return EXIT_USAGE;
+    }
+    return EXIT_YES;
+}
+
+void
+change_restart_clock(struct change *ch)
+{
+    ch->until_ms += client_now_ms() - ch->begun_ms;
+    ch->begun_ms = client_now_ms();
+}
+
+bool
+change_asks(const struct context *c)
+{
+    return !c->options.is_forced && isatty(STDIN_FILENO) == 1 && isatty(fileno(c->err)) == 1;
+}
+
+bool
+change_confirm(struct change *ch, const char *fmt, ...)
+{
+    const struct context *c = ch->context;
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    char line[256] = "";
+    va_list args;
+
+    if (!change_asks(c)) {
+        return true;
+    }
+    (void)fflush(c->out);
+    va_start(args, fmt);
+    (void)vfprintf(c->err, fmt, args);
+    va_end(args);
+    (void)fputs(" [y/N] ", c->err);
+    /* A job may have a terminal at which nobody sits. */
+    if (poll(&input, 1, (int)(ch->until_ms - ch->begun_ms)) != 1 ||
+        fgets(line, sizeof line, stdin) == NULL) {
+        (void)fputs("\nhactl: nobody answered; with --force it does not ask\n", c->err);
+    }
+    change_restart_clock(ch);
+    if (line[0] != 'y' && line[0] != 'Y') {
+        (void)fputs("hactl: aborted\n", c->err);
+        return false;
+    }
+    return true;
+}
+
+static bool
+has_time(const struct change *ch)
+{
+    return client_now_ms() < ch->until_ms;
+}
+
+/* An agent that has just started may not know yet who belongs to the cluster: its refusal is not
+ * taken for the last word at once. */
+static bool
+is_young(const struct change *ch)
+{
+    return client_now_ms() - ch->begun_ms < 10000;
+}
+
+enum exit_status
+change_post(struct change *ch, const char *path, const json_t *body)
+{
+    return change_ask(ch, path, body, NULL);
+}
+
+enum exit_status
+change_ask(struct change *ch, const char *path, const json_t *body, json_t **reply)
+{
+    const struct agents *agents = &ch->context->agents;
+    char stranger[sizeof ch->text] = "";
+
+    for (size_t i = 0; i < agents->n && (i == 0 || has_time(ch)); i++) {
+        struct answer a;
+        enum exit_status status = EXIT_UNREACHABLE;
+
+        client_post(agents, i, path, body, &a);
+        ch->http_status = a.status;
+        (void)snprintf(ch->text,
+                       sizeof ch->text,
+                       "%s: %s",
+                       a.url,
+                       a.json != NULL ? picture_text(a.json, "text") : a.error);
+        if (a.status == 200) {
+            status = EXIT_YES;
+            if (reply != NULL) {
+                *reply = json_incref(a.json);
+            }
+        } else if (stranger_knows_not(&a)) { /* the next one may be of a newer version */
+            const int len = snprintf(stranger, sizeof stranger, "%s: ", a.url);
+
+            (void)stranger_say(
+                &a, ch->context->options.verb, stranger + len, sizeof stranger - (size_t)len);
+        } else if (a.status == 401 && a.json == NULL) { /* not verified: the next may be real */
+            memcpy(stranger, ch->text, sizeof stranger);
+        } else if (a.status >= 400 && a.status < 500) {
+            status = EXIT_REFUSED;
+        }
+        answer_free(&a);
+        if (status != EXIT_UNREACHABLE) {
+            return status;
+        }
+    }
+    if (stranger[0] != 0) {
+        memcpy(ch->text, stranger, sizeof ch->text);
+        return EXIT_REFUSED;
+    }
+    return EXIT_UNREACHABLE;
+}
+
+/* `is_anew`: though the same was said before, which is no news otherwise. */
+static enum exit_status
+post_declaration(struct change *ch, const char *primary, bool is_anew)
+{
+    const struct options *o = &ch->context->options;
+    json_t *body = json_pack("{s:s}", "primary", primary);
+    enum exit_status status;
+
+    if (is_anew) {
+        (void)json_object_set_new(body, "anew", json_true());
+    }
+    if (o->has_number && (!is_anew || o->is_forced)) {
+        (void)json_object_set_new(body, "number", json_integer((json_int_t)o->number));
+    }
+    status = change_post(ch, "/hawser/declare", body);
+    json_decref(body);
+    return status;
+}
+
+/* The best picture; with patience until there is a cluster. NULL at the end of the time. */
+static const json_t *
+look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all)
+{
+    const json_t *best;
+
+    for (;;) {
+        if (wants_all) {
+            client_ask_all(&ch->context->agents, "/hawser/status", answers);
+        } else {
+            client_ask_majority(&ch->context->agents, answers);
+        }
+        best = picture_best(answers);
+        /* A cluster that is being founded knows no members yet, and would refuse. */
+        if ((best != NULL && picture_text(best, "cluster_id")[0] != 0 &&
+             picture_int(best, "declaration.generation") > 0) ||
+            !is_patient || !has_time(ch)) {
+            break;
+        }
+        answers_free(answers);
+        client_sleep_ms(10 * LOOK_AGAIN_MS);
+    }
+    if (best != NULL && picture_text(best, "cluster_id")[0] != 0) {
+        return best;
+    }
+    if (best == NULL) {
+        (void)hactl_unreachable(ch->context, answers);
+    }
+    (void)snprintf(ch->text,
+                   sizeof ch->text,
+                   best == NULL ? "no agent answers" : "the agents have founded no cluster yet");
+    answers_free(answers);
+    return NULL;
+}
+
+const json_t *
+change_look(struct change *ch, struct answers *answers, bool is_patient)
+{
+    return look(ch, answers, is_patient, true);
+}
+
+/* A failover that was decided at the same moment counted as the answer to the declaration. */
+static bool
+is_overtaken(const json_t *picture, const char *primary)
+{
+    return picture_head(picture)[0] != 0 &&
+           strcmp(picture_text(picture, "declaration.primary"), primary) == 0 &&
+           strcmp(picture_text(picture, "declaration.failover"), "auto") == 0 &&
+           picture_int(picture, "declaration.acted_generation") ==
+               picture_int(picture, "declaration.generation");
+}
+
+static bool
+is_open_under(const json_t *picture, const char *primary, bool or_any)
+{
+    return picture != NULL && picture_head(picture)[0] != 0 &&
+           (or_any || strcmp(picture_head(picture), primary) == 0);
+}
+
+/* Clients wait for the agents now. Whoever answers after a majority loses its connection, and has a
+ * handshake for the next question. So between two questions to all, only agent i is asked. */
+static void
+watch_one(struct change *ch, size_t i, const char *primary, bool or_any)
+{
+    const int64_t until_ms = client_now_ms() + ALL_AGAIN_MS;
+    struct agents one = {.n = 1, .client = ch->context->agents.client};
+    bool is_news = false;
+
+    memcpy(one.urls[0], ch->context->agents.urls[i], sizeof one.urls[0]);
+    while (!is_news && has_time(ch) && client_now_ms() < until_ms) {
+        struct answers answers;
+
+        client_sleep_ms(LOOK_AGAIN_MS);
+        client_ask_all(&one, "/hawser/status", &answers);
+        const json_t *picture = picture_best(&answers);
+
+        is_news = picture == NULL || is_open_under(picture, primary, or_any);
+        answers_free(&answers);
+    }
+}
+
+/*
+ * Waits until `primary` holds a live lease and is open; with `or_any`, until anybody does: words
+ * that were no news do not undo a failover that came after they were first said.
+ */
+enum exit_status
+change_wait_open(struct change *ch, const char *primary, bool or_any)
+{
+    for (;;) {
+        struct answers answers;
+        const json_t *best;
+        size_t at = 0;
+        bool is_open;
+
+        client_ask_majority(&ch->context->agents, &answers);
+        best = picture_best(&answers);
+        is_open = is_open_under(best, primary, or_any);
+        while (best != NULL && answers.at[at].json != best) {
+            at++;
+        }
+        if (!is_open && best != NULL) {
+            const int64_t reign = picture_int(best, "reign.reign");
+
+            if (ch->insists_after != 0 && reign > ch->insists_after &&
+                is_overtaken(best, primary) && post_declaration(ch, primary, true) == EXIT_YES) {
+                ch->insists_after = 0;
+            }
+            picture_reason(&answers, best, ch->text, sizeof ch->text);
+        }
+        answers_free(&answers);
+        if (is_open) {
+            return EXIT_YES;
+        }
+        if (!has_time(ch)) {
+            return EXIT_NO;
+        }
+        watch_one(ch, at, primary, or_any);
+    }
+}
+
+enum exit_status
+change_report(struct change *ch, enum exit_status status, const char *done)
+{
+    const struct context *c = ch->context;
+
+    if (c->options.is_json) {
+        json_t *o = json_pack("{s:b, s:s, s:I}",
+                              "done",
+                              status == EXIT_YES,
+                              "text",
+                              status == EXIT_YES ? done : ch->text,
+                              "ms",
+                              (json_int_t)(client_now_ms() - ch->begun_ms));
+
+        (void)json_dumpf(o, c->out, JSON_INDENT(2));
+        (void)fputc('\n', c->out);
+        json_decref(o);
+    } else if (status == EXIT_YES) {
+        (void)fprintf(c->out, "%s\n", done);
+    }
+    if (status != EXIT_YES) {
+        (void)fprintf(c->err,
+                      "hactl: %s: %s\n",
+                      status == EXIT_REFUSED       ? "refused"
+                      : status == EXIT_UNREACHABLE ? "not done"
+                                                   : "not yet",
+                      ch->text);
+    }
+    return status;
+}
+
+/* The address of a member that is named by address or name; "" when there is none. */
+void
+change_resolve(const json_t *picture, const char *who, char out[64])
+{
+    const json_t *m = picture_member(picture, who);
+
+    (void)snprintf(out, 64, "%s", m == NULL ? who : picture_text(m, "address"));
+}
+
+/* A number that leapt, by a typing error or on purpose, outranks every later deployment. */
+static void
+add_way_back(const struct options *o, const json_t *picture, const char *to, char *out, size_t size)
+{
+    const int64_t recorded = picture_int(picture, "declaration.number");
+    const size_t len = strlen(out);
+
+    if (!o->has_number || o->number == 0 || o->number >= (uint64_t)recorded) {
+        return;
+    }
+    if (o->is_forced) {
+        (void)snprintf(out + len,
+                       size - len,
+                       "\nthe number is still %lld: lowering it needs level 3 (hactl level)",
+                       (long long)recorded);
+    } else {
+        (void)snprintf(out + len,
+                       size - len,
+                       "\nif the recorded number, %lld, is wrong, type: hactl declare %s --number "
+                       "%llu --force",
+                       (long long)recorded,
+                       to,
+                       (unsigned long long)o->number);
+    }
+}
+
+/* What is in force after our words, as a sentence. False when they were no news. */
+static bool
+tell_declaration(struct change *ch, const char *wanted, int64_t generation, char *out, size_t size)
+{
+    struct answers answers;
+    const json_t *best = look(ch, &answers, false, false);
+    bool is_news;
+
+    (void)snprintf(out, size, "declared: %s", wanted);
+    if (best == NULL) {
+        return true;
+    }
+    is_news = picture_int(best, "declaration.generation") != generation;
+    if (strcmp(picture_text(best, "declaration.primary"), wanted) != 0) {
+        (void)snprintf(out,
+                       size,
+                       "no change: this declaration was recorded before, or its number is lower "
+                       "than the recorded one; the declared primary is %s (declared by %s); hactl "
+                       "switchover moves it in any case",
+                       picture_text(best, "declaration.primary"),
+                       picture_text(best, "declaration.declared_by"));
+    } else {
+        (void)snprintf(out,
+                       size,
+                       "declaration %lld: primary %s%s",
+                       (long long)picture_int(best, "declaration.generation"),
+                       wanted,
+                       is_news ? "" : ", as before");
+    }
+    add_way_back(&ch->context->options, best, wanted, out, size);
+    answers_free(&answers);
+    return is_news;
+}
+
+enum exit_status
+change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
+{
+    struct change ch;
+    struct answers answers;
+    const json_t *best;
+    char primary[64];
+    char done[512] = "";
+    int64_t generation;
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    best = look(&ch, &answers, c->options.is_waiting, false);
+    if (best == NULL) {
+        return change_report(&ch, EXIT_UNREACHABLE, "");
+    }
+    change_resolve(best, c->options.words[0], primary);
+    generation = picture_int(best, "declaration.generation");
+    answers_free(&answers);
+    while ((status = post_declaration(&ch, primary, c->options.is_forced)) != EXIT_YES &&
+           c->options.is_waiting && has_time(&ch) &&
+           (status == EXIT_UNREACHABLE || is_young(&ch))) {
+        client_sleep_ms(10 * LOOK_AGAIN_MS);
+    }
+    if (status == EXIT_YES) {
+        const bool is_news = tell_declaration(&ch, primary, generation, done, sizeof done);
+
+        status = then(&ch);
+        if (status != EXIT_YES) {
+            return status;
+        }
+        status = c->options.is_waiting ? change_wait_open(&ch, primary, !is_news) : EXIT_YES;
+    }
+    return change_report(&ch, status, done);
+}
+
+enum exit_status
+change_switch_over(struct change *ch, const char *to, int64_t reign)
+{
+    const enum exit_status status = post_declaration(ch, to, true);
+
+    ch->insists_after = reign;
+    return status == EXIT_YES ? change_wait_open(ch, to, false) : status;
+}
+
+/* The whole of a verb that says one thing without more words, and tells what came of it. */
+static enum exit_status
+say(struct context *c, const char *path, const char *done)
+{
+    struct change ch;
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    return change_report(&ch, change_post(&ch, path, NULL), done);
+}
+
+/* Until every agent that answers has applied it. */
+static enum exit_status
+wait_for_pause(struct change *ch, bool is_paused)
+{
+    for (;;) {
+        struct answers answers;
+        size_t n_behind = 0;
+
+        client_ask_all(&ch->context->agents, "/hawser/status", &answers);
+        for (size_t i = 0; i < answers.n; i++) {
+            const struct answer *a = &answers.at[i];
+
+            if (a->status == 200 && picture_bool(a->json, "is_paused") != is_paused) {
+                (void)snprintf(ch->text, sizeof ch->text, "%s has not applied it", a->url);
+                n_behind++;
+            }
+        }
+        answers_free(&answers);
+        if (n_behind == 0 || !has_time(ch)) {
+            return n_behind == 0 ? EXIT_YES : EXIT_NO;
+        }
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+}
+
+static enum exit_status
+set_pause(struct context *c, bool is_paused, const char *done)
+{
+    struct change ch;
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    status = change_post(&ch, is_paused ? "/hawser/pause" : "/hawser/resume", NULL);
+    if (status == EXIT_YES && c->options.is_waiting) {
+        status = wait_for_pause(&ch, is_paused);
+    }
+    return change_report(&ch, status, done);
+}
+
+enum exit_status
+verb_pause(struct context *c)
+{
+    return set_pause(c, true, "paused: no failover or switchover until hactl resume");
+}
+
+enum exit_status
+verb_resume(struct context *c)
+{
+    return set_pause(c, false, "resumed");
+}
+
+void
+change_url_of(const struct change *ch,
+              const struct answers *answers,
+              const char *address,
+              char url[HACTL_URL_MAX])
+{
+    /* For one that did not answer, or is none of those that were asked. */
+    (void)snprintf(url,
+                   HACTL_URL_MAX,
+                   strchr(address, ':') == NULL ? "%s://%.60s:%lld" : "%s://[%.60s]:%lld",
+                   strncmp(ch->context->agents.urls[0], "http://", 7) == 0 ? "http" : "https",
+                   address,
+                   (long long)picture_int(picture_best(answers), "port_http"));
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *status = answers->at[i].json;
+
+        if (status != NULL && strcmp(picture_text(status, "agent.address"), address) == 0) {
+            (void)snprintf(url, HACTL_URL_MAX, "%s", answers->at[i].url);
+        }
+    }
+}
+
+/* The agent of a member, as the only one that is spoken to. */
+bool
+change_speak_to(struct change *ch, const char *who, char address[64])
+{
+    struct context *c = ch->context;
+    struct answers answers;
+    const json_t *best = change_look(ch, &answers, false);
+    const json_t *m = best == NULL ? NULL : picture_member(best, who);
+    char url[HACTL_URL_MAX];
+
+    if (best == NULL) {
+        return false;
+    }
+    if (m == NULL) {
+        (void)snprintf(ch->text, sizeof ch->text, "%s is not a member", who);
+        answers_free(&answers);
+        return false;
+    }
+    (void)snprintf(address, 64, "%s", picture_text(m, "address"));
+    change_url_of(ch, &answers, address, url);
+    memcpy(c->agents.urls[0], url, sizeof url);
+    c->agents.n = 1;
+    answers_free(&answers);
+    return true;
+}
+
+static enum exit_status
+show_level(struct context *c)
+{
+    struct answers answers;
+    const json_t *picture;
+
+    client_ask_all(&c->agents, "/hawser/status", &answers);
+    picture = picture_best(&answers);
+    if (picture == NULL) {
+        const enum exit_status status = hactl_unreachable(c, &answers);
+
+        answers_free(&answers);
+        return status;
+    }
+    if (c->options.is_json) {
+        (void)json_dumpf(json_object_get(picture, "level"), c->out, JSON_INDENT(2));
+        (void)fputc('\n', c->out);
+    } else {
+        render_level(picture, true, c->out);
+        render_levels(picture, c->out);
+    }
+    answers_free(&answers);
+    return EXIT_YES;
+}
+
+enum exit_status
+verb_level(struct context *c)
+{
+    const char *word = c->options.n_words == 0 ? "" : c->options.words[0];
+
+    if (strcmp(word, "hold") == 0) {
+        return say(c,
+                   "/hawser/level/hold",
+                   "held: the version before can still be started, until hactl level "
+                   "release");
+    }
+    if (strcmp(word, "release") == 0) {
+        return say(c,
+                   "/hawser/level/release",
+                   "released: a later level is in force as soon as all members speak it");
+    }
+    if (word[0] != 0) {
+        (void)fprintf(c->err, "hactl: level: %s: allowed are hold and release\n", word);
+        return EXIT_USAGE;
+    }
+    return show_level(c);
+}

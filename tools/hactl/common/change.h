@@ -1,0 +1,66 @@
+/*
+ * change.h - what the verbs that change something share.
+ */
+#ifndef HA_TOOLS_HACTL_CHANGE_H
+#define HA_TOOLS_HACTL_CHANGE_H
+
+#include "tools/hactl/common/picture.h"
+
+struct change {
+    struct context *context;
+    int64_t begun_ms;
+    int64_t until_ms;
+    int64_t
+        insists_after; /* a failover after this reign makes it declare once more; 0 = none does */
+    char text[384];    /* what the last agent said */
+    long http_status;  /* and with which status; 0 = it did not answer */
+};
+
+/* EXIT_USAGE where there is no secret to sign with. */
+enum exit_status change_init(struct change *ch, struct context *c);
+
+/* An operator took some time: the cluster gets all of --timeout again. */
+void change_restart_clock(struct change *ch);
+
+/* True when a deed waits for a yes: at a terminal, and without --force. */
+bool change_asks(const struct context *c);
+
+/* Asks, if change_asks(). False, after a message, for any answer but yes within --timeout. */
+bool change_confirm(struct change *ch, const char *fmt, ...) HA_PRINTF(2, 3);
+
+/* Says it to one agent after the other until one took it, or refused it. */
+enum exit_status change_post(struct change *ch, const char *path, const json_t *body);
+
+/* The same; its answer goes to `reply`, to be released. */
+enum exit_status
+change_ask(struct change *ch, const char *path, const json_t *body, json_t **reply);
+
+/* The newest picture, or NULL; with it the answers, to be freed. */
+const json_t *change_look(struct change *ch, struct answers *answers, bool is_patient);
+
+/* Waits until `primary` holds a live lease and is open; with `or_any`, until anybody does. */
+enum exit_status change_wait_open(struct change *ch, const char *primary, bool or_any);
+
+/* Declares the address `to`, and waits until that member is open. `reign` is the present one. */
+enum exit_status change_switch_over(struct change *ch, const char *to, int64_t reign);
+
+/* Says what came of it, and ends the change. */
+enum exit_status change_report(struct change *ch, enum exit_status status, const char *done);
+
+/* The address of a member that is named by address or name; `who` itself when there is none. */
+void change_resolve(const json_t *picture, const char *who, char out[64]);
+
+/* hactl declare. `then` runs when the declaration is taken, before any wait for its primary; it
+ * reports its own failure. */
+enum exit_status change_declare(struct context *c, enum exit_status (*then)(struct change *ch));
+
+/* From now on only the agent of that member is spoken to. */
+bool change_speak_to(struct change *ch, const char *who, char address[64]);
+
+/* The URL of the agent at `address`; `answers` are those of change_look(). */
+void change_url_of(const struct change *ch,
+                   const struct answers *answers,
+                   const char *address,
+                   char url[HACTL_URL_MAX]);
+
+#endif

@@ -1,0 +1,103 @@
+#include "tools/hactl/common/editor.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/require.h"
+
+#define FILE_BYTES_MAX ((size_t)256 * 1024)
+
+char *
+editor_read(const char *path, size_t *len, FILE *err)
+{
+    char *text = calloc(1, FILE_BYTES_MAX + 2);
+    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    bool is_good = false;
+
+    REQUIRE(text != NULL, "there is memory");
+    *len = file == NULL ? 0 : fread(text, 1, FILE_BYTES_MAX + 1, file);
+    if (file == NULL || ferror(file)) {
+        (void)fprintf(err, "hactl: %s: %s\n", path, strerror(errno));
+    } else if (*len == 0 || *len > FILE_BYTES_MAX) {
+        /* An empty one is more often an accident than the wish to remove everything. */
+        (void)fprintf(
+            err, "hactl: %s: it is empty, or bigger than %zu bytes\n", path, FILE_BYTES_MAX);
+    } else {
+        is_good = true;
+    }
+    if (file != NULL && file != stdin) {
+        (void)fclose(file);
+    }
+    if (!is_good) {
+        free(text);
+        return NULL;
+    }
+    return text;
+}
+
+/* The editor is a command line of the shell, as for git. Ctrl-C belongs to it meanwhile. */
+static bool
+run_editor(const char *path)
+{
+    const struct sigaction ignore = {.sa_handler = SIG_IGN};
+    struct sigaction before;
+    int status = -1;
+
+    (void)fflush(NULL);
+    const pid_t pid = fork();
+
+    if (pid == 0) {
+        (void)execl("/bin/sh",
+                    "sh",
+                    "-c",
+                    "eval \"${VISUAL:-${EDITOR:-vi}}\" '\"$1\"'",
+                    "hactl",
+                    path,
+                    (char *)NULL);
+        _exit(127);
+    }
+    (void)sigaction(SIGINT, &ignore, &before);
+    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+    }
+    (void)sigaction(SIGINT, &before, NULL);
+    return status == 0;
+}
+
+bool
+editor_run(const json_t *page,
+           void (*print)(const json_t *page, FILE *to),
+           const char *suffix,
+           char path[EDITOR_PATH_MAX],
+           FILE *err)
+{
+    const char *dir = getenv("TMPDIR");
+
+    (void)snprintf(path,
+                   EDITOR_PATH_MAX,
+                   "%.400s/hawser-XXXXXX%s",
+                   dir != NULL && dir[0] != 0 ? dir : "/tmp",
+                   suffix);
+    const int fd = mkstemps(path, (int)strlen(suffix));
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
+    bool is_written = false;
+
+    if (file != NULL) {
+        print(page, file);
+        is_written = !ferror(file);
+        is_written = fclose(file) == 0 && is_written;
+    }
+    if (!is_written) {
+        (void)fprintf(err, "hactl: %s: %s; TMPDIR names another place\n", path, strerror(errno));
+        path[0] = 0;
+        return false;
+    }
+    if (!run_editor(path)) {
+        (void)fputs("hactl: the editor (VISUAL, EDITOR, else vi) failed; nothing was sent\n", err);
+        return false;
+    }
+    return true;
+}

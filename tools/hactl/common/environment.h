@@ -1,0 +1,35 @@
+/*
+ * environment.h - the only reader of hactl's environment.
+ */
+#ifndef HA_TOOLS_ENVIRONMENT_H
+#define HA_TOOLS_ENVIRONMENT_H
+
+#include "tools/hactl/common/hactl.h"
+
+struct advice_words;
+struct caller_config;
+struct secret_text;
+struct secrets;
+
+/* The agents to ask: --url, else HA_URL, else the members that the environment lists. */
+int environment_agents(const char *url, struct agents *out, struct err *err) HA_MUST_CHECK;
+bool environment_wants_color(uint8_t choice, FILE *to);
+
+/* Fills in the user and the database where they are not given. */
+void environment_login(struct uri_options *options);
+
+/* POSTGRES_PASSWORD, if `user` is the superuser and PGPASSWORD is not set. The caller wipes it. */
+bool environment_password(const char *user, struct secret_text *out);
+
+/* HACTL_AS, HACTL_START and HACTL_SERVICE: how commands are typed where hactl is called. */
+void environment_words(struct advice_words *out);
+
+/* Those of the roles that hactl can have, and the cluster secret; none of them has to be there. */
+int environment_secrets(struct secrets *out, struct err *err) HA_MUST_CHECK;
+
+/* HA_TLS_CA_FILE, HA_TLS_CERT_FILE and HA_TLS_KEY_FILE. */
+int environment_tls(const struct secrets *secrets,
+                    struct caller_config *out,
+                    struct err *err) HA_MUST_CHECK;
+
+#endif

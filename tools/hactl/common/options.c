@@ -1,0 +1,288 @@
+#include "tools/hactl/common/options.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/system/timestamp.h"
+
+#define DAY_S 86400
+
+static int
+parse_seconds(const char *option, const char *text, int64_t *out_ms, struct err *err)
+{
+    char *end = NULL;
+    const double seconds = strtod(text, &end);
+
+    if (end == text || *end != 0 || !(seconds >= 0.001) || seconds > DAY_S) {
+        return err_set(err, HA_EINVAL, "%s %s: allowed: seconds, more than 0", option, text);
+    }
+    *out_ms = (int64_t)(seconds * 1000);
+    return HA_OK;
+}
+
+static int
+take_timeout(const char *text, struct options *out, struct err *err)
+{
+    return parse_seconds("--timeout", text, &out->timeout_ms, err);
+}
+
+static int
+take_watch(const char *text, struct options *out, struct err *err)
+{
+    return parse_seconds("--watch", text == NULL ? "1" : text, &out->watch_ms, err);
+}
+
+static int
+take_slow_watch(const char *text, struct options *out, struct err *err)
+{
+    (void)text;
+    return take_watch("2", out, err);
+}
+
+static int
+take_number(const char *text, struct options *out, struct err *err)
+{
+    char *end = NULL;
+
+    errno = 0;
+    out->number = strtoull(text, &end, 10);
+    if (text[0] < '0' || text[0] > '9' || *end != 0 || errno != 0 || out->number > INT64_MAX) {
+        return err_set(err, HA_EINVAL, "--number %s: allowed: a whole number", text);
+    }
+    out->has_number = true;
+    return HA_OK;
+}
+
+static int
+take_color(const char *text, struct options *out, struct err *err)
+{
+    static const char *const words[] = {"auto", "always", "never"};
+
+    for (size_t i = 0; i < HA_COUNT_OF(words); i++) {
+        if (strcmp(text, words[i]) == 0) {
+            out->color = (uint8_t)i;
+            return HA_OK;
+        }
+    }
+    return err_set(err, HA_EINVAL, "--color %s: allowed: auto, always, never", text);
+}
+
+static int
+take_format(const char *text, struct options *out, struct err *err)
+{
+    static const char *const words[] = {[FORMAT_PRETTY] = "pretty",
+                                        [FORMAT_TSV] = "tsv",
+                                        [FORMAT_JSON] = "json",
+                                        [FORMAT_YAML] = "yaml"};
+
+    for (size_t i = FORMAT_PRETTY; i < HA_COUNT_OF(words); i++) {
+        if (strcmp(strcmp(text, "yml") == 0 ? "yaml" : text, words[i]) == 0) {
+            out->format = (uint8_t)i;
+            return HA_OK;
+        }
+    }
+    return err_set(err, HA_EINVAL, "--format %s: allowed: pretty, tsv, json, yaml", text);
+}
+
+/* "+90s", "+10min", "+2h" or "+1d" in seconds; 0 for any other text. */
+static int64_t
+parse_delay(const char *text)
+{
+    static const struct {
+        const char *unit;
+        int64_t seconds;
+    } UNITS[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", DAY_S}};
+    const size_t n_digits = text[0] == '+' ? strspn(text + 1, "0123456789") : 0;
+
+    for (size_t i = 0; n_digits > 0 && n_digits < 6 && i < HA_COUNT_OF(UNITS); i++) {
+        if (strcmp(text + 1 + n_digits, UNITS[i].unit) == 0) {
+            return strtoll(text + 1, NULL, 10) * UNITS[i].seconds;
+        }
+    }
+    return 0;
+}
+
+/* The next time that a clock shows "03:00" or "03:00Z"; 0 for any other text. With another zone it
+ * may be yesterday's date here. */
+static int64_t
+next_time_of_day(const char *text, int64_t now_s)
+{
+    for (int64_t day = -1; day <= 2; day++) {
+        const time_t noon = (time_t)(now_s - now_s % DAY_S + day * DAY_S + DAY_S / 2);
+        char date[TIMESTAMP_MAX];
+        char whole[2 * TIMESTAMP_MAX];
+        int64_t at_s = 0;
+
+        timestamp_format(noon, date);
+        (void)snprintf(whole, sizeof whole, "%.11s%.40s", date, text);
+        if (timestamp_parse(whole, &at_s) != TIMESTAMP_INVALID && at_s > now_s) {
+            return at_s;
+        }
+    }
+    return 0;
+}
+
+static int
+take_at(const char *text, struct options *out, struct err *err)
+{
+    const int64_t now_s = (int64_t)time(NULL);
+
+    if (strcmp(text, "now") == 0) {
+        out->at_s = 0;
+        return HA_OK;
+    }
+    if (parse_delay(text) > 0) {
+        out->at_s = now_s + 1 + parse_delay(text); /* the present second has begun */
+    } else if (timestamp_parse(text, &out->at_s) == TIMESTAMP_INVALID) {
+        out->at_s = next_time_of_day(text, now_s);
+    }
+    if (out->at_s > 0) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "--at %.60s: allowed: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d) or "
+                   "now; a time without a zone is local",
+                   text);
+}
+
+static int
+add_edit(const char *text, bool is_parameter, struct options *out, struct err *err)
+{
+    if (strchr(text, '=') == NULL || text[0] == '=' || out->n_edits == HACTL_EDITS_MAX) {
+        return err_set(
+            err, HA_EINVAL, "--set, --pg: allowed: NAME=VALUE, at most %d times", HACTL_EDITS_MAX);
+    }
+    out->edits[out->n_edits++] = (struct config_edit){text, is_parameter};
+    return HA_OK;
+}
+
+static int
+take_set(const char *text, struct options *out, struct err *err)
+{
+    return add_edit(text, false, out, err);
+}
+
+static int
+take_pg(const char *text, struct options *out, struct err *err)
+{
+    return add_edit(text, true, out, err);
+}
+
+#define IN(field) offsetof(struct options, field), NULL
+#define BY(function) 0, function
+#define WATCHERS "status list topology query"
+#define MOVES "switchover failover"
+
+static const struct option_row ROWS[] = {
+    /* clang-format off */
+    {"json", 'j', NULL, NULL, IN(is_json), "print JSON"},
+    {"url", 'u', "URL[,URL]", NULL, IN(url), "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
+    {"timeout", 0, "SECONDS", NULL, BY(take_timeout), "total time to wait (default 60)"},
+    {"force", 0, NULL, NULL, IN(is_forced), "do not ask. Required by accept and by failover --dead, which may lose writes, as promote-cluster and demote-cluster then may; declare records a lower --number; restart --at replaces a schedule"},
+    {"color", 0, "auto|always|never", NULL, BY(take_color), "when to use colors"},
+    {"help", 'h', NULL, NULL, IN(wants_help), "print this text, or the help of a verb"},
+    {"version", 'V', NULL, NULL, IN(wants_version), "print the version of hactl"},
+    {"config-file", 0, "FILE", NULL, IN(config_file), "patronictl's option, also -c before the verb; the file is not read"},
+
+    {"watch", 'w', "[SECONDS]", WATCHERS, BY(take_watch), "repeat, by default every second"},
+    {"watch-slowly", 'W', NULL, WATCHERS, BY(take_slow_watch), "repeat every 2 seconds"},
+    {"format", 'f', "pretty|tsv|json|yaml", "list history", BY(take_format), "how to print patronictl's table"},
+    {"extended", 'e', NULL, "list", IN(is_extended), "show the columns that are empty, too"},
+    {"timestamp", 't', NULL, "list", IN(has_timestamp), "print the time first"},
+    {"follow", 'f', NULL, "log", IN(is_following), "keep printing new lines"},
+    {"node", 0, "NODE", "log events", IN(node), "ask the agent of this member only"},
+    {"tail", 0, "N", "log events", IN(tail), "only the last N"},
+    {"postgres", 0, NULL, "log", IN(with_postgres), "with PostgreSQL's lines; needs the operator's secret"},
+
+    {"candidate", 0, "NODE", MOVES " promote-cluster", IN(candidate), "the member that takes over"},
+    {"after", 0, "TIMELINE:LSN", "promote-cluster", IN(after), "the other site's last record, as its demote-cluster has printed it: nothing is lost"},
+    {"leader", 0, "NODE", MOVES, IN(leader), "only if this member is the primary"},
+    {"primary", 0, "NODE", MOVES, IN(leader), NULL},
+    {"master", 0, "NODE", MOVES, IN(leader), NULL},
+    {"dead", 0, "NODE[,NODE]", "failover recover", IN(dead), "the members that are permanently lost"},
+    {"at", 0, "TIME", "switchover restart", BY(take_at), "schedule it: 2027-01-31T03:00+01:00, 03:00Z or +10min; also --scheduled"},
+    {"scheduled", 0, "TIME", "switchover restart", BY(take_at), NULL},
+    {"wait", 0, NULL, "declare reinit pause resume restart " MOVES, IN(is_waiting), "wait until it has taken effect; a restart and a switchover always do"},
+    {"number", 0, "N", "declare", BY(take_number), "the deploy counter (HA_DECLARATION)"},
+    {"role", 'r', "primary|replica|any", "restart reload flush dsn query", IN(role), "only members with this role"},
+    {"pending", 0, NULL, "restart", IN(is_pending), "only the servers whose settings wait for it"},
+    {"in-place", 0, NULL, "restart", IN(is_in_place), "with --pending: the primary keeps its role, also with HA_FAILOVER=auto"},
+    {"pg-version", 0, "VERSION", "restart", IN(pg_version), "only the servers that are older, such as 15.14"},
+    {"any", 0, NULL, "restart", IN(is_any), "only one of them, a standby if possible"},
+
+    {"full", 0, NULL, "backup", IN(is_full), "copy all files, not only those that have changed"},
+
+    {"dry-run", 0, NULL, "settings tags hba ident roles databases reindex", IN(is_dry_run), "check the change and show it, but do not make it"},
+    {"on", 0, "NODE", "settings", IN(on), "for this member only"},
+    {"role", 0, "primary|standby", "settings", IN(role), "for the primary only, or for each standby"},
+    {"set", 's', "NAME=VALUE", "edit-config", BY(take_set), "set a key, such as ttl=4; the value null removes it"},
+    {"pg", 'p', "NAME=VALUE", "edit-config", BY(take_pg), "the same below postgresql.parameters"},
+    {"apply", 0, "FILE", "edit-config", IN(apply_file), "merge this YAML; - is standard input"},
+    {"replace", 0, "FILE", "edit-config", IN(replace_file), "replace everything with this YAML"},
+    {"quiet", 'q', NULL, "edit-config", IN(is_quiet), "do not show the differences"},
+
+    {"check", 0, NULL, "upgrade", IN(upgrade.is_check), "run all checks while the primary runs, and change nothing"},
+    {"hold", 0, NULL, "upgrade", IN(upgrade.is_hold), "stop after pg_upgrade, while the way back is still open"},
+    {"mode", 0, "link|clone|copy", "upgrade", IN(upgrade.mode), "how pg_upgrade gets the files (default: link, without a standby copy)"},
+    {"undo", 0, NULL, "upgrade", IN(upgrade.is_undo), "go back to the old version, unless the new one may have acknowledged a write"},
+    {"finish", 0, NULL, "upgrade", IN(upgrade.is_finish), "remove the old data on all members"},
+
+    {"member", 'm', "NODE", "dsn query", IN(member), "this member"},
+    {"read-only", 0, NULL, "dsn uri", IN(is_read_only), "prefer a standby"},
+    {"command", 'c', "SQL", "query", IN(query.command), "the statements"},
+    {"file", 'f', "FILE", "query", IN(query.file), "a file with the statements; - is standard input"},
+    {"format", 0, "pretty|tsv|json|yaml", "query", BY(take_format), "how to print the rows (default tsv)"},
+    {"delimiter", 0, "TEXT", "query", IN(query.delimiter), "between the columns of tsv"},
+    {"password", 0, NULL, "query doctor reindex", IN(query.asks_password), "ask for the role's password"},
+    {"user", 'U', "ROLE", "uri query doctor reindex", IN(uri.user), "the role (default: POSTGRES_USER, else postgres)"},
+    {"username", 0, "ROLE", "query", IN(uri.user), NULL},
+    {"database", 'd', "NAME", "uri query doctor reindex", IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres)"},
+    {"dbname", 0, "NAME", "query", IN(uri.database), NULL},
+    {"format", 0, "libpq|jdbc|npgsql", "uri", IN(uri.format), "for which driver (default libpq)"},
+    {"ca-file", 0, "FILE", "uri", IN(uri.ca_file), "where the client has the output of hactl ca"},
+    {"sslmode", 0, "MODE", "uri", IN(uri.sslmode), "as in libpq (default: verify-full with --ca-file, else require)"},
+    {"libpq", 0, "MAJOR", "uri", IN(uri.libpq), "the version of the client's libpq (default: that of the servers)"},
+    /* clang-format on */
+};
+
+_Static_assert(HA_COUNT_OF(ROWS) <= OPTIONS_MAX, "the parser has room for all");
+
+const struct option_row *
+options_row(size_t i)
+{
+    return i < HA_COUNT_OF(ROWS) ? &ROWS[i] : NULL;
+}
+
+bool
+options_is_for(const struct option_row *row, const char *verb)
+{
+    for (const char *at = row->verbs; at != NULL && *at != 0; at += strspn(at, " ")) {
+        const size_t len = strcspn(at, " ");
+
+        if (len == strlen(verb) && strncmp(at, verb, len) == 0) {
+            return true;
+        }
+        at += len;
+    }
+    return row->verbs == NULL;
+}
+
+int
+options_take(const struct option_row *row, const char *text, struct options *out, struct err *err)
+{
+    static const bool YES = true;
+    char *const field = (char *)out + row->offset;
+
+    if (row->take != NULL) {
+        return row->take(text, out, err);
+    }
+    if (row->arg == NULL) {
+        memcpy(field, &YES, sizeof YES);
+    } else {
+        memcpy(field, &text, sizeof text);
+    }
+    return HA_OK;
+}

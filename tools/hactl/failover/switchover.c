@@ -1,0 +1,169 @@
+#include "tools/hactl/failover/switchover.h"
+
+#include <string.h>
+
+#include "tools/hactl/maintenance/schedule.h"
+
+struct move {
+    const char *role; /* that moves */
+    char from[64];    /* the primary's address; "" = there is none */
+    char to[64];
+    char to_name[64];
+    char risk[400]; /* a line for the question; "" = nothing would be lost */
+    bool is_named;  /* the candidate is the operator's choice */
+    bool is_there;  /* it is the primary, and declared */
+    int64_t reign;
+};
+
+static bool
+refuse(struct change *ch, const char *who, const char *why)
+{
+    (void)snprintf(ch->text, sizeof ch->text, "%.80s%s", who, why);
+    return false;
+}
+
+/* Whom to move to. A candidate that the operator has confirmed already stays. */
+static bool
+choose(struct change *ch, const json_t *picture, struct move *move)
+{
+    const struct options *o = &ch->context->options;
+    const int first = selection_skip_cluster(o, o->n_words, picture);
+    const char *who = first < o->n_words ? o->words[first] : o->candidate;
+    const bool has_primary =
+        picture_text(picture, "leader")[0] != 0 || picture_head(picture)[0] != 0;
+    const json_t *m = move->to[0] != 0 ? picture_member(picture, move->to)
+                      : who != NULL    ? picture_member(picture, who)
+                      : has_primary    ? picture_best_standby(picture)
+                                       : picture_successor(picture);
+
+    if (o->n_words - first + (o->candidate != NULL) > 1) {
+        (void)snprintf(ch->text,
+                       sizeof ch->text,
+                       "name one candidate, and before it at most the cluster, which is %.80s",
+                       picture_word(picture, "scope"));
+        return false;
+    }
+    move->is_named = who != NULL;
+    if (who == NULL && o->at_s != 0) { /* the agents choose when the time has come */
+        return has_primary || refuse(ch, "", "there is no primary: name a candidate");
+    }
+    if (m == NULL && who != NULL) {
+        selection_refuse(ch, picture, who);
+        return false;
+    }
+    if (m == NULL) {
+        return refuse(
+            ch, "", has_primary ? "no standby streams" : "no standby is fit to take over");
+    }
+    (void)snprintf(move->to, sizeof move->to, "%s", picture_text(m, "address"));
+    (void)snprintf(move->to_name, sizeof move->to_name, "%s", picture_word(m, "name"));
+    if (picture_bool(m, "is_reader")) {
+        return refuse(ch, move->to, " is a reader: move it from READER_IPS to REPLICAS_IP first");
+    }
+    return strcmp(picture_text(m, "kind"), "database") == 0 ||
+           refuse(ch, move->to, " is a witness");
+}
+
+static bool
+is_allowed(struct change *ch, const json_t *picture, const struct move *move)
+{
+    const struct options *o = &ch->context->options;
+
+    if (o->leader != NULL && (move->from[0] == 0 || picture_member(picture, o->leader) !=
+                                                        picture_member(picture, move->from))) {
+        return refuse(ch, o->leader, " is not the primary; see hactl list");
+    }
+    if (picture_bool(picture, "is_paused")) {
+        return refuse(ch, "", "the cluster is paused: hactl resume first");
+    }
+    /* Its declaration would wait, and move the primary whenever the majority is back. */
+    if (strcmp(o->verb, "failover") == 0 && picture_text(picture, "raft.leader")[0] == 0) {
+        return refuse(ch,
+                      "",
+                      "the agents have no majority: start the other members; only if they are "
+                      "permanently lost, add --force and --dead NODE[,NODE]");
+    }
+    return true;
+}
+
+/* It has reported a failure. */
+static enum exit_status
+look(struct change *ch, struct move *move)
+{
+    struct answers answers;
+    const json_t *best = change_look(ch, &answers, false);
+
+    if (best == NULL) {
+        return change_report(ch, EXIT_UNREACHABLE, "");
+    }
+    (void)snprintf(move->from,
+                   sizeof move->from,
+                   "%s",
+                   picture_head(best)[0] != 0 ? picture_head(best) : picture_text(best, "leader"));
+    move->role =
+        strcmp(picture_text(best, "site.role"), "standby") == 0 ? "standby leader" : "primary";
+    const bool is_good = choose(ch, best, move) && is_allowed(ch, best, move);
+    const char *risk = picture_text(best, "at_risk");
+
+    (void)snprintf(move->risk, sizeof move->risk, risk[0] == 0 ? "%s" : "At risk: %s\n", risk);
+    move->reign = picture_int(best, "reign.reign");
+    move->is_there = strcmp(move->from, move->to) == 0 &&
+                     strcmp(picture_text(best, "declaration.primary"), move->to) == 0;
+    answers_free(&answers);
+    return is_good ? EXIT_YES : change_report(ch, EXIT_REFUSED, "");
+}
+
+void
+switchover_say_risk(struct change *ch)
+{
+    struct answers answers;
+    const json_t *best = change_asks(ch->context) ? change_look(ch, &answers, false) : NULL;
+
+    if (best == NULL) {
+        return;
+    }
+    if (picture_text(best, "at_risk")[0] != 0) {
+        (void)fprintf(ch->context->err,
+                      "At risk if the primary changes: %s\n",
+                      picture_text(best, "at_risk"));
+    }
+    answers_free(&answers);
+}
+
+enum exit_status
+verb_switchover(struct context *c)
+{
+    struct change ch;
+    struct move move = {0};
+    char done[160];
+    enum exit_status status = change_init(&ch, c);
+
+    status = status == EXIT_YES ? look(&ch, &move) : status;
+    if (status == EXIT_YES && c->options.at_s != 0) {
+        const bool is_guarded = c->options.leader != NULL || !move.is_named;
+
+        return schedule_switchover(&ch, is_guarded ? move.from : "", move.to);
+    }
+    if (status == EXIT_YES && !move.is_there && change_asks(c)) {
+        /* The cluster may have changed while the operator was thinking. */
+        status = change_confirm(
+                     &ch, "%sMake %s (%s) the %s?", move.risk, move.to_name, move.to, move.role)
+                     ? look(&ch, &move)
+                     : EXIT_NO;
+    }
+    if (status != EXIT_YES) {
+        return status;
+    }
+    if (move.is_there) {
+        (void)snprintf(done, sizeof done, "%s is the %s already", move.to, move.role);
+        return change_report(&ch, EXIT_YES, done);
+    }
+    status = change_switch_over(&ch, move.to, move.reign);
+    (void)snprintf(done,
+                   sizeof done,
+                   "%s is the %s, after %.2f s",
+                   move.to,
+                   move.role,
+                   (double)(client_now_ms() - ch.begun_ms) / 1000);
+    return change_report(&ch, status, done);
+}

@@ -1,0 +1,272 @@
+#include "tools/hactl/gateway/query.h"
+
+#include <libpq-fe.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/system/address.h"
+#include "tools/hactl/common/editor.h"
+#include "tools/hactl/common/environment.h"
+#include "tools/hactl/common/selection.h"
+#include "tools/hactl/membership/ca.h"
+#include "tools/hactl/output/printable.h"
+#include "tools/hactl/output/rows.h"
+#include "trust/secrets/secrets.h"
+
+/* Of pg_type; they are the same in every version. */
+enum { OID_BOOL = 16, OID_INT8 = 20, OID_INT2 = 21, OID_INT4 = 23 };
+
+/* The first line of a server's or libpq's message. */
+static int
+fail(struct err *err, int code, const char *message)
+{
+    (void)err_set(err, code, "%.*s", (int)strcspn(message, "\n"), message);
+    json_t *text = json_string(err->text);
+    json_t *clean = printable_copy(text);
+
+    (void)err_set(err, code, "%s", clean != NULL ? json_string_value(clean) : "it has failed");
+    json_decref(clean);
+    json_decref(text);
+    return code;
+}
+
+/* A file in memory with the agents' CAs, or -1. A password goes to no server that a stranger has
+ * named, so the agents must be verified themselves. */
+static int
+open_ca_file(struct context *c, struct err *err)
+{
+    struct trust_material all = {0};
+    struct answers answers;
+    int fd = -1;
+
+    client_ask_all(&c->agents, "/hawser/ca", &answers);
+    if (ca_collect(&answers, &all) && all.cas != NULL) {
+        char *pem = trust_material_pem(&all, TRUST_PEM_CAS);
+
+        fd = memfd_create("ca.crt", MFD_CLOEXEC);
+        REQUIRE(pem != NULL && fd >= 0 && write(fd, pem, strlen(pem)) == (ssize_t)strlen(pem),
+                "there is memory");
+        trust_text_free(pem);
+    } else {
+        (void)err_set(err,
+                      HA_EUNREACHABLE,
+                      "the agents are not verified, so no password is sent to a server that they "
+                      "name: set HA_TLS_CA_FILE or HA_OBSERVER_SECRET_FILE");
+    }
+    trust_material_free(&all);
+    answers_free(&answers);
+    return fd;
+}
+
+/* Once, also with --watch. Without one, libpq looks at PGPASSWORD and ~/.pgpass. */
+static const char *
+password_for(struct context *c, const char *user, struct secret_text *buffer)
+{
+    if (c->options.query.asks_password && c->password == NULL) {
+        c->password = getpass("Password: ");
+    }
+    if (c->password != NULL) {
+        return c->password;
+    }
+    return environment_password(user, buffer) ? buffer->bytes : NULL;
+}
+
+static PGconn *
+log_in(struct context *c, const char *address, int64_t port, int ca_fd)
+{
+    struct uri_options login = c->options.uri;
+    struct secret_text password = {0};
+    char port_text[24];
+    char ca_path[40];
+
+    environment_login(&login);
+    (void)snprintf(port_text, sizeof port_text, "%lld", (long long)port);
+    (void)snprintf(ca_path, sizeof ca_path, "/proc/self/fd/%d", ca_fd);
+    const char *const pairs[][2] = {{"host", address},
+                                    {"hostaddr", address},
+                                    {"port", port_text},
+                                    {"user", login.user},
+                                    {"dbname", login.database},
+                                    {"password", password_for(c, login.user, &password)},
+                                    {"sslmode", "verify-full"},
+                                    {"sslrootcert", ca_path},
+                                    {"gssencmode", "disable"},
+                                    {"connect_timeout", "10"},
+                                    {"client_encoding", "UTF8"},
+                                    {"fallback_application_name", "hactl"}};
+    const char *keys[HA_COUNT_OF(pairs) + 1] = {0};
+    const char *values[HA_COUNT_OF(pairs) + 1] = {0};
+
+    for (size_t i = 0; i < HA_COUNT_OF(pairs); i++) {
+        keys[i] = pairs[i][0];
+        values[i] = pairs[i][1];
+    }
+    PGconn *conn = PQconnectdbParams(keys, values, 0);
+
+    key_wipe(&password, sizeof password);
+    return conn;
+}
+
+static json_t *
+text_json(const char *text)
+{
+    json_t *value = json_string(text);
+
+    return value != NULL ? value : json_string("?");
+}
+
+static json_t *
+value_json(const PGresult *r, int row, int column)
+{
+    const char *text = PQgetvalue(r, row, column);
+    const Oid type = PQftype(r, column);
+
+    if (PQgetisnull(r, row, column) != 0) {
+        return json_null();
+    }
+    if (type == OID_INT2 || type == OID_INT4 || type == OID_INT8) {
+        return json_integer(strtoll(text, NULL, 10));
+    }
+    return type == OID_BOOL ? json_boolean(text[0] == 't') : text_json(text);
+}
+
+static json_t *
+result_json(PGresult *r)
+{
+    json_t *columns = json_array();
+    json_t *rows = json_array();
+
+    for (int k = 0; k < PQnfields(r); k++) {
+        (void)json_array_append_new(columns, text_json(PQfname(r, k)));
+    }
+    for (int i = 0; i < PQntuples(r); i++) {
+        json_t *row = json_array();
+
+        for (int k = 0; k < PQnfields(r); k++) {
+            (void)json_array_append_new(row, value_json(r, i, k));
+        }
+        (void)json_array_append_new(rows, row);
+    }
+    return json_pack(
+        "{s:o, s:o, s:o}", "columns", columns, "rows", rows, "status", text_json(PQcmdStatus(r)));
+}
+
+int
+query_connect(
+    struct context *c, const json_t *picture, const json_t *member, PGconn **conn, struct err *err)
+{
+    char address[64];
+
+    *conn = NULL;
+    if (!address_normalise(picture_text(member, "address"), address)) {
+        return err_set(err, HA_EUNREACHABLE, "the agents name a server that has no IP address");
+    }
+    const int ca_fd = open_ca_file(c, err);
+
+    if (ca_fd < 0) {
+        return HA_EUNREACHABLE;
+    }
+    *conn = log_in(c, address, picture_int(picture, "port_database"), ca_fd);
+    (void)close(ca_fd);
+    return PQstatus(*conn) == CONNECTION_OK ? HA_OK
+                                            : fail(err, HA_EUNREACHABLE, PQerrorMessage(*conn));
+}
+
+int
+query_ask(PGconn *conn, const char *sql, json_t **result, struct err *err)
+{
+    PGresult *r = PQexec(conn, sql);
+    const ExecStatusType status = PQresultStatus(r);
+    int rc = HA_OK;
+
+    *result = NULL;
+    if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
+        *result = result_json(r);
+    } else {
+        rc = fail(err,
+                  HA_EFAILED,
+                  PQerrorMessage(conn)[0] != 0 ? PQerrorMessage(conn)
+                                               : "there is no statement, or it is a COPY");
+    }
+    PQclear(r);
+    return rc;
+}
+
+void
+query_close(PGconn *conn)
+{
+    PQfinish(conn);
+}
+
+int
+query_run(struct context *c,
+          const json_t *picture,
+          const json_t *member,
+          const char *sql,
+          json_t **result,
+          struct err *err)
+{
+    PGconn *conn;
+    int rc = query_connect(c, picture, member, &conn, err);
+
+    *result = NULL;
+    if (rc == HA_OK) {
+        rc = query_ask(conn, sql, result, err);
+    }
+    PQfinish(conn);
+    return rc;
+}
+
+static enum exit_status
+query_member(struct context *c, const json_t *picture, const char *sql)
+{
+    struct err err = {0};
+    const json_t *member = selection_one(&c->options, picture, &err);
+    const enum row_format format = rows_format(&c->options, FORMAT_TSV);
+    json_t *result = NULL;
+
+    if (member == NULL || query_run(c, picture, member, sql, &result, &err) != HA_OK) {
+        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        return err.code == HA_EINVAL         ? EXIT_USAGE
+               : err.code == HA_EUNREACHABLE ? EXIT_UNREACHABLE
+                                             : EXIT_NO;
+    }
+    const json_t *columns = json_object_get(result, "columns");
+
+    if (json_array_size(columns) == 0 && (format == FORMAT_TSV || format == FORMAT_PRETTY)) {
+        (void)fprintf(c->out, "%s\n", picture_text(result, "status"));
+    } else {
+        rows_print(c, format, NULL, columns, json_object_get(result, "rows"));
+    }
+    json_decref(result);
+    return EXIT_YES;
+}
+
+enum exit_status
+verb_query(struct context *c)
+{
+    const struct query_options *o = &c->options.query;
+    struct answers answers;
+    size_t len = 0;
+
+    if ((o->command == NULL) == (o->file == NULL)) {
+        (void)fputs("hactl: usage: hactl query --command SQL, or hactl query --file FILE\n",
+                    c->err);
+        return EXIT_USAGE;
+    }
+    char *text = o->file != NULL ? editor_read(o->file, &len, c->err) : strdup(o->command);
+
+    if (text == NULL) {
+        return EXIT_USAGE;
+    }
+    client_ask_all(&c->agents, "/hawser/status", &answers);
+    const json_t *best = picture_best(&answers);
+    const enum exit_status status =
+        best == NULL ? hactl_unreachable(c, &answers) : query_member(c, best, text);
+
+    answers_free(&answers);
+    free(text);
+    return status;
+}

@@ -1,0 +1,573 @@
+#include "tools/hactl/health/doctor.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/system/timestamp.h"
+#include "tools/hactl/common/environment.h"
+#include "tools/hactl/gateway/query.h"
+#include "tools/hactl/health/doctor_sql.h"
+#include "tools/hactl/log/story.h"
+#include "tools/hactl/output/printable.h"
+#include "tools/hactl/status/advice.h"
+#include "tools/hactl/status/render.h"
+
+#define CLOCKS_APART_MS 5000 /* the answers of one round may be three seconds apart */
+#define DISK_LOW_BYTES ((int64_t)1 << 30)
+#define CHANGES_AN_HOUR_MAX 3
+
+enum verdict { OK = 0, NOTE, WARNING, PROBLEM };
+
+static const struct {
+    const char *name;
+    const char *label;
+    const char *color;
+} VERDICTS[] = {[OK] = {"ok", "ok", "\x1b[32m"},
+                [NOTE] = {"note", "note", "\x1b[0m"},
+                [WARNING] = {"warning", "WARNING", "\x1b[33;1m"},
+                [PROBLEM] = {"problem", "PROBLEM", "\x1b[31;1m"}};
+
+struct doctor {
+    struct context *context;
+    struct answers statuses;
+    struct answers explains;
+    struct answers histories;
+    const json_t *picture; /* the best of the statuses */
+    const json_t *members;
+    const char *topic; /* of the check that runs */
+    json_t *findings;  /* [{"verdict", "topic", "text"}] */
+    unsigned n[HA_COUNT_OF(VERDICTS)];
+};
+
+static void HA_PRINTF(3, 4) find(struct doctor *d, enum verdict verdict, const char *fmt, ...)
+{
+    va_list args;
+
+    va_start(args, fmt);
+    json_t *text = json_vsprintf(fmt, args);
+    va_end(args);
+    /* clang-format off */
+    (void)json_array_append_new(d->findings, json_pack("{s:s, s:s, s:o}", "verdict",
+        VERDICTS[verdict].name, "topic", d->topic, "text", text != NULL ? text : json_string("?")));
+    /* clang-format on */
+    d->n[verdict]++;
+}
+
+/* Each line that hactl status would print becomes a finding. One of the two functions is NULL. */
+static void
+find_lines(struct doctor *d,
+           enum verdict verdict,
+           void (*of_picture)(const json_t *picture, FILE *to),
+           void (*of_answers)(const struct answers *answers, FILE *to))
+{
+    char *text = NULL;
+    char *rest = NULL;
+    size_t len = 0;
+    FILE *to = open_memstream(&text, &len);
+
+    REQUIRE(to != NULL, "there is memory");
+    if (of_picture != NULL) {
+        of_picture(d->picture, to);
+    } else {
+        of_answers(&d->statuses, to);
+    }
+    (void)fclose(to);
+    for (char *more; (more = strstr(text, "\n  ")) != NULL;) { /* it belongs to the line before */
+        *more = '.';
+        memmove(more + 1, more + 2, strlen(more + 2) + 1);
+    }
+    for (char *line = strtok_r(text, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest)) {
+        if (strcmp(line, "Drift: none") != 0) {
+            find(d, verdict, "%s", line);
+        }
+    }
+    free(text);
+}
+
+static bool
+is_live_database(const json_t *m)
+{
+    return picture_bool(m, "is_fresh") && strcmp(picture_text(m, "kind"), "database") == 0;
+}
+
+/* ---- the checks; one that finds nothing gets the sentence of its row ---- */
+
+static void
+check_primary(struct doctor *d)
+{
+    struct advice_words words;
+    struct advice advice;
+
+    environment_words(&words);
+    if (advice_make(&d->statuses, d->picture, &words, &advice)) {
+        find(d, PROBLEM, "there is none, and writes wait: %s. %s", advice.why, advice.act);
+        return;
+    }
+    find(d,
+         OK,
+         "%s (%s) since %.19s (%s)",
+         picture_word(picture_member(d->picture, picture_head(d->picture)), "name"),
+         picture_head(d->picture),
+         picture_word(d->picture, "reign.since"),
+         picture_word(d->picture, "reign.why"));
+}
+
+static void
+check_failover(struct doctor *d)
+{
+    const bool is_ready = picture_bool(d->picture, "readiness.is_ready");
+    const bool is_manual = picture_bool(d->picture, "readiness.needs_operator");
+
+    find(d,
+         !is_ready   ? PROBLEM
+         : is_manual ? NOTE
+                     : OK,
+         "%s: %s",
+         is_ready ? "ready" : "not ready",
+         picture_word(d->picture, "readiness.text"));
+    if (picture_bool(d->picture, "is_paused")) {
+        find(d, WARNING, "paused: no failover or switchover until hactl resume");
+    }
+}
+
+static void
+check_guarantee(struct doctor *d)
+{
+    const bool is_off = strcmp(picture_text(d->picture, "sync.mode"), "off") == 0;
+    const bool is_held = strcmp(picture_text(d->picture, "sync.commits"), "held") == 0;
+
+    find(d,
+         is_off    ? NOTE
+         : is_held ? OK
+                   : WARNING,
+         "%s",
+         picture_word(d->picture, "sync.guarantee"));
+}
+
+static void
+check_members(struct doctor *d)
+{
+    const char *leader = picture_text(d->picture, "raft.leader");
+    size_t n = 0; /* voters */
+    size_t n_fresh = 0;
+
+    for (size_t i = 0; i < json_array_size(d->members); i++) {
+        const json_t *m = json_array_get(d->members, i);
+
+        n += !picture_bool(m, "is_reader");
+        n_fresh += !picture_bool(m, "is_reader") && picture_bool(m, "is_fresh");
+        if (!picture_bool(m, "is_fresh") && !picture_is_unwatched(m)) {
+            find(d, PROBLEM, "%s does not answer the others", picture_word(m, "name"));
+        }
+    }
+    for (size_t i = 0; i < d->statuses.n; i++) {
+        const struct answer *a = &d->statuses.at[i];
+
+        if (a->status != 200) {
+            const char *why = a->json != NULL ? picture_text(a->json, "text") : a->error;
+
+            find(d, WARNING, "%s gives hactl no status: %s", a->url, why);
+        }
+    }
+    if (leader[0] == 0) {
+        find(d, PROBLEM, "Raft has no leader: start the members that are missing");
+    } else {
+        find(d,
+             n_fresh > n / 2 + 1 ? OK : WARNING,
+             "%zu of %zu answer, and the majority %s the loss of one more; Raft's leader is %s",
+             n_fresh,
+             n,
+             n_fresh > n / 2 + 1 ? "survives" : "would not survive",
+             picture_word(picture_member(d->picture, leader), "name"));
+    }
+}
+
+static void
+check_standbys(struct doctor *d)
+{
+    const int64_t max_lag = picture_int(d->picture, "declaration.max_lag");
+
+    for (size_t i = 0; i < json_array_size(d->members); i++) {
+        const json_t *m = json_array_get(d->members, i);
+        const bool is_delayed = json_object_get(json_object_get(m, "tags"), "delay") != NULL;
+        const bool lags = !is_delayed && max_lag > 0 && picture_int(m, "replay_lag") > max_lag;
+
+        if (!is_live_database(m) ||
+            (strcmp(picture_text(m, "role"), "replica") != 0 && !picture_bool(m, "is_reader"))) {
+            continue;
+        }
+        if (!picture_bool(m, "is_streaming")) {
+            find(d,
+                 is_delayed ? NOTE : PROBLEM,
+                 "%s does not stream: %s (rule %s)",
+                 picture_word(m, "name"),
+                 picture_word(m, "why"),
+                 picture_number(m, "rule"));
+            continue;
+        }
+        find(d,
+             lags ? WARNING : OK,
+             "%s streams from %s, and has %s bytes to replay%s",
+             picture_word(m, "name"),
+             picture_word(picture_member(d->picture, picture_text(m, "upstream")), "name"),
+             picture_number(m, "replay_lag"),
+             lags ? ", more than HA_MAX_LAG" : "");
+    }
+}
+
+static void
+check_health(struct doctor *d)
+{
+    find_lines(d, PROBLEM, render_sick, NULL);
+}
+
+static void
+check_disks(struct doctor *d)
+{
+    const json_t *fullest = NULL;
+
+    for (size_t i = 0; i < json_array_size(d->members); i++) {
+        const json_t *m = json_array_get(d->members, i);
+
+        if (is_live_database(m) && picture_int(m, "disk_free") > 0 &&
+            (fullest == NULL || picture_int(m, "disk_free") < picture_int(fullest, "disk_free"))) {
+            fullest = m;
+        }
+    }
+    if (fullest == NULL) {
+        find(d, NOTE, "no member reports its free space");
+        return;
+    }
+    find(d,
+         picture_int(fullest, "disk_free") < DISK_LOW_BYTES ? WARNING : OK,
+         "%s has the least room for its data: %lld MB",
+         picture_word(fullest, "name"),
+         (long long)(picture_int(fullest, "disk_free") >> 20));
+}
+
+static void
+check_backups(struct doctor *d)
+{
+    const bool is_proven = picture_text(d->picture, "backups.drill.last_good")[0] != 0 &&
+                           picture_bool(d->picture, "backups.drill.is_good");
+
+    if (json_object_get(d->picture, "backups") != NULL) {
+        find_lines(d, is_proven ? OK : WARNING, render_backups, NULL);
+    }
+}
+
+static void
+check_drift(struct doctor *d)
+{
+    find_lines(d, WARNING, render_drift, NULL);
+}
+
+static void
+print_access_problems(const struct answers *answers, FILE *to)
+{
+    (void)render_access_problems(answers, to);
+}
+
+static void
+check_settings(struct doctor *d)
+{
+    find_lines(d, WARNING, render_pending, NULL);
+    find_lines(d, PROBLEM, NULL, render_settings_problems);
+    find_lines(d, PROBLEM, NULL, print_access_problems);
+    find_lines(d, PROBLEM, NULL, render_catalog_problems);
+}
+
+static void
+check_schedules(struct doctor *d)
+{
+    const json_t *all = json_object_get(d->picture, "scheduled");
+    enum verdict verdict = NOTE;
+
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        if (strcmp(picture_text(json_array_get(all, i), "phase"), "missed") == 0) {
+            verdict = WARNING;
+        }
+    }
+    find_lines(d, verdict, render_schedules, NULL);
+}
+
+static void
+check_gateways(struct doctor *d)
+{
+    const json_t *gateways = json_object_get(picture_governor(&d->statuses), "gateways");
+    const json_t *poolers = NULL;
+
+    for (size_t i = 0; i < json_array_size(gateways); i++) {
+        const json_t *g = json_array_get(gateways, i);
+
+        find(d,
+             picture_bool(g, "is_right") ? OK : PROBLEM,
+             "%s: %s",
+             picture_word(g, "address"),
+             picture_word(g, "why"));
+    }
+    for (size_t i = 0; i < d->statuses.n; i++) { /* only the holder's agent hears them */
+        const json_t *page = d->statuses.at[i].json;
+
+        if (strcmp(picture_text(page, "agent.address"), picture_text(d->picture, "holder")) == 0) {
+            poolers = json_object_get(page, "poolers");
+        }
+    }
+    for (size_t i = 0; i < json_array_size(poolers); i++) {
+        const char *state = picture_word(json_array_get(poolers, i), "state");
+
+        find(d,
+             strcmp(state, "silent") == 0 ? PROBLEM : OK,
+             "%s: %s",
+             picture_word(json_array_get(poolers, i), "name"),
+             state);
+    }
+}
+
+static void
+check_security(struct doctor *d)
+{
+    int64_t first_s = INT64_MAX;
+    char when[TIMESTAMP_MAX];
+
+    find_lines(d, PROBLEM, NULL, render_certificates);
+    find_lines(d, PROBLEM, NULL, render_audit_problems);
+    find_lines(d, WARNING, NULL, render_secrets);
+    find_lines(d, WARNING, NULL, render_restart_waits);
+    for (size_t i = 0; i < d->explains.n; i++) {
+        const int64_t expiry_s = picture_int(d->explains.at[i].json, "certificate_expiry_s");
+
+        first_s = expiry_s > 0 && expiry_s < first_s ? expiry_s : first_s;
+    }
+    if (first_s != INT64_MAX) { /* the agents say so themselves when that is too soon */
+        timestamp_format(first_s, when);
+        find(d, OK, "the first certificate expires on %.10s", when);
+    }
+}
+
+static void
+print_level(const json_t *picture, FILE *to)
+{
+    render_level(picture, false, to);
+}
+
+static void
+check_versions(struct doctor *d)
+{
+    int64_t oldest = INT64_MAX;
+    int64_t newest = 0;
+
+    find_lines(d, WARNING, print_level, NULL);
+    for (size_t i = 0; i < d->explains.n; i++) {
+        const int64_t version = picture_int(d->explains.at[i].json, "server_version");
+
+        oldest = version > 0 && version < oldest ? version : oldest;
+        newest = version > newest ? version : newest;
+    }
+    if (newest > 0) {
+        find(d,
+             oldest == newest ? OK : WARNING,
+             "agent %s at level %s, PostgreSQL %d.%d%s",
+             picture_word(d->picture, "agent.version"),
+             picture_number(d->picture, "level.in_force"),
+             (int)(newest / 10000),
+             (int)(newest % 10000),
+             oldest == newest ? "" : ", but some servers are older: finish the update");
+    }
+}
+
+static void
+check_clocks(struct doctor *d)
+{
+    int64_t earliest = INT64_MAX;
+    int64_t latest = 0;
+
+    for (size_t i = 0; i < d->explains.n; i++) {
+        const int64_t wall_ms = picture_int(d->explains.at[i].json, "wall_ms");
+
+        earliest = wall_ms > 0 && wall_ms < earliest ? wall_ms : earliest;
+        latest = wall_ms > latest ? wall_ms : latest;
+    }
+    if (latest == 0) {
+        find(d, NOTE, "the agents do not say their time");
+    } else if (latest - earliest > CLOCKS_APART_MS) {
+        find(d,
+             WARNING,
+             "they are %lld s apart, and so are schedules and logs: synchronize them (NTP)",
+             (long long)((latest - earliest) / 1000));
+    }
+}
+
+static void
+check_history(struct doctor *d)
+{
+    const int64_t hour_ago_s = (int64_t)time(NULL) - 3600;
+    unsigned most = 0;
+
+    for (size_t i = 0; i < d->histories.n; i++) {
+        const json_t *reigns = json_object_get(d->histories.at[i].json, "reigns");
+        unsigned n = 0;
+
+        for (size_t k = 1; k < json_array_size(reigns); k++) {
+            int64_t since_s = 0;
+
+            n += timestamp_parse(picture_text(json_array_get(reigns, k), "since"), &since_s) ==
+                     TIMESTAMP_ZONED &&
+                 since_s > hour_ago_s;
+        }
+        most = n > most ? n : most;
+    }
+    find(d,
+         most > CHANGES_AN_HOUR_MAX ? WARNING : OK,
+         "changes of the primary in the last hour: %u%s",
+         most,
+         most > CHANGES_AN_HOUR_MAX ? "; hactl history says why" : "");
+}
+
+static void
+check_logs(struct doctor *d)
+{
+    find_lines(d, WARNING, NULL, story_print_hook_problems);
+    for (size_t i = 0; i < d->statuses.n; i++) {
+        const json_t *agent = json_object_get(d->statuses.at[i].json, "agent");
+
+        if (picture_int(agent, "log_lost") > 0) {
+            find(d,
+                 WARNING,
+                 "%s has dropped %s lines, because its output is read too slowly",
+                 picture_word(agent, "node"),
+                 picture_number(agent, "log_lost"));
+        }
+    }
+}
+
+static void
+check_postgres(struct doctor *d)
+{
+    const char *leader = picture_head(d->picture);
+    struct err err = {.text = "there is no primary"};
+    json_t *result = NULL;
+
+    if (leader[0] == 0 || query_run(d->context,
+                                    d->picture,
+                                    picture_member(d->picture, leader),
+                                    DOCTOR_SQL,
+                                    &result,
+                                    &err) != HA_OK) {
+        find(d, NOTE, "slots, transactions and the archive are not checked: %s", err.text);
+        return;
+    }
+    json_t *rows = printable_copy(json_object_get(result, "rows"));
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *name = "";
+        const char *text = "";
+        enum verdict verdict = OK;
+
+        if (json_unpack(json_array_get(rows, i), "[sss]", &name, &d->topic, &text) == 0) {
+            while (verdict < PROBLEM && strcmp(VERDICTS[verdict].name, name) != 0) {
+                verdict++;
+            }
+            find(d, verdict, "%s", text);
+        }
+    }
+    d->topic = "PostgreSQL";
+    json_decref(rows);
+    json_decref(result);
+}
+
+static const struct {
+    const char *topic;
+    void (*run)(struct doctor *d);
+    const char *if_nothing; /* may be NULL */
+} CHECKS[] = {
+    {"Primary", check_primary, NULL},
+    {"Failover", check_failover, NULL},
+    {"Guarantee", check_guarantee, NULL},
+    {"Members", check_members, NULL},
+    {"Standbys", check_standbys, NULL},
+    {"Health", check_health, "no server that answers is sick or stuck"},
+    {"Disks", check_disks, NULL},
+    {"Backups", check_backups, NULL},
+    {"Drift", check_drift, "no member differs from the others or from the declaration"},
+    {"Settings", check_settings, "none is refused, and none waits for a restart"},
+    {"Schedules", check_schedules, "nothing is scheduled"},
+    {"Gateways", check_gateways, "the agents know none"},
+    {"Security", check_security, NULL},
+    {"Versions", check_versions, NULL},
+    {"Clocks", check_clocks, "those of the agents agree"},
+    {"History", check_history, NULL},
+    {"Logs, hooks", check_logs, "no agent has dropped a line, and no hook fails"},
+    {"PostgreSQL", check_postgres, NULL},
+};
+
+/* ---- the page ---- */
+
+static void
+print_page(const struct doctor *d)
+{
+    const struct context *c = d->context;
+
+    (void)fprintf(c->out,
+                  "Cluster %s (%s), examined by hactl %s\n",
+                  picture_word(d->picture, "scope"),
+                  picture_word(d->picture, "cluster_id"),
+                  HAWSER_VERSION);
+    for (size_t i = 0; i < json_array_size(d->findings); i++) {
+        const json_t *f = json_array_get(d->findings, i);
+        size_t v = 0;
+
+        while (v < PROBLEM && strcmp(VERDICTS[v].name, picture_text(f, "verdict")) != 0) {
+            v++;
+        }
+        (void)fprintf(c->out,
+                      "%s%-7s%s  %-12s  %s\n",
+                      c->has_color ? VERDICTS[v].color : "",
+                      VERDICTS[v].label,
+                      c->has_color ? "\x1b[0m" : "",
+                      picture_text(f, "topic"),
+                      picture_text(f, "text"));
+    }
+    (void)fprintf(c->out, "Problems: %u, warnings: %u\n", d->n[PROBLEM], d->n[WARNING]);
+}
+
+enum exit_status
+verb_doctor(struct context *c)
+{
+    struct doctor d = {.context = c};
+
+    client_ask_all(&c->agents, "/hawser/status", &d.statuses);
+    d.picture = picture_best(&d.statuses);
+    if (d.picture == NULL) {
+        const enum exit_status status = hactl_unreachable(c, &d.statuses);
+
+        answers_free(&d.statuses);
+        return status;
+    }
+    client_ask_all(&c->agents, "/hawser/explain", &d.explains);
+    client_ask_all(&c->agents, "/hawser/history", &d.histories);
+    d.members = json_object_get(d.picture, "members");
+    d.findings = json_array();
+    for (size_t i = 0; i < HA_COUNT_OF(CHECKS); i++) {
+        const size_t n_before = json_array_size(d.findings);
+
+        d.topic = CHECKS[i].topic;
+        CHECKS[i].run(&d);
+        if (json_array_size(d.findings) == n_before && CHECKS[i].if_nothing != NULL) {
+            find(&d, OK, "%s", CHECKS[i].if_nothing);
+        }
+    }
+    if (c->options.is_json) {
+        render_json(d.findings, c->out);
+    } else {
+        print_page(&d);
+    }
+    json_decref(d.findings);
+    answers_free(&d.histories);
+    answers_free(&d.explains);
+    answers_free(&d.statuses);
+    return d.n[PROBLEM] > 0 ? EXIT_NO : EXIT_YES;
+}

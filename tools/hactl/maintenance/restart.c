@@ -1,0 +1,467 @@
+/*
+ * Every step of --pending is chosen from what the agents say at that moment, and nothing is kept
+ * between two runs: after an interruption the same command goes on where the cluster is.
+ *
+ * A standby needs at least its primary's max_connections and four other settings. So standbys go
+ * first, but one that only lowers these waits for the primary, and one that lowers and raises is
+ * restarted before and after it.
+ *
+ * Where the role may stay with any member, the primary is restarted by a switchover, so that its
+ * clients do not wait for a server to start (docs/internals/decisions/0025).
+ */
+#include "tools/hactl/maintenance/restart.h"
+
+#include <string.h>
+
+#include "agent/core/io/rules.h"
+#include "tools/hactl/failover/switchover.h"
+#include "tools/hactl/maintenance/node.h"
+#include "tools/hactl/maintenance/schedule.h"
+
+#define LOOK_AGAIN_MS 100
+#define BUSY_MS 5000 /* an agent refuses while a short operation of its own is under way */
+#define REPLAY_MS                                                                                  \
+    10000 /* for a standby to replay the primary's new values; a delayed one may not */
+#define TELLS_SINCE_LEVEL 3
+
+struct rolling {
+    struct change ch;
+    int64_t step_ms; /* --timeout holds for each wait */
+    struct agents all;
+    int64_t version; /* of the document */
+    json_t *picture; /* in which all members were at rest */
+    json_t *done;    /* by address: what it was restarted for, since the last step of the primary */
+    bool is_primary_done;
+    bool may_switch_over;
+};
+
+static bool
+is_live_database(const json_t *m)
+{
+    return strcmp(picture_text(m, "kind"), "database") == 0 && picture_bool(m, "is_fresh");
+}
+
+static bool
+is_primary(const json_t *picture, const json_t *m)
+{
+    return strcmp(picture_head(picture), picture_text(m, "address")) == 0;
+}
+
+static const char *
+pending_of(const json_t *m)
+{
+    return picture_text(m, "settings.pending_restart");
+}
+
+/* --- waiting --- */
+
+/* Why the next restart must wait for this member, or NULL. */
+static const char *
+unrest(const struct rolling *r, const json_t *picture, const json_t *m)
+{
+    if (!is_primary(picture, m) && !picture_bool(m, "is_streaming") &&
+        strcmp(picture_text(m, "state"), "delayed") != 0) {
+        return "neither streams nor accepts writes";
+    }
+    if (picture_int(m, "level_highest") >= TELLS_SINCE_LEVEL &&
+        (!picture_bool(m, "settings.is_read") || picture_int(m, "settings.version") < r->version)) {
+        return "has not read the newest settings";
+    }
+    return NULL;
+}
+
+/* EXIT_NO: not yet. EXIT_REFUSED: waiting does not help. */
+static enum exit_status
+judge(struct rolling *r, const json_t *picture)
+{
+    const json_t *members = json_object_get(picture, "members");
+    struct change *ch = &r->ch;
+    enum exit_status status = picture_head(picture)[0] != 0 ? EXIT_YES : EXIT_NO;
+
+    (void)snprintf(ch->text, sizeof ch->text, "no primary accepts writes; see hactl status");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (!is_live_database(m)) {
+            continue;
+        }
+        if (picture_int(m, "settings.rule") == RULE_SETTINGS_SET_ASIDE ||
+            picture_int(m, "rule") == RULE_SETTING_REFUSED) {
+            (void)snprintf(
+                ch->text,
+                sizeof ch->text,
+                "%.60s: %.160s. No other server is restarted: correct the setting, or "
+                "remove the cause and type hactl restart %.60s",
+                picture_word(m, "name"),
+                picture_text(
+                    m, picture_int(m, "rule") == RULE_SETTING_REFUSED ? "why" : "settings.why"),
+                picture_word(m, "name"));
+            return EXIT_REFUSED;
+        }
+        if (status == EXIT_YES && unrest(r, picture, m) != NULL) {
+            (void)snprintf(
+                ch->text,
+                sizeof ch->text,
+                "%.60s %s (see hactl status). Run this again when it does; hactl restart "
+                "NODE does not wait for it",
+                picture_word(m, "name"),
+                unrest(r, picture, m));
+            status = EXIT_NO;
+        }
+    }
+    return status;
+}
+
+/* Until every member that answers is at rest, in the view of the agents that are spoken to. */
+static enum exit_status
+wait_for_rest(struct rolling *r)
+{
+    r->ch.until_ms = client_now_ms() + r->step_ms;
+    for (;;) {
+        struct answers answers;
+        const json_t *best = change_look(&r->ch, &answers, false);
+        enum exit_status status;
+
+        if (best == NULL) {
+            return EXIT_UNREACHABLE;
+        }
+        json_decref(r->picture);
+        r->picture = json_deep_copy(best);
+        answers_free(&answers);
+        if (picture_int(r->picture, "document_version") > r->version) {
+            r->version = picture_int(r->picture, "document_version");
+        }
+        status = judge(r, r->picture);
+        if (status != EXIT_NO || client_now_ms() >= r->ch.until_ms) {
+            return status;
+        }
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+}
+
+/* A standby may start with lower values once it has replayed that the primary has them. */
+static enum exit_status
+wait_for_replay(struct rolling *r, const char *address)
+{
+    const json_t *primary = picture_member(r->picture, picture_head(r->picture));
+    const uint64_t lsn = picture_lsn_bytes(picture_text(primary, "lsn"));
+    const int64_t until_ms = client_now_ms() + REPLAY_MS;
+    enum exit_status status = EXIT_YES;
+
+    while (status == EXIT_YES && client_now_ms() < until_ms &&
+           picture_lsn_bytes(picture_text(picture_member(r->picture, address), "replay_lsn")) <
+               lsn) {
+        client_sleep_ms(LOOK_AGAIN_MS);
+        status = wait_for_rest(r);
+    }
+    return status;
+}
+
+/* --- one restart --- */
+
+/* The agent answers when its server is up again. A long checkpoint outlasts the request, not the
+ * restart: then the end of the pending settings shows it. */
+static enum exit_status
+restart_spoken_to(struct rolling *r, const char *address)
+{
+    const int64_t begun_ms = client_now_ms();
+    enum exit_status status;
+
+    r->ch.until_ms = begun_ms + r->step_ms;
+    while ((status = change_post(&r->ch, "/hawser/restart", NULL)) == EXIT_REFUSED &&
+           client_now_ms() - begun_ms < BUSY_MS) {
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+    if (status != EXIT_UNREACHABLE) {
+        return status == EXIT_YES ? wait_for_rest(r) : status;
+    }
+    while ((status = wait_for_rest(r)) == EXIT_YES &&
+           pending_of(picture_member(r->picture, address))[0] != 0) {
+        if (client_now_ms() - begun_ms >= r->step_ms) {
+            (void)snprintf(r->ch.text,
+                           sizeof r->ch.text,
+                           "%.60s has not restarted yet; see hactl status, and run this again",
+                           address);
+            return EXIT_NO;
+        }
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+    return status;
+}
+
+static void
+tell(const struct rolling *r, const char *line, int64_t begun_ms)
+{
+    const struct context *c = r->ch.context;
+
+    if (!c->options.is_json) {
+        (void)fprintf(c->out, "%s (%.2f s)\n", line, (double)(client_now_ms() - begun_ms) / 1000);
+        (void)fflush(c->out);
+    }
+}
+
+static enum exit_status
+restart_in_place(struct rolling *r, const json_t *m)
+{
+    const bool was_primary = is_primary(r->picture, m);
+    const int64_t begun_ms = client_now_ms();
+    enum exit_status status = EXIT_YES;
+    char who[64];
+    char address[64];
+    char line[256];
+
+    (void)snprintf(who, sizeof who, "%s", picture_text(m, "address"));
+    (void)snprintf(line,
+                   sizeof line,
+                   "%.60s, %s, was restarted for %.100s",
+                   picture_word(m, "name"),
+                   was_primary ? "the primary" : "a standby",
+                   pending_of(m));
+    if (was_primary) {
+        r->is_primary_done = true;
+        (void)json_object_clear(r->done);
+    }
+    (void)json_object_set_new(r->done, who, json_string(pending_of(m)));
+    if (!was_primary && picture_bool(m, "settings.only_lowers")) {
+        status = wait_for_replay(r, who);
+    }
+    if (status == EXIT_YES) { /* its own agent: the others may still know the server before */
+        status =
+            change_speak_to(&r->ch, who, address) ? restart_spoken_to(r, who) : EXIT_UNREACHABLE;
+        r->ch.context->agents = r->all;
+    }
+    if (status == EXIT_YES) {
+        tell(r, line, begun_ms);
+    }
+    return status;
+}
+
+/* --- the primary, by a switchover --- */
+
+/*
+ * A standby that was restarted for the very settings that the primary waits for, and runs with them
+ * now. So there is none while one of the five is lowered, or a setting is the primary's alone.
+ */
+static const json_t *
+find_successor(const struct rolling *r, const json_t *primary)
+{
+    const json_t *members = json_object_get(r->picture, "members");
+    const json_t *best = NULL;
+
+    if (!r->may_switch_over || picture_bool(r->picture, "is_paused") ||
+        strcmp(picture_text(r->picture, "declaration.failover"), "auto") != 0) {
+        return NULL;
+    }
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const char *was_pending =
+            json_string_value(json_object_get(r->done, picture_text(m, "address")));
+
+        if (was_pending != NULL && strcmp(was_pending, pending_of(primary)) == 0 &&
+            is_live_database(m) && pending_of(m)[0] == 0 && picture_bool(m, "is_streaming") &&
+            picture_text(m, "unfit")[0] == 0 && !picture_bool(m, "is_nofailover") &&
+            (best == NULL || picture_int(m, "priority") > picture_int(best, "priority"))) {
+            best = m;
+        }
+    }
+    return best;
+}
+
+/* A primary that hands its role over stops, and starts again as a standby. */
+static enum exit_status
+restart_by_switchover(struct rolling *r, const json_t *primary, const json_t *successor)
+{
+    const int64_t begun_ms = client_now_ms();
+    enum exit_status status;
+    char line[320];
+
+    (void)snprintf(line,
+                   sizeof line,
+                   "%.60s, the primary, handed over to %.60s and was restarted for %.100s",
+                   picture_word(primary, "name"),
+                   picture_word(successor, "name"),
+                   pending_of(primary));
+    r->may_switch_over = false; /* a setting for the role is pending on each new primary */
+    (void)json_object_clear(r->done);
+    r->ch.until_ms = begun_ms + r->step_ms;
+    status = change_switch_over(
+        &r->ch, picture_text(successor, "address"), picture_int(r->picture, "reign.reign"));
+    if (status == EXIT_YES && (status = wait_for_rest(r)) == EXIT_YES) {
+        tell(r, line, begun_ms);
+    }
+    return status;
+}
+
+static enum exit_status
+restart_member(struct rolling *r, const json_t *m)
+{
+    const json_t *successor = is_primary(r->picture, m) ? find_successor(r, m) : NULL;
+
+    return successor != NULL ? restart_by_switchover(r, m, successor) : restart_in_place(r, m);
+}
+
+/* --- the order --- */
+
+static const json_t *
+choose(const struct rolling *r)
+{
+    const json_t *members = json_object_get(r->picture, "members");
+    const json_t *primary = picture_member(r->picture, picture_head(r->picture));
+    const bool is_primary_due = !r->is_primary_done && pending_of(primary)[0] != 0;
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (is_live_database(m) && m != primary && pending_of(m)[0] != 0 &&
+            json_object_get(r->done, picture_text(m, "address")) == NULL &&
+            !(is_primary_due && picture_bool(m, "settings.only_lowers"))) {
+            return m;
+        }
+    }
+    return is_primary_due ? primary : NULL;
+}
+
+/* EXIT_NO when something is still pending, or may be. */
+static enum exit_status
+check_end(struct rolling *r)
+{
+    const json_t *members = json_object_get(r->picture, "members");
+    enum exit_status status = EXIT_YES;
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (is_live_database(m) && pending_of(m)[0] != 0) {
+            (void)snprintf(r->ch.text,
+                           sizeof r->ch.text,
+                           "%.60s was restarted, and %.100s is still pending: its data need the "
+                           "old value, or it has not replayed the primary's new one; see hactl "
+                           "settings",
+                           picture_word(m, "name"),
+                           pending_of(m));
+            status = EXIT_NO;
+        } else if (!picture_bool(m, "is_fresh") &&
+                   strcmp(picture_text(m, "kind"), "database") == 0) {
+            (void)fprintf(r->ch.context->err,
+                          "hactl: warning: %s does not answer, and was left out\n",
+                          picture_word(m, "name"));
+        }
+    }
+    return status;
+}
+
+static enum exit_status
+restart_pending(struct rolling *r)
+{
+    enum exit_status status;
+    const json_t *next;
+
+    while ((status = wait_for_rest(r)) == EXIT_YES && (next = choose(r)) != NULL &&
+           (status = restart_member(r, next)) == EXIT_YES) {
+    }
+    if (status == EXIT_YES) {
+        status = check_end(r);
+    }
+    return change_report(&r->ch, status, "no restart is pending");
+}
+
+/* --- the members that the command line names --- */
+
+/* Each agent judges them itself, at the moment of its restart. NULL if one is not UTF-8. */
+static json_t *
+conditions_of(const struct options *o)
+{
+    /* clang-format off */
+    return json_pack("{s:s*, s:o*, s:s*}", "postgres_version", o->pg_version,
+                     "restart_pending", o->is_pending ? json_true() : NULL,
+                     "role", selection_role(o));
+    /* clang-format on */
+}
+
+static enum exit_status
+restart_selected(struct rolling *r, const struct selection *members, const json_t *conditions)
+{
+    struct change *ch = &r->ch;
+    enum exit_status status = EXIT_YES;
+    size_t n_restarted = 0;
+
+    for (size_t i = 0; i < members->n && status == EXIT_YES; i++) {
+        if (n_restarted > 0 && ch->context->options.is_any) {
+            break;
+        }
+        /* The member before it is still spoken to: its own agent knows first that it streams. */
+        if (n_restarted > 0 && (status = wait_for_rest(r)) != EXIT_YES) {
+            return change_report(ch, status, "");
+        }
+        change_restart_clock(ch);
+        selection_speak_to(ch, &members->at[i]);
+        status = change_post(ch, "/hawser/restart", conditions);
+        if (ch->http_status == 412) {
+            status = node_report(
+                ch, &members->at[i], EXIT_YES, "not restarted: it does not meet the conditions");
+        } else {
+            status = node_report(ch, &members->at[i], status, "PostgreSQL was restarted");
+            n_restarted++;
+        }
+    }
+    return status;
+}
+
+static enum exit_status
+restart(struct rolling *r, json_t *conditions)
+{
+    const struct options *o = &r->ch.context->options;
+    struct selection members;
+    const enum exit_status status =
+        selection_make(&r->ch,
+                       o->n_words,
+                       o->at_s != 0 || (o->is_pending && o->n_words == 0 && o->role == NULL),
+                       &members);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    if (o->at_s != 0) {
+        if (o->is_any) {
+            members.n = 1;
+            members.names[strlen(members.at[0].name)] = 0;
+        }
+        return schedule_restarts(&r->ch, &members, conditions);
+    }
+    switchover_say_risk(&r->ch);
+    if (!change_confirm(&r->ch,
+                        "Restart PostgreSQL on %s%s%s?",
+                        o->is_any ? "one of " : "",
+                        members.names,
+                        o->is_pending || o->pg_version != NULL ? ", where it is needed" : "")) {
+        return EXIT_NO;
+    }
+    return members.is_whole && o->is_pending && o->pg_version == NULL && !o->is_any
+               ? restart_pending(r)
+               : restart_selected(r, &members, conditions);
+}
+
+enum exit_status
+verb_restart(struct context *c)
+{
+    const struct options *o = &c->options;
+    struct rolling r = {.all = c->agents, .may_switch_over = !o->is_in_place};
+    json_t *conditions = conditions_of(o);
+    enum exit_status status = EXIT_USAGE;
+
+    /* Never everything, unless the command line says so. */
+    if (conditions == NULL ||
+        (o->n_words == 0 && o->role == NULL && json_object_size(conditions) == 0)) {
+        (void)fputs("hactl: usage: hactl restart NODE..., or with --pending, --role or "
+                    "--pg-version\n",
+                    c->err);
+    } else if ((status = change_init(&r.ch, c)) == EXIT_YES) {
+        r.step_ms = r.ch.until_ms - r.ch.begun_ms;
+        r.done = json_object();
+        status = restart(&r, conditions);
+    }
+    json_decref(conditions);
+    json_decref(r.picture);
+    json_decref(r.done);
+    return status;
+}

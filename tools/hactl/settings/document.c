@@ -1,0 +1,315 @@
+#include "tools/hactl/settings/document.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/system/address.h"
+#include "tools/hactl/common/stranger.h"
+#include "tools/hactl/settings/document_text.h"
+#include "tools/hactl/status/render.h"
+
+#define PATH "/hawser/document"
+#define AGAIN_MS 100
+#define REQUEST_BYTES_MAX 65536 /* what an agent takes */
+
+/* Nobody had the page. One that refuses says more than one that is silent. */
+static enum exit_status
+report_no_page(struct change *ch, const struct answers *answers)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const struct answer *a = &answers->at[i];
+
+        if (stranger_knows_not(a)) {
+            (void)stranger_say(a, ch->context->options.verb, ch->text, sizeof ch->text);
+            return change_report(ch, EXIT_REFUSED, "");
+        }
+        if (a->status == 422) {
+            (void)snprintf(ch->text, sizeof ch->text, "%s", picture_text(a->json, "text"));
+            return change_report(ch, EXIT_REFUSED, "");
+        }
+    }
+    return hactl_unreachable(ch->context, answers);
+}
+
+/* Agents that have the newest version come first from now on, and silent ones last. */
+static void
+prefer_newest(struct agents *agents, const struct answers *answers, int64_t newest)
+{
+    struct agents sorted = *agents;
+
+    sorted.n = 0;
+    for (size_t i = 0; i < 2 * answers->n; i++) {
+        const struct answer *a = &answers->at[i % answers->n];
+        const bool is_newest = a->status == 200 && picture_int(a->json, "version") == newest;
+
+        if (is_newest == (i < answers->n)) {
+            (void)snprintf(sorted.urls[sorted.n++], HACTL_URL_MAX, "%s", a->url);
+        }
+    }
+    *agents = sorted;
+}
+
+enum exit_status
+document_fetch(struct change *ch, const char *path, json_t **out)
+{
+    enum exit_status status = EXIT_YES;
+    struct answers answers;
+    json_t *best = NULL;
+
+    client_ask_all(&ch->context->agents, path, &answers);
+    for (size_t i = 0; i < answers.n; i++) {
+        json_t *page = answers.at[i].json;
+
+        if (answers.at[i].status == 200 && json_is_integer(json_object_get(page, "version")) &&
+            (best == NULL || picture_int(page, "version") > picture_int(best, "version"))) {
+            best = page;
+        }
+    }
+    if (best == NULL) {
+        status = report_no_page(ch, &answers);
+    } else {
+        prefer_newest(&ch->context->agents, &answers, picture_int(best, "version"));
+    }
+    *out = json_incref(best);
+    answers_free(&answers);
+    return status;
+}
+
+enum exit_status
+document_section(
+    struct change *ch, struct context *c, const char *section, json_t **entries, int64_t *version)
+{
+    json_t *page = NULL;
+
+    enum exit_status status = change_init(ch, c);
+
+    status = status == EXIT_YES ? document_fetch(ch, PATH, &page) : status;
+    const json_t *all = json_object_get(page, "entries");
+
+    *version = picture_int(page, "version");
+    *entries = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        if (strcmp(picture_text(json_array_get(all, i), "section"), section) == 0) {
+            (void)json_array_append(*entries, json_array_get(all, i));
+        }
+    }
+    json_decref(page);
+    return status;
+}
+
+static enum exit_status
+resolve_node(struct change *ch, const char *who, char out[64])
+{
+    struct answers answers;
+
+    if (address_normalise(who, out)) {
+        return EXIT_YES;
+    }
+    const json_t *picture = change_look(ch, &answers, false);
+
+    if (picture == NULL) {
+        return change_report(ch, EXIT_UNREACHABLE, "");
+    }
+    const json_t *member = picture_member(picture, who);
+
+    (void)snprintf(out, 64, "%s", picture_text(member, "address"));
+    answers_free(&answers);
+    if (out[0] != 0) {
+        return EXIT_YES;
+    }
+    (void)snprintf(ch->text, sizeof ch->text, "--on %.80s: no member has this name", who);
+    return change_report(ch, EXIT_REFUSED, "");
+}
+
+enum exit_status
+document_scope(struct change *ch, char out[64])
+{
+    const struct options *o = &ch->context->options;
+
+    if (o->role != NULL &&
+        (o->on != NULL || (strcmp(o->role, "primary") != 0 && strcmp(o->role, "standby") != 0))) {
+        (void)fputs("hactl: allowed: --role primary, --role standby or --on NODE, one of them\n",
+                    ch->context->err);
+        return EXIT_USAGE;
+    }
+    (void)snprintf(out, 64, "%s", o->role != NULL ? o->role : "all");
+    return o->on == NULL ? EXIT_YES : resolve_node(ch, o->on, out);
+}
+
+json_t *
+document_change(
+    const char *op, const char *section, const char *scope, const char *name, const char *value)
+{
+    const char *const keys[] = {"op", "section", "scope", "name", "value"};
+    const char *const texts[] = {op, section, scope, name, value};
+    json_t *change = json_object();
+
+    for (size_t i = 0; i < HA_COUNT_OF(keys); i++) {
+        if (texts[i] != NULL && json_object_set_new(change, keys[i], json_string(texts[i])) != 0) {
+            json_decref(change);
+            return json_null();
+        }
+    }
+    return change;
+}
+
+/* Why no agent would take the request, or NULL. */
+static const char *
+request_fault(const json_t *body)
+{
+    const json_t *changes = json_object_get(body, "changes");
+
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        if (json_is_null(json_array_get(changes, i))) {
+            return "a name or a value is not UTF-8";
+        }
+    }
+    return json_dumpb(body, NULL, 0, JSON_COMPACT) > REQUEST_BYTES_MAX
+               ? "this change is bigger than the 64 kB that an agent takes at once: make it in "
+                 "parts"
+               : NULL;
+}
+
+/* The whole text of a refusal: PostgreSQL's words may be longer than ch->text. */
+static enum exit_status
+report_refusal(struct change *ch, const struct answer *a)
+{
+    const char *text = picture_text(a->json, "text");
+
+    if (ch->context->options.is_json) {
+        json_t *o = json_pack("{s:b, s:s}", "done", false, "text", text);
+
+        render_json(o, ch->context->out);
+        json_decref(o);
+    }
+    (void)fprintf(ch->context->err, "hactl: refused: %s\n", text);
+    return EXIT_REFUSED;
+}
+
+/*
+ * Asks one agent after the other, again and again, until one has decided. The request names its
+ * version, so it takes effect at most once. False when the time is over.
+ */
+static bool
+post_until_decided(struct change *ch, const json_t *body, struct answer *a)
+{
+    const struct agents *agents = &ch->context->agents;
+    bool may_be_pending = false;
+
+    for (size_t i = 0; i == 0 || client_now_ms() < ch->until_ms; i++) {
+        client_post(agents, i % agents->n, PATH, body, a);
+        if (a->json != NULL && a->status < 500 && !stranger_knows_not(a)) {
+            return true;
+        }
+        may_be_pending = may_be_pending || a->status != 503;
+        if (a->json != NULL || i == 0) {
+            (void)snprintf(ch->text,
+                           sizeof ch->text,
+                           "%s: %.200s%s",
+                           a->url,
+                           a->json != NULL ? picture_text(a->json, "text") : a->error,
+                           may_be_pending ? ". It may still take effect: see hactl settings history"
+                                          : "");
+        }
+        answer_free(a);
+        if ((i + 1) % agents->n == 0) {
+            client_sleep_ms(AGAIN_MS);
+        }
+    }
+    return false;
+}
+
+static enum exit_status
+name_version(struct change *ch, int64_t version, json_t *body)
+{
+    json_t *newest = NULL;
+
+    if (version == DOCUMENT_ANY_VERSION) {
+        const enum exit_status status = document_fetch(ch, PATH, &newest);
+
+        if (status != EXIT_YES) {
+            return status;
+        }
+        version = picture_int(newest, "version");
+        json_decref(newest);
+    }
+    (void)json_object_set_new(body, "version", json_integer(version));
+    if (request_fault(body) == NULL) {
+        return EXIT_YES;
+    }
+    (void)snprintf(ch->text, sizeof ch->text, "%s", request_fault(body));
+    return change_report(ch, EXIT_REFUSED, "");
+}
+
+enum exit_status
+document_post(struct change *ch, int64_t version, json_t *body, json_t **answer)
+{
+    enum exit_status status;
+    struct answer a;
+
+    *answer = NULL;
+    if (ch->context->options.is_dry_run) {
+        (void)json_object_set_new(body, "dry_run", json_true());
+    }
+    for (;;) {
+        status = name_version(ch, version, body);
+        if (status != EXIT_YES) {
+            return status;
+        }
+        if (!post_until_decided(ch, body, &a)) {
+            return change_report(ch, EXIT_UNREACHABLE, "");
+        }
+        if (version != DOCUMENT_ANY_VERSION || picture_int(a.json, "code") != HA_EEXIST ||
+            client_now_ms() >= ch->until_ms) {
+            break;
+        }
+        answer_free(&a);
+    }
+    if (a.status == 200) {
+        *answer = json_incref(a.json);
+    } else {
+        status = report_refusal(ch, &a);
+    }
+    answer_free(&a);
+    return status;
+}
+
+void
+document_report(const struct context *c, const json_t *answer, bool has_diff)
+{
+    const json_t *diff = json_object_get(answer, "diff");
+    const char *version = picture_number(answer, "version");
+
+    if (picture_text(answer, "warning")[0] != 0) {
+        (void)fprintf(c->err, "hactl: warning: %s\n", picture_text(answer, "warning"));
+    }
+    if (c->options.is_json) {
+        render_json(answer, c->out);
+        return;
+    }
+    if (has_diff) {
+        document_print_diff(diff, "", c->out);
+    }
+    if (picture_bool(answer, "is_changed")) {
+        (void)fprintf(c->out, "version %s is in force\n", version);
+    } else if (json_array_size(diff) > 0) {
+        (void)fprintf(c->out, "this would be accepted; version %s stays in force\n", version);
+    } else {
+        (void)fprintf(c->out, "nothing to change; version %s stays in force\n", version);
+    }
+}
+
+enum exit_status
+document_send(struct change *ch, int64_t version, json_t *changes)
+{
+    json_t *body = json_pack("{s:O}", "changes", changes);
+    json_t *answer;
+    const enum exit_status status = document_post(ch, version, body, &answer);
+
+    if (status == EXIT_YES) {
+        document_report(ch->context, answer, true);
+    }
+    json_decref(answer);
+    json_decref(body);
+    return status;
+}

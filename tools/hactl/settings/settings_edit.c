@@ -1,0 +1,158 @@
+#include "tools/hactl/settings/settings_edit.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/hactl/common/editor.h"
+#include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/document_merge.h"
+#include "tools/hactl/settings/document_text.h"
+
+#define PAGE "/hawser/document"
+
+static enum exit_status
+read_file(const struct context *c, const char *path, json_t **page)
+{
+    struct err err = {0};
+    size_t len = 0;
+    char *text = editor_read(path, &len, c->err);
+    const int rc = text == NULL ? HA_EIO : document_parse(text, len, page, &err);
+
+    if (text != NULL && rc != HA_OK) {
+        (void)fprintf(c->err, "hactl: %s: %s\n", path, err.text);
+    }
+    free(text);
+    return rc == HA_OK ? EXIT_YES : EXIT_USAGE;
+}
+
+/* Fills `changes` for the newest version, and says which that is. */
+static enum exit_status
+find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *version)
+{
+    const json_t *named = json_object_get(wanted, "version");
+    json_t *newest = NULL;
+    json_t *base = NULL;
+    struct err err = {0};
+    char path[64];
+    enum exit_status status = document_fetch(ch, PAGE, &newest);
+
+    *version = picture_int(newest, "version");
+    if (status == EXIT_YES && named != NULL && json_integer_value(named) != *version) {
+        (void)snprintf(path, sizeof path, PAGE "?version=%lld", json_integer_value(named));
+        status = document_fetch(ch, path, &base);
+    }
+    if (status == EXIT_YES &&
+        document_merge(json_object_get(base != NULL ? base : newest, "entries"),
+                       json_object_get(wanted, "entries"),
+                       json_object_get(newest, "entries"),
+                       changes,
+                       &err) != HA_OK) {
+        (void)snprintf(ch->text,
+                       sizeof ch->text,
+                       "somebody else has changed %.128s since version %lld (hactl settings "
+                       "history). To replace all that is in force by your text, remove its first "
+                       "line",
+                       err.text,
+                       json_integer_value(named));
+        status = change_report(ch, EXIT_REFUSED, "");
+    }
+    json_decref(newest);
+    json_decref(base);
+    return status;
+}
+
+static bool
+is_confirmed(struct change *ch, const json_t *checked)
+{
+    const struct context *c = ch->context;
+    char line[16] = "";
+
+    document_print_diff(json_object_get(checked, "diff"), "", c->options.is_json ? c->err : c->out);
+    (void)fflush(c->out);
+    if (c->options.is_forced) {
+        return true;
+    }
+    if (picture_text(checked, "warning")[0] != 0) {
+        (void)fprintf(c->err, "hactl: warning: %s\n", picture_text(checked, "warning"));
+    }
+    (void)fputs("Make these changes? [y/N] ", c->err);
+    if (fgets(line, sizeof line, stdin) == NULL) {
+        (void)fputs("\nhactl: nobody answered; with --force it does not ask\n", c->err);
+    }
+    change_restart_clock(ch);
+    return line[0] == 'y' || line[0] == 'Y';
+}
+
+/* `is_settled`: the cluster has what the file says. */
+static enum exit_status
+apply_file(struct change *ch, const char *path, bool *is_settled)
+{
+    const struct context *c = ch->context;
+    json_t *body = json_pack("{s:[], s:b}", "changes", "dry_run", true);
+    json_t *wanted = NULL;
+    json_t *answer = NULL;
+    int64_t version = 0;
+    enum exit_status status = read_file(c, path, &wanted);
+
+    if (status == EXIT_YES) {
+        status = find_changes(ch, wanted, json_object_get(body, "changes"), &version);
+    }
+    if (status == EXIT_YES) {
+        status = document_post(ch, version, body, &answer);
+    }
+    const bool differs = json_array_size(json_object_get(answer, "diff")) > 0;
+
+    if (differs && !c->options.is_dry_run) {
+        const bool is_wanted = is_confirmed(ch, answer);
+
+        json_decref(answer);
+        answer = NULL;
+        (void)json_object_del(body, "dry_run");
+        status = is_wanted ? document_post(ch, version, body, &answer) : EXIT_NO;
+    }
+    if (status == EXIT_YES) {
+        document_report(c, answer, c->options.is_dry_run);
+    }
+    *is_settled = status == EXIT_YES && !(differs && c->options.is_dry_run);
+    json_decref(answer);
+    json_decref(wanted);
+    json_decref(body);
+    return status;
+}
+
+enum exit_status
+settings_apply(struct change *ch)
+{
+    bool is_settled;
+
+    return apply_file(ch, ch->context->options.words[1], &is_settled);
+}
+
+enum exit_status
+settings_edit(struct change *ch)
+{
+    FILE *const err = ch->context->err;
+    bool is_settled = false;
+    char path[EDITOR_PATH_MAX];
+    json_t *page;
+    enum exit_status status = document_fetch(ch, PAGE, &page);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    const bool is_edited = editor_run(page, document_print, ".conf", path, err);
+
+    json_decref(page);
+    if (path[0] == 0) {
+        return EXIT_USAGE;
+    }
+    change_restart_clock(ch);
+    status = is_edited ? apply_file(ch, path, &is_settled) : EXIT_NO;
+    if (is_settled) {
+        (void)unlink(path);
+    } else {
+        (void)fprintf(err, "hactl: your text is kept; to go on: hactl settings apply %s\n", path);
+    }
+    return status;
+}

@@ -1,0 +1,296 @@
+#include "tools/hactl/site/site.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/hactl/common/change.h"
+
+#define AGAIN_MS 100
+#define DONE_MAX 400
+
+/* What the holder has found at the other site, or NULL. Without data it is no standby leader. */
+static const json_t *
+other_site(const struct answers *answers, const json_t *best)
+{
+    const char *holder = picture_text(best, "reign.holder");
+
+    for (size_t i = 0; i < answers->n && holder[0] != 0; i++) {
+        if (strcmp(picture_text(answers->at[i].json, "agent.address"), holder) == 0) {
+            return json_object_get(json_object_get(answers->at[i].json, "site"), "other");
+        }
+    }
+    return NULL;
+}
+
+void
+site_print(const struct answers *answers, const json_t *best, FILE *to)
+{
+    const char *role = picture_text(best, "site.role");
+    const json_t *other = other_site(answers, best);
+
+    if (strcmp(role, "demoting") == 0) {
+        (void)fputs("Site: this cluster is being demoted\n", to);
+    }
+    if (strcmp(role, "standby") != 0) {
+        return;
+    }
+    (void)fputs("Site: a standby cluster, which takes no writes", to);
+    if (picture_text(other, "primary")[0] != 0) {
+        (void)fprintf(to,
+                      "; the other site's primary is %s, %s bytes ahead",
+                      picture_text(other, "primary"),
+                      picture_number(other, "lag"));
+    } else if (picture_text(other, "problem")[0] != 0) {
+        (void)fprintf(to, "; %s", picture_text(other, "problem"));
+    }
+    if (picture_text(best, "site.last_lsn")[0] != 0) {
+        (void)fprintf(to,
+                      "; its own last record is %s:%s",
+                      picture_number(best, "site.timeline"),
+                      picture_text(best, "site.last_lsn"));
+    }
+    (void)fputc('\n', to);
+}
+
+static bool
+waits_on(const struct change *ch)
+{
+    if (client_now_ms() >= ch->until_ms) {
+        return false;
+    }
+    client_sleep_ms(AGAIN_MS);
+    return true;
+}
+
+/* ---- demote-cluster ---- */
+
+/* No reign that could write has a lease once a standby leader has one. */
+static bool
+is_demoted(const json_t *best, int64_t changes, char done[DONE_MAX])
+{
+    if (picture_int(best, "site.changes") <= changes ||
+        picture_text(best, "site.standby_leader")[0] == 0) {
+        return false;
+    }
+    if (picture_text(best, "site.last_lsn")[0] != 0) {
+        (void)snprintf(done,
+                       DONE_MAX,
+                       "demoted: this cluster takes no writes. To go on at the other site without "
+                       "a loss, type there:\nhactl promote-cluster --after %s:%s",
+                       picture_number(best, "site.timeline"),
+                       picture_text(best, "site.last_lsn"));
+    } else if (picture_bool(best, "site.wrote_last")) {
+        (void)snprintf(done,
+                       DONE_MAX,
+                       "demoted: this cluster takes no writes. Its primary did not stop cleanly, "
+                       "so its archive and the other site may lack some. That site needs hactl "
+                       "promote-cluster --force");
+    } else {
+        (void)snprintf(done, DONE_MAX, "demoted: this cluster follows the other site");
+    }
+    return true;
+}
+
+/* Only the agent of the last primary knows it. */
+static void
+warn_of_archive(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const char *lack =
+            strstr(picture_text(answers->at[i].json, "site.step_down"), "archive lacks");
+
+        if (lack != NULL) {
+            (void)fprintf(to,
+                          "hactl: warning: this cluster's %s. No restore reaches its last writes "
+                          "until the other site has made a backup\n",
+                          lack);
+        }
+    }
+}
+
+/* What was forced is no switchover: the other site is the primary already. */
+static enum exit_status
+wait_demoted(struct change *ch, int64_t changes, char done[DONE_MAX])
+{
+    bool is_done = false;
+
+    do {
+        struct answers answers;
+        const json_t *best = change_look(ch, &answers, false);
+
+        if (best != NULL) {
+            is_done = is_demoted(best, changes, done);
+            if (is_done) {
+                warn_of_archive(&answers, ch->context->err);
+            }
+            picture_reason(&answers, best, ch->text, sizeof ch->text);
+            answers_free(&answers);
+        }
+    } while (!is_done && waits_on(ch));
+    if (is_done && ch->context->options.is_forced) {
+        (void)snprintf(done,
+                       DONE_MAX,
+                       "demoted: this cluster takes no writes, and gives up those that the other "
+                       "site's primary lacks");
+    }
+    return is_done ? EXIT_YES : EXIT_NO;
+}
+
+enum exit_status
+verb_demote_cluster(struct context *c)
+{
+    struct change ch;
+    struct answers answers;
+    char done[DONE_MAX] = "";
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    const json_t *best = change_look(&ch, &answers, false);
+
+    if (best == NULL) {
+        return change_report(&ch, EXIT_UNREACHABLE, "");
+    }
+    const int64_t changes = picture_int(best, "site.changes");
+
+    answers_free(&answers);
+    if (!change_confirm(&ch, "Stop all writes to this cluster, and follow the other site?")) {
+        return EXIT_NO;
+    }
+    json_t *body = json_pack("{s:b}", "force", c->options.is_forced);
+
+    do {
+        status = change_post(&ch, "/hawser/demote-cluster", body);
+    } while (ch.http_status == 503 && waits_on(&ch));
+    json_decref(body);
+    return change_report(&ch, status == EXIT_YES ? wait_demoted(&ch, changes, done) : status, done);
+}
+
+/* ---- promote-cluster ---- */
+
+/* "2:0/3000060" as the body of a request, or NULL. */
+static json_t *
+after_json(const char *text)
+{
+    static const char HEX[] = "0123456789abcdefABCDEF";
+    const size_t digits = strspn(text, "0123456789");
+    const char *lsn = text + digits + (text[digits] == ':');
+    const size_t high = strspn(lsn, HEX);
+    const size_t low = lsn[high] == '/' ? strspn(lsn + high + 1, HEX) : 0;
+
+    if (digits == 0 || digits > 9 || text[digits] != ':' || high == 0 || high > 7 || low == 0 ||
+        low > 8 || lsn[high + 1 + low] != 0) {
+        return NULL;
+    }
+    return json_pack("{s:I, s:I}",
+                     "timeline",
+                     (json_int_t)strtol(text, NULL, 10),
+                     "after",
+                     (json_int_t)picture_lsn_bytes(lsn));
+}
+
+/* The member whose data count: the one that is named, else the standby leader, else the best. */
+static const json_t *
+member_to_ask(const struct options *o, const json_t *best)
+{
+    const char *who =
+        o->candidate != NULL ? o->candidate : picture_text(best, "site.standby_leader");
+    const json_t *m = who[0] != 0 ? picture_member(best, who) : picture_successor(best);
+
+    if (m == NULL && o->candidate == NULL) { /* it says why not */
+        m = picture_member(best, picture_text(best, "agent.address"));
+    }
+    return m;
+}
+
+static enum exit_status
+post_promotion(struct change *ch, const json_t *body)
+{
+    struct context *c = ch->context;
+    const struct agents all = c->agents;
+    struct answers answers;
+    const json_t *best = change_look(ch, &answers, false);
+    const json_t *m = best == NULL ? NULL : member_to_ask(&c->options, best);
+    enum exit_status status = best == NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
+    char url[HACTL_URL_MAX];
+
+    ch->http_status = 0;
+    if (best == NULL) {
+        return status;
+    }
+    (void)snprintf(ch->text, sizeof ch->text, "no such member; see hactl members");
+    if (m != NULL) {
+        change_url_of(ch, &answers, picture_text(m, "address"), url);
+        memcpy(c->agents.urls[0], url, sizeof url);
+        c->agents.n = 1;
+        status = change_post(ch, "/hawser/promote-cluster", body);
+        c->agents = all;
+    }
+    answers_free(&answers);
+    return status;
+}
+
+/* While the agent says "not yet": the last record may still be on its way. */
+static enum exit_status
+ask_to_promote(struct change *ch, json_t *take_body)
+{
+    enum exit_status status;
+
+    do {
+        status = post_promotion(ch, take_body);
+    } while (ch->http_status == 503 && waits_on(ch));
+    json_decref(take_body);
+    return status;
+}
+
+static enum exit_status
+wait_promoted(struct change *ch, const char *loss, char done[DONE_MAX])
+{
+    do {
+        struct answers answers;
+        const json_t *best = change_look(ch, &answers, false);
+
+        if (best != NULL && picture_leader(best)[0] != 0 && picture_bool(best, "reign.is_opened")) {
+            (void)snprintf(done,
+                           DONE_MAX,
+                           "promoted: %.60s is the primary; %.300s",
+                           picture_leader(best),
+                           loss);
+        }
+        if (best != NULL) {
+            picture_reason(&answers, best, ch->text, sizeof ch->text);
+            answers_free(&answers);
+        }
+    } while (done[0] == 0 && waits_on(ch));
+    return done[0] != 0 ? EXIT_YES : EXIT_NO;
+}
+
+enum exit_status
+verb_promote_cluster(struct context *c)
+{
+    static const char OFFER[] = "with --force ";
+    const struct options *o = &c->options;
+    json_t *after = o->after == NULL ? NULL : after_json(o->after);
+    struct change ch;
+    char loss[sizeof ch.text] = "nothing is lost";
+    char done[DONE_MAX] = "";
+    enum exit_status status = change_init(&ch, c);
+
+    if (status == EXIT_YES && o->after != NULL && (after == NULL || o->is_forced)) {
+        (void)fputs("hactl: --after: allowed is TIMELINE:LSN as hactl demote-cluster prints it, "
+                    "without --force\n",
+                    c->err);
+        status = EXIT_USAGE;
+    }
+    if (status != EXIT_YES) {
+        json_decref(after);
+        return status;
+    }
+    status = ask_to_promote(&ch, after != NULL ? after : json_pack("{s:b}", "force", false));
+    if (status == EXIT_REFUSED && o->is_forced && strstr(ch.text, OFFER) != NULL) {
+        (void)snprintf(loss, sizeof loss, "%s", strstr(ch.text, OFFER) + strlen(OFFER));
+        status = ask_to_promote(&ch, json_pack("{s:b}", "force", true));
+    }
+    return change_report(&ch, status == EXIT_YES ? wait_promoted(&ch, loss, done) : status, done);
+}

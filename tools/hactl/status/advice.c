@@ -1,0 +1,404 @@
+/*
+ * One sentence for each reason that writes wait: rules 2xx of the governor, a pause, no majority, a
+ * cluster that is not founded yet. What ends it is a node that comes back or another
+ * primary, so both are named where both would do.
+ */
+#include "tools/hactl/status/advice.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "agent/core/io/rules.h"
+
+#define LIST_MAX 256
+
+struct view {
+    const json_t *picture;
+    const json_t *holder; /* of the last reign, or NULL */
+    const json_t *to;     /* who can take over, or NULL */
+    const json_t *reader; /* the one with the most WAL, or NULL */
+    const struct advice_words *words;
+    int64_t rule; /* of the governor; 0 = none is heard */
+    const char *governor_why;
+    size_t n_here;
+    size_t n_away;
+    char away[LIST_MAX]; /* addresses, with commas between */
+};
+
+static void HA_PRINTF(2, 3) add(struct advice *out, const char *fmt, ...)
+{
+    const size_t len = strlen(out->act);
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(out->act + len, sizeof out->act - len, fmt, args);
+    va_end(args);
+}
+
+static bool
+has_more(const json_t *m, const json_t *than)
+{
+    if (!picture_bool(m, "is_fresh") || picture_int(m, "timeline") == 0) {
+        return false;
+    }
+    if (picture_int(m, "timeline") != picture_int(than, "timeline")) {
+        return picture_int(m, "timeline") > picture_int(than, "timeline");
+    }
+    return picture_lsn_bytes(picture_text(m, "lsn")) > picture_lsn_bytes(picture_text(than, "lsn"));
+}
+
+static void
+look(struct view *v)
+{
+    const json_t *members = json_object_get(v->picture, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const size_t len = strlen(v->away);
+
+        if (picture_bool(m, "is_reader")) {
+            v->reader = has_more(m, v->reader) ? m : v->reader;
+            continue; /* it makes no majority */
+        }
+        if (picture_bool(m, "is_fresh")) {
+            v->n_here++;
+            continue;
+        }
+        v->n_away++;
+        (void)snprintf(v->away + len,
+                       sizeof v->away - len,
+                       "%s%s",
+                       len == 0 ? "" : ",",
+                       picture_text(m, "address"));
+    }
+}
+
+/* True when the holder's agent is here: then its PostgreSQL is what writes wait for. Who reigns and
+ * lets no client in yet is called the primary already. */
+static bool
+is_holder_here(const struct view *v)
+{
+    const char *role = picture_text(v->holder, "role");
+
+    return picture_bool(v->holder, "is_fresh") &&
+           (strcmp(role, "holder") == 0 || strcmp(role, "primary") == 0);
+}
+
+static void
+explain(const struct view *v, const struct answers *answers, struct advice *out)
+{
+    const size_t n = v->n_here + v->n_away;
+
+    if (picture_text(v->picture, "cluster_id")[0] != 0 && v->n_here <= n / 2) {
+        (void)snprintf(out->why,
+                       sizeof out->why,
+                       "only %zu of %zu members are here, which is no majority; %s: no answer",
+                       v->n_here,
+                       n,
+                       v->away);
+    } else if (v->rule == RULE_PRIMARY_LOST && v->holder != NULL && !is_holder_here(v)) {
+        (void)snprintf(out->why,
+                       sizeof out->why,
+                       "%s (%s), the declared primary, does not answer (rule %d)",
+                       picture_text(v->holder, "address"),
+                       picture_text(v->holder, "name"),
+                       RULE_PRIMARY_LOST);
+    } else if (is_holder_here(v) &&
+               (v->rule == RULE_DECLARED_IS_PRIMARY || v->rule == RULE_OTHER_IS_PRIMARY ||
+                v->rule == RULE_NO_RETURN || v->rule == RULE_SWITCHOVER_WAITS ||
+                v->rule == RULE_PRIMARY_LOST)) {
+        (void)snprintf(out->why,
+                       sizeof out->why,
+                       "%s (%s) is to be the primary, and is not ready: %s (rule %lld)",
+                       picture_text(v->holder, "address"),
+                       picture_text(v->holder, "name"),
+                       picture_text(v->holder, "why"),
+                       (long long)picture_int(v->holder, "rule"));
+    } else {
+        picture_reason(answers, v->picture, out->why, sizeof out->why);
+    }
+}
+
+/* "Start 10.0.0.1 again (...)"; nothing when nobody is away. */
+static void
+add_start(const struct view *v, struct advice *out)
+{
+    if (v->n_away == 0) {
+        return;
+    }
+    if (v->words->start != NULL) {
+        add(out, "Type: %s %.*s", v->words->start, (int)strcspn(v->away, ","), v->away);
+    } else {
+        add(out,
+            "Start %s again (on that machine: systemctl start %s)",
+            v->away,
+            v->words->service != NULL ? v->words->service : "docker");
+    }
+}
+
+/* Nobody can move anything without a majority, but by force. */
+static void
+advise_majority(const struct view *v, struct advice *out)
+{
+    const json_t *self = picture_member(v->picture, picture_text(v->picture, "agent.address"));
+    const json_t *to = v->to != NULL ? v->to : v->reader != NULL ? v->reader : self;
+
+    add_start(v, out);
+    if (strcmp(picture_text(to, "kind"), "database") == 0) {
+        add(out,
+            "; only if they are permanently lost, type: %s failover %s --force --dead %s",
+            v->words->hactl,
+            picture_text(to, "address"),
+            v->away);
+    }
+}
+
+static void
+advise_move(const struct view *v, struct advice *out)
+{
+    const char *to = picture_text(v->to, "address");
+
+    add_start(v, out);
+    if (v->to == NULL && v->reader != NULL) {
+        add(out,
+            "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
+            out->act[0] == 0 ? "Set" : "; only if that is impossible, set",
+            picture_text(v->reader, "address"));
+    }
+    if (v->to == NULL) {
+        return;
+    }
+    if (picture_is_listed(v->picture, v->to)) {
+        add(out, "%s", out->act[0] == 0 ? "Type" : ", or type");
+    } else {
+        add(out, "%s", out->act[0] == 0 ? "Put" : ", or put");
+        add(out, " %s back into REPLICAS_IP, deploy, and type", to);
+    }
+    add(out, ": %s switchover %s", v->words->hactl, to);
+}
+
+/* Where no standby is fit, the governor names the member with the best data. */
+static void
+advise_accept(const struct view *v, struct advice *out)
+{
+    const char *named = strrchr(v->governor_why, ' ');
+    const json_t *to = v->rule == RULE_ONLY_OTHER_TIMELINE && named != NULL
+                           ? picture_member(v->picture, named + 1)
+                           : v->to;
+
+    add_start(v, out);
+    add(out,
+        "%s: %s accept %s",
+        out->act[0] == 0 ? "Type" : "; only if that is impossible, type",
+        v->words->hactl,
+        to == NULL ? "NODE" : picture_text(to, "address"));
+}
+
+/* The governor's text begins with the member that has more than the one to be appointed. */
+static void
+advise_better_copy(const struct view *v, struct advice *out)
+{
+    const int len = (int)strcspn(v->governor_why, " ");
+
+    if (v->rule == RULE_NEWER_DATA_ELSEWHERE) {
+        add(out, "Type: %s switchover %.*s", v->words->hactl, len, v->governor_why);
+        return;
+    }
+    if (v->rule == RULE_AWAITS_COPY) {
+        add(out, "It goes on by itself");
+    } else {
+        add(out, "Look at PostgreSQL on %.*s", len, v->governor_why);
+    }
+    add(out,
+        "; only to give up its WAL, type: %s accept %s",
+        v->words->hactl,
+        v->to == NULL ? "NODE" : picture_text(v->to, "address"));
+}
+
+/* Who could make the cluster's first data instead of the holder: they need none. */
+static const json_t *
+find_other_founder(const struct view *v)
+{
+    const json_t *members = json_object_get(v->picture, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (m != v->holder && picture_bool(m, "is_fresh") && !picture_bool(m, "is_reader") &&
+            strcmp(picture_text(m, "kind"), "database") == 0) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+/* A holder that is here and stays as it is: it does not mend itself. False for all others. */
+static bool
+advise_holder(const struct view *v, struct advice *out)
+{
+    const int64_t rule = is_holder_here(v) ? picture_int(v->holder, "rule") : 0;
+    const json_t *to = rule == RULE_INITDB_FAILS ? find_other_founder(v) : v->to;
+    const char *mend = rule == RULE_PRIMARY_DATA_UNREADABLE ? "Restore the data directory of"
+                       : rule == RULE_PRIMARY_DOES_NOT_START || rule == RULE_INITDB_FAILS
+                           ? "Fix what it names on"
+                       : rule == RULE_KILL_HANGS ? "Look at the disks, else restart the machine, of"
+                                                 : NULL;
+
+    if (rule == RULE_CLIENTS_WAIT &&
+        v->n_away > 0) { /* a standby must have its newest commits first */
+        add_start(v, out);
+        return true;
+    }
+    if (json_object_get(v->picture, "restore") != NULL) {
+        add(out,
+            rule == RULE_INITDB_FAILS ? "Fix what the line `Restore fails` names"
+                                      : "Wait: a restore takes as long as its data need");
+        return true;
+    }
+    if (mend == NULL) {
+        return false;
+    }
+    if (to != NULL) {
+        add(out,
+            "%s: %s switchover %s",
+            rule == RULE_PRIMARY_DOES_NOT_START || rule == RULE_INITDB_FAILS ? "Fix that, or type"
+                                                                             : "Type",
+            v->words->hactl,
+            picture_text(to, "address"));
+    } else {
+        add(out, "%s %s", mend, picture_text(v->holder, "address"));
+    }
+    return true;
+}
+
+/* There are no data yet that the cluster calls its own: another primary would begin empty ones. */
+static void
+advise_first(const struct view *v, struct advice *out)
+{
+    const char *declared = picture_text(v->picture, "declaration.primary");
+    const bool is_holder_away = v->holder != NULL && !picture_bool(v->holder, "is_fresh");
+
+    if (v->rule == RULE_FOUNDER_UNREADABLE) {
+        add(out, "Restore the data directory of %s, or move it away", declared);
+    } else if (v->rule == RULE_DATA_ELSEWHERE && !is_holder_away &&
+               picture_int(v->to, "timeline") != 0) {
+        add(out, "Type: %s switchover %s", v->words->hactl, picture_text(v->to, "address"));
+    } else if (v->rule == RULE_FOUNDER_MISSING && v->n_away > 0 && v->to != NULL) {
+        add_start(v, out);
+        add(out,
+            "; or, to begin with an empty database elsewhere, type: %s switchover %s",
+            v->words->hactl,
+            picture_text(v->to, "address"));
+    } else if (v->rule == RULE_DATA_ELSEWHERE || v->rule == RULE_NONE) {
+        add_start(v, out);
+    }
+}
+
+static void
+advise(const struct view *v, struct advice *out)
+{
+    const char *hactl = v->words->hactl;
+    const bool is_founded = picture_text(v->picture, "cluster_id")[0] != 0;
+
+    if (is_founded && (v->n_here <= v->n_away || v->rule == RULE_GRANTS_MISSING)) {
+        advise_majority(v, out);
+        return;
+    }
+    if (picture_bool(v->picture, "is_paused")) {
+        add(out, "Type: %s resume", hactl);
+        if (v->to != NULL && !is_holder_here(v) &&
+            strcmp(picture_text(v->picture, "declaration.failover"), "auto") != 0) {
+            add(out, " && %s switchover %s", hactl, picture_text(v->to, "address"));
+        }
+        return;
+    }
+    if (advise_holder(v, out)) {
+        return;
+    }
+    if (!rule_is_known(v->rule)) { /* whether it ends by itself is not known either */
+        add(out, "Type: %s explain, which shows what each agent waits for", hactl);
+        return;
+    }
+    switch (v->rule) {
+    case RULE_COMMITS_UNACCOUNTED: /* a declaration cannot make up for a commit that is missing */
+    case RULE_COMMITTED_ALONE:
+    case RULE_ONLY_OTHER_TIMELINE:
+        advise_accept(v, out);
+        return;
+
+    case RULE_AWAITS_COPY:
+    case RULE_BEST_COPY_STUCK:
+    case RULE_NEWER_DATA_ELSEWHERE:
+        advise_better_copy(v, out);
+        return;
+    case RULE_NONE:
+        if (!is_founded) {
+            advise_first(v, out);
+            return;
+        }
+        break;
+    case RULE_FOUNDER_MISSING:
+    case RULE_FOUNDER_UNREADABLE:
+    case RULE_DATA_ELSEWHERE:
+        advise_first(v, out);
+        return;
+    case RULE_NOT_A_MEMBER:
+    case RULE_PRIMARY_LOST:
+    case RULE_DECLARED_UNFIT:
+    case RULE_NO_STANDBY_FIT:
+    case RULE_ONLY_READER_FIT:
+    case RULE_LAGS_TOO_MUCH:
+    case RULE_LAG_UNKNOWN:
+    case RULE_LAST_RECORD_MISSING:
+    case RULE_SOURCE_CLOSED:
+        advise_move(v, out);
+        return;
+    default:
+        break;
+    }
+    add(out, "It goes on by itself");
+    if (v->to != NULL && is_holder_here(v)) {
+        add(out, "; if it does not, type: %s switchover %s", hactl, picture_text(v->to, "address"));
+    } else {
+        add(out, "; %s explain shows details", hactl);
+    }
+}
+
+/* It stands before the command, so that a line can be pasted from there to its end. */
+static void
+warn(const struct view *v, struct advice *out)
+{
+    const char *risk = picture_text(v->picture, "at_risk");
+    const size_t len = strlen(out->why);
+
+    if (risk[0] != 0 && strstr(out->act, " switchover ") != NULL) {
+        (void)snprintf(
+            out->why + len, sizeof out->why - len, ". At risk in a switchover: %s", risk);
+    }
+}
+
+bool
+advice_make(const struct answers *answers,
+            const json_t *best,
+            const struct advice_words *words,
+            struct advice *out)
+{
+    struct view v = {.picture = best, .words = words};
+
+    memset(out, 0, sizeof *out);
+    if (picture_head(best)[0] != 0) {
+        return false;
+    }
+    v.holder = picture_member(best, picture_text(best, "reign.holder"));
+    v.to = picture_successor(best);
+    v.rule = picture_int(picture_governor(answers), "governor.rule");
+    v.governor_why = picture_text(picture_governor(answers), "governor.why");
+    look(&v);
+    explain(&v, answers, out);
+    advise(&v, out);
+    warn(&v, out);
+    if (out->act[0] == 0) {
+        add(out, "Type: %s explain, which shows what each agent waits for", words->hactl);
+    }
+    return true;
+}

@@ -1,0 +1,577 @@
+#include "tools/hactl/status/render.h"
+
+#include <string.h>
+
+#include "agent/core/io/rules.h"
+#include "tools/hactl/output/table.h"
+
+#define TOPOLOGY_LINES_MAX 80
+#define GREEN "\x1b[32;1m"
+#define RED "\x1b[31m"
+#define YELLOW "\x1b[33m"
+
+static const json_t *
+list_of(const json_t *json, const char *key)
+{
+    return json_object_get(json, key);
+}
+
+/* "primary" -> "Primary", as patronictl has it. */
+static void
+title_case(const char *word, char out[32])
+{
+    (void)snprintf(out, 32, "%s", word);
+    if (out[0] >= 'a' && out[0] <= 'z') {
+        out[0] = (char)(out[0] - 'a' + 'A');
+    }
+}
+
+/* "1.5 MB"; small figures exactly. */
+static void
+human_bytes(int64_t bytes, char out[24])
+{
+    static const char *const units[] = {"kB", "MB", "GB", "TB"};
+    double value = (double)bytes;
+    size_t unit = 0;
+
+    if (bytes < 10240) {
+        (void)snprintf(out, 24, "%lld", (long long)bytes);
+        return;
+    }
+    for (value /= 1024; value >= 1024 && unit + 1 < HA_COUNT_OF(units); unit++) {
+        value /= 1024;
+    }
+    (void)snprintf(out, 24, "%.1f %s", value, units[unit]);
+}
+
+static void
+title_of(const json_t *picture, char *out, size_t size)
+{
+    const char *id = picture_text(picture, "cluster_id");
+    const char *sysid = picture_text(picture, "sysid");
+
+    if (id[0] == 0) {
+        (void)snprintf(out, size, "No cluster yet");
+        return;
+    }
+    (void)snprintf(out, size, "Cluster: %s (%s)", id, sysid[0] == 0 ? "no data yet" : sysid);
+}
+
+/* The state, and how far a copy is. */
+static void
+state_text(const json_t *m, char *out, size_t size)
+{
+    const int64_t total = picture_int(m, "clone_total_bytes");
+
+    if (total > 0) {
+        (void)snprintf(out,
+                       size,
+                       "%s %d%%",
+                       picture_word(m, "state"),
+                       (int)((uint64_t)picture_int(m, "clone_done_bytes") * 100 / (uint64_t)total));
+    } else {
+        (void)snprintf(out, size, "%s", picture_word(m, "state"));
+    }
+}
+
+static bool
+is_head(const json_t *m)
+{
+    return strcmp(picture_text(m, "role"), "primary") == 0 ||
+           strcmp(picture_text(m, "role"), "standby leader") == 0;
+}
+
+static const char *
+color_of(const json_t *m)
+{
+    const char *state = picture_text(m, "state");
+
+    if (is_head(m)) {
+        return GREEN;
+    }
+    if (picture_is_unwatched(m)) {
+        return NULL;
+    }
+    if (!picture_bool(m, "is_fresh") || strcmp(state, "crashed") == 0 ||
+        strcmp(state, "damaged") == 0) {
+        return RED;
+    }
+    return strcmp(state, "streaming") == 0 || strcmp(state, "voting") == 0 ||
+                   strcmp(state, "delayed") == 0
+               ? NULL
+               : YELLOW;
+}
+
+static void
+status_row(struct table *t, const json_t *m, bool has_color)
+{
+    char role[32];
+    char state[64];
+    char lag[24] = "";
+
+    title_case(picture_word(m, "role"), role);
+    state_text(m, state, sizeof state);
+    if (json_is_integer(json_object_get(m, "lag"))) {
+        human_bytes(picture_int(m, "lag"), lag);
+    }
+    table_row(t, has_color ? color_of(m) : NULL);
+    table_cell(t, 0, "%s", picture_word(m, "name"));
+    table_cell(t, 1, "%s", picture_word(m, "address"));
+    table_cell(t, 2, "%s", role);
+    table_cell(t, 3, "%s", state);
+    if (picture_int(m, "timeline") > 0) {
+        table_cell(t, 4, "%lld", (long long)picture_int(m, "timeline"));
+    }
+    table_cell(t, 5, "%s", picture_text(m, "lsn"));
+    table_cell(t, 6, "%s", lag);
+    if (picture_int(m, "lease_left_ms") > 0) {
+        table_cell(t, 7, "%lld ms", (long long)picture_int(m, "lease_left_ms"));
+    }
+    table_cell(t, 8, "%s", picture_bool(m, "is_fresh") ? picture_text(m, "raft_role") : "");
+}
+
+static void
+print_declaration(const json_t *p, FILE *to)
+{
+    const char *primary = picture_word(p, "declaration.primary");
+
+    if (primary[0] == 0) {
+        return;
+    }
+    (void)fprintf(to,
+                  "Declaration %s: primary %s, failover %s, lease %s ms",
+                  picture_number(p, "declaration.generation"),
+                  primary,
+                  picture_word(p, "declaration.failover"),
+                  picture_number(p, "declaration.lease_ms"));
+    if (picture_text(p, "declaration.declared_by")[0] != 0) {
+        (void)fprintf(to, "; declared by %s", picture_text(p, "declaration.declared_by"));
+    }
+    (void)fputc('\n', to);
+}
+
+static void
+print_reign(const json_t *p, FILE *to)
+{
+    if (picture_int(p, "reign.reign") == 0) {
+        (void)fputs("Reign: none yet\n", to);
+        return;
+    }
+    (void)fprintf(to,
+                  "Reign %s: %s since %.19s (%s)%s\n",
+                  picture_number(p, "reign.reign"),
+                  picture_word(p, "reign.holder"),
+                  picture_word(p, "reign.since"),
+                  picture_word(p, "reign.why"),
+                  picture_bool(p, "reign.is_vacant") ? ", ended"
+                  : picture_text(p, "leader")[0] == 0 && picture_head(p)[0] == 0
+                      ? ", without a live lease"
+                  : !picture_bool(p, "reign.is_opened") ? ", being opened"
+                                                        : "");
+    if (picture_text(p, "reign.handover")[0] != 0) {
+        (void)fprintf(to, "Switchover to %s is under way\n", picture_text(p, "reign.handover"));
+    }
+}
+
+static void
+print_mile(const json_t *p, FILE *to)
+{
+    if (picture_int(p, "reign.left_bytes") > 0) {
+        (void)fprintf(
+            to,
+            "The last failover left %lld bytes of the old primary's WAL behind (rule %d)\n",
+            (long long)picture_int(p, "reign.left_bytes"),
+            RULE_MILE_LEFT_BEHIND);
+    }
+}
+
+static void
+print_sync(const json_t *p, FILE *to)
+{
+    const char *commits = picture_text(p, "sync.commits");
+
+    if (strcmp(commits, "overridden") == 0) {
+        (void)fprintf(to, "%s\n", picture_text(p, "sync.guarantee"));
+    }
+    if (strcmp(picture_text(p, "sync.mode"), "off") == 0 && picture_int(p, "sync.count") == 0) {
+        return;
+    }
+    (void)fprintf(to,
+                  "Synchronous (%s): %s of %zu have each commit, %s wanted, %s stream%s%s%s\n",
+                  picture_word(p, "sync.mode"),
+                  picture_number(p, "sync.count"),
+                  json_array_size(list_of(json_object_get(p, "sync"), "set")),
+                  picture_number(p, "sync.wanted"),
+                  picture_number(p, "sync.streaming"),
+                  commits[0] == 0 ? "" : "; commits: ",
+                  commits,
+                  picture_bool(p, "sync.is_closed") ? "; clients cannot connect yet" : "");
+}
+
+void
+render_drift(const json_t *p, FILE *to)
+{
+    const json_t *list = list_of(p, "drift");
+
+    if (!json_is_array(list)) {
+        (void)fputs("Drift: ?\n", to);
+        return;
+    }
+    /* "None" is no word for a cluster without its primary. */
+    if (json_array_size(list) == 0 &&
+        (picture_text(p, "leader")[0] != 0 || picture_head(p)[0] != 0)) {
+        (void)fputs("Drift: none\n", to);
+    }
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *d = json_array_get(list, i);
+
+        (void)fprintf(to, "Drift: %s: %s\n", picture_text(d, "name"), picture_text(d, "what"));
+        if (picture_text(d, "do")[0] != 0) { /* agents of earlier versions do not say it */
+            (void)fprintf(to, "  What to do: %s\n", picture_text(d, "do"));
+        }
+    }
+}
+
+void
+render_pending(const json_t *picture, FILE *to)
+{
+    const json_t *members = list_of(picture, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const char *names = picture_text(m, "settings.pending_restart");
+
+        if (picture_bool(m, "is_fresh") && names[0] != 0) {
+            (void)fprintf(to,
+                          "Pending restart: %s: %s (hactl restart --pending)\n",
+                          picture_word(m, "name"),
+                          names);
+        }
+    }
+}
+
+/* What a person must look at. */
+void
+render_sick(const json_t *picture, FILE *to)
+{
+    const json_t *members = list_of(picture, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const char *health = picture_text(m, "health");
+        const long long stuck = (long long)picture_int(m, "stuck_processes");
+
+        if (!picture_bool(m, "is_fresh")) {
+            continue;
+        }
+        if (health[0] != 0 && strcmp(health, "well") != 0 && strcmp(health, "unknown") != 0) {
+            (void)fprintf(to, "Sick: %s: %s\n", picture_word(m, "name"), health);
+        }
+        if (picture_bool(m, "is_state_disk_low")) {
+            (void)fprintf(to,
+                          "State disk low: %s: its agent ends when the disk of HA_STATE_DIR is "
+                          "full; free space there (rule %d)\n",
+                          picture_word(m, "name"),
+                          RULE_STATE_DISK_LOW);
+        }
+        if (picture_int(m, "rule") == RULE_CANNOT_COPY) {
+            (void)fprintf(to,
+                          "Cannot be rebuilt: %s: %s (its log says how to fix it)\n",
+                          picture_word(m, "name"),
+                          picture_text(m, "why"));
+        } else if (picture_int(m, "rule") == RULE_COPY_FAILED) {
+            (void)fprintf(
+                to, "Not rebuilt yet: %s: %s\n", picture_word(m, "name"), picture_text(m, "why"));
+        }
+        if (stuck != 0) {
+            (void)fprintf(to,
+                          "Stuck: %s: %lld of PostgreSQL's processes are stopped or blocked\n",
+                          picture_word(m, "name"),
+                          stuck);
+        }
+        if (picture_int(m, "rule") == RULE_KILL_HANGS) {
+            (void)fprintf(to, "Stuck: %s: %s\n", picture_word(m, "name"), picture_text(m, "why"));
+        }
+    }
+}
+
+void
+render_status(const json_t *picture, bool has_color, FILE *to)
+{
+    struct table t;
+    const json_t *members = list_of(picture, "members");
+    char title[96];
+
+    title_of(picture, title, sizeof title);
+    table_init(&t, title);
+    table_column(&t, "Member", false);
+    table_column(&t, "Host", false);
+    table_column(&t, "Role", false);
+    table_column(&t, "State", false);
+    table_column(&t, "TL", true);
+    table_column(&t, "LSN", true);
+    table_column(&t, "Lag", true);
+    table_column(&t, "Lease", true);
+    table_column(&t, "Raft", false);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        status_row(&t, json_array_get(members, i), has_color);
+    }
+    table_print(&t, to);
+    print_declaration(picture, to);
+    print_reign(picture, to);
+    print_sync(picture, to);
+    print_mile(picture, to);
+    render_tags(picture, to);
+    render_backups(picture, to);
+    render_drift(picture, to);
+    render_pending(picture, to);
+    render_schedules(picture, to);
+    render_sick(picture, to);
+    render_level(picture, false, to);
+    render_upgrade(picture, false, to);
+    if (!json_is_boolean(json_object_get(picture, "is_paused"))) {
+        (void)fputs("Paused: ?\n", to);
+    } else if (picture_bool(picture, "is_paused")) {
+        (void)fputs("Paused: no failover or switchover; hactl resume ends it\n", to);
+    }
+}
+
+void
+render_certificates(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *problem = picture_text(page, "agent.certificate_problem");
+
+        if (problem[0] != 0) {
+            (void)fprintf(to,
+                          "Certificate: %s: %s (rule %d)\n",
+                          picture_word(page, "agent.node"),
+                          problem,
+                          RULE_CERTIFICATE_PROBLEM);
+        }
+    }
+}
+
+void
+render_members(const json_t *picture, FILE *to)
+{
+    struct table t;
+    const json_t *members = list_of(picture, "members");
+    char title[96];
+
+    title_of(picture, title, sizeof title);
+    table_init(&t, title);
+    table_column(&t, "Member", false);
+    table_column(&t, "Host", false);
+    table_column(&t, "Kind", false);
+    table_column(&t, "Id", false);
+    table_column(&t, "Raft", false);
+    table_column(&t, "Heard", true);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        table_row(&t, NULL);
+        table_cell(&t, 0, "%s", picture_word(m, "name"));
+        table_cell(&t, 1, "%s", picture_word(m, "address"));
+        table_cell(&t, 2, "%s", picture_bool(m, "is_reader") ? "reader" : picture_word(m, "kind"));
+        table_cell(&t, 3, "%s", picture_word(m, "id"));
+        table_cell(&t, 4, "%s", picture_text(m, "raft_role"));
+        if (picture_bool(m, "is_self")) {
+            table_cell(&t, 5, "asked");
+        } else if (picture_is_unwatched(m)) {
+            table_cell(&t, 5, "elsewhere");
+        } else if (json_object_get(m, "age_ms") == NULL) {
+            table_cell(&t, 5, "never");
+        } else {
+            table_cell(&t, 5, "%lld ms ago", (long long)picture_int(m, "age_ms"));
+        }
+    }
+    table_print(&t, to);
+}
+
+/* ---- topology ---- */
+
+static void
+print_below(const json_t *members, const char *upstream, unsigned depth, size_t *n_left, FILE *to)
+{
+    for (size_t i = 0; i < json_array_size(members) && depth < 9 && *n_left > 0; i++) {
+        const json_t *m = json_array_get(members, i);
+        const bool is_root = upstream[0] == 0;
+        const char *from = picture_bool(m, "is_streaming") ? picture_text(m, "upstream") : "";
+
+        if (is_root ? !is_head(m) : strcmp(from, upstream) != 0) {
+            continue;
+        }
+        (void)fprintf(to,
+                      "%*s%s%s (%s) %s\n",
+                      (int)depth * 2,
+                      "",
+                      depth == 0 ? "" : "+ ",
+                      picture_word(m, "name"),
+                      picture_word(m, "address"),
+                      depth == 0 ? picture_text(m, "role") : "streaming");
+        --*n_left;
+        print_below(members, picture_text(m, "address"), depth + 1, n_left, to);
+    }
+}
+
+void
+render_topology(const json_t *picture, FILE *to)
+{
+    const json_t *members = list_of(picture, "members");
+    size_t n_left = TOPOLOGY_LINES_MAX; /* members that stream in a circle would multiply */
+
+    print_below(members, "", 0, &n_left, to);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (!is_head(m) && !picture_bool(m, "is_streaming")) {
+            (void)fprintf(to,
+                          "- %s (%s) %s, %s\n",
+                          picture_word(m, "name"),
+                          picture_word(m, "address"),
+                          picture_word(m, "role"),
+                          picture_word(m, "state"));
+        }
+    }
+}
+
+/* ---- history and reasons ---- */
+
+void
+render_history(const json_t *page, FILE *to)
+{
+    struct table t;
+    const json_t *reigns = list_of(page, "reigns");
+
+    table_init(&t, "Reigns");
+    table_column(&t, "Reign", true);
+    table_column(&t, "Holder", false);
+    table_column(&t, "Since", false);
+    table_column(&t, "TL", true);
+    table_column(&t, "Fork LSN", true);
+    table_column(&t, "Why", false);
+    for (size_t i = 0; i < json_array_size(reigns); i++) {
+        const json_t *r = json_array_get(reigns, i);
+        const char *name = picture_text(r, "holder_name");
+
+        table_row(&t, NULL);
+        table_cell(&t, 0, "%s", picture_number(r, "reign"));
+        table_cell(&t, 1, "%s", name[0] != 0 ? name : picture_text(r, "holder"));
+        table_cell(&t, 2, "%.19s", picture_word(r, "since"));
+        if (picture_int(r, "timeline") > 0) {
+            table_cell(&t, 3, "%lld", (long long)picture_int(r, "timeline"));
+        }
+        table_cell(&t, 4, "%s", picture_text(r, "fork_lsn"));
+        if (picture_int(r, "left_bytes") > 0 || picture_int(r, "carried_bytes") > 0) {
+            table_cell(&t,
+                       5,
+                       "%s (last mile: %lld bytes carried, %lld left behind)",
+                       picture_text(r, "why"),
+                       (long long)picture_int(r, "carried_bytes"),
+                       (long long)picture_int(r, "left_bytes"));
+        } else {
+            table_cell(&t, 5, "%s", picture_text(r, "why"));
+        }
+    }
+    table_print(&t, to);
+}
+
+/* What an operator has to do by a rule; agents of older versions do not say it. */
+static void
+print_to_do(const json_t *page, const char *path, FILE *to)
+{
+    const char *text = picture_text(page, path);
+
+    if (text[0] != 0) {
+        (void)fprintf(to, "  what to do: %s\n", text);
+    }
+}
+
+void
+render_explain(const json_t *page, FILE *to)
+{
+    (void)fprintf(to,
+                  "%s (%s): %s, %s\n  rule %s: %s\n",
+                  picture_word(page, "agent.node"),
+                  picture_word(page, "agent.address"),
+                  picture_word(page, "role"),
+                  picture_word(page, "state"),
+                  picture_number(page, "rule"),
+                  picture_word(page, "why"));
+    print_to_do(page, "do", to);
+    if (strcmp(picture_text(page, "operation"), "none") != 0) {
+        (void)fprintf(to,
+                      "  PostgreSQL: %s for %s ms\n",
+                      picture_word(page, "operation"),
+                      picture_number(page, "operation_ms"));
+    }
+    if (picture_bool(page, "has_lease")) {
+        (void)fprintf(to, "  lease: %lld ms left\n", (long long)picture_int(page, "lease_left_ms"));
+    }
+    if (picture_int(page, "promise.left_ms") > 0) {
+        (void)fprintf(to,
+                      "  promised reign %lld to %s for %lld ms more\n",
+                      (long long)picture_int(page, "promise.reign"),
+                      picture_text(page, "promise.holder"),
+                      (long long)picture_int(page, "promise.left_ms"));
+    }
+    if (picture_int(page, "promise.quiet_ms") > 0) {
+        (void)fprintf(to,
+                      "  started recently: grants no new reign for %lld ms\n",
+                      (long long)picture_int(page, "promise.quiet_ms"));
+    }
+    if (picture_bool(page, "governor.is_here")) {
+        (void)fprintf(to,
+                      "  governor, rule %s: %s\n",
+                      picture_number(page, "governor.rule"),
+                      picture_word(page, "governor.why"));
+        print_to_do(page, "governor.do", to);
+    }
+}
+
+void
+render_explain_all(const json_t *picture, FILE *to)
+{
+    struct table t;
+    const json_t *members = list_of(picture, "members");
+
+    table_init(&t, "What each agent does");
+    table_column(&t, "Member", false);
+    table_column(&t, "Role", false);
+    table_column(&t, "Rule", true);
+    table_column(&t, "Why", false);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        table_row(&t, NULL);
+        table_cell(&t, 0, "%s", picture_word(m, "name"));
+        table_cell(&t, 1, "%s", picture_word(m, "role"));
+        if (picture_int(m, "rule") > 0) {
+            table_cell(&t, 2, "%lld", (long long)picture_int(m, "rule"));
+        }
+        table_cell(&t,
+                   3,
+                   "%s",
+                   picture_bool(m, "is_fresh") ? picture_text(m, "why")
+                   : picture_is_unwatched(m)   ? "ask the primary's agent"
+                                               : "it does not answer");
+    }
+    table_print(&t, to);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (picture_bool(m, "is_fresh") && picture_text(m, "do")[0] != 0) {
+            (void)fprintf(
+                to, "What to do for %s: %s\n", picture_text(m, "name"), picture_text(m, "do"));
+        }
+    }
+}
+
+void
+render_json(const json_t *json, FILE *to)
+{
+    (void)json_dumpf(json, to, JSON_INDENT(2));
+    (void)fputc('\n', to);
+}

@@ -1,0 +1,43 @@
+/*
+ * render.h - the answers as people read them. Pure: the same JSON gives the same text.
+ */
+#ifndef HA_TOOLS_RENDER_H
+#define HA_TOOLS_RENDER_H
+
+#include "tools/hactl/common/picture.h"
+
+void render_json(const json_t *json, FILE *to);
+void render_audit(const json_t *records, FILE *to); /* render_audit.c */
+void render_audit_problems(const struct answers *answers, FILE *to);
+
+/* A line for each agent that has refused lines of pg_hba or pg_ident. Returns how many. */
+size_t render_access_problems(const struct answers *answers, FILE *to);
+
+/* A line for each role or database that the primary has not been able to make as declared. */
+void render_catalog_problems(const struct answers *answers, FILE *to);
+void render_status(const json_t *picture, bool has_color, FILE *to);
+/* Lines of the status, which hactl doctor shows too. Each prints nothing if there is nothing. */
+void render_drift(const json_t *picture, FILE *to); /* but "Drift: none" */
+void render_pending(const json_t *picture, FILE *to);
+void render_schedules(const json_t *picture, FILE *to);
+void render_backups(const json_t *picture, FILE *to);
+void render_sick(const json_t *picture, FILE *to);
+void render_restart_waits(const struct answers *answers, FILE *to);
+void render_secrets(const struct answers *answers, FILE *to);
+/* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */
+void render_level(const json_t *picture, bool is_whole, FILE *to); /* level.c */
+void render_levels(const json_t *picture, FILE *to);               /* of each member */
+void render_certificates(const struct answers *answers, FILE *to); /* each knows only its own */
+/* render_tags.c: lines with the members' tags and the pinned settings, where there are any. */
+void render_tags(const json_t *picture, FILE *to);
+void render_tag_value(const json_t *value, char *out, size_t size);
+void render_settings_problems(const struct answers *answers, FILE *to); /* each knows its own */
+/* render_upgrade.c: one line; unless `is_whole`, only while something is left to do. */
+void render_upgrade(const json_t *picture, bool is_whole, FILE *to);
+void render_members(const json_t *picture, FILE *to);
+void render_topology(const json_t *picture, FILE *to);
+void render_history(const json_t *page, FILE *to);
+void render_explain(const json_t *page, FILE *to);        /* one agent's /hawser/explain */
+void render_explain_all(const json_t *picture, FILE *to); /* everybody's rule and why */
+
+#endif

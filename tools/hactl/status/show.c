@@ -1,0 +1,473 @@
+/*
+ * The verbs that only ask.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/hactl/common/environment.h"
+#include "tools/hactl/common/selection.h"
+#include "tools/hactl/common/stranger.h"
+#include "tools/hactl/gateway/uri.h"
+#include "tools/hactl/log/story.h"
+#include "tools/hactl/site/site.h"
+#include "tools/hactl/status/advice.h"
+#include "tools/hactl/status/list.h"
+#include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
+
+/* Agents that answer, but not as members yet: they say what they wait for. */
+static void
+tell_waiting(const struct context *c, const struct answers *answers)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        if (answers->at[i].status >= 400) {
+            (void)fprintf(
+                c->err, "hactl: %s: %s\n", answers->at[i].url, stranger_reason(c, &answers->at[i]));
+        }
+    }
+}
+
+/* Asks all; the best picture, or NULL after it has told why not. */
+static const json_t *
+ask(const struct context *c, struct answers *answers)
+{
+    const json_t *best;
+
+    client_ask_all(&c->agents, "/hawser/status", answers);
+    best = picture_best(answers);
+    if (best == NULL) {
+        (void)hactl_unreachable(c, answers);
+    }
+    return best;
+}
+
+/* Why there is no primary, and what to type; false when there is one. */
+static bool
+advise(const struct answers *answers, const json_t *best, struct advice *out)
+{
+    struct advice_words words;
+
+    environment_words(&words);
+    return advice_make(answers, best, &words, out);
+}
+
+static enum exit_status
+no_primary(const struct context *c, const struct answers *answers, const json_t *best)
+{
+    struct advice advice;
+
+    if (advise(answers, best, &advice)) {
+        (void)fprintf(c->err, "hactl: no primary, writes wait: %s. %s\n", advice.why, advice.act);
+    } else {
+        (void)fputs("hactl: no primary: this cluster follows another one\n", c->err);
+    }
+    return EXIT_NO;
+}
+
+/* The picture with why there is no primary, and what to do. */
+static void
+print_advised(const struct context *c, const json_t *best, const struct advice *advice)
+{
+    json_t *copy = json_deep_copy(best);
+
+    (void)json_object_set_new(
+        copy, "no_primary", json_pack("{s:s, s:s}", "why", advice->why, "do", advice->act));
+    render_json(copy, c->out);
+    json_decref(copy);
+}
+
+enum exit_status
+verb_leader(struct context *c)
+{
+    enum exit_status status = EXIT_UNREACHABLE;
+    struct answers answers;
+    const json_t *best = ask(c, &answers);
+
+    if (best != NULL) {
+        const char *leader = picture_leader(best);
+
+        if (c->options.is_json) {
+            struct advice advice;
+            json_t *o;
+
+            (void)advise(&answers, best, &advice); /* empty texts where there is a primary */
+            o = json_pack("{s:o, s:I, s:I, s:s, s:s}",
+                          "leader",
+                          leader[0] == 0 ? json_null() : json_string(leader),
+                          "reign",
+                          (json_int_t)picture_int(best, "reign.reign"),
+                          "lease_left_ms",
+                          (json_int_t)picture_int(best, "lease_left_ms"),
+                          "why",
+                          advice.why,
+                          "do",
+                          advice.act);
+            render_json(o, c->out);
+            json_decref(o);
+        } else if (leader[0] != 0) {
+            (void)fprintf(c->out, "%s\n", leader);
+        }
+        status = leader[0] != 0 ? EXIT_YES : no_primary(c, &answers, best);
+    }
+    answers_free(&answers);
+    return status;
+}
+
+/* The worst comes first: nobody takes writes. */
+static void
+print_head(const struct context *c, const struct advice *advice)
+{
+    (void)fprintf(c->out,
+                  "%sNo primary, writes wait: %s. %s%s\n",
+                  c->has_color ? "\x1b[31;1m" : "",
+                  advice->why,
+                  advice->act,
+                  c->has_color ? "\x1b[0m" : "");
+}
+
+/* Next to that: what if the primary died now? An agent of an earlier version does not say. */
+static enum exit_status
+judge_readiness(const struct context *c, const json_t *best)
+{
+    const json_t *readiness = json_object_get(best, "readiness");
+    const bool is_bad = json_is_false(json_object_get(readiness, "is_ready"));
+    const bool is_colored = is_bad && c->has_color;
+
+    if (!c->options.is_json && !is_bad && !picture_bool(readiness, "is_ready")) {
+        (void)fputs("Whether a failover would work: ?\n", c->out);
+    } else if (!c->options.is_json) {
+        (void)fprintf(c->out,
+                      "%s%s for a failover: %s%s\n",
+                      is_colored ? "\x1b[33;1m" : "",
+                      is_bad ? "NOT READY" : "Ready",
+                      picture_word(readiness, "text"),
+                      is_colored ? "\x1b[0m" : "");
+    }
+    return is_bad ? EXIT_NOT_READY : EXIT_YES;
+}
+
+/* Asks, and shows the cluster one way or another; EXIT_NO while it has no primary. */
+static enum exit_status
+show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to), bool has_verdict)
+{
+    enum exit_status status = EXIT_UNREACHABLE;
+    struct answers answers;
+    struct advice advice;
+    const json_t *best = ask(c, &answers);
+
+    if (best != NULL) {
+        const bool is_lost = advise(&answers, best, &advice);
+
+        status = is_lost ? EXIT_NO : has_verdict ? judge_readiness(c, best) : EXIT_YES;
+        if (is_lost && c->options.is_json) {
+            print_advised(c, best, &advice);
+        } else if (c->options.is_json) {
+            render_json(best, c->out);
+        } else {
+            if (is_lost) {
+                print_head(c, &advice);
+            }
+            render(best, c->out);
+            render_certificates(&answers, c->out);
+            site_print(&answers, best, c->out);
+            render_settings_problems(&answers, c->out);
+            render_audit_problems(&answers, c->out);
+            story_print_hook_problems(&answers, c->out);
+            (void)render_access_problems(&answers, c->out);
+            render_catalog_problems(&answers, c->out);
+            render_secrets(&answers, c->out);
+            render_restart_waits(&answers, c->out);
+            tell_waiting(c, &answers);
+        }
+    }
+    answers_free(&answers);
+    return status;
+}
+
+/* Asks, and shows what the best picture says of something else than the primary. */
+static enum exit_status
+show(struct context *c, void (*render)(const json_t *picture, FILE *to))
+{
+    struct answers answers;
+    const json_t *best = ask(c, &answers);
+
+    if (best != NULL && c->options.is_json) {
+        render_json(best, c->out);
+    } else if (best != NULL) {
+        render(best, c->out);
+        tell_waiting(c, &answers);
+    }
+    answers_free(&answers);
+    return best == NULL ? EXIT_UNREACHABLE : EXIT_YES;
+}
+
+static void
+render_plain_status(const json_t *picture, FILE *to)
+{
+    render_status(picture, false, to);
+}
+
+static void
+render_colored_status(const json_t *picture, FILE *to)
+{
+    render_status(picture, true, to);
+}
+
+enum exit_status
+verb_status(struct context *c)
+{
+    return show_cluster(c, c->has_color ? render_colored_status : render_plain_status, true);
+}
+
+static void
+render_guarantee(const json_t *picture, FILE *to)
+{
+    (void)fprintf(to, "%s\n", picture_word(picture, "sync.guarantee"));
+}
+
+enum exit_status
+verb_guarantee(struct context *c)
+{
+    return show(c, render_guarantee);
+}
+
+enum exit_status
+verb_members(struct context *c)
+{
+    return show(c, render_members);
+}
+
+enum exit_status
+verb_topology(struct context *c)
+{
+    return show_cluster(c, render_topology, false);
+}
+
+/* Of the histories, the one that goes on longest. */
+enum exit_status
+verb_history(struct context *c)
+{
+    struct answers answers;
+    const json_t *best = NULL;
+    enum exit_status status = EXIT_YES;
+    int64_t newest = -1;
+
+    if (c->options.format != FORMAT_UNSAID) {
+        return list_history(c);
+    }
+    client_ask_all(&c->agents, "/hawser/history", &answers);
+    for (size_t i = 0; i < answers.n; i++) {
+        const json_t *reigns = json_object_get(answers.at[i].json, "reigns");
+        const size_t n = json_array_size(reigns);
+        const int64_t last = n == 0 ? 0 : picture_int(json_array_get(reigns, n - 1), "reign");
+
+        if (json_is_array(reigns) && last > newest) {
+            best = answers.at[i].json;
+            newest = last;
+        }
+    }
+    if (best == NULL) {
+        status = hactl_unreachable(c, &answers);
+    } else if (c->options.is_json) {
+        render_json(best, c->out);
+    } else {
+        render_history(best, c->out);
+    }
+    answers_free(&answers);
+    return status;
+}
+
+/* The very agent is asked: what others know of it may be old. */
+static enum exit_status
+explain_node(struct context *c, const char *who)
+{
+    enum exit_status status = EXIT_UNREACHABLE;
+    struct answers answers;
+
+    client_ask_all(&c->agents, "/hawser/explain", &answers);
+    for (size_t i = 0; i < answers.n && status != EXIT_YES; i++) {
+        const json_t *page = answers.at[i].json;
+
+        if (strcmp(picture_text(page, "agent.address"), who) != 0 &&
+            strcmp(picture_text(page, "agent.node"), who) != 0) {
+            continue;
+        }
+        if (c->options.is_json) {
+            render_json(page, c->out);
+        } else {
+            render_explain(page, c->out);
+        }
+        status = EXIT_YES;
+    }
+    for (size_t i = 0; i < answers.n && status == EXIT_UNREACHABLE; i++) {
+        if (stranger_knows_not(&answers.at[i])) { /* it may be the one */
+            status = hactl_unreachable(c, &answers);
+        }
+    }
+    if (status == EXIT_UNREACHABLE) {
+        (void)fprintf(c->err, "hactl: the agent of %s does not answer\n", who);
+    }
+    answers_free(&answers);
+    return status;
+}
+
+enum exit_status
+verb_explain(struct context *c)
+{
+    struct answers answers;
+    const json_t *best;
+
+    if (c->options.n_words == 1) {
+        return explain_node(c, c->options.words[0]);
+    }
+    best = ask(c, &answers);
+    if (best != NULL && c->options.is_json) {
+        render_json(best, c->out);
+    } else if (best != NULL) {
+        const char *to_do = picture_text(picture_governor(&answers), "governor.do");
+        struct advice advice;
+        char why[320];
+
+        if (advise(&answers, best, &advice)) {
+            print_head(c, &advice);
+        }
+        render_explain_all(best, c->out);
+        picture_reason(&answers, best, why, sizeof why);
+        (void)fprintf(c->out, "Governor: %s\n", why);
+        if (to_do[0] != 0) {
+            (void)fprintf(c->out, "What to do: %s\n", to_do);
+        }
+    }
+    answers_free(&answers);
+    return best == NULL ? EXIT_UNREACHABLE : EXIT_YES;
+}
+
+enum exit_status
+verb_version(struct context *c)
+{
+    struct answers answers;
+    json_t *agents = json_object();
+    json_t *o = json_pack("{s:s}", "hactl", HAWSER_VERSION);
+
+    client_ask_all(&c->agents, "/hawser/status", &answers);
+    if (!c->options.is_json) {
+        (void)fprintf(c->out, "hactl %s\n", HAWSER_VERSION);
+    }
+    for (size_t i = 0; i < answers.n; i++) {
+        const char *version = picture_text(answers.at[i].json, "agent.version");
+        const char *at = picture_text(answers.at[i].json, "agent.address");
+
+        if (version[0] != 0) {
+            (void)json_object_set_new(agents, at, json_string(version));
+            if (!c->options.is_json) {
+                (void)fprintf(c->out, "agent %s at %s\n", version, at);
+            }
+        }
+    }
+    (void)json_object_set_new(o, "agents", agents);
+    if (c->options.is_json) {
+        render_json(o, c->out);
+    }
+    json_decref(o);
+    answers_free(&answers);
+    return EXIT_YES;
+}
+
+/* ---- where to connect ---- */
+
+/* Port 0 is no place to connect to. */
+static enum exit_status
+require_port(const struct context *c, const json_t *picture)
+{
+    if (picture_int(picture, "port_database") > 0) {
+        return EXIT_YES;
+    }
+    (void)fprintf(
+        c->err,
+        "hactl: the agent, of version %s, does not say the port of the databases to hactl "
+        "%s: use the hactl of its image\n",
+        picture_word(picture, "agent.version"),
+        HAWSER_VERSION);
+    return EXIT_UNREACHABLE;
+}
+
+enum exit_status
+verb_dsn(struct context *c)
+{
+    enum exit_status status = EXIT_UNREACHABLE;
+    struct answers answers;
+    const json_t *best = ask(c, &answers);
+    const bool is_chosen = c->options.role != NULL || c->options.member != NULL;
+    struct err err = {0};
+    const json_t *member = is_chosen                 ? selection_one(&c->options, best, &err)
+                           : c->options.is_read_only ? picture_best_standby(best)
+                                                     : NULL;
+
+    if (best != NULL && is_chosen && member == NULL) {
+        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        status = err.code == HA_EINVAL ? EXIT_USAGE : EXIT_NO;
+    } else if (best != NULL) {
+        const char *leader =
+            member != NULL ? picture_text(member, "address") : picture_leader(best);
+        const long long port = picture_int(best, "port_database");
+
+        status = leader[0] == 0 ? no_primary(c, &answers, best) : require_port(c, best);
+        if (leader[strspn(leader, "0123456789abcdef.:")] != 0) { /* it could add parameters */
+            (void)fprintf(c->err, "hactl: the agents name a server that has no IP address\n");
+            status = EXIT_UNREACHABLE;
+        }
+        if (status == EXIT_YES && c->options.is_json) {
+            json_t *o = json_pack("{s:s, s:I}", "host", leader, "port", (json_int_t)port);
+
+            render_json(o, c->out);
+            json_decref(o);
+        } else if (status == EXIT_YES) {
+            (void)fprintf(c->out, "host=%s port=%lld\n", leader, port);
+        }
+    }
+    answers_free(&answers);
+    return status;
+}
+
+static enum exit_status
+print_uri(const struct context *c, const json_t *best)
+{
+    struct uri_options options = c->options.uri;
+
+    environment_login(&options);
+    char *uri = uri_make(best, &options, c->options.is_read_only);
+    if (uri == NULL) {
+        (void)fprintf(c->err, "hactl: the agents name no database member\n");
+        return EXIT_UNREACHABLE;
+    }
+    if (c->options.is_json) {
+        json_t *o = json_pack("{s:s}", "uri", uri);
+
+        render_json(o, c->out);
+        json_decref(o);
+    } else {
+        (void)fprintf(c->out, "%s\n", uri);
+    }
+    free(uri);
+    return EXIT_YES;
+}
+
+enum exit_status
+verb_uri(struct context *c)
+{
+    struct answers answers;
+    struct err err = {0};
+
+    if (uri_check(&c->options.uri, &err) != HA_OK) {
+        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        return EXIT_USAGE;
+    }
+    const json_t *best = ask(c, &answers);
+    enum exit_status status = best == NULL ? EXIT_UNREACHABLE : require_port(c, best);
+
+    if (status == EXIT_YES) {
+        status = print_uri(c, best);
+    }
+    answers_free(&answers);
+    return status;
+}

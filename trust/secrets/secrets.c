@@ -1,0 +1,402 @@
+#include "trust/secrets/secrets.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "trust/secrets/key.h"
+#include "trust/secrets/secret_derive.h"
+#include "trust/secrets/secret_strength.h"
+
+/* A guess of a key can be tried against one recorded message, at the speed of a hash. A guess of a
+ * password costs a login, or scrypt. */
+#define KEY_BITS 80
+#define PASSWORD_BITS 40
+#define VARIABLE_MAX 48
+#define SOURCE_MAX (VARIABLE_MAX + SECRET_PATH_MAX)
+
+static const struct {
+    const char *name;
+    const char *variable;
+    unsigned least_bits;
+} PURPOSES[SECRET_COUNT] = {
+    [SECRET_SUPERUSER] = {"superuser", "POSTGRES_PASSWORD", PASSWORD_BITS},
+    [SECRET_CLUSTER] = {"cluster", "HA_CLUSTER_SECRET", KEY_BITS},
+    [SECRET_OBSERVER] = {"observer", "HA_OBSERVER_SECRET", KEY_BITS},
+    [SECRET_OPERATOR] = {"operator", "HA_OPERATOR_SECRET", KEY_BITS},
+    [SECRET_BREAKGLASS] = {"breakglass", "HA_BREAKGLASS_SECRET", KEY_BITS},
+    [SECRET_POOLER] = {"pooler", "HA_POOLER_SECRET", KEY_BITS},
+    [SECRET_REPLICATION] = {"replication", "REPLICATION_PASSWORD", PASSWORD_BITS},
+    [SECRET_PCP] = {"pcp", "PCP_PASSWORD", KEY_BITS}, /* PCP sends an MD5 hash of it */
+};
+
+static const char *const SUFFIXES[SECRET_GENERATIONS] = {"", "_OTHER"};
+
+const char *
+secrets_variable(enum secret_purpose purpose)
+{
+    return PURPOSES[purpose].variable;
+}
+
+const char *
+secrets_name(enum secret_purpose purpose)
+{
+    return PURPOSES[purpose].name;
+}
+
+static bool
+is_same(const struct secret_text *a, const struct secret_text *b)
+{
+    return a->len == b->len && memcmp(a->bytes, b->bytes, a->len) == 0;
+}
+
+/* How a message names one generation: the variable, and the file if there is one. */
+static const char *
+source_of(const struct secrets *s, unsigned p, unsigned g, char out[SOURCE_MAX])
+{
+    const char *path = s->of[p].paths[g];
+
+    (void)snprintf(out,
+                   SOURCE_MAX,
+                   "%s%s%s%s",
+                   PURPOSES[p].variable,
+                   SUFFIXES[g],
+                   path[0] != 0 ? "_FILE=" : "",
+                   path);
+    return out;
+}
+
+/* ---- what the environment says ---- */
+
+static const char *
+get(secrets_env_fn env, const char *name, const char *suffix)
+{
+    char variable[VARIABLE_MAX];
+
+    (void)snprintf(variable, sizeof variable, "%s%s", name, suffix);
+    const char *value = env(variable);
+    return value == NULL || value[0] == 0 ? NULL : value;
+}
+
+static int
+find_legacy(struct secrets *s, secrets_env_fn env, struct err *err)
+{
+    static const char *const WORDS[] = {"off", "use", "accept"};
+    const char *value = get(env, "HA_LEGACY_SECRETS", "");
+
+    for (unsigned i = 0; i < HA_COUNT_OF(WORDS); i++) {
+        if (value == NULL || strcmp(value, WORDS[i]) == 0) {
+            s->legacy = (enum secrets_legacy)i;
+            return HA_OK;
+        }
+    }
+    return err_set(
+        err, HA_EINVAL, "HA_LEGACY_SECRETS=%.40s: unknown; allowed: off, use, accept", value);
+}
+
+static int
+guard_process(secrets_env_fn env, struct err *err)
+{
+    const char *value = get(env, "HA_CORE_DUMPS", "");
+
+    if (value == NULL || strcmp(value, "off") == 0) {
+        key_guard_process();
+    } else if (strcmp(value, "on") != 0) {
+        return err_set(err, HA_EINVAL, "HA_CORE_DUMPS=%.40s: unknown; allowed: off, on", value);
+    }
+    return HA_OK;
+}
+
+static int
+find(struct secret *secret, const char *variable, secrets_env_fn env, struct err *err)
+{
+    static const char OTHER[] = ".other";
+    const size_t longest = SECRET_PATH_MAX - sizeof OTHER;
+    const char *value = get(env, variable, "");
+    const char *path = get(env, variable, "_FILE");
+    const char *other = get(env, variable, "_OTHER_FILE");
+
+    if ((path != NULL && strlen(path) > longest) || (other != NULL && strlen(other) > longest)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s_FILE or %s_OTHER_FILE: too long; allowed: a path of %zu characters",
+                       variable,
+                       variable,
+                       longest);
+    }
+    if (path != NULL) {
+        (void)snprintf(secret->paths[SECRET_USED], SECRET_PATH_MAX, "%s", path);
+        (void)snprintf(secret->paths[SECRET_OTHER], SECRET_PATH_MAX, "%s%s", path, OTHER);
+    }
+    if (other != NULL) {
+        (void)snprintf(secret->paths[SECRET_OTHER], SECRET_PATH_MAX, "%s", other);
+    }
+    secret->is_given = value != NULL || path != NULL;
+    return value == NULL
+               ? HA_OK
+               : secret_text_read(variable, value, path, &secret->generations[SECRET_USED], err);
+}
+
+/* Backwards, so that what a secret is derived from is known to be wanted when its turn comes. */
+static int
+find_all(struct secrets *s, secrets_env_fn env, struct err *err)
+{
+    int rc = find_legacy(s, env, err);
+
+    for (unsigned p = SECRET_COUNT; rc == HA_OK && p-- > 0;) {
+        if ((s->wanted & SECRET_BIT(p)) == 0) {
+            continue;
+        }
+        rc = find(&s->of[p], PURPOSES[p].variable, env, err);
+        if (!s->of[p].is_given || (p == SECRET_CLUSTER && s->legacy == SECRETS_LEGACY_ACCEPT)) {
+            s->wanted |= SECRET_BIT(p > SECRET_CLUSTER ? SECRET_CLUSTER : SECRET_SUPERUSER);
+        }
+    }
+    return rc;
+}
+
+/* ---- reading and judging ---- */
+
+/* The file is usually absent, so whoever may create one in its directory could choose a secret. */
+static int
+check_owner_of_other(const struct secret *secret, const char *name, struct err *err)
+{
+    const char *path = secret->paths[SECRET_OTHER];
+    struct stat other;
+    struct stat used;
+
+    if (lstat(path, &other) != 0) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s_FILE=%s: %s; allowed: a file that can be read, or none",
+                       name,
+                       path,
+                       strerror(errno));
+    }
+    if (other.st_uid == 0 || other.st_uid == geteuid() ||
+        (stat(secret->paths[SECRET_USED], &used) == 0 && used.st_uid == other.st_uid)) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "%s_FILE=%s: it belongs to user id %u; allowed: root, or the owner of the first "
+                   "generation's file",
+                   name,
+                   path,
+                   (unsigned)other.st_uid);
+}
+
+/* Afterwards the generation is what was given, or empty. */
+static int
+load(struct secret *secret, unsigned p, unsigned g, struct err *err)
+{
+    const char *path = secret->paths[g];
+    char name[VARIABLE_MAX];
+    struct stat st;
+
+    if (g == SECRET_USED && secret->is_given && path[0] == 0) {
+        return HA_OK; /* the value of a variable cannot change */
+    }
+    key_wipe(&secret->generations[g], sizeof secret->generations[g]);
+    if (path[0] == 0 || (g == SECRET_OTHER && stat(path, &st) != 0 && errno == ENOENT)) {
+        return HA_OK;
+    }
+    (void)snprintf(name, sizeof name, "%s%s", PURPOSES[p].variable, SUFFIXES[g]);
+    if (g == SECRET_OTHER && check_owner_of_other(secret, name, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    return secret_text_read(name, NULL, path, &secret->generations[g], err);
+}
+
+static int
+judge(const struct secrets *s, unsigned p, unsigned g, struct err *err)
+{
+    const struct secret_text *text = &s->of[p].generations[g];
+    char source[SOURCE_MAX];
+
+    if (text->len == 0 || s->legacy != SECRETS_LEGACY_OFF) {
+        return HA_OK;
+    }
+    if (secret_strength_bits(text->bytes) < PURPOSES[p].least_bits) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s: too weak; allowed: a text with at least %u bits of chance, such as the "
+                       "output of `openssl rand -hex 24` (for a cluster that already runs with it: "
+                       "HA_LEGACY_SECRETS=use)",
+                       source_of(s, p, g, source),
+                       PURPOSES[p].least_bits);
+    }
+    for (unsigned before = 0; before < p; before++) {
+        if (is_same(text, &s->of[before].generations[SECRET_USED]) ||
+            is_same(text, &s->of[before].generations[SECRET_OTHER])) {
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s: the same as %s; allowed: a separate secret for each purpose (for "
+                           "a cluster that already runs with it: HA_LEGACY_SECRETS=use)",
+                           source_of(s, p, g, source),
+                           PURPOSES[before].variable);
+        }
+    }
+    return HA_OK;
+}
+
+/* `before` saves the time of scrypt where the password has not changed; it may be NULL. */
+static int
+derive_cluster(struct secrets *s, const struct secrets *before, unsigned g)
+{
+    const struct secret_text *passwords = s->of[SECRET_SUPERUSER].generations;
+    struct secret *cluster = &s->of[SECRET_CLUSTER];
+
+    if (g == SECRET_OTHER && s->legacy == SECRETS_LEGACY_ACCEPT && passwords[SECRET_USED].len > 0) {
+        return secret_derive_legacy(&passwords[SECRET_USED], &cluster->generations[g]);
+    }
+    if (cluster->is_given || passwords[g].len == 0) {
+        return HA_OK;
+    }
+    if (s->legacy == SECRETS_LEGACY_USE) {
+        return secret_derive_legacy(&passwords[g], &cluster->generations[g]);
+    }
+    if (g == SECRET_USED && before != NULL &&
+        is_same(&passwords[g], &before->of[SECRET_SUPERUSER].generations[g])) {
+        cluster->generations[g] = before->of[SECRET_CLUSTER].generations[g];
+        return HA_OK;
+    }
+    return secret_derive_cluster(&passwords[g], &cluster->generations[g]);
+}
+
+static int
+derive(struct secrets *s, const struct secrets *before, unsigned p, unsigned g)
+{
+    const struct secret_text *cluster = &s->of[SECRET_CLUSTER].generations[g];
+
+    if (p == SECRET_SUPERUSER || s->of[p].generations[g].len > 0) {
+        return HA_OK;
+    }
+    if (p == SECRET_CLUSTER) {
+        return derive_cluster(s, before, g);
+    }
+    return s->of[p].is_given || cluster->len == 0
+               ? HA_OK
+               : secret_derive_purpose(cluster, PURPOSES[p].name, &s->of[p].generations[g]);
+}
+
+static int
+fill(struct secrets *s, const struct secrets *before, struct err *err)
+{
+    for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        struct secret *secret = &s->of[p];
+        const struct secret_text *used = &secret->generations[SECRET_USED];
+        struct secret_text *other = &secret->generations[SECRET_OTHER];
+
+        for (unsigned g = 0; (s->wanted & SECRET_BIT(p)) != 0 && g < SECRET_GENERATIONS; g++) {
+            if (load(secret, p, g, err) != HA_OK || judge(s, p, g, err) != HA_OK) {
+                return HA_EINVAL;
+            }
+            if (derive(s, before, p, g) != HA_OK) {
+                return err_set(err,
+                               HA_EFAILED,
+                               "%s_FILE is not set, and OpenSSL cannot derive that secret (scrypt "
+                               "needs 32 MB); set it",
+                               PURPOSES[p].variable);
+            }
+        }
+        if (used->len == 0 || is_same(used, other)) {
+            key_wipe(other, sizeof *other);
+        }
+        secret->n = (unsigned)(used->len > 0) + (unsigned)(other->len > 0);
+    }
+    return HA_OK;
+}
+
+int
+secrets_read(struct secrets *out, unsigned wanted, secrets_env_fn env, struct err *err)
+{
+    int rc;
+
+    memset(out, 0, sizeof *out);
+    key_lock(out, sizeof *out);
+    out->wanted = wanted;
+    if ((rc = guard_process(env, err)) != HA_OK || (rc = find_all(out, env, err)) != HA_OK ||
+        (rc = fill(out, NULL, err)) != HA_OK) {
+        secrets_wipe(out);
+    }
+    return rc;
+}
+
+int
+secrets_read_again(struct secrets *secrets, unsigned *changed, struct err *err)
+{
+    struct secrets next = *secrets;
+    const int rc = fill(&next, secrets, err);
+
+    *changed = 0;
+    for (unsigned p = 0; rc == HA_OK && p < SECRET_COUNT; p++) {
+        for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {
+            if (!is_same(&next.of[p].generations[g], &secrets->of[p].generations[g])) {
+                *changed |= SECRET_BIT(p);
+            }
+        }
+    }
+    if (*changed != 0) {
+        *secrets = next;
+    }
+    secrets_wipe(&next);
+    return rc;
+}
+
+/* The agent is root where PostgreSQL is not: what PostgreSQL's user can read, SQL can. */
+static bool
+is_exposed(const struct stat *st)
+{
+    const bool is_open = (st->st_mode & (S_IRGRP | S_IWGRP | S_IROTH | S_IWOTH)) != 0;
+
+    return is_open || (st->st_uid != 0 && st->st_uid != geteuid());
+}
+
+void
+secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
+{
+    char source[SOURCE_MAX];
+    char text[SOURCE_MAX + 160];
+    struct stat st;
+
+    if (secrets->legacy != SECRETS_LEGACY_OFF) {
+        warn(data,
+             "HA_LEGACY_SECRETS is set: secrets that can be guessed are accepted; rotate them, "
+             "then remove the variable (docs/guide/security.md)");
+    }
+    for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {
+            if (stat(secrets->of[p].paths[g], &st) == 0 && is_exposed(&st)) {
+                (void)snprintf(
+                    text,
+                    sizeof text,
+                    "%s: other users can read it or write it (mode %04o, owner %u), perhaps "
+                    "through SQL; set mode 0400, for the user that starts this program",
+                    source_of(secrets, p, g, source),
+                    (unsigned)st.st_mode & 0777,
+                    (unsigned)st.st_uid);
+                warn(data, text);
+            }
+        }
+    }
+}
+
+unsigned
+secrets_rotating(const struct secrets *secrets)
+{
+    unsigned bits = 0;
+
+    for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        bits |= secrets->of[p].n > 1 ? SECRET_BIT(p) : 0;
+    }
+    return bits;
+}
+
+void
+secrets_wipe(struct secrets *secrets)
+{
+    key_wipe(secrets, sizeof *secrets);
+}
