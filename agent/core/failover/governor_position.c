@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/core/failover/loss.h"
 #include "agent/core/replication/copies.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/view/effects.h"
@@ -91,6 +92,10 @@ governor_is_short(struct core *core, struct effect_list *fx, const struct candid
     }
     if (has_written && lacks_lone_commits(core, to)) {
         governor_explain(core, fx, RULE_COMMITTED_ALONE);
+        return true;
+    }
+    if (has_written && loss_lacks_confirmed_wal(core, to)) {
+        governor_explain(core, fx, RULE_CONFIRMED_WAL_LOST);
         return true;
     }
     if (lags(core, fx, to)) {

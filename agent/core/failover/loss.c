@@ -31,6 +31,17 @@ is_guaranteed(const struct core *core, const struct status *writer)
             phase == SYNC_PHASE_CHANGING || phase == SYNC_PHASE_WAITING);
 }
 
+bool
+loss_lacks_confirmed_wal(const struct core *core, const struct candidate *to)
+{
+    const struct state *s = &core->state;
+    const bool has_ended_short = s->is_vacant && !s->is_opened && s->final_lsn != 0 &&
+                                 s->position.required_lsn > s->final_lsn;
+
+    return s->sync_count != 0 && has_ended_short &&
+           (to == NULL || governor_mile_lsn(core, to) < s->position.required_lsn);
+}
+
 /* A holder that keeps its reign may have gone on since it said where its WAL ends. One whose
  * timeline is not on record may have acknowledged commits there. */
 static bool
@@ -84,7 +95,7 @@ loss_judge(const struct core *core,
     }
     if (is_switchover || (to != NULL && has_last_record(core, to))) {
         out->commits = LOSS_NONE;
-    } else if (is_guaranteed(core, writer)) {
+    } else if (is_guaranteed(core, writer) && !loss_lacks_confirmed_wal(core, to)) {
         out->commits = LOSS_UNACKNOWLEDGED;
     } else {
         const uint64_t written = max_lag_written_lsn(core);

@@ -35,4 +35,8 @@ void loss_judge(const struct core *core,
                 bool is_switchover,
                 struct loss *out);
 
+/* Under synchronous commits a successor could not replay all that it had confirmed, and `to`, which
+ * may be NULL, lacks that WAL too. Acknowledged commits may be in it, so no declaration helps. */
+bool loss_lacks_confirmed_wal(const struct core *core, const struct candidate *to);
+
 #endif

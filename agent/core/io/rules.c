@@ -65,6 +65,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_LAST_RECORD_MISSING,
         RULE_BEST_COPY_STUCK,
         RULE_COMMITTED_ALONE,
+        RULE_CONFIRMED_WAL_LOST,
         RULE_NEWER_DATA_ELSEWHERE,
         RULE_SOURCE_CLOSED,
         RULE_PRIMARY_SWEPT,

@@ -144,6 +144,19 @@ is_stuck_with_more(const struct core *core, const struct candidate *c, const str
            rejoin_lsn(pg) > governor_mile_lsn(core, to);
 }
 
+/* It has followed a successor whose timeline was never recorded, so it can send nothing. What it has
+ * before that fork is the cluster's all the same. */
+static bool
+is_astray_with_more(const struct core *core, const struct candidate *c, const struct candidate *to)
+{
+    const struct state *s = &core->state;
+    const struct pg_facts *pg = &c->status->pg;
+
+    return pg->run == PG_RUN_UP && pg->is_in_recovery && pg->sysid == s->sysid &&
+           pg->timeline > s->timeline && pg->timeline_before == s->timeline &&
+           c->member->id != s->holder && pg->fork_lsn > governor_mile_lsn(core, to);
+}
+
 bool
 copies_are_awaited(struct core *core, struct effect_list *fx, const struct candidate *to)
 {
@@ -159,7 +172,7 @@ copies_are_awaited(struct core *core, struct effect_list *fx, const struct candi
             (c->member->id == state_timeline_writer(s) && governor_mile_is_waived(core, c, to))) {
             continue;
         }
-        if (is_stuck_with_more(core, c, to)) {
+        if (is_stuck_with_more(core, c, to) || is_astray_with_more(core, c, to)) {
             governor_explain(core, fx, RULE_BEST_COPY_STUCK, c->member->address);
             return true;
         }

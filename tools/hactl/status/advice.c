@@ -322,6 +322,7 @@ advise(const struct view *v, struct advice *out)
     switch (v->rule) {
     case RULE_COMMITS_UNACCOUNTED: /* a declaration cannot make up for a commit that is missing */
     case RULE_COMMITTED_ALONE:
+    case RULE_CONFIRMED_WAL_LOST:
     case RULE_ONLY_OTHER_TIMELINE:
         advise_accept(v, out);
         return;

@@ -404,6 +404,23 @@ a_successor_whose_wal_is_damaged_gives_way(void **unused)
     }
 }
 
+static void
+no_declaration_gives_up_confirmed_wal_that_is_damaged(void **unused)
+{
+    (void)unused;
+    begin(3, 0, SYNC_QUORUM, 0);
+    lab.nodes[2].is_stream_cut = true;
+    lab_run(&lab, 500);
+    lab.nodes[1].pg.is_damaged = true;
+    lab_run(&lab, 500);
+    lab_power_off(&lab, 0);
+    lab.nodes[2].is_stream_cut = false;
+    assert_waits(RULE_CONFIRMED_WAL_LOST);
+    lab_request_declare(&lab, 2, 2);
+    assert_waits(RULE_CONFIRMED_WAL_LOST);
+    accept_data_of(2);
+}
+
 /* Nothing but a promotion ends a conflict, so the damage shows only in the fork. */
 static void
 a_reign_is_not_opened_on_a_short_fork(void **unused)
@@ -521,6 +538,7 @@ main(void)
         TEST(only_an_operator_gives_up_wal_that_cannot_be_fetched),
         TEST(a_cluster_is_not_founded_on_the_older_of_two_copies),
         TEST(a_successor_whose_wal_is_damaged_gives_way),
+        TEST(no_declaration_gives_up_confirmed_wal_that_is_damaged),
         TEST(a_reign_is_not_opened_on_a_short_fork),
         TEST(sync_on_without_a_standby_promotes_none),
         TEST(a_second_failure_needs_no_operator_where_nothing_is_lost),
