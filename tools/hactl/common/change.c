@@ -584,3 +584,20 @@ verb_level(struct context *c)
     }
     return show_level(c);
 }
+
+void
+change_say_risk(struct change *ch)
+{
+    struct answers answers;
+    const json_t *best = change_asks(ch->context) ? change_look(ch, &answers, false) : NULL;
+
+    if (best == NULL) {
+        return;
+    }
+    if (picture_text(best, "at_risk")[0] != 0) {
+        (void)fprintf(ch->context->err,
+                      "At risk if the primary changes: %s\n",
+                      picture_text(best, "at_risk"));
+    }
+    answers_free(&answers);
+}

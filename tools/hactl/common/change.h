@@ -63,4 +63,7 @@ void change_url_of(const struct change *ch,
                    const char *address,
                    char url[HACTL_URL_MAX]);
 
+/* Before the question of an act that may move the primary: what that would lose, if anything. */
+void change_say_risk(struct change *ch);
+
 #endif

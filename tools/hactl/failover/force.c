@@ -114,7 +114,7 @@ force(struct context *c, bool is_failover)
     if (!change_speak_to(&ch, c->options.n_words == 1 ? c->options.words[0] : to, to)) {
         return change_report(&ch, EXIT_REFUSED, "");
     }
-    switchover_say_risk(&ch);
+    change_say_risk(&ch);
     if (!change_confirm(
             &ch, "Continue with %s, and give up the data of %s?", to, c->options.dead)) {
         return EXIT_NO;

@@ -113,23 +113,6 @@ look(struct change *ch, struct move *move)
     return is_good ? EXIT_YES : change_report(ch, EXIT_REFUSED, "");
 }
 
-void
-switchover_say_risk(struct change *ch)
-{
-    struct answers answers;
-    const json_t *best = change_asks(ch->context) ? change_look(ch, &answers, false) : NULL;
-
-    if (best == NULL) {
-        return;
-    }
-    if (picture_text(best, "at_risk")[0] != 0) {
-        (void)fprintf(ch->context->err,
-                      "At risk if the primary changes: %s\n",
-                      picture_text(best, "at_risk"));
-    }
-    answers_free(&answers);
-}
-
 enum exit_status
 verb_switchover(struct context *c)
 {

@@ -10,7 +10,4 @@ enum exit_status verb_switchover(struct context *c);
 
 struct change;
 
-/* Before the question of an act that may move the primary: what that would lose, if anything. */
-void switchover_say_risk(struct change *ch);
-
 #endif

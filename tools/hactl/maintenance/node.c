@@ -162,6 +162,9 @@ verb_reinit(struct context *c)
         (void)fputs("hactl: usage: hactl reinit [CLUSTER] NODE...: name the standby\n", c->err);
         return EXIT_USAGE;
     }
+    if (change_asks(c)) {
+        (void)fputs("Replication slots that exist only on that standby are lost.\n", c->err);
+    }
     if (!change_confirm(&ch, "Replace the data of %s with a base backup?", members.names)) {
         return EXIT_NO;
     }

@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
-#include "tools/hactl/failover/switchover.h"
 #include "tools/hactl/maintenance/node.h"
 #include "tools/hactl/maintenance/schedule.h"
 
@@ -428,7 +427,7 @@ restart(struct rolling *r, json_t *conditions)
         }
         return schedule_restarts(&r->ch, &members, conditions);
     }
-    switchover_say_risk(&r->ch);
+    change_say_risk(&r->ch);
     if (!change_confirm(&r->ch,
                         "Restart PostgreSQL on %s%s%s?",
                         o->is_any ? "one of " : "",

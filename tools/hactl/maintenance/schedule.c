@@ -1,5 +1,4 @@
 #include "tools/hactl/maintenance/schedule.h"
-#include "tools/hactl/failover/switchover.h"
 
 #include <string.h>
 
@@ -29,7 +28,7 @@ schedule_switchover(struct change *ch, const char *from, const char *to)
     timestamp_format(ch->context->options.at_s, at);
     const char *candidate = to[0] != 0 ? to : "the best standby";
 
-    switchover_say_risk(ch);
+    change_say_risk(ch);
     if (!change_confirm(ch, "Schedule a switchover to %s at %s?", candidate, at)) {
         return EXIT_NO;
     }
@@ -55,7 +54,7 @@ schedule_restarts(struct change *ch, const struct selection *members, json_t *co
     char done[400];
 
     timestamp_format(o->at_s, at);
-    switchover_say_risk(ch);
+    change_say_risk(ch);
     if (!change_confirm(ch, "Schedule a restart of %s at %s?", members->names, at)) {
         return EXIT_NO;
     }
