@@ -112,7 +112,7 @@ codec_get_span(struct codec_reader *r, size_t len)
         r->failed = true;
         return (struct codec_reader){.failed = true};
     }
-    r->at += len;
+    r->at = len == 0 ? r->at : r->at + len; /* an empty reader may have no pointer */
     r->left -= len;
     return block;
 }

@@ -24,10 +24,10 @@
 
 /* Survives a crash-restart of the server: mapped by the postmaster, inherited by fork(). */
 struct fence_shared {
-    uint64_t reign;    /* the one that was seen live on this server; 0 = none yet */
-    uint64_t refused;  /* commands that got an error */
-    uint64_t cut;      /* connections that were cut */
-    uint64_t is_ended; /* 1 when the worker has begun to end the server */
+    uint64_t reign;             /* the one that was seen live on this server; 0 = none yet */
+    uint64_t refused;           /* commands that got an error */
+    uint64_t cut;               /* connections that were cut */
+    uint64_t is_ended;          /* 1 when the worker has begun to end the server */
     uint64_t shows_unconfirmed; /* 1 when a shutdown has ended a commit's wait for standbys */
 
     /* Of the canary, which alone writes them; for the pulse page. */

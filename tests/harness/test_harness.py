@@ -140,7 +140,6 @@ def test_a_signal_leaves_no_process_namespace_mount_or_file(copy, jobs, end):
 @pytest.mark.parametrize("without, lack", [("--reuid=65534", "need root"),
                                            ("--bounding-set=-sys_admin", "allows none")])
 def test_a_machine_that_cannot_run_clusters_hears_one_sentence(place, without, lack):
-    shutil.copytree(f"{ROOT}/tools/lab", f"{place.dir}/tools/lab")
     shutil.copytree(f"{ROOT}/tools/dev", f"{place.dir}/tools/dev")  # where anybody can read it
     done = labs.run("setpriv", without, sys.executable, "-B", f"{place.dir}/tools/dev/run_tests.py",
                     check=False)

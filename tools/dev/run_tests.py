@@ -117,7 +117,12 @@ def run(args: argparse.Namespace) -> int:
                if not name.startswith(("PG", "PYTEST_XDIST"))}
         env.update(LC_ALL="C.UTF-8", PYTHONDONTWRITEBYTECODE="1", TMPDIR=str(room.path),
                    HAWSER_ROOM=str(room.path), **builds.CCACHE)
-        status = enclosure.run(pytest_command(args), env)
+        try:
+            status = enclosure.run(pytest_command(args), env)
+        finally:
+            if needs_root:  # Docker engines have control groups and a bridge outside the room
+                subprocess.call([sys.executable, "-B", "-c", "import engines; engines.sweep()"],
+                                cwd="tools/lab", start_new_session=True)
         room.keeps = status != 0 or args.keep
     if args.list and status == PYTEST_NO_TESTS:
         return 0
@@ -144,9 +149,6 @@ def main() -> int:
         return EXIT_INTERRUPTED
     finally:
         enclosure.kill_orphans()
-        if os.geteuid() == 0:  # Docker engines have control groups and a bridge outside the room
-            subprocess.call([sys.executable, "-B", "-c", "import engines; engines.sweep()"],
-                            cwd="tools/lab", start_new_session=True)
 
 
 if __name__ == "__main__":

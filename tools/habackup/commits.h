@@ -20,14 +20,14 @@ struct commits {
     uint32_t digest; /* of all of them */
     char first_time[COMMITS_TIME_MAX];
     char last_time[COMMITS_TIME_MAX];
-    uint64_t last_lsn;   /* of the last commit */
-    uint64_t record_lsn; /* of the last record of any kind; 0 = there was none */
-    uint64_t canary_lsn; /* of the canary's last record; 0 = there was none */
+    uint64_t last_lsn;    /* of the last commit */
+    uint64_t record_lsn;  /* of the last record of any kind; 0 = there was none */
+    uint64_t canary_lsn;  /* of the canary's last record; 0 = there was none */
     uint64_t restart_lsn; /* of the first shutdown checkpoint after that one; 0 = there was none */
-    json_t *listed;      /* the first ones: {xid, lsn, time, kind, relations} */
-    json_t *relations;   /* each with the number of commits that have changed its rows */
-    json_t *created;     /* the relations that this WAL makes */
-    json_t *running;     /* by transaction id: what it has changed so far */
+    json_t *listed;       /* the first ones: {xid, lsn, time, kind, relations} */
+    json_t *relations;    /* each with the number of commits that have changed its rows */
+    json_t *created;      /* the relations that this WAL makes */
+    json_t *running;      /* by transaction id: what it has changed so far */
 };
 
 /* A line of pg_waldump with TZ=UTC and LC_ALL=C; any other is ignored. */

@@ -192,6 +192,7 @@ every_machine_of_the_core_is_listed(void **unused)
 
     (void)unused;
     assert_int_equal(glob(DOCS_DIR "/../agent/core/*.h", 0, NULL, &found), 0);
+    assert_int_equal(glob(DOCS_DIR "/../agent/core/*/*.h", GLOB_APPEND, NULL, &found), 0);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         FILE *f = fopen(found.gl_pathv[i], "r");
         char line[256];
