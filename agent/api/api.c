@@ -27,13 +27,11 @@ static const struct {
     const char *path;
     json_t *(*render)(const struct picture *picture);
 } PAGES[] = {
-    {"/patroni", patroni_node_json},
-    {"/cluster", patroni_cluster_json},
-    {"/history", patroni_history_json},
     {"/config", open_config_json},
-    {"/hawser/status", api_status_json},
-    {"/hawser/history", api_reigns_json},
-    {"/hawser/explain", api_explain_json},
+#define PAGE(method, path, role, render) {path, render},
+#define REQUEST(...)
+#define ROUTE(...)
+#include "trust/requests/routes.def"
 };
 
 /* The first word of a path: "/replica/x" is about replica, as in Patroni. */
@@ -95,11 +93,6 @@ api_handle(const struct api_view *view, const struct http_request *request, stru
     if (strcmp(request->path, "/metrics") == 0) {
         api_answer_text(
             out, 200, "text/plain; version=0.0.4; charset=utf-8", api_metrics_text(&picture));
-    } else if (strncmp(request->path, "/hawser", 7) == 0) {
-        api_answer_error(out,
-                         404,
-                         "no such page; there are /hawser/status, /hawser/history and "
-                         "/hawser/explain");
     } else {
         answer_health(&picture, request, out);
     }

@@ -36,18 +36,15 @@ file_answer(const char *name)
                                 .body_len = sizeof missing - 1};
 }
 
-bool
-ui_answer(const char *path, struct http_answer *out)
+struct http_answer
+ui_answer(const char *path)
 {
-    if (strcmp(path, "/ui") == 0) {
-        *out = file_answer(INDEX);
-    } else if (strcmp(path, FOLDER) == 0 || strcmp(path, FOLDER INDEX) == 0) {
-        /* The page's links are relative to /ui, so that a proxy may put a prefix before it. */
-        *out = (struct http_answer){.status = 302, .headers = "Location: ../ui\r\n"};
-    } else if (strncmp(path, FOLDER, strlen(FOLDER)) == 0) {
-        *out = file_answer(path + strlen(FOLDER));
-    } else {
-        return false;
+    if (strncmp(path, FOLDER, strlen(FOLDER)) != 0) {
+        return file_answer(INDEX);
     }
-    return true;
+    if (strcmp(path, FOLDER) == 0 || strcmp(path, FOLDER INDEX) == 0) {
+        /* The page's links are relative to /ui, so that a proxy may put a prefix before it. */
+        return (struct http_answer){.status = 302, .headers = "Location: ../ui\r\n"};
+    }
+    return file_answer(path + strlen(FOLDER));
 }

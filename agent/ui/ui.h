@@ -9,8 +9,7 @@
 
 #include "agent/net/http/http.h"
 
-/* Finds the answer to a GET or HEAD of `path`; it points to constant memory. Returns false, and
- * leaves `out` alone, when the path is neither /ui nor below it. */
-bool ui_answer(const char *path, struct http_answer *out);
+/* The answer for /ui or a path below it; it points to constant memory. */
+struct http_answer ui_answer(const char *path);
 
 #endif

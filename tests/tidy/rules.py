@@ -317,7 +317,7 @@ DEFINITION = re.compile(r"^(\w+)\(", re.M)
 def rule_exports(tree):
     """What a header declares is used by a second file; else it is static. Macros of the header and
     tests count as use."""
-    words = {p: re.findall(r"\w+", tree.code(p)) for p in tree.named(".c", ".h")}
+    words = {p: re.findall(r"\w+", tree.code(p)) for p in tree.named(*C, ".def")}
     homes = {name: p for p in tree.named(".c") for name in DEFINITION.findall(tree.code(p))}
     used = collections.Counter(word for p in words for word in set(words[p]))
     for path in tree.named(".h"):

@@ -2,50 +2,44 @@
 
 #include <string.h>
 
-#define DOCUMENT_PAGES "/hawser/document" /* an observer reads them, an operator changes them */
-#define BACKUP_PAGE "/hawser/backups"     /* the same */
-#define DIVERGED_PAGE "/hawser/diverged"
-
-/* For every method. */
-static const struct {
-    const char *path;
-    enum http_role role;
-} ROLES[] = {
-    {"/hawser/audit", HTTP_ROLE_OBSERVER},
-    {"/hawser/log", HTTP_ROLE_OBSERVER},
-    {"/hawser/log/all", HTTP_ROLE_OPERATOR}, /* PostgreSQL's lines quote statements and data */
-    {"/hawser/plan", HTTP_ROLE_OBSERVER},
-    {"/hawser/settings/node", HTTP_ROLE_OBSERVER},
-    {"/hawser/upgrade/report", HTTP_ROLE_OBSERVER},
-    {"/hawser/recover", HTTP_ROLE_BREAKGLASS},
-    {"/hawser/accept", HTTP_ROLE_BREAKGLASS},
-    {"/hawser/expel", HTTP_ROLE_BREAKGLASS},
-    {"/hawser/readmit", HTTP_ROLE_BREAKGLASS},
-    {"/hawser/promote-cluster", HTTP_ROLE_BREAKGLASS},
-    {"/hawser/demote-cluster", HTTP_ROLE_BREAKGLASS},
-    {"/hawser/stream", HTTP_ROLE_POOLER},
-    {"/hawser/quiet", HTTP_ROLE_POOLER},
-    {"/hawser/certificate", HTTP_ROLE_POOLER},
+static const struct http_route ROUTES[] = {
+#define ROUTE(method, path, role, handler) {#method, path, HTTP_ROLE_##role},
+#define PAGE ROUTE
+#define REQUEST ROUTE
+#include "trust/requests/routes.def"
 };
+
+static bool
+has_path(const struct http_route *route, const char *target)
+{
+    const size_t len = strcspn(route->path, "*");
+
+    return strncmp(route->path, target, len) == 0 &&
+           (route->path[len] == '*' || target[len] == '\0' || target[len] == '?');
+}
+
+const struct http_route *
+http_route_find(const char *method, const char *target, size_t *row)
+{
+    for (*row = 0; *row < HA_COUNT_OF(ROUTES); ++*row) {
+        const struct http_route *route = &ROUTES[*row];
+        const bool has_method =
+            method != NULL ? strcmp(route->method, method) == 0 : strcmp(route->method, "GET") != 0;
+
+        if (has_method && has_path(route, target)) {
+            return route;
+        }
+    }
+    return NULL;
+}
 
 enum http_role
 http_access_role(const char *target, bool is_change)
 {
-    const size_t len = strcspn(target, "?");
+    size_t row;
+    const struct http_route *route = http_route_find(is_change ? NULL : "GET", target, &row);
 
-    for (size_t i = 0; i < HA_COUNT_OF(ROLES); i++) {
-        if (strlen(ROLES[i].path) == len && strncmp(ROLES[i].path, target, len) == 0) {
-            return ROLES[i].role;
-        }
-    }
-    if (is_change) {
-        return HTTP_ROLE_OPERATOR;
-    }
-    return strncmp(target, DOCUMENT_PAGES, strlen(DOCUMENT_PAGES)) == 0 ||
-                   strncmp(target, BACKUP_PAGE, strlen(BACKUP_PAGE)) == 0 ||
-                   strncmp(target, DIVERGED_PAGE, strlen(DIVERGED_PAGE)) == 0
-               ? HTTP_ROLE_OBSERVER
-               : HTTP_ROLE_ANYONE;
+    return route != NULL ? route->role : HTTP_ROLE_OPERATOR;
 }
 
 enum secret_purpose

@@ -9,7 +9,17 @@
 #include "trust/requests/http_auth.h"
 #include "trust/secrets/secrets.h"
 
-/* `target` may have a query. A change that is not listed needs an operator. */
+struct http_route {
+    const char *method;
+    const char *path;
+    enum http_role role;
+};
+
+/* The row of routes.def and its number, or NULL. `target` may have a query. With NULL for `method`
+ * it is the first row that changes something. */
+const struct http_route *http_route_find(const char *method, const char *target, size_t *row);
+
+/* A change that is not listed needs an operator, to hear that. */
 enum http_role http_access_role(const char *target, bool is_change);
 
 enum secret_purpose http_access_secret(enum http_role role);

@@ -11,7 +11,6 @@
 #include "agent/api/backup/backup_record.h"
 #include "agent/api/metrics_page.h"
 
-#define BACKUP_PATH "/hawser/backups"
 #define BACKUP_PROBLEMS_MAX (TOPIC_COUNT + 2)
 
 struct backup_problem {

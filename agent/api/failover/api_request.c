@@ -14,21 +14,10 @@ static const struct {
     const char *path;
     uint8_t type;
 } REQUESTS[] = {
-    {"/hawser/declare", REQUEST_DECLARE},
-    {"/hawser/pause", REQUEST_PAUSE},
-    {"/hawser/resume", REQUEST_RESUME},
-    {"/hawser/restart", REQUEST_RESTART},
-    {"/hawser/reload", REQUEST_RELOAD},
-    {"/hawser/reinit", REQUEST_REINIT},
-    {"/hawser/recover", REQUEST_RECOVER},
-    {"/hawser/accept", REQUEST_ACCEPT},
-    {"/hawser/expel", REQUEST_EXPEL},
-    {"/hawser/readmit", REQUEST_READMIT},
-    {"/hawser/upgrade", REQUEST_UPGRADE},
-    {"/hawser/promote-cluster", REQUEST_PROMOTE},
-    {"/hawser/demote-cluster", REQUEST_DEMOTE},
-    {"/hawser/level/hold", REQUEST_LEVEL_HOLD},
-    {"/hawser/level/release", REQUEST_LEVEL_RELEASE},
+#define REQUEST(method, path, role, type) {path, type},
+#define PAGE(...)
+#define ROUTE(...)
+#include "trust/requests/routes.def"
 };
 
 bool
@@ -189,11 +178,7 @@ api_parse_request(const struct api_view *view,
     if (out->request.type == 0 || request->method != HTTP_METHOD_POST) {
         api_answer_error(refusal,
                          out->request.type == 0 ? 404 : 405,
-                         "no such request; there are POST /hawser/declare, /hawser/pause, "
-                         "/hawser/resume, /hawser/restart, /hawser/reload, /hawser/reinit, "
-                         "/hawser/recover, /hawser/accept, /hawser/level/hold, "
-                         "/hawser/level/release, /hawser/expel, /hawser/readmit, "
-                         "/hawser/promote-cluster, /hawser/demote-cluster and /hawser/plan");
+                         "no such request; allowed: POST to a path of docs/reference/http-api.md");
         return false;
     }
     body = api_request_object(request);

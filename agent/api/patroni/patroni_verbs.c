@@ -297,12 +297,6 @@ verb_at(const char *path)
     return PATRONI_NONE;
 }
 
-bool
-patroni_is_verb(const char *path)
-{
-    return verb_at(path) != PATRONI_NONE;
-}
-
 /* Patroni ignores some keys that it does not know; here a misspelt one must not lose a guard. */
 static bool
 check_keys(const struct verb *verb, json_t *body, struct api_answer *refusal)

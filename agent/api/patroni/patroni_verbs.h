@@ -36,8 +36,6 @@ struct patroni_asked {
     struct schedule_change change; /* unless it is SCHEDULE_NO_CHANGE, this replaces the event */
 };
 
-bool patroni_is_verb(const char *path);
-
 /* As api_parse_request(), for an admitted change whose path is a verb. */
 bool patroni_verb_read(const struct api_view *view,
                        const struct http_request *request,

@@ -8,8 +8,6 @@
 
 #include "agent/api/schedule/schedule.h"
 
-#define SCHEDULE_PATH "/hawser/schedule"
-
 struct schedule_change {
     enum { SCHEDULE_NO_CHANGE = 0, SCHEDULE_ADD, SCHEDULE_REPLACE, SCHEDULE_FLUSH } kind;
     bool is_plain; /* it is answered with a sentence, as by Patroni, and not with JSON */

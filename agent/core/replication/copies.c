@@ -144,8 +144,8 @@ is_stuck_with_more(const struct core *core, const struct candidate *c, const str
            rejoin_lsn(pg) > governor_mile_lsn(core, to);
 }
 
-/* It has followed a successor whose timeline was never recorded, so it can send nothing. What it has
- * before that fork is the cluster's all the same. */
+/* It has followed a successor whose timeline was never recorded, so it can send nothing. What it
+ * has before that fork is the cluster's all the same. */
 static bool
 is_astray_with_more(const struct core *core, const struct candidate *c, const struct candidate *to)
 {

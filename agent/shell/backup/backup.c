@@ -183,14 +183,11 @@ on_listed(struct agent *agent, int status)
     finish(agent, &b->listing, &answer);
 }
 
-bool
+void
 agent_backup_on_request(struct agent *agent,
                         const struct http_request *request,
                         struct http_exchange *exchange)
 {
-    if (strcmp(request->path, BACKUP_PATH) != 0) {
-        return false;
-    }
     struct agent_backup *b = agent->backup;
     const bool is_change = api_is_change(request);
     struct waiting *w = is_change ? &b->change : &b->listing;
@@ -201,8 +198,7 @@ agent_backup_on_request(struct agent *agent,
     } else if (!is_change && agent->config.backup.repository[0] == '\0') {
         api_answer_error(
             &answer, 503, "this member has no HA_BACKUP: see docs/guide/backup-and-recovery.md");
-    } else if (is_change &&
-               (request->method != HTTP_METHOD_POST || !backup_read_request(request, &b->wanted))) {
+    } else if (is_change && !backup_read_request(request, &b->wanted)) {
         api_answer_error(
             &answer, 400, "allowed: POST {\"action\": incr, full, verify, drill, init or cancel}");
     } else {
@@ -212,14 +208,13 @@ agent_backup_on_request(struct agent *agent,
             b->asked = agent->asked;
         }
         look_in(b, 1);
-        return true;
+        return;
     }
     if (is_change) {
         audit_answered(agent, &agent->asked, &answer);
     }
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
-    return true;
 }
 
 static void

@@ -19,8 +19,8 @@ void agent_backup_judge(struct agent *agent,
 void
 agent_backup_follow(struct agent *agent, const struct document *doc, struct document_place place);
 
-/* True when the request, which has been admitted, is about backups: it gets its answer. */
-bool agent_backup_on_request(struct agent *agent,
+/* Lists the backups, or asks for a job. */
+void agent_backup_on_request(struct agent *agent,
                              const struct http_request *request,
                              struct http_exchange *exchange);
 

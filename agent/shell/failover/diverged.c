@@ -11,7 +11,6 @@
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
 
-#define PATH "/hawser/diverged"
 #define ID_MAX 16
 #define ARCHIVE_PAUSE_MS 2000
 #define ARCHIVE_PAUSE_MAX_MS 600000
@@ -234,7 +233,7 @@ read_request(const struct http_request *request, char id[ID_MAX])
                : http_query_get(request->query, "id", id, ID_MAX) ? "show"
                                                                   : NULL;
     }
-    json_t *body = request->method == HTTP_METHOD_POST ? api_request_object(request) : NULL;
+    json_t *body = api_request_object(request);
 
     for (size_t i = 0; json_object_size(body) == 2 && i < HA_COUNT_OF(ACTIONS); i++) {
         action = strcmp(text_of(body, "action"), ACTIONS[i]) == 0 ? ACTIONS[i] : action;
@@ -244,14 +243,11 @@ read_request(const struct http_request *request, char id[ID_MAX])
     return action;
 }
 
-bool
+void
 agent_diverged_on_request(struct agent *agent,
                           const struct http_request *request,
                           struct http_exchange *exchange)
 {
-    if (strcmp(request->path, PATH) != 0) {
-        return false;
-    }
     struct agent_diverged *d = state_of(agent);
     struct api_answer answer = {0};
     char id[ID_MAX] = "";
@@ -280,14 +276,13 @@ agent_diverged_on_request(struct agent *agent,
             d->asked = agent->asked;
         }
         begin(agent, action);
-        return true;
+        return;
     }
     if (api_is_change(request)) {
         audit_answered(agent, &agent->asked, &answer);
     }
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
-    return true;
 }
 
 /* ---- the archive ---- */

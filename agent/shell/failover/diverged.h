@@ -8,8 +8,8 @@
 
 #include "agent/shell/agent.h"
 
-/* True when the request, which has been admitted, is about that: it gets its answer. */
-bool agent_diverged_on_request(struct agent *agent,
+/* Lists or shows the cases, or acts on one. */
+void agent_diverged_on_request(struct agent *agent,
                                const struct http_request *request,
                                struct http_exchange *exchange);
 

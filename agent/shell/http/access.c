@@ -41,17 +41,22 @@ name_recipient(struct agent *agent, int64_t now_s, char out[HTTP_AUTH_TO_MAX])
     http_auth_recipient(&agent->auth, core->config.address, core->state.cluster_id, now_s, out);
 }
 
-static void
-greet(struct agent *agent, const struct http_request *request, struct api_answer *out)
+void
+access_greet(struct agent *agent,
+             const struct http_request *request,
+             struct http_exchange *exchange)
 {
+    struct api_answer answer = {0};
     char to[HTTP_AUTH_TO_MAX];
     char *ca = trust_material_pem(&agent->trust.http, TRUST_PEM_CAS);
     const struct http_greeting greeting = {.to = to, .time_s = wall_s(), .ca = ca};
 
     REQUIRE(ca != NULL, "there is memory");
     name_recipient(agent, greeting.time_s, to);
-    api_ca(&agent->auth.keys, greeting, request->query, out);
+    api_ca(&agent->auth.keys, greeting, request->query, &answer);
     trust_text_free(ca);
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
 }
 
 static int
@@ -144,10 +149,8 @@ is_allowed(struct agent *agent,
 
 /* /config is open, as in Patroni, but has the declared settings only for an observer. */
 static enum http_role
-role_needed(const struct agent *agent, const struct http_request *request)
+role_needed(const struct agent *agent, enum http_role needed, const struct http_request *request)
 {
-    const enum http_role needed = http_access_role(request->path, api_is_change(request));
-
     if (needed == HTTP_ROLE_ANYONE && strcmp(request->path, PATRONI_CONFIG_PATH) == 0 &&
         (http_request_header(request, "Authorization") != NULL ||
          http_login_is_offered(&agent->config.http_names, request))) {
@@ -158,18 +161,18 @@ role_needed(const struct agent *agent, const struct http_request *request)
 
 bool
 access_admit(struct agent *agent,
+             enum http_role role,
              const struct http_request *request,
              struct http_exchange *exchange)
 {
-    const enum http_role needed = role_needed(agent, request);
+    const enum http_role needed = role_needed(agent, role, request);
     struct api_answer answer = {0};
 
     agent->asked.role = HTTP_ROLE_ANYONE;
-    if (needed == HTTP_ROLE_ANYONE && strcmp(request->path, "/hawser/ca") == 0) {
-        greet(agent, request, &answer);
-    } else if (needed == HTTP_ROLE_ANYONE) {
+    if (needed == HTTP_ROLE_ANYONE) {
         return true;
-    } else if (is_allowed(agent, request, needed, &answer)) {
+    }
+    if (is_allowed(agent, request, needed, &answer)) {
         http_vouch(exchange);
         return true;
     }

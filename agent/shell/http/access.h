@@ -11,8 +11,14 @@ void access_open(struct agent *agent);
 /* The secrets have changed. */
 void access_rekey(struct agent *agent);
 
-/* False: the request has been answered, with a refusal or with /hawser/ca. */
+/* False: its sender lacks that role, and it has been refused. */
 bool access_admit(struct agent *agent,
+                  enum http_role role,
+                  const struct http_request *request,
+                  struct http_exchange *exchange);
+
+/* The CAs that clients are to believe, and whom they sign for. */
+void access_greet(struct agent *agent,
                   const struct http_request *request,
                   struct http_exchange *exchange);
 

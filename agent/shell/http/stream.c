@@ -146,23 +146,28 @@ open_stream(struct agent *agent,
     return true;
 }
 
-bool
+void
 stream_on_request(struct agent *agent,
                   const struct http_request *request,
                   struct http_exchange *exchange)
 {
+    struct api_answer refusal = {0};
+
+    if (!open_stream(agent, request, exchange, &refusal)) {
+        http_answer(exchange, &refusal.http);
+        api_answer_free(&refusal);
+    }
+}
+
+void
+stream_on_quiet(struct agent *agent,
+                const struct http_request *request,
+                struct http_exchange *exchange)
+{
     struct api_answer answer = {0};
     struct event e = {.type = EVENT_POOLER};
 
-    if (strcmp(request->path, "/hawser/stream") == 0) {
-        if (open_stream(agent, request, exchange, &answer)) {
-            return true;
-        }
-    } else if (strcmp(request->path, "/hawser/quiet") != 0) {
-        return false;
-    } else if (request->method != HTTP_METHOD_POST) {
-        api_answer_error(&answer, 405, "allowed: POST");
-    } else if (api_hold_parse_word(request, &e.pooler, &answer)) {
+    if (api_hold_parse_word(request, &e.pooler, &answer)) {
         if (!agent->is_ending) {
             agent_event(agent, &e);
         }
@@ -170,5 +175,4 @@ stream_on_request(struct agent *agent,
     }
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
-    return true;
 }

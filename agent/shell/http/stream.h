@@ -9,10 +9,13 @@
 
 #include "agent/shell/agent.h"
 
-/* For a request that is authorized already. False when it is neither of the two. */
-bool stream_on_request(struct agent *agent,
+/* A gateway opens its stream, and says that its clients wait. */
+void stream_on_request(struct agent *agent,
                        const struct http_request *request,
                        struct http_exchange *exchange);
+void stream_on_quiet(struct agent *agent,
+                     const struct http_request *request,
+                     struct http_exchange *exchange);
 
 /* As http_config.on_stream_closed; `data` is the agent. */
 void stream_on_closed(void *data, struct http_ticket ticket);

@@ -108,7 +108,7 @@ has_place(const struct agent_watchers *all, const char *address)
     return all->n < AGENT_WATCHERS_MAX && n_taken < PLACES_PER_ADDRESS;
 }
 
-bool
+void
 watch_on_request(struct agent *agent,
                  const struct http_request *request,
                  struct http_exchange *exchange)
@@ -117,9 +117,6 @@ watch_on_request(struct agent *agent,
     struct agent_watcher watcher = {.since = clock_mono()};
     struct api_answer refusal = {0};
 
-    if (strcmp(request->path, "/hawser/watch") != 0) {
-        return false;
-    }
     memcpy(watcher.address, request->remote, sizeof watcher.address);
     if (!has_place(all, watcher.address)) {
         api_answer_error(&refusal,
@@ -134,5 +131,4 @@ watch_on_request(struct agent *agent,
         all->at[all->n++] = watcher;
         send_line(agent, all->n - 1);
     }
-    return true;
 }

@@ -11,8 +11,8 @@
 
 #include "agent/shell/agent.h"
 
-/* Opens a stream or refuses it. Returns false, without an answer, for any other path. */
-bool watch_on_request(struct agent *agent,
+/* Opens a stream or refuses it. */
+void watch_on_request(struct agent *agent,
                       const struct http_request *request,
                       struct http_exchange *exchange);
 

@@ -36,6 +36,7 @@
 #include "agent/shell/settings/settings.h"
 #include "agent/ui/ui.h"
 #include "base/system/span.h"
+#include "trust/requests/http_access.h"
 
 #define RESTART_NOTE_S 120
 
@@ -219,95 +220,228 @@ change_config(struct agent *agent,
     }
 }
 
-/* Fills either the event or asked->change. False: `refusal` is the answer. */
-static bool
-read_request(const struct api_view *view,
-             const struct http_request *request,
-             struct event *event,
-             struct patroni_asked *asked,
-             struct api_answer *refusal)
+static void
+send_answer(struct http_exchange *exchange, struct api_answer *take_answer)
 {
-    if (strcmp(request->path, SCHEDULE_PATH) == 0) {
-        return schedule_change_parse(view, request, &asked->change, refusal);
+    http_answer(exchange, &take_answer->http);
+    api_answer_free(take_answer);
+}
+
+/* ---- the handlers of trust/requests/routes.def that have no other home ---- */
+
+static void
+serve_request(struct agent *agent,
+              const struct http_request *request,
+              struct http_exchange *exchange)
+{
+    const struct api_view view = view_now(agent);
+    struct api_answer refusal = {0};
+    struct event event;
+
+    if (api_parse_request(&view, request, &event, &refusal)) {
+        ask_core(agent, &event, &(struct patroni_asked){0}, exchange);
+    } else {
+        refuse(agent, exchange, &refusal);
     }
-    return patroni_is_verb(request->path) ? patroni_verb_read(view, request, event, asked, refusal)
-                                          : api_parse_request(view, request, event, refusal);
 }
 
 static void
-change(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+serve_patroni_verb(struct agent *agent,
+                   const struct http_request *request,
+                   struct http_exchange *exchange)
 {
     const struct api_view view = view_now(agent);
-    struct patroni_asked patroni = {0};
-    struct api_answer answer = {0};
+    struct patroni_asked asked = {0};
+    struct api_answer refusal = {0};
     struct event event;
 
-    if (strcmp(request->path, "/hawser/plan") == 0) {
-        api_plan(&view, request, &answer);
-        http_answer(exchange, &answer.http);
-        api_answer_free(&answer);
-    } else if (strcmp(request->path, PATRONI_CONFIG_PATH) == 0) {
-        change_config(agent, request, exchange);
-    } else if (!read_request(&view, request, &event, &patroni, &answer)) {
-        refuse(agent, exchange, &answer);
-    } else if (patroni.change.kind != SCHEDULE_NO_CHANGE) {
-        agent_schedule_on_request(agent, &patroni.change, exchange);
+    if (!patroni_verb_read(&view, request, &event, &asked, &refusal)) {
+        refuse(agent, exchange, &refusal);
+    } else if (asked.change.kind != SCHEDULE_NO_CHANGE) {
+        agent_schedule_on_request(agent, &asked.change, exchange);
     } else {
-        ask_core(agent, &event, &patroni, exchange);
+        ask_core(agent, &event, &asked, exchange);
     }
+}
+
+static void
+serve_schedule(struct agent *agent,
+               const struct http_request *request,
+               struct http_exchange *exchange)
+{
+    const struct api_view view = view_now(agent);
+    struct schedule_change change;
+    struct api_answer refusal = {0};
+
+    if (schedule_change_parse(&view, request, &change, &refusal)) {
+        agent_schedule_on_request(agent, &change, exchange);
+    } else {
+        refuse(agent, exchange, &refusal);
+    }
+}
+
+static void
+serve_plan(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+{
+    const struct api_view view = view_now(agent);
+    struct api_answer answer = {0};
+
+    api_plan(&view, request, &answer);
+    send_answer(exchange, &answer);
 }
 
 _Static_assert(LOG_RECENT_PAGE_MAX <= HTTP_ANSWER_MAX, "all recent lines are one answer");
 
 static void
-log_page(const struct agent *agent, const struct http_request *request, struct api_answer *out)
+send_log(const struct agent *agent,
+         const char *query,
+         bool with_postgres,
+         struct http_exchange *exchange)
 {
-    const bool with_postgres = strcmp(request->path, "/hawser/log/all") == 0;
+    struct api_answer answer = {0};
     char after[HTTP_TARGET_MAX] = "";
 
-    if (request->query[0] != 0 && !http_query_get(request->query, "after", after, sizeof after)) {
-        api_answer_error(out, 400, "allowed: ?after= with cursors of earlier answers, or no query");
-        return;
+    if (query[0] != 0 && !http_query_get(query, "after", after, sizeof after)) {
+        api_answer_error(
+            &answer, 400, "allowed: ?after= with cursors of earlier answers, or no query");
+    } else {
+        api_answer_text(&answer,
+                        200,
+                        "application/json",
+                        log_recent_page(agent->config.core.name, after, with_postgres));
     }
-    api_answer_text(out,
-                    200,
-                    "application/json",
-                    log_recent_page(agent->config.core.name, after, with_postgres));
+    send_answer(exchange, &answer);
 }
 
-/* A page that needs a role, or is not made of the core's picture: it never passes the cache. False
- * for any other. */
-static bool
-answer_uncached(const struct agent *agent,
+static void
+serve_log(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+{
+    send_log(agent, request->query, false, exchange);
+}
+
+static void
+serve_whole_log(struct agent *agent,
                 const struct http_request *request,
                 struct http_exchange *exchange)
 {
+    send_log(agent, request->query, true, exchange);
+}
+
+static void
+serve_audit(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+{
     struct api_answer answer = {0};
 
-    if (strcmp(request->path, "/hawser/audit") == 0) {
-        audit_page_of(agent->audit, agent->core.config.address, request->query, &answer);
-    } else if (strcmp(request->path, "/hawser/events") == 0) {
-        journal_page(agent, request->query, &answer);
-    } else if (strcmp(request->path, "/hawser/upgrade/report") == 0) {
-        uint64_t number = 0;
-        const char *lines =
-            agent->postgres == NULL ? "" : pg_upgrade_report(agent->postgres, &number);
-
-        api_upgrade_report(lines, number, &answer);
-    } else if (strcmp(request->path, "/hawser/log") == 0 ||
-               strcmp(request->path, "/hawser/log/all") == 0) {
-        log_page(agent, request, &answer);
-    } else if (strcmp(request->path, PATRONI_CONFIG_PATH) == 0 &&
-               http_role_includes(agent->asked.role, HTTP_ROLE_OBSERVER)) {
-        api_answer_json(
-            &answer, 200, patroni_config_json(&agent->core.state, agent_document(agent), true));
-    } else {
-        return false;
-    }
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
-    return true;
+    audit_page_of(agent->audit, agent->core.config.address, request->query, &answer);
+    send_answer(exchange, &answer);
 }
+
+static void
+serve_events(struct agent *agent,
+             const struct http_request *request,
+             struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    journal_page(agent, request->query, &answer);
+    send_answer(exchange, &answer);
+}
+
+static void
+serve_upgrade_report(struct agent *agent,
+                     const struct http_request *request,
+                     struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+    uint64_t number = 0;
+    const char *lines = agent->postgres == NULL ? "" : pg_upgrade_report(agent->postgres, &number);
+
+    (void)request;
+    api_upgrade_report(lines, number, &answer);
+    send_answer(exchange, &answer);
+}
+
+static void
+serve_certificate(struct agent *agent,
+                  const struct http_request *request,
+                  struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    api_certificate(&agent->trust, request, (time_t)(clock_wall_ms() / 1000), &answer);
+    audit_answered(agent, &agent->asked, &answer);
+    send_answer(exchange, &answer);
+}
+
+/* Only what anybody may read passes the cache. */
+static void
+serve_page(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+{
+    const struct api_view view = view_now(agent);
+
+    http_answer(exchange, api_cache_get(&agent->pages, &view, request));
+}
+
+static void
+serve_config(struct agent *agent,
+             const struct http_request *request,
+             struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    if (!http_role_includes(agent->asked.role, HTTP_ROLE_OBSERVER)) {
+        serve_page(agent, request, exchange);
+        return;
+    }
+    api_answer_json(
+        &answer, 200, patroni_config_json(&agent->core.state, agent_document(agent), true));
+    send_answer(exchange, &answer);
+}
+
+static void
+serve_file(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
+{
+    const struct http_answer file = ui_answer(request->path);
+
+    (void)agent;
+    http_answer(exchange, &file);
+}
+
+static void
+serve_unknown(struct agent *agent,
+              const struct http_request *request,
+              struct http_exchange *exchange)
+{
+    size_t row;
+    const struct http_route *other = http_route_find(NULL, request->path, &row);
+    struct api_answer answer = {0};
+
+    if (!api_is_change(request)) {
+        api_answer_error(
+            &answer,
+            404,
+            "no such page; there are /hawser/status, /hawser/history and /hawser/explain");
+        send_answer(exchange, &answer);
+        return;
+    }
+    if (other != NULL) {
+        api_answer_error(&answer, 405, "allowed: %s %s", other->method, other->path);
+    } else {
+        api_answer_error(&answer, 404, "no such request; see docs/reference/http-api.md");
+    }
+    refuse(agent, exchange, &answer);
+}
+
+static void (*const HANDLERS[])(struct agent *,
+                                const struct http_request *,
+                                struct http_exchange *) = {
+#define ROUTE(method, path, role, handler) handler,
+#define PAGE(method, path, role, render) serve_page,
+#define REQUEST(method, path, role, type) serve_request,
+#include "trust/requests/routes.def"
+};
+
+/* ---- every request ---- */
 
 /* False when the request has been answered, because its connection is not good enough. */
 static bool
@@ -329,59 +463,22 @@ meets_demands(struct agent *agent,
         audit_identify(agent, request, NULL, false);
         audit_answered(agent, &agent->asked, &answer);
     }
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    send_answer(exchange, &answer);
     return false;
-}
-
-/* The status page and its stream. False when the request is for neither. */
-static bool
-serves_browser(struct agent *agent,
-               const struct http_request *request,
-               struct http_exchange *exchange)
-{
-    struct http_answer file;
-
-    if (!ui_answer(request->path, &file)) {
-        return watch_on_request(agent, request, exchange);
-    }
-    http_answer(exchange, &file);
-    return true;
 }
 
 static void
 serve(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
 {
-    struct api_view view;
+    const bool is_change = api_is_change(request);
+    size_t row;
+    const struct http_route *route =
+        http_route_find(is_change ? request->method_text : "GET", request->path, &row);
+    const enum http_role role = route != NULL ? route->role : http_access_role(request->path, true);
 
-    if (!meets_demands(agent, request, exchange)) {
-        return;
+    if (meets_demands(agent, request, exchange) && access_admit(agent, role, request, exchange)) {
+        (route != NULL ? HANDLERS[row] : serve_unknown)(agent, request, exchange);
     }
-    if (!access_admit(agent, request, exchange) || stream_on_request(agent, request, exchange) ||
-        document_on_request(agent, request, exchange) ||
-        agent_backup_on_request(agent, request, exchange) ||
-        agent_diverged_on_request(agent, request, exchange) ||
-        settings_on_request(agent, request, exchange)) {
-        return;
-    }
-    if (strcmp(request->path, "/hawser/certificate") == 0) {
-        struct api_answer answer = {0};
-
-        api_certificate(&agent->trust, request, (time_t)(clock_wall_ms() / 1000), &answer);
-        audit_answered(agent, &agent->asked, &answer);
-        http_answer(exchange, &answer.http);
-        api_answer_free(&answer);
-        return;
-    }
-    if (api_is_change(request)) {
-        change(agent, request, exchange);
-        return;
-    }
-    if (serves_browser(agent, request, exchange) || answer_uncached(agent, request, exchange)) {
-        return;
-    }
-    view = view_now(agent);
-    http_answer(exchange, api_cache_get(&agent->pages, &view, request));
 }
 
 static void

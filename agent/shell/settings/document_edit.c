@@ -199,29 +199,29 @@ document_on_config(struct agent *agent,
     api_answer_free(&answer);
 }
 
-bool
-document_on_request(struct agent *agent,
-                    const struct http_request *request,
-                    struct http_exchange *exchange)
+void
+document_on_read(struct agent *agent,
+                 const struct http_request *request,
+                 struct http_exchange *exchange)
 {
     struct api_answer answer = {0};
 
-    if (strcmp(request->path, API_DOCUMENT_PATH) != 0 &&
-        strcmp(request->path, API_DOCUMENT_HISTORY_PATH) != 0) {
-        return false;
-    }
-    if (!api_is_change(request)) {
-        api_document_page(agent_document_store(agent), request, &answer);
-    } else if (request->method != HTTP_METHOD_POST ||
-               strcmp(request->path, API_DOCUMENT_PATH) != 0) {
-        api_reply(HA_EINVAL, "the only change here is POST " API_DOCUMENT_PATH, &answer);
-        audit_answered(agent, &agent->asked, &answer);
-    } else if (may_edit(agent, &answer) && begin_edit(agent, request, exchange, &answer)) {
-        return true;
-    } else {
-        audit_answered(agent, &agent->asked, &answer);
-    }
+    api_document_page(agent_document_store(agent), request, &answer);
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
-    return true;
+}
+
+void
+document_on_change(struct agent *agent,
+                   const struct http_request *request,
+                   struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    if (may_edit(agent, &answer) && begin_edit(agent, request, exchange, &answer)) {
+        return;
+    }
+    audit_answered(agent, &agent->asked, &answer);
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
 }

@@ -7,10 +7,13 @@
 
 #include "agent/shell/agent.h"
 
-/* True when the request, which has been admitted, is about the document: it gets its answer. */
-bool document_on_request(struct agent *agent,
-                         const struct http_request *request,
-                         struct http_exchange *exchange);
+/* The document or its history, and a change of it. */
+void document_on_read(struct agent *agent,
+                      const struct http_request *request,
+                      struct http_exchange *exchange);
+void document_on_change(struct agent *agent,
+                        const struct http_request *request,
+                        struct http_exchange *exchange);
 
 /* The same for a change of Patroni's /config; `changes` is from patroni_config_read(). */
 void document_on_config(struct agent *agent,

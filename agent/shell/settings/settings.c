@@ -10,9 +10,6 @@
 #include "agent/shell/http/audit.h"
 #include "store/document/document_mask.h"
 
-#define NODE_PATH "/hawser/settings/node"
-#define ADOPTED_PATH "/hawser/settings/adopted"
-
 /* --- the document --- */
 
 static document_verdict awaited; /* changes are judged one at a time */
@@ -103,28 +100,33 @@ node_json(const struct agent *agent)
     return o;
 }
 
-bool
-settings_on_request(struct agent *agent,
+void
+settings_on_read(struct agent *agent,
+                 const struct http_request *request,
+                 struct http_exchange *exchange)
+{
+    struct api_answer answer = {0};
+
+    (void)request;
+    api_answer_json(&answer, 200, node_json(agent));
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
+}
+
+void
+settings_on_adopted(struct agent *agent,
                     const struct http_request *request,
                     struct http_exchange *exchange)
 {
-    const bool is_change = api_is_change(request);
     struct api_answer answer = {0};
     struct err err = {0};
+    const int rc = agent->postgres == NULL
+                       ? err_set(&err, HA_EREFUSED, "a witness has no PostgreSQL")
+                       : pg_running_drop_adopted(agent->postgres, &err);
 
-    if (!is_change && strcmp(request->path, NODE_PATH) == 0) {
-        api_answer_json(&answer, 200, node_json(agent));
-    } else if (request->method == HTTP_METHOD_POST && strcmp(request->path, ADOPTED_PATH) == 0) {
-        const int rc = agent->postgres == NULL
-                           ? err_set(&err, HA_EREFUSED, "a witness has no PostgreSQL")
-                           : pg_running_drop_adopted(agent->postgres, &err);
-
-        api_reply(rc, err.text, &answer);
-        audit_answered(agent, &agent->asked, &answer);
-    } else {
-        return false;
-    }
+    (void)request;
+    api_reply(rc, err.text, &answer);
+    audit_answered(agent, &agent->asked, &answer);
     http_answer(exchange, &answer.http);
     api_answer_free(&answer);
-    return true;
 }

@@ -17,8 +17,11 @@ void settings_judge(struct agent *agent,
                     document_verdict verdict);
 void settings_follow(struct agent *agent, const struct document *doc, struct document_place place);
 
-/* Answers GET /hawser/settings/node and POST /hawser/settings/adopted. False for another path. */
-bool settings_on_request(struct agent *agent,
+/* What this server runs with, and the word that its ALTER SYSTEM settings are declared now. */
+void settings_on_read(struct agent *agent,
+                      const struct http_request *request,
+                      struct http_exchange *exchange);
+void settings_on_adopted(struct agent *agent,
                          const struct http_request *request,
                          struct http_exchange *exchange);
 

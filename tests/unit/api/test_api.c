@@ -125,7 +125,6 @@ health_checks_follow_lease_and_role(void **state)
         {"/history",                             200, 200, 200, 200},
         {"/metrics",                             200, 200, 200, 200},
         {"/hawser/status",                       200, 200, 200, 200},
-        {"/hawser/nonsense",                     404, 404, 404, 404},
         /* clang-format on */
     };
 
