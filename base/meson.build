@@ -6,6 +6,7 @@ base_lib = static_library('base',
   'level.c',
   'lsn.c',
   'names.c',
+  'number.c',
   'require.c',
   'text.c',
   include_directories: root_inc)
@@ -15,6 +16,9 @@ base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc
 system_lib = static_library('system',
   'system/address.c',
   'system/notify.c',
+  'system/proc.c',
+  'system/program.c',
+  'system/small_file.c',
   'system/span.c',
   'system/timestamp.c',
   dependencies: base_dep)

@@ -10,6 +10,7 @@ BLOCKING = """fsync fdatasync syncfs posix_fallocate statvfs pg_file_write pg_si
     pg_file_write_standby_signal durable_save state_cache_save document_file_save
     opendir fdopendir scandir nftw glob pg_file_remove_tree
     getpwuid getpwnam getgrgid getgrnam getgrouplist getaddrinfo gethostbyname
+    small_file_replace small_file_sync proc_list_all program_start program_run
     fork popen pg_judge_run pg_judge_ask PQconnectdb PQconnectdbParams PQexec PQcancel""".split()
 FOLDERS = ("agent/", "raft/", "trust/")  # store/ has no loop; its callers are listed
 

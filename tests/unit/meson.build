@@ -13,6 +13,7 @@ unit_tests = {
   'api/patroni': [api_dep],
   'api/schedule': [api_dep],
   'base/codec': [base_dep],
+  'base/system': [system_dep],
   'base/text': [base_dep],
   # The tests of the configuration play the host themselves.
   'config/config_env': [shell_dep, declare_dependency(link_args: ['-Wl,--wrap=getifaddrs',
