@@ -98,7 +98,6 @@ struct postgres {
     struct pg_initdb *initdb;           /* pg_initdb.c */
     struct pg_clone *clone;             /* pg_clone.c */
     struct pg_rewind *rewind;           /* pg_rewind.c */
-    bool is_copy_chosen;      /* over a rewind that was possible; until one of them ends well */
     struct pg_survey *survey; /* pg_survey.c: one that runs beside any operation */
 };
 

@@ -24,8 +24,6 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
-#include "fence/ha_fence/rewind_list.h"
-
 /* What pg_rewind, the agent and the worker that copies failover slots call. */
 static const char *const VOLATILE_FUNCTIONS[] = {
     "pg_control_checkpoint",
@@ -178,7 +176,6 @@ confine_authentication(Port *port, int status)
     ProcessUtility_hook = confine_process_utility;
     prev_object_access = object_access_hook;
     object_access_hook = confine_object_access;
-    fence_shorten_rewind_list();
 }
 
 void

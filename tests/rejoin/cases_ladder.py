@@ -1,7 +1,6 @@
 """The ladder: stream on, else pg_rewind, else a copy; and whatever can go wrong on it."""
 import glob
 import os
-import re
 import shutil
 
 from rejoinlab import (Since, by_hand, check_same, cluster, fail_over, process, stall_after,
@@ -58,93 +57,6 @@ def each_rung_of_the_ladder(run):
     check_same(lab)
 
 
-def switch_wal(node, times):
-    """-> the names of the segments that were closed"""
-    return node.sql(*times * ["SELECT pg_walfile_name(pg_switch_wal())"
-                              " FROM pg_logical_emit_message(false, 'test', '')"],
-                    seconds=120).split()
-
-
-@scenario
-def a_rewind_fetches_only_the_wal_that_it_lacks(run):
-    """Not the segments from before the divergence, nor those that wait to be written. The second
-    rewind shows that they are put back: pg_rewind spares only those since the last checkpoint."""
-    lab = cluster(run, nodes=2, witnesses=1, failover="auto")
-    old = lab.wait_primary()
-    old.sql("CHECKPOINT", "CREATE TABLE early AS SELECT generate_series(1, 1000) AS i")
-    names = switch_wal(old, 3)
-    old.sql("CREATE TABLE late (i int)")
-    wait_replayed(lab)
-    early = [f"{old.pgdata}/pg_wal/{name}" for name in names]
-    new = fail_over(lab, old)
-    unwritten = [f"pg_wal/0000000200000007000000{i:02X}" for i in range(3)]
-    for name in unwritten:
-        shutil.copy(early[0], f"{new.pgdata}/{name}")
-        shutil.chown(f"{new.pgdata}/{name}", "postgres")
-    write_by_hand(old)
-    written_at = [os.stat(path).st_mtime_ns for path in early]
-    log = Since(old)
-    old.start()
-    wait_back(lab, old)
-    log.check_rewound()
-    check([os.path.exists(path) and os.stat(path).st_mtime_ns for path in early] == written_at,
-          "segments from before the divergence were fetched, or are gone")
-    check(not any(os.path.exists(f"{old.pgdata}/{name}") for name in unwritten),
-          "segments without WAL were fetched")
-    fetched = re.findall(r"need to copy (\d+) MB", log.text())[-1]
-    run.note(f"fetched {fetched} MB")
-    check(int(fetched) < 64, f"{fetched} MB for the segment of the divergence on two timelines")
-    check(old.sql("SELECT count(*) FROM early") == "1000", "rows are missing")
-    for name in unwritten:
-        os.remove(f"{new.pgdata}/{name}")
-
-    early = [f"{new.pgdata}/pg_wal/{name}" for name in names]  # two timelines ago, next time
-    fail_over(lab, new)
-    write_by_hand(new)
-    written_at = [os.stat(path).st_mtime_ns for path in early]
-    log = Since(new)
-    new.start()
-    wait_back(lab, new)
-    log.check_rewound()
-    check([os.stat(path).st_mtime_ns for path in early] == written_at, "older ones were fetched")
-    check_same(lab)
-
-
-def far_behind(run):
-    """The new primary has written much more WAL than it has data. -> lab, old and new primary"""
-    lab = cluster(run, nodes=2, witnesses=1, failover="auto")
-    old = lab.wait_primary()
-    new = fail_over(lab, old)
-    write_by_hand(old)
-    switch_wal(new, 18)
-    return lab, old, new
-
-
-@only_full
-def a_copy_is_made_where_a_rewind_is_more_work(run):
-    lab, old, _ = far_behind(run)
-    log = Since(old)
-    old.start()
-    log.wait(r"a base backup of \d+ MB is less work")
-    log.wait("clone: ok", 120)
-    wait_back(lab, old)
-    check_same(lab)
-
-
-@only_full
-def a_copy_is_tried_where_a_rewind_is_more_work(run):
-    """If it fails, here for a link that a base backup skips, the data are rewound after all."""
-    lab, old, new = far_behind(run)
-    os.symlink("PG_VERSION", f"{new.pgdata}/base/1/link")
-    log = Since(old)
-    old.start()
-    log.wait(r"a base backup of \d+ MB is less work")
-    log.wait(r"clone: .*cannot send base/1/link", 120)
-    wait_back(lab, old)
-    log.check_rewound()
-    check_same(lab)
-
-
 @scenario
 def a_rewind_that_is_killed_in_the_middle(run):
     """Half-rewound data are never started: a copy takes their place, and they are kept aside."""
@@ -166,6 +78,9 @@ def a_rewind_that_is_killed_in_the_middle(run):
     check(not os.path.exists(f"{old.pgdata}/PG_VERSION"), "a half-rewound PGDATA could be started")
     with open(f"{old.pgdata}.old/hawser-side-directory", encoding="ascii") as f:
         check(f.read() == "rewinding\n", "the marker does not say that it is being rewound")
+    os.mkdir(f"{old.pgdata}.old/wal")  # as a rewind of release 12ec0e0c leaves it
+    os.link(f"{old.pgdata}.old/data/PG_VERSION", f"{old.pgdata}.old/wal/000000010000000000000001")
+    shutil.chown(f"{old.pgdata}.old/wal", "postgres")
     unstall(old)
     log = Since(old)
     old.start()

@@ -50,7 +50,6 @@ AUDIT = {
         postgres/wal/pg_diverged.c pg_side_sync
         postgres/wal/pg_history.c pg_file_write
         postgres/bootstrap/pg_initdb.c pg_file_write
-        postgres/bootstrap/pg_own_wal.c pg_side_sync
         postgres/settings/pg_owned.c pg_file_write
         postgres/bootstrap/pg_rewind.c pg_file_write_standby_signal
         postgres/datadir/pg_room.c statvfs

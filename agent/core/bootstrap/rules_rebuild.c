@@ -432,7 +432,6 @@ rebuild_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc, c
     survey_note_obstacle(core, rc == HA_ECANCELED ? HA_OK : rc, text);
     if (op == PG_OP_REWIND && rc != HA_EREFUSED) {
         core->rebuild.is_rewind_over = rc != HA_OK;
-        core->rebuild.is_rewind_left = rc == HA_ETOOBIG;
     } else if (rc == HA_OK) {
         is_over(core, fx);
         core->rebuild.is_wished = false;
@@ -441,7 +440,6 @@ rebuild_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc, c
     } else {
         core->rebuild.after = mono_add(core->now, pause_ms(core));
         core->rebuild.failures++;
-        core->rebuild.is_rewind_over &= !core->rebuild.is_rewind_left;
     }
 }
 

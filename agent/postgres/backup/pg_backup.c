@@ -252,7 +252,7 @@ pg_backup_clone(struct postgres *pg,
     struct pg_backup *b = pg->backup;
     struct pg_text info = {0};
 
-    pg_source_conninfo(pg, NULL, "", &info);
+    pg_source_conninfo(pg, NULL, &info);
     REQUIRE(!info.has_failed, "there is memory");
     /* clang-format off */
     const char *argv[] = {[COMMON_ARGS] = "--repository", pg->config.backup_repository,

@@ -77,7 +77,6 @@ pg_clone_end(struct postgres *pg)
 static void
 on_looked(struct postgres *pg)
 {
-    pg->is_copy_chosen = false;
     pg_op_finish(pg, HA_OK, "%s", "");
 }
 
@@ -204,7 +203,7 @@ copy_begin(struct postgres *pg, struct err *err)
     int rc;
 
     (void)snprintf(program, sizeof program, "%s/pg_basebackup", pg->paths.bin_dir);
-    pg_source_conninfo(pg, NULL, "", &info);
+    pg_source_conninfo(pg, NULL, &info);
     if (info.has_failed) {
         pg_text_free(&info);
         return err_set(err, HA_ENOMEM, "pg_basebackup: %s", err_code_text(HA_ENOMEM));
@@ -408,7 +407,7 @@ begin_trial(struct postgres *pg)
     struct err err = {0};
 
     (void)snprintf(program, sizeof program, "%s/pg_basebackup", pg->paths.bin_dir);
-    pg_source_conninfo(pg, NULL, "", &info);
+    pg_source_conninfo(pg, NULL, &info);
     const char *const argv[] = {program,
                                 "--target=blackhole",
                                 "-X",
@@ -453,8 +452,6 @@ on_sizes(void *data, const struct pg_answer *answer)
     pg_session_reset(pg->op.session);
     if (!is_known) {
         begin_copy(pg);
-    } else if (pg->is_copy_chosen && pg_room_lacks(&need) != NULL) {
-        pg_op_finish(pg, HA_EFAILED, "%s", "no room next to data that can be rewound");
     } else if (pg_swap_make_room(pg, &need, wants_trial ? begin_trial : NULL, begin_copy, &err) !=
                HA_OK) {
         pg_op_finish_err(pg, &err);

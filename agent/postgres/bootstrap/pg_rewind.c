@@ -6,9 +6,6 @@
  * recovery: a trial run, ended before it fetches the files, shows whether pg_rewind can do it. The
  * source is the primary, and must have made a checkpoint since its promotion: before that pg_rewind
  * takes it for what it was.
- *
- * The trial also tells how much there is to fetch. If a base backup is clearly less work, and has
- * room beside these data, the rewind fails and the core orders one: docs/internals/decisions/0051.
  */
 #include "agent/postgres/bootstrap/pg_rewind.h"
 
@@ -18,14 +15,11 @@
 #include <unistd.h>
 
 #include "agent/postgres/access/pg_passfile.h"
-#include "agent/postgres/backup/pg_backup.h"
-#include "agent/postgres/bootstrap/pg_own_wal.h"
 #include "agent/postgres/bootstrap/pg_source.h"
 #include "agent/postgres/bootstrap/pg_survey.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/pg_dirs.h"
 #include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/datadir/pg_room.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
@@ -39,17 +33,12 @@
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_settings.h"
-#include "agent/postgres/site/pg_site.h"
 #include "agent/postgres/sql/pg_query.h"
-#include "agent/postgres/sql/pg_sql.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/wal/pg_diverged.h"
-#include "agent/postgres/wal/pg_wal.h"
 
 #define CHECKPOINT_WAIT_MS 60000
 #define CHECKPOINT_PAUSE_MS 200
-#define QUESTION_MS 10000
-#define WEIGHED_FROM_MB 512 /* less takes seconds either way */
 
 static const char CHECKPOINT_SQL[] =
     "SELECT timeline_id, pg_catalog.concat('x', pg_catalog.left("
@@ -57,16 +46,6 @@ static const char CHECKPOINT_SQL[] =
     " pg_catalog.has_function_privilege(current_user,"
     "  'pg_catalog.pg_read_binary_file(pg_catalog.text, bigint, bigint, boolean)', 'EXECUTE')"
     " FROM pg_catalog.pg_control_checkpoint()";
-
-/* clang-format off */
-static const char WAL_SQL[] =
-    "SELECT pg_catalog.pg_current_wal_insert_lsn(),"
-    " pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size')),"
-    " (SELECT pg_catalog.string_agg(n, '' ORDER BY n COLLATE pg_catalog.\"C\")"
-    "  FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS n"
-    "  WHERE n" SQL_MATCHES "'^[0-9A-F]{24}$'),"
-    " (SELECT pg_catalog.count(*) FROM pg_catalog.pg_tablespace)";
-/* clang-format on */
 
 static const char *const C_LOCALE[] = {"LC_ALL=C", "LANG=C", NULL};
 
@@ -77,12 +56,6 @@ struct pg_rewind {
     bool is_unneeded; /* pg_rewind says that there is nothing to take back */
     uint64_t source_sysid;
     uint64_t asked_at_ms;
-    uint64_t source_lsn; /* 0 = not known */
-    bool has_tablespaces;
-    uint64_t fork_lsn; /* these three by the trial, which sees no WAL; 0 = not known */
-    uint64_t changed_mb;
-    uint64_t all_mb;
-    struct pg_own_wal wal;
 };
 
 void
@@ -93,7 +66,6 @@ pg_rewind_end(struct postgres *pg)
     }
     (void)unlink(pg->paths.clone_passfile);
     pg_survey_free(&pg->rewind->survey);
-    free(pg->rewind->wal.names);
     free(pg->rewind);
     pg->rewind = NULL;
     pg_source_progress_end(pg);
@@ -113,7 +85,6 @@ fail_tool(struct postgres *pg, const char *what, int status)
 static void
 on_looked(struct postgres *pg)
 {
-    pg->is_copy_chosen = false;
     pg_op_finish(pg, HA_OK, "%s", "");
 }
 
@@ -128,17 +99,10 @@ put_back(struct postgres *pg)
 {
     char data[PG_PATH_MAX];
     struct err err = {0};
-    bool is_done;
-    int rc = pg_own_wal_restore(pg, &pg->rewind->wal, &is_done, &err);
+    int rc;
 
-    if (rc == HA_OK && !is_done) {
-        pg_op_step_after(pg, 1, put_back);
-        return;
-    }
     pg_side_old_data(pg, data);
-    if (rc == HA_OK) {
-        rc = pg_file_write_standby_signal(pg, data, &err);
-    }
+    rc = pg_file_write_standby_signal(pg, data, &err);
     if (rc == HA_OK) {
         rc = pg_owned_adapt(pg, data, &err);
     }
@@ -165,25 +129,6 @@ on_rewound(struct postgres *pg, int status)
 
 /* --- pg_rewind --- */
 
-static uint64_t
-number_after(const char *line, const char *words)
-{
-    const char *at = strstr(line, words);
-
-    return at == NULL ? 0 : strtoull(at + strlen(words), NULL, 10);
-}
-
-static void
-note_fork(struct pg_rewind *r, const char *line)
-{
-    char lsn[18];
-
-    if (sscanf(line, "pg_rewind: servers diverged at WAL location %17s", lsn) == 1 &&
-        pg_lsn_parse(lsn, &r->fork_lsn)) {
-        pg_own_wal_fork(&r->wal, (uint32_t)number_after(line, "on timeline "), r->fork_lsn);
-    }
-}
-
 static void
 on_line(struct postgres *pg, const char *line)
 {
@@ -192,11 +137,7 @@ on_line(struct postgres *pg, const char *line)
     } else if (pg->rewind != NULL && pg->rewind->is_trial && !pg->rewind->is_possible &&
                strstr(line, "need to copy") != NULL) {
         pg->rewind->is_possible = true;
-        pg->rewind->changed_mb = number_after(line, "need to copy ");
-        pg->rewind->all_mb = number_after(line, "directory size is ");
         pg_child_kill(pg->tool.child); /* it would fetch all of them, and throw them away */
-    } else if (pg->rewind != NULL && pg->rewind->is_trial) {
-        note_fork(pg->rewind, line);
     }
     pg_source_progress(pg, line);
 }
@@ -209,7 +150,6 @@ rewind_run(struct postgres *pg,
            struct err *err)
 {
     char program[PG_PATH_MAX + 32];
-    char setting[PG_OWN_WAL_SETTING_MAX];
     struct pg_text source = {0};
     const char *argv[10] = {program, "-D", data};
     size_t n = 3;
@@ -217,8 +157,7 @@ rewind_run(struct postgres *pg,
 
     (void)snprintf(program, sizeof program, "%s/pg_rewind", pg->paths.bin_dir);
     pg_text_add(&source, "--source-server=");
-    pg_own_wal_setting(is_trial ? NULL : &pg->rewind->wal, setting);
-    pg_source_conninfo(pg, "postgres", setting, &source);
+    pg_source_conninfo(pg, "postgres", &source);
     if (source.has_failed) {
         pg_text_free(&source);
         return err_set(err, HA_ENOMEM, "pg_rewind: %s", err_code_text(HA_ENOMEM));
@@ -242,44 +181,12 @@ begin_rewind(struct postgres *pg)
 {
     char data[PG_PATH_MAX];
     struct err err = {0};
-    bool is_done;
 
-    pg_own_wal_save(pg, &pg->rewind->wal, &is_done);
-    if (!is_done) {
-        pg_op_step_after(pg, 1, begin_rewind);
-        return;
-    }
     pg_side_old_data(pg, data);
     pg_dirs_remove_unwritable(pg, data);
     if (rewind_run(pg, data, false, on_rewound, &err) != HA_OK) {
         pg_op_finish_err(pg, &err);
     }
-}
-
-static uint64_t
-new_wal_mb(const struct pg_rewind *r)
-{
-    return r->fork_lsn == 0 || r->source_lsn < r->fork_lsn ? 0
-                                                           : (r->source_lsn - r->fork_lsn) >> 20;
-}
-
-/* The WAL since the divergence counts twice: it is fetched, and replayed. Only a plain base
- * backup with room beside these data is preferred, and only once. */
-static bool
-is_copy_cheaper(const struct postgres *pg)
-{
-    const struct pg_rewind *r = pg->rewind;
-    const uint64_t work_mb = r->changed_mb + 2 * new_wal_mb(r);
-    struct pg_room_disk disk = {.bytes = (r->all_mb + r->all_mb / 4 + WEIGHED_FROM_MB) << 20};
-    char link[PG_PATH_MAX];
-
-    if (pg->is_copy_chosen || r->has_tablespaces || pg_tblspc_wal_link(pg->config.pgdata, link) ||
-        pg->config.clone_rate != 0 || pg_backup_may_clone(pg) || pg_site_is_following(pg)) {
-        return false;
-    }
-    (void)snprintf(disk.path, sizeof disk.path, "%s", pg->config.pgdata);
-    return r->source_lsn != 0 && r->all_mb != 0 && work_mb > r->all_mb &&
-           work_mb > WEIGHED_FROM_MB && pg_room_missing(&disk) == 0;
 }
 
 static void
@@ -298,15 +205,7 @@ on_tried(struct postgres *pg, int status)
                      pg->op.from);
         return;
     }
-    if (is_copy_cheaper(pg)) {
-        pg->is_copy_chosen = true;
-        pg_op_finish(pg,
-                     HA_ETOOBIG,
-                     "a base backup of %llu MB is less work than %llu MB and %llu MB of WAL",
-                     (unsigned long long)pg->rewind->all_mb,
-                     (unsigned long long)pg->rewind->changed_mb,
-                     (unsigned long long)new_wal_mb(pg->rewind));
-    } else if (pg_swap_aside(pg, &err) != HA_OK) {
+    if (pg_swap_aside(pg, &err) != HA_OK) {
         pg_op_finish_err(pg, &err);
     } else {
         pg_report_data(pg, PG_DATA_TORN);
@@ -367,28 +266,19 @@ recover(struct postgres *pg, struct err *err)
     return pg_tool_run(pg, argv, C_LOCALE, on_recovered, err);
 }
 
-/* --- questions to the source --- */
-
-/* Without an answer nothing is weighed, and the old segments are fetched. */
 static void
-on_wal(void *data, const struct pg_answer *answer)
+recover_and_try(struct postgres *pg)
 {
-    struct postgres *pg = data;
-    struct pg_rewind *r = pg->rewind;
     struct err err = {0};
 
-    if (answer->rc == HA_OK && pg_lsn_parse(pg_answer_get(answer, 0, 0), &r->source_lsn)) {
-        pg_own_wal_list(&r->wal,
-                        pg_answer_get(answer, 0, 2),
-                        (uint32_t)strtoul(pg_answer_get(answer, 0, 1), NULL, 10));
-        r->has_tablespaces = strcmp(pg_answer_get(answer, 0, 3), "2") != 0;
-    }
     if (pg->facts.is_shut_down) {
         try_run(pg);
     } else if (recover(pg, &err) != HA_OK) {
         pg_op_finish_err(pg, &err);
     }
 }
+
+/* --- questions to the source --- */
 
 static void ask_checkpoint(struct postgres *pg);
 
@@ -407,9 +297,7 @@ on_checkpoint(void *data, const struct pg_answer *answer)
                      pg->config.replication_user,
                      pg->op.from);
     } else if (strcmp(pg_answer_get(answer, 0, 0), pg_answer_get(answer, 0, 1)) == 0) {
-        if (pg_session_ask(pg->op.session, WAL_SQL, QUESTION_MS, on_wal, pg) != HA_OK) {
-            pg_op_finish(pg, HA_EFAILED, "%s cannot be asked for its WAL", pg->op.from);
-        }
+        recover_and_try(pg);
     } else if (waited > CHECKPOINT_WAIT_MS) {
         pg_op_finish(
             pg, HA_ETIMEOUT, "%s made no checkpoint since its promotion in 60 s", pg->op.from);

@@ -71,13 +71,10 @@ pg_source_check(struct postgres *pg,
 }
 
 void
-pg_source_conninfo(const struct postgres *pg,
-                   const char *database,
-                   const char *more,
-                   struct pg_text *info)
+pg_source_conninfo(const struct postgres *pg, const char *database, struct pg_text *info)
 {
     char pins[PG_PINS_MAX];
-    char options[PG_PINS_MAX + 132];
+    char options[PG_PINS_MAX + 32];
 
     pg_text_add(info, "host=");
     pg_text_add_conninfo(info, pg->op.from);
@@ -91,7 +88,7 @@ pg_source_conninfo(const struct postgres *pg,
     }
     pg_pins_text(false, pg->facts.version, pins);
     /* Only a warning tells what a base backup leaves out. */
-    (void)snprintf(options, sizeof options, "%s -c client_min_messages=warning%s", pins, more);
+    (void)snprintf(options, sizeof options, "%s -c client_min_messages=warning", pins);
     pg_text_add(info, " options=");
     pg_text_add_conninfo(info, options);
     /* Not the standby's own name: a copy that is being made confirms WAL, and would be counted

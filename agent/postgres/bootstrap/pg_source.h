@@ -33,12 +33,8 @@ int pg_source_check(struct postgres *pg,
                     uint64_t *sysid,
                     struct err *err) HA_MUST_CHECK;
 
-/* A connection string for pg_basebackup and pg_rewind. No password in it: a passfile is named.
- * `more` are up to 100 bytes of further options for the server, each after a blank. */
-void pg_source_conninfo(const struct postgres *pg,
-                        const char *database,
-                        const char *more,
-                        struct pg_text *info);
+/* A connection string for pg_basebackup and pg_rewind. No password in it: a passfile is named. */
+void pg_source_conninfo(const struct postgres *pg, const char *database, struct pg_text *info);
 
 /* Notes a line of progress in the facts, "23456/34567 kB (67%)", or forwards it to the log. */
 void pg_source_progress(struct postgres *pg, const char *line);

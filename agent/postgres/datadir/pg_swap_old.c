@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/bootstrap/pg_own_wal.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/datadir/pg_room.h"
@@ -22,6 +21,7 @@
 
 #define OLDS_MAX 9            /* HA_KEEP_OLD */
 #define WAL_PLACE "wal_place" /* in a side directory: where pg_wal of its removed data led */
+#define WAL_LINKS "wal" /* there too: hard links to WAL, left by a rewind of an older release */
 
 struct removal {
     uv_work_t work;
@@ -184,7 +184,7 @@ rest_work(uv_work_t *work)
     } else if (old == MARK_REWINDING) {
         char links[PG_PATH_MAX + 32]; /* they would hold room that a copy needs */
 
-        (void)snprintf(links, sizeof links, "%s/" PG_OWN_WAL_DIR, r->paths.old);
+        (void)snprintf(links, sizeof links, "%s/" WAL_LINKS, r->paths.old);
         pg_file_remove_tree(links);
     } else if (old == MARK_KEPT && r->is_rebuild) {
         rotate(r, r->keep > 0 ? r->keep : 1);
