@@ -29,7 +29,8 @@ mv -T "$own" "$template" 2>/dev/null || rm -rf "$own"
 def start(lab):
     """Instead of lab.start(). It returns when the declared primary has its data."""
     room = os.environ.get("HAWSER_ROOM")
-    if not room or "waldir" in lab.env.get("POSTGRES_INITDB_ARGS", ""):
+    is_movable = os.path.realpath(INITDB) == INITDB  # conda-forge's finds its libraries by its path
+    if not room or not is_movable or "waldir" in lab.env.get("POSTGRES_INITDB_ARGS", ""):
         lab.start()
         return
     node = lab.node(lab.primary_ip)
