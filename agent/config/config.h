@@ -15,7 +15,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/api/backup/backup_plan.h"
+#include "agent/core/backup/backup_plan.h"
 #include "agent/core/core.h"
 #include "agent/net/http/http_demands.h"
 #include "agent/net/http/http_login.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/api/schedule/schedule_pages.h"
-#include "agent/api/schedule/schedule_step.h"
+#include "agent/core/schedule/schedule_step.h"
 #include "agent/shell/clock.h"
 #include "agent/shell/http/audit.h"
 
@@ -169,7 +169,7 @@ take_step(struct agent *agent, const struct api_view *view)
     struct picture picture;
 
     picture_make(&picture, view);
-    s->step = schedule_step(&picture, &s->memory);
+    s->step = schedule_step_of(&picture, view->document, view->server.version, &s->memory);
     if (s->step.kind == SCHEDULE_STEP_RESTART) {
         restart(agent, schedule->at_s);
     } else if (s->step.kind == SCHEDULE_STEP_DECLARE) {

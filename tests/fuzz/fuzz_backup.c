@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "agent/api/backup/backup_pages.h"
-#include "agent/api/backup/backup_step.h"
+#include "agent/core/backup/backup_step.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
 #include "tools/habackup/catalog.h"

@@ -8,8 +8,8 @@
 
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/api/patroni/patroni_verbs.h"
-#include "agent/api/schedule/schedule_step.h"
 #include "agent/api/settings/api_document.h"
+#include "agent/core/schedule/schedule_step.h"
 #include "agent/net/http/http_login.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/scratch.h"
@@ -90,7 +90,7 @@ schedule(struct http_request request)
             "what was stored can be read");
     } else if (document_set(&doc, &entry, NULL) == HA_OK) {
         picture_make(&picture, &view);
-        (void)schedule_step(&picture, &memory);
+        (void)schedule_step_of(&picture, view.document, view.server.version, &memory);
     }
     size_t at = 0;
 

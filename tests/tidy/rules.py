@@ -36,7 +36,7 @@ ARROWS = {
                      "agent/postgres/process/"],
     "agent/ui": ["agent/ui/", "agent/net/http/http.h"],
     "agent/pcp": ["base/", "agent/pcp/", "agent/core/"],
-    "agent/config": ["base/", "trust/", "store/", "agent/core/", "agent/net/", "agent/api/",
+    "agent/config": ["base/", "trust/", "store/", "agent/core/", "agent/net/",
                      "agent/postgres/postgres.h", "agent/config/", "fence/lease_page.h",
                      "fence/pulse_page.h"],
     "agent/log": ["base/", "agent/log/", "agent/core/io/effect.h", "agent/config/config.h"],

@@ -8,7 +8,7 @@
 
 #include "agent/api/api_json.h"
 #include "agent/api/api_picture.h"
-#include "agent/api/backup/backup_record.h"
+#include "agent/api/backup/backup_json.h"
 #include "agent/api/metrics_page.h"
 
 #define BACKUP_PROBLEMS_MAX (TOPIC_COUNT + 2)

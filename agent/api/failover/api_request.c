@@ -147,7 +147,7 @@ parse_restart(const struct api_view *view, const json_t *body, struct api_answer
         return false;
     }
     if (conditions_read(body, &conditions, &err) != HA_OK ||
-        conditions_judge(view, &conditions, &err) != HA_OK) {
+        conditions_judge(view->core, view->server.version, &conditions, &err) != HA_OK) {
         api_answer_error(refusal,
                          err.code == HA_EINVAL     ? 400
                          : err.code == HA_EREFUSED ? 412

@@ -132,64 +132,32 @@ read_move(const struct reading *r)
     return true;
 }
 
-/* Why it has not happened yet: the governor's words where this agent has them. */
-static const char *
-why_not_yet(const struct picture *p, const struct picture_member *to)
-{
-    const struct core *core = p->view->core;
-    const char *why = to == NULL ? NULL : conditions_why_no_candidate(p, to);
-
-    if (core->raft.is_ready && core->governor_why[0] != '\0') {
-        return core->governor_why;
-    }
-    return why != NULL ? why : "see hactl status";
-}
-
 bool
 patroni_verb_follow(const struct api_view *view,
                     const struct patroni_asked *asked,
                     struct api_answer *out)
 {
-    const struct state *s = &view->core->state;
-    const bool is_failover = asked->verb == PATRONI_FAILOVER;
-    const bool is_applied = s->generation > asked->generation;
-    /* Under `auto`, the next reign counts as the answer to a declaration, whoever got it. */
-    const bool is_spent = is_applied && s->declaration.failover == FAILOVER_AUTO &&
-                          s->acted_generation == s->generation && s->reign > asked->reign;
+    const struct switchover_asked move = {.is_failover = asked->verb == PATRONI_FAILOVER,
+                                          .candidate = asked->candidate,
+                                          .holder = asked->holder,
+                                          .reign = asked->reign,
+                                          .generation = asked->generation,
+                                          .is_overdue = mono_reached(view->now, asked->deadline)};
+    char text[SWITCHOVER_TEXT_MAX];
     struct picture p;
 
     picture_make(&p, view);
-    const struct picture_member *to = conditions_member(&p, asked->candidate);
-    const char *name = to == NULL ? asked->candidate : to->name;
-    const bool is_open = p.leader != NULL && !p.leader->status.is_closed;
+    const enum switchover_end end = switchover_follow(&p, &move, text);
 
-    if (is_open && p.leader == to) {
-        api_answer_plain(
-            out, 200, "Successfully %s over to \"%s\"", is_failover ? "failed" : "switched", name);
-    } else if (is_applied && strcmp(s->declaration.primary, asked->candidate) != 0) {
-        api_answer_plain(out, 409, "%s was declared meanwhile", s->declaration.primary);
-    } else if (is_open && is_spent && p.leader->id != asked->holder) {
+    if (end != SWITCHOVER_PENDING) {
         api_answer_plain(out,
-                         200,
-                         "%s over to \"%s\" instead of \"%s\"",
-                         is_failover ? "Failed" : "Switched",
-                         p.leader->name,
-                         name);
-    } else if (is_open && is_spent) {
-        api_answer_plain(
-            out, 503, "the %s failed: %s is the primary again", action_of(asked), p.leader->name);
-    } else if (mono_reached(view->now, asked->deadline)) {
-        api_answer_plain(out,
-                         503,
-                         "the %s has not ended yet: %s. %s stays declared, and takes over when it "
-                         "can; to take that back, type hactl switchover with another member",
-                         action_of(asked),
-                         why_not_yet(&p, to),
-                         name);
-    } else {
-        return false;
+                         end == SWITCHOVER_FAILED     ? 503
+                         : end == SWITCHOVER_REPLACED ? 409
+                                                      : 200,
+                         "%s",
+                         text);
     }
-    return true;
+    return end != SWITCHOVER_PENDING;
 }
 
 /* ---- this member's server ---- */
@@ -211,7 +179,7 @@ read_restart(const struct reading *r)
         return read_schedule(r, &asked);
     }
     if (conditions_read(r->body, &conditions, &err) != HA_OK ||
-        conditions_judge(view, &conditions, &err) != HA_OK) {
+        conditions_judge(view->core, view->server.version, &conditions, &err) != HA_OK) {
         api_answer_plain(r->refusal, err.code == HA_EINVAL ? 400 : 503, "%s", err.text);
         return false;
     }

@@ -169,3 +169,26 @@ schedule_carry_over(const struct document *from, struct document *to, struct err
     }
     return rc;
 }
+
+struct schedule_step
+schedule_step_of(const struct picture *p,
+                 const struct document *doc,
+                 uint32_t server_version,
+                 const struct schedule_memory *memory)
+{
+    struct schedule_facts facts = {.document_version = doc == NULL ? 0 : doc->version,
+                                   .server_version = server_version};
+    struct schedule *all = NULL;
+    struct schedule one;
+
+    for (size_t at = 0; schedule_next(doc, &at, &one);) {
+        all = realloc(all, (facts.n + 1) * sizeof *all);
+        REQUIRE(all != NULL, "there is memory");
+        all[facts.n++] = one;
+    }
+    facts.all = all;
+    const struct schedule_step step = schedule_step(p, &facts, memory);
+
+    free(all);
+    return step;
+}

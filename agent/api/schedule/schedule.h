@@ -9,35 +9,8 @@
 #define HA_NET_SCHEDULE_H
 
 #include "agent/api/failover/api_conditions.h"
+#include "agent/core/schedule/schedule_step.h"
 #include "store/document/document.h"
-
-/* What could not begin within this time after it was due does not happen. */
-#define SCHEDULE_GRACE_S 600
-
-enum schedule_action { SCHEDULE_SWITCHOVER = 0, SCHEDULE_RESTART, SCHEDULE_ACTION_COUNT };
-
-enum schedule_phase {
-    SCHEDULE_WAITING = 0,
-    SCHEDULE_BEGUN,  /* it can no longer be flushed */
-    SCHEDULE_MISSED, /* it stays until an operator flushes or replaces it */
-    SCHEDULE_PHASE_COUNT,
-};
-
-struct schedule {
-    enum schedule_action action;
-    enum schedule_phase phase;
-    int64_t at_s; /* Unix time */
-    /* Whose server is restarted. For a switchover, who must be the primary; "" = anybody. */
-    char member[HA_ADDRESS_MAX];
-    char candidate[HA_ADDRESS_MAX]; /* "" = the best one at that time */
-    struct restart_conditions conditions;
-    /* When it began: the declaration's generation and the reign for a switchover, and for a restart
-     * how often the member's agent had been started. */
-    uint64_t generation;
-    uint64_t reign;
-    uint64_t boots;
-    char why[HA_ERR_TEXT_MAX]; /* it was missed */
-};
 
 /* "switchover" or "restart". */
 const char *schedule_action_name(enum schedule_action action);
@@ -66,5 +39,11 @@ void schedule_remove(struct document *doc, const struct schedule *schedule);
 int schedule_carry_over(const struct document *from,
                         struct document *to,
                         struct err *err) HA_MUST_CHECK;
+
+/* schedule_step() for the schedules of `doc`, which may be NULL. */
+struct schedule_step schedule_step_of(const struct picture *p,
+                                      const struct document *doc,
+                                      uint32_t server_version,
+                                      const struct schedule_memory *memory);
 
 #endif

@@ -7,8 +7,8 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
-#include "agent/api/backup/backup_record.h"
 #include "agent/api/schedule/schedule.h"
+#include "agent/core/backup/backup_record.h"
 #include "base/label.h"
 #include "base/level.h"
 #include "base/system/address.h"

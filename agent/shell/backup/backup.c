@@ -7,7 +7,7 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/backup/backup_pages.h"
-#include "agent/api/backup/backup_step.h"
+#include "agent/core/backup/backup_step.h"
 #include "agent/postgres/backup/pg_backup.h"
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/clock.h"
@@ -35,12 +35,8 @@ struct agent_backup {
 
     /* As a runner. */
     struct backup_run job;
-    int64_t attempt; /* that was started last */
-    bool is_stopped; /* by this agent, so that its end says nothing */
-    bool has_ended;
+    struct backup_runner runner;
     int status;
-    struct mono report_at;
-    struct mono led_at; /* when a primary was last seen */
     bool needs_cleaning;
 
     /* As the primary. */
@@ -255,13 +251,9 @@ on_job_ended(struct agent *agent, int status)
 {
     struct agent_backup *b = agent->backup;
 
-    b->has_ended = !b->is_stopped;
-    b->attempt = b->is_stopped ? 0 : b->attempt;
+    backup_on_ended(&b->runner, &agent->core, clock_mono(), status == 0);
     b->status = status;
-    /* A job that fails with its primary is no failure of the backups: the next one repeats it. */
-    b->report_at =
-        mono_add(clock_mono(), status == 0 ? 0 : agent->core.state.declaration.lease_ms + EVERY_MS);
-    b->needs_cleaning = b->is_stopped || status < 0;
+    b->needs_cleaning = b->runner.is_stopped || status < 0;
     look_in(b, 1);
 }
 
@@ -285,8 +277,8 @@ start_job(struct agent *agent, const struct picture *p)
                                        .job = is_backup && !p->is_leader ? job : NULL,
                                        .lsn = p->leader->status.pg.unarchived.lsn};
 
-    b->attempt = job->attempt;
-    b->is_stopped = b->has_ended = false;
+    b->runner.attempt = job->attempt;
+    b->runner.is_stopped = b->runner.has_ended = false;
     if (backup_repository_sum(agent->config.backup.repository) != b->record.repository) {
         backup_text_copy(b->job.said, BACKUP_TEXT_MAX, "its HA_BACKUP differs from the primary's");
         on_job_ended(agent, 1);
@@ -318,37 +310,26 @@ static void
 run_job(struct agent *agent, const struct picture *p)
 {
     struct agent_backup *b = agent->backup;
-    const struct backup_job *job = &b->record.job;
-    const struct core *core = &agent->core;
-    const bool is_mine = backup_kind_name(job->kind)[0] != '\0' &&
-                         strcmp(job->runner, core->config.address) == 0 &&
-                         job->reign == (int64_t)core->state.reign;
-    /* Right after its start an agent has the document of before. */
-    const bool is_led = p->leader != NULL && p->leader->status.raft_applied <= core->state_index;
+    const enum backup_move move =
+        backup_next_move(p, &b->record.job, &b->runner, b->job.child != NULL);
 
-    b->led_at = p->leader != NULL ? p->view->now : b->led_at;
-    if (b->job.child != NULL) {
-        if (b->job.done == on_job_ended && (!is_mine || job->attempt != b->attempt ||
-                                            mono_sub(p->view->now, b->led_at) > BACKUP_ALONE_MS)) {
-            b->is_stopped = true;
-            backup_run_kill(&b->job);
-        }
-    } else if (is_mine && job->attempt == b->attempt && b->has_ended) {
+    if (move == BACKUP_STOP && b->job.done == on_job_ended) {
+        b->runner.is_stopped = true;
+        backup_run_kill(&b->job);
+    } else if (move == BACKUP_REPORT && !b->is_proposing) {
         struct backup_record record = b->record;
 
-        if (is_led && !b->is_proposing && mono_reached(p->view->now, b->report_at)) {
-            backup_finish(&record,
-                          b->status == 0                ? BACKUP_DONE
-                          : b->status == SUSPECT_STATUS ? BACKUP_SUSPECT
-                                                        : BACKUP_FAILED,
-                          core->config.name,
-                          b->job.said,
-                          (int64_t)(p->view->wall_ms / 1000));
-            propose(agent, &record, false);
-        }
-    } else if (b->needs_cleaning) {
+        backup_finish(&record,
+                      b->status == 0                ? BACKUP_DONE
+                      : b->status == SUSPECT_STATUS ? BACKUP_SUSPECT
+                                                    : BACKUP_FAILED,
+                      agent->core.config.name,
+                      b->job.said,
+                      (int64_t)(p->wall_ms / 1000));
+        propose(agent, &record, false);
+    } else if ((move == BACKUP_IDLE || move == BACKUP_START) && b->needs_cleaning) {
         clean(agent);
-    } else if (is_mine && is_led && core->pg.run == PG_RUN_UP) {
+    } else if (move == BACKUP_START) {
         start_job(agent, p);
     }
 }
@@ -408,16 +389,12 @@ lead(struct agent *agent, const struct picture *p)
     struct agent_backup *b = agent->backup;
     const struct config *c = &agent->config;
     struct backup_record record;
-
-    if (b->record.job.runner[0] == '\0' || backup_is_fit(p, b->record.job.runner)) {
-        b->runner_seen_at = p->view->now;
-    }
-    const struct backup_primary me = {.plan = &c->backup.plan,
-                                      .repository = c->backup.repository,
-                                      .pgdata = pg_backup_pgdata(agent->postgres),
-                                      .run_dir = c->run_dir,
-                                      .is_runner_lost = mono_sub(p->view->now, b->runner_seen_at) >
-                                                        BACKUP_LOST_MS};
+    const struct backup_primary me = {
+        .plan = &c->backup.plan,
+        .repository = c->backup.repository,
+        .pgdata = pg_backup_pgdata(agent->postgres),
+        .run_dir = c->run_dir,
+        .is_runner_lost = backup_is_runner_lost(p, &b->record.job, &b->runner_seen_at)};
 
     memcpy(&record, &b->record, sizeof record);
     note_origin(agent, &record);
@@ -501,8 +478,7 @@ on_timer(uv_timer_t *timer)
     picture_make(&picture, &view);
     run_server(agent);
     run_job(agent, &picture);
-    if (picture.is_leader && agent->core.state.is_opened && !agent->core.pg.is_in_recovery &&
-        agent->core.state.handover == 0 && !core_is_stopping(&agent->core) && !b->is_proposing) {
+    if (backup_may_lead(&picture) && !b->is_proposing) {
         log_problems(b, &view);
         lead(agent, &picture);
     } else if (picture.is_standby_leader && b->record.repository != 0 && !b->is_proposing) {
@@ -519,12 +495,12 @@ announce(struct agent *agent, enum backup_topic topic)
     const struct backup_record *r = &agent->backup->record;
     const struct backup_result *result = &r->results[topic];
     const struct backup_problem problem = backup_problem_of(r, topic);
-    struct cluster_event e = {.kind =
-                                  problem.rule != 0 ? HAPPENED_BACKUP_FAILED : HAPPENED_BACKUP_DONE,
-                              .rule = problem.rule,
-                              .reign = agent->core.state.reign,
-                              .wall_ms = (uint64_t)result->ended_s * 1000,
-                              .is_announced_here = result->attempt == agent->backup->attempt};
+    struct cluster_event e = {
+        .kind = problem.rule != 0 ? HAPPENED_BACKUP_FAILED : HAPPENED_BACKUP_DONE,
+        .rule = problem.rule,
+        .reign = agent->core.state.reign,
+        .wall_ms = (uint64_t)result->ended_s * 1000,
+        .is_announced_here = result->attempt == agent->backup->runner.attempt};
 
     memcpy(e.subject, result->node, sizeof e.subject);
     if (problem.rule != 0) {

@@ -6,7 +6,7 @@
 #ifndef HA_SHELL_BACKUP_RUN_H
 #define HA_SHELL_BACKUP_RUN_H
 
-#include "agent/api/backup/backup_record.h"
+#include "agent/core/backup/backup_record.h"
 #include "agent/postgres/bootstrap/pg_progress.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/shell/agent.h"

@@ -9,10 +9,10 @@
 
 #include "agent/api/api.h"
 #include "agent/api/api_answer.h"
-#include "agent/api/backup/backup_record.h"
 #include "agent/api/membership/api_certificate.h"
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/api/upgrade/api_upgrade.h"
+#include "agent/core/backup/backup_record.h"
 #include "agent/log/log.h"
 #include "agent/log/log_recent.h"
 #include "agent/net/http/liveness.h"

@@ -11,8 +11,9 @@
 
 #include <cmocka.h>
 
-#include "agent/api/backup/backup_step.h"
+#include "agent/api/backup/backup_json.h"
 #include "agent/api/schedule/schedule.h"
+#include "agent/core/backup/backup_step.h"
 #include "tests/unit/core/core_scenes.h"
 
 #define HOUR_S INT64_C(3600)

@@ -15,7 +15,7 @@
 
 #include "agent/api/metrics/api_metrics.h"
 #include "agent/api/schedule/schedule_change.h"
-#include "agent/api/schedule/schedule_step.h"
+#include "agent/core/schedule/schedule_step.h"
 #include "base/system/timestamp.h"
 #include "tests/unit/core/core_scenes.h"
 
@@ -67,7 +67,7 @@ expect(int64_t seconds, unsigned kind, const char *why)
     struct picture p;
 
     picture_make(&p, &view);
-    const struct schedule_step step = schedule_step(&p, &memory);
+    const struct schedule_step step = schedule_step_of(&p, &doc, view.server.version, &memory);
 
     assert_int_equal(step.kind, kind);
     if (kind != SCHEDULE_STEP_NONE &&

@@ -1,15 +1,13 @@
 /*
- * backup_record.h - what the cluster knows of its backups, as entries of the document.
+ * backup_record.h - what the cluster knows of its backups.
  *
- * They have names of schedules (schedule.h), so no operator edits or reverts them, and an agent of
- * an earlier version keeps them. There is one job at a time. See docs/internals/decisions/0041.
+ * There is one job at a time. See docs/internals/decisions/0041.
  *
  * Memory: plain data; zeroed, it says that there never was a backup.
  */
-#ifndef HA_NET_BACKUP_RECORD_H
-#define HA_NET_BACKUP_RECORD_H
+#ifndef HA_CORE_BACKUP_RECORD_H
+#define HA_CORE_BACKUP_RECORD_H
 
-#include "store/document/document.h"
 #include "store/state/state.h"
 
 #define BACKUP_TEXT_MAX 320
@@ -78,14 +76,6 @@ enum backup_topic backup_topic_of(int64_t kind);
 
 /* "backup", "verify" or "drill". */
 const char *backup_topic_name(enum backup_topic topic);
-
-/* `doc` may be NULL. What cannot be read is zero. */
-void backup_record_read(const struct document *doc, struct backup_record *out);
-
-/* HA_ETOOBIG: the document is full, and may have a part of the record. */
-int backup_record_store(struct document *doc,
-                        const struct backup_record *record,
-                        struct err *err) HA_MUST_CHECK;
 
 /* Copies what fits, in printable ASCII, and fills the rest with zeroes. */
 void backup_text_copy(char *out, size_t size, const char *text);

@@ -1,16 +1,14 @@
-#include "agent/api/schedule/schedule_step.h"
+#include "agent/core/schedule/schedule_step.h"
 
 #include <stdio.h>
 #include <string.h>
-
-#include "agent/api/patroni/patroni_verbs.h"
 
 /* Each function here gets a step of no kind with a schedule that is due, and may give it one. */
 
 static int64_t
 overdue_s(const struct picture *p, const struct schedule *s)
 {
-    return (int64_t)(p->view->wall_ms / 1000) - s->at_s;
+    return (int64_t)(p->wall_ms / 1000) - s->at_s;
 }
 
 static bool
@@ -31,7 +29,7 @@ miss(struct schedule_step *step, const char *why)
 {
     step->kind = SCHEDULE_STEP_RECORD;
     step->schedule.phase = SCHEDULE_MISSED;
-    (void)snprintf(step->schedule.why, sizeof step->schedule.why, "%s", why);
+    (void)snprintf(step->schedule.why, sizeof step->schedule.why, "%.*s", HA_ERR_TEXT_MAX - 1, why);
 }
 
 /* True when there is no obstacle and it is not too late. `obstacle` may be NULL. */
@@ -58,34 +56,34 @@ rank(const struct picture *p, const struct schedule *s)
 /* Why `own` is not next, or NULL. A member that is away, or a switchover that has no candidate,
  * holds nobody up. */
 static const char *
-why_not_its_turn(const struct picture *p, const struct schedule *own)
+why_not_its_turn(const struct picture *p,
+                 const struct schedule_facts *facts,
+                 const struct schedule *own)
 {
-    struct schedule s;
-
-    if (p->view->core->state.is_paused) {
+    if (p->core->state.is_paused) {
         return "the cluster was paused";
     }
     if (p->leader == NULL) {
         return "there was no primary";
     }
-    for (size_t at = 0;
-         own->phase == SCHEDULE_WAITING && schedule_next(p->view->document, &at, &s);) {
-        const bool is_restart = s.action == SCHEDULE_RESTART;
+    for (size_t i = 0; own->phase == SCHEDULE_WAITING && i < facts->n; i++) {
+        const struct schedule *s = &facts->all[i];
+        const bool is_restart = s->action == SCHEDULE_RESTART;
         const struct picture_member *m =
-            is_restart || s.candidate[0] != '\0'
-                ? conditions_member(p, is_restart ? s.member : s.candidate)
+            is_restart || s->candidate[0] != '\0'
+                ? picture_member_at(p, is_restart ? s->member : s->candidate)
                 : conditions_best_candidate(p);
         const bool is_here = m != NULL && m->is_fresh;
         const bool is_able = is_here && (is_restart ? m->status.pg.run == PG_RUN_UP
                                                     : conditions_why_no_candidate(p, m) == NULL);
         const bool is_before =
-            s.phase == SCHEDULE_WAITING && overdue_s(p, &s) >= 0 && rank(p, &s) < rank(p, own);
+            s->phase == SCHEDULE_WAITING && overdue_s(p, s) >= 0 && rank(p, s) < rank(p, own);
 
-        if (is_restart && own->action == SCHEDULE_RESTART && s.phase == SCHEDULE_MISSED &&
-            s.at_s == own->at_s && is_here && !is_able) {
+        if (is_restart && own->action == SCHEDULE_RESTART && s->phase == SCHEDULE_MISSED &&
+            s->at_s == own->at_s && is_here && !is_able) {
             return "another member did not come back from its restart";
         }
-        if ((s.phase == SCHEDULE_BEGUN && (is_here || (m != NULL && m->is_unwatched))) ||
+        if ((s->phase == SCHEDULE_BEGUN && (is_here || (m != NULL && m->is_unwatched))) ||
             (is_before && is_able)) {
             return "another scheduled switchover or restart came first";
         }
@@ -101,15 +99,15 @@ static void
 follow_switchover(const struct picture *p, struct schedule_step *step)
 {
     const struct schedule *s = &step->schedule;
-    const struct picture_member *from = conditions_member(p, s->member);
-    struct patroni_asked asked = {.verb = PATRONI_SWITCHOVER,
-                                  .holder = from == NULL ? 0 : from->id,
-                                  .reign = s->reign,
-                                  .generation = s->generation,
-                                  .deadline = mono_add(p->view->now, is_late(p, s) ? 0 : 1)};
-    const char *declared = p->view->core->state.declaration.primary;
+    const struct picture_member *from = picture_member_at(p, s->member);
+    const struct switchover_asked asked = {.candidate = s->candidate,
+                                           .holder = from == NULL ? 0 : from->id,
+                                           .reign = s->reign,
+                                           .generation = s->generation,
+                                           .is_overdue = is_late(p, s)};
+    const char *declared = p->core->state.declaration.primary;
     const bool is_overdue = is_late(p, s) && from != NULL && p->leader == from;
-    struct api_answer answer = {0};
+    char text[SWITCHOVER_TEXT_MAX];
 
     if (is_overdue && strcmp(declared, s->candidate) == 0) {
         step->kind = SCHEDULE_STEP_DECLARE;
@@ -120,27 +118,25 @@ follow_switchover(const struct picture *p, struct schedule_step *step)
         miss(step, "it was not complete within ten minutes; the primary stays");
         return;
     }
-    memcpy(asked.candidate, s->candidate, sizeof asked.candidate);
-    if (!patroni_verb_follow(p->view, &asked, &answer)) {
-        return;
-    }
-    if (answer.http.status == 200 && p->leader != NULL &&
-        strcmp(p->leader->address, s->candidate) == 0) {
+    const enum switchover_end end = switchover_follow(p, &asked, text);
+
+    if (end == SWITCHOVER_DONE) {
         finish(step, "");
-    } else {
-        miss(step, answer.memory != NULL ? answer.memory : "see hactl history");
+    } else if (end != SWITCHOVER_PENDING) {
+        miss(step, text);
     }
-    api_answer_free(&answer);
 }
 
 static void
-step_switchover(const struct picture *p, struct schedule_step *step)
+step_switchover(const struct picture *p,
+                const struct schedule_facts *facts,
+                struct schedule_step *step)
 {
-    const struct state *state = &p->view->core->state;
+    const struct state *state = &p->core->state;
     struct schedule *s = &step->schedule;
     const struct picture_member *to =
-        s->candidate[0] == '\0' ? conditions_best_candidate(p) : conditions_member(p, s->candidate);
-    const char *obstacle = why_not_its_turn(p, s);
+        s->candidate[0] == '\0' ? conditions_best_candidate(p) : picture_member_at(p, s->candidate);
+    const char *obstacle = why_not_its_turn(p, facts, s);
     char unfit[HA_ERR_TEXT_MAX];
 
     if (p->leader != NULL && to == p->leader) {
@@ -175,16 +171,19 @@ step_switchover(const struct picture *p, struct schedule_step *step)
 /* ---- a restart ---- */
 
 static void
-begin_restart(const struct picture *p, struct schedule_step *step)
+begin_restart(const struct picture *p,
+              const struct schedule_facts *facts,
+              struct schedule_step *step)
 {
-    const struct core *core = p->view->core;
-    const char *obstacle = why_not_its_turn(p, &step->schedule);
+    const struct core *core = p->core;
+    const char *obstacle = why_not_its_turn(p, facts, &step->schedule);
     struct err err = {0};
 
     if (obstacle == NULL && core->pg.run != PG_RUN_UP) {
         obstacle = "its PostgreSQL did not run";
     }
-    if (obstacle == NULL && conditions_judge(p->view, &step->schedule.conditions, &err) != HA_OK) {
+    if (obstacle == NULL &&
+        conditions_judge(core, facts->server_version, &step->schedule.conditions, &err) != HA_OK) {
         obstacle = err.text;
     }
     if (err.code == HA_EREFUSED) {
@@ -211,7 +210,7 @@ follow_restart(const struct picture *p,
         miss(step, memory->restart.text);
     } else if (has_ended) {
         finish(step, "");
-    } else if (s->boots != p->view->core->durable.boots) {
+    } else if (s->boots != p->core->durable.boots) {
         finish(step, "PostgreSQL was restarted together with its agent");
     } else if (is_late(p, s)) {
         miss(step, "its PostgreSQL was busy, or did not run");
@@ -224,7 +223,7 @@ follow_restart(const struct picture *p,
 static void
 watch_other_restart(const struct picture *p, struct schedule_step *step)
 {
-    const struct picture_member *m = conditions_member(p, step->schedule.member);
+    const struct picture_member *m = picture_member_at(p, step->schedule.member);
 
     if (is_late(p, &step->schedule) && (m == NULL || (!m->is_fresh && !m->is_unwatched))) {
         miss(step, "its agent did not answer");
@@ -234,9 +233,12 @@ watch_other_restart(const struct picture *p, struct schedule_step *step)
 }
 
 static void
-step_one(const struct picture *p, const struct schedule_memory *memory, struct schedule_step *step)
+step_one(const struct picture *p,
+         const struct schedule_facts *facts,
+         const struct schedule_memory *memory,
+         struct schedule_step *step)
 {
-    const struct core *core = p->view->core;
+    const struct core *core = p->core;
     const struct schedule *s = &step->schedule;
     const bool is_begun = s->phase == SCHEDULE_BEGUN;
 
@@ -244,7 +246,7 @@ step_one(const struct picture *p, const struct schedule_memory *memory, struct s
         if (is_begun) {
             follow_restart(p, memory, step);
         } else {
-            begin_restart(p, step);
+            begin_restart(p, facts, step);
         }
     } else if (!core->raft.is_ready) {
         return;
@@ -254,26 +256,27 @@ step_one(const struct picture *p, const struct schedule_memory *memory, struct s
                (core->state.generation != s->generation || memory->declared_at_s == s->at_s)) {
         follow_switchover(p, step);
     } else {
-        step_switchover(p, step);
+        step_switchover(p, facts, step);
     }
 }
 
 struct schedule_step
-schedule_step(const struct picture *p, const struct schedule_memory *memory)
+schedule_step(const struct picture *p,
+              const struct schedule_facts *facts,
+              const struct schedule_memory *memory)
 {
-    const struct core *core = p->view->core;
-    const struct document *doc = p->view->document;
+    const struct core *core = p->core;
     struct schedule_step step = {0};
 
     /* After a start the document is the remembered one, and may be newer than the state. */
-    if (core->raft.leader == 0 || doc == NULL || doc->version != core->state.document_version) {
+    if (core->raft.leader == 0 || facts->document_version != core->state.document_version) {
         return step;
     }
-    for (size_t at = 0;
-         step.kind == SCHEDULE_STEP_NONE && schedule_next(doc, &at, &step.schedule);) {
+    for (size_t i = 0; step.kind == SCHEDULE_STEP_NONE && i < facts->n; i++) {
+        step.schedule = facts->all[i];
         if (step.schedule.phase == SCHEDULE_BEGUN ||
             (step.schedule.phase == SCHEDULE_WAITING && overdue_s(p, &step.schedule) >= 0)) {
-            step_one(p, memory, &step);
+            step_one(p, facts, memory, &step);
         }
     }
     return step;

@@ -1,8 +1,8 @@
 /*
  * backup_plan.h - when backups are made and who makes them, as the variables HA_BACKUP_* say it.
  */
-#ifndef HA_NET_BACKUP_PLAN_H
-#define HA_NET_BACKUP_PLAN_H
+#ifndef HA_CORE_BACKUP_PLAN_H
+#define HA_CORE_BACKUP_PLAN_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "agent/api/backup/backup_step.h"
+#include "agent/core/backup/backup_step.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -6,6 +6,12 @@
 #include "base/crc32c.h"
 #include "base/level.h"
 
+/* A runner that sees no primary ends its job after the first; the primary gives the job of a runner
+ * that it does not see to another after the second. */
+#define BACKUP_ALONE_MS 10000
+#define BACKUP_LOST_MS 15000
+
+#define REPORT_MARGIN_MS 1000
 #define RETRY_S 60 /* doubled after each failure */
 #define RETRY_DOUBLINGS_MAX 6
 #define DRILL_RETRY_S 86400
@@ -23,19 +29,28 @@ is_fit_standby(const struct picture *p, const struct picture_member *m)
     const struct status *st = &m->status;
 
     return m->is_fresh && !m->is_leader && st->pg.is_streaming && st->level_highest >= LEVEL_LIFE &&
-           st->pg.timeline == p->view->core->state.timeline && st->delay_ms == 0 &&
-           !st->is_leaving && !st->pg.lacks_snapshot;
+           st->pg.timeline == p->core->state.timeline && st->delay_ms == 0 && !st->is_leaving &&
+           !st->pg.lacks_snapshot;
 }
 
 bool
-backup_is_fit(const struct picture *p, const char *address)
+backup_may_lead(const struct picture *p)
 {
-    for (size_t i = 0; i < p->n; i++) {
-        if (strcmp(p->members[i].address, address) == 0) {
-            return p->members[i].is_leader || is_fit_standby(p, &p->members[i]);
-        }
+    const struct core *core = p->core;
+
+    return p->is_leader && core->state.is_opened && core->state.handover == 0 &&
+           !core_is_stopping(core);
+}
+
+bool
+backup_is_runner_lost(const struct picture *p, const struct backup_job *job, struct mono *seen_at)
+{
+    const struct picture_member *m = picture_member_at(p, job->runner);
+
+    if (job->runner[0] == '\0' || (m != NULL && (m->is_leader || is_fit_standby(p, m)))) {
+        *seen_at = p->now;
     }
-    return false;
+    return mono_sub(p->now, *seen_at) > BACKUP_LOST_MS;
 }
 
 /* The backup waits until its standby has replayed the checkpoint that begins it. */
@@ -53,7 +68,7 @@ choose_runner(const struct picture *p, bool needs_primary, enum backup_kind kind
             best = m;
         }
     }
-    return best != NULL ? best->address : p->view->core->config.address;
+    return best != NULL ? best->address : p->core->config.address;
 }
 
 static bool
@@ -141,8 +156,8 @@ backup_rest(struct backup_record *r)
 void
 backup_lead(const struct picture *p, const struct backup_primary *me, struct backup_record *r)
 {
-    const struct state *s = &p->view->core->state;
-    const int64_t now_s = (int64_t)(p->view->wall_ms / 1000);
+    const struct state *s = &p->core->state;
+    const int64_t now_s = (int64_t)(p->wall_ms / 1000);
     const int64_t repository = backup_repository_sum(me->repository);
     struct backup_job *job = &r->job;
 
@@ -153,8 +168,7 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
     r->max_age_s = repository == 0 ? 0 : me->plan->max_age_s;
     if (repository != 0 && job->kind == BACKUP_NONE) {
         /* Nothing behind the hole that this primary has inherited can be restored until then. */
-        const bool is_urgent = p->view->core->pg.has_archive_hole &&
-                               r->reign != (int64_t)s->reign &&
+        const bool is_urgent = p->core->pg.has_archive_hole && r->reign != (int64_t)s->reign &&
                                r->results[TOPIC_BACKUP].n_failures == 0;
         const enum backup_kind kind = is_urgent ? BACKUP_INCR : kind_due(me->plan, r, now_s);
         const bool is_unasked = kind == BACKUP_DRILL && me->plan->is_drill_unasked;
@@ -178,9 +192,45 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
     backup_text_copy(job->runner,
                      sizeof job->runner,
                      choose_runner(p, needs_primary, (enum backup_kind)job->kind));
-    backup_text_copy(job->primary, sizeof job->primary, p->view->core->config.address);
+    backup_text_copy(job->primary, sizeof job->primary, p->core->config.address);
     (void)snprintf(job->pgdata, sizeof job->pgdata, "%s", me->pgdata);
     (void)snprintf(job->run_dir, sizeof job->run_dir, "%s", me->run_dir);
+}
+
+enum backup_move
+backup_next_move(const struct picture *p,
+                 const struct backup_job *job,
+                 struct backup_runner *me,
+                 bool is_running)
+{
+    const struct core *core = p->core;
+    const bool is_mine = backup_kind_name(job->kind)[0] != '\0' &&
+                         strcmp(job->runner, core->config.address) == 0 &&
+                         job->reign == (int64_t)core->state.reign;
+    /* Right after its start an agent has the document of before. */
+    const bool is_led = p->leader != NULL && p->leader->status.raft_applied <= core->state_index;
+
+    const bool is_started = is_mine && job->attempt == me->attempt;
+
+    me->led_at = p->leader != NULL ? p->now : me->led_at;
+    if (is_running) {
+        return is_started && mono_sub(p->now, me->led_at) <= BACKUP_ALONE_MS ? BACKUP_WAIT
+                                                                             : BACKUP_STOP;
+    }
+    if (is_started && me->has_ended) {
+        return is_led && mono_reached(p->now, me->report_at) ? BACKUP_REPORT : BACKUP_WAIT;
+    }
+    return is_mine && is_led && core->pg.run == PG_RUN_UP ? BACKUP_START : BACKUP_IDLE;
+}
+
+void
+backup_on_ended(struct backup_runner *me, const struct core *core, struct mono now, bool is_good)
+{
+    me->has_ended = !me->is_stopped;
+    me->attempt = me->is_stopped ? 0 : me->attempt;
+    /* A job that fails with its primary is no failure of the backups: the next one repeats it. */
+    me->report_at =
+        mono_add(now, is_good ? 0 : core->state.declaration.lease_ms + REPORT_MARGIN_MS);
 }
 
 static void

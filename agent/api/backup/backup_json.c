@@ -1,4 +1,4 @@
-#include "agent/api/backup/backup_record.h"
+#include "agent/api/backup/backup_json.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -76,36 +76,6 @@ static const struct part {
     {"scheduled backups: verify", OF_RESULT, offsetof(struct backup_record, results[TOPIC_VERIFY])},
     {"scheduled backups: drill", OF_RESULT, offsetof(struct backup_record, results[TOPIC_DRILL])},
 };
-
-const char *
-backup_kind_name(int64_t kind)
-{
-    static const char *const NAMES[BACKUP_KIND_COUNT] = {
-        "", "init", "full", "incr", "verify", "drill"};
-
-    return kind > 0 && kind < BACKUP_KIND_COUNT ? NAMES[kind] : "";
-}
-
-enum backup_topic
-backup_topic_of(int64_t kind)
-{
-    return kind == BACKUP_VERIFY ? TOPIC_VERIFY : kind == BACKUP_DRILL ? TOPIC_DRILL : TOPIC_BACKUP;
-}
-
-const char *
-backup_topic_name(enum backup_topic topic)
-{
-    return topic == TOPIC_VERIFY ? "verify" : topic == TOPIC_DRILL ? "drill" : "backup";
-}
-
-void
-backup_text_copy(char *out, size_t size, const char *text)
-{
-    memset(out, 0, size);
-    for (size_t i = 0; i + 1 < size && text[i] != '\0'; i++) {
-        out[i] = (char)(text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
-    }
-}
 
 static void
 read_part(const struct part *part, const char *value, char *base)

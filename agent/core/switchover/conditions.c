@@ -1,0 +1,177 @@
+#include "agent/core/switchover/conditions.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/core/replication/candidate.h"
+#include "agent/core/replication/max_lag.h"
+
+#define UNMET "restart conditions are not satisfied: "
+
+/* ---- a switchover ---- */
+
+/* A declaration waits until its primary can take over, however long. These requests do not,
+ * so what the governor would wait for is an obstacle here. */
+const char *
+conditions_why_no_candidate(const struct picture *p, const struct picture_member *m)
+{
+    const struct core *core = p->core;
+    const char *why = m == p->leader ? "it is the primary already" : core_why_unfit(core, m->id);
+
+    if (why != NULL || p->leader == NULL) {
+        return why;
+    }
+    why = candidate_why_held_up(&m->status.pg);
+    if (why == NULL && m->status.health > HEALTH_WELL) {
+        return "it is sick";
+    }
+    return why == NULL && m->replay_lag > max_lag_or_default(core) ? "it lags" : why;
+}
+
+/* The same choice as when a primary leaves by itself. */
+const struct picture_member *
+conditions_best_candidate(const struct picture *p)
+{
+    const struct picture_member *best = NULL;
+
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        if (conditions_why_no_candidate(p, m) != NULL) {
+            continue;
+        }
+        if (best == NULL || m->status.priority > best->status.priority ||
+            (m->status.priority == best->status.priority &&
+             candidate_has_more(&m->status.pg, &best->status.pg))) {
+            best = m;
+        }
+    }
+    return best;
+}
+
+/* Why it has not happened yet: the governor's words where this agent has them. */
+static const char *
+why_not_yet(const struct picture *p, const struct picture_member *to)
+{
+    const struct core *core = p->core;
+    const char *why = to == NULL ? NULL : conditions_why_no_candidate(p, to);
+
+    if (core->raft.is_ready && core->governor_why[0] != '\0') {
+        return core->governor_why;
+    }
+    return why != NULL ? why : "see hactl status";
+}
+
+enum switchover_end
+switchover_follow(const struct picture *p,
+                  const struct switchover_asked *asked,
+                  char text[SWITCHOVER_TEXT_MAX])
+{
+    const struct state *s = &p->core->state;
+    const char *action = asked->is_failover ? "failover" : "switchover";
+    const bool is_applied = s->generation > asked->generation;
+    /* Under `auto`, the next reign counts as the answer to a declaration, whoever got it. */
+    const bool is_spent = is_applied && s->declaration.failover == FAILOVER_AUTO &&
+                          s->acted_generation == s->generation && s->reign > asked->reign;
+    const struct picture_member *to = picture_member_at(p, asked->candidate);
+    const char *name = to == NULL ? asked->candidate : to->name;
+    const bool is_open = p->leader != NULL && !p->leader->status.is_closed;
+
+    if (is_open && p->leader == to) {
+        (void)snprintf(text,
+                       SWITCHOVER_TEXT_MAX,
+                       "Successfully %s over to \"%s\"",
+                       asked->is_failover ? "failed" : "switched",
+                       name);
+        return SWITCHOVER_DONE;
+    }
+    if (is_applied && strcmp(s->declaration.primary, asked->candidate) != 0) {
+        (void)snprintf(
+            text, SWITCHOVER_TEXT_MAX, "%s was declared meanwhile", s->declaration.primary);
+        return SWITCHOVER_REPLACED;
+    }
+    if (is_open && is_spent && p->leader->id != asked->holder) {
+        (void)snprintf(text,
+                       SWITCHOVER_TEXT_MAX,
+                       "%s over to \"%s\" instead of \"%s\"",
+                       asked->is_failover ? "Failed" : "Switched",
+                       p->leader->name,
+                       name);
+        return SWITCHOVER_TO_ANOTHER;
+    }
+    if (is_open && is_spent) {
+        (void)snprintf(text,
+                       SWITCHOVER_TEXT_MAX,
+                       "the %s failed: %s is the primary again",
+                       action,
+                       p->leader->name);
+        return SWITCHOVER_FAILED;
+    }
+    if (!asked->is_overdue) {
+        return SWITCHOVER_PENDING;
+    }
+    (void)snprintf(text,
+                   SWITCHOVER_TEXT_MAX,
+                   "the %s has not ended yet: %s. %s stays declared, and takes over when it "
+                   "can; to take that back, type hactl switchover with another member",
+                   action,
+                   why_not_yet(p, to),
+                   name);
+    return SWITCHOVER_FAILED;
+}
+
+/* ---- a restart ---- */
+
+uint32_t
+conditions_version(const char *text)
+{
+    uint32_t parts[3] = {0};
+    size_t n = 0;
+
+    for (; n < HA_COUNT_OF(parts); text++) {
+        const size_t len = strspn(text, "0123456789");
+
+        if (len == 0 || len > 2) {
+            return 0;
+        }
+        parts[n++] = (uint32_t)strtoul(text, NULL, 10);
+        text += len;
+        if (*text != '.') {
+            break;
+        }
+    }
+    if (*text != '\0' || text[-1] == '.' || n != (parts[0] >= 10 ? 2U : 3U)) {
+        return 0;
+    }
+    return parts[0] * 10000 + (n == 2 ? parts[1] : parts[1] * 100 + parts[2]);
+}
+
+int
+conditions_judge(const struct core *core,
+                 uint32_t running,
+                 const struct restart_conditions *conditions,
+                 struct err *err)
+{
+    const struct pg_facts *pg = &core->pg;
+
+    if (pg->run != PG_RUN_UP) {
+        return HA_OK;
+    }
+    if (conditions->role[0] != '\0' &&
+        (strcmp(conditions->role, "replica") == 0) != pg->is_in_recovery) {
+        return err_set(
+            err, HA_EREFUSED, UNMET "this is %s", pg->is_in_recovery ? "a replica" : "the primary");
+    }
+    if (conditions->version[0] != '\0' &&
+        (running == 0 || running >= conditions_version(conditions->version))) {
+        return err_set(err,
+                       running == 0 ? HA_EBUSY : HA_EREFUSED,
+                       UNMET "PostgreSQL is not known to be older than %s",
+                       conditions->version);
+    }
+    if (!conditions->is_pending || pg->settings.pending[0] != '\0') {
+        return HA_OK;
+    }
+    return pg->settings.is_read
+               ? err_set(err, HA_EREFUSED, UNMET "no restart is pending")
+               : err_set(err, HA_EBUSY, UNMET "PostgreSQL is still reading its settings");
+}
