@@ -43,7 +43,7 @@ take_document(struct fsm *fsm, const struct raft_buffer *buf)
     const int rc = command_decode(&command, buf->base, buf->len);
 
     REQUIRE(rc == HA_OK, "what was applied can be read");
-    document_store_advance(&fsm->document, &command);
+    document_store_advance(&fsm->document, &command.document);
 }
 
 /* A proposal whose answer was lost is made again, and is refused if the first one has replaced that

@@ -5,19 +5,282 @@
 #include "base/level.h"
 #include "base/require.h"
 #include "store/commands/apply_check.h"
-#include "store/commands/apply_declare.h"
 #include "store/commands/apply_history.h"
-#include "store/commands/apply_level.h"
 #include "store/commands/apply_members.h"
 #include "store/commands/apply_recover.h"
 #include "store/commands/apply_site.h"
-#include "store/commands/upgrade.h"
+#include "store/commands/apply_upgrade.h"
 #include "store/document/document.h"
 #include "store/state/admission.h"
+#include "store/state/pins.h"
 #include "store/state/position.h"
 #include "store/state/state_check.h"
 #include "store/state/sync.h"
+#include "store/state/upgrade.h"
 #include "store/state/voters.h"
+
+/* ---- what environments and persons wish ---- */
+
+/* The bytes behind the text are zeroed too: equal states are equal byte by byte. */
+static void
+note_declarer(struct state *s, const char *who)
+{
+    const size_t len = strnlen(who, sizeof s->declared_by - 1);
+
+    memset(s->declared_by, 0, sizeof s->declared_by);
+    memcpy(s->declared_by, who, len);
+}
+
+/* The digest of what that member declared last, or NULL. */
+static uint64_t *
+said_by(struct state *s, const char *address)
+{
+    const struct member *m = state_member_at(s, address);
+
+    return m == NULL ? NULL : &s->members[m - s->members].declared;
+}
+
+/* True when the words are old whoever speaks them: an older number than the one on record, or the
+ * first words of a member that joined later. Such a member came because others had declared it;
+ * what its environment says beside that may be of last week. A higher number says it is not. */
+static bool
+is_old_news(const struct state *s, const struct declaration *d, bool is_first)
+{
+    const bool is_lower = d->number != 0 && d->number < s->declaration.number;
+
+    return is_lower || (is_first && d->number <= s->declaration.number);
+}
+
+/*
+ * The one rule of declarations: only what differs from what the same declarer said last is
+ * news. Old news is noted as said, but does not win. A person at the keyboard may say it anew, and
+ * that is no word of the job: its task on a node that was off repeats what it said before, and
+ * moves nobody. What a person says anew is never old: the way back from a number that leapt.
+ */
+static int
+apply_declare(struct state *s, const struct command *c)
+{
+    const bool is_job = c->declare.declarer[0] == 0;
+    const bool is_anew = is_job && c->declare.is_anew;
+    struct declaration d = c->declare.declaration;
+    uint64_t *said = is_job ? &s->job_declared : said_by(s, c->declare.declarer);
+    uint64_t digest;
+    bool is_first;
+
+    if (said == NULL || s->cluster_id == 0) {
+        return HA_EREFUSED;
+    }
+    is_first = !is_job && *said == 0;
+    if (is_job) {
+        struct declaration whole = pins_deployed(s);
+
+        memcpy(whole.primary, d.primary, sizeof whole.primary);
+        whole.number = d.number;
+        memset(&d, 0, sizeof d);
+        memcpy(d.primary, whole.primary, sizeof d.primary);
+        d.number = whole.number;
+        digest = declaration_digest(&d);
+        d = whole;
+    } else {
+        digest = declaration_digest(&d);
+    }
+    if (declaration_fault(&d) != NULL || !declaration_fits_level(&d, s->level)) {
+        return HA_EREFUSED;
+    }
+    if (*said == digest && !is_anew) {
+        return HA_OK;
+    }
+    if (!is_anew) {
+        *said = digest;
+    }
+    if (is_old_news(s, &d, is_first) && !(is_anew && s->level >= LEVEL_DOCUMENT)) {
+        return HA_OK;
+    }
+    if (d.number == 0) {
+        d.number = s->declaration.number;
+    }
+    pins_hold(s, &d);
+    /* Declared again by a person it counts as new: a failover may have moved the primary away. */
+    if (!declaration_equals(&d, &s->declaration) || is_anew) {
+        s->generation++;
+        note_declarer(s, is_job ? "hactl declare" : c->declare.declarer);
+    }
+    s->declaration = d;
+    return HA_OK;
+}
+
+static void
+take_settings(struct state *s, const struct declaration *d)
+{
+    if (!declaration_equals(d, &s->declaration)) {
+        /* A setting is no word about the primary: what was acted upon stays acted upon. */
+        s->acted_generation += s->acted_generation == s->generation;
+        s->generation++;
+        note_declarer(s, "hactl settings");
+    }
+    s->declaration = *d;
+}
+
+/* No program proposes it any more, but stored logs have it. */
+static int
+apply_settings(struct state *s, const struct command *c)
+{
+    struct declaration d = s->declaration;
+
+    if (c->settings.lease_ms != 0) {
+        d.lease_ms = c->settings.lease_ms;
+    }
+    if (c->settings.max_lag != 0) {
+        d.max_lag = c->settings.max_lag;
+    }
+    if (c->settings.failover != FAILOVER_POLICY_COUNT) {
+        d.failover = c->settings.failover;
+    }
+    if (s->cluster_id == 0 || declaration_fault(&d) != NULL) {
+        return HA_EREFUSED;
+    }
+    take_settings(s, &d);
+    return HA_OK;
+}
+
+/* All pins are replaced. */
+static int
+apply_pins(struct state *s, const struct command *c)
+{
+    struct declaration d = pins_deployed(s);
+
+    if (s->cluster_id == 0 || declaration_fault(&d) != NULL) {
+        return HA_EREFUSED;
+    }
+    s->pins = c->pins;
+    pins_hold(s, &d);
+    take_settings(s, &d);
+    return HA_OK;
+}
+
+/* ---- levels (base/level.h) ---- */
+
+/* "At once" is said of the update that is under way. Without one, also after its rollback, it would
+ * close the way back from the next. */
+static void
+end_needless_haste(struct state *s)
+{
+    for (size_t i = 0; i < state_slots(s); i++) {
+        if (s->members[i].id != 0 && s->members[i].level > s->level) {
+            return;
+        }
+    }
+    if (s->level_wish == LEVEL_WISH_NOW) {
+        s->level_wish = LEVEL_WISH_AUTO;
+    }
+}
+
+/* Notes which level a member speaks. False, and nothing is noted, when it is below the one in
+ * force: such a member cannot read what the others write. 0 = it did not say. */
+static bool
+apply_register_level(struct state *s, struct member *m, uint8_t level)
+{
+    if (level != 0 && level < s->level) {
+        return false;
+    }
+    if (level != 0) {
+        m->level = level;
+        end_needless_haste(s);
+    }
+#ifdef HA_TEST_NEXT_LEVEL
+    s->next_count += s->level > LEVEL_CURRENT;
+#endif
+    return true;
+}
+
+/* Who is on its way out reads the log, too, until the change of members is settled. */
+static bool
+all_speak(const struct state *s, uint8_t level)
+{
+    for (size_t i = 0; i < state_slots(s); i++) {
+        if (s->members[i].id != 0 && s->members[i].level < level) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Raises the level in force: refused while a member is not on record with it, or it is held. */
+static int
+apply_level(struct state *s, const struct command *c)
+{
+    if (s->cluster_id == 0 || c->to_level <= s->level || s->level_wish == LEVEL_WISH_HELD ||
+        !all_speak(s, c->to_level)) {
+        return HA_EREFUSED;
+    }
+    s->level = c->to_level;
+    s->level_wish = LEVEL_WISH_AUTO;
+    return HA_OK;
+}
+
+static int
+apply_level_wish(struct state *s, const struct command *c)
+{
+    if (s->cluster_id == 0 || c->level_wish >= LEVEL_WISH_COUNT) {
+        return HA_EREFUSED;
+    }
+    s->level_wish = c->level_wish;
+    end_needless_haste(s);
+    return HA_OK;
+}
+
+#ifdef HA_TEST_NEXT_LEVEL
+static int
+apply_next(struct state *s, const struct command *c)
+{
+    if (s->level <= LEVEL_CURRENT || c->next_reign <= s->next_said || c->next_reign > s->reign) {
+        return HA_EREFUSED;
+    }
+    s->next_said = c->next_reign;
+    return HA_OK;
+}
+#endif
+
+/* ---- keys and expulsions ---- */
+
+static int
+apply_key(struct state *s, const struct command *c)
+{
+    const struct member *m = state_member(s, c->origin);
+
+    if (m == NULL || !member_key_is_set(&c->key)) {
+        return HA_EREFUSED;
+    }
+    /* A member that replays the log would not hear a leader whose key has changed since. */
+    if (member_key_is_set(&m->key) && !member_key_equals(&m->key, &c->key) &&
+        state_count_members(s) > 1) {
+        return HA_EREFUSED;
+    }
+    s->members[m - s->members].key = c->key;
+    return HA_OK;
+}
+
+static int
+apply_admission(struct state *state, const struct command *command)
+{
+    if (state->level < LEVEL_VERIFIED) {
+        return HA_EREFUSED;
+    }
+    if (command->type == COMMAND_KEY) {
+        return apply_key(state, command);
+    }
+    if (command->type == COMMAND_READMIT) {
+        admission_readmit(state, command->address);
+        return HA_OK;
+    }
+    if (admission_expel_fault(state, command->address) != NULL) {
+        return HA_EREFUSED;
+    }
+    admission_expel(state, command->address);
+    return HA_OK;
+}
+
+/* ---- members' words, reigns and the document ---- */
 
 static struct member *
 member_entry(struct state *s, uint64_t id)
@@ -271,6 +534,17 @@ apply_document(struct state *s, const struct command *c)
 }
 
 static int
+apply_position(struct state *s, const struct command *c)
+{
+    if (s->level < LEVEL_POSITION || s->opened_reign == 0 || c->position.reign != s->reign ||
+        c->position.sysid != s->sysid || c->position.timeline != s->timeline) {
+        return HA_EREFUSED;
+    }
+    position_raise(s, c->position.lsn, c->position.is_required);
+    return HA_OK;
+}
+
+static int
 apply_one(struct state *s, const struct command *c)
 {
     switch ((enum command_type)c->type) {
@@ -316,16 +590,16 @@ apply_one(struct state *s, const struct command *c)
     case COMMAND_KEY:
     case COMMAND_EXPEL:
     case COMMAND_READMIT:
-        return admission_apply(s, c);
+        return apply_admission(s, c);
     case COMMAND_DOCUMENT:
         return apply_document(s, c);
     case COMMAND_UPGRADE:
-        return upgrade_apply(s, c);
+        return apply_upgrade(s, c);
     case COMMAND_SITE:
     case COMMAND_FOLLOWED:
         return apply_site(s, c);
     case COMMAND_POSITION:
-        return position_apply(s, c);
+        return apply_position(s, c);
     case COMMAND_LEVEL:
         return apply_level(s, c);
     case COMMAND_LEVEL_WISH:

@@ -5,8 +5,8 @@
 #include "base/require.h"
 #include "store/commands/apply_recover.h"
 #include "store/commands/apply_site.h"
-#include "store/commands/upgrade.h"
 #include "store/state/sync.h"
+#include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
 #define BIT(type) (1U << (type))

@@ -7,82 +7,8 @@
 #include "base/require.h"
 #include "store/commands/apply_history.h"
 #include "store/commands/apply_recover.h"
-#include "store/commands/upgrade.h"
 #include "store/state/position.h"
-
-/* ---- bytes ---- */
-
-static void
-put_timeline(struct codec_writer *w, const struct site_timeline *t)
-{
-    codec_put_u64(w, t->fork_lsn);
-    codec_put_u64(w, t->lineage);
-    codec_put_u32(w, t->timeline);
-}
-
-static void
-get_timeline(struct codec_reader *r, struct site_timeline *t)
-{
-    t->fork_lsn = codec_get_u64(r);
-    t->lineage = codec_get_u64(r);
-    t->timeline = codec_get_u32(r);
-}
-
-void
-command_site_put(struct codec_writer *w, const struct command *c)
-{
-    const struct site_history *h = &c->followed.history;
-
-    if (c->type == COMMAND_SITE) {
-        codec_put_u64(w, c->site.changes);
-        codec_put_u64(w, c->site.reign);
-        codec_put_u64(w, c->site.member);
-        codec_put_u64(w, c->site.wall_ms);
-        codec_put_u64(w, c->site.after_lsn);
-        put_timeline(w, &c->site.data);
-        codec_put_u8(w, c->site.change);
-        codec_put_bool(w, c->site.is_forced);
-        return;
-    }
-    codec_put_u64(w, c->followed.reign);
-    codec_put_u64(w, c->followed.holder);
-    codec_put_u64(w, c->followed.wall_ms);
-    codec_put_bool(w, c->followed.is_primary);
-    codec_put_u64(w, h->sysid);
-    codec_put_u32(w, h->n);
-    w->failed = w->failed || h->n > SITE_TIMELINES_MAX;
-    for (uint32_t i = 0; !w->failed && i < h->n; i++) {
-        put_timeline(w, &h->at[i]);
-    }
-}
-
-void
-command_site_get(struct codec_reader *r, struct command *c)
-{
-    struct site_history *h = &c->followed.history;
-
-    if (c->type == COMMAND_SITE) {
-        c->site.changes = codec_get_u64(r);
-        c->site.reign = codec_get_u64(r);
-        c->site.member = codec_get_u64(r);
-        c->site.wall_ms = codec_get_u64(r);
-        c->site.after_lsn = codec_get_u64(r);
-        get_timeline(r, &c->site.data);
-        c->site.change = codec_get_u8(r);
-        c->site.is_forced = codec_get_bool(r);
-        return;
-    }
-    c->followed.reign = codec_get_u64(r);
-    c->followed.holder = codec_get_u64(r);
-    c->followed.wall_ms = codec_get_u64(r);
-    c->followed.is_primary = codec_get_bool(r);
-    h->sysid = codec_get_u64(r);
-    h->n = codec_get_u32(r);
-    r->failed = r->failed || h->n > SITE_TIMELINES_MAX;
-    for (uint32_t i = 0; !r->failed && i < h->n; i++) {
-        get_timeline(r, &h->at[i]);
-    }
-}
+#include "store/state/upgrade.h"
 
 /* ---- the role ---- */
 

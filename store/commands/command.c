@@ -2,468 +2,320 @@
 
 #include <string.h>
 
-#include "base/codec.h"
+#include "base/codec_field.h"
 #include "base/level.h"
 #include "base/require.h"
-#include "store/commands/apply_site.h"
-#include "store/commands/command_appoint.h"
-#include "store/commands/command_settings.h"
-#include "store/commands/declaration_codec.h"
-#include "store/commands/upgrade.h"
-#include "store/state/position.h"
+#include "store/document/document.h"
+#include "store/state/declaration_codec.h"
+#include "store/state/pins.h"
+#include "store/state/upgrade.h"
 
 static void
-put_sync(struct codec_writer *w, const struct command *c)
+found_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->sync.reign);
-    codec_put_u64(w, c->sync.generation);
-    codec_put_u64(w, c->sync.epoch);
-    codec_put_u64(w, c->sync.set);
-    codec_put_u8(w, c->sync.count);
-    codec_put_u8(w, c->sync.lost);
+    codec_u64(io, &c->found.cluster_id);
+    declaration_fields(io, &c->found.declaration);
 }
 
 static void
-put_recover(struct codec_writer *w, const struct command *c)
+register_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->recover.era);
-    codec_put_u64(w, c->recover.survivor);
-    codec_put_u64(w, c->recover.wall_ms);
-    codec_put_bool(w, c->recover.is_failover);
-    codec_put_u32(w, c->recover.n_dead);
-    w->failed = w->failed || c->recover.n_dead > HA_VOTERS_MAX;
-    for (uint32_t i = 0; i < c->recover.n_dead && i < HA_VOTERS_MAX; i++) {
-        codec_put_text(w, c->recover.dead[i]);
+    codec_text(io, c->member_register.address, sizeof c->member_register.address);
+    codec_text(io, c->member_register.name, sizeof c->member_register.name);
+    codec_u64(io, &c->member_register.nonce);
+    codec_u8(io, &c->member_register.level);
+}
+
+static void
+declare_fields(struct codec io, struct command *c)
+{
+    codec_text(io, c->declare.declarer, sizeof c->declare.declarer);
+    declaration_fields(io, &c->declare.declaration);
+    codec_bool(io, &c->declare.is_anew);
+}
+
+static void
+members_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->members.generation);
+    codec_text(io, c->members.spec.address, sizeof c->members.spec.address);
+    codec_u8(io, &c->members.spec.kind);
+    codec_u64(io, &c->members.nonce);
+}
+
+static void
+settle_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->settle.generation);
+    codec_u64(io, &c->settle.holder);
+}
+
+static void
+appoint_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->appoint.reign);
+    codec_u64(io, &c->appoint.holder);
+    codec_u64(io, &c->appoint.epoch);
+    codec_u64(io, &c->appoint.wall_ms);
+    codec_text(io, c->appoint.why, sizeof c->appoint.why);
+    if (c->level >= LEVEL_MILE) {
+        codec_u64(io, &c->appoint.mile.end_lsn);
+        codec_u64(io, &c->appoint.mile.carried_bytes);
+    }
+    if (c->level >= LEVEL_POSITION) {
+        codec_u64(io, &c->appoint.lsn);
     }
 }
 
 static void
-get_recover(struct codec_reader *r, struct command *c)
+handover_fields(struct codec io, struct command *c)
 {
-    c->recover.era = codec_get_u64(r);
-    c->recover.survivor = codec_get_u64(r);
-    c->recover.wall_ms = codec_get_u64(r);
-    c->recover.is_failover = codec_get_bool(r);
-    c->recover.n_dead = codec_get_u32(r);
-    r->failed = r->failed || c->recover.n_dead > HA_VOTERS_MAX;
-    for (uint32_t i = 0; !r->failed && i < c->recover.n_dead; i++) {
-        codec_get_text(r, c->recover.dead[i], sizeof c->recover.dead[i]);
+    codec_u64(io, &c->handover.reign);
+    codec_u64(io, &c->handover.to);
+}
+
+static void
+vacate_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->vacate.reign);
+    codec_u64(io, &c->vacate.holder);
+    codec_u64(io, &c->vacate.final_lsn);
+    codec_text(io, c->vacate.why, sizeof c->vacate.why);
+}
+
+static void
+opened_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->opened.reign);
+    codec_u64(io, &c->opened.holder);
+    codec_u64(io, &c->opened.sysid);
+    codec_u64(io, &c->opened.fork_lsn);
+    codec_u64(io, &c->opened.lineage);
+    codec_u32(io, &c->opened.timeline);
+}
+
+static void
+sync_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->sync.reign);
+    codec_u64(io, &c->sync.generation);
+    codec_u64(io, &c->sync.epoch);
+    codec_u64(io, &c->sync.set);
+    codec_u8(io, &c->sync.count);
+    codec_u8(io, &c->sync.lost);
+}
+
+/* No program proposes it any more, but stored logs have it. */
+static void
+settings_fields(struct codec io, struct command *c)
+{
+    codec_u32(io, &c->settings.lease_ms);
+    codec_u64(io, &c->settings.max_lag);
+    codec_u8(io, &c->settings.failover);
+}
+
+static void
+recover_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->recover.era);
+    codec_u64(io, &c->recover.survivor);
+    codec_u64(io, &c->recover.wall_ms);
+    codec_bool(io, &c->recover.is_failover);
+    codec_u32(io, &c->recover.n_dead);
+    for (uint32_t i = 0;
+         codec_check(io, c->recover.n_dead <= HA_VOTERS_MAX) && i < c->recover.n_dead;
+         i++) {
+        codec_text(io, c->recover.dead[i], sizeof c->recover.dead[i]);
     }
 }
 
 static void
-put_opened(struct codec_writer *w, const struct command *c)
+rebuild_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->opened.reign);
-    codec_put_u64(w, c->opened.holder);
-    codec_put_u64(w, c->opened.sysid);
-    codec_put_u64(w, c->opened.fork_lsn);
-    codec_put_u64(w, c->opened.lineage);
-    codec_put_u32(w, c->opened.timeline);
+    codec_u64(io, &c->rebuild.member);
+    codec_u64(io, &c->rebuild.reign);
+    codec_u64(io, &c->rebuild.sysid);
+    codec_u8(io, &c->rebuild.rung);
 }
 
 static void
-put_members(struct codec_writer *w, const struct command *c)
+accept_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->members.generation);
-    codec_put_text(w, c->members.spec.address);
-    codec_put_u8(w, c->members.spec.kind);
-    codec_put_u64(w, c->members.nonce);
+    codec_u64(io, &c->accept.reign);
+    codec_u64(io, &c->accept.epoch);
+    codec_u64(io, &c->accept.member);
+    codec_u64(io, &c->accept.wall_ms);
+    codec_u64(io, &c->accept.lineage);
+    codec_u64(io, &c->accept.fork_lsn);
+    codec_u32(io, &c->accept.timeline);
+    codec_bool(io, &c->accept.is_forced);
 }
 
 static void
-get_members(struct codec_reader *r, struct command *c)
+document_fields(struct codec io, struct command *c)
 {
-    c->members.generation = codec_get_u64(r);
-    codec_get_text(r, c->members.spec.address, sizeof c->members.spec.address);
-    c->members.spec.kind = codec_get_u8(r);
-    c->members.nonce = codec_get_u64(r);
+    codec_u64(io, &c->document.replaces);
+    codec_u64(io, &c->document.wall_ms);
+    codec_text(io, c->document.who, sizeof c->document.who);
+    codec_text(io, c->document.note, sizeof c->document.note);
+    if (io.from == NULL) {
+        codec_put_u32(io.to, (uint32_t)c->document.len);
+        codec_put_bytes(io.to, c->document.bytes, c->document.len);
+        return;
+    }
+    const struct codec_reader bytes = codec_get_span(io.from, codec_get_u32(io.from));
+
+    (void)codec_check(io, bytes.left <= DOCUMENT_BYTES_MAX);
+    c->document.bytes = bytes.left > 0 ? (const char *)bytes.at : NULL;
+    c->document.len = bytes.left;
 }
 
 static void
-put_rebuild(struct codec_writer *w, const struct command *c)
+upgrade_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->rebuild.member);
-    codec_put_u64(w, c->rebuild.reign);
-    codec_put_u64(w, c->rebuild.sysid);
-    codec_put_u8(w, c->rebuild.rung);
+    codec_u64(io, &c->upgrade.number);
+    codec_u64(io, &c->upgrade.reign);
+    codec_u64(io, &c->upgrade.sysid);
+    upgrade_plan_fields(io, &c->upgrade.plan);
+    codec_u8(io, &c->upgrade.step);
+    codec_text(io, c->upgrade.why, sizeof c->upgrade.why);
 }
 
 static void
-get_rebuild(struct codec_reader *r, struct command *c)
+timeline_fields(struct codec io, struct site_timeline *t)
 {
-    c->rebuild.member = codec_get_u64(r);
-    c->rebuild.reign = codec_get_u64(r);
-    c->rebuild.sysid = codec_get_u64(r);
-    c->rebuild.rung = codec_get_u8(r);
+    codec_u64(io, &t->fork_lsn);
+    codec_u64(io, &t->lineage);
+    codec_u32(io, &t->timeline);
 }
 
 static void
-put_register(struct codec_writer *w, const struct command *c)
+site_fields(struct codec io, struct command *c)
 {
-    codec_put_text(w, c->member_register.address);
-    codec_put_text(w, c->member_register.name);
-    codec_put_u64(w, c->member_register.nonce);
-    codec_put_u8(w, c->member_register.level);
+    codec_u64(io, &c->site.changes);
+    codec_u64(io, &c->site.reign);
+    codec_u64(io, &c->site.member);
+    codec_u64(io, &c->site.wall_ms);
+    codec_u64(io, &c->site.after_lsn);
+    timeline_fields(io, &c->site.data);
+    codec_u8(io, &c->site.change);
+    codec_bool(io, &c->site.is_forced);
 }
 
 static void
-put_vacate(struct codec_writer *w, const struct command *c)
+followed_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->vacate.reign);
-    codec_put_u64(w, c->vacate.holder);
-    codec_put_u64(w, c->vacate.final_lsn);
-    codec_put_text(w, c->vacate.why);
-}
+    struct site_history *h = &c->followed.history;
 
-static void
-put_declare(struct codec_writer *w, const struct command *c)
-{
-    codec_put_text(w, c->declare.declarer);
-    declaration_put(w, &c->declare.declaration);
-    codec_put_bool(w, c->declare.is_anew);
-}
-
-static void
-put_accept(struct codec_writer *w, const struct command *c)
-{
-    codec_put_u64(w, c->accept.reign);
-    codec_put_u64(w, c->accept.epoch);
-    codec_put_u64(w, c->accept.member);
-    codec_put_u64(w, c->accept.wall_ms);
-    codec_put_u64(w, c->accept.lineage);
-    codec_put_u64(w, c->accept.fork_lsn);
-    codec_put_u32(w, c->accept.timeline);
-    codec_put_bool(w, c->accept.is_forced);
-}
-
-static void
-put_admission(struct codec_writer *w, const struct command *c)
-{
-    if (c->type == COMMAND_KEY) {
-        codec_put_bytes(w, c->key.bytes, sizeof c->key.bytes);
-    } else {
-        codec_put_text(w, c->address);
+    codec_u64(io, &c->followed.reign);
+    codec_u64(io, &c->followed.holder);
+    codec_u64(io, &c->followed.wall_ms);
+    codec_bool(io, &c->followed.is_primary);
+    codec_u64(io, &h->sysid);
+    codec_u32(io, &h->n);
+    for (uint32_t i = 0; codec_check(io, h->n <= SITE_TIMELINES_MAX) && i < h->n; i++) {
+        timeline_fields(io, &h->at[i]);
     }
 }
 
 static void
-put_found(struct codec_writer *w, const struct command *c)
+position_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->found.cluster_id);
-    declaration_put(w, &c->found.declaration);
+    codec_u64(io, &c->position.reign);
+    codec_u64(io, &c->position.sysid);
+    codec_u64(io, &c->position.lsn);
+    codec_u32(io, &c->position.timeline);
+    codec_bool(io, &c->position.is_required);
 }
 
 static void
-put_handover(struct codec_writer *w, const struct command *c)
+level_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->handover.reign);
-    codec_put_u64(w, c->handover.to);
+    codec_u8(io, c->type == COMMAND_LEVEL ? &c->to_level : &c->level_wish);
 }
 
 static void
-put_settle(struct codec_writer *w, const struct command *c)
+key_fields(struct codec io, struct command *c)
 {
-    codec_put_u64(w, c->settle.generation);
-    codec_put_u64(w, c->settle.holder);
+    codec_bytes(io, c->key.bytes, sizeof c->key.bytes);
 }
 
 static void
-put_later(struct codec_writer *w, const struct command *c)
+address_fields(struct codec io, struct command *c)
 {
-    switch (c->type) {
-    case COMMAND_KEY:
-    case COMMAND_EXPEL:
-    case COMMAND_READMIT:
-        put_admission(w, c);
-        break;
-    case COMMAND_UPGRADE:
-        upgrade_put_command(w, &c->upgrade);
-        break;
-    case COMMAND_SITE:
-    case COMMAND_FOLLOWED:
-        command_site_put(w, c);
-        break;
-    case COMMAND_POSITION:
-        position_put_command(w, c);
-        break;
+    codec_text(io, c->address, sizeof c->address);
+}
+
+static void
+pinned_fields(struct codec io, struct command *c)
+{
+    pins_fields(io, &c->pins);
+}
+
 #ifdef HA_TEST_NEXT_LEVEL
-    case COMMAND_NEXT:
-        codec_put_u64(w, c->next_reign);
-        break;
+static void
+next_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->next_reign);
+}
 #endif
-    default:
-        w->failed = true;
-        break;
-    }
-}
 
-static void
-put_body(struct codec_writer *w, const struct command *c, uint8_t level)
-{
-    switch (c->type) {
-    case COMMAND_FOUND:
-        put_found(w, c);
-        break;
-    case COMMAND_REGISTER:
-        put_register(w, c);
-        break;
-    case COMMAND_DECLARE:
-        put_declare(w, c);
-        break;
-    case COMMAND_MEMBER_ADD:
-    case COMMAND_MEMBER_REMOVE:
-    case COMMAND_MEMBER_REPLACE:
-    case COMMAND_MEMBER_TURN:
-        put_members(w, c);
-        break;
-    case COMMAND_REBUILD:
-        put_rebuild(w, c);
-        break;
-    case COMMAND_SETTLE:
-        put_settle(w, c);
-        break;
-    case COMMAND_APPOINT:
-        command_appoint_put(w, c, level);
-        break;
-    case COMMAND_HANDOVER:
-        put_handover(w, c);
-        break;
-    case COMMAND_VACATE:
-        put_vacate(w, c);
-        break;
-    case COMMAND_OPENED:
-        put_opened(w, c);
-        break;
-    case COMMAND_SYNC:
-        put_sync(w, c);
-        break;
-    case COMMAND_SETTINGS:
-    case COMMAND_DOCUMENT:
-    case COMMAND_PINS:
-        command_settings_put(w, c);
-        break;
-    case COMMAND_ACCEPT:
-        put_accept(w, c);
-        break;
-    case COMMAND_PAUSE:
-    case COMMAND_RESUME:
-        break;
-    case COMMAND_RECOVER:
-        put_recover(w, c);
-        break;
-    case COMMAND_LEVEL:
-    case COMMAND_LEVEL_WISH:
-        codec_put_u8(w, c->type == COMMAND_LEVEL ? c->to_level : c->level_wish);
-        break;
-    default:
-        put_later(w, c);
-        break;
-    }
-}
-
-static void
-get_sync(struct codec_reader *r, struct command *c)
-{
-    c->sync.reign = codec_get_u64(r);
-    c->sync.generation = codec_get_u64(r);
-    c->sync.epoch = codec_get_u64(r);
-    c->sync.set = codec_get_u64(r);
-    c->sync.count = codec_get_u8(r);
-    c->sync.lost = codec_get_u8(r);
-}
-
-static void
-get_opened(struct codec_reader *r, struct command *c)
-{
-    c->opened.reign = codec_get_u64(r);
-    c->opened.holder = codec_get_u64(r);
-    c->opened.sysid = codec_get_u64(r);
-    c->opened.fork_lsn = codec_get_u64(r);
-    c->opened.lineage = codec_get_u64(r);
-    c->opened.timeline = codec_get_u32(r);
-}
-
-static void
-get_register(struct codec_reader *r, struct command *c)
-{
-    codec_get_text(r, c->member_register.address, sizeof c->member_register.address);
-    codec_get_text(r, c->member_register.name, sizeof c->member_register.name);
-    c->member_register.nonce = codec_get_u64(r);
-    c->member_register.level = codec_get_u8(r);
-}
-
-static void
-get_vacate(struct codec_reader *r, struct command *c)
-{
-    c->vacate.reign = codec_get_u64(r);
-    c->vacate.holder = codec_get_u64(r);
-    c->vacate.final_lsn = codec_get_u64(r);
-    codec_get_text(r, c->vacate.why, sizeof c->vacate.why);
-}
-
-static void
-get_declare(struct codec_reader *r, struct command *c)
-{
-    codec_get_text(r, c->declare.declarer, sizeof c->declare.declarer);
-    declaration_get(r, &c->declare.declaration);
-    c->declare.is_anew = codec_get_bool(r);
-}
-
-static void
-get_accept(struct codec_reader *r, struct command *c)
-{
-    c->accept.reign = codec_get_u64(r);
-    c->accept.epoch = codec_get_u64(r);
-    c->accept.member = codec_get_u64(r);
-    c->accept.wall_ms = codec_get_u64(r);
-    c->accept.lineage = codec_get_u64(r);
-    c->accept.fork_lsn = codec_get_u64(r);
-    c->accept.timeline = codec_get_u32(r);
-    c->accept.is_forced = codec_get_bool(r);
-}
-
-static void
-get_admission(struct codec_reader *r, struct command *c)
-{
-    if (c->type == COMMAND_KEY) {
-        codec_get_bytes(r, c->key.bytes, sizeof c->key.bytes);
-    } else {
-        codec_get_text(r, c->address, sizeof c->address);
-    }
-}
-
-static void
-get_found(struct codec_reader *r, struct command *c)
-{
-    c->found.cluster_id = codec_get_u64(r);
-    declaration_get(r, &c->found.declaration);
-}
-
-static void
-get_handover(struct codec_reader *r, struct command *c)
-{
-    c->handover.reign = codec_get_u64(r);
-    c->handover.to = codec_get_u64(r);
-}
-
-static void
-get_settle(struct codec_reader *r, struct command *c)
-{
-    c->settle.generation = codec_get_u64(r);
-    c->settle.holder = codec_get_u64(r);
-}
-
-static void
-get_later(struct codec_reader *r, struct command *c)
-{
-    switch (c->type) {
-    case COMMAND_KEY:
-    case COMMAND_EXPEL:
-    case COMMAND_READMIT:
-        get_admission(r, c);
-        break;
-    case COMMAND_UPGRADE:
-        upgrade_get_command(r, &c->upgrade);
-        break;
-    case COMMAND_SITE:
-    case COMMAND_FOLLOWED:
-        command_site_get(r, c);
-        break;
-    case COMMAND_POSITION:
-        position_get_command(r, c);
-        break;
+static const struct {
+    const char *name;
+    uint8_t level; /* that brought it */
+    void (*fields)(struct codec io, struct command *c);
+} TYPES[COMMAND_TYPE_COUNT] = {
+    [COMMAND_FOUND] = {"found", LEVEL_LOWEST, found_fields},
+    [COMMAND_REGISTER] = {"register", LEVEL_LOWEST, register_fields},
+    [COMMAND_DECLARE] = {"declare", LEVEL_LOWEST, declare_fields},
+    [COMMAND_MEMBER_ADD] = {"member_add", LEVEL_LOWEST, members_fields},
+    [COMMAND_MEMBER_REMOVE] = {"member_remove", LEVEL_LOWEST, members_fields},
+    [COMMAND_MEMBER_REPLACE] = {"member_replace", LEVEL_LOWEST, members_fields},
+    [COMMAND_SETTLE] = {"settle", LEVEL_LOWEST, settle_fields},
+    [COMMAND_APPOINT] = {"appoint", LEVEL_LOWEST, appoint_fields},
+    [COMMAND_HANDOVER] = {"handover", LEVEL_LOWEST, handover_fields},
+    [COMMAND_VACATE] = {"vacate", LEVEL_LOWEST, vacate_fields},
+    [COMMAND_OPENED] = {"opened", LEVEL_LOWEST, opened_fields},
+    [COMMAND_SYNC] = {"sync", LEVEL_LOWEST, sync_fields},
+    [COMMAND_SETTINGS] = {"settings", LEVEL_LOWEST, settings_fields},
+    [COMMAND_PAUSE] = {"pause", LEVEL_LOWEST, NULL},
+    [COMMAND_RESUME] = {"resume", LEVEL_LOWEST, NULL},
+    [COMMAND_RECOVER] = {"recover", LEVEL_LOWEST, recover_fields},
+    [COMMAND_REBUILD] = {"rebuild", LEVEL_LOWEST, rebuild_fields},
+    [COMMAND_LEVEL] = {"level", LEVEL_LOWEST, level_fields},
+    [COMMAND_LEVEL_WISH] = {"level_wish", LEVEL_LOWEST, level_fields},
+    [COMMAND_ACCEPT] = {"accept", LEVEL_LOWEST, accept_fields},
+    [COMMAND_KEY] = {"key", LEVEL_VERIFIED, key_fields},
+    [COMMAND_EXPEL] = {"expel", LEVEL_VERIFIED, address_fields},
+    [COMMAND_READMIT] = {"readmit", LEVEL_VERIFIED, address_fields},
+    [COMMAND_DOCUMENT] = {"document", LEVEL_DOCUMENT, document_fields},
+    [COMMAND_PINS] = {"pins", LEVEL_DOCUMENT, pinned_fields},
+    [COMMAND_MEMBER_TURN] = {"member_turn", LEVEL_LIFE, members_fields},
+    [COMMAND_UPGRADE] = {"upgrade", LEVEL_LIFE, upgrade_fields},
+    [COMMAND_SITE] = {"site", LEVEL_LIFE, site_fields},
+    [COMMAND_FOLLOWED] = {"followed", LEVEL_LIFE, followed_fields},
+    [COMMAND_POSITION] = {"position", LEVEL_POSITION, position_fields},
 #ifdef HA_TEST_NEXT_LEVEL
-    case COMMAND_NEXT:
-        c->next_reign = codec_get_u64(r);
-        break;
+    [COMMAND_NEXT] = {"next", LEVEL_HIGHEST, next_fields},
 #endif
-    default:
-        r->failed = true;
-        break;
-    }
+};
+
+static bool
+is_known(uint8_t type)
+{
+    return type < COMMAND_TYPE_COUNT && TYPES[type].name != NULL;
 }
 
+/* All that follows the level. */
 static void
-get_body(struct codec_reader *r, struct command *c)
+command_fields(struct codec io, struct command *c)
 {
-    switch (c->type) {
-    case COMMAND_FOUND:
-        get_found(r, c);
-        break;
-    case COMMAND_REGISTER:
-        get_register(r, c);
-        break;
-    case COMMAND_DECLARE:
-        get_declare(r, c);
-        break;
-    case COMMAND_MEMBER_ADD:
-    case COMMAND_MEMBER_REMOVE:
-    case COMMAND_MEMBER_REPLACE:
-    case COMMAND_MEMBER_TURN:
-        get_members(r, c);
-        break;
-    case COMMAND_REBUILD:
-        get_rebuild(r, c);
-        break;
-    case COMMAND_SETTLE:
-        get_settle(r, c);
-        break;
-    case COMMAND_APPOINT:
-        command_appoint_get(r, c);
-        break;
-    case COMMAND_HANDOVER:
-        get_handover(r, c);
-        break;
-    case COMMAND_VACATE:
-        get_vacate(r, c);
-        break;
-    case COMMAND_OPENED:
-        get_opened(r, c);
-        break;
-    case COMMAND_SYNC:
-        get_sync(r, c);
-        break;
-    case COMMAND_SETTINGS:
-    case COMMAND_DOCUMENT:
-    case COMMAND_PINS:
-        command_settings_get(r, c);
-        break;
-    case COMMAND_ACCEPT:
-        get_accept(r, c);
-        break;
-    case COMMAND_PAUSE:
-    case COMMAND_RESUME:
-        break;
-    case COMMAND_RECOVER:
-        get_recover(r, c);
-        break;
-    case COMMAND_LEVEL:
-    case COMMAND_LEVEL_WISH:
-        *(c->type == COMMAND_LEVEL ? &c->to_level : &c->level_wish) = codec_get_u8(r);
-        break;
-    default:
-        get_later(r, c);
-        break;
+    codec_u8(io, &c->type);
+    codec_u64(io, &c->origin);
+    codec_u64(io, &c->counter);
+    if (codec_check(io, is_known(c->type)) && TYPES[c->type].fields != NULL) {
+        TYPES[c->type].fields(io, c);
     }
-}
-
-/* The level that brought a command. */
-static uint8_t
-type_level(uint8_t type)
-{
-#ifdef HA_TEST_NEXT_LEVEL
-    if (type == COMMAND_NEXT) {
-        return LEVEL_HIGHEST;
-    }
-#endif
-    if (type > COMMAND_PINS) {
-        return type == COMMAND_POSITION ? LEVEL_POSITION : LEVEL_LIFE;
-    }
-    if (type >= COMMAND_DOCUMENT) {
-        return LEVEL_DOCUMENT;
-    }
-    return type >= COMMAND_KEY ? LEVEL_VERIFIED : LEVEL_LOWEST;
 }
 
 /* Programs of the levels before 4 cannot read a declaration of more than nine members. */
@@ -474,7 +326,8 @@ has_form(const struct command *c, uint8_t level)
                      : c->type == COMMAND_DECLARE ? c->declare.declaration.n_members
                                                   : 0;
 
-    return type_level(c->type) <= level && (level >= LEVEL_LIFE || n <= HA_VOTERS_MAX);
+    return is_known(c->type) && TYPES[c->type].level <= level &&
+           (level >= LEVEL_LIFE || n <= HA_VOTERS_MAX);
 }
 
 uint8_t
@@ -496,6 +349,7 @@ command_bytes_max(const struct command *command)
 size_t
 command_encode(const struct command *command, uint8_t level, void *out, size_t size)
 {
+    struct command written = *command;
     struct codec_writer w;
 
     REQUIRE(level_is_spoken(level), "no level is in force that this program does not speak");
@@ -504,10 +358,8 @@ command_encode(const struct command *command, uint8_t level, void *out, size_t s
     }
     codec_writer_init(&w, out, size);
     codec_put_u8(&w, level);
-    codec_put_u8(&w, command->type);
-    codec_put_u64(&w, command->origin);
-    codec_put_u64(&w, command->counter);
-    put_body(&w, command, level);
+    written.level = level;
+    command_fields((struct codec){.to = &w}, &written);
     codec_put_padding(&w, 8);
     ENSURE(w.failed || w.len % 8 == 0, "libraft 0.15 corrupts any other length");
     return w.failed ? 0 : w.len;
@@ -524,10 +376,7 @@ command_decode(struct command *command, const void *bytes, size_t len)
     if (!r.failed && !level_is_spoken(command->level)) {
         return HA_EVERSION;
     }
-    command->type = codec_get_u8(&r);
-    command->origin = codec_get_u64(&r);
-    command->counter = codec_get_u64(&r);
-    get_body(&r, command);
+    command_fields((struct codec){.from = &r}, command);
     while (!r.failed && r.left > 0) { /* what is left may only be padding */
         if (r.left >= 8 || codec_get_u8(&r) != 0) {
             return HA_ECORRUPT;
@@ -546,41 +395,5 @@ command_decode(struct command *command, const void *bytes, size_t len)
 const char *
 command_type_text(uint8_t type)
 {
-    static const char *const TEXT[COMMAND_TYPE_COUNT] = {
-        [COMMAND_FOUND] = "found",
-        [COMMAND_REGISTER] = "register",
-        [COMMAND_DECLARE] = "declare",
-        [COMMAND_MEMBER_ADD] = "member_add",
-        [COMMAND_MEMBER_REMOVE] = "member_remove",
-        [COMMAND_MEMBER_REPLACE] = "member_replace",
-        [COMMAND_SETTLE] = "settle",
-        [COMMAND_APPOINT] = "appoint",
-        [COMMAND_HANDOVER] = "handover",
-        [COMMAND_VACATE] = "vacate",
-        [COMMAND_OPENED] = "opened",
-        [COMMAND_SYNC] = "sync",
-        [COMMAND_SETTINGS] = "settings",
-        [COMMAND_PAUSE] = "pause",
-        [COMMAND_RESUME] = "resume",
-        [COMMAND_RECOVER] = "recover",
-        [COMMAND_REBUILD] = "rebuild",
-        [COMMAND_LEVEL] = "level",
-        [COMMAND_LEVEL_WISH] = "level_wish",
-        [COMMAND_ACCEPT] = "accept",
-        [COMMAND_KEY] = "key",
-        [COMMAND_EXPEL] = "expel",
-        [COMMAND_READMIT] = "readmit",
-        [COMMAND_DOCUMENT] = "document",
-        [COMMAND_PINS] = "pins",
-        [COMMAND_MEMBER_TURN] = "member_turn",
-        [COMMAND_UPGRADE] = "upgrade",
-        [COMMAND_SITE] = "site",
-        [COMMAND_FOLLOWED] = "followed",
-        [COMMAND_POSITION] = "position",
-#ifdef HA_TEST_NEXT_LEVEL
-        [COMMAND_NEXT] = "next",
-#endif
-    };
-
-    return type < COMMAND_TYPE_COUNT && TEXT[type] != NULL ? TEXT[type] : "unknown";
+    return is_known(type) ? TYPES[type].name : "unknown";
 }

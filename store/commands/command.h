@@ -14,11 +14,9 @@
 #define HA_STORE_COMMAND_H
 
 #include "base/err.h"
+#include "store/document/document_change.h"
 #include "store/state/site.h"
 #include "store/state/state.h"
-
-#define COMMAND_BYTES_MAX 2048 /* COMMAND_DOCUMENT takes the bytes of its document more */
-#define COMMAND_WHO_MAX 128
 
 enum command_type {
     COMMAND_FOUND = 1,      /* the first entry of a cluster: its id and its first declaration */
@@ -33,7 +31,7 @@ enum command_type {
     COMMAND_VACATE,         /* the holder's PostgreSQL stopped and its lease is given back */
     COMMAND_OPENED,         /* the holder's timeline is on record */
     COMMAND_SYNC,
-    COMMAND_SETTINGS, /* the declaration's, until the next deploy; see COMMAND_PINS */
+    COMMAND_SETTINGS, /* only in stored logs; COMMAND_PINS has replaced it */
     COMMAND_PAUSE,
     COMMAND_RESUME,
     COMMAND_RECOVER, /* an operator's force: one member goes on without all the others */
@@ -153,14 +151,7 @@ struct command {
             uint32_t timeline;
             bool is_forced; /* by an operator, who also gives up synchronous commits */
         } accept;
-        struct {
-            uint64_t replaces; /* = document_version */
-            uint64_t wall_ms;
-            const char *bytes; /* all of the new one, as in struct document */
-            size_t len;
-            char who[COMMAND_WHO_MAX];
-            char note[HA_WHY_MAX];
-        } document;
+        struct document_change document;
         struct {
             uint64_t changes; /* = site.changes */
             uint64_t reign;   /* the newest. This and what follows count in a promotion: */

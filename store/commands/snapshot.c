@@ -2,147 +2,81 @@
 
 #include <string.h>
 
-#include "base/codec.h"
+#include "base/codec_field.h"
 #include "base/crc32c.h"
 #include "base/level.h"
-#include "store/commands/declaration_codec.h"
-#include "store/commands/upgrade.h"
+#include "store/state/declaration_codec.h"
 #include "store/state/pins.h"
-#include "store/state/position.h"
+#include "store/state/upgrade.h"
 
 #define SNAPSHOT_MAGIC 0x3150414e53574148ULL /* "HAWSNAP1" */
 
 static void
-put_member(struct codec_writer *w, const struct member *m)
+member_fields(struct codec io, struct member *m)
 {
-    codec_put_u64(w, m->id);
-    codec_put_u64(w, m->nonce);
-    codec_put_u64(w, m->joined);
-    codec_put_u64(w, m->left);
-    codec_put_u64(w, m->declared);
-    codec_put_u64(w, m->last_counter);
-    codec_put_i64(w, m->last_result);
-    codec_put_u64(w, m->rebuild);
-    codec_put_u8(w, m->rebuild_rung);
-    codec_put_u8(w, m->kind);
-    codec_put_u8(w, m->level);
-    codec_put_text(w, m->address);
-    codec_put_text(w, m->name);
-}
+    int64_t result = m->last_result;
 
-static void
-get_member(struct codec_reader *r, struct member *m)
-{
-    int64_t result;
-
-    m->id = codec_get_u64(r);
-    m->nonce = codec_get_u64(r);
-    m->joined = codec_get_u64(r);
-    m->left = codec_get_u64(r);
-    m->declared = codec_get_u64(r);
-    m->last_counter = codec_get_u64(r);
-    result = codec_get_i64(r);
-    if (result < INT32_MIN || result > INT32_MAX) {
-        r->failed = true;
-        result = 0;
+    codec_u64(io, &m->id);
+    codec_u64(io, &m->nonce);
+    codec_u64(io, &m->joined);
+    codec_u64(io, &m->left);
+    codec_u64(io, &m->declared);
+    codec_u64(io, &m->last_counter);
+    codec_i64(io, &result);
+    if (codec_check(io, result >= INT32_MIN && result <= INT32_MAX) && io.from != NULL) {
+        m->last_result = (int32_t)result;
     }
-    m->last_result = (int32_t)result;
-    m->rebuild = codec_get_u64(r);
-    m->rebuild_rung = codec_get_u8(r);
-    m->kind = codec_get_u8(r);
-    m->level = codec_get_u8(r);
-    codec_get_text(r, m->address, sizeof m->address);
-    codec_get_text(r, m->name, sizeof m->name);
+    codec_u64(io, &m->rebuild);
+    codec_u8(io, &m->rebuild_rung);
+    codec_u8(io, &m->kind);
+    codec_u8(io, &m->level);
+    codec_text(io, m->address, sizeof m->address);
+    codec_text(io, m->name, sizeof m->name);
 }
 
 static void
-put_row(struct codec_writer *w, const struct reign_row *row)
+row_fields(struct codec io, struct reign_row *row)
 {
-    codec_put_u64(w, row->reign);
-    codec_put_u64(w, row->holder);
-    codec_put_text(w, row->holder_address);
-    codec_put_u64(w, row->wall_ms);
-    codec_put_u64(w, row->fork_lsn);
-    codec_put_u64(w, row->lineage);
-    codec_put_u32(w, row->timeline);
-    codec_put_text(w, row->why);
+    codec_u64(io, &row->reign);
+    codec_u64(io, &row->holder);
+    codec_text(io, row->holder_address, sizeof row->holder_address);
+    codec_u64(io, &row->wall_ms);
+    codec_u64(io, &row->fork_lsn);
+    codec_u64(io, &row->lineage);
+    codec_u32(io, &row->timeline);
+    codec_text(io, row->why, sizeof row->why);
 }
 
 static void
-get_row(struct codec_reader *r, struct reign_row *row)
+scalar_fields(struct codec io, struct state *s)
 {
-    row->reign = codec_get_u64(r);
-    row->holder = codec_get_u64(r);
-    codec_get_text(r, row->holder_address, sizeof row->holder_address);
-    row->wall_ms = codec_get_u64(r);
-    row->fork_lsn = codec_get_u64(r);
-    row->lineage = codec_get_u64(r);
-    row->timeline = codec_get_u32(r);
-    codec_get_text(r, row->why, sizeof row->why);
-}
-
-static void
-put_scalars(struct codec_writer *w, const struct state *s)
-{
-    codec_put_u64(w, s->cluster_id);
-    codec_put_u64(w, s->sysid);
-    codec_put_u64(w, s->era);
-    codec_put_u8(w, s->level);
-    codec_put_u8(w, s->level_wish);
-    declaration_put(w, &s->declaration);
-    codec_put_u64(w, s->generation);
-    codec_put_text(w, s->declared_by);
-    codec_put_u64(w, s->acted_generation);
-    codec_put_u64(w, s->job_declared);
-    codec_put_u64(w, s->members_generation);
-    codec_put_u64(w, s->settled_generation);
-    codec_put_u64(w, s->reign);
-    codec_put_u64(w, s->holder);
-    codec_put_bool(w, s->is_vacant);
-    codec_put_bool(w, s->is_opened);
-    codec_put_u64(w, s->handover);
-    codec_put_u64(w, s->final_lsn);
-    codec_put_bool(w, s->is_paused);
-    codec_put_u64(w, s->sync_set);
-    codec_put_u8(w, s->sync_count);
-    codec_put_u8(w, s->sync_lost);
-    codec_put_u64(w, s->sync_epoch);
-    codec_put_u64(w, s->opened_reign);
-    codec_put_u32(w, s->timeline);
-    codec_put_u64(w, s->fork_lsn);
-    codec_put_u64(w, s->lineage);
-}
-
-static void
-get_scalars(struct codec_reader *r, struct state *s)
-{
-    s->cluster_id = codec_get_u64(r);
-    s->sysid = codec_get_u64(r);
-    s->era = codec_get_u64(r);
-    s->level = codec_get_u8(r);
-    s->level_wish = codec_get_u8(r);
-    declaration_get(r, &s->declaration);
-    s->generation = codec_get_u64(r);
-    codec_get_text(r, s->declared_by, sizeof s->declared_by);
-    s->acted_generation = codec_get_u64(r);
-    s->job_declared = codec_get_u64(r);
-    s->members_generation = codec_get_u64(r);
-    s->settled_generation = codec_get_u64(r);
-    s->reign = codec_get_u64(r);
-    s->holder = codec_get_u64(r);
-    s->is_vacant = codec_get_bool(r);
-    s->is_opened = codec_get_bool(r);
-    s->handover = codec_get_u64(r);
-    s->final_lsn = codec_get_u64(r);
-    s->is_paused = codec_get_bool(r);
-    s->sync_set = codec_get_u64(r);
-    s->sync_count = codec_get_u8(r);
-    s->sync_lost = codec_get_u8(r);
-    s->sync_epoch = codec_get_u64(r);
-    s->opened_reign = codec_get_u64(r);
-    s->timeline = codec_get_u32(r);
-    s->fork_lsn = codec_get_u64(r);
-    s->lineage = codec_get_u64(r);
+    codec_u64(io, &s->cluster_id);
+    codec_u64(io, &s->sysid);
+    codec_u64(io, &s->era);
+    codec_u8(io, &s->level);
+    codec_u8(io, &s->level_wish);
+    declaration_fields(io, &s->declaration);
+    codec_u64(io, &s->generation);
+    codec_text(io, s->declared_by, sizeof s->declared_by);
+    codec_u64(io, &s->acted_generation);
+    codec_u64(io, &s->job_declared);
+    codec_u64(io, &s->members_generation);
+    codec_u64(io, &s->settled_generation);
+    codec_u64(io, &s->reign);
+    codec_u64(io, &s->holder);
+    codec_bool(io, &s->is_vacant);
+    codec_bool(io, &s->is_opened);
+    codec_u64(io, &s->handover);
+    codec_u64(io, &s->final_lsn);
+    codec_bool(io, &s->is_paused);
+    codec_u64(io, &s->sync_set);
+    codec_u8(io, &s->sync_count);
+    codec_u8(io, &s->sync_lost);
+    codec_u64(io, &s->sync_epoch);
+    codec_u64(io, &s->opened_reign);
+    codec_u32(io, &s->timeline);
+    codec_u64(io, &s->fork_lsn);
+    codec_u64(io, &s->lineage);
 }
 
 /* A u32 length, which is 0 where there is no document or it is left out. */
@@ -162,113 +96,110 @@ put_document(struct codec_writer *w, const struct document_store *document)
 
 /* Level 4: the entries that only a large cluster uses, and who turns. */
 static void
-put_more_members(struct codec_writer *w, const struct state *s)
+more_member_fields(struct codec io, struct state *s)
 {
-    codec_put_u8(w, s->n_more_slots);
-    for (size_t i = 0; i < state_slots(s); i++) {
+    codec_u8(io, &s->n_more_slots);
+    for (size_t i = 0; codec_check(io, state_slots(s) <= HA_MEMBER_SLOTS) && i < state_slots(s);
+         i++) {
         if (i >= HA_FIRST_SLOTS) {
-            put_member(w, &s->members[i]);
-            codec_put_bytes(w, s->members[i].key.bytes, HA_KEY_BYTES);
+            member_fields(io, &s->members[i]);
+            codec_bytes(io, s->members[i].key.bytes, HA_KEY_BYTES);
         }
-        codec_put_bool(w, s->members[i].is_turning);
+        codec_bool(io, &s->members[i].is_turning);
     }
 }
 
 static void
-get_more_members(struct codec_reader *r, struct state *s)
+upgrade_fields(struct codec io, struct upgrade_record *record)
 {
-    s->n_more_slots = codec_get_u8(r);
-    r->failed = r->failed || state_slots(s) > HA_MEMBER_SLOTS;
-    for (size_t i = 0; !r->failed && i < state_slots(s); i++) {
-        if (i >= HA_FIRST_SLOTS) {
-            get_member(r, &s->members[i]);
-            codec_get_bytes(r, s->members[i].key.bytes, HA_KEY_BYTES);
-        }
-        s->members[i].is_turning = codec_get_bool(r);
-    }
+    codec_u64(io, &record->number);
+    codec_u64(io, &record->reign);
+    codec_u64(io, &record->sysid);
+    upgrade_plan_fields(io, &record->plan);
+    codec_u8(io, &record->phase);
+    codec_text(io, record->why, sizeof record->why);
+    codec_u64(io, &record->done_number);
+    codec_u64(io, &record->old_sysid);
+    codec_bool(io, &record->keeps_old);
+    codec_bool(io, &record->needs_tending);
+}
+
+static void
+position_fields(struct codec io, struct position *p)
+{
+    codec_u64(io, &p->written_lsn);
+    codec_u64(io, &p->required_lsn);
+    codec_u64(io, &p->generation);
+    codec_u64(io, &p->appointed_lsn);
 }
 
 /* What later levels brought, in their order. */
 static void
-put_later_levels(struct codec_writer *w,
-                 const struct state *s,
-                 const struct document_store *document)
+later_level_fields(struct codec io,
+                   struct state *s,
+                   const struct document_store *document,
+                   struct codec_reader *unread)
 {
     if (s->level >= LEVEL_VERIFIED) {
         for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
-            codec_put_bytes(w, s->members[i].key.bytes, HA_KEY_BYTES);
+            codec_bytes(io, s->members[i].key.bytes, HA_KEY_BYTES);
         }
         for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
-            codec_put_text(w, s->expelled[i]);
+            codec_text(io, s->expelled[i], sizeof s->expelled[i]);
         }
     }
     if (s->level >= LEVEL_DOCUMENT) {
-        pins_put(w, &s->pins);
-        pins_put(w, &s->deployed);
-        codec_put_u64(w, s->document_version);
-        put_document(w, document);
+        pins_fields(io, &s->pins);
+        pins_fields(io, &s->deployed);
+        codec_u64(io, &s->document_version);
+        if (io.from != NULL) {
+            *unread = codec_get_span(io.from, codec_get_u32(io.from));
+        } else {
+            put_document(io.to, document);
+        }
     }
     if (s->level >= LEVEL_LIFE) {
-        codec_put_u64(w, s->site.follows_from);
-        codec_put_u64(w, s->site.changes);
-        codec_put_u64(w, s->site.last_lsn);
-        codec_put_bool(w, s->site.is_forced);
-        upgrade_put_record(w, &s->upgrade);
-        put_more_members(w, s);
+        codec_u64(io, &s->site.follows_from);
+        codec_u64(io, &s->site.changes);
+        codec_u64(io, &s->site.last_lsn);
+        codec_bool(io, &s->site.is_forced);
+        upgrade_fields(io, &s->upgrade);
+        more_member_fields(io, s);
     }
     for (size_t i = 0; s->level >= LEVEL_MILE && i < s->n_history; i++) {
-        codec_put_u64(w, s->history[i].mile.end_lsn);
-        codec_put_u64(w, s->history[i].mile.carried_bytes);
+        codec_u64(io, &s->history[i].mile.end_lsn);
+        codec_u64(io, &s->history[i].mile.carried_bytes);
     }
     if (s->level >= LEVEL_POSITION) {
-        position_put(w, &s->position);
+        position_fields(io, &s->position);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
-        codec_put_u64(w, s->next_said);
-        codec_put_u64(w, s->next_count);
+        codec_u64(io, &s->next_said);
+        codec_u64(io, &s->next_count);
     }
 #endif
 }
 
+/* A writer gets `document`; a reader leaves its bytes in *unread. */
 static void
-get_later_levels(struct codec_reader *r, struct state *s, struct codec_reader *document)
+state_fields(struct codec io,
+             struct state *s,
+             const struct document_store *document,
+             struct codec_reader *unread)
 {
-    if (s->level >= LEVEL_VERIFIED) {
-        for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
-            codec_get_bytes(r, s->members[i].key.bytes, HA_KEY_BYTES);
-        }
-        for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
-            codec_get_text(r, s->expelled[i], HA_ADDRESS_MAX);
-        }
+    scalar_fields(io, s);
+    for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
+        member_fields(io, &s->members[i]);
     }
-    if (s->level >= LEVEL_DOCUMENT) {
-        pins_get(r, &s->pins);
-        pins_get(r, &s->deployed);
-        s->document_version = codec_get_u64(r);
-        *document = codec_get_span(r, codec_get_u32(r));
+    codec_u32(io, &s->n_history);
+    if (!codec_check(io, s->n_history <= HA_HISTORY_MAX)) {
+        return;
     }
-    if (s->level >= LEVEL_LIFE) {
-        s->site.follows_from = codec_get_u64(r);
-        s->site.changes = codec_get_u64(r);
-        s->site.last_lsn = codec_get_u64(r);
-        s->site.is_forced = codec_get_bool(r);
-        upgrade_get_record(r, &s->upgrade);
-        get_more_members(r, s);
+    for (size_t i = 0; i < s->n_history; i++) {
+        row_fields(io, &s->history[i]);
     }
-    for (size_t i = 0; s->level >= LEVEL_MILE && i < s->n_history; i++) {
-        s->history[i].mile.end_lsn = codec_get_u64(r);
-        s->history[i].mile.carried_bytes = codec_get_u64(r);
-    }
-    if (s->level >= LEVEL_POSITION) {
-        position_get(r, &s->position);
-    }
-#ifdef HA_TEST_NEXT_LEVEL
-    if (s->level > LEVEL_CURRENT) {
-        s->next_said = codec_get_u64(r);
-        s->next_count = codec_get_u64(r);
-    }
-#endif
+    later_level_fields(io, s, document, unread);
 }
 
 size_t
@@ -288,15 +219,7 @@ snapshot_encode_whole(const struct state *state,
     codec_writer_init(&w, out, size);
     codec_put_u64(&w, SNAPSHOT_MAGIC);
     codec_put_u32(&w, state_level(state));
-    put_scalars(&w, state);
-    for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
-        put_member(&w, &state->members[i]);
-    }
-    codec_put_u32(&w, state->n_history);
-    for (size_t i = 0; i < state->n_history; i++) {
-        put_row(&w, &state->history[i]);
-    }
-    put_later_levels(&w, state, document);
+    state_fields((struct codec){.to = &w}, CODEC_WRITTEN(state), document, NULL);
     while (!w.failed && w.len % 8 != 4) { /* so that with its CRC it is a multiple of 8 */
         codec_put_u8(&w, 0);
     }
@@ -339,22 +262,8 @@ decode_state(struct state *state, struct codec_reader *document, const void *byt
     if (level > UINT8_MAX || !level_is_spoken((uint8_t)level)) {
         return HA_EVERSION;
     }
-    get_scalars(&r, &s);
-    if (level != state_level(&s)) {
-        return HA_ECORRUPT;
-    }
-    for (size_t i = 0; i < HA_FIRST_SLOTS; i++) {
-        get_member(&r, &s.members[i]);
-    }
-    s.n_history = codec_get_u32(&r);
-    if (s.n_history > HA_HISTORY_MAX) {
-        return HA_ECORRUPT;
-    }
-    for (size_t i = 0; i < s.n_history; i++) {
-        get_row(&r, &s.history[i]);
-    }
-    get_later_levels(&r, &s, document);
-    if (r.left >= 8) {
+    state_fields((struct codec){.from = &r}, &s, NULL, document);
+    if (level != state_level(&s) || r.left >= 8) {
         return HA_ECORRUPT;
     }
     while (!r.failed && r.left > 0) { /* what is left may only be padding */

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/codec.h"
+#include "base/codec_field.h"
 #include "base/level.h"
 #include "store/disk/document_file.h"
 #include "store/disk/fs_replace.h"
@@ -17,44 +17,54 @@ durable_slots(struct fs *fs, const char *dir)
     return (struct slots){.fs = fs, .dir = dir, .name = "durable", .kind = "HA-dura"};
 }
 
+static void
+durable_fields(struct codec io, struct durable *d)
+{
+    codec_u64(io, &d->nonce);
+    codec_u64(io, &d->id);
+    codec_u64(io, &d->joined);
+    codec_u64(io, &d->cluster_id);
+    codec_bool(io, &d->is_bootstrapped);
+    codec_u64(io, &d->founded);
+    codec_u32(io, &d->n_founders);
+    for (uint32_t i = 0; codec_check(io, d->n_founders <= HA_VOTERS_MAX) && i < d->n_founders;
+         i++) {
+        codec_text(io, d->founders[i].address, sizeof d->founders[i].address);
+        codec_u64(io, &d->founders[i].nonce);
+    }
+    codec_u64(io, &d->promised_reign);
+    codec_u64(io, &d->promised_holder);
+    codec_u32(io, &d->promised_ms);
+    codec_u64(io, &d->opened_reign);
+    codec_u64(io, &d->opened_generation);
+    codec_u64(io, &d->released_reign);
+    codec_u64(io, &d->frozen_epoch);
+    codec_u64(io, &d->era);
+    codec_bool(io, &d->must_copy);
+    codec_bool(io, &d->is_recovering);
+    codec_bool(io, &d->is_failover);
+    codec_u32(io, &d->n_dead);
+    for (uint32_t i = 0; codec_check(io, d->n_dead <= HA_VOTERS_MAX) && i < d->n_dead; i++) {
+        codec_text(io, d->dead[i], sizeof d->dead[i]);
+    }
+    codec_u64(io, &d->boots);
+#ifdef HA_TEST_NEXT_LEVEL /* the made-up level has one field more */
+    if (d->level > LEVEL_CURRENT) {
+        uint64_t inverse = ~d->nonce;
+
+        codec_u64(io, &inverse);
+        (void)codec_check(io, inverse == ~d->nonce);
+    }
+#endif
+}
+
 static size_t
 durable_encode(const struct durable *d, uint8_t *out, size_t size)
 {
     struct codec_writer w;
 
     codec_writer_init(&w, out, size);
-    codec_put_u64(&w, d->nonce);
-    codec_put_u64(&w, d->id);
-    codec_put_u64(&w, d->joined);
-    codec_put_u64(&w, d->cluster_id);
-    codec_put_bool(&w, d->is_bootstrapped);
-    codec_put_u64(&w, d->founded);
-    codec_put_u32(&w, d->n_founders);
-    for (uint32_t i = 0; i < d->n_founders; i++) {
-        codec_put_text(&w, d->founders[i].address);
-        codec_put_u64(&w, d->founders[i].nonce);
-    }
-    codec_put_u64(&w, d->promised_reign);
-    codec_put_u64(&w, d->promised_holder);
-    codec_put_u32(&w, d->promised_ms);
-    codec_put_u64(&w, d->opened_reign);
-    codec_put_u64(&w, d->opened_generation);
-    codec_put_u64(&w, d->released_reign);
-    codec_put_u64(&w, d->frozen_epoch);
-    codec_put_u64(&w, d->era);
-    codec_put_bool(&w, d->must_copy);
-    codec_put_bool(&w, d->is_recovering);
-    codec_put_bool(&w, d->is_failover);
-    codec_put_u32(&w, d->n_dead);
-    for (uint32_t i = 0; i < d->n_dead; i++) {
-        codec_put_text(&w, d->dead[i]);
-    }
-    codec_put_u64(&w, d->boots);
-#ifdef HA_TEST_NEXT_LEVEL /* the made-up level has one field more */
-    if (d->level > LEVEL_CURRENT) {
-        codec_put_u64(&w, ~d->nonce);
-    }
-#endif
+    durable_fields((struct codec){.to = &w}, CODEC_WRITTEN(d));
     ENSURE(!w.failed, "the largest record fits its slot");
     return w.len;
 }
@@ -67,44 +77,7 @@ durable_decode(struct durable *d, uint8_t level, const uint8_t *bytes, size_t le
     memset(d, 0, sizeof *d);
     d->level = level;
     codec_reader_init(&r, bytes, len);
-    d->nonce = codec_get_u64(&r);
-    d->id = codec_get_u64(&r);
-    d->joined = codec_get_u64(&r);
-    d->cluster_id = codec_get_u64(&r);
-    d->is_bootstrapped = codec_get_bool(&r);
-    d->founded = codec_get_u64(&r);
-    d->n_founders = codec_get_u32(&r);
-    if (d->n_founders > HA_VOTERS_MAX) {
-        return false;
-    }
-    for (uint32_t i = 0; i < d->n_founders; i++) {
-        codec_get_text(&r, d->founders[i].address, sizeof d->founders[i].address);
-        d->founders[i].nonce = codec_get_u64(&r);
-    }
-    d->promised_reign = codec_get_u64(&r);
-    d->promised_holder = codec_get_u64(&r);
-    d->promised_ms = codec_get_u32(&r);
-    d->opened_reign = codec_get_u64(&r);
-    d->opened_generation = codec_get_u64(&r);
-    d->released_reign = codec_get_u64(&r);
-    d->frozen_epoch = codec_get_u64(&r);
-    d->era = codec_get_u64(&r);
-    d->must_copy = codec_get_bool(&r);
-    d->is_recovering = codec_get_bool(&r);
-    d->is_failover = codec_get_bool(&r);
-    d->n_dead = codec_get_u32(&r);
-    if (d->n_dead > HA_VOTERS_MAX) {
-        return false;
-    }
-    for (uint32_t i = 0; i < d->n_dead; i++) {
-        codec_get_text(&r, d->dead[i], sizeof d->dead[i]);
-    }
-    d->boots = codec_get_u64(&r);
-#ifdef HA_TEST_NEXT_LEVEL
-    if (d->level > LEVEL_CURRENT && codec_get_u64(&r) != ~d->nonce) {
-        return false;
-    }
-#endif
+    durable_fields((struct codec){.from = &r}, d);
     return codec_reader_is_done(&r);
 }
 

@@ -229,27 +229,26 @@ make_room(struct document_store *store, size_t len)
 }
 
 void
-document_store_advance(struct document_store *store, const struct command *command)
+document_store_advance(struct document_store *store, const struct document_change *change)
 {
     struct document *const doc = &store->current;
-    size_t len = 8 + 2 + strlen(command->document.who) + 2 + strlen(command->document.note);
+    size_t len = 8 + 2 + strlen(change->who) + 2 + strlen(change->note);
     struct document_diff diff;
     struct document_edit edit;
     struct codec_writer w;
 
-    REQUIRE(command->type == COMMAND_DOCUMENT && command->document.replaces == doc->version,
-            "a document replaces the one before it");
+    REQUIRE(change->replaces == doc->version, "a document replaces the one before it");
     codec_reader_init(&diff.before, doc->bytes, doc->len);
-    codec_reader_init(&diff.after, command->document.bytes, command->document.len);
+    codec_reader_init(&diff.after, change->bytes, change->len);
     for (struct document_diff measured = diff; document_diff_next(&measured, &edit);) {
         len += EDIT_HEAD_BYTES + entry_length(&edit.entry);
     }
     make_room(store, 4 + len);
     codec_writer_init(&w, store->history + store->history_len, 4 + len);
     codec_put_u32(&w, (uint32_t)len);
-    codec_put_u64(&w, command->document.wall_ms);
-    codec_put_text(&w, command->document.who);
-    codec_put_text(&w, command->document.note);
+    codec_put_u64(&w, change->wall_ms);
+    codec_put_text(&w, change->who);
+    codec_put_text(&w, change->note);
     while (document_diff_next(&diff, &edit)) {
         codec_put_bool(&w, edit.is_added);
         codec_put_u16(&w, edit.n_kept);
@@ -258,9 +257,9 @@ document_store_advance(struct document_store *store, const struct command *comma
     ENSURE(!w.failed && w.len == w.size, "a revision is as long as it was measured");
     store->history_len += w.len;
     doc->version++;
-    doc->len = command->document.len;
+    doc->len = change->len;
     if (doc->len > 0) {
-        memcpy(doc->bytes, command->document.bytes, doc->len);
+        memcpy(doc->bytes, change->bytes, doc->len);
     }
 }
 

@@ -11,8 +11,8 @@
 #define HA_STORE_DOCUMENT_HISTORY_H
 
 #include "base/codec.h"
-#include "store/commands/command.h"
 #include "store/document/document.h"
+#include "store/document/document_change.h"
 
 #define DOCUMENT_REVISIONS_MAX 100
 #define DOCUMENT_HISTORY_BYTES_MAX 131072 /* the change of a whole document into another fits */
@@ -49,7 +49,7 @@ struct document_diff document_diff_of(const struct document *before, const struc
 bool document_diff_next(struct document_diff *diff, struct document_edit *out);
 
 /* Takes the document of a COMMAND_DOCUMENT that was applied. The oldest changes make room. */
-void document_store_advance(struct document_store *store, const struct command *command);
+void document_store_advance(struct document_store *store, const struct document_change *change);
 
 /* The oldest version that document_store_at() has. */
 uint64_t document_store_oldest(const struct document_store *store);

@@ -109,43 +109,12 @@ admission_readmit(struct state *state, const char *address)
     }
 }
 
-static int
-apply_key(struct state *s, const struct command *c)
+void
+admission_expel(struct state *state, const char address[HA_ADDRESS_MAX])
 {
-    const struct member *m = state_member(s, c->origin);
-
-    if (m == NULL || !member_key_is_set(&c->key)) {
-        return HA_EREFUSED;
-    }
-    /* A member that replays the log would not hear a leader whose key has changed since. */
-    if (member_key_is_set(&m->key) && !member_key_equals(&m->key, &c->key) &&
-        state_count_members(s) > 1) {
-        return HA_EREFUSED;
-    }
-    s->members[m - s->members].key = c->key;
-    return HA_OK;
-}
-
-int
-admission_apply(struct state *state, const struct command *command)
-{
-    if (state->level < LEVEL_VERIFIED) {
-        return HA_EREFUSED;
-    }
-    if (command->type == COMMAND_KEY) {
-        return apply_key(state, command);
-    }
-    if (command->type == COMMAND_READMIT) {
-        admission_readmit(state, command->address);
-        return HA_OK;
-    }
-    if (admission_expel_fault(state, command->address) != NULL) {
-        return HA_EREFUSED;
-    }
     const size_t spare = find_entry(state, "");
 
-    if (!admission_is_expelled(state, command->address) && spare < HA_EXPELLED_MAX) {
-        memcpy(state->expelled[spare], command->address, HA_ADDRESS_MAX);
+    if (!admission_is_expelled(state, address) && spare < HA_EXPELLED_MAX) {
+        memcpy(state->expelled[spare], address, HA_ADDRESS_MAX);
     }
-    return HA_OK;
 }

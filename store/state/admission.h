@@ -6,7 +6,7 @@
 #ifndef HA_STORE_ADMISSION_H
 #define HA_STORE_ADMISSION_H
 
-#include "store/commands/command.h"
+#include "store/state/state.h"
 
 bool member_key_is_set(const struct member_key *key);
 bool member_key_equals(const struct member_key *a, const struct member_key *b);
@@ -26,7 +26,7 @@ const char *admission_expel_fault(const struct state *state, const char *address
 /* Afterwards the address is not expelled. */
 void admission_readmit(struct state *state, const char *address);
 
-/* COMMAND_KEY, COMMAND_EXPEL or COMMAND_READMIT. HA_OK, or HA_EREFUSED with nothing changed. */
-int admission_apply(struct state *state, const struct command *command);
+/* For an address in which admission_expel_fault() finds none. */
+void admission_expel(struct state *state, const char address[HA_ADDRESS_MAX]);
 
 #endif

@@ -88,29 +88,18 @@ pins_hold(struct state *s, struct declaration *d)
 }
 
 void
-pins_put(struct codec_writer *w, const struct pins *pins)
-{
-    codec_put_u8(w, pins->mask);
-    codec_put_u32(w, pins->lease_ms);
-    codec_put_u64(w, pins->max_lag);
-    codec_put_u8(w, pins->failover);
-    codec_put_u8(w, pins->sync);
-    codec_put_u8(w, pins->sync_count);
-}
-
-void
-pins_get(struct codec_reader *r, struct pins *pins)
+pins_fields(struct codec io, struct pins *pins)
 {
     struct declaration d = {0};
 
-    pins->mask = codec_get_u8(r);
-    pins->lease_ms = codec_get_u32(r);
-    pins->max_lag = codec_get_u64(r);
-    pins->failover = codec_get_u8(r);
-    pins->sync = codec_get_u8(r);
-    pins->sync_count = codec_get_u8(r);
+    codec_u8(io, &pins->mask);
+    codec_u32(io, &pins->lease_ms);
+    codec_u64(io, &pins->max_lag);
+    codec_u8(io, &pins->failover);
+    codec_u8(io, &pins->sync);
+    codec_u8(io, &pins->sync_count);
     copy_into(pins, pins->mask, &d);
     const struct pins taken = pins_take(&d, pins->mask);
 
-    r->failed = r->failed || !pins_equal(&taken, pins);
+    (void)codec_check(io, io.from == NULL || pins_equal(&taken, pins));
 }

@@ -9,7 +9,7 @@
 #ifndef HA_STORE_PINS_H
 #define HA_STORE_PINS_H
 
-#include "base/codec.h"
+#include "base/codec_field.h"
 #include "store/state/state.h"
 
 /* "HA_LEASE_MS", ... */
@@ -32,9 +32,7 @@ struct declaration pins_deployed(const struct state *s);
  */
 void pins_hold(struct state *s, struct declaration *d);
 
-void pins_put(struct codec_writer *w, const struct pins *pins);
-
 /* Fails the reader on what pins_take() cannot have made. */
-void pins_get(struct codec_reader *r, struct pins *pins);
+void pins_fields(struct codec io, struct pins *pins);
 
 #endif

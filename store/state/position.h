@@ -9,8 +9,7 @@
 #ifndef HA_STORE_POSITION_H
 #define HA_STORE_POSITION_H
 
-#include "base/codec.h"
-#include "store/commands/command.h"
+#include "store/state/state.h"
 
 /* The WAL reaches so far; `is_required`: and the next primary must have all of that. */
 void position_raise(struct state *s, uint64_t lsn, bool is_required);
@@ -20,12 +19,5 @@ void position_begin(struct state *s, uint64_t lsn);
 
 /* After the reign was vacated. */
 void position_on_vacancy(struct state *s);
-
-int position_apply(struct state *s, const struct command *c);
-
-void position_put(struct codec_writer *w, const struct position *p);
-void position_get(struct codec_reader *r, struct position *p);
-void position_put_command(struct codec_writer *w, const struct command *c);
-void position_get_command(struct codec_reader *r, struct command *c);
 
 #endif

@@ -5,7 +5,7 @@
 #include "base/codec.h"
 #include "base/level.h"
 #include "base/require.h"
-#include "store/commands/declaration_codec.h"
+#include "store/state/declaration_codec.h"
 
 /* FNV-1a, then the finalizer of splitmix64, so that near addresses give far ids. */
 static uint64_t
@@ -194,7 +194,7 @@ declaration_digest(const struct declaration *d)
     struct codec_writer w;
 
     codec_writer_init(&w, bytes, sizeof bytes);
-    declaration_put(&w, d);
+    declaration_fields((struct codec){.to = &w}, CODEC_WRITTEN(d));
     REQUIRE(!w.failed, "a declaration fits its digest's buffer");
     return hash_bytes(bytes, w.len);
 }

@@ -4,9 +4,9 @@
 
 #include "base/level.h"
 #include "base/require.h"
-#include "store/commands/upgrade.h"
 #include "store/state/site.h"
 #include "store/state/sync.h"
+#include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
 /* apply.c counts up by less than 2^32 at a time: no life of a cluster comes near. */

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "store/commands/command.h"
 #include "store/document/document_history.h"
 #include "store/document/document_mask.h"
 #include "tests/fuzz/fuzz.h"
@@ -21,7 +22,7 @@ advance(const struct document *next)
     c.document.bytes = next->bytes;
     c.document.len = next->len;
     memcpy(c.document.who, "somebody", sizeof "somebody");
-    document_store_advance(&store, &c);
+    document_store_advance(&store, &c.document);
 }
 
 int

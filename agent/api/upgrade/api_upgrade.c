@@ -4,7 +4,7 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
-#include "store/commands/upgrade.h"
+#include "store/state/upgrade.h"
 
 static const char *const GOALS[UPGRADE_GOAL_COUNT] = {"all", "hold", "check"};
 

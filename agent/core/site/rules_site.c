@@ -17,7 +17,7 @@
 #include "base/level.h"
 #include "base/lsn.h"
 #include "base/require.h"
-#include "store/commands/upgrade.h"
+#include "store/state/upgrade.h"
 
 #define LAST_RECORD_BYTES 256 /* more than a shutdown checkpoint and the header of a page */
 #define LOSS_TEXT_MAX 200

@@ -17,7 +17,7 @@
 #include "agent/core/view/server.h"
 #include "base/level.h"
 #include "base/require.h"
-#include "store/commands/upgrade.h"
+#include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
 #define AGAIN_MS 5000    /* after a job that failed */

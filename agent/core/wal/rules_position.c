@@ -6,7 +6,7 @@
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/server.h"
 #include "base/level.h"
-#include "store/commands/upgrade.h"
+#include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
 #define EVERY_MS 1000

@@ -11,8 +11,8 @@
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/upgrade/upgrade_dirs.h"
 #include "base/require.h"
-#include "store/commands/upgrade.h"
 #include "store/document/document.h"
+#include "store/state/upgrade.h"
 
 #define REPORT_MAX 8192
 #define REPORT_LINE_MAX 400

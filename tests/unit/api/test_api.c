@@ -18,7 +18,7 @@
 
 #include "agent/api/api.h"
 #include "agent/api/metrics/api_figures.h"
-#include "store/commands/apply_declare.h"
+#include "store/commands/apply.h"
 #include "tests/unit/core/core_scenes.h"
 #include "tests/unit/golden.h"
 
@@ -361,7 +361,7 @@ declare(const char *primary, uint64_t number, bool is_anew)
     SCENE_TEXT(c.declare.declaration.primary, primary);
     c.declare.declaration.number = number;
     c.declare.is_anew = is_anew;
-    assert_int_equal(apply_declare(&core.state, &c), HA_OK);
+    assert_int_equal(apply_command(&core.state, &c), HA_OK);
     core.config.declaration = core.state.declaration;
     for (unsigned k = 1; k <= 3; k++) {
         scene_peer(&core, k)->status.declared = declaration_digest(&core.state.declaration);

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "base/level.h"
+#include "store/commands/command.h"
 #include "store/disk/document_file.h"
 #include "store/disk/durable.h"
 #include "store/disk/form.h"
@@ -79,7 +80,7 @@ submit(struct command c)
 
     if (rc == HA_OK) {
         assert_int_equal(command_decode(&c, bytes, len), HA_OK);
-        document_store_advance(&store, &c);
+        document_store_advance(&store, &c.document);
     }
     return rc;
 }

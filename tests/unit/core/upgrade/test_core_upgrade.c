@@ -14,9 +14,9 @@
 
 #include "store/commands/apply.h"
 #include "store/commands/snapshot.h"
-#include "store/commands/upgrade.h"
 #include "store/disk/durable.h"
 #include "store/state/state_check.h"
+#include "store/state/upgrade.h"
 #include "tests/lib/corelab.h"
 
 #define BOTH (UINT64_C(1) << 15 | UINT64_C(1) << 17)

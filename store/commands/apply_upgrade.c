@@ -1,4 +1,4 @@
-#include "store/commands/upgrade.h"
+#include "store/commands/apply_upgrade.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -6,57 +6,7 @@
 #include "base/level.h"
 #include "store/commands/apply_history.h"
 #include "store/document/document.h"
-
-static bool
-is_open_ended(const struct upgrade_record *u)
-{
-    return u->phase == UPGRADE_BEGUN || u->phase == UPGRADE_CONVERTED;
-}
-
-bool
-upgrade_is_live(const struct state *state)
-{
-    return is_open_ended(&state->upgrade) && state->upgrade.reign == state->reign &&
-           !state->is_vacant;
-}
-
-uint8_t
-upgrade_phase(const struct state *state)
-{
-    return is_open_ended(&state->upgrade) && !upgrade_is_live(state) ? UPGRADE_UNDONE
-                                                                     : state->upgrade.phase;
-}
-
-bool
-upgrade_is_old(const struct state *state, uint64_t sysid)
-{
-    return sysid != 0 && sysid == state->upgrade.old_sysid;
-}
-
-bool
-upgrade_is_turn_of(const struct state *state, uint64_t id)
-{
-    const struct member *self = state_member(state, id);
-
-    for (size_t i = 0; self != NULL && i < HA_MEMBER_SLOTS; i++) {
-        const struct member *m = &state->members[i];
-
-        if (member_is_current(m) && m->id != id && m->rebuild != 0 &&
-            m->rebuild_rung != REBUILD_CLEAR && m->kind == self->kind) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* ---- the steps ---- */
-
-static bool
-is_plan(const struct upgrade_plan *p)
-{
-    return p->from != 0 && p->from < p->to && p->to <= UPGRADE_MAJOR_MAX &&
-           p->goal < UPGRADE_GOAL_COUNT && p->mode < UPGRADE_MODE_COUNT;
-}
+#include "store/state/upgrade.h"
 
 static bool
 begin(struct state *s, const struct command *c)
@@ -64,7 +14,7 @@ begin(struct state *s, const struct command *c)
     const struct upgrade_command *step = &c->upgrade;
     struct upgrade_record *u = &s->upgrade;
 
-    if (!is_plan(&step->plan) || step->reign != s->reign || c->origin != s->holder) {
+    if (!upgrade_plan_is_valid(&step->plan) || step->reign != s->reign || c->origin != s->holder) {
         return false;
     }
     if (step->number == u->number) {
@@ -203,110 +153,9 @@ take_step(struct state *s, const struct command *c)
 }
 
 int
-upgrade_apply(struct state *state, const struct command *command)
+apply_upgrade(struct state *state, const struct command *command)
 {
     return state->level >= LEVEL_LIFE && command->upgrade.number != 0 && take_step(state, command)
                ? HA_OK
                : HA_EREFUSED;
-}
-
-bool
-upgrade_is_whole(const struct state *state)
-{
-    const struct upgrade_record *u = &state->upgrade;
-    const bool was_done = u->done_number != 0;
-
-    if (u->phase >= UPGRADE_PHASE_COUNT || u->done_number > u->number ||
-        u->number > UINT64_MAX / 4 || u->reign > state->reign ||
-        (u->phase == UPGRADE_NONE) != (u->number == 0) || (u->number != 0 && !is_plan(&u->plan))) {
-        return false;
-    }
-    if (upgrade_is_live(state) &&
-        (!state->is_opened || u->keeps_old ||
-         (u->phase == UPGRADE_CONVERTED && (u->sysid == 0 || u->sysid == state->sysid)))) {
-        return false;
-    }
-    return (u->phase == UPGRADE_DONE) == (was_done && u->done_number == u->number) &&
-           (was_done ? u->old_sysid != 0 && u->old_sysid != state->sysid
-                     : u->old_sysid == 0 && !u->keeps_old && !u->needs_tending);
-}
-
-/* ---- bytes ---- */
-
-static void
-put_plan(struct codec_writer *w, const struct upgrade_plan *p)
-{
-    codec_put_u8(w, p->from);
-    codec_put_u8(w, p->to);
-    codec_put_u8(w, p->goal);
-    codec_put_u8(w, p->mode);
-}
-
-static void
-get_plan(struct codec_reader *r, struct upgrade_plan *p)
-{
-    p->from = codec_get_u8(r);
-    p->to = codec_get_u8(r);
-    p->goal = codec_get_u8(r);
-    p->mode = codec_get_u8(r);
-}
-
-void
-upgrade_put_command(struct codec_writer *w, const struct upgrade_command *command)
-{
-    codec_put_u64(w, command->number);
-    codec_put_u64(w, command->reign);
-    codec_put_u64(w, command->sysid);
-    put_plan(w, &command->plan);
-    codec_put_u8(w, command->step);
-    codec_put_text(w, command->why);
-}
-
-void
-upgrade_get_command(struct codec_reader *r, struct upgrade_command *command)
-{
-    command->number = codec_get_u64(r);
-    command->reign = codec_get_u64(r);
-    command->sysid = codec_get_u64(r);
-    get_plan(r, &command->plan);
-    command->step = codec_get_u8(r);
-    codec_get_text(r, command->why, sizeof command->why);
-}
-
-void
-upgrade_put_record(struct codec_writer *w, const struct upgrade_record *record)
-{
-    codec_put_u64(w, record->number);
-    codec_put_u64(w, record->reign);
-    codec_put_u64(w, record->sysid);
-    put_plan(w, &record->plan);
-    codec_put_u8(w, record->phase);
-    codec_put_text(w, record->why);
-    codec_put_u64(w, record->done_number);
-    codec_put_u64(w, record->old_sysid);
-    codec_put_bool(w, record->keeps_old);
-    codec_put_bool(w, record->needs_tending);
-}
-
-void
-upgrade_get_record(struct codec_reader *r, struct upgrade_record *record)
-{
-    record->number = codec_get_u64(r);
-    record->reign = codec_get_u64(r);
-    record->sysid = codec_get_u64(r);
-    get_plan(r, &record->plan);
-    record->phase = codec_get_u8(r);
-    codec_get_text(r, record->why, sizeof record->why);
-    record->done_number = codec_get_u64(r);
-    record->old_sysid = codec_get_u64(r);
-    record->keeps_old = codec_get_bool(r);
-    record->needs_tending = codec_get_bool(r);
-}
-
-const char *
-upgrade_mode_text(uint8_t mode)
-{
-    static const char *const TEXTS[UPGRADE_MODE_COUNT] = {"copy", "clone", "link"};
-
-    return mode < UPGRADE_MODE_COUNT ? TEXTS[mode] : NULL;
 }
