@@ -8,7 +8,7 @@ lease_dep = declare_dependency(link_with: lease_lib, include_directories: root_i
 
 haguard = executable('haguard', 'guardian.c', 'death_file.c', 'death_send.c', 'proc_tree.c',
   'urgency.c', lease_view_sources,
-  include_directories: root_inc, dependencies: base_dep, install: true,
+  include_directories: root_inc, dependencies: system_dep, install: true,
   install_dir: get_option('libdir') / 'hawser')
 
 hainit = executable('hainit', 'init.c', install: true,

@@ -1,12 +1,11 @@
 #include "fence/proc_tree.h"
 
-#include <dirent.h>
 #include <signal.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
+
+#include "base/system/proc.h"
 
 struct proc {
     pid_t pid;
@@ -15,43 +14,14 @@ struct proc {
     bool is_zombie;
 };
 
-struct proc_list {
+struct proc_table {
     struct proc *at;
     size_t n;
     size_t size;
 };
 
-/* False when it is gone. */
-static bool
-proc_read(pid_t pid, struct proc *proc)
-{
-    char path[64];
-    char line[512];
-    const char *at;
-    FILE *file;
-    bool is_read = false;
-
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return false;
-    }
-    /* "pid (name) state parent ...": the name may hold anything, so look for the last bracket. */
-    if (fgets(line, sizeof line, file) != NULL) {
-        at = strrchr(line, ')');
-        if (at != NULL && strlen(at) > 4) {
-            *proc = (struct proc){.pid = pid,
-                                  .parent = (pid_t)strtol(at + 4, NULL, 10),
-                                  .is_zombie = at[2] == 'Z' || at[2] == 'X'};
-            is_read = true;
-        }
-    }
-    (void)fclose(file);
-    return is_read;
-}
-
 static void
-list_add(struct proc_list *list, const struct proc *proc)
+list_add(struct proc_table *list, const struct proc *proc)
 {
     if (list->n == list->size) {
         const size_t size = list->size == 0 ? 256 : list->size * 2;
@@ -67,27 +37,22 @@ list_add(struct proc_list *list, const struct proc *proc)
 }
 
 static void
-list_read(struct proc_list *list)
+list_read(struct proc_table *list)
 {
-    DIR *dir = opendir("/proc");
-    const struct dirent *entry;
+    struct proc_list all = proc_list_all();
+    struct proc_stat st;
 
-    if (dir == NULL) {
-        return;
-    }
-    while ((entry = readdir(dir)) != NULL) {
-        const long pid = strtol(entry->d_name, NULL, 10);
-        struct proc proc;
+    for (pid_t pid; (pid = proc_list_next(&all)) != 0;) {
+        if (proc_stat_read(pid, &st)) {
+            const bool is_zombie = st.state == 'Z' || st.state == 'X';
 
-        if (pid > 0 && proc_read((pid_t)pid, &proc)) {
-            list_add(list, &proc);
+            list_add(list, &(struct proc){.pid = pid, .parent = st.parent, .is_zombie = is_zombie});
         }
     }
-    (void)closedir(dir);
 }
 
 static bool
-list_is_below(const struct proc_list *list, pid_t root, pid_t pid)
+list_is_below(const struct proc_table *list, pid_t root, pid_t pid)
 {
     if (pid == root) {
         return true;
@@ -102,7 +67,7 @@ list_is_below(const struct proc_list *list, pid_t root, pid_t pid)
 
 /* Until nothing changes: children may stand before their parents in the list. */
 static void
-list_mark(struct proc_list *list, pid_t root)
+list_mark(struct proc_table *list, pid_t root)
 {
     bool has_changed = true;
 
@@ -122,7 +87,7 @@ list_mark(struct proc_list *list, pid_t root)
 size_t
 proc_tree_kill(pid_t root, pid_t spare)
 {
-    struct proc_list list = {0};
+    struct proc_table list = {0};
     size_t killed = 0;
 
     list_read(&list);
@@ -142,7 +107,7 @@ proc_tree_kill(pid_t root, pid_t spare)
 void
 proc_tree_signal_children(pid_t parent, int signum)
 {
-    struct proc_list list = {0};
+    struct proc_table list = {0};
 
     list_read(&list);
     for (size_t i = 0; i < list.n; i++) {

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/number.h"
+
 #define MESSAGES_MAX 512 /* of one session; a server that never ends is cut off */
 #define HEX_BYTES 33
 #define FIELDS_MAX 24
@@ -152,18 +154,6 @@ split(struct fields *f, const uint8_t *body, size_t len)
     }
 }
 
-static bool
-parse_u64(const char *text, uint64_t max, uint64_t *out)
-{
-    char *end = NULL;
-
-    if (text[0] < '0' || text[0] > '9') {
-        return false;
-    }
-    *out = strtoull(text, &end, 10);
-    return *end == 0 && *out <= max;
-}
-
 /* host port status quarantine pg_status weight role pg_role [delay by time] delay ... */
 static int
 take_node(struct pcp_session *s, const struct fields *f)
@@ -178,8 +168,8 @@ take_node(struct pcp_session *s, const struct fields *f)
     if (s->n_nodes == PCP_NODES_MAX) {
         return err_set(&s->err, HA_ETOOBIG, "more than %d nodes", PCP_NODES_MAX);
     }
-    if (f->n < 13 || strlen(f->at[1]) >= PCP_HOST_MAX || !parse_u64(f->at[2], 65535, &port) ||
-        !parse_u64(f->at[3], 255, &status) || !parse_u64(f->at[7], 255, &role)) {
+    if (f->n < 13 || strlen(f->at[1]) >= PCP_HOST_MAX || !number_parse(f->at[2], 65535, &port) ||
+        !number_parse(f->at[3], 255, &status) || !number_parse(f->at[7], 255, &role)) {
         return err_set(&s->err, HA_ECORRUPT, "a node that cannot be read");
     }
     node = &s->nodes[s->n_nodes++];
@@ -188,7 +178,7 @@ take_node(struct pcp_session *s, const struct fields *f)
     node->port = (uint16_t)port;
     node->status = (uint8_t)status;
     node->role = (uint8_t)role;
-    if (!parse_u64(f->at[delay_at], UINT64_MAX, &node->delay)) {
+    if (!number_parse(f->at[delay_at], UINT64_MAX, &node->delay)) {
         node->delay = 0;
     }
     return HA_OK;
@@ -212,7 +202,7 @@ take_answer(struct pcp_session *s, const struct fields *f)
     if (verb == PCP_NODE_INFO && strcmp(word, "CommandComplete") == 0) {
         s->has_nodes = true;
     }
-    if (verb == PCP_NODE_COUNT && f->n >= 2 && parse_u64(f->at[1], 1024, &count)) {
+    if (verb == PCP_NODE_COUNT && f->n >= 2 && number_parse(f->at[1], 1024, &count)) {
         s->node_count = (int32_t)count;
     }
     s->at++;

@@ -9,6 +9,7 @@
 
 #include "agent/shell/agent.h"
 #include "agent/shell/clock.h"
+#include "base/system/small_file.h"
 #include "base/system/span.h"
 #include "fence/urgency.h"
 
@@ -80,19 +81,9 @@ read_pressure(const char *resource, char out[8])
 {
     char text[64];
 
-    (void)snprintf(text, sizeof text, "/sys/fs/cgroup/%s.pressure", resource);
-    int fd = open(text, O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0) {
-        (void)snprintf(text, sizeof text, "/proc/pressure/%s", resource);
-        fd = open(text, O_RDONLY | O_CLOEXEC);
+    if (small_file_read(text, sizeof text, "/sys/fs/cgroup/%s.pressure", resource) < 0) {
+        (void)small_file_read(text, sizeof text, "/proc/pressure/%s", resource);
     }
-    if (fd < 0) {
-        return "?";
-    }
-    memset(text, 0, sizeof text);
-    (void)!read(fd, text, sizeof text - 1);
-    (void)close(fd);
     return sscanf(text, "some avg10=%3[0-9]", out) == 1 ? out : "?";
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/postgres/wal/pg_wal_end.h"
+#include "base/system/small_file.h"
 #include "tools/habackup/task.h"
 
 static int
@@ -21,13 +22,7 @@ fail(struct err *err, const char *path)
 int
 copy_sync(const char *path, struct err *err)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const int rc = fd >= 0 && fsync(fd) == 0 ? HA_OK : fail(err, path);
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return rc;
+    return small_file_sync(path) ? HA_OK : fail(err, path);
 }
 
 /* copy_file_range() shares the blocks where the file system can, and fails between two of them. */

@@ -26,4 +26,4 @@ habackup = executable('habackup',
   'timeline.c',
   '../../agent/postgres/sql/pg_pins.c',
   include_directories: root_inc, install: true, install_dir: get_option('libdir') / 'hawser',
-  dependencies: [habackup_catalog_dep, net_auth_dep, openssl])
+  dependencies: [habackup_catalog_dep, net_auth_dep, system_dep, openssl])

@@ -11,7 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define NOT_STARTED 127
+#include "base/system/program.h"
+
 #define PASSED_ON_MAX 8192
 
 int
@@ -20,6 +21,17 @@ process_become(const char *const argv[], struct err *err)
     /* execvp() does not change its arguments; their type is historical. */
     (void)execvp(argv[0], (char *const *)(uintptr_t)argv);
     return err_set(err, HA_EFAILED, "cannot run %s: %s", argv[0], strerror(errno));
+}
+
+static void
+become(const struct program *program)
+{
+    struct err err = {0};
+
+    if ((program->data != NULL && confine_self(program->data, &err) != HA_OK) ||
+        process_become(program->argv, &err) != HA_OK) {
+        (void)fprintf(stderr, "%s\n", err.text);
+    }
 }
 
 static int
@@ -35,19 +47,12 @@ start(struct process *p,
                           .out = out,
                           .errors = memfd_create("errors", MFD_CLOEXEC)};
     (void)fflush(NULL);
-    p->pid = p->out < 0 || p->errors < 0 ? -1 : fork();
-    if (p->pid < 0) {
-        return err_set(err, HA_EFAILED, "cannot start %s: %s", p->name, strerror(errno));
-    }
-    if (p->pid == 0) {
-        if (dup2(p->out, STDOUT_FILENO) >= 0 && dup2(p->errors, STDERR_FILENO) >= 0 &&
-            ((confine != NULL && confine_self(confine, err) != HA_OK) ||
-             process_become(argv, err) != HA_OK)) {
-            (void)fprintf(stderr, "%s\n", err->text);
-        }
-        _exit(NOT_STARTED);
-    }
-    return HA_OK;
+    const struct program program = {
+        .argv = argv, .out = out, .errors = p->errors, .become = become, .data = confine};
+
+    p->pid = p->out < 0 || p->errors < 0 ? -1 : program_start(&program);
+    return p->pid > 0 ? HA_OK
+                      : err_set(err, HA_EFAILED, "cannot start %s: %s", p->name, strerror(errno));
 }
 
 int
@@ -71,7 +76,9 @@ reap(struct process *p, int flags)
             return false;
         }
         p->has_ended = pid > 0 || errno != EINTR;
-        p->status = pid < 0 ? NOT_STARTED : WIFEXITED(raw) ? WEXITSTATUS(raw) : 128 + WTERMSIG(raw);
+        p->status = pid < 0          ? PROGRAM_NOT_STARTED
+                    : WIFEXITED(raw) ? WEXITSTATUS(raw)
+                                     : 128 + WTERMSIG(raw);
     }
     return true;
 }
@@ -219,5 +226,5 @@ process_each_line(const char *const argv[],
 
     (void)close(p.errors);
     (void)close(p.out);
-    return rc == HA_OK && reap(&p, 0) ? p.status : NOT_STARTED;
+    return rc == HA_OK && reap(&p, 0) ? p.status : PROGRAM_NOT_STARTED;
 }

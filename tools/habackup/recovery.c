@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/system/small_file.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/session.h"
 #include "tools/habackup/tablespace.h"
@@ -302,16 +303,9 @@ start(struct recovery *r, struct err *err)
 static bool
 is_ready(const struct recovery *r)
 {
-    char path[2 * TASK_PATH_MAX];
-    char text[3 * TASK_PATH_MAX] = "";
+    char text[3 * TASK_PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", r->data);
-    FILE *file = fopen(path, "re");
-
-    if (file != NULL) {
-        text[fread(text, 1, sizeof text - 1, file)] = '\0';
-        (void)fclose(file);
-    }
+    (void)small_file_read(text, sizeof text, "%s/postmaster.pid", r->data);
     return strstr(text, "\nready") != NULL;
 }
 

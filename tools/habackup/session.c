@@ -5,6 +5,7 @@
 
 #include "agent/postgres/sql/pg_pins.h"
 #include "base/require.h"
+#include "base/system/small_file.h"
 #include "tools/habackup/task.h"
 
 void
@@ -19,16 +20,9 @@ session_pin(unsigned major)
 unsigned
 session_major_of(const char *pgdata)
 {
-    char path[2 * TASK_PATH_MAX];
-    char version[16] = "";
+    char version[16];
 
-    (void)snprintf(path, sizeof path, "%s/PG_VERSION", pgdata);
-    FILE *file = fopen(path, "re");
-
-    if (file != NULL) {
-        version[fread(version, 1, sizeof version - 1, file)] = '\0';
-        (void)fclose(file);
-    }
+    (void)small_file_read(version, sizeof version, "%s/PG_VERSION", pgdata);
     return (unsigned)strtoul(version, NULL, 10);
 }
 

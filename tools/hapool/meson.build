@@ -1,5 +1,5 @@
 # The entry point of the gateway container.
-hapool_deps = [base_dep, client_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, trust_dep,
+hapool_deps = [system_dep, client_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, trust_dep,
   jansson, libpq, openssl]
 hapool_lib = static_library('hapool_parts',
   'child.c',
