@@ -15,6 +15,7 @@ base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc
 # What needs the operating system, and so is not for the pure core.
 system_lib = static_library('system',
   'system/address.c',
+  'system/beat_timers.c',
   'system/notify.c',
   'system/proc.c',
   'system/program.c',

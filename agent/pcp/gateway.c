@@ -8,6 +8,7 @@
 #include "agent/pcp/pcp.h"
 #include "agent/pcp/pcp_facts.h"
 #include "base/log_level.h"
+#include "base/system/beat_timers.h"
 
 #define NAMES_MAX 8
 #define NAME_MAX_BYTES 256
@@ -229,6 +230,7 @@ gateways_open(const struct gateways_config *config, struct gateways **out, struc
         return err->code;
     }
     REQUIRE(uv_timer_init(config->loop, &g->timer) == 0, "a timer can be made");
+    beat_timers_add(&g->timer, on_timer);
     g->timer.data = g;
     (void)uv_timer_start(&g->timer, on_timer, 0, GATEWAY_RESOLVE_MS);
     *out = g;
@@ -359,5 +361,6 @@ gateways_close(struct gateways *g)
             (void)uv_cancel((uv_req_t *)&g->names[i].request);
         }
     }
+    beat_timers_remove(&g->timer);
     uv_close((uv_handle_t *)&g->timer, on_timer_closed);
 }

@@ -7,6 +7,6 @@ pcp_wire_dep = declare_dependency(link_with: pcp_wire_lib, include_directories: 
 pcp_lib = static_library('pcp',
   'gateway.c',
   'pcp.c',
-  include_directories: root_inc, dependencies: [core_dep, pcp_wire_dep, uv])
+  include_directories: root_inc, dependencies: [core_dep, pcp_wire_dep, system_dep, uv])
 pcp_dep = declare_dependency(link_with: pcp_lib, include_directories: root_inc,
-  dependencies: [core_dep, pcp_wire_dep, uv])
+  dependencies: [core_dep, pcp_wire_dep, system_dep, uv])

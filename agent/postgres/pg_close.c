@@ -9,6 +9,7 @@
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_child.h"
 #include "base/require.h"
+#include "base/system/beat_timers.h"
 
 void
 pg_close_free(struct postgres *pg)
@@ -51,6 +52,7 @@ void
 pg_close_handle(struct postgres *pg, uv_handle_t *handle)
 {
     pg_close_hold(pg);
+    beat_timers_remove(handle);
     uv_close(handle, on_handle_closed);
 }
 

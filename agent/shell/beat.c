@@ -5,23 +5,20 @@
 #include "agent/shell/agent.h"
 #include "base/beat.h"
 #include "base/raft_role.h"
+#include "base/system/beat_timers.h"
 
 static void
-run_if_due(uv_handle_t *handle, void *data)
+run_if_due(struct beat_timer shared)
 {
-    uv_timer_t *timer = (uv_timer_t *)handle;
-
-    (void)data;
-    if (handle->type != UV_TIMER || uv_is_active(handle) == 0) {
+    if (shared.timer == NULL || uv_is_active((uv_handle_t *)shared.timer) == 0) {
         return;
     }
-    const uint64_t every_ms = uv_timer_get_repeat(timer);
-    const uv_timer_cb callback = timer->timer_cb; /* libuv has no function that tells it */
+    const uint64_t every_ms = uv_timer_get_repeat(shared.timer);
 
     if (every_ms != 0 && every_ms % BEAT_EVERY_MS == 0 &&
-        uv_timer_get_due_in(timer) <= BEAT_EVERY_MS) {
-        (void)uv_timer_start(timer, callback, every_ms + BEAT_LATE_MS, every_ms);
-        callback(timer);
+        uv_timer_get_due_in(shared.timer) <= BEAT_EVERY_MS) {
+        (void)uv_timer_start(shared.timer, shared.run, every_ms + BEAT_LATE_MS, every_ms);
+        shared.run(shared.timer);
     }
 }
 
@@ -39,7 +36,9 @@ on_beat(uv_timer_t *timer)
     if (agent->link != NULL) {
         peer_hold(agent->link, false);
     }
-    uv_walk(&agent->loop, run_if_due, NULL);
+    for (size_t i = 0; i < BEAT_TIMERS_MAX; i++) {
+        run_if_due(beat_timers()[i]);
+    }
 }
 
 void

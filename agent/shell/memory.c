@@ -9,6 +9,7 @@
 #include "agent/log/log.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/http/audit.h"
+#include "base/system/beat_timers.h"
 #include "store/disk/durable.h"
 
 #define SPACE_EVERY_MS 1000
@@ -135,6 +136,7 @@ void
 agent_watch_space(struct agent *agent)
 {
     REQUIRE(uv_timer_init(&agent->loop, &agent->space_timer) == 0, "a timer can be made");
+    beat_timers_add(&agent->space_timer, on_space_timer);
     agent->space_timer.data = agent;
     (void)uv_timer_start(&agent->space_timer, on_space_timer, SPACE_EVERY_MS, SPACE_EVERY_MS);
 }

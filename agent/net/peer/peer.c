@@ -14,6 +14,7 @@
 #include "agent/net/peer/peer_tls.h"
 #include "agent/net/socket/door.h"
 #include "agent/net/socket/listen.h"
+#include "base/system/beat_timers.h"
 #include "trust/secrets/key.h"
 
 #define PEERS_MAX (2 * HA_MEMBERS_MAX)
@@ -402,6 +403,7 @@ static void
 start_handles(struct peer_link *link, uv_loop_t *loop, int fd)
 {
     int rc = uv_timer_init(loop, &link->timer);
+    beat_timers_add(&link->timer, sweep);
     ENSURE(rc == 0, "a timer cannot fail");
     link->timer.data = link;
     link->swept_ms = uv_now(loop);
@@ -476,6 +478,7 @@ peer_close(struct peer_link *link, void (*closed)(void *data), void *data)
         }
     }
     door_close(&link->door, after_close);
+    beat_timers_remove(&link->timer);
     uv_close((uv_handle_t *)&link->timer, after_close);
 }
 

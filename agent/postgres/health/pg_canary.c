@@ -25,6 +25,7 @@
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
+#include "base/system/beat_timers.h"
 
 #define EVERY_MS 1000
 #define NO_LEASE_STATE "25006"
@@ -416,6 +417,7 @@ pg_canary_open(struct postgres *pg, struct err *err)
         c->socket, sizeof c->socket, "%s/.s.PGSQL.%u", pg->config.run_dir, pg->config.port);
     (void)snprintf(c->job.pgdata, sizeof c->job.pgdata, "%s", pg->config.pgdata);
     (void)uv_timer_init(pg->config.loop, &c->timer);
+    beat_timers_add(&c->timer, on_timer);
     c->timer.data = pg;
     c->work.data = pg;
     pg->canary = c;

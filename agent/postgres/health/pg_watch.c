@@ -25,6 +25,7 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/wal/pg_history.h"
 #include "base/beat.h"
+#include "base/system/beat_timers.h"
 #include "fence/pulse_page.h"
 
 #define LOOK_MS 100
@@ -565,6 +566,7 @@ pg_watch_open(struct postgres *pg, struct err *err)
     }
     pg->watch->page = PULSE_PAGE_NONE;
     (void)uv_timer_init(pg->config.loop, &pg->watch->timer);
+    beat_timers_add(&pg->watch->timer, on_rest_over);
     pg->watch->timer.data = pg;
     return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->watch->session, err);
 }

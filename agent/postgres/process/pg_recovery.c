@@ -10,6 +10,7 @@
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/wal/pg_wal.h"
+#include "base/system/beat_timers.h"
 
 #define EVERY_MS 1000
 #define WAITS_MIN 3 /* longer than a standby that lacks only a snapshot takes to count as up */
@@ -148,6 +149,7 @@ pg_recovery_open(struct postgres *pg, struct err *err)
         return err_set(err, HA_ENOMEM, "recovery: %s", err_code_text(HA_ENOMEM));
     }
     (void)uv_timer_init(pg->config.loop, &pg->recovery->timer);
+    beat_timers_add(&pg->recovery->timer, on_timer);
     pg->recovery->timer.data = pg;
     pg->recovery->work.data = pg;
     return HA_OK;

@@ -12,6 +12,7 @@
 #include "agent/postgres/pg_report.h"
 #include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_child.h"
+#include "base/system/beat_timers.h"
 
 #define EVERY_MS 1000
 #define YOUNG_S 2    /* a session that is tried and refused is no work */
@@ -146,6 +147,7 @@ pg_work_open(struct postgres *pg, struct err *err)
         return err_set(err, HA_ENOMEM, "work: %s", err_code_text(HA_ENOMEM));
     }
     (void)uv_timer_init(pg->config.loop, &pg->work->timer);
+    beat_timers_add(&pg->work->timer, on_timer);
     pg->work->timer.data = pg;
     (void)uv_timer_start(&pg->work->timer, on_timer, EVERY_MS, EVERY_MS);
     return HA_OK;

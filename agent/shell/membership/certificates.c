@@ -8,6 +8,7 @@
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/shell/clock.h"
 #include "base/level.h"
+#include "base/system/beat_timers.h"
 #include "base/system/span.h"
 
 #define LOOK_MS 1000
@@ -124,6 +125,7 @@ int
 agent_certificates_watch(struct agent *agent, struct err *err)
 {
     REQUIRE(uv_timer_init(&agent->loop, &agent->trust_timer) == 0, "a timer can be made");
+    beat_timers_add(&agent->trust_timer, on_timer);
     agent->trust_timer.data = agent;
     (void)uv_timer_start(&agent->trust_timer, on_timer, LOOK_MS, LOOK_MS);
     agent_certificates_follow_level(agent, &agent->core.state);

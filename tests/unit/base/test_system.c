@@ -20,6 +20,7 @@
 #include <cmocka.h>
 
 #include "base/number.h"
+#include "base/system/beat_timers.h"
 #include "base/system/proc.h"
 #include "base/system/program.h"
 #include "base/system/small_file.h"
@@ -143,6 +144,31 @@ a_process_is_found_whatever_its_name(void **state)
     assert_false(proc_stat_read(child, &st) || has(proc_list_all(), child));
 }
 
+static size_t
+count_timers(const void *timer)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < BEAT_TIMERS_MAX; i++) {
+        n += beat_timers()[i].timer == timer;
+    }
+    return n;
+}
+
+static void
+a_timer_is_in_the_beat_once_and_until_it_is_removed(void **state)
+{
+    void *const a = state;
+    void *const b = state + 1;
+
+    beat_timers_add(a, NULL);
+    beat_timers_add(b, NULL);
+    beat_timers_add(b, NULL);
+    beat_timers_remove(a);
+    assert_int_equal(count_timers(a), 0);
+    assert_int_equal(count_timers(b), 1);
+}
+
 int
 main(void)
 {
@@ -152,6 +178,7 @@ main(void)
         cmocka_unit_test(a_number_is_digits_alone_and_within_its_limit),
         cmocka_unit_test(a_file_is_replaced_without_following_a_link),
         cmocka_unit_test(a_process_is_found_whatever_its_name),
+        cmocka_unit_test(a_timer_is_in_the_beat_once_and_until_it_is_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
