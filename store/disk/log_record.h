@@ -32,7 +32,6 @@
 
 #include "base/err.h"
 
-#define LOG_FILE_HEADER_BYTES_MAX 72
 #define LOG_RECORD_HEADER_BYTES 48
 
 struct log_file_header {
