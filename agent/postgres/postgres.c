@@ -12,7 +12,9 @@
 #include "agent/postgres/backup/pg_archive.h"
 #include "agent/postgres/backup/pg_archiver.h"
 #include "agent/postgres/backup/pg_backup.h"
+#include "agent/postgres/backup/pg_source.h"
 #include "agent/postgres/bootstrap/pg_clone.h"
+#include "agent/postgres/bootstrap/pg_diverged.h"
 #include "agent/postgres/bootstrap/pg_initdb.h"
 #include "agent/postgres/bootstrap/pg_rewind.h"
 #include "agent/postgres/bootstrap/pg_survey.h"
@@ -21,37 +23,42 @@
 #include "agent/postgres/catalog/pg_collation.h"
 #include "agent/postgres/catalog/pg_pooler.h"
 #include "agent/postgres/catalog/pg_roles.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
+#include "agent/postgres/common/pg_parts.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_data.h"
-#include "agent/postgres/datadir/pg_find.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/health/pg_canary.h"
 #include "agent/postgres/health/pg_probe_host.h"
+#include "agent/postgres/health/pg_recovery.h"
+#include "agent/postgres/health/pg_restore.h"
 #include "agent/postgres/health/pg_watch.h"
-#include "agent/postgres/log/pg_collector.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_parts.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/process/pg_recovery.h"
-#include "agent/postgres/process/pg_server.h"
-#include "agent/postgres/process/pg_stop.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/process/pg_work.h"
 #include "agent/postgres/replication/pg_logical.h"
 #include "agent/postgres/replication/pg_slots.h"
 #include "agent/postgres/replication/pg_sync.h"
 #include "agent/postgres/replication/pg_unlogged.h"
+#include "agent/postgres/server/pg_collector.h"
+#include "agent/postgres/server/pg_find.h"
+#include "agent/postgres/server/pg_server.h"
+#include "agent/postgres/server/pg_stop.h"
+#include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_declared.h"
+#include "agent/postgres/settings/pg_fallback.h"
+#include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_refused.h"
 #include "agent/postgres/settings/pg_running.h"
 #include "agent/postgres/settings/pg_settings.h"
+#include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/site/pg_site.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/postgres/wal/pg_mile.h"
@@ -74,42 +81,68 @@ static const struct pg_op_kind OPERATIONS[PG_OP_COUNT] = {
     [PG_OP_SURVEY]        = {.text = "survey", .request = pg_survey_request},
 };
 
-/* What cares for a running server, in the order in which a look is told to them: pg_sync.c puts back
- * what others have set, after all others had their turn. Adding a part is a line here. */
+/* What has a state or cares for a running server, in the order in which a look is told to them:
+ * pg_sync.c puts back what others have set, after all others had their turn. Adding a part is a
+ * line here, and a pointer to its state in pg_context.h. */
 static const struct pg_part PARTS[] = {
-    {.open = pg_work_open, .close = pg_work_close, .free = pg_work_free},
-    {.open = pg_watch_open, .start = pg_watch_start, .stop = pg_watch_stop, .close = pg_watch_close, .free = pg_watch_free},
-    {.open = pg_canary_open, .start = pg_canary_start, .stop = pg_canary_stop, .close = pg_canary_close, .free = pg_canary_free},
-    {.open = pg_recovery_open, .start = pg_recovery_start, .close = pg_recovery_close, .free = pg_recovery_free},
-    {.open = pg_archive_open, .on_look = pg_archive_on_look, .stop = pg_archive_stop, .close = pg_archive_close, .free = pg_archive_free},
-    {.open = pg_archiver_open, .on_look = pg_archiver_on_look, .yields_to_clients = true, .stop = pg_archiver_stop, .close = pg_archiver_close, .free = pg_archiver_free},
-    {.open = pg_collector_open, .start = pg_collector_start, .close = pg_collector_close, .free = pg_collector_free,
+    {.init = pg_server_init, .free = pg_server_free},
+    {.init = pg_hba_init, .free = pg_hba_free},
+    {.init = pg_tls_init, .free = pg_tls_free},
+    {.init = pg_stop_init},
+    {.init = pg_restore_init},
+    {.init = pg_diverged_init},
+    {.init = pg_source_init},
+    {.init = pg_swap_old_init},
+    {.init = pg_fallback_init},
+    {.init = pg_adopt_init},
+    {.init = pg_owned_init},
+    {.init = pg_least_init},
+    {.open = pg_work_open, .close = pg_work_close},
+    {.open = pg_watch_open, .start = pg_watch_start, .stop = pg_watch_stop, .close = pg_watch_close},
+    {.open = pg_canary_open, .start = pg_canary_start, .stop = pg_canary_stop, .close = pg_canary_close},
+    {.open = pg_recovery_open, .start = pg_recovery_start, .close = pg_recovery_close},
+    {.open = pg_archive_open, .on_look = pg_archive_on_look, .stop = pg_archive_stop, .close = pg_archive_close},
+    {.open = pg_archiver_open, .on_look = pg_archiver_on_look, .yields_to_clients = true, .stop = pg_archiver_stop, .close = pg_archiver_close},
+    {.open = pg_collector_open, .start = pg_collector_start, .close = pg_collector_close,
      .add_defaults = pg_collector_add_defaults},
-    {.open = pg_slots_open, .on_look = pg_slots_on_look, .yields_to_clients = true, .stop = pg_slots_stop, .close = pg_slots_close, .free = pg_slots_free},
-    {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close, .free = pg_logical_free,
+    {.open = pg_slots_open, .on_look = pg_slots_on_look, .yields_to_clients = true, .stop = pg_slots_stop, .close = pg_slots_close},
+    {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
-    {.open = pg_refused_open, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
-    {.open = pg_declared_open, .on_look = pg_declared_on_look, .close = pg_declared_close, .free = pg_declared_free,
+    {.init = pg_refused_init, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
+    {.init = pg_declared_init, .on_look = pg_declared_on_look, .close = pg_declared_close, .free = pg_declared_free,
      .add_settings = pg_declared_add_settings},
-    {.open = pg_backup_open, .on_look = pg_backup_on_look, .free = pg_backup_free,
+    {.init = pg_backup_init, .on_look = pg_backup_on_look,
      .add_defaults = pg_backup_add_defaults, .add_settings = pg_backup_add_settings},
-    {.open = pg_running_open, .start = pg_running_start, .on_look = pg_running_on_look, .stop = pg_running_start, .free = pg_running_free},
-    {.open = pg_passfile_open, .close = pg_passfile_close, .free = pg_passfile_free},
-    {.open = pg_mile_open, .close = pg_mile_close, .free = pg_mile_free},
-    {.open = pg_site_open, .close = pg_site_close, .free = pg_site_free},
+    {.init = pg_running_init, .start = pg_running_start, .on_look = pg_running_on_look, .stop = pg_running_start, .free = pg_running_free},
+    {.open = pg_passfile_open, .close = pg_passfile_close},
+    {.open = pg_mile_open, .close = pg_mile_close},
+    {.open = pg_site_open, .close = pg_site_close},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
-    {.open = pg_pooler_open, .start = pg_pooler_start, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
-    {.open = pg_upgrade_open, .close = pg_upgrade_close, .free = pg_upgrade_free},
+    {.init = pg_pooler_init, .start = pg_pooler_start, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
+    {.open = pg_upgrade_open, .close = pg_upgrade_close},
     {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
-    {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop, .close = pg_catalog_close, .free = pg_catalog_free},
-    {.open = pg_collation_open, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
-    {.open = pg_unlogged_open, .on_look = pg_unlogged_on_look, .yields_to_clients = true, .close = pg_unlogged_close, .free = pg_unlogged_free},
-    {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close, .free = pg_upkeep_free},
-    {.open = pg_sync_open, .start = pg_sync_start, .on_look = pg_sync_on_look, .stop = pg_sync_stop, .close = pg_sync_close, .free = pg_sync_free,
+    {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop, .close = pg_catalog_close},
+    {.init = pg_collation_init, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
+    {.open = pg_unlogged_open, .on_look = pg_unlogged_on_look, .yields_to_clients = true, .close = pg_unlogged_close},
+    {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close},
+    {.open = pg_sync_open, .start = pg_sync_start, .on_look = pg_sync_on_look, .stop = pg_sync_stop, .close = pg_sync_close,
      .add_settings = pg_sync_add_settings, .on_foreign_names = pg_sync_on_foreign_names},
 };
 
 /* clang-format on */
+
+static bool
+has_setting(const struct postgres *pg, const char *name)
+{
+    return pg_user_conf_get(pg->user_conf, name) != NULL;
+}
+
+static const struct pg_hooks HOOKS = {
+    .has_setting = has_setting,
+    .on_server_line = pg_tls_on_line,
+    .on_control_file = pg_least_take_control,
+    .read_settings = pg_watch_read_settings,
+};
 
 /* --- open and close --- */
 
@@ -216,9 +249,10 @@ make(const struct postgres_config *config, struct err *err)
         (void)err_set(err, HA_ENOMEM, "postgres: %s", err_code_text(HA_ENOMEM));
         return NULL;
     }
-    pg_server_init(pg);
+    pg->hooks = HOOKS;
     pg->parts = PARTS;
     pg->n_parts = HA_COUNT_OF(PARTS);
+    pg_parts_init(pg);
     if (copy_config(pg, config, err) != HA_OK || pg_find_user(pg, err) != HA_OK ||
         follow_pgdata(pg, err) != HA_OK || pg_find_all(pg, err) != HA_OK ||
         pg_declared_read_deployed(pg, err) != HA_OK || pg_backup_check(pg, err) != HA_OK) {
@@ -271,6 +305,9 @@ postgres_close(struct postgres *pg, void (*closed)(void *data), void *data)
     REQUIRE(!pg->closing.is_begun, "closed once");
     postgres_kill(pg, "closing");
     pg_close_begin(pg, closed, data);
+    if (pg->controldata != NULL) {
+        pg_child_kill(pg->controldata);
+    }
     pg_op_drop(pg);
     pg_survey_free(&pg->survey);
     pg_close_step(pg);

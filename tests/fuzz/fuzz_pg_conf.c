@@ -8,7 +8,10 @@
 #include <unistd.h>
 
 #include "agent/postgres/bootstrap/pg_initdb_args.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/settings/pg_adopt.h"
+#include "agent/postgres/settings/pg_declared.h"
+#include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_syntax.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "tests/fuzz/fuzz.h"
@@ -70,16 +73,21 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const char *words[16];
     struct err err = {0};
 
-    if (pg_syntax_split(text, &pg.user_conf, &err) != HA_OK) {
-        memset(&pg.user_conf, 0, sizeof pg.user_conf);
+    if (pg.n_states == 0) {
+        pg_adopt_init(&pg);
+        pg_declared_init(&pg);
+        pg_owned_init(&pg);
     }
-    for (size_t i = 0; i < pg.user_conf.n; i++) {
-        REQUIRE(!pg_user_conf_is_owned(pg.user_conf.settings[i].name), "no owned setting passes");
+    if (pg_syntax_split(text, pg.user_conf, &err) != HA_OK) {
+        memset(pg.user_conf, 0, sizeof *pg.user_conf);
+    }
+    for (size_t i = 0; i < pg.user_conf->n; i++) {
+        REQUIRE(!pg_user_conf_is_owned(pg.user_conf->settings[i].name), "no owned setting passes");
     }
     if (strchr(text, '/') == NULL && strstr(text, "..") == NULL) {
         read_files(&pg, text, len);
     }
-    pg_user_conf_free(&pg.user_conf);
+    pg_user_conf_free(pg.user_conf);
     read_as_file(text);
     REQUIRE(pg_initdb_words(text, words, HA_COUNT_OF(words), &err) <= (int)HA_COUNT_OF(words),
             "the words fit");

@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
 #include "fence/lease_page.h"
 #include "tests/integration/pg_fixture.h"
 

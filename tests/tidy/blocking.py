@@ -24,9 +24,9 @@ AUDIT = {
         postgres/backup/pg_archive_marks.c fsync
         postgres/backup/pg_archiver.c opendir
         postgres/process/pg_child.c getgrouplist getpwuid
-        postgres/datadir/pg_find.c getpwuid pg_judge_ask
+        postgres/server/pg_find.c getpwuid pg_judge_ask
         postgres/settings/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
-        postgres/settings/pg_judge_run.c fork pg_judge_ask pg_judge_run
+        postgres/process/pg_judge_run.c fork pg_judge_ask pg_judge_run
         postgres/wal/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
         postgres/health/pg_probe_host.c opendir posix_fallocate statvfs
         postgres/datadir/pg_room.c nftw
@@ -42,18 +42,18 @@ AUDIT = {
         shell/memory.c durable_save state_cache_save statvfs
         shell/own_dir.c opendir""",
     "helpers, whose callers are listed": """
-        postgres/datadir/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
-        postgres/datadir/pg_file.c pg_file_write_standby_signal""",
+        postgres/common/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
+        postgres/common/pg_file.c pg_file_write_standby_signal""",
     "on the loop while no server runs: small files that must be durable before the next step": """
         postgres/backup/pg_backup.c pg_file_write
         postgres/bootstrap/pg_clone.c pg_file_write_standby_signal
-        postgres/wal/pg_diverged.c pg_side_sync
+        postgres/bootstrap/pg_diverged.c pg_side_sync
         postgres/wal/pg_history.c pg_file_write
         postgres/bootstrap/pg_initdb.c pg_file_write
         postgres/settings/pg_owned.c pg_file_write
         postgres/bootstrap/pg_rewind.c pg_file_write_standby_signal
         postgres/datadir/pg_room.c statvfs
-        postgres/process/pg_server.c pg_file_write_standby_signal
+        postgres/server/pg_server.c pg_file_write_standby_signal
         postgres/settings/pg_settings.c statvfs
         postgres/datadir/pg_side.c fsync pg_file_write pg_side_sync
         postgres/datadir/pg_swap.c pg_side_sync""",
@@ -62,7 +62,7 @@ AUDIT = {
     "on the loop: a few entries are read or removed; whole trees go in the pool or in a job": """
         postgres/settings/pg_adopt.c scandir
         postgres/datadir/pg_dirs.c opendir
-        postgres/wal/pg_diverged.c opendir
+        postgres/bootstrap/pg_diverged.c opendir
         postgres/settings/pg_least.c opendir
         postgres/bootstrap/pg_scripts.c opendir
         postgres/datadir/pg_side.c opendir pg_file_remove_tree

@@ -6,8 +6,9 @@ figures.
 import collections
 import os
 import re
+from collections.abc import Iterator
 
-from source import functions, includes
+from source import Tree, functions, includes
 from rule_invariants import rule_invariants  # noqa: F401
 
 C = (".c", ".h")
@@ -53,6 +54,12 @@ ARROWS = {
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 
+# The folders of agent/postgres, from the bottom up: each includes only itself and those before it.
+# "" is the top, where postgres.c wires them together.
+POSTGRES_LAYERS = ["sql", "log", "common", "process", "wal", "datadir", "access", "settings",
+                   "site", "health", "backup", "replication", "bootstrap", "catalog", "upgrade",
+                   "server", ""]
+
 # Libraries and the folders or files that alone may see them.
 OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
@@ -63,7 +70,7 @@ OWNERS = {
     r"openssl/": ["trust/", "agent/net/", "agent/postgres/catalog/pg_scram.c", "agent/pcp/",
                   "tools/", "agent/events/webhook.c", "tests/"],
     r"jansson\.h": ["agent/audit/", "agent/events/", "agent/api/", "tools/", "tests/",
-                    "agent/postgres/wal/pg_diverged.h"],
+                    "agent/postgres/bootstrap/pg_diverged.h"],
     r"curl/": ["tools/client/"],
     r"libsmartcols\.h": ["tools/hactl/output/table.c"],
     r"yaml\.h": ["tools/hactl/output/yaml_text.c"],
@@ -77,8 +84,6 @@ SLEEPS = ["sleep", "usleep", "nanosleep", "clock_nanosleep"]
 
 # (rule, path): why this one may.
 EXCEPTIONS = {
-    **{("writers", f"agent/postgres/settings/pg_{name}.c"): "it fills other sets of settings"
-       for name in ("fallback", "syntax", "wanted")},
     ("sleep", "store/disk/lock.c"): "waits for a lock before there is a loop",
     ("sleep", "tools/habackup/recovery.c"): "PostgreSQL says only in a file that it is ready",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
@@ -120,6 +125,19 @@ def rule_arrows(tree):
                 yield path, line, f"{name} is not there (write it from the project's root)"
             elif is_pure(path) and not is_pure(name):
                 yield path, line, f"this part is pure, {name} is not"
+
+
+def rule_layers(tree: Tree) -> Iterator[tuple[str, int, str]]:
+    top = "agent/postgres/"
+    for path in (p for p in tree.named(*C) if p.startswith(top)):
+        layer = os.path.dirname(path[len(top):])
+        if layer not in POSTGRES_LAYERS:
+            yield path, 1, f"{layer}/ has no place in POSTGRES_LAYERS"
+            continue
+        above = POSTGRES_LAYERS[POSTGRES_LAYERS.index(layer) + 1:]
+        for line, _, name in includes(tree, path):
+            if name.startswith(top) and os.path.dirname(name[len(top):]) in above:
+                yield path, line, f"{layer}/ lies below {name}"
 
 
 def rule_pure_headers(tree):

@@ -7,9 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/settings/pg_judge_run.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/process/pg_judge_run.h"
+#include "agent/postgres/sql/pg_text.h"
 
 #define SAID_MAX 8192
 #define PATH_BYTES (PG_PATH_MAX + 64)

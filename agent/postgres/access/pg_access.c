@@ -9,14 +9,15 @@
 
 #include "agent/postgres/access/access_judge.h"
 #include "agent/postgres/access/pg_hba.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_dirs.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_judge_run.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/settings/pg_judge_run.h"
+#include "agent/postgres/sql/pg_text.h"
 #include "store/document/document.h"
 
 #define RETRY_FIRST_MS 1000
@@ -496,10 +497,8 @@ pg_access_is_settled(const struct postgres *pg)
 int
 pg_access_open(struct postgres *pg, struct err *err)
 {
-    pg->access = calloc(1, sizeof *pg->access);
-    if (pg->access == NULL) {
-        return err_set(err, HA_ENOMEM, "access: %s", err_code_text(HA_ENOMEM));
-    }
+    (void)err;
+    pg->access = pg_parts_new_state(pg, sizeof *pg->access);
     pg->access->work.data = pg;
     (void)uv_timer_init(pg->config.loop, &pg->access->retry);
     pg->access->retry.data = pg;
@@ -531,7 +530,4 @@ pg_access_free(struct postgres *pg)
         pg_text_free(&a->outcomes[i].accepted);
         pg_text_free(&a->outcomes[i].lines);
     }
-    pg_hba_free(pg);
-    free(a);
-    pg->access = NULL;
 }

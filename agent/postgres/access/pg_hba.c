@@ -4,13 +4,24 @@
 #include <string.h>
 
 #include "agent/postgres/access/access_outside.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/access/pg_tls.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/sql/pg_way.h"
 #include "trust/secrets/pooler_login.h"
+
+struct pg_hba {
+    size_t n_members;
+    char members[HA_MEMBERS_MAX * 2][HA_ADDRESS_MAX];
+    bool is_closed; /* no client is let in: only the agent itself and standbys */
+    /* The operator's lines, which were judged: see access/pg_access.h. */
+    struct pg_text own_hba;
+    struct pg_text own_ident;
+};
 
 static const char *const LOOPBACK[] = {"127.0.0.1", "::1"};
 
@@ -22,7 +33,7 @@ near_address(const struct postgres *pg, size_t i)
         return LOOPBACK[i];
     }
     i -= HA_COUNT_OF(LOOPBACK);
-    return i < pg->hba.n_members ? pg->hba.members[i] : NULL;
+    return i < pg->hba->n_members ? pg->hba->members[i] : NULL;
 }
 
 /* The same, and before them the other site's servers. */
@@ -49,7 +60,7 @@ add_address(struct pg_text *text, const char *address)
 static void
 add_replication(const struct postgres *pg, const char *role, struct pg_text *text)
 {
-    const char *const type = pg->tls.verify_with[0] != '\0' ? "hostssl" : "host";
+    const char *const type = pg_tls_ca_file(pg)[0] != '\0' ? "hostssl" : "host";
     const char *address;
 
     for (size_t i = 0; (address = replicating_address(pg, i)) != NULL; i++) {
@@ -136,7 +147,7 @@ add_own(const struct postgres *pg, struct pg_text *text)
     pg_text_add(text,
                 "# Gateways:\nhost all +" POOLER_GROUP " all scram-sha-256\n"
                 "local all +" POOLER_GROUP " scram-sha-256\n%s# The default:\n",
-                pg->hba.own_hba.data);
+                pg->hba->own_hba.data);
 }
 
 int
@@ -152,10 +163,10 @@ pg_hba_write(struct postgres *pg, struct err *err)
                 " peer map=hawser\nlocal all " PG_SPARE_ROLE
                 " peer map=hawser\nhost all " PG_SPARE_ROLE " all reject\n");
     add_replication(pg, pg->config.replication_user, &hba);
-    if (!pg->hba.is_closed && pg->hba.own_hba.len > 0) {
+    if (!pg->hba->is_closed && pg->hba->own_hba.len > 0) {
         add_own(pg, &hba);
     }
-    if (!pg->hba.is_closed) {
+    if (!pg->hba->is_closed) {
         add_clients(pg, &hba);
     }
 
@@ -168,8 +179,8 @@ pg_hba_write(struct postgres *pg, struct err *err)
     pg_text_add(&ident, "\nhawser root " PG_SPARE_ROLE "\nhawser ");
     pg_text_add_name(&ident, pg->paths.os_user);
     pg_text_add(&ident, " " PG_SPARE_ROLE "\n");
-    if (pg->hba.own_ident.len > 0) {
-        pg_text_add(&ident, "%s", pg->hba.own_ident.data);
+    if (pg->hba->own_ident.len > 0) {
+        pg_text_add(&ident, "%s", pg->hba->own_ident.data);
     }
 
     rc = pg_file_put(pg, pg->paths.ident, &ident, err);
@@ -198,8 +209,8 @@ pg_hba_put_in_force(struct postgres *pg)
 void
 pg_hba_set_gate(struct postgres *pg, bool is_open)
 {
-    if (pg->hba.is_closed != !is_open) {
-        pg->hba.is_closed = !is_open;
+    if (pg->hba->is_closed != !is_open) {
+        pg->hba->is_closed = !is_open;
         pg_hba_put_in_force(pg);
     }
 }
@@ -207,16 +218,16 @@ pg_hba_set_gate(struct postgres *pg, bool is_open)
 void
 pg_hba_set_members(struct postgres *pg, const char *const addresses[], size_t n)
 {
-    char members[HA_COUNT_OF(pg->hba.members)][HA_ADDRESS_MAX];
+    char members[HA_COUNT_OF(pg->hba->members)][HA_ADDRESS_MAX];
 
     memset(members, 0, sizeof members);
     n = n < HA_COUNT_OF(members) ? n : HA_COUNT_OF(members);
     for (size_t i = 0; i < n; i++) {
         (void)snprintf(members[i], sizeof members[i], "%s", addresses[i]);
     }
-    if (n != pg->hba.n_members || memcmp(members, pg->hba.members, sizeof members) != 0) {
-        memcpy(pg->hba.members, members, sizeof members);
-        pg->hba.n_members = n;
+    if (n != pg->hba->n_members || memcmp(members, pg->hba->members, sizeof members) != 0) {
+        memcpy(pg->hba->members, members, sizeof members);
+        pg->hba->n_members = n;
         pg_hba_put_in_force(pg);
     }
 }
@@ -237,8 +248,8 @@ replace_text(struct pg_text *have, struct pg_text *take_text)
 bool
 pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *take_ident)
 {
-    const bool is_hba_new = replace_text(&pg->hba.own_hba, take_hba);
-    const bool is_new = replace_text(&pg->hba.own_ident, take_ident) || is_hba_new;
+    const bool is_hba_new = replace_text(&pg->hba->own_hba, take_hba);
+    const bool is_new = replace_text(&pg->hba->own_ident, take_ident) || is_hba_new;
 
     if (is_new) {
         pg_hba_put_in_force(pg);
@@ -249,6 +260,26 @@ pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *ta
 void
 pg_hba_free(struct postgres *pg)
 {
-    pg_text_free(&pg->hba.own_hba);
-    pg_text_free(&pg->hba.own_ident);
+    pg_text_free(&pg->hba->own_hba);
+    pg_text_free(&pg->hba->own_ident);
+}
+
+const char *
+pg_hba_member_named(const struct postgres *pg, const char *name)
+{
+    char slot[PG_SLOT_NAME_MAX];
+
+    for (size_t i = 0; i < pg->hba->n_members; i++) {
+        pg_slot_name(pg->hba->members[i], slot);
+        if (strcmp(slot, name) == 0) {
+            return pg->hba->members[i];
+        }
+    }
+    return NULL;
+}
+
+void
+pg_hba_init(struct postgres *pg)
+{
+    pg->hba = pg_parts_new_state(pg, sizeof *pg->hba);
 }

@@ -11,18 +11,8 @@
 
 #include "agent/postgres/sql/pg_text.h"
 #include "base/err.h"
-#include "store/state/state.h"
 
 struct postgres;
-
-struct pg_hba {
-    size_t n_members;
-    char members[HA_MEMBERS_MAX * 2][HA_ADDRESS_MAX];
-    bool is_closed; /* no client is let in: only the agent itself and standbys */
-    /* The operator's lines, which were judged: see access/pg_access.h. */
-    struct pg_text own_hba;
-    struct pg_text own_ident;
-};
 
 int pg_hba_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
@@ -36,5 +26,10 @@ void pg_hba_set_gate(struct postgres *pg, bool is_open);
 /* The same for the operator's lines. Takes both texts; false if they were already in force. */
 bool pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *take_ident);
 void pg_hba_free(struct postgres *pg);
+
+/* The address, HA_ADDRESS_MAX bytes, of the member that streams under that name; or NULL. */
+const char *pg_hba_member_named(const struct postgres *pg, const char *name);
+
+void pg_hba_init(struct postgres *pg);
 
 #endif

@@ -1,11 +1,12 @@
 #include "agent/postgres/access/pg_passfile.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/access/pg_tls.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
 
@@ -43,7 +44,7 @@ pg_passfile_session(const struct postgres *pg, const char *host, unsigned connec
         .user = pg->config.replication_user,
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
-        .ca_file = pg->tls.verify_with,
+        .ca_file = pg_tls_ca_file(pg),
         .spare = &pg->passfile->spare,
         .major = pg->facts.version,
         .connect_ms = connect_ms,
@@ -144,10 +145,8 @@ pg_passfile_renew(struct postgres *pg)
 int
 pg_passfile_open(struct postgres *pg, struct err *err)
 {
-    pg->passfile = calloc(1, sizeof *pg->passfile);
-    if (pg->passfile == NULL) {
-        return err_set(err, HA_ENOMEM, "passfile: %s", err_code_text(HA_ENOMEM));
-    }
+    (void)err;
+    pg->passfile = pg_parts_new_state(pg, sizeof *pg->passfile);
     (void)uv_timer_init(pg->config.loop, &pg->passfile->timer);
     pg->passfile->timer.data = pg;
     begin(pg);
@@ -159,11 +158,4 @@ pg_passfile_close(struct postgres *pg)
 {
     on_tried(pg->passfile, NULL);
     pg_close_handle(pg, (uv_handle_t *)&pg->passfile->timer);
-}
-
-void
-pg_passfile_free(struct postgres *pg)
-{
-    free(pg->passfile);
-    pg->passfile = NULL;
 }

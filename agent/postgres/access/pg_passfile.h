@@ -26,6 +26,5 @@ void pg_passfile_renew(struct postgres *pg);
 /* As a part: see pg_parts.h. */
 int pg_passfile_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_passfile_close(struct postgres *pg);
-void pg_passfile_free(struct postgres *pg);
 
 #endif

@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
 
 #define DIRECTORY "tls"
 #define SERVER_FILE DIRECTORY "/server.pem"
@@ -16,6 +16,17 @@
 #define REQUIRE_AUTH_SINCE 16 /* major version */
 #define RETRY_MS 10000
 #define ANSWER_MS 5000 /* from a reload to the line that says it failed */
+
+struct pg_tls {
+    struct pg_text server; /* certificate and key; empty = the server has no TLS */
+    struct pg_text cas;
+    char cert_option[PG_PATH_MAX + 32];
+    char key_option[PG_PATH_MAX + 32];
+    /* What other servers are verified with; "" while some of them may have no certificate. */
+    char verify_with[PG_PATH_MAX];
+    uint64_t refused_ms; /* when the server last kept its old TLS settings at a reload; 0 = never */
+    uint64_t retried_ms;
+};
 
 static void
 path_of(const struct postgres *pg, const char *name, char out[PG_PATH_MAX])
@@ -54,7 +65,7 @@ put(const struct postgres *pg, const char *name, const struct pg_text *text, str
 static bool
 is_on(const struct postgres *pg)
 {
-    return pg->tls.cert_option[0] != '\0';
+    return pg->tls->cert_option[0] != '\0';
 }
 
 int
@@ -67,15 +78,15 @@ pg_tls_write(struct postgres *pg, struct err *err)
     }
     rc = make_directory(pg, err);
     if (rc == HA_OK) {
-        rc = put(pg, CA_FILE, &pg->tls.cas, err);
+        rc = put(pg, CA_FILE, &pg->tls->cas, err);
     }
-    return rc == HA_OK ? put(pg, SERVER_FILE, &pg->tls.server, err) : rc;
+    return rc == HA_OK ? put(pg, SERVER_FILE, &pg->tls->server, err) : rc;
 }
 
 int
 pg_tls_set(struct postgres *pg, const char *server, const char *cas, struct err *err)
 {
-    struct pg_tls *t = &pg->tls;
+    struct pg_tls *t = pg->tls;
     char path[PG_PATH_MAX];
 
     pg_tls_free(pg);
@@ -90,10 +101,16 @@ pg_tls_set(struct postgres *pg, const char *server, const char *cas, struct err 
 bool
 pg_tls_demand(struct postgres *pg)
 {
-    const bool is_new = pg->tls.verify_with[0] == '\0';
+    const bool is_new = pg->tls->verify_with[0] == '\0';
 
-    path_of(pg, CA_FILE, pg->tls.verify_with);
+    path_of(pg, CA_FILE, pg->tls->verify_with);
     return is_new;
+}
+
+const char *
+pg_tls_ca_file(const struct postgres *pg)
+{
+    return pg->tls->verify_with;
 }
 
 size_t
@@ -103,8 +120,8 @@ pg_tls_args(const struct postgres *pg, const char *argv[PG_TLS_ARGS])
         return 0;
     }
     argv[0] = "--ssl=on";
-    argv[1] = pg->tls.cert_option;
-    argv[2] = pg->tls.key_option;
+    argv[1] = pg->tls->cert_option;
+    argv[2] = pg->tls->key_option;
     return PG_TLS_ARGS;
 }
 
@@ -113,11 +130,11 @@ pg_tls_args(const struct postgres *pg, const char *argv[PG_TLS_ARGS])
 void
 pg_tls_add_conninfo(const struct postgres *pg, struct pg_text *info)
 {
-    if (pg->tls.verify_with[0] == '\0') {
+    if (pg->tls->verify_with[0] == '\0') {
         pg_text_add(info, " sslmode=prefer");
     } else {
         pg_text_add(info, " sslmode=verify-full channel_binding=require sslrootcert=");
-        pg_text_add_conninfo(info, pg->tls.verify_with);
+        pg_text_add_conninfo(info, pg->tls->verify_with);
     }
     if (pg->facts.version >= REQUIRE_AUTH_SINCE) {
         pg_text_add(info, " require_auth=scram-sha-256");
@@ -128,9 +145,9 @@ pg_tls_add_conninfo(const struct postgres *pg, struct pg_text *info)
 const char *
 pg_tls_problem(const struct postgres *pg)
 {
-    const uint64_t since_ms = uv_now(pg->config.loop) - pg->tls.refused_ms;
+    const uint64_t since_ms = uv_now(pg->config.loop) - pg->tls->refused_ms;
 
-    return pg->tls.refused_ms == 0 || since_ms >= RETRY_MS + ANSWER_MS
+    return pg->tls->refused_ms == 0 || since_ms >= RETRY_MS + ANSWER_MS
                ? NULL
                : "PostgreSQL keeps its previous certificate and TLS settings: correct the setting "
                  "or file that its log names, such as ssl_ca_file";
@@ -144,7 +161,7 @@ pg_tls_on_line(struct postgres *pg, const char *line)
     }
     const bool is_new = pg_tls_problem(pg) == NULL;
 
-    pg->tls.refused_ms = pg->tls.retried_ms = uv_now(pg->config.loop);
+    pg->tls->refused_ms = pg->tls->retried_ms = uv_now(pg->config.loop);
     if (is_new) {
         pg_log(pg, LOG_LEVEL_WARN, "certificates", "%s", pg_tls_problem(pg));
     }
@@ -155,16 +172,22 @@ pg_tls_take_retry(struct postgres *pg)
 {
     const uint64_t now = uv_now(pg->config.loop);
 
-    if (pg_tls_problem(pg) == NULL || now - pg->tls.retried_ms < RETRY_MS) {
+    if (pg_tls_problem(pg) == NULL || now - pg->tls->retried_ms < RETRY_MS) {
         return false;
     }
-    pg->tls.retried_ms = now;
+    pg->tls->retried_ms = now;
     return true;
 }
 
 void
 pg_tls_free(struct postgres *pg)
 {
-    pg_text_free(&pg->tls.server);
-    pg_text_free(&pg->tls.cas);
+    pg_text_free(&pg->tls->server);
+    pg_text_free(&pg->tls->cas);
+}
+
+void
+pg_tls_init(struct postgres *pg)
+{
+    pg->tls = pg_parts_new_state(pg, sizeof *pg->tls);
 }

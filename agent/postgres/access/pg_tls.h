@@ -9,26 +9,13 @@
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
 
-#include "agent/postgres/pg_limits.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "base/err.h"
 
 #define PG_TLS_ARGS 3
 
 struct postgres;
-
-struct pg_tls {
-    struct pg_text server; /* certificate and key; empty = the server has no TLS */
-    struct pg_text cas;
-    char cert_option[PG_PATH_MAX + 32];
-    char key_option[PG_PATH_MAX + 32];
-    /* What other servers are verified with; "" while some of them may have no certificate. */
-    char verify_with[PG_PATH_MAX];
-    uint64_t refused_ms; /* when the server last kept its old TLS settings at a reload; 0 = never */
-    uint64_t retried_ms;
-};
 
 /* Keeps the PEM texts, and writes them. */
 int
@@ -39,6 +26,9 @@ int pg_tls_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /* From now on other servers are verified. False if they already were. */
 bool pg_tls_demand(struct postgres *pg);
+
+/* What they are verified with; "" before that. */
+const char *pg_tls_ca_file(const struct postgres *pg);
 
 /* Options of the server's command line, which ALTER SYSTEM cannot override. Returns how many. */
 size_t pg_tls_args(const struct postgres *pg, const char *argv[PG_TLS_ARGS]);
@@ -56,5 +46,7 @@ bool pg_tls_take_retry(struct postgres *pg);
 const char *pg_tls_problem(const struct postgres *pg);
 
 void pg_tls_free(struct postgres *pg);
+
+void pg_tls_init(struct postgres *pg);
 
 #endif

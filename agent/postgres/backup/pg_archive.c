@@ -1,14 +1,13 @@
 #include "agent/postgres/backup/pg_archive.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/postgres/backup/pg_archive_marks.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/site/pg_site.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -240,20 +239,10 @@ pg_archive_close(struct postgres *pg)
     }
 }
 
-void
-pg_archive_free(struct postgres *pg)
-{
-    free(pg->archive);
-    pg->archive = NULL;
-}
-
 int
 pg_archive_open(struct postgres *pg, struct err *err)
 {
-    pg->archive = calloc(1, sizeof *pg->archive);
-    if (pg->archive == NULL) {
-        return err_set(err, HA_ENOMEM, "archive: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->archive = pg_parts_new_state(pg, sizeof *pg->archive);
     pg->archive->work.data = pg;
     return pg_postmaster_session(
         pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archive->session, err);

@@ -28,6 +28,5 @@ int pg_archive_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_archive_on_look(struct postgres *pg);
 void pg_archive_stop(struct postgres *pg);
 void pg_archive_close(struct postgres *pg);
-void pg_archive_free(struct postgres *pg);
 
 #endif

@@ -2,17 +2,16 @@
 
 #include <dirent.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 
 #include "agent/postgres/backup/pg_archive_marks.h"
 #include "agent/postgres/backup/pg_backup.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
@@ -203,20 +202,10 @@ pg_archiver_close(struct postgres *pg)
     }
 }
 
-void
-pg_archiver_free(struct postgres *pg)
-{
-    free(pg->archiver);
-    pg->archiver = NULL;
-}
-
 int
 pg_archiver_open(struct postgres *pg, struct err *err)
 {
-    pg->archiver = calloc(1, sizeof *pg->archiver);
-    if (pg->archiver == NULL) {
-        return err_set(err, HA_ENOMEM, "archiver: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->archiver = pg_parts_new_state(pg, sizeof *pg->archiver);
     pg->archiver->work.data = pg;
     return pg_postmaster_session(
         pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archiver->session, err);

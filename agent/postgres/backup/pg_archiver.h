@@ -18,6 +18,5 @@ int pg_archiver_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_archiver_on_look(struct postgres *pg);
 void pg_archiver_stop(struct postgres *pg);
 void pg_archiver_close(struct postgres *pg);
-void pg_archiver_free(struct postgres *pg);
 
 #endif

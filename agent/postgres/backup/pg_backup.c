@@ -5,10 +5,15 @@
 #include <string.h>
 #include <strings.h>
 
+#include "agent/postgres/backup/pg_source.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/datadir/pg_dirs.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/settings/pg_owned.h"
+#include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 
 #define SAYS "habackup: "
@@ -40,13 +45,13 @@ pg_backup_owns(const char *name)
 int
 pg_backup_check(const struct postgres *pg, struct err *err)
 {
-    for (size_t i = 0; pg->config.backup_repository[0] != '\0' && i < pg->user_conf.n; i++) {
-        if (pg_backup_owns(pg->user_conf.settings[i].name)) {
+    for (size_t i = 0; pg->config.backup_repository[0] != '\0' && i < pg->user_conf->n; i++) {
+        if (pg_backup_owns(pg->user_conf->settings[i].name)) {
             return err_set(
                 err,
                 HA_EINVAL,
                 "HA_BACKUP: POSTGRESQL_CONF or its file sets %s; allowed: one of the two",
-                pg->user_conf.settings[i].name);
+                pg->user_conf->settings[i].name);
         }
     }
     return HA_OK;
@@ -276,17 +281,8 @@ pg_backup_on_look(struct postgres *pg)
     pg->backup->has_cloned = pg->backup->has_cloned && !pg->facts.is_streaming;
 }
 
-int
-pg_backup_open(struct postgres *pg, struct err *err)
-{
-    pg->backup = calloc(1, sizeof *pg->backup);
-    return pg->backup != NULL ? HA_OK
-                              : err_set(err, HA_ENOMEM, "backup: %s", err_code_text(HA_ENOMEM));
-}
-
 void
-pg_backup_free(struct postgres *pg)
+pg_backup_init(struct postgres *pg)
 {
-    free(pg->backup);
-    pg->backup = NULL;
+    pg->backup = pg_parts_new_state(pg, sizeof *pg->backup);
 }

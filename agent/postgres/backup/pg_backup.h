@@ -58,9 +58,8 @@ bool pg_backup_may_clone(const struct postgres *pg);
 bool pg_backup_origin(const struct postgres *pg, char *out, size_t size);
 
 /* As a part: see pg_parts.h. */
-int pg_backup_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_backup_init(struct postgres *pg);
 void pg_backup_on_look(struct postgres *pg);
-void pg_backup_free(struct postgres *pg);
 void pg_backup_add_defaults(const struct postgres *pg, struct pg_text *text);
 void pg_backup_add_settings(const struct postgres *pg, struct pg_text *text);
 

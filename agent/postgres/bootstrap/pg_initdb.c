@@ -19,21 +19,20 @@
 #include <unistd.h>
 
 #include "agent/postgres/backup/pg_backup.h"
-#include "agent/postgres/bootstrap/pg_initdb_args.h"
 #include "agent/postgres/bootstrap/pg_scripts.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/pg_dirs.h"
-#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/postgres.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/settings/pg_initdb_args.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -336,16 +335,16 @@ server_spawn(struct postgres *pg, struct err *err)
         argv[n++] = "-c";
         argv[n++] = fixed[i];
     }
-    for (size_t i = 0; i < pg->user_conf.n; i++) {
+    for (size_t i = 0; i < pg->user_conf->n; i++) {
         pg_text_add(
-            &extra[i], "%s=%s", pg->user_conf.settings[i].name, pg->user_conf.settings[i].value);
+            &extra[i], "%s=%s", pg->user_conf->settings[i].name, pg->user_conf->settings[i].value);
         argv[n++] = "-c";
         argv[n++] = extra[i].data == NULL ? "" : extra[i].data;
     }
     argv[n++] = "-c"; /* the last counts: no standby is there yet that a commit could wait for */
     argv[n++] = "synchronous_standby_names=";
     rc = pg_postmaster_start(pg, argv, true, on_server_died, err);
-    for (size_t i = 0; i < pg->user_conf.n; i++) {
+    for (size_t i = 0; i < pg->user_conf->n; i++) {
         pg_text_free(&extra[i]);
     }
     return rc;

@@ -15,19 +15,20 @@
 #include <unistd.h>
 
 #include "agent/postgres/access/pg_passfile.h"
-#include "agent/postgres/bootstrap/pg_source.h"
+#include "agent/postgres/backup/pg_source.h"
+#include "agent/postgres/bootstrap/pg_diverged.h"
 #include "agent/postgres/bootstrap/pg_survey.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/pg_dirs.h"
-#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/process/pg_tool.h"
@@ -35,7 +36,6 @@
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
-#include "agent/postgres/wal/pg_diverged.h"
 
 #define CHECKPOINT_WAIT_MS 60000
 #define CHECKPOINT_PAUSE_MS 200
@@ -245,8 +245,8 @@ recover(struct postgres *pg, struct err *err)
                                 "--single",
                                 "-D",
                                 pg->config.pgdata,
-                                pg->owned.config_option,
-                                pg->owned.data_option,
+                                pg->owned->config_option,
+                                pg->owned->data_option,
                                 "template1",
                                 NULL};
     int rc = pg_owned_prepare(pg, err);

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/process/pg_judge_run.h"
 #include "agent/postgres/process/pg_tool.h"
-#include "agent/postgres/settings/pg_judge_run.h"
 
 #define BASH "/bin/bash"
 #define BEGINS "init script: running "

@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "agent/postgres/access/pg_passfile.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/datadir/pg_dirs.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
 

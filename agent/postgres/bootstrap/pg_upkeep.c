@@ -1,10 +1,9 @@
 #include "agent/postgres/bootstrap/pg_upkeep.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
@@ -140,19 +139,9 @@ pg_upkeep_close(struct postgres *pg)
     pg->upkeep->session = NULL;
 }
 
-void
-pg_upkeep_free(struct postgres *pg)
-{
-    free(pg->upkeep);
-    pg->upkeep = NULL;
-}
-
 int
 pg_upkeep_open(struct postgres *pg, struct err *err)
 {
-    pg->upkeep = calloc(1, sizeof *pg->upkeep);
-    if (pg->upkeep == NULL) {
-        return err_set(err, HA_ENOMEM, "upkeep: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->upkeep = pg_parts_new_state(pg, sizeof *pg->upkeep);
     return pg_postmaster_session(pg, pg->config.run_dir, "postgres", &pg->upkeep->session, err);
 }

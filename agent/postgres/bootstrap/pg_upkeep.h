@@ -13,6 +13,5 @@ int pg_upkeep_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_upkeep_start(struct postgres *pg);
 void pg_upkeep_on_look(struct postgres *pg);
 void pg_upkeep_close(struct postgres *pg);
-void pg_upkeep_free(struct postgres *pg);
 
 #endif

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/postgres/catalog/pg_scram.h"
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/sql/pg_query.h"
 
 #define PASSWORD_MAX 1000

@@ -5,16 +5,17 @@
 #include "agent/postgres/catalog/pg_catalog.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/postgres/catalog/catalog_password.h"
 #include "agent/postgres/catalog/catalog_steps.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_rounds.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/sql/pg_rounds.h"
+#include "agent/postgres/sql/pg_query.h"
+#include "agent/postgres/sql/pg_text.h"
 
 #define PROBLEM_MAX 320
 
@@ -426,20 +427,11 @@ pg_catalog_close(struct postgres *pg)
     }
 }
 
-void
-pg_catalog_free(struct postgres *pg)
-{
-    free(pg->catalog);
-    pg->catalog = NULL;
-}
-
 int
 pg_catalog_open(struct postgres *pg, struct err *err)
 {
-    pg->catalog = calloc(1, sizeof *pg->catalog);
-    if (pg->catalog == NULL) {
-        return err_set(err, HA_ENOMEM, "catalog: %s", err_code_text(HA_ENOMEM));
-    }
+    (void)err;
+    pg->catalog = pg_parts_new_state(pg, sizeof *pg->catalog);
     pg->catalog->work.data = pg;
     return HA_OK;
 }

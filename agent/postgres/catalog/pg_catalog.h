@@ -43,6 +43,5 @@ int pg_catalog_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_catalog_on_look(struct postgres *pg);
 void pg_catalog_stop(struct postgres *pg);
 void pg_catalog_close(struct postgres *pg);
-void pg_catalog_free(struct postgres *pg);
 
 #endif

@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "agent/postgres/catalog/pg_collation_sql.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 
@@ -203,18 +203,11 @@ pg_collation_stop(struct postgres *pg)
 void
 pg_collation_free(struct postgres *pg)
 {
-    if (pg->collation != NULL) {
-        free(pg->collation->databases);
-    }
-    free(pg->collation);
-    pg->collation = NULL;
+    free(pg->collation->databases);
 }
 
-int
-pg_collation_open(struct postgres *pg, struct err *err)
+void
+pg_collation_init(struct postgres *pg)
 {
-    pg->collation = calloc(1, sizeof *pg->collation);
-    return pg->collation != NULL
-               ? HA_OK
-               : err_set(err, HA_ENOMEM, "collations: %s", err_code_text(HA_ENOMEM));
+    pg->collation = pg_parts_new_state(pg, sizeof *pg->collation);
 }

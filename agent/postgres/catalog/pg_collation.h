@@ -14,7 +14,7 @@
 
 struct postgres;
 
-int pg_collation_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_collation_init(struct postgres *pg);
 void pg_collation_on_look(struct postgres *pg);
 void pg_collation_stop(struct postgres *pg);
 void pg_collation_free(struct postgres *pg);

@@ -16,11 +16,13 @@
 #include <string.h>
 
 #include "agent/postgres/catalog/pg_pooler_sql.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_rounds.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/sql/pg_rounds.h"
+#include "agent/postgres/sql/pg_query.h"
+#include "agent/postgres/sql/pg_text.h"
 #include "base/require.h"
 
 #define FAILURES_TOLD 3 /* rounds in a row, before the status shows it */
@@ -330,18 +332,12 @@ pg_pooler_stop(struct postgres *pg)
 void
 pg_pooler_free(struct postgres *pg)
 {
-    if (pg->pooler != NULL) {
-        explicit_bzero(pg->pooler->logins, sizeof pg->pooler->logins);
-        free(pg->pooler->databases);
-    }
-    free(pg->pooler);
-    pg->pooler = NULL;
+    explicit_bzero(pg->pooler->logins, sizeof pg->pooler->logins);
+    free(pg->pooler->databases);
 }
 
-int
-pg_pooler_open(struct postgres *pg, struct err *err)
+void
+pg_pooler_init(struct postgres *pg)
 {
-    pg->pooler = calloc(1, sizeof *pg->pooler);
-    return pg->pooler != NULL ? HA_OK
-                              : err_set(err, HA_ENOMEM, "pooler: %s", err_code_text(HA_ENOMEM));
+    pg->pooler = pg_parts_new_state(pg, sizeof *pg->pooler);
 }

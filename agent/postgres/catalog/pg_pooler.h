@@ -16,7 +16,7 @@ struct postgres;
 void pg_pooler_set(struct postgres *pg, const struct pooler_login *logins, size_t n);
 
 /* As a part: see pg_parts.h. */
-int pg_pooler_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_pooler_init(struct postgres *pg);
 void pg_pooler_start(struct postgres *pg);
 void pg_pooler_on_look(struct postgres *pg);
 void pg_pooler_stop(struct postgres *pg);

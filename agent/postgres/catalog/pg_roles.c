@@ -13,9 +13,8 @@
 
 #include "agent/postgres/bootstrap/pg_upkeep.h"
 #include "agent/postgres/catalog/pg_scram.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/postgres.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
@@ -252,24 +251,11 @@ void
 pg_roles_free(struct postgres *pg)
 {
     forget_verifiers(pg->roles);
-    free(pg->roles);
-    pg->roles = NULL;
 }
 
 int
 pg_roles_open(struct postgres *pg, struct err *err)
 {
-    struct pg_roles *r = calloc(1, sizeof *r);
-    int rc;
-
-    if (r == NULL) {
-        return err_set(err, HA_ENOMEM, "roles: %s", err_code_text(HA_ENOMEM));
-    }
-    rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &r->session, err);
-    if (rc != HA_OK) {
-        free(r);
-        return rc;
-    }
-    pg->roles = r;
-    return HA_OK;
+    pg->roles = pg_parts_new_state(pg, sizeof *pg->roles);
+    return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->roles->session, err);
 }

@@ -3,16 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_control.h"
-#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/datadir/pg_side.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_tool.h"
-#include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/wal/pg_history.h"
 
 static void
@@ -40,7 +39,7 @@ take_control(struct postgres *pg, const struct pg_control *control)
     if (control->sysid != 0) {
         f.sysid = control->sysid;
     }
-    pg_least_take_control(pg, control->least);
+    pg->hooks.on_control_file(pg, control->least);
     f.is_shut_down = control->is_shut_down;
     f.control_timeline = control->timeline;
     f.checkpoint_lsn = control->checkpoint_lsn;

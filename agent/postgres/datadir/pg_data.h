@@ -7,14 +7,7 @@
 #ifndef HA_POSTGRES_PG_DATA_H
 #define HA_POSTGRES_PG_DATA_H
 
-#include <stdbool.h>
-
 struct postgres;
-
-struct pg_data_look {
-    bool is_running; /* it is never cut short, not even if pg_controldata has to run */
-    void (*done)(struct postgres *pg);
-};
 
 /* Facts of a stopped server, then PG_RUN_STOPPED, then `done` (may be NULL). Uses the tool. */
 void pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg));

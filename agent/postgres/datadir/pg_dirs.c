@@ -9,9 +9,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/process/pg_child.h"
 
 static bool

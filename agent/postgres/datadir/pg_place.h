@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/common/pg_limits.h"
 #include "base/err.h"
 
 struct postgres;

@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/common/pg_limits.h"
 #include "base/err.h"
 
 struct postgres;

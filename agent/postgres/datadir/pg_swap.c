@@ -7,13 +7,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/datadir/pg_dirs.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_state.h"
 
 /* A side directory's data take PGDATA's place. */
 static int

@@ -6,22 +6,30 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_data.h"
-#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/datadir/pg_room.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
 #include "base/require.h"
 
 #define OLDS_MAX 9            /* HA_KEEP_OLD */
 #define WAL_PLACE "wal_place" /* in a side directory: where pg_wal of its removed data led */
 #define WAL_LINKS "wal" /* there too: hard links to WAL, left by a rewind of an older release */
+
+/* Of pg_swap_make_room(). */
+struct pg_making_room {
+    struct pg_room need;
+    void (*instead)(struct postgres *pg);
+    void (*done)(struct postgres *pg);
+    bool is_useless; /* said by the thread: there is too little even without the data */
+};
 
 struct removal {
     uv_work_t work;
@@ -267,7 +275,7 @@ used_on(const struct removal *r, dev_t dev)
 static bool
 would_fit(const struct removal *r)
 {
-    const struct pg_room *need = &r->pg->removal.need;
+    const struct pg_room *need = &r->pg->room->need;
 
     for (size_t i = 0; i < need->n; i++) {
         const uint64_t missing = pg_room_missing(&need->disks[i]);
@@ -283,7 +291,7 @@ would_fit(const struct removal *r)
 static bool
 makes_room(const struct removal *r, const char *data)
 {
-    const struct pg_room *need = &r->pg->removal.need;
+    const struct pg_room *need = &r->pg->room->need;
 
     for (size_t i = 0; i < need->n; i++) {
         if (pg_room_missing(&need->disks[i]) != 0 &&
@@ -341,8 +349,8 @@ olds_work(uv_work_t *work)
     struct removal *r = work->data;
     char path[PG_PATH_MAX + 64];
 
-    r->pg->removal.is_useless = !would_fit(r);
-    for (unsigned i = OLDS_MAX + 1; i-- > 0 && !r->pg->removal.is_useless;) {
+    r->pg->room->is_useless = !would_fit(r);
+    for (unsigned i = OLDS_MAX + 1; i-- > 0 && !r->pg->room->is_useless;) {
         if (numbered_data(r, i, path) && makes_room(r, path)) {
             note_wal_place(r, i, path);
             release_tablespaces(r, path);
@@ -354,16 +362,16 @@ olds_work(uv_work_t *work)
 static void
 on_olds_removed(struct postgres *pg)
 {
-    const struct pg_room_disk *disk = pg_room_lacks(&pg->removal.need);
+    const struct pg_room_disk *disk = pg_room_lacks(&pg->room->need);
     struct pg_side_paths paths;
     struct removal *r;
     struct err err = {0};
 
     if (disk == NULL || pg_side_is_empty(pg->config.pgdata)) {
-        pg->removal.done(pg);
+        pg->room->done(pg);
         return;
     }
-    if (pg->removal.is_useless) {
+    if (pg->room->is_useless) {
         pg_op_finish(pg,
                      HA_ENOSPC,
                      "free %llu MB for a base backup on the disk of %s; removing the old data "
@@ -372,13 +380,13 @@ on_olds_removed(struct postgres *pg)
                      disk->path);
         return;
     }
-    if (pg->removal.instead != NULL) {
-        pg->removal.instead(pg);
+    if (pg->room->instead != NULL) {
+        pg->room->instead(pg);
         return;
     }
     pg_log(pg, LOG_LEVEL_WARN, "no_room", "removing the data in %s", pg->config.pgdata);
     pg_side_paths(pg, &paths);
-    r = removal_new(pg, pg->removal.done, &err);
+    r = removal_new(pg, pg->room->done, &err);
     if (r == NULL || pg_side_move_out(pg, &paths, "kept", &err) != HA_OK) {
         free(r);
         pg_op_finish_err(pg, &err);
@@ -412,13 +420,19 @@ pg_swap_make_room(struct postgres *pg,
            (unsigned long long)pg->facts.sysid,
            (unsigned long long)(disk->bytes >> 20),
            disk->path);
-    pg->removal.need = *need;
-    pg->removal.instead = instead;
-    pg->removal.done = done;
+    pg->room->need = *need;
+    pg->room->instead = instead;
+    pg->room->done = done;
     r = removal_new(pg, on_olds_removed, err);
     if (r == NULL) {
         return HA_ENOMEM;
     }
     removal_queue(r, olds_work);
     return HA_OK;
+}
+
+void
+pg_swap_old_init(struct postgres *pg)
+{
+    pg->room = pg_parts_new_state(pg, sizeof *pg->room);
 }

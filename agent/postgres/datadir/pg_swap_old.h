@@ -8,22 +8,12 @@
 
 #include <stdbool.h>
 
+#include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/datadir/pg_room.h"
-#include "agent/postgres/pg_limits.h"
 #include "base/err.h"
 
 struct pg_side_paths;
 struct postgres;
-
-struct pg_removal {
-    bool is_running;
-    bool is_for_op; /* and the operation under way waits for it */
-    /* pg_swap_make_room() */
-    struct pg_room need;
-    void (*instead)(struct postgres *pg);
-    void (*done)(struct postgres *pg);
-    bool is_useless; /* said by the thread: there is too little even without the data */
-};
 
 /* Removes what nothing is needed of any more, then `done`. Before a rebuild what is kept aside
  * makes room for what comes next; not when that has just come (has_swapped). */
@@ -52,5 +42,7 @@ int pg_swap_make_room(struct postgres *pg,
 /* The absolute path that pg_wal is a link to, also if the data were removed to make room. False
  * where it is no such link. */
 bool pg_swap_wal_place(const struct postgres *pg, char out[PG_PATH_MAX]);
+
+void pg_swap_old_init(struct postgres *pg);
 
 #endif

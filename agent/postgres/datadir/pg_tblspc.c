@@ -11,13 +11,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/datadir/pg_dirs.h"
-#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_room.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_state.h"
 
 #define OWN_PREFIX "hawser."
 #define OWN_DIGITS 8

@@ -15,7 +15,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/common/pg_limits.h"
 #include "base/err.h"
 
 struct postgres;

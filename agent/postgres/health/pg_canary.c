@@ -16,12 +16,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/health/pg_knock.h"
 #include "agent/postgres/health/pg_probe_host.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -392,25 +392,14 @@ pg_canary_close(struct postgres *pg)
     pg_close_handle(pg, (uv_handle_t *)&c->timer);
 }
 
-void
-pg_canary_free(struct postgres *pg)
-{
-    free(pg->canary);
-    pg->canary = NULL;
-}
-
 int
 pg_canary_open(struct postgres *pg, struct err *err)
 {
-    struct pg_canary *c = calloc(1, sizeof *c);
+    struct pg_canary *c = pg_parts_new_state(pg, sizeof *c);
     int rc;
 
-    if (c == NULL) {
-        return err_set(err, HA_ENOMEM, "canary: %s", err_code_text(HA_ENOMEM));
-    }
     rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &c->session, err);
     if (rc != HA_OK) {
-        free(c);
         return rc;
     }
     (void)snprintf(

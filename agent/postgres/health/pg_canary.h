@@ -13,6 +13,5 @@ int pg_canary_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_canary_start(struct postgres *pg);
 void pg_canary_stop(struct postgres *pg);
 void pg_canary_close(struct postgres *pg);
-void pg_canary_free(struct postgres *pg);
 
 #endif

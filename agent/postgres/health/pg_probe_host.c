@@ -10,7 +10,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_file.h"
 
 #define PATH_BYTES (1024 + 64)
 #define FULL_BYTES (1U << 20)

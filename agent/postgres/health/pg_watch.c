@@ -7,20 +7,19 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
+#include "agent/postgres/common/pg_parts.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/health/pg_ask.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_parts.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/health/pg_restore.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/process/pg_restore.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/wal/pg_history.h"
@@ -550,20 +549,10 @@ pg_watch_close(struct postgres *pg)
     pg_close_handle(pg, (uv_handle_t *)&pg->watch->timer);
 }
 
-void
-pg_watch_free(struct postgres *pg)
-{
-    free(pg->watch);
-    pg->watch = NULL;
-}
-
 int
 pg_watch_open(struct postgres *pg, struct err *err)
 {
-    pg->watch = calloc(1, sizeof *pg->watch);
-    if (pg->watch == NULL) {
-        return err_set(err, HA_ENOMEM, "watch: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->watch = pg_parts_new_state(pg, sizeof *pg->watch);
     pg->watch->page = PULSE_PAGE_NONE;
     (void)uv_timer_init(pg->config.loop, &pg->watch->timer);
     beat_timers_add(&pg->watch->timer, on_rest_over);

@@ -6,14 +6,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_parts.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
+#include "agent/postgres/common/pg_parts.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_proc.h"
 #include "agent/postgres/process/pg_tool.h"
@@ -99,7 +99,7 @@ pg_postmaster_read_line(struct postgres *pg, const char *line)
         says_wal_is_gone(line)) {
         pg_report_misses_wal(pg);
     }
-    pg_tls_on_line(pg, line);
+    pg->hooks.on_server_line(pg, line);
 }
 
 static void

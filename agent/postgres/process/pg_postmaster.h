@@ -9,15 +9,8 @@
 
 #include "base/err.h"
 
-struct pg_child;
 struct pg_session;
 struct postgres;
-
-struct pg_postmaster {
-    struct pg_child *child; /* NULL = no process of the server is left */
-    bool is_temporary;      /* initdb's: no server in the facts, and no client can reach it */
-    void (*gone)(struct postgres *pg, int status);
-};
 
 /* `gone` runs when all of its processes are; of a temporary one not after a cancel. */
 int pg_postmaster_start(struct postgres *pg,

@@ -6,10 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_operation.h"
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/postgres.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/process/pg_child.h"
 
 #define TOOL_OUTPUT_MAX (64 * 1024)

@@ -10,17 +10,7 @@
 
 #include "base/err.h"
 
-struct pg_child;
 struct postgres;
-
-struct pg_tool {
-    struct pg_child *child; /* NULL = none runs */
-    char *output;           /* what it wrote, when somebody wants it */
-    size_t output_len;
-    bool is_output_kept;
-    void (*on_line)(struct postgres *pg, const char *line); /* takes the lines of this run */
-    void (*done)(struct postgres *pg, int status);
-};
 
 /* A command line with haguard before it, if there is one: see fence/guardian.c. */
 #define PG_ARGV_MAX 576

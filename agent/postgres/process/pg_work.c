@@ -3,14 +3,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_child.h"
 #include "base/system/beat_timers.h"
 
@@ -132,20 +131,11 @@ pg_work_close(struct postgres *pg)
     pg_close_handle(pg, (uv_handle_t *)&pg->work->timer);
 }
 
-void
-pg_work_free(struct postgres *pg)
-{
-    free(pg->work);
-    pg->work = NULL;
-}
-
 int
 pg_work_open(struct postgres *pg, struct err *err)
 {
-    pg->work = calloc(1, sizeof *pg->work);
-    if (pg->work == NULL) {
-        return err_set(err, HA_ENOMEM, "work: %s", err_code_text(HA_ENOMEM));
-    }
+    (void)err;
+    pg->work = pg_parts_new_state(pg, sizeof *pg->work);
     (void)uv_timer_init(pg->config.loop, &pg->work->timer);
     beat_timers_add(&pg->work->timer, on_timer);
     pg->work->timer.data = pg;

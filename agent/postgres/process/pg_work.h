@@ -14,6 +14,5 @@ struct postgres;
 /* A part of the table in postgres.c. */
 int pg_work_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_work_close(struct postgres *pg);
-void pg_work_free(struct postgres *pg);
 
 #endif

@@ -21,13 +21,12 @@
 #include "agent/postgres/replication/pg_logical.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/replication/pg_slot_name.h"
 #include "agent/postgres/replication/pg_slots.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_user_conf.h"
@@ -74,7 +73,7 @@ pg_logical_add_defaults(const struct postgres *pg, struct pg_text *text)
     if (pg_settings_has_failover_slots(pg)) {
         pg_text_add(text,
                     "hot_standby_feedback = on\nsync_replication_slots = %s\n",
-                    pg_user_conf_is_off(pg_user_conf_get(&pg->user_conf, "hot_standby_feedback"))
+                    pg_user_conf_is_off(pg_user_conf_get(pg->user_conf, "hot_standby_feedback"))
                         ? "off"
                         : "on");
     }
@@ -263,20 +262,10 @@ pg_logical_close(struct postgres *pg)
     pg->logical->session = NULL;
 }
 
-void
-pg_logical_free(struct postgres *pg)
-{
-    free(pg->logical);
-    pg->logical = NULL;
-}
-
 int
 pg_logical_open(struct postgres *pg, struct err *err)
 {
-    pg->logical = calloc(1, sizeof *pg->logical);
-    if (pg->logical == NULL) {
-        return err_set(err, HA_ENOMEM, "slots: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->logical = pg_parts_new_state(pg, sizeof *pg->logical);
     return pg_postmaster_session(
         pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->logical->session, err);
 }

@@ -17,7 +17,6 @@ int pg_logical_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_logical_on_look(struct postgres *pg);
 void pg_logical_stop(struct postgres *pg);
 void pg_logical_close(struct postgres *pg);
-void pg_logical_free(struct postgres *pg);
 void pg_logical_add_defaults(const struct postgres *pg, struct pg_text *text);
 void pg_logical_add_settings(const struct postgres *pg, struct pg_text *text);
 

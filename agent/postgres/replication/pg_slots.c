@@ -15,15 +15,15 @@
 
 #include "agent/postgres/access/pg_passfile.h"
 #include "agent/postgres/backup/pg_archive.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/replication/pg_conninfo.h"
-#include "agent/postgres/replication/pg_slot_name.h"
 #include "agent/postgres/replication/pg_slots_known.h"
 #include "agent/postgres/replication/pg_slots_lost.h"
 #include "agent/postgres/replication/pg_slots_sql.h"
+#include "agent/postgres/settings/pg_conninfo.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
@@ -554,29 +554,18 @@ pg_slots_close(struct postgres *pg)
     s->own = s->users = s->upstream = NULL;
 }
 
-void
-pg_slots_free(struct postgres *pg)
-{
-    free(pg->slots);
-    pg->slots = NULL;
-}
-
 int
 pg_slots_open(struct postgres *pg, struct err *err)
 {
-    struct pg_slots_control *s = calloc(1, sizeof *s);
+    struct pg_slots_control *s = pg_parts_new_state(pg, sizeof *s);
     int rc;
 
-    if (s == NULL) {
-        return err_set(err, HA_ENOMEM, "slots: %s", err_code_text(HA_ENOMEM));
-    }
     rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->own, err);
     if (rc == HA_OK) {
         rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->users, err);
     }
     if (rc != HA_OK) {
         pg_session_close(s->own);
-        free(s);
         return rc;
     }
     pg->slots = s;

@@ -23,6 +23,5 @@ int pg_slots_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_slots_on_look(struct postgres *pg);
 void pg_slots_stop(struct postgres *pg);
 void pg_slots_close(struct postgres *pg);
-void pg_slots_free(struct postgres *pg);
 
 #endif

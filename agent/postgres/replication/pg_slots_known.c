@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/sql/pg_text.h"
 
 static void

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/postgres/replication/pg_slot_name.h"
+#include "agent/postgres/common/pg_slot_name.h"
 
 #define USER_SLOTS_MAX 64
 

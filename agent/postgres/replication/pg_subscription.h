@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "agent/postgres/sql/pg_rounds.h"
+#include "agent/postgres/common/pg_rounds.h"
 
 struct pg_session;
 struct postgres;

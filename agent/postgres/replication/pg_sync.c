@@ -20,10 +20,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/access/pg_hba.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/replication/pg_slot_name.h"
 #include "agent/postgres/replication/pg_subscription.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_settings.h"
@@ -207,16 +208,12 @@ is_in_force(const struct pg_sync_control *s, const struct pg_answer *answer)
 static void
 add_standby(const struct postgres *pg, const char *name, uint64_t flush_lsn, struct pg_sync *out)
 {
-    char slot[PG_SLOT_NAME_MAX];
+    const char *address = pg_hba_member_named(pg, name);
 
-    for (size_t i = 0; name[0] != '\0' && i < pg->hba.n_members && out->n < HA_MEMBERS_MAX; i++) {
-        pg_slot_name(pg->hba.members[i], slot);
-        if (strcmp(slot, name) == 0) {
-            memcpy(out->standbys[out->n].address, pg->hba.members[i], HA_ADDRESS_MAX);
-            out->standbys[out->n].flush_lsn = flush_lsn;
-            out->n++;
-            return;
-        }
+    if (address != NULL && out->n < HA_MEMBERS_MAX) {
+        memcpy(out->standbys[out->n].address, address, HA_ADDRESS_MAX);
+        out->standbys[out->n].flush_lsn = flush_lsn;
+        out->n++;
     }
 }
 
@@ -490,19 +487,9 @@ pg_sync_close(struct postgres *pg)
     pg->sync->session = NULL;
 }
 
-void
-pg_sync_free(struct postgres *pg)
-{
-    free(pg->sync);
-    pg->sync = NULL;
-}
-
 int
 pg_sync_open(struct postgres *pg, struct err *err)
 {
-    pg->sync = calloc(1, sizeof *pg->sync);
-    if (pg->sync == NULL) {
-        return err_set(err, HA_ENOMEM, "sync: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->sync = pg_parts_new_state(pg, sizeof *pg->sync);
     return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->sync->session, err);
 }

@@ -21,7 +21,6 @@ void pg_sync_start(struct postgres *pg);
 void pg_sync_on_look(struct postgres *pg);
 void pg_sync_stop(struct postgres *pg);
 void pg_sync_close(struct postgres *pg);
-void pg_sync_free(struct postgres *pg);
 void pg_sync_add_settings(const struct postgres *pg, struct pg_text *text);
 void pg_sync_on_foreign_names(struct postgres *pg, bool is_empty);
 

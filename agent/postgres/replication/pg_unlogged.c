@@ -3,13 +3,12 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_report.h"
 
 #define EVERY_MS 10000
 #define REST_FACTOR 200 /* the pause grows by so many times what a search took */
@@ -121,20 +120,11 @@ pg_unlogged_close(struct postgres *pg)
     }
 }
 
-void
-pg_unlogged_free(struct postgres *pg)
-{
-    free(pg->unlogged);
-    pg->unlogged = NULL;
-}
-
 int
 pg_unlogged_open(struct postgres *pg, struct err *err)
 {
-    pg->unlogged = calloc(1, sizeof *pg->unlogged);
-    if (pg->unlogged == NULL) {
-        return err_set(err, HA_ENOMEM, "unlogged tables: %s", err_code_text(HA_ENOMEM));
-    }
+    (void)err;
+    pg->unlogged = pg_parts_new_state(pg, sizeof *pg->unlogged);
     pg->unlogged->work.data = pg;
     return HA_OK;
 }

@@ -15,6 +15,5 @@ struct postgres;
 int pg_unlogged_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_unlogged_on_look(struct postgres *pg);
 void pg_unlogged_close(struct postgres *pg);
-void pg_unlogged_free(struct postgres *pg);
 
 #endif

@@ -6,9 +6,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 
 #define FILES_MAX 100 /* ends a file that includes itself */
@@ -156,7 +157,7 @@ configured(const struct postgres *pg,
            const struct reading *altered,
            size_t i)
 {
-    const char *own = pg_user_conf_get(&pg->user_conf, NAMES[i]);
+    const char *own = pg_user_conf_get(pg->user_conf, NAMES[i]);
 
     if (altered->values[i].len != 0) {
         return value_of(altered, i);
@@ -173,9 +174,9 @@ read_connections(struct postgres *pg, const struct reading *files)
     read_file(&altered, pg->config.pgdata, "postgresql.auto.conf");
     const char *most = configured(pg, files, &altered, CONNECTIONS);
 
-    pg->adopted.max_connections = most[0] == '\0' ? CONNECTIONS_DEFAULT : strtoul(most, NULL, 0);
-    pg->adopted.has_reserve = configured(pg, files, &altered, FOR_SUPERUSERS)[0] != '\0' ||
-                              configured(pg, files, &altered, FOR_ROLES)[0] != '\0';
+    pg->adopted->max_connections = most[0] == '\0' ? CONNECTIONS_DEFAULT : strtoul(most, NULL, 0);
+    pg->adopted->has_reserve = configured(pg, files, &altered, FOR_SUPERUSERS)[0] != '\0' ||
+                               configured(pg, files, &altered, FOR_ROLES)[0] != '\0';
     reading_free(&altered);
 }
 
@@ -186,7 +187,7 @@ pg_adopt_read(struct postgres *pg)
     struct reading r = {.skipped = pg->paths.settings};
 
     read_file(&r, pg->config.pgdata, "postgresql.conf");
-    pg->adopted = (struct pg_adopted){
+    *pg->adopted = (struct pg_adopted){
         .is_logical = strcasecmp(value_of(&r, WAL_LEVEL), "logical") == 0,
         .max_wal_senders = strtoul(value_of(&r, SENDERS), NULL, 0),
         .max_replication_slots = strtoul(value_of(&r, SLOTS), NULL, 0),
@@ -200,7 +201,7 @@ pg_adopt_read(struct postgres *pg)
                "in HA_TLS_POSTGRES_CERT_FILE");
     }
     for (size_t i = FIRST_REPLACED; i < HA_COUNT_OF(NAMES); i++) {
-        if (r.values[i].len != 0 && pg_user_conf_get(&pg->user_conf, NAMES[i]) == NULL) {
+        if (r.values[i].len != 0 && pg_user_conf_get(pg->user_conf, NAMES[i]) == NULL) {
             pg_log(pg,
                    LOG_LEVEL_WARN,
                    "setting_ignored",
@@ -236,8 +237,14 @@ pg_adopt_add_libraries(const struct postgres *pg, struct pg_text *out)
     read_file(&r, pg->config.pgdata, "postgresql.conf");
     read_file(&r, pg->config.pgdata, "postgresql.auto.conf");
     pg_text_add(out, "%s", pg->config.fence_library);
-    add_list(out, begin, pg_user_conf_get(&pg->user_conf, NAMES[LIBRARIES]));
+    add_list(out, begin, pg_user_conf_get(pg->user_conf, NAMES[LIBRARIES]));
     add_list(out, begin, value_of(&r, LIBRARIES));
     out->has_failed |= r.values[LIBRARIES].has_failed;
     reading_free(&r);
+}
+
+void
+pg_adopt_init(struct postgres *pg)
+{
+    pg->adopted = pg_parts_new_state(pg, sizeof *pg->adopted);
 }

@@ -31,4 +31,6 @@ void pg_adopt_read(struct postgres *pg);
 /* Adds the list for shared_preload_libraries: ha_fence, those of POSTGRESQL_CONF, of the files. */
 void pg_adopt_add_libraries(const struct postgres *pg, struct pg_text *out);
 
+void pg_adopt_init(struct postgres *pg);
+
 #endif

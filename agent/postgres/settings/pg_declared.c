@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/process/pg_judge_run.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_fallback.h"
-#include "agent/postgres/settings/pg_judge_run.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_wanted.h"
 #include "agent/postgres/sql/pg_text.h"
@@ -50,12 +50,12 @@ is_primary(const struct postgres *pg)
 static void
 compose(struct postgres *pg, bool as_primary)
 {
-    struct pg_declared *d = &pg->declared;
+    struct pg_declared *d = pg->declared;
 
-    pg_user_conf_copy(&pg->user_conf, &d->judged.accepted[as_primary]);
-    pg_fallback_apply(pg, &pg->user_conf);
+    pg_user_conf_copy(pg->user_conf, &d->judged.accepted[as_primary]);
+    pg_fallback_apply(pg, pg->user_conf);
     list_differences(
-        &d->judged.accepted[as_primary], &pg->user_conf, d->set_aside, sizeof d->set_aside);
+        &d->judged.accepted[as_primary], pg->user_conf, d->set_aside, sizeof d->set_aside);
     d->is_primary = as_primary;
     d->is_stale = false;
     d->version_in_force = d->judged.version;
@@ -65,7 +65,7 @@ compose(struct postgres *pg, bool as_primary)
 void
 pg_declared_put_in_force(struct postgres *pg)
 {
-    struct pg_declared *d = &pg->declared;
+    struct pg_declared *d = pg->declared;
     struct pg_user_conf before = {0};
     char names[NAMES_MAX];
     struct err err = {0};
@@ -74,9 +74,9 @@ pg_declared_put_in_force(struct postgres *pg)
         (!d->is_stale && d->is_primary == is_primary(pg))) {
         return;
     }
-    pg_user_conf_copy(&before, &pg->user_conf);
+    pg_user_conf_copy(&before, pg->user_conf);
     compose(pg, is_primary(pg));
-    list_differences(&pg->user_conf, &before, names, sizeof names);
+    list_differences(pg->user_conf, &before, names, sizeof names);
     pg_user_conf_free(&before);
     if (names[0] == '\0') {
         return;
@@ -96,13 +96,13 @@ pg_declared_on_look(struct postgres *pg)
     if (pg->look.n == 1) {
         pg_fallback_keep(pg);
     }
-    if (pg->look.n == 1 && pg->declared.set_aside[0] != '\0') {
+    if (pg->look.n == 1 && pg->declared->set_aside[0] != '\0') {
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "setting_set_aside",
                "PostgreSQL did not start with the new value of %s, and runs with that of its last "
                "start; its log lines above say why",
-               pg->declared.set_aside);
+               pg->declared->set_aside);
     }
     pg_declared_put_in_force(pg);
 }
@@ -110,8 +110,9 @@ pg_declared_on_look(struct postgres *pg)
 void
 pg_declared_add_settings(const struct postgres *pg, struct pg_text *text)
 {
-    if (pg->declared.serial != 0) {
-        pg_text_add(text, PG_USER_CONF_SERIAL " = %llu\n", (unsigned long long)pg->declared.serial);
+    if (pg->declared->serial != 0) {
+        pg_text_add(
+            text, PG_USER_CONF_SERIAL " = %llu\n", (unsigned long long)pg->declared->serial);
     }
 }
 
@@ -122,10 +123,10 @@ pg_declared_begin_start(struct postgres *pg)
 {
     const bool as_primary = pg->op.type == PG_OP_START_PRIMARY;
 
-    if (pg->declared.is_judging && uv_now(pg->config.loop) - pg->op.began_ms < START_WAITS_MS) {
+    if (pg->declared->is_judging && uv_now(pg->config.loop) - pg->op.began_ms < START_WAITS_MS) {
         return false;
     }
-    pg_user_conf_copy(&pg->user_conf, &pg->declared.judged.accepted[as_primary]);
+    pg_user_conf_copy(pg->user_conf, &pg->declared->judged.accepted[as_primary]);
     pg_fallback_begin(pg);
     compose(pg, as_primary);
     return true;
@@ -134,15 +135,15 @@ pg_declared_begin_start(struct postgres *pg)
 bool
 pg_declared_try_next(struct postgres *pg)
 {
-    struct pg_declared *d = &pg->declared;
+    struct pg_declared *d = pg->declared;
     struct err err = {0};
 
     if (!pg_fallback_next(pg, &d->judged.deployed)) {
         return false;
     }
     /* Not composed anew: the document may have changed since this start began. */
-    pg_user_conf_copy(&pg->user_conf, &pg->fallback.started);
-    list_differences(&pg->fallback.wanted, &pg->user_conf, d->set_aside, sizeof d->set_aside);
+    pg_user_conf_copy(pg->user_conf, &pg->fallback->started);
+    list_differences(&pg->fallback->wanted, pg->user_conf, d->set_aside, sizeof d->set_aside);
     pg_adopt_read(pg);
     if (pg_settings_write(pg, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_ERROR, "settings", "%s", err.text);
@@ -156,7 +157,7 @@ pg_declared_try_next(struct postgres *pg)
 static void
 queue(struct postgres *pg, uv_work_t *work, uv_work_cb run, uv_after_work_cb done)
 {
-    pg->declared.n_jobs++;
+    pg->declared->n_jobs++;
     pg_judge_queue(pg->config.loop, work, run, done);
 }
 
@@ -164,8 +165,8 @@ queue(struct postgres *pg, uv_work_t *work, uv_work_cb run, uv_after_work_cb don
 static bool
 end_job(struct postgres *pg)
 {
-    pg->declared.n_jobs--;
-    if (pg->declared.is_closed) {
+    pg->declared->n_jobs--;
+    if (pg->declared->is_closed) {
         pg_close_release(pg);
         return false;
     }
@@ -234,7 +235,7 @@ log_judged(struct postgres *pg, const struct pg_judged *j, bool has_read_file)
     } else if (has_read_file) {
         pg_log(pg, LOG_LEVEL_INFO, "settings", "POSTGRESQL_CONF_FILE was read again");
     }
-    if (j->refused[0] != '\0' && strcmp(j->refusal.text, pg->declared.judged.refusal.text) != 0) {
+    if (j->refused[0] != '\0' && strcmp(j->refusal.text, pg->declared->judged.refusal.text) != 0) {
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "setting_refused",
@@ -249,7 +250,7 @@ own_job_done(uv_work_t *work, int status)
 {
     struct own_job *job = work->data;
     struct postgres *pg = job->pg;
-    struct pg_declared *d = &pg->declared;
+    struct pg_declared *d = pg->declared;
 
     (void)status;
     if (!end_job(pg)) {
@@ -270,7 +271,7 @@ own_job_done(uv_work_t *work, int status)
 static void
 judge_when_due(struct postgres *pg)
 {
-    struct pg_declared *d = &pg->declared;
+    struct pg_declared *d = pg->declared;
     struct own_job *job;
 
     if (!d->is_due || d->is_judging || pg->closing.is_begun) {
@@ -296,7 +297,7 @@ judge_when_due(struct postgres *pg)
 void
 pg_declared_follow(struct postgres *pg, const struct document *doc)
 {
-    struct pg_declared *d = &pg->declared;
+    struct pg_declared *d = pg->declared;
     bool is_new = doc->version != d->version;
 
     /* After a forced recovery a version can come a second time, with other entries. */
@@ -320,7 +321,7 @@ pg_declared_follow(struct postgres *pg, const struct document *doc)
 void
 pg_declared_read_file(struct postgres *pg)
 {
-    struct pg_declared *d = &pg->declared;
+    struct pg_declared *d = pg->declared;
 
     /* What was refused gets another chance: the library may have been installed since. */
     d->is_file_due = pg->config.conf_file[0] != '\0';
@@ -371,14 +372,14 @@ pg_declared_judge(struct postgres *pg,
 {
     struct change_job *job = calloc(1, sizeof *job);
 
-    REQUIRE(job != NULL && !pg->declared.is_closed, "there is memory, and a PostgreSQL");
+    REQUIRE(job != NULL && !pg->declared->is_closed, "there is memory, and a PostgreSQL");
     job->work.data = job;
     job->pg = pg;
     job->before = *before;
     job->after = *after;
     job->done = done;
     job->data = data;
-    pg_user_conf_copy(&job->deployed, &pg->declared.judged.deployed);
+    pg_user_conf_copy(&job->deployed, &pg->declared->judged.deployed);
     queue(pg, &job->work, change_job_run, change_job_done);
 }
 
@@ -387,10 +388,10 @@ pg_declared_judge(struct postgres *pg,
 int
 pg_declared_read_deployed(struct postgres *pg, struct err *err)
 {
-    struct pg_judged *j = &pg->declared.judged;
+    struct pg_judged *j = &pg->declared->judged;
     const int rc = pg_wanted_deployed(pg, &j->deployed, err);
 
-    pg_user_conf_copy(&pg->user_conf, &j->deployed);
+    pg_user_conf_copy(pg->user_conf, &j->deployed);
     for (size_t role = 0; role < PG_DECLARED_ROLES; role++) {
         pg_user_conf_copy(&j->accepted[role], &j->deployed);
     }
@@ -406,19 +407,11 @@ pg_declared_read_deployed(struct postgres *pg, struct err *err)
     return rc;
 }
 
-int
-pg_declared_open(struct postgres *pg, struct err *err)
-{
-    (void)pg;
-    (void)err;
-    return HA_OK;
-}
-
 void
 pg_declared_close(struct postgres *pg)
 {
-    pg->declared.is_closed = true;
-    for (unsigned i = 0; i < pg->declared.n_jobs; i++) {
+    pg->declared->is_closed = true;
+    for (unsigned i = 0; i < pg->declared->n_jobs; i++) {
         pg_close_hold(pg);
     }
 }
@@ -426,10 +419,17 @@ pg_declared_close(struct postgres *pg)
 void
 pg_declared_free(struct postgres *pg)
 {
-    judged_free(&pg->declared.judged);
+    judged_free(&pg->declared->judged);
     for (size_t role = 0; role < PG_DECLARED_ROLES; role++) {
-        pg_user_conf_free(&pg->declared.of_document[role]);
+        pg_user_conf_free(&pg->declared->of_document[role]);
     }
-    pg_user_conf_free(&pg->user_conf);
+    pg_user_conf_free(pg->user_conf);
     pg_fallback_free(pg);
+}
+
+void
+pg_declared_init(struct postgres *pg)
+{
+    pg->declared = pg_parts_new_state(pg, sizeof *pg->declared);
+    pg->user_conf = pg_parts_new_state(pg, sizeof *pg->user_conf);
 }

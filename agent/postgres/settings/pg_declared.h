@@ -80,7 +80,7 @@ bool pg_declared_try_next(struct postgres *pg);
 void pg_declared_put_in_force(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_declared_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_declared_init(struct postgres *pg);
 void pg_declared_on_look(struct postgres *pg);
 void pg_declared_add_settings(const struct postgres *pg, struct pg_text *text);
 void pg_declared_close(struct postgres *pg);

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/settings/pg_syntax.h"
 #include "agent/postgres/sql/pg_text.h"
 
@@ -40,13 +40,13 @@ read_worked(const struct postgres *pg, struct pg_user_conf *out)
 void
 pg_fallback_begin(struct postgres *pg)
 {
-    struct pg_fallback *f = &pg->fallback;
+    struct pg_fallback *f = pg->fallback;
 
-    if (!pg_user_conf_equals(&f->wanted, &pg->user_conf)) {
+    if (!pg_user_conf_equals(&f->wanted, pg->user_conf)) {
         f->quiet_until_ms = 0;
     }
-    pg_user_conf_copy(&f->wanted, &pg->user_conf);
-    pg_user_conf_copy(&f->started, &pg->user_conf);
+    pg_user_conf_copy(&f->wanted, pg->user_conf);
+    pg_user_conf_copy(&f->started, pg->user_conf);
     f->is_searching = false;
 }
 
@@ -61,7 +61,7 @@ was_refused(const struct postgres *pg)
 bool
 pg_fallback_next(struct postgres *pg, const struct pg_user_conf *deployed)
 {
-    struct pg_fallback *f = &pg->fallback;
+    struct pg_fallback *f = pg->fallback;
     const uint64_t now = uv_now(pg->config.loop);
     const char *alone;
 
@@ -97,7 +97,7 @@ pg_fallback_next(struct postgres *pg, const struct pg_user_conf *deployed)
 void
 pg_fallback_keep(struct postgres *pg)
 {
-    struct pg_fallback *f = &pg->fallback;
+    struct pg_fallback *f = pg->fallback;
     char path[PG_PATH_MAX + 32];
     struct pg_text text = {0};
 
@@ -112,7 +112,7 @@ pg_fallback_keep(struct postgres *pg)
 void
 pg_fallback_apply(const struct postgres *pg, struct pg_user_conf *conf)
 {
-    const struct pg_fallback *f = &pg->fallback;
+    const struct pg_fallback *f = pg->fallback;
     const char *name;
 
     for (size_t at = 0; (name = pg_user_conf_difference(&f->wanted, &f->started, &at)) != NULL;) {
@@ -125,7 +125,13 @@ pg_fallback_apply(const struct postgres *pg, struct pg_user_conf *conf)
 void
 pg_fallback_free(struct postgres *pg)
 {
-    pg_user_conf_free(&pg->fallback.started);
-    pg_user_conf_free(&pg->fallback.wanted);
-    pg_user_conf_free(&pg->fallback.worked);
+    pg_user_conf_free(&pg->fallback->started);
+    pg_user_conf_free(&pg->fallback->wanted);
+    pg_user_conf_free(&pg->fallback->worked);
+}
+
+void
+pg_fallback_init(struct postgres *pg)
+{
+    pg->fallback = pg_parts_new_state(pg, sizeof *pg->fallback);
 }

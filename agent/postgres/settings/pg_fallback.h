@@ -42,4 +42,6 @@ void pg_fallback_apply(const struct postgres *pg, struct pg_user_conf *conf);
 
 void pg_fallback_free(struct postgres *pg);
 
+void pg_fallback_init(struct postgres *pg);
+
 #endif

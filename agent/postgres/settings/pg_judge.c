@@ -14,11 +14,12 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-#include "agent/postgres/bootstrap/pg_initdb_args.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/settings/pg_judge_run.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/datadir/pg_control.h"
+#include "agent/postgres/process/pg_judge_run.h"
+#include "agent/postgres/settings/pg_initdb_args.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "store/document/document_mask.h"

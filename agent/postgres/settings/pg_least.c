@@ -16,14 +16,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_control.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/settings/pg_adopt.h"
+#include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/sql/pg_text.h"
 
 #define SENDERS_MIN 16UL /* and as many slots */
@@ -61,7 +63,7 @@ pg_least_index(const char *name)
 static void
 describe(struct postgres *pg)
 {
-    const struct pg_least *l = &pg->least;
+    const struct pg_least *l = pg->least;
     char pending[PG_PENDING_MAX] = "";
 
     if (l->is_minimal) {
@@ -84,7 +86,7 @@ describe(struct postgres *pg)
 static bool
 raise_all(struct postgres *pg)
 {
-    struct pg_least *l = &pg->least;
+    struct pg_least *l = pg->least;
     bool is_changed = false;
 
     l->is_due = false;
@@ -115,12 +117,12 @@ pg_least_args(const struct postgres *pg, char set[][PG_PATH_MAX + 64])
     size_t n = 0;
 
     for (size_t i = 0; i < PG_LEAST_COUNT; i++) {
-        if (pg->least.raised[i] != 0) {
+        if (pg->least->raised[i] != 0) {
             (void)snprintf(
-                set[n++], PG_PATH_MAX + 64, "%s=%u", SETTINGS[i].name, pg->least.raised[i]);
+                set[n++], PG_PATH_MAX + 64, "%s=%u", SETTINGS[i].name, pg->least->raised[i]);
         }
     }
-    if (pg->least.is_minimal) {
+    if (pg->least->is_minimal) {
         (void)snprintf(set[n++], PG_PATH_MAX + 64, "wal_level=replica");
     }
     return n;
@@ -133,7 +135,7 @@ static void on_answer(struct postgres *pg, int status);
 static void
 decide(struct postgres *pg)
 {
-    struct pg_least *l = &pg->least;
+    struct pg_least *l = pg->least;
     const bool is_changed = raise_all(pg) || l->is_minimal != l->is_own_minimal;
 
     l->is_minimal = l->is_own_minimal;
@@ -144,13 +146,13 @@ decide(struct postgres *pg)
 static int
 ask_next(struct postgres *pg, struct err *err)
 {
-    const size_t at = pg->least.at;
+    const size_t at = pg->least->at;
     char program[PG_PATH_MAX + 16];
     const char *const argv[] = {program,
                                 "-D",
                                 pg->config.pgdata,
-                                pg->owned.config_option,
-                                pg->owned.data_option,
+                                pg->owned->config_option,
+                                pg->owned->data_option,
                                 "-C",
                                 at < PG_LEAST_COUNT ? SETTINGS[at].name : "wal_level",
                                 NULL};
@@ -163,7 +165,7 @@ ask_next(struct postgres *pg, struct err *err)
 static void
 on_answer(struct postgres *pg, int status)
 {
-    struct pg_least *l = &pg->least;
+    struct pg_least *l = pg->least;
     struct err err = {0};
 
     for (const char *line = pg->tool.output; status == 0 && *line != '\0';) {
@@ -185,7 +187,7 @@ on_answer(struct postgres *pg, int status)
 int
 pg_least_ask(struct postgres *pg, pg_least_fn done, struct err *err)
 {
-    struct pg_least *l = &pg->least;
+    struct pg_least *l = pg->least;
 
     l->done = done;
     l->at = 0;
@@ -199,7 +201,7 @@ pg_least_ask(struct postgres *pg, pg_least_fn done, struct err *err)
 bool
 pg_least_begin(struct postgres *pg)
 {
-    struct pg_least *l = &pg->least;
+    struct pg_least *l = pg->least;
 
     memset(l->raised, 0, sizeof l->raised);
     l->is_minimal = false;
@@ -214,17 +216,17 @@ pg_least_ask_again(struct postgres *pg, pg_least_fn done)
     const bool is_start = pg->op.type == PG_OP_START_PRIMARY || pg->op.type == PG_OP_START_STANDBY;
     struct err err = {0};
 
-    if (!is_start || pg->least.has_retried) {
+    if (!is_start || pg->least->has_retried) {
         return false;
     }
-    pg->least.has_retried = true;
+    pg->least->has_retried = true;
     return pg_least_ask(pg, done, &err) == HA_OK;
 }
 
 void
 pg_least_take_control(struct postgres *pg, const uint32_t control[PG_LEAST_COUNT])
 {
-    memcpy(pg->least.control, control, sizeof pg->least.control);
+    memcpy(pg->least->control, control, sizeof pg->least->control);
 }
 
 /* --- a standby whose replay has paused --- */
@@ -234,17 +236,17 @@ on_control_line(void *data, const char *line)
 {
     struct postgres *pg = data;
 
-    pg_control_take_setting(line, pg->least.control);
+    pg_control_take_setting(line, pg->least->control);
 }
 
 static void
 on_control_gone(void *data, int status)
 {
     struct postgres *pg = data;
-    struct pg_least *l = &pg->least;
+    struct pg_least *l = pg->least;
 
     (void)status;
-    l->child = NULL;
+    pg->controldata = NULL;
     if (pg->closing.is_begun) {
         pg_close_step(pg);
         return;
@@ -287,7 +289,7 @@ look_at_control(struct postgres *pg)
     };
 
     (void)snprintf(program, sizeof program, "%s/pg_controldata", pg->paths.bin_dir);
-    if (env == NULL || pg_child_start(&spec, &pg->least.child, &err) != HA_OK) {
+    if (env == NULL || pg_child_start(&spec, &pg->controldata, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_WARN, "replay_held", "%s", err.text);
     }
     free(env);
@@ -296,13 +298,13 @@ look_at_control(struct postgres *pg)
 void
 pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t running[PG_LEAST_COUNT])
 {
-    struct pg_least *l = &pg->least;
+    struct pg_least *l = pg->least;
     const uint64_t now = uv_now(pg->config.loop);
 
     memcpy(l->running, running, sizeof l->running);
     if (!is_paused) {
         l->looked_ms = 0;
-    } else if (!pg->facts.is_held && l->child == NULL &&
+    } else if (!pg->facts.is_held && pg->controldata == NULL &&
                (l->looked_ms == 0 || now - l->looked_ms > LOOK_AGAIN_MS)) {
         l->looked_ms = now;
         look_at_control(pg);
@@ -343,6 +345,12 @@ pg_least_add_senders(const struct postgres *pg, struct pg_text *text)
 {
     pg_text_add(text,
                 "max_wal_senders = %lu\nmax_replication_slots = %lu\n",
-                enough(pg, pg->adopted.max_wal_senders),
-                enough(pg, pg->adopted.max_replication_slots));
+                enough(pg, pg->adopted->max_wal_senders),
+                enough(pg, pg->adopted->max_replication_slots));
+}
+
+void
+pg_least_init(struct postgres *pg)
+{
+    pg->least = pg_parts_new_state(pg, sizeof *pg->least);
 }

@@ -8,11 +8,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/datadir/pg_control.h"
-#include "agent/postgres/pg_limits.h"
 #include "base/err.h"
 
-struct pg_child;
 struct pg_text;
 struct postgres;
 
@@ -30,8 +29,7 @@ struct pg_least {
     bool has_retried;                 /* in this operation */
     size_t at;                        /* of the setting that is asked for */
     pg_least_fn done;
-    struct pg_child *child; /* pg_controldata beside a running server */
-    uint64_t looked_ms;     /* at it, in this pause of the replay */
+    uint64_t looked_ms; /* at it, in this pause of the replay */
 };
 
 /* A start begins. True when the settings must be asked for first. */
@@ -53,5 +51,7 @@ size_t pg_least_index(const char *name);
 
 /* Adds max_wal_senders and max_replication_slots: as the data had them, or enough for a cluster. */
 void pg_least_add_senders(const struct postgres *pg, struct pg_text *text);
+
+void pg_least_init(struct postgres *pg);
 
 #endif

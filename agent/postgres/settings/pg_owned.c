@@ -12,12 +12,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_parts.h"
 #include "agent/postgres/datadir/pg_place.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_limits.h"
-#include "agent/postgres/pg_parts.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_settings.h"
@@ -252,7 +252,7 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
 int
 pg_owned_adapt(struct postgres *pg, const char *pgdata, struct err *err)
 {
-    const bool is_left = pg->owned.is_wrapped && strcmp(pgdata, pg->config.pgdata) == 0;
+    const bool is_left = pg->owned->is_wrapped && strcmp(pgdata, pg->config.pgdata) == 0;
     const int rc = is_left ? HA_OK : put_include(pg, pgdata, err);
 
     return rc == HA_OK ? pg_owned_scrub(pg, pgdata, err) : rc;
@@ -261,7 +261,7 @@ pg_owned_adapt(struct postgres *pg, const char *pgdata, struct err *err)
 int
 pg_owned_prepare(struct postgres *pg, struct err *err)
 {
-    struct pg_owned *o = &pg->owned;
+    struct pg_owned *o = pg->owned;
     char conf[PG_PATH_MAX + 32];
     char wrapper[PG_PATH_MAX + 32];
     struct pg_text text = {0};
@@ -331,10 +331,10 @@ pg_owned_care(struct postgres *pg)
     (void)snprintf(conf, sizeof conf, "%s/postgresql.conf", pg->config.pgdata);
     auto_conf_path(pg->config.pgdata, auto_conf, sizeof auto_conf);
     const struct pg_file_mark before[2] = {mark_of(conf), mark_of(auto_conf)};
-    if (is_same(&before[0], &pg->owned.judged[0]) && is_same(&before[1], &pg->owned.judged[1])) {
+    if (is_same(&before[0], &pg->owned->judged[0]) && is_same(&before[1], &pg->owned->judged[1])) {
         return;
     }
-    memcpy(pg->owned.judged, before, sizeof before); /* what is put there now is looked at again */
+    memcpy(pg->owned->judged, before, sizeof before); /* what is put there now is looked at again */
     if (before[0].ino == 0) {
         return; /* somebody is emptying the directory: a new file would make it look damaged */
     }
@@ -356,4 +356,10 @@ pg_owned_care(struct postgres *pg)
     if (!is_same(&before[0], &after[0]) || !is_same(&before[1], &after[1])) {
         pg_postmaster_reload(pg);
     }
+}
+
+void
+pg_owned_init(struct postgres *pg)
+{
+    pg->owned = pg_parts_new_state(pg, sizeof *pg->owned);
 }

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/common/pg_limits.h"
 #include "base/err.h"
 
 struct pg_user_conf;
@@ -51,5 +51,7 @@ void pg_owned_care(struct postgres *pg);
 
 /* Writes again all that makes the agent's settings count, and has the server read it. */
 void pg_owned_put_back(struct postgres *pg);
+
+void pg_owned_init(struct postgres *pg);
 
 #endif

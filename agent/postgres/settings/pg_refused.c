@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/sql/pg_text.h"
 
 #define AUTO_CONF "postgresql.auto.conf"
@@ -264,18 +264,12 @@ pg_refused_start(struct postgres *pg)
 void
 pg_refused_free(struct postgres *pg)
 {
-    if (pg->refused != NULL) {
-        free(pg->refused->started);
-        free(pg->refused->suspect);
-    }
-    free(pg->refused);
-    pg->refused = NULL;
+    free(pg->refused->started);
+    free(pg->refused->suspect);
 }
 
-int
-pg_refused_open(struct postgres *pg, struct err *err)
+void
+pg_refused_init(struct postgres *pg)
 {
-    pg->refused = calloc(1, sizeof *pg->refused);
-    return pg->refused != NULL ? HA_OK
-                               : err_set(err, HA_ENOMEM, "settings: %s", err_code_text(HA_ENOMEM));
+    pg->refused = pg_parts_new_state(pg, sizeof *pg->refused);
 }

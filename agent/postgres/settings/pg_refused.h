@@ -28,7 +28,7 @@ bool pg_refused_try_next(struct postgres *pg);
 void pg_refused_end(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_refused_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_refused_init(struct postgres *pg);
 void pg_refused_start(struct postgres *pg);
 void pg_refused_on_look(struct postgres *pg);
 void pg_refused_free(struct postgres *pg);

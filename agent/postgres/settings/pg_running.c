@@ -6,17 +6,19 @@
 #include <string.h>
 
 #include "agent/postgres/access/pg_tls.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/health/pg_watch.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_report.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
+#include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_syntax.h"
+#include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "fence/pulse_page.h"
 
@@ -29,7 +31,7 @@ struct pg_running {
     size_t len;
     uint64_t sum;
     struct pg_user_conf altered;  /* postgresql.auto.conf */
-    struct pg_file_mark marks[2]; /* pg->owned.judged, when that was read */
+    struct pg_file_mark marks[2]; /* pg->owned->judged, when that was read */
     bool has_other_libraries;     /* the next start would load other ones */
     uint64_t generation;          /* of pg->declared, when the facts were made */
     bool is_told;
@@ -68,7 +70,7 @@ read_list(struct postgres *pg)
 
     if (pg->look.beats == 0 || pg->look.settings_bytes == 0 ||
         (r->list != NULL && r->sum == pg->look.settings_sum) ||
-        (list = pg_watch_read_settings(pg)) == NULL) {
+        (list = pg->hooks.read_settings(pg)) == NULL) {
         return false;
     }
     free(r->list);
@@ -91,10 +93,10 @@ read_altered(struct postgres *pg)
     char path[PG_PATH_MAX + 32];
     char *text = NULL;
 
-    if (r->is_told && memcmp(r->marks, pg->owned.judged, sizeof r->marks) == 0) {
+    if (r->is_told && memcmp(r->marks, pg->owned->judged, sizeof r->marks) == 0) {
         return false;
     }
-    memcpy(r->marks, pg->owned.judged, sizeof r->marks);
+    memcpy(r->marks, pg->owned->judged, sizeof r->marks);
     (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", pg->config.pgdata);
     pg_user_conf_free(&r->altered);
     if (pg_file_read(path, &text, NULL) == HA_OK) {
@@ -111,7 +113,7 @@ configured_value(const struct postgres *pg, const char *name)
 {
     const char *altered = pg_user_conf_get(&pg->running->altered, name);
 
-    return altered != NULL ? altered : pg_user_conf_get(&pg->user_conf, name);
+    return altered != NULL ? altered : pg_user_conf_get(pg->user_conf, name);
 }
 
 static bool
@@ -139,12 +141,12 @@ is_pending(const struct postgres *pg, const struct pulse_entry *s)
         return pg->running->has_other_libraries;
     }
     if (strcmp(s->name, READS) == 0) {
-        configured = pg_user_conf_get(&pg->user_conf, READS);
+        configured = pg_user_conf_get(pg->user_conf, READS);
         return pg_user_conf_is_off(s->value) !=
                (configured == NULL || pg_user_conf_is_off(configured));
     }
-    if (least < PG_LEAST_COUNT && pg->least.raised[least] != 0) {
-        return configured == NULL || strtoul(configured, NULL, 0) != pg->least.raised[least];
+    if (least < PG_LEAST_COUNT && pg->least->raised[least] != 0) {
+        return configured == NULL || strtoul(configured, NULL, 0) != pg->least->raised[least];
     }
     return s->is_pending && !pg_user_conf_is_owned(s->name);
 }
@@ -159,7 +161,7 @@ is_lowered(const struct postgres *pg, const struct pulse_entry *s)
     if (least == PG_LEAST_COUNT) {
         return false;
     }
-    return configured == NULL ? pg->least.raised[least] != 0
+    return configured == NULL ? pg->least->raised[least] != 0
                               : strtoul(configured, NULL, 0) < strtoul(s->value, NULL, 10);
 }
 
@@ -171,7 +173,7 @@ has_read_all(const struct postgres *pg)
     if (pg->running->list == NULL) {
         return pg->look.beats == 0 || pg->look.settings_bytes == 0; /* nobody will ever tell */
     }
-    return (serial == NULL ? 0 : strtoull(serial, NULL, 10)) == pg->declared.serial;
+    return (serial == NULL ? 0 : strtoull(serial, NULL, 10)) == pg->declared->serial;
 }
 
 /* --- the facts --- */
@@ -198,7 +200,7 @@ is_unsafe(const struct pulse_entry *s)
 static void
 take_fault(const struct postgres *pg, struct pg_settings_facts *f)
 {
-    const struct pg_declared *d = &pg->declared;
+    const struct pg_declared *d = pg->declared;
     struct pulse_entry s;
 
     if (d->set_aside[0] != '\0') {
@@ -231,7 +233,7 @@ tell(struct postgres *pg)
 
     memset(&f, 0, sizeof f); /* with its padding: facts are compared as bytes */
     f.is_read = has_read_all(pg);
-    f.version = f.is_read ? pg->declared.version_in_force : pg->facts.settings.version;
+    f.version = f.is_read ? pg->declared->version_in_force : pg->facts.settings.version;
     r->is_unread_for_long = r->is_unread_for_long && !f.is_read;
     for (size_t at = 0; next_setting(r, &at, &s);) {
         if (is_pending(pg, &s)) {
@@ -244,7 +246,7 @@ tell(struct postgres *pg)
     if (f.pending[0] != '\0' && strcmp(f.pending, pg->facts.settings.pending) != 0) {
         pg_log(pg, LOG_LEVEL_INFO, "pending_restart", "a restart is needed for %s", f.pending);
     }
-    r->generation = pg->declared.generation;
+    r->generation = pg->declared->generation;
     r->is_told = true;
     report(pg, &f);
 }
@@ -280,7 +282,7 @@ pg_running_on_look(struct postgres *pg)
     struct pg_running *r = pg->running;
     const bool had_list = r->list != NULL;
     const bool has_new_list = read_list(pg);
-    const bool has_new_sources = read_altered(pg) || r->generation != pg->declared.generation;
+    const bool has_new_sources = read_altered(pg) || r->generation != pg->declared->generation;
 
     /* This reads files: not for each of the agent's own reloads. */
     if (has_new_sources || (has_new_list && !had_list)) {
@@ -304,14 +306,14 @@ source_of(const struct postgres *pg, const char *name, const struct pulse_entry 
                                           [PG_ORIGIN_ALL] = "declared",
                                           [PG_ORIGIN_ROLE] = "declared for this role",
                                           [PG_ORIGIN_MEMBER] = "declared for this node"};
-    const struct pg_user_setting *given = pg_user_conf_find(&pg->user_conf, name);
+    const struct pg_user_setting *given = pg_user_conf_find(pg->user_conf, name);
 
     if (pg_user_conf_get(&pg->running->altered, name) != NULL) {
         return "set on this node only";
     }
     if (!pg_user_conf_agree(
-            &pg->user_conf, &pg->declared.judged.accepted[pg->declared.is_primary], name) &&
-        pg->declared.set_aside[0] != '\0') {
+            pg->user_conf, &pg->declared->judged.accepted[pg->declared->is_primary], name) &&
+        pg->declared->set_aside[0] != '\0') {
         return "last start that worked";
     }
     if (given != NULL) {
@@ -351,13 +353,13 @@ pg_running_walk(const struct postgres *pg, pg_running_fn visit, void *data)
             visit_name(pg, s.name, &s, visit, data);
         }
     }
-    for (size_t i = 0; i < pg->user_conf.n + r->altered.n; i++) {
-        const bool is_altered = i >= pg->user_conf.n;
-        const char *name = is_altered ? r->altered.settings[i - pg->user_conf.n].name
-                                      : pg->user_conf.settings[i].name;
+    for (size_t i = 0; i < pg->user_conf->n + r->altered.n; i++) {
+        const bool is_altered = i >= pg->user_conf->n;
+        const char *name = is_altered ? r->altered.settings[i - pg->user_conf->n].name
+                                      : pg->user_conf->settings[i].name;
 
         if (running_value(r, name) == NULL &&
-            !(is_altered && pg_user_conf_get(&pg->user_conf, name) != NULL)) {
+            !(is_altered && pg_user_conf_get(pg->user_conf, name) != NULL)) {
             visit_name(pg, name, NULL, visit, data);
         }
     }
@@ -366,7 +368,7 @@ pg_running_walk(const struct postgres *pg, pg_running_fn visit, void *data)
 const char *
 pg_running_refusal(const struct postgres *pg)
 {
-    const struct pg_judged *j = &pg->declared.judged;
+    const struct pg_judged *j = &pg->declared->judged;
 
     return j->refused[0] != '\0' ? j->refusal.text : j->file_fault.text;
 }
@@ -383,10 +385,10 @@ pg_running_drop_adopted(struct postgres *pg, struct err *err)
     }
     pg_owned_care(pg);
     (void)read_altered(pg);
-    for (size_t i = 0; i < pg->user_conf.n; i++) {
-        const struct pg_user_setting *s = &pg->user_conf.settings[i];
+    for (size_t i = 0; i < pg->user_conf->n; i++) {
+        const struct pg_user_setting *s = &pg->user_conf->settings[i];
 
-        if (s->origin >= PG_ORIGIN_ALL && pg_user_conf_agree(&pg->user_conf, altered, s->name)) {
+        if (s->origin >= PG_ORIGIN_ALL && pg_user_conf_agree(pg->user_conf, altered, s->name)) {
             (void)pg_user_conf_put(&adopted, s);
         }
     }
@@ -419,18 +421,12 @@ pg_running_start(struct postgres *pg)
 void
 pg_running_free(struct postgres *pg)
 {
-    if (pg->running != NULL) {
-        free(pg->running->list);
-        pg_user_conf_free(&pg->running->altered);
-    }
-    free(pg->running);
-    pg->running = NULL;
+    free(pg->running->list);
+    pg_user_conf_free(&pg->running->altered);
 }
 
-int
-pg_running_open(struct postgres *pg, struct err *err)
+void
+pg_running_init(struct postgres *pg)
 {
-    pg->running = calloc(1, sizeof *pg->running);
-    return pg->running != NULL ? HA_OK
-                               : err_set(err, HA_ENOMEM, "settings: %s", err_code_text(HA_ENOMEM));
+    pg->running = pg_parts_new_state(pg, sizeof *pg->running);
 }

@@ -38,7 +38,7 @@ const char *pg_running_refusal(const struct postgres *pg);
 int pg_running_drop_adopted(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /* As a part: see pg_parts.h. pg_running_start() forgets the server before. */
-int pg_running_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_running_init(struct postgres *pg);
 void pg_running_start(struct postgres *pg);
 void pg_running_on_look(struct postgres *pg);
 void pg_running_free(struct postgres *pg);

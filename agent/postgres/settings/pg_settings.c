@@ -7,10 +7,12 @@
 #include <unistd.h>
 
 #include "agent/postgres/access/pg_passfile.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_parts.h"
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/replication/pg_conninfo.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_parts.h"
+#include "agent/postgres/settings/pg_adopt.h"
+#include "agent/postgres/settings/pg_conninfo.h"
+#include "agent/postgres/settings/pg_fallback.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
@@ -24,7 +26,7 @@
 bool
 pg_settings_has_failover_slots(const struct postgres *pg)
 {
-    const char *level = pg_user_conf_get(&pg->fallback.started, "wal_level");
+    const char *level = pg_user_conf_get(&pg->fallback->started, "wal_level");
 
     return pg->facts.version >= FAILOVER_SLOTS_SINCE && level != NULL &&
            strcasecmp(level, "logical") == 0;
@@ -95,7 +97,7 @@ static void
 add_connection_defaults(const struct postgres *pg, struct pg_text *text)
 {
     pg_text_add(text, "authentication_timeout = 5s\n");
-    if (pg->adopted.has_reserve || pg->adopted.max_connections < RESERVING_FROM) {
+    if (pg->adopted->has_reserve || pg->adopted->max_connections < RESERVING_FROM) {
         return;
     }
     pg_text_add(text, "superuser_reserved_connections = 8\n");
@@ -132,12 +134,12 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "wal_keep_size = 512MB\n"
                 "max_slot_wal_keep_size = %uMB\n"
                 "wal_sender_timeout = 10s\n",
-                pg->adopted.is_logical ? "logical" : "replica",
+                pg->adopted->is_logical ? "logical" : "replica",
                 slot_keep_mb(pg));
     add_connection_defaults(pg, &text);
     pg_least_add_senders(pg, &text);
     pg_parts_add_defaults(pg, &text);
-    pg_user_conf_write(&pg->user_conf, "shared_preload_libraries", &text);
+    pg_user_conf_write(pg->user_conf, "shared_preload_libraries", &text);
     pg_text_add(&text,
                 "hot_standby = on\n"
                 "wal_log_hints = on\n"

@@ -15,13 +15,6 @@
 
 struct postgres;
 
-struct pg_settings {
-    char follow[HA_ADDRESS_MAX]; /* whom the file names as the upstream; "" = nobody */
-    unsigned slot_keep_mb;       /* default of max_slot_wal_keep_size; 0 = not looked */
-    uint32_t delay_ms;           /* of the tag `delay`; 0 = none */
-    bool is_aside;               /* it is tagged `delay` or `upstream` */
-};
-
 /* From the next time that they are written. */
 void pg_settings_follow(struct postgres *pg, const char *upstream);
 void pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);

@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/settings/pg_judge.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_syntax.h"

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "agent/postgres/access/pg_passfile.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/datadir/pg_dirs.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/replication/pg_slot_name.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/wal/pg_wal.h"
 
@@ -343,10 +343,8 @@ pg_site_set(struct postgres *pg, const struct site_wish *wish)
 int
 pg_site_open(struct postgres *pg, struct err *err)
 {
-    pg->site = calloc(1, sizeof *pg->site);
-    if (pg->site == NULL) {
-        return err_set(err, HA_ENOMEM, "other site: %s", err_code_text(HA_ENOMEM));
-    }
+    (void)err;
+    pg->site = pg_parts_new_state(pg, sizeof *pg->site);
     (void)uv_timer_init(pg->config.loop, &pg->site->timer);
     pg->site->timer.data = pg;
     return HA_OK;
@@ -357,11 +355,4 @@ pg_site_close(struct postgres *pg)
 {
     hang_up(pg->site);
     pg_close_handle(pg, (uv_handle_t *)&pg->site->timer);
-}
-
-void
-pg_site_free(struct postgres *pg)
-{
-    free(pg->site);
-    pg->site = NULL;
 }

@@ -23,6 +23,5 @@ bool pg_site_has_only_archive(const struct postgres *pg);
 /* As a part: see pg_parts.h. */
 int pg_site_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_site_close(struct postgres *pg);
-void pg_site_free(struct postgres *pg);
 
 #endif

@@ -5,9 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/datadir/pg_data.h"
-#include "agent/postgres/pg_state.h"
 #include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/settings/pg_adopt.h"
+#include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/upgrade/upgrade_dirs.h"
 #include "base/require.h"
@@ -220,7 +223,7 @@ start_program(struct postgres *pg, struct err *err)
                                 c->run_dir,
                                 port,
                                 others + strspn(others, ", "),
-                                pg->owned.config_option,
+                                pg->owned->config_option,
                                 NULL};
     const int rc = spawn(pg, argv, err);
 
@@ -291,10 +294,7 @@ pg_upgrade_report(const struct postgres *pg, uint64_t *number)
 int
 pg_upgrade_open(struct postgres *pg, struct err *err)
 {
-    pg->upgrade = calloc(1, sizeof *pg->upgrade);
-    if (pg->upgrade == NULL) {
-        return err_set(err, HA_ENOMEM, "upgrade: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->upgrade = pg_parts_new_state(pg, sizeof *pg->upgrade);
     return upgrade_dirs_read(pg, &pg->upgrade->facts.disk, err);
 }
 
@@ -306,10 +306,4 @@ pg_upgrade_close(struct postgres *pg)
         pg_close_hold(pg);
         pg_child_kill(pg->upgrade->child);
     }
-}
-
-void
-pg_upgrade_free(struct postgres *pg)
-{
-    free(pg->upgrade);
 }

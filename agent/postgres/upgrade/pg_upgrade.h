@@ -16,7 +16,6 @@ struct postgres;
 /* Fails where the stage on disk cannot be read. */
 int pg_upgrade_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_upgrade_close(struct postgres *pg);
-void pg_upgrade_free(struct postgres *pg);
 
 /* As it was read at the start, or after the last job. */
 struct upgrade_disk pg_upgrade_disk(const struct postgres *pg);

@@ -6,9 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/datadir/pg_control.h"
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/sql/pg_text.h"
 
 #define STAGE_FILE "stage"
 #define KEPT "kept"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_close.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_close.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/wal/pg_mile_files.h"
 #include "base/require.h"
@@ -71,10 +71,8 @@ pg_mile_begin(struct postgres *pg, const struct mile_job *job)
 int
 pg_mile_open(struct postgres *pg, struct err *err)
 {
-    pg->mile = calloc(1, sizeof *pg->mile);
-    if (pg->mile == NULL) {
-        return err_set(err, HA_ENOMEM, "last mile: %s", err_code_text(HA_ENOMEM));
-    }
+    (void)err;
+    pg->mile = pg_parts_new_state(pg, sizeof *pg->mile);
     pg->mile->request.data = pg;
     return HA_OK;
 }
@@ -86,11 +84,4 @@ pg_mile_close(struct postgres *pg)
     if (pg->mile->is_running) {
         pg_close_hold(pg); /* until the pool gives the job back */
     }
-}
-
-void
-pg_mile_free(struct postgres *pg)
-{
-    free(pg->mile);
-    pg->mile = NULL;
 }

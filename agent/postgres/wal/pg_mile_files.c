@@ -9,8 +9,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_limits.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/wal/pg_wal.h"
 #include "agent/postgres/wal/pg_wal_end.h"
 #include "base/require.h"

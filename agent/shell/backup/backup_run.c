@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include "agent/postgres/backup/pg_backup.h"
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/bootstrap/pg_diverged.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
-#include "agent/postgres/wal/pg_diverged.h"
 #include "base/lsn.h"
 #include "trust/secrets/key.h"
 #include "trust/secrets/secret_derive.h"

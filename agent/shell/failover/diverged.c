@@ -6,7 +6,7 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
-#include "agent/postgres/wal/pg_diverged.h"
+#include "agent/postgres/bootstrap/pg_diverged.h"
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"

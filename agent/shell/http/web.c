@@ -16,7 +16,7 @@
 #include "agent/log/log.h"
 #include "agent/log/log_recent.h"
 #include "agent/net/http/liveness.h"
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "agent/postgres/backup/pg_archive_marks.h"
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_file.h"
 
 #define MB (UINT64_C(1) << 20)
 #define SEGMENT(timeline, number) "0000000" #timeline "000000000000000" #number

@@ -16,8 +16,8 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/wal/pg_fork.h"
 #include "agent/postgres/wal/pg_wal_end.h"
 #include "tests/lib/wal_writer.h"

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/bootstrap/pg_initdb_args.h"
+#include "agent/postgres/settings/pg_initdb_args.h"
 
 static void
 words_are_cut_as_a_shell_cuts_them(void **state)

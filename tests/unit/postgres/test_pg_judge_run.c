@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/pg_state.h"
-#include "agent/postgres/settings/pg_judge_run.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/process/pg_judge_run.h"
 
 #define SHORT_MS 300
 #define PATIENCE_MS 20000

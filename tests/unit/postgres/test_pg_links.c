@@ -16,11 +16,11 @@
 #include <cmocka.h>
 
 #include "agent/postgres/backup/pg_archive_marks.h"
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
 #include "agent/postgres/health/pg_probe_host.h"
-#include "agent/postgres/pg_state.h"
 
 #define USER 54321
 

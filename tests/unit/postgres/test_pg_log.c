@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/log/pg_log.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_log.h"
 
 #define REASON "[38] FATAL:  could not locate a valid checkpoint record"
 
@@ -24,6 +24,14 @@ count(void *data, int level, const char *event, const char *text)
     ++*(unsigned *)data;
 }
 
+static bool
+has_no_setting(const struct postgres *pg, const char *name)
+{
+    (void)pg;
+    (void)name;
+    return false;
+}
+
 static void
 clients_that_come_too_early_are_logged_and_are_no_reason(void **state)
 {
@@ -32,6 +40,7 @@ clients_that_come_too_early_are_logged_and_are_no_reason(void **state)
     char tail[PG_TEXT_MAX];
 
     (void)state;
+    pg.hooks.has_setting = has_no_setting;
     pg.config.callbacks.on_log = count;
     pg.config.callbacks.data = &n_logged;
     pg_log_forward(&pg, REASON);

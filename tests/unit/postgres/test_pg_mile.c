@@ -16,7 +16,7 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/wal/pg_mile_files.h"
 #include "agent/postgres/wal/pg_wal_end.h"
 #include "tests/lib/wal_writer.h"

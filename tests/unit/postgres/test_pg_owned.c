@@ -15,8 +15,10 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/datadir/pg_file.h"
-#include "agent/postgres/pg_state.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/settings/pg_adopt.h"
+#include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_owned.h"
 
 static char pgdata[] = "/tmp/hawser-owned-XXXXXX";
@@ -39,6 +41,9 @@ set_up(void **state)
     pg.config.uid = geteuid();
     pg.config.gid = getegid();
     pg.config.callbacks.on_log = on_log;
+    pg_adopt_init(&pg);
+    pg_declared_init(&pg);
+    pg_owned_init(&pg);
     return mkdtemp(pgdata) == NULL;
 }
 
@@ -46,6 +51,7 @@ static int
 tear_down(void **state)
 {
     (void)state;
+    pg_parts_free(&pg);
     pg_file_remove_tree(pgdata);
     return 0;
 }

@@ -15,12 +15,12 @@
 
 #include <cmocka.h>
 
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/datadir/pg_control.h"
-#include "agent/postgres/datadir/pg_file.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_room.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
-#include "agent/postgres/pg_state.h"
 
 #define CATALOG 202209061
 

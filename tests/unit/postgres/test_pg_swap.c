@@ -17,11 +17,12 @@
 
 #include <cmocka.h>
 
-#include "agent/postgres/datadir/pg_file.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap.h"
+#include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
-#include "agent/postgres/pg_state.h"
 
 static char root[] = "/tmp/hawser-swap-XXXXXX";
 static char pgdata[64];
@@ -157,6 +158,7 @@ set_up(void **state)
     pg.op.type = PG_OP_NONE;
     pg.config.callbacks.on_facts = on_facts;
     pg_report_open(&pg);
+    pg_swap_old_init(&pg);
     make_dir("data");
     put("data/PG_VERSION", "15\n");
     return 0;
@@ -169,6 +171,7 @@ tear_down(void **state)
     stuck = NULL;
     uv_walk(&loop, close_handle, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
+    pg_parts_free(&pg);
     pg_file_remove_tree(root);
     return uv_loop_close(&loop);
 }

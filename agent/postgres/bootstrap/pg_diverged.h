@@ -1,0 +1,39 @@
+/*
+ * pg_diverged.h - commits that the cluster's history lacks are kept before their data are replaced.
+ *
+ * habackup counts and saves them, as PostgreSQL's user; tools/habackup/cases.h has the files.
+ *
+ * Blocks for a small file of each case.
+ */
+#ifndef HA_POSTGRES_PG_DIVERGED_H
+#define HA_POSTGRES_PG_DIVERGED_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "agent/postgres/common/pg_limits.h"
+#include "base/err.h"
+
+#define PG_DIVERGED_DIR "diverged" /* in HA_STATE_DIR */
+
+struct pg_answer;
+struct postgres;
+
+/* Before a rewind or a copy: the data were a primary's on a timeline of another member. */
+void pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_hand);
+
+/*
+ * A step of a rewind or a copy, with the source's answer to IDENTIFY_SYSTEM. `done` runs when the
+ * data may be replaced; otherwise the operation ends with HA_EREFUSED.
+ */
+void pg_diverged_keep(struct postgres *pg,
+                      const struct pg_answer *identity,
+                      void (*done)(struct postgres *pg));
+
+/* The summaries of all cases, as an array to be released. Brings the facts up to date. */
+json_t *pg_diverged_list(struct postgres *pg);
+
+void pg_diverged_init(struct postgres *pg);
+
+#endif

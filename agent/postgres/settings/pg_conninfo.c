@@ -1,0 +1,48 @@
+#include "agent/postgres/settings/pg_conninfo.h"
+
+#include <string.h>
+
+#include "agent/postgres/access/pg_tls.h"
+#include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_slot_name.h"
+#include "agent/postgres/sql/pg_text.h"
+
+bool
+pg_conninfo_is_of_other_site(const struct postgres *pg)
+{
+    for (size_t i = 0; i < pg->config.n_other_site; i++) {
+        if (strcmp(pg->config.other_site[i], pg->settings.follow) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void
+pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_text *text)
+{
+    struct pg_text info = {0};
+    char name[PG_SLOT_NAME_MAX];
+
+    pg_slot_name(pg->config.self, name);
+    pg_text_add(&info, "host=");
+    pg_text_add_conninfo(&info, pg->settings.follow);
+    pg_text_add(&info, " port=%u user=", (unsigned)pg->config.port);
+    pg_text_add_conninfo(&info, pg->config.replication_user);
+    pg_text_add(&info, " passfile=");
+    pg_text_add_conninfo(&info, pg->paths.follow_passfile);
+    pg_text_add(&info,
+                " application_name=%s connect_timeout=3 keepalives=1 keepalives_idle=2"
+                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=5000%s",
+                name,
+                /* For the worker that copies failover slots; the WAL receiver needs none. */
+                has_failover_slots ? " dbname=postgres" : "");
+    pg_tls_add_conninfo(pg, &info);
+    text->has_failed |= info.has_failed;
+    pg_text_add(text, "primary_conninfo = ");
+    pg_text_add_conf(text, info.data == NULL ? "" : info.data);
+    pg_text_add(text,
+                "\nprimary_slot_name = '%s'\n",
+                pg_conninfo_is_of_other_site(pg) ? PG_SITE_SLOT : name);
+    pg_text_free(&info);
+}
