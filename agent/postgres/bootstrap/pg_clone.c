@@ -95,6 +95,7 @@ copy_install(struct postgres *pg, struct err *err)
     uint64_t sysid = 0;
     int rc = pg_control_read_sysid(clone->data, &sysid, err);
 
+    REQUIRE(pg_diverged_is_kept(pg), "diverged commits are kept before a copy takes their place");
     if (rc == HA_OK && sysid != clone->source_sysid) {
         rc = err_set(
             err, HA_ECORRUPT, "the base backup has another system identifier than its source");
@@ -252,6 +253,7 @@ begin_copy(struct postgres *pg)
     const struct pg_clone *clone = pg->clone;
     struct err err = {0};
 
+    REQUIRE(strcmp(clone->data, pg->config.pgdata) != 0, "a copy is made in a side directory");
     if (pg_backup_may_clone(pg) && clone->n_maps == 0 && clone->wal[0] == '\0') {
         pg_backup_clone(pg, clone->data, &clone->goal, on_restored);
     } else if (copy_begin(pg, &err) != HA_OK) {
@@ -440,6 +442,7 @@ on_sizes(void *data, const struct pg_answer *answer)
     const bool is_known = take_sizes(pg, answer, &need);
     const bool wants_trial = !pg->clone->is_tried && pg->facts.version >= BLACKHOLE_SINCE;
 
+    REQUIRE(pg_diverged_is_kept(pg), "diverged commits are kept before data make room");
     if (!is_known) {
         pg_log(pg,
                LOG_LEVEL_WARN,

@@ -31,6 +31,7 @@ struct pg_diverged {
     bool was_started_by_hand;
     char said[HA_ERR_TEXT_MAX];
     void (*done)(struct postgres *pg);
+    uint64_t kept_for_ms; /* when the operation began that has kept all there was to keep */
 };
 
 static void
@@ -128,6 +129,7 @@ on_kept(struct postgres *pg, int status)
         return;
     }
     pg_log(pg, LOG_LEVEL_INFO, "diverged", "%s", pg->diverged->said);
+    pg->diverged->kept_for_ms = pg->op.began_ms;
     pg->diverged->done(pg);
 }
 
@@ -205,6 +207,7 @@ pg_diverged_keep(struct postgres *pg,
 
     pg_slots_before_replacing(pg);
     if (pg->config.diverged == PG_DIVERGED_OFF || pg_side_is_empty(pg->config.pgdata)) {
+        d->kept_for_ms = pg->op.began_ms;
         pg_op_step_after(pg, 0, done);
         return;
     }
@@ -222,6 +225,12 @@ pg_diverged_keep(struct postgres *pg,
         HA_OK) {
         pg_op_finish_err(pg, &err);
     }
+}
+
+bool
+pg_diverged_is_kept(const struct postgres *pg)
+{
+    return pg->diverged->kept_for_ms == pg->op.began_ms;
 }
 
 void

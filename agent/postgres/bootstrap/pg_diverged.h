@@ -34,6 +34,9 @@ void pg_diverged_keep(struct postgres *pg,
 /* The summaries of all cases, as an array to be released. Brings the facts up to date. */
 json_t *pg_diverged_list(struct postgres *pg);
 
+/* pg_diverged_keep() has ended well in the operation under way. */
+bool pg_diverged_is_kept(const struct postgres *pg);
+
 void pg_diverged_init(struct postgres *pg);
 
 #endif

@@ -155,6 +155,7 @@ rewind_run(struct postgres *pg,
     size_t n = 3;
     int rc;
 
+    REQUIRE(pg->postmaster.child == NULL, "no server runs on data that are rewound");
     (void)snprintf(program, sizeof program, "%s/pg_rewind", pg->paths.bin_dir);
     pg_text_add(&source, "--source-server=");
     pg_source_conninfo(pg, "postgres", &source);
@@ -183,6 +184,7 @@ begin_rewind(struct postgres *pg)
     struct err err = {0};
 
     pg_side_old_data(pg, data);
+    REQUIRE(strcmp(data, pg->config.pgdata) != 0, "data are rewound where nobody can start them");
     pg_dirs_remove_unwritable(pg, data);
     if (rewind_run(pg, data, false, on_rewound, &err) != HA_OK) {
         pg_op_finish_err(pg, &err);
@@ -271,6 +273,7 @@ recover_and_try(struct postgres *pg)
 {
     struct err err = {0};
 
+    REQUIRE(pg_diverged_is_kept(pg), "diverged commits are kept before crash recovery or a rewind");
     if (pg->facts.is_shut_down) {
         try_run(pg);
     } else if (recover(pg, &err) != HA_OK) {

@@ -25,6 +25,7 @@ move_in(struct postgres *pg, bool is_inside, const char *from, struct err *err)
     if (access(from, F_OK) != 0) {
         return HA_OK; /* done before a crash */
     }
+    REQUIRE(pg->postmaster.child == NULL, "no server runs while data take PGDATA's place");
     pg_log(pg, LOG_LEVEL_INFO, "swap", "moving %s to %s", from, pgdata);
     if (is_inside) {
         if ((geteuid() == 0 && lchown(pgdata, pg->config.uid, pg->config.gid) != 0) ||
@@ -148,6 +149,7 @@ pg_swap_aside_done(struct postgres *pg, struct err *err)
     struct pg_side_paths p;
     int rc;
 
+    REQUIRE(pg->tool.child == NULL, "pg_rewind has ended before its data count as rewound");
     pg_side_paths(pg, &p);
     rc = pg_side_take_out_sources(p.old_data, err);
     if (rc == HA_OK) {
@@ -260,6 +262,7 @@ pg_swap_mark_whole(struct postgres *pg, struct err *err)
     struct pg_side_paths p;
     int rc;
 
+    REQUIRE(pg->postmaster.child == NULL && pg->tool.child == NULL, "nothing writes whole data");
     pg_side_paths(pg, &p);
     rc = pg_side_take_out_sources(p.fresh_data, err);
     if (rc == HA_OK) {

@@ -79,11 +79,22 @@ release_tablespaces(const struct removal *r, const char *data)
     pg_tblspc_release(r->pg, data, live, n);
 }
 
+/* Side directories and their data have PGDATA's path with more behind it. */
+static bool
+is_side_path(const struct removal *r, const char *path)
+{
+    const size_t len = strlen(r->pgdata);
+
+    return strncmp(path, r->pgdata, len) == 0 &&
+           (path[len] == '.' || strncmp(path + len, "/.hawser.", strlen("/.hawser.")) == 0);
+}
+
 static void
 remove_side(struct removal *r, const char *side)
 {
     char data[PG_PATH_MAX + 64];
 
+    REQUIRE(is_side_path(r, side), "only a side directory is removed, never PGDATA");
     pg_side_data_in(side, data);
     release_tablespaces(r, data);
     release_tablespaces(r, side); /* of a copy that was cut short: pg_tblspc_note() */
@@ -352,6 +363,7 @@ olds_work(uv_work_t *work)
     r->pg->room->is_useless = !would_fit(r);
     for (unsigned i = OLDS_MAX + 1; i-- > 0 && !r->pg->room->is_useless;) {
         if (numbered_data(r, i, path) && makes_room(r, path)) {
+            REQUIRE(is_side_path(r, path), "only data that were moved aside make room");
             note_wal_place(r, i, path);
             release_tablespaces(r, path);
             pg_file_remove_tree(path);
@@ -407,6 +419,7 @@ pg_swap_make_room(struct postgres *pg,
     const struct pg_room_disk *disk = pg_room_lacks(need);
     struct removal *r;
 
+    REQUIRE(pg->postmaster.child == NULL, "no server runs on data that may have to make room");
     if (disk == NULL) {
         pg_op_step_after(pg, 0, done);
         return HA_OK;

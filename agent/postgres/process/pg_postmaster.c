@@ -168,6 +168,7 @@ pg_postmaster_remove_stale_pid_file(struct postgres *pg)
     char *text = NULL;
     pid_t pid = 0;
 
+    REQUIRE(pg->postmaster.child == NULL, "the file is not that of the agent's own server");
     if (c->n_inherit_fds == 0) {
         return;
     }

@@ -137,6 +137,7 @@ pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known)
     char path[PATH_MAX_HERE];
     uint32_t t = timeline;
 
+    REQUIRE(pg->postmaster.child == NULL, "no server follows a timeline that is forgotten");
     do {
         history_path(pg->config.pgdata, ++t, path);
     } while (access(path, F_OK) == 0);
