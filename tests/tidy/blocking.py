@@ -26,7 +26,7 @@ AUDIT = {
         postgres/process/pg_child.c getgrouplist getpwuid
         postgres/server/pg_find.c getpwuid pg_judge_ask
         postgres/settings/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
-        postgres/process/pg_judge_run.c fork pg_judge_ask pg_judge_run
+        postgres/process/pg_judge_run.c program_run pg_judge_ask pg_judge_run
         postgres/wal/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
         postgres/health/pg_probe_host.c opendir posix_fallocate statvfs
         postgres/datadir/pg_room.c nftw
@@ -43,7 +43,7 @@ AUDIT = {
         shell/own_dir.c opendir""",
     "helpers, whose callers are listed": """
         postgres/common/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
-        postgres/common/pg_file.c pg_file_write_standby_signal""",
+        postgres/common/pg_file.c pg_file_write_standby_signal small_file_replace""",
     "on the loop while no server runs: small files that must be durable before the next step": """
         postgres/backup/pg_backup.c pg_file_write
         postgres/bootstrap/pg_clone.c pg_file_write_standby_signal
@@ -55,7 +55,7 @@ AUDIT = {
         postgres/datadir/pg_room.c statvfs
         postgres/server/pg_server.c pg_file_write_standby_signal
         postgres/settings/pg_settings.c statvfs
-        postgres/datadir/pg_side.c fsync pg_file_write pg_side_sync
+        postgres/datadir/pg_side.c small_file_sync pg_file_write pg_side_sync
         postgres/datadir/pg_swap.c pg_side_sync""",
     "on the loop of a standby, after its stream broke at a fork: up to a segment": """
         postgres/wal/pg_fork.c fdatasync""",
@@ -70,7 +70,7 @@ AUDIT = {
         postgres/datadir/pg_tblspc.c opendir pg_file_remove_tree""",
     "on the loop: no disk; the agent is small, and the child is not waited for": """
         postgres/process/pg_child.c fork
-        postgres/process/pg_proc.c opendir""",
+        postgres/process/pg_proc.c opendir proc_list_all""",
     "on the loop at a promotion and at a clean stop; the pool keeps the directory in the cache": """
         postgres/backup/pg_archive_marks.c fdopendir""",
     "on the loop of a holder, once for each stage of a major upgrade: a known gap": """

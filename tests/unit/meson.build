@@ -93,7 +93,6 @@ unit_tests = {
   'postgres/pg_control': [pg_dep, golden_dep],
   'postgres/pg_fork': [pg_dep, wal_writer_dep],
   'postgres/pg_initdb_args': [pg_dep],
-  'postgres/pg_judge_run': [pg_dep],
   'postgres/pg_links': [pg_dep],
   'postgres/pg_log': [pg_dep],
   'postgres/pg_many': [pg_dep],

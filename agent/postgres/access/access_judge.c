@@ -49,7 +49,7 @@ run(const struct postgres *pg, const char *dir, const char *script, char said[SA
     const char *const argv[] = {"/bin/sh", "-c", script, dir, pg->paths.bin_dir, NULL};
     const unsigned limit_ms = script == MAKE ? MAKE_LIMIT_MS : PG_JUDGE_LIMIT_MS;
 
-    return pg_judge_run(pg, argv, PG_JUDGE_NO_INPUT, limit_ms, said, SAID_MAX);
+    return pg_judge_run(pg, argv, PROGRAM_NO_INPUT, limit_ms, said, SAID_MAX);
 }
 
 /* What follows MARK in the answer, or NULL. */

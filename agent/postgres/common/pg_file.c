@@ -14,6 +14,7 @@
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "base/require.h"
+#include "base/system/small_file.h"
 #include "base/system/span.h"
 
 #define TREE_DEPTH_MAX 64
@@ -107,26 +108,13 @@ static bool
 replace_at(
     struct owner owner, int dir, const char *name, const struct pg_text *text, bool is_synced)
 {
-    char temp[NAME_MAX + 8];
+    const struct small_file file = {.data = text->data,
+                                    .len = text->len,
+                                    .uid = owner.uid,
+                                    .gid = owner.gid,
+                                    .is_synced = is_synced};
 
-    (void)snprintf(temp, sizeof temp, "%s.tmp", name);
-    (void)unlinkat(dir, temp, 0);
-    const int fd = openat(dir, temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-
-    if (fd < 0) {
-        return false;
-    }
-    const bool is_done = (geteuid() != 0 || fchown(fd, owner.uid, owner.gid) == 0) &&
-                         write_all(fd, text->data == NULL ? "" : text->data, text->len) &&
-                         (!is_synced || fsync(fd) == 0) && renameat(dir, temp, dir, name) == 0;
-    const int why = errno;
-
-    (void)close(fd);
-    if (!is_done) {
-        (void)unlinkat(dir, temp, 0);
-    }
-    errno = why;
-    return is_done && (!is_synced || fsync(dir) == 0);
+    return small_file_replace(dir, name, &file);
 }
 
 static int
@@ -201,8 +189,6 @@ pg_file_read(const char *path, char **out, struct err *err)
 {
     const int64_t begun = span_begin();
     char *data = malloc(READ_MAX + 1);
-    size_t len = 0;
-    ssize_t n = 1;
     const int fd = open_to_read(path);
 
     if (fd < 0 || data == NULL) {
@@ -214,14 +200,10 @@ pg_file_read(const char *path, char **out, struct err *err)
         free(data);
         return err_set(err, rc, "%s: %s", path, strerror(errno));
     }
-    while (n > 0 && len < READ_MAX) {
-        n = read(fd, data + len, READ_MAX - len);
-        len += n > 0 ? (size_t)n : 0;
-    }
-    (void)close(fd);
+    const ssize_t len = small_file_read_fd(fd, data, READ_MAX + 1);
+
     span_end(begun, "reading %s", path);
-    data[len] = '\0';
-    if (n != 0) {
+    if (len < 0 || (size_t)len == READ_MAX) {
         free(data);
         return err_set(err, HA_EIO, "%s: cannot be read, or is too long", path);
     }

@@ -10,6 +10,7 @@
 
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/crc32c.h"
+#include "base/number.h"
 #include "base/system/span.h"
 
 #define VALUE_MAX 128
@@ -36,19 +37,6 @@ value_of(const char *text, const char *label, char out[VALUE_MAX])
         text = text == NULL ? NULL : text + 1;
     }
     return false;
-}
-
-static bool
-number_parse(const char *text, uint64_t max, uint64_t *out)
-{
-    char *end;
-
-    if (*text < '0' || *text > '9') {
-        return false;
-    }
-    errno = 0;
-    *out = strtoull(text, &end, 10);
-    return errno == 0 && *end == '\0' && *out <= max;
 }
 
 static int

@@ -16,6 +16,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/system/small_file.h"
 #include "base/system/span.h"
 
 #define INSIDE_PREFIX ".hawser."
@@ -182,12 +183,8 @@ int
 pg_side_sync(const char *path, struct err *err)
 {
     const int64_t begun = span_begin();
-    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const int rc = fd < 0 || fsync(fd) != 0 ? pg_side_fail(err, "fsync", path) : HA_OK;
+    const int rc = small_file_sync(path) ? HA_OK : pg_side_fail(err, "fsync", path);
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
     span_end(begun, "syncing %s", path);
     return rc;
 }

@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "agent/postgres/common/pg_file.h"
+#include "base/system/proc.h"
+#include "base/system/small_file.h"
 
 #define PATH_BYTES (1024 + 64)
 #define FULL_BYTES (1U << 20)
@@ -166,25 +168,10 @@ keep_ballast(struct pg_probe_job *job)
 static char
 state_of(pid_t pid)
 {
-    char path[64];
-    char text[512];
-    const char *end;
-    ssize_t len;
-    int fd;
+    struct proc_stat process;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return 0;
-    }
-    len = read(fd, text, sizeof text - 1);
-    (void)close(fd);
-    if (len <= 0) {
-        return 0;
-    }
-    text[len] = '\0';
-    end = strrchr(text, ')'); /* the name before it may hold anything */
-    return end != NULL && end[1] == ' ' ? end[2] : 0;
+    (void)proc_stat_read(pid, &process);
+    return process.state;
 }
 
 /* How often it went to sleep by itself: a process that waits once and for ever has one count. */
@@ -192,24 +179,11 @@ static uint64_t
 switches_of(pid_t pid)
 {
     static const char KEY[] = "\nvoluntary_ctxt_switches:";
-    char path[64];
     char text[4096];
-    const char *at;
-    ssize_t len;
-    int fd;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return 0;
-    }
-    len = read(fd, text, sizeof text - 1);
-    (void)close(fd);
-    if (len <= 0) {
-        return 0;
-    }
-    text[len] = '\0';
-    at = strstr(text, KEY);
+    (void)small_file_read(text, sizeof text, "/proc/%d/status", (int)pid);
+    const char *at = strstr(text, KEY);
+
     return at == NULL ? 0 : strtoull(at + sizeof KEY - 1, NULL, 10);
 }
 
@@ -263,23 +237,16 @@ weigh(struct pg_probe_job *job, pid_t pid, char state)
 static size_t
 list_children(pid_t parent, size_t skip, pid_t *out, size_t max)
 {
-    char path[80];
+    struct proc_list children = proc_list_children(parent);
     size_t n = 0;
-    FILE *file;
-    int pid;
+    pid_t pid;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)parent, (int)parent);
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return 0;
-    }
-    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
-    for (size_t i = 0; n < max && fscanf(file, "%d", &pid) == 1; i++) {
+    for (size_t i = 0; n < max && (pid = proc_list_next(&children)) != 0; i++) {
         if (i >= skip) {
-            out[n++] = (pid_t)pid;
+            out[n++] = pid;
         }
     }
-    (void)fclose(file);
+    proc_list_close(&children);
     return n;
 }
 

@@ -1,91 +1,12 @@
 #include "agent/postgres/process/pg_judge_run.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <grp.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/process/pg_child.h"
 #include "base/require.h"
 
-#define NS_PER_MS 1000000
-#define LOOK_MS 100 /* for the program's end, while a child of it keeps the pipe open */
-
 /* --- a program --- */
-
-/* Between fork and exec: async-signal-safe calls only. */
-static _Noreturn void
-exec_asked(
-    const struct postgres *pg, const char *const argv[], int input, int out, char *const env[])
-{
-    /* Quoted from execve(2): argv and envp are not modified, their types are historical. */
-    union {
-        const char *const *in;
-        char *const *out;
-    } words = {.in = argv};
-    const int in = input == PG_JUDGE_NO_INPUT ? open("/dev/null", O_RDONLY | O_CLOEXEC) : input;
-
-    if (setpgid(0, 0) != 0 || in < 0 || dup2(in, STDIN_FILENO) < 0 ||
-        dup2(out, STDOUT_FILENO) < 0 || dup2(out, STDERR_FILENO) < 0) {
-        _exit(127);
-    }
-    if (geteuid() == 0 &&
-        (setgroups(0, NULL) != 0 || setgid(pg->config.gid) != 0 || setuid(pg->config.uid) != 0)) {
-        _exit(127);
-    }
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* after setuid(), which clears it */
-    (void)execve(words.out[0], words.out, env);
-    _exit(127);
-}
-
-/* It is not reaped, so that its number still names its process group. */
-static bool
-has_ended(pid_t pid)
-{
-    siginfo_t info = {0};
-
-    return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
-}
-
-/* Until the program has ended or the time is up. What has no room in `said` is read all the same,
- * because a program that cannot write does not end. */
-static void
-read_to_end(pid_t pid, int fd, unsigned limit_ms, char *said, size_t size)
-{
-    const uint64_t until_ns = uv_hrtime() + (uint64_t)limit_ms * NS_PER_MS;
-    struct pollfd readable = {.fd = fd, .events = POLLIN};
-    char rest[256];
-    size_t len = 0;
-
-    while (uv_hrtime() < until_ns) {
-        const bool is_over = has_ended(pid);
-        const bool has_room = len + 1 < size;
-        /* A program ends a moment after its pipe. poll() ignores a negative descriptor. */
-        const int wait_ms = readable.fd < 0 ? 1 : LOOK_MS;
-        const int ready = poll(&readable, 1, is_over ? 0 : wait_ms);
-
-        if (ready == 0 && is_over) {
-            return;
-        }
-        if (ready <= 0) {
-            continue;
-        }
-        const ssize_t n =
-            read(fd, has_room ? said + len : rest, has_room ? size - 1 - len : sizeof rest);
-
-        if (n == 0 || (n < 0 && errno != EINTR)) {
-            readable.fd = -1;
-        }
-        len += n > 0 && has_room ? (size_t)n : 0;
-        said[len] = '\0';
-    }
-}
 
 int
 pg_judge_run(const struct postgres *pg,
@@ -97,36 +18,20 @@ pg_judge_run(const struct postgres *pg,
 {
     static const char *const ENGLISH[] = {"LANGUAGE=en", NULL};
     char **env = pg_child_env(ENGLISH, false, NULL);
-    int status = -1;
-    int out[2];
+    const struct program program = {
+        .argv = argv, .env = env, .input = input, .uid = pg->config.uid, .gid = pg->config.gid};
 
     said[0] = '\0';
-    if (env == NULL || pipe2(out, O_CLOEXEC) != 0) {
-        free(env);
-        return -1;
-    }
-    const pid_t pid = fork();
+    const int status = env == NULL ? -1 : program_run(&program, limit_ms, said, size);
 
-    if (pid == 0) {
-        exec_asked(pg, argv, input, out[1], env);
-    }
-    (void)close(out[1]);
-    if (pid > 0) {
-        read_to_end(pid, out[0], limit_ms, said, size);
-        (void)kill(pid, SIGKILL); /* it may not have made its group yet */
-        (void)kill(-pid, SIGKILL);
-        while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-        }
-    }
-    (void)close(out[0]);
     free(env);
-    return pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    return status;
 }
 
 int
 pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, size_t size)
 {
-    return pg_judge_run(pg, argv, PG_JUDGE_NO_INPUT, PG_JUDGE_LIMIT_MS, said, size);
+    return pg_judge_run(pg, argv, PROGRAM_NO_INPUT, PG_JUDGE_LIMIT_MS, said, size);
 }
 
 /* --- a thread --- */

@@ -11,17 +11,13 @@
 #include <stddef.h>
 #include <uv.h>
 
+#include "base/system/program.h"
+
 #define PG_JUDGE_LIMIT_MS 30000
-#define PG_JUDGE_NO_INPUT (-1)
 
 struct postgres;
 
-/*
- * Runs a program as PostgreSQL's user, with the descriptor `input` as its standard input, and waits
- * until it has ended. After `limit_ms` it is killed. Whatever it has started in its process group
- * ends with it. Returns its exit status, or -1 if it was killed or could not be started; `said`
- * gets the beginning of what it wrote. Any thread may call this.
- */
+/* program_run() as PostgreSQL's user, in English. Any thread may call this. */
 int pg_judge_run(const struct postgres *pg,
                  const char *const argv[],
                  int input,

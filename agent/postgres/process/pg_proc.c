@@ -11,13 +11,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/system/proc.h"
+#include "base/system/small_file.h"
 #include "base/system/span.h"
 
 #define TITLE "postgres: " /* of each process that knows what it is for */
 #define ORPHAN_LOOKS_MAX 100
 
 static bool
-holds(const char *pid, const char *target)
+holds(pid_t pid, const char *target)
 {
     char path[64];
     char link[PATH_MAX];
@@ -25,9 +27,7 @@ holds(const char *pid, const char *target)
     bool is_held = false;
     DIR *dir;
 
-    if (snprintf(path, sizeof path, "/proc/%.20s/fd", pid) >= (int)sizeof path) {
-        return false;
-    }
+    (void)snprintf(path, sizeof path, "/proc/%d/fd", (int)pid);
     dir = opendir(path);
     while (dir != NULL && !is_held && (entry = readdir(dir)) != NULL) {
         const ssize_t len = readlinkat(dirfd(dir), entry->d_name, link, sizeof link - 1);
@@ -53,75 +53,45 @@ look_as(uid_t uid, gid_t gid)
     }
 }
 
-/* The name of a program and its parent. False when it is gone. */
-static bool
-read_stat(long pid, char name[64], long *parent)
-{
-    char path[64];
-    char line[512] = "";
-    const char *begin;
-    const char *end;
-    FILE *file;
-
-    (void)snprintf(path, sizeof path, "/proc/%ld/stat", pid);
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return false;
-    }
-    (void)!fgets(line, sizeof line, file);
-    (void)fclose(file);
-    /* "pid (name) state parent ...", and the name may hold anything. */
-    begin = strchr(line, '(');
-    end = strrchr(line, ')');
-    if (begin == NULL || end == NULL || strlen(end) < 5) {
-        return false;
-    }
-    (void)snprintf(name, 64, "%.*s", (int)(end - begin - 1), begin + 1);
-    *parent = strtol(end + 4, NULL, 10);
-    return true;
-}
-
 /* An agent is a process with the name of this one. */
 static bool
-has_living_agent(long pid)
+has_living_agent(pid_t pid)
 {
-    char own[64];
-    char name[64];
-    long parent;
+    struct proc_stat own;
+    struct proc_stat other;
 
-    if (!read_stat((long)getpid(), own, &parent)) {
+    if (!proc_stat_read(getpid(), &own)) {
         return true;
     }
-    while (pid > 0 && pid != (long)getpid() && read_stat(pid, name, &parent)) {
-        if (strcmp(name, own) == 0) {
+    while (pid > 0 && pid != getpid() && proc_stat_read(pid, &other)) {
+        if (strcmp(other.name, own.name) == 0) {
             return true;
         }
-        pid = parent;
+        pid = other.parent;
     }
     return false;
+}
+
+static bool
+is_postgres(pid_t pid)
+{
+    struct proc_stat process;
+
+    return proc_stat_read(pid, &process) && strcmp(process.name, "postgres") == 0;
 }
 
 static size_t
 kill_holders(const char *target, pid_t spare, bool is_orphans_only)
 {
-    const struct dirent *entry;
+    struct proc_list all = proc_list_all();
     size_t n = 0;
-    DIR *dir = opendir("/proc");
 
-    while (dir != NULL && (entry = readdir(dir)) != NULL) {
-        char *end;
-        const long pid = strtol(entry->d_name, &end, 10);
-
-        if (pid <= 1 || *end != '\0' || (pid_t)pid == getpid() || (pid_t)pid == spare) {
-            continue;
-        }
-        if (holds(entry->d_name, target) && !(is_orphans_only && has_living_agent(pid))) {
+    for (pid_t pid; (pid = proc_list_next(&all)) != 0;) {
+        if (pid > 1 && pid != getpid() && pid != spare && holds(pid, target) &&
+            !(is_orphans_only && has_living_agent(pid))) {
             n++;
-            (void)kill((pid_t)pid, SIGKILL);
+            (void)kill(pid, SIGKILL);
         }
-    }
-    if (dir != NULL) {
-        (void)closedir(dir);
     }
     return n;
 }
@@ -166,14 +136,11 @@ bool
 pg_proc_is_server(pid_t pid, const char *pgdata, uid_t uid, gid_t gid)
 {
     char path[64];
-    char name[64];
     struct stat data;
     struct stat cwd;
-    long parent;
     bool is_there;
 
-    if (pid <= 1 || !read_stat(pid, name, &parent) || strcmp(name, "postgres") != 0 ||
-        stat(pgdata, &data) != 0) {
+    if (pid <= 1 || !is_postgres(pid) || stat(pgdata, &data) != 0) {
         return false;
     }
     (void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
@@ -187,39 +154,23 @@ pg_proc_is_server(pid_t pid, const char *pgdata, uid_t uid, gid_t gid)
 static void
 read_title(pid_t pid, char out[sizeof TITLE])
 {
-    char path[64];
-    FILE *file;
-
-    memset(out, 0, sizeof TITLE);
-    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
-    file = fopen(path, "re");
-    if (file != NULL) {
-        (void)!fread(out, 1, sizeof TITLE - 1, file);
-        (void)fclose(file);
-    }
+    (void)small_file_read(out, sizeof TITLE, "/proc/%d/cmdline", (int)pid);
 }
 
 /* Visits all processes `depth` levels below `root`. True when one of the visits was. */
 static bool
 visit_below(pid_t root, int depth, bool (*visit)(pid_t pid)) /* NOLINT(misc-no-recursion) */
 {
-    char path[80];
     bool is_any = false;
-    FILE *file;
-    int child;
 
     if (depth == 0) {
         return visit(root);
     }
-    (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)root, (int)root);
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return false;
-    }
-    while (fscanf(file, "%d", &child) == 1) { /* NOLINT(cert-err34-c): the kernel writes numbers */
+    struct proc_list children = proc_list_children(root);
+
+    for (pid_t child; (child = proc_list_next(&children)) != 0;) {
         is_any |= visit_below(child, depth - 1, visit);
     }
-    (void)fclose(file);
     return is_any;
 }
 
@@ -250,10 +201,8 @@ static bool
 end_if_untitled(pid_t pid)
 {
     char title[sizeof TITLE];
-    char name[64];
-    long parent;
 
-    if (!read_stat(pid, name, &parent) || strcmp(name, "postgres") != 0) {
+    if (!is_postgres(pid)) {
         return false;
     }
     read_title(pid, title);

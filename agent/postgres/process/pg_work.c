@@ -2,8 +2,6 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -12,6 +10,7 @@
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_child.h"
 #include "base/system/beat_timers.h"
+#include "base/system/proc.h"
 
 #define EVERY_MS 1000
 #define YOUNG_S 2    /* a session that is tried and refused is no work */
@@ -35,43 +34,15 @@ seconds_since_boot(void)
 
 /* Ticks of the processor and pages it touched first; 0 of one that is gone, or has just begun. */
 static uint64_t
-work_of(int pid, char *state)
+work_of(pid_t pid, char *state)
 {
-    unsigned long long minor = 0;
-    unsigned long long major = 0;
-    unsigned long long user = 0;
-    unsigned long long system = 0;
-    unsigned long long start = 0;
-    char path[64];
-    char text[1024];
-    const char *end;
-    FILE *file;
-    size_t len;
+    struct proc_stat process;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return 0;
-    }
-    len = fread(text, 1, sizeof text - 1, file);
-    (void)fclose(file);
-    text[len] = '\0';
-    end = strrchr(text, ')'); /* the name before it may hold anything */
-    if (end == NULL ||
-        /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
-        sscanf(end + 1,
-               " %c %*d %*d %*d %*d %*d %*u %llu %*u %llu %*u %llu %llu %*d %*d %*d %*d %*d %*d "
-               "%llu",
-               state,
-               &minor,
-               &major,
-               &user,
-               &system,
-               &start) != 6 ||
-        (double)start / (double)sysconf(_SC_CLK_TCK) + YOUNG_S > seconds_since_boot()) {
-        return 0;
-    }
-    return minor + major + user + system;
+    (void)proc_stat_read(pid, &process);
+    *state = process.state;
+    const double started_s = (double)process.start_ticks / (double)sysconf(_SC_CLK_TCK);
+
+    return started_s + YOUNG_S > seconds_since_boot() ? 0 : process.faults + process.cpu_ticks;
 }
 
 /* Of all below it; those above `from` levels do not count. Beyond `most` children of a process, it
@@ -82,23 +53,16 @@ work_below(int pid, int depth, int from, size_t most)
     char state = '?';
     const uint64_t own = work_of(pid, &state);
     uint64_t sum = depth >= from ? own : 0;
-    char path[80];
-    FILE *file;
-    int child;
 
     if (depth >= DEPTH_MAX || state == 'T') {
         return sum;
     }
-    (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", pid, pid);
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return sum;
-    }
-    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes numbers */
-    for (size_t n = 0; fscanf(file, "%d", &child) == 1; n++) {
+    struct proc_list children = proc_list_children(pid);
+    pid_t child;
+
+    for (size_t n = 0; (child = proc_list_next(&children)) != 0; n++) {
         sum += n < most ? work_below(child, depth + 1, from, most) : UINT64_C(1) << LITTLE_LOG;
     }
-    (void)fclose(file);
     return sum;
 }
 
