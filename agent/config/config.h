@@ -16,6 +16,7 @@
 #include <sys/types.h>
 
 #include "agent/core/backup/backup_plan.h"
+#include "agent/config/variable.h"
 #include "agent/core/core.h"
 #include "agent/net/http/http_demands.h"
 #include "agent/net/http/http_login.h"
@@ -66,7 +67,19 @@ struct config_backup {
     char restore_timeline[12]; /* "0" = the one that has the target */
 };
 
+/*
+ * Finds out which of the addresses is the own one, where no interface tells and NODE_IP is not
+ * set; `config` has the ports and `listen`. It may take its time. HA_ENOTFOUND: none is.
+ */
+typedef int (*config_self_fn)(const struct config *config,
+                              const char *const addresses[],
+                              size_t n,
+                              size_t *index,
+                              struct err *err);
+
 struct config {
+    config_self_fn ask; /* as given to config_from_env() */
+
     /* For core_init(). `random` is left 0: making it is the shell's work. */
     struct core_config core;
 
@@ -141,57 +154,8 @@ struct config {
     char warnings[CONFIG_WARNINGS_MAX][HA_ERR_TEXT_MAX];
 };
 
-/* Who gets a variable in the stack of deploy/; bits. */
-enum config_to {
-    TO_SCRIPT = 1, /* no container: deploy/hawser uses it */
-    TO_DATABASE = 2,
-    TO_WITNESS = 4,
-    TO_PGPOOL = 8,
-    TO_PGBOUNCER = 16,
-    /* What a witness lacks of the declaration, it declares to be the default for the cluster. */
-    TO_AGENTS = TO_DATABASE | TO_WITNESS,
-    TO_ALL = TO_AGENTS | TO_PGPOOL | TO_PGBOUNCER,
-};
-
-/* How a variable can change while the agent runs. */
-enum config_live {
-    LIVE_NEVER = 0,
-    LIVE_NODE,    /* by hactl settings, also for one member or role, and by HA_SETTINGS_FILE */
-    LIVE_CLUSTER, /* by hactl settings, for all: it is part of the declaration */
-    LIVE_TAG,     /* by hactl tags, and by HA_SETTINGS_FILE */
-};
-
-/* A row of variables.def. Texts that are not given are NULL. */
-struct config_variable {
-    const char *name;
-    const char *fallback; /* what holds when it is not set, in words */
-    const char *help;
-    bool is_other;  /* the agent does not read it */
-    bool is_secret; /* NAME_FILE is read as well; the value is never shown */
-    uint8_t live;   /* enum config_live */
-
-    /* For tools/dev/variables: */
-    bool is_shown;       /* hawser.env has it without a # */
-    unsigned to;         /* enum config_to */
-    const char *preset;  /* what the stack gives where hawser.env does not set it */
-    const char *value;   /* what the stack gives instead of ${NAME:-preset} */
-    const char *why_not; /* why hawser.env may not set it */
-    const char *example; /* its value in hawser.env, instead of the default */
-    const char *hint;    /* what hawser.env says after the meaning */
-};
-
 /* The table of all variables. */
 const struct config_variable *config_variables(size_t *n);
-
-/*
- * Finds out which of the addresses is the own one, where no interface tells and NODE_IP is not
- * set; `config` has the ports and `listen`. It may take its time. HA_ENOTFOUND: none is.
- */
-typedef int (*config_self_fn)(const struct config *config,
-                              const char *const addresses[],
-                              size_t n,
-                              size_t *index,
-                              struct err *err);
 
 /*
  * Reads and checks. On failure `out` holds no secret. Once: secrets leave the environment. `ask`

@@ -10,36 +10,17 @@
 #include "base/system/timestamp.h"
 
 #define DAY_S 86400U
-#define INTERVAL_MAX_S (366 * DAY_S)
-#define PORT 8432
 #define S3 "s3://"
 #define DIGITS "0123456789"
 #define HEX DIGITS "abcdefABCDEF"
 
 static int
-read_interval(const char *name, uint32_t fallback_s, uint32_t *out, struct err *err)
-{
-    const char *value = config_env(name);
-
-    *out = fallback_s;
-    if (value == NULL || config_parse_seconds(value, INTERVAL_MAX_S, out)) {
-        return HA_OK;
-    }
-    return err_set(err,
-                   HA_EINVAL,
-                   "%s=%.40s: allowed: a number with s, min, h or d, up to 366d; or 0",
-                   name,
-                   value);
-}
-
-static int
 read_time_of_day(uint32_t *out, struct err *err)
 {
-    const char *value = config_env("HA_BACKUP_AT");
+    const char *value = config_env_or_default("HA_BACKUP_AT");
     char whole[TIMESTAMP_MAX];
     int64_t at_s = 0;
 
-    value = value == NULL ? "02:00" : value;
     (void)snprintf(whole, sizeof whole, "1970-01-02T%.5sZ", value);
     if (strlen(value) != strlen("02:00") || timestamp_parse(whole, &at_s) != TIMESTAMP_ZONED) {
         return err_set(err, HA_EINVAL, "HA_BACKUP_AT=%.40s: allowed: HH:MM, in UTC", value);
@@ -70,27 +51,15 @@ read_keep(struct backup_plan *plan, struct err *err)
 }
 
 int
-config_read_backup_plan(struct backup_plan *plan, struct err *err)
+config_read_backup_plan(struct config *out, struct err *err)
 {
-    static const char *const SOURCES[] = {"standby", "primary", NULL};
-    const char *from = config_env("HA_BACKUP_FROM");
-    const char *clone_from = config_env("HA_CLONE_FROM");
-    uint8_t source = 0;
+    struct backup_plan *plan = &out->backup.plan;
 
-    if (read_interval("HA_BACKUP_EVERY", DAY_S, &plan->every_s, err) != HA_OK ||
-        read_interval("HA_BACKUP_FULL_EVERY", 7 * DAY_S, &plan->full_every_s, err) != HA_OK ||
-        read_interval("HA_BACKUP_VERIFY_EVERY", 0, &plan->verify_every_s, err) != HA_OK ||
-        read_interval("HA_BACKUP_DRILL_EVERY", 7 * DAY_S, &plan->drill_every_s, err) != HA_OK ||
-        read_interval("HA_BACKUP_MAX_AGE", 2 * plan->every_s, &plan->max_age_s, err) != HA_OK ||
-        read_interval("HA_BACKUP_WAL_MAX_AGE", 0, &plan->wal_max_age_s, err) != HA_OK ||
-        read_time_of_day(&plan->at_s, err) != HA_OK || read_keep(plan, err) != HA_OK ||
-        (from != NULL && config_parse_choice("HA_BACKUP_FROM", from, SOURCES, &source, err) != 0)) {
-        return HA_EINVAL;
+    if (config_env("HA_BACKUP_MAX_AGE") == NULL) {
+        plan->max_age_s = 2 * plan->every_s;
     }
     plan->is_drill_unasked = config_env("HA_BACKUP_DRILL_EVERY") == NULL;
-    plan->is_primary_only = source != 0;
-    plan->is_clone_source = clone_from != NULL && strcmp(clone_from, "backup") == 0;
-    return HA_OK;
+    return read_time_of_day(&plan->at_s, err) != HA_OK ? HA_EINVAL : read_keep(plan, err);
 }
 
 /* It becomes a part of archive_command. No message shows it: somebody may put a key into it. */
@@ -148,10 +117,7 @@ read_restore(struct config_backup *b, struct err *err)
         return HA_EINVAL;
     }
     (void)snprintf(b->restore_timeline, sizeof b->restore_timeline, "%u", (unsigned)number);
-    if (read_repository("HA_RESTORE_FROM", b->restore_from, err) != HA_OK ||
-        config_text("HA_RESTORE_TO", "", b->restore_to, sizeof b->restore_to, err) != HA_OK ||
-        config_text("HA_RESTORE_CLUSTER", "", b->restore_cluster, sizeof b->restore_cluster, err) !=
-            HA_OK) {
+    if (read_repository("HA_RESTORE_FROM", b->restore_from, err) != HA_OK) {
         return HA_EINVAL;
     }
     if (b->restore_from[0] == '\0') {
@@ -241,22 +207,15 @@ int
 config_read_backup(struct config *out, struct err *err)
 {
     struct config_backup *b = &out->backup;
-    const char *port = config_env("HA_BACKUP_PORT");
-    uint64_t number = PORT;
 
     if (out->core.kind != MEMBER_DATABASE) {
         return HA_OK;
     }
-    if (read_repository("HA_BACKUP", b->repository, err) != HA_OK ||
-        read_restore(b, err) != HA_OK ||
-        config_text("HA_BACKUP_DRILL_SQL", "", b->drill_sql, sizeof b->drill_sql, err) != HA_OK ||
-        config_text("HA_BACKUP_DRILL_DIR", out->state_dir, b->drill_dir, CONFIG_PATH_MAX, err) !=
-            0 ||
-        (port != NULL &&
-         config_parse_number("HA_BACKUP_PORT", port, 1, 65535, &number, err) != 0)) {
+    if (config_read_rows(ROWS_OF_DATABASE, out, err) != HA_OK ||
+        read_repository("HA_BACKUP", b->repository, err) != HA_OK ||
+        read_restore(b, err) != HA_OK) {
         return HA_EINVAL;
     }
-    b->port = (uint16_t)number;
     if ((b->repository[0] != '\0' || b->restore_from[0] != '\0') &&
         (b->program[0] == '\0' || out->guardian[0] == '\0' || !config_env_finds("pgbackrest"))) {
         return err_set(err,

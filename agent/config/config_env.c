@@ -14,31 +14,12 @@
 #define NAME_WITH_FILE_MAX 64
 #define LONG_NAME 14 /* from here on two wrong letters count as a mistake, not only one */
 
-#define VARIABLE(name_, fallback_, help_, ...)                                                     \
-    {.name = (name_), .fallback = (fallback_), .help = (help_), __VA_ARGS__},
-#define OTHER(...) VARIABLE(__VA_ARGS__, .is_other = true)
-static const struct config_variable VARIABLES[] = {
-#include "agent/config/variables.def"
-};
-
 extern char **environ;
-
-const struct config_variable *
-config_variables(size_t *n)
-{
-    *n = HA_COUNT_OF(VARIABLES);
-    return VARIABLES;
-}
 
 static const struct config_variable *
 find_variable(const char *name, size_t len)
 {
-    for (size_t i = 0; i < HA_COUNT_OF(VARIABLES); i++) {
-        if (strlen(VARIABLES[i].name) == len && strncmp(VARIABLES[i].name, name, len) == 0) {
-            return &VARIABLES[i];
-        }
-    }
-    return NULL;
+    return variable_find(CONFIG_VARIABLES, name, len);
 }
 
 /* An empty variable counts as one that is not set: stack files leave many empty. */
@@ -110,22 +91,20 @@ config_warn(struct config *config, const char *fmt, ...)
     va_end(args);
 }
 
+const char *
+config_env_or_default(const char *name)
+{
+    const char *value = config_env(name);
+
+    return value != NULL ? value : find_variable(name, strlen(name))->fallback;
+}
+
 int
 config_text(const char *name, const char *fallback, char *out, size_t size, struct err *err)
 {
     const char *value = config_env(name);
-    const char *text = value == NULL ? fallback : value;
 
-    if (strlen(text) >= size) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s=%.40s...: too long; allowed: less than %zu characters",
-                       name,
-                       text,
-                       size);
-    }
-    memcpy(out, text, strlen(text) + 1);
-    return HA_OK;
+    return config_parse_text(name, value == NULL ? fallback : value, out, size, err);
 }
 
 int
@@ -137,24 +116,28 @@ config_secret_text(const char *name, struct secret_text *out, struct err *err)
     return secret_text_read(name, config_env(name), get(file), out, err);
 }
 
-/* As the official image has it, these three may stand in a file as well: a Docker secret. */
 int
-config_text_or_file(const char *name, const char *fallback, char *out, size_t size, struct err *err)
+config_read_value(const char *name, struct config *out, struct err *err)
 {
+    const struct config_variable *v = find_variable(name, strlen(name));
+    const struct config_variable *like =
+        v->otherwise != NULL ? NULL : find_variable(v->fallback, strlen(v->fallback));
     char file[NAME_WITH_FILE_MAX];
     struct secret_text text;
 
     (void)snprintf(file, sizeof file, "%s_FILE", name);
-    if (get(file) == NULL) {
-        return config_text(name, fallback, out, size, err);
+    if (!v->may_be_file || get(file) == NULL) {
+        return variable_read(
+            v, config_env(name), out, v->field, like == NULL ? NULL : &like->field, err);
     }
     if (config_secret_text(name, &text, err) != HA_OK) {
         return HA_EINVAL;
     }
-    if (text.len >= size) {
-        return err_set(err, HA_EINVAL, "%s: too long; allowed: %zu characters", file, size - 1);
+    if (text.len >= v->field.size) {
+        return err_set(
+            err, HA_EINVAL, "%s: too long; allowed: %zu characters", file, v->field.size - 1);
     }
-    memcpy(out, text.bytes, text.len + 1);
+    memcpy((char *)out + v->field.offset, text.bytes, text.len + 1);
     return HA_OK;
 }
 
@@ -208,12 +191,12 @@ check_name(const char *name, size_t len, struct err *err)
             best = stem < LONG_NAME ? 2 : 3;
         }
     }
-    for (size_t i = 0; best > 0 && i < HA_COUNT_OF(VARIABLES); i++) {
-        const size_t distance = config_distance(name, stem, VARIABLES[i].name);
+    for (v = CONFIG_VARIABLES; best > 0 && v->name != NULL; v++) {
+        const size_t distance = config_distance(name, stem, v->name);
 
-        if (distance < best && !VARIABLES[i].is_other) {
+        if (distance < best && !v->is_other) {
             best = distance;
-            like = VARIABLES[i].name;
+            like = v->name;
         }
     }
     if (like == NULL && !is_ours) {
@@ -324,9 +307,9 @@ forget_libpq(void)
 void
 config_env_clean(void)
 {
-    for (size_t i = 0; i < HA_COUNT_OF(VARIABLES); i++) {
-        if (VARIABLES[i].is_secret) {
-            forget(VARIABLES[i].name);
+    for (const struct config_variable *v = CONFIG_VARIABLES; v->name != NULL; v++) {
+        if (v->is_secret) {
+            forget(v->name);
         }
     }
     forget_libpq();

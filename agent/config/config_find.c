@@ -231,12 +231,11 @@ config_check_fence(const struct config *config, struct err *err)
 static int
 read_fence(struct config *out, struct err *err)
 {
-    static const char *const choices[] = {"off", "on", NULL};
-    const char *value = config_env("HA_FENCE");
+    const char *value = config_env_or_default("HA_FENCE");
     uint8_t is_on = 1;
     char name[32];
 
-    if ((value != NULL && config_parse_choice("HA_FENCE", value, choices, &is_on, err) != HA_OK) ||
+    if (config_parse_choice("HA_FENCE", value, "off, on", &is_on, err) != HA_OK ||
         find_fence(out, err) != HA_OK) {
         return HA_EINVAL;
     }

@@ -12,6 +12,9 @@
 /* The value of a variable, or NULL when it is not set or empty. REQUIREs that the table has it. */
 const char *config_env(const char *name);
 
+/* The same, but the default of its row when it is not set. */
+const char *config_env_or_default(const char *name);
+
 /* Until it is called with NULL, config_env() asks `look_up` first. NULL from there: the environment
  * counts; "": the variable is not set. */
 typedef const char *(*config_overlay_fn)(const void *data, const struct config_variable *v);
@@ -26,9 +29,8 @@ void config_warn(struct config *config, const char *fmt, ...) HA_PRINTF(2, 3);
 int config_text(const char *name, const char *fallback, char *out, size_t size, struct err *err)
     HA_MUST_CHECK;
 
-/* The same, but NAME_FILE may name a file that has the text. */
-int config_text_or_file(
-    const char *name, const char *fallback, char *out, size_t size, struct err *err) HA_MUST_CHECK;
+/* Reads a variable that has a type into its field. */
+int config_read_value(const char *name, struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* A secret from NAME, or from the file that NAME_FILE names; its length is 0 without either. */
 int config_secret_text(const char *name, struct secret_text *out, struct err *err) HA_MUST_CHECK;
@@ -51,10 +53,19 @@ void config_env_clean(void);
 
 /* ---- config.c ---- */
 
-/* Reads the variables that can change while the agent runs, and some that stand with them. */
-int config_read_changeable(struct config *out, struct err *err) HA_MUST_CHECK;
+/* variables.def, and then a row without a name. */
+extern const struct config_variable CONFIG_VARIABLES[];
 
-/* ---- what config.c puts together ---- */
+enum config_rows {
+    ROWS_OF_ALL,      /* what every member judges */
+    ROWS_OF_DATABASE, /* `.is_of_database` */
+    ROWS_LIVE,        /* what can change while the agent runs */
+};
+
+/* Reads the typed values of these rows, and runs their THEN(). */
+int config_read_rows(enum config_rows which, struct config *out, struct err *err) HA_MUST_CHECK;
+
+/* ---- what the rows name ---- */
 
 /* config_members.c: the lists of members, POSTGRES_PRIMARY_NODE, NODE_IP. */
 int config_read_members(struct config *out, config_self_fn ask, struct err *err) HA_MUST_CHECK;
@@ -63,20 +74,11 @@ int config_read_members(struct config *out, config_self_fn ask, struct err *err)
 int config_read_listen(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_backup.c: what can change of HA_BACKUP_*; and the rest, which needs config_read_host(). */
-int config_read_backup_plan(struct backup_plan *plan, struct err *err) HA_MUST_CHECK;
+int config_read_backup_plan(struct config *out, struct err *err) HA_MUST_CHECK;
 int config_read_backup(struct config *out, struct err *err) HA_MUST_CHECK;
-
-/* config_hooks.c: HA_HOOKS, HA_HOOK_TIMEOUT_MS, HA_WEBHOOK_*. */
-int config_read_hooks(struct config *out, struct err *err) HA_MUST_CHECK;
-
-/* config_http.c: HA_SCOPE, and HA_HTTP_* but for the port. */
-int config_read_http(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_passed.c: HA_SERVER_ENV, HA_INITDB_ENV, HA_ENV_DIR; needs the secrets. */
 int config_read_passed(struct config *out, struct err *err) HA_MUST_CHECK;
-
-/* config_rebuild.c: how data that must be replaced are. */
-int config_read_rebuild(struct config *out, struct err *err) HA_MUST_CHECK;
 
 /* config_secret.c: all secrets; needs the member's kind. */
 int config_read_secrets(struct config *out, struct err *err) HA_MUST_CHECK;

@@ -168,7 +168,7 @@ config_live_read(const struct config *running,
     memset(out, 0, sizeof *out);
     out->core = running->core;
     config_env_overlay(look_up, &from);
-    rc = config_read_changeable(out, err);
+    rc = config_read_rows(ROWS_LIVE, out, err);
     config_env_overlay(NULL, NULL);
     for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
         mask |= declared(&from, pin_variable(pin)) != NULL ? PIN_BIT(pin) : 0;
@@ -176,8 +176,18 @@ config_live_read(const struct config *running,
     out->core.pins = pins_take(&out->core.declaration, mask);
     out->core.has_pins = doc != NULL;
     out->core.declaration = running->core.declaration;
-    out->core.lapse_ms = running->core.lapse_ms;
     return rc;
+}
+
+void
+config_live_copy(enum config_live kind, const struct config *from, struct config *to)
+{
+    for (const struct config_variable *v = CONFIG_VARIABLES; v->name != NULL; v++) {
+        if (v->live == kind) {
+            memcpy(
+                (char *)to + v->field.offset, (const char *)from + v->field.offset, v->field.size);
+        }
+    }
 }
 
 int

@@ -29,6 +29,9 @@ int config_live_read(const struct config *running,
                      struct config *out,
                      struct err *err) HA_MUST_CHECK;
 
+/* Copies the fields of the variables of one kind. */
+void config_live_copy(enum config_live kind, const struct config *from, struct config *to);
+
 /*
  * Judges the sections `agent` and `tag` of a candidate for every member of `deployed` in both
  * roles, with the environment of this one. HA_EINVAL says what is wrong.

@@ -46,14 +46,13 @@ parse_delay(const char *value, uint32_t *out_ms, struct err *err)
 static int
 take_switch(const struct tag *tag, struct core_config *core, struct err *err)
 {
-    static const char *const WORDS[] = {"true", "false", "on", "off", NULL};
     bool *out = strcmp(tag->name, "nofailover") == 0  ? &core->is_nofailover
                 : strcmp(tag->name, "nosync") == 0    ? &core->is_nosync
                 : strcmp(tag->name, "clonefrom") == 0 ? &core->is_clonefrom
                                                       : &core->is_noloadbalance;
     uint8_t word;
 
-    if (config_parse_choice(tag->name, tag->value, WORDS, &word, err) != HA_OK) {
+    if (config_parse_choice(tag->name, tag->value, "true, false, on, off", &word, err) != HA_OK) {
         return HA_EINVAL;
     }
     *out = tag_is_on(tag->value);

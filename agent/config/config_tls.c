@@ -7,39 +7,27 @@
 #include <sys/stat.h>
 
 static int
-check_needed(const char *name, const char *needed, struct err *err)
+check_files(struct err *err)
 {
-    if (config_env(name) != NULL && config_env(needed) == NULL) {
-        return err_set(err, HA_EINVAL, "%s is set, but %s is not; allowed: both", name, needed);
-    }
-    return HA_OK;
-}
-
-static int
-read_files(struct trust_config *t, struct err *err)
-{
-    const struct {
-        const char *name;
-        char *path;
-        const char *needs[2];
-    } files[] = {
-        {"HA_TLS_CA_FILE", t->ca_file, {NULL}},
-        {"HA_TLS_CERT_FILE", t->cert_file, {"HA_TLS_KEY_FILE", "HA_TLS_CA_FILE"}},
-        {"HA_TLS_KEY_FILE", t->key_file, {"HA_TLS_CERT_FILE"}},
-        {"HA_TLS_POSTGRES_CERT_FILE",
-         t->postgres_cert_file,
-         {"HA_TLS_POSTGRES_KEY_FILE", "HA_TLS_CA_FILE"}},
-        {"HA_TLS_POSTGRES_KEY_FILE", t->postgres_key_file, {"HA_TLS_POSTGRES_CERT_FILE"}},
+    static const char *const NEEDS[][2] = {
+        {"HA_TLS_CERT_FILE", "HA_TLS_KEY_FILE"},
+        {"HA_TLS_CERT_FILE", "HA_TLS_CA_FILE"},
+        {"HA_TLS_KEY_FILE", "HA_TLS_CERT_FILE"},
+        {"HA_TLS_POSTGRES_CERT_FILE", "HA_TLS_POSTGRES_KEY_FILE"},
+        {"HA_TLS_POSTGRES_CERT_FILE", "HA_TLS_CA_FILE"},
+        {"HA_TLS_POSTGRES_KEY_FILE", "HA_TLS_POSTGRES_CERT_FILE"},
     };
-    int rc = HA_OK;
 
-    for (size_t i = 0; rc == HA_OK && i < HA_COUNT_OF(files); i++) {
-        rc = config_text(files[i].name, "", files[i].path, TRUST_PATH_MAX, err);
-        for (size_t j = 0; rc == HA_OK && j < 2 && files[i].needs[j] != NULL; j++) {
-            rc = check_needed(files[i].name, files[i].needs[j], err);
+    for (size_t i = 0; i < HA_COUNT_OF(NEEDS); i++) {
+        if (config_env(NEEDS[i][0]) != NULL && config_env(NEEDS[i][1]) == NULL) {
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s is set, but %s is not; allowed: both",
+                           NEEDS[i][0],
+                           NEEDS[i][1]);
         }
     }
-    return rc;
+    return HA_OK;
 }
 
 static int
@@ -80,17 +68,11 @@ warn_if_exposed(struct config *out, const char *name, const char *path)
 int
 config_read_tls(struct config *out, struct err *err)
 {
-    static const char *const CHOICES[] = {"optional", "required", NULL};
-    const char *clients = config_env("HA_CLIENT_TLS");
     struct trust_config *t = &out->trust;
-    uint8_t is_required = 0;
 
-    if (read_files(t, err) != HA_OK || read_names(out, err) != HA_OK ||
-        (clients != NULL &&
-         config_parse_choice("HA_CLIENT_TLS", clients, CHOICES, &is_required, err) != HA_OK)) {
+    if (check_files(err) != HA_OK || read_names(out, err) != HA_OK) {
         return HA_EINVAL;
     }
-    out->is_client_tls_required = is_required != 0;
     (void)snprintf(t->address, sizeof t->address, "%s", out->core.address);
     warn_if_exposed(out, "HA_TLS_KEY_FILE", t->key_file);
     warn_if_exposed(out, "HA_TLS_POSTGRES_KEY_FILE", t->postgres_key_file);

@@ -1,8 +1,6 @@
 #include "agent/config/config_value.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,102 +8,6 @@
 #include "base/system/address.h"
 
 #define SEPARATORS ", \t\r\n"
-
-int
-config_parse_number(
-    const char *name, const char *value, uint64_t min, uint64_t max, uint64_t *out, struct err *err)
-{
-    char *end = NULL;
-    unsigned long long number;
-
-    errno = 0;
-    number = isdigit((unsigned char)value[0]) ? strtoull(value, &end, 10) : 0;
-    if (end == NULL || *end != 0) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s=%s: not a whole number; allowed: %llu to %llu",
-                       name,
-                       value,
-                       (unsigned long long)min,
-                       (unsigned long long)max);
-    }
-    if (errno != 0 || number < min || number > max) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s=%s: out of bounds; allowed: %llu to %llu",
-                       name,
-                       value,
-                       (unsigned long long)min,
-                       (unsigned long long)max);
-    }
-    *out = number;
-    return HA_OK;
-}
-
-int
-config_parse_bytes(const char *name, const char *value, uint64_t *out, struct err *err)
-{
-    static const struct {
-        const char *text;
-        unsigned shift;
-    } units[] = {{"", 0}, {"B", 0}, {"kB", 10}, {"MB", 20}, {"GB", 30}};
-    const unsigned long long max = 1ULL << 50;
-    char *end = NULL;
-    unsigned long long number;
-
-    errno = 0;
-    number = isdigit((unsigned char)value[0]) ? strtoull(value, &end, 10) : 0;
-    for (size_t i = 0; end != NULL && errno == 0 && i < HA_COUNT_OF(units); i++) {
-        if (strcmp(end, units[i].text) == 0 && number <= max >> units[i].shift) {
-            *out = number << units[i].shift;
-            return HA_OK;
-        }
-    }
-    return err_set(err,
-                   HA_EINVAL,
-                   "%s=%s: not a size; allowed: bytes, or a whole number with kB, MB or GB",
-                   name,
-                   value);
-}
-
-bool
-config_parse_seconds(const char *value, uint32_t max_s, uint32_t *out_s)
-{
-    static const struct {
-        const char *unit;
-        unsigned seconds;
-    } UNITS[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86400}};
-    const size_t digits = strspn(value, "0123456789");
-    const uint64_t number = digits == 0 || digits > 9 ? UINT32_MAX : strtoull(value, NULL, 10);
-
-    *out_s = 0;
-    for (size_t i = 0; i < HA_COUNT_OF(UNITS); i++) {
-        if (strcmp(value + digits, UNITS[i].unit) == 0 && number * UNITS[i].seconds <= max_s) {
-            *out_s = (uint32_t)number * UNITS[i].seconds;
-            return true;
-        }
-    }
-    return strcmp(value, "0") == 0;
-}
-
-int
-config_parse_choice(
-    const char *name, const char *value, const char *const choices[], uint8_t *out, struct err *err)
-{
-    char allowed[128] = "";
-
-    for (uint8_t i = 0; choices[i] != NULL; i++) {
-        const size_t used = strlen(allowed);
-
-        if (strcmp(value, choices[i]) == 0) {
-            *out = i;
-            return HA_OK;
-        }
-        (void)snprintf(
-            allowed + used, sizeof allowed - used, "%s%s", used == 0 ? "" : ", ", choices[i]);
-    }
-    return err_set(err, HA_EINVAL, "%s=%s: unknown; allowed: %s", name, value, allowed);
-}
 
 /* True for an address that one host can have. */
 static bool

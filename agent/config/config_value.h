@@ -1,5 +1,5 @@
 /*
- * config_value.h - the words of a configuration: numbers, sizes, choices, addresses.
+ * config_value.h - addresses and networks in a configuration, and names that are nearly right.
  *
  * Pure: the same text gives the same answer. HA_EINVAL and "NAME=value: what is wrong;
  * allowed: ..." on anything else.
@@ -11,30 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/err.h"
+#include "agent/config/variable.h"
 #include "store/state/state.h"
-
-/* A plain decimal number within bounds. */
-int config_parse_number(const char *name,
-                        const char *value,
-                        uint64_t min,
-                        uint64_t max,
-                        uint64_t *out,
-                        struct err *err) HA_MUST_CHECK;
-
-/* Bytes: a number and, maybe, kB, MB or GB (powers of 1024, as PostgreSQL counts). */
-int config_parse_bytes(const char *name, const char *value, uint64_t *out, struct err *err)
-    HA_MUST_CHECK;
-
-/* "0", or a number with s, min, h or d. False for anything else, and beyond `max_s`. */
-bool config_parse_seconds(const char *value, uint32_t max_s, uint32_t *out_s);
-
-/* One of the words in `choices`, which ends with NULL; its index. */
-int config_parse_choice(const char *name,
-                        const char *value,
-                        const char *const choices[],
-                        uint8_t *out,
-                        struct err *err) HA_MUST_CHECK;
 
 /* An IPv4 or IPv6 literal of one host, in its one normal form. */
 int config_parse_address(const char *name,

@@ -1,14 +1,15 @@
+# hapool reads its variables with it, too.
+variable_dep = declare_dependency(
+  link_with: static_library('variable', 'variable.c', dependencies: base_dep))
+
 config_sources = files(
   'config.c',
   'config_backup.c',
   'config_env.c',
   'config_find.c',
-  'config_hooks.c',
-  'config_http.c',
   'config_live.c',
   'config_members.c',
   'config_passed.c',
-  'config_rebuild.c',
   'config_secret.c',
   'config_site.c',
   'config_tags.c',

@@ -55,14 +55,18 @@ usage(FILE *to)
             "       haagent --help\n\n"
             "Environment:\n");
     for (size_t i = 0; i < n; i++) {
+        const bool has_range = v[i].range != NULL && v[i].type != VARIABLE_CHOICE;
+
         if (v[i].is_other) {
             continue;
         }
         fprintf(to,
-                "  %s%s\n      %s (default: %s%s)\n",
+                "  %s%s\n      %s (%s%sdefault: %s%s)\n",
                 v[i].name,
                 v[i].is_secret ? ", or _FILE" : "",
                 v[i].help,
+                has_range ? v[i].range : "",
+                has_range ? "; " : "",
                 v[i].fallback,
                 v[i].live != LIVE_NEVER ? "; changeable" : "");
     }

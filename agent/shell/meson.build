@@ -8,9 +8,9 @@ shell_lib = static_library('shell', config_sources, log_sources,
   'membership/self_request.c',
   'membership/self_search.c',
   include_directories: root_inc,
-  dependencies: [core_dep, store_disk_dep, net_dep, lease_dep, trust_dep, threads])
+  dependencies: [core_dep, store_disk_dep, net_dep, lease_dep, trust_dep, variable_dep, threads])
 shell_dep = declare_dependency(link_with: shell_lib, include_directories: root_inc,
-  dependencies: [core_dep, store_disk_dep, net_dep, lease_dep, trust_dep, threads])
+  dependencies: [core_dep, store_disk_dep, net_dep, lease_dep, trust_dep, variable_dep, threads])
 
 haagent = executable('haagent',
   'again.c',

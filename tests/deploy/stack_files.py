@@ -103,27 +103,13 @@ def the_table_has_every_variable_and_every_one_is_used():
         found = names(read(path), r"\$\{?([A-Z][A-Z0-9_]*)")
         (of_files if path.endswith(".yml") else of_scripts).update(found)
     of_scripts |= set(ask(". deploy/configs.sh; cut -d ' ' -f 1 <<<$CONFIG_TABLE"))
-    if len(of_gateways) < 20 or len(of_files) < 50:
+    if len(of_gateways) < 8 or len(of_files) < 50:
         yield f"only {len(of_gateways)} and {len(of_files)} variables were found"
     yield from (f"{n}: hapool reads it, and the table lacks it" for n in of_gateways - table)
     yield from (f"{n}: nothing in deploy/ uses it" for n in settable - of_files - of_scripts)
     scripts = "".join(map(read, ["deploy/hawser", *glob.glob("deploy/*.sh", root_dir=ROOT)]))
     yield from (f"{n}: a stack file has it, and neither hawser.env nor deploy/hawser sets it"
                 for n in of_files - settable if not re.search(rf"\b{n}=", scripts))
-
-
-def the_gateways_have_the_defaults_of_the_table():
-    """Their pages are made from the table, so they say what hapool does."""
-    table = dict(re.findall(r'^(?:VARIABLE|OTHER)\("(\w+)", "([^"]*)"',
-                            read("agent/config/variables.def"), re.M))
-    defaults = []
-    for path in glob.glob("tools/hapool/**/*.c", root_dir=ROOT, recursive=True):
-        defaults += re.findall(r'env_(?:port|number|text|name)\(\s*"(\w+)",\s*(\d+|"[^"]+")',
-                               read(path))
-    if len(defaults) < 12:
-        yield f"only {len(defaults)} defaults were found"
-    yield from (f"{name}: hapool has {value}, the table {table.get(name)}"
-                for name, value in defaults if value.strip('"') not in table.get(name, "").split())
 
 
 def the_check_gets_the_defaults_of_the_stack():
@@ -492,7 +478,7 @@ def an_upgrade_is_asked_for_in_a_members_container():
 
 
 CHECKS = (the_table_has_every_variable_and_every_one_is_used,
-          the_gateways_have_the_defaults_of_the_table, the_check_gets_the_defaults_of_the_stack,
+          the_check_gets_the_defaults_of_the_stack,
           files_become_configs_that_are_named_by_their_content,
           labels_of_nodes_reach_the_check_and_the_job_alone,
           the_file_of_settings_is_checked_and_deployed,

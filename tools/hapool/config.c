@@ -73,18 +73,6 @@ read_secrets(unsigned wanted, struct hapool_config *out, struct err *err)
 }
 
 static int
-read_client_tls(struct hapool_config *out, struct err *err)
-{
-    const char *value = env_get("HA_CLIENT_TLS");
-
-    out->is_tls_required = value != NULL && strcmp(value, "required") == 0;
-    if (value != NULL && !out->is_tls_required && strcmp(value, "optional") != 0) {
-        return err_set(err, HA_EINVAL, "HA_CLIENT_TLS=%s: allowed: optional, required", value);
-    }
-    return HA_OK;
-}
-
-static int
 read_all(const struct hapool_driver *driver, struct hapool_config *out, struct err *err)
 {
     if (read_nodes("PRIMARY_IP", out, err) != HA_OK) {
@@ -95,13 +83,7 @@ read_all(const struct hapool_driver *driver, struct hapool_config *out, struct e
     }
     if (read_nodes("REPLICAS_IP", out, err) != HA_OK ||
         read_nodes("READER_IPS", out, err) != HA_OK ||
-        env_port("PORT_DATABASE", 5432, &out->port_database, err) != HA_OK ||
-        env_port("HA_HTTP_PORT", 8008, &out->port_http, err) != HA_OK ||
-        env_text("HAPOOL_RUN_DIR", "/run/hapool", out->run_dir, sizeof out->run_dir, err) !=
-            HA_OK ||
-        env_number("HA_WAIT_MS", 30000, 3600000, &out->wait_ms, err) != HA_OK ||
-        read_client_tls(out, err) != HA_OK || read_secrets(driver->secrets, out, err) != HA_OK ||
-        driver->read(out, err) != HA_OK) {
+        read_secrets(driver->secrets, out, err) != HA_OK || driver->read(out, err) != HA_OK) {
         return HA_EINVAL;
     }
     qsort(out->nodes, out->n_nodes, HAPOOL_ADDRESS_MAX, compare_nodes);

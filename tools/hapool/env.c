@@ -1,12 +1,19 @@
 /*
- * Variables of the gateway container, by type.
+ * Variables of the gateway container.
  */
 #include "tools/hapool/env.h"
 
-#include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define FIELD(member) .field = {.size = 0}
+#define GATEWAY_FIELD(member) .gateway_field = VARIABLE_FIELD(struct hapool_config, member)
+#define THEN(function) .then = NULL
+#define BY(function) .by = NULL
+static const struct config_variable VARIABLES[] = {
+#include "agent/config/variables.def"
+    {.name = NULL},
+};
 
 const char *
 env_get(const char *name)
@@ -17,57 +24,24 @@ env_get(const char *name)
 }
 
 int
-env_text(const char *name, const char *fallback, char *out, size_t size, struct err *err)
+env_read(enum config_to gateway, struct hapool_config *out, struct err *err)
 {
-    const char *value = env_get(name) == NULL ? fallback : env_get(name);
-
-    if (strlen(value) >= size || strpbrk(value, "\r\n") != NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s: too long, or more than one line; allowed: less than %zu characters",
-                       name,
-                       size);
-    }
-    memcpy(out, value, strlen(value) + 1);
-    return HA_OK;
-}
-
-/* Names stand in files whose fields a colon divides. */
-int
-env_name(const char *name, const char *fallback, char *out, struct err *err)
-{
-    const int rc = env_text(name, fallback, out, HAPOOL_NAME_MAX, err);
-
-    if (rc == HA_OK && (out[0] == 0 || strpbrk(out, ":\\ \t'") != NULL)) {
-        return err_set(err, HA_EINVAL, "%s=%s: allowed: a name without blanks : \\ '", name, out);
-    }
-    return rc;
-}
-
-int
-env_number(const char *name, unsigned fallback, unsigned max, unsigned *out, struct err *err)
-{
-    const char *value = env_get(name);
-    char *end = NULL;
-
-    *out = fallback;
-    if (value != NULL) {
-        const unsigned long n = strtoul(value, &end, 10);
-
-        if (value[0] < '0' || value[0] > '9' || *end != 0 || n == 0 || n > max) {
-            return err_set(err, HA_EINVAL, "%s=%s: allowed: 1 to %u", name, value, max);
+    for (const struct config_variable *v = VARIABLES; v->name != NULL; v++) {
+        if ((v->gateways & gateway) == 0) {
+            continue;
         }
-        *out = (unsigned)n;
+        const struct config_variable *like =
+            variable_find(VARIABLES, v->fallback, strlen(v->fallback));
+        const char *value = env_get(v->name);
+
+        if (value != NULL && strpbrk(value, "\r\n") != NULL) {
+            return err_set(err, HA_EINVAL, "%s: more than one line; allowed: one", v->name);
+        }
+        if (variable_read(
+                v, value, out, v->gateway_field, like == NULL ? NULL : &like->gateway_field, err) !=
+            HA_OK) {
+            return HA_EINVAL;
+        }
     }
     return HA_OK;
-}
-
-int
-env_port(const char *name, unsigned fallback, uint16_t *out, struct err *err)
-{
-    unsigned n;
-    const int rc = env_number(name, fallback, 65535, &n, err);
-
-    *out = (uint16_t)n;
-    return rc;
 }

@@ -47,6 +47,7 @@ struct hapool_config {
     uint16_t port_pcp;
     unsigned n_children;
     unsigned max_pool;
+    char superuser[HAPOOL_NAME_MAX]; /* the default of the next two */
     char database[HAPOOL_NAME_MAX];
     char pcp_user[HAPOOL_NAME_MAX];
     bool is_balancing; /* reads are spread over the standbys */

@@ -1,6 +1,6 @@
 # The entry point of the gateway container.
 hapool_deps = [system_dep, client_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, trust_dep,
-  jansson, libpq, openssl]
+  variable_dep, jansson, libpq, openssl]
 hapool_lib = static_library('hapool_parts',
   'child.c',
   'config.c',

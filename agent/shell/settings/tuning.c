@@ -30,16 +30,10 @@ put_in_force(struct agent *agent, const struct config *next)
 {
     struct config *c = &agent->config;
 
+    config_live_copy(LIVE_NODE, next, c);
+    /* These two also have what is worked out from the variables. */
     c->core = next->core;
-    c->log_level = next->log_level;
-    c->clone_rate = next->clone_rate;
-    c->keep_old = next->keep_old;
-    c->diverged = next->diverged;
-    c->diverged_max = next->diverged_max;
     c->backup.plan = next->backup.plan;
-    memcpy(c->client_networks, next->client_networks, sizeof c->client_networks);
-    memcpy(c->http_networks, next->http_networks, sizeof c->http_networks);
-    c->http_names = next->http_names;
     log_write_up_to(c->log_level);
     if (agent->postgres != NULL) {
         const struct postgres_config tuned = {.client_networks = c->client_networks,
@@ -61,10 +55,7 @@ keep_settings(struct agent *agent, struct config *scratch)
 
     c->core.has_pins = false;
     if (config_live_read(c, &c->file, NULL, agent_document_place(agent), scratch, NULL) == HA_OK) {
-        c->core.is_nofailover = scratch->core.is_nofailover;
-        c->core.is_nosync = scratch->core.is_nosync;
-        c->core.is_noloadbalance = scratch->core.is_noloadbalance;
-        c->core.priority = scratch->core.priority;
+        config_live_copy(LIVE_TAG, scratch, c);
     }
 }
 

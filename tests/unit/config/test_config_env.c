@@ -657,6 +657,55 @@ a_bad_environment_is_refused_by_name_and_with_what_is_allowed(void **state)
 }
 
 static void
+every_row_has_what_its_options_need(void **state)
+{
+    size_t n;
+    const struct config_variable *all = config_variables(&n);
+
+    (void)state;
+    for (const struct config_variable *v = all; v < all + n; v++) {
+        char most[24];
+
+        if (v->live != LIVE_NEVER && v->field.size == 0) {
+            fail_msg("%s can change, but has no FIELD() to be put in force", v->name);
+        }
+        if (v->field.size != 0 && v->type == VARIABLE_UNTYPED && v->then == NULL) {
+            fail_msg("%s: nothing fills its FIELD()", v->name);
+        }
+        /* It ends the program where the field is too small. */
+        if (v->type == VARIABLE_NUMBER) {
+            assert_int_equal(sscanf(v->range, "%*s to %23[0-9]", most), 1);
+            assert_int_equal(variable_read(v, most, &config, v->field, NULL, &err), HA_OK);
+        }
+    }
+}
+
+static void
+the_ranges_are_those_that_the_core_counts_on(void **state)
+{
+    static const struct {
+        const char *name;
+        int least;
+        int most;
+    } BOUNDS[] = {
+        {"HA_LEASE_MS", HA_LEASE_MS_MIN, HA_LEASE_MS_MAX},
+        {"HA_PAUSE_MS", 0, PAUSE_MS_MAX},
+        {"HA_LAST_MILE_MS", 0, MILE_MS_MAX},
+        {"HA_SYNC_COUNT", 1, HA_VOTERS_MAX - 1},
+    };
+    size_t n;
+    char range[32];
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(BOUNDS); i++) {
+        const char *name = BOUNDS[i].name;
+
+        (void)snprintf(range, sizeof range, "%d to %d", BOUNDS[i].least, BOUNDS[i].most);
+        assert_string_equal(variable_find(config_variables(&n), name, strlen(name))->range, range);
+    }
+}
+
+static void
 a_variable_that_is_set_twice_is_refused(void **state)
 {
     char first[] = "HA_SYNC=on";
@@ -739,6 +788,8 @@ main(void)
         cmocka_unit_test(a_secret_that_others_can_read_is_told),
         cmocka_unit_test(the_fence_is_on_where_the_module_is_found),
         cmocka_unit_test(a_bad_environment_is_refused_by_name_and_with_what_is_allowed),
+        cmocka_unit_test(every_row_has_what_its_options_need),
+        cmocka_unit_test(the_ranges_are_those_that_the_core_counts_on),
         cmocka_unit_test(a_variable_that_is_set_twice_is_refused),
         cmocka_unit_test(variables_of_other_programs_and_empty_ones_are_left_alone),
     };

@@ -34,12 +34,7 @@ pgbouncer_config_read(struct hapool_config *out, struct err *err)
 {
     const char *sslmode;
 
-    if (env_port("PGBOUNCER_PORT", 6432, &out->port, err) != HA_OK ||
-        env_port("PGBOUNCER_READ_PORT", 6433, &out->port_read, err) != HA_OK ||
-        env_number("PGBOUNCER_DRAIN_MS", 5000, 60000, &out->drain_ms, err) != HA_OK ||
-        env_text(
-            "HAPOOL_PGBOUNCER", "/usr/sbin/pgbouncer", out->program, sizeof out->program, err) !=
-            HA_OK ||
+    if (env_read(TO_PGBOUNCER, out, err) != HA_OK ||
         settings_parse("PGBOUNCER_CONF", env_get("PGBOUNCER_CONF"), OWNED, &out->settings, err) !=
             HA_OK) {
         return HA_EINVAL;

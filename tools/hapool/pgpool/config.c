@@ -98,14 +98,13 @@ read_settings(struct settings *out, struct err *err)
     return rc;
 }
 
+/* Names stand in files whose fields a colon divides. */
 static int
-read_load_balance(struct hapool_config *out, struct err *err)
+check_name(const char *variable, const char *name, struct err *err)
 {
-    const char *value = env_get("PGPOOL_LOAD_BALANCE");
-
-    out->is_balancing = value != NULL && strcmp(value, "on") == 0;
-    if (value != NULL && !out->is_balancing && strcmp(value, "off") != 0) {
-        return err_set(err, HA_EINVAL, "PGPOOL_LOAD_BALANCE=%s: allowed: off, on", value);
+    if (strpbrk(name, ":\\ \t'") != NULL) {
+        return err_set(
+            err, HA_EINVAL, "%s=%s: allowed: a name without blanks : \\ '", variable, name);
     }
     return HA_OK;
 }
@@ -113,8 +112,6 @@ read_load_balance(struct hapool_config *out, struct err *err)
 int
 pgpool_config_read(struct hapool_config *out, struct err *err)
 {
-    char superuser[HAPOOL_NAME_MAX];
-
     if (env_get("PGPOOL_USERS_FILE") != NULL) {
         return err_set(err,
                        HA_EINVAL,
@@ -122,22 +119,11 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
                        "password, over TLS; "
                        "allowed: PGPOOL_HBA, to keep roles out");
     }
-    if (env_port("PGPOOL_PORT", 9999, &out->port, err) != HA_OK ||
-        env_port("PGPOOL_PCP_PORT", 9898, &out->port_pcp, err) != HA_OK ||
-        env_number("PGPOOL_NUM_INIT_CHILDREN", 32, 10000, &out->n_children, err) != HA_OK ||
-        env_number("PGPOOL_MAX_POOL", 4, 1000, &out->max_pool, err) != HA_OK ||
-        env_number("PGPOOL_DRAIN_MS", 5000, 60000, &out->drain_ms, err) != HA_OK ||
-        env_name("POSTGRES_USER", "postgres", superuser, err) != HA_OK ||
-        env_name("POSTGRES_DB", superuser, out->database, err) != HA_OK ||
-        env_text("REPLICATION_USER",
-                 "replicator",
-                 out->replication_user,
-                 sizeof out->replication_user,
-                 err) != HA_OK ||
-        env_name("PCP_USER", superuser, out->pcp_user, err) != HA_OK ||
-        env_text("HAPOOL_PGPOOL", "/usr/sbin/pgpool", out->program, sizeof out->program, err) !=
-            HA_OK ||
-        read_load_balance(out, err) != HA_OK || read_settings(&out->settings, err) != HA_OK ||
+    if (env_read(TO_PGPOOL, out, err) != HA_OK ||
+        check_name("POSTGRES_USER", out->superuser, err) != HA_OK ||
+        check_name("POSTGRES_DB", out->database, err) != HA_OK ||
+        check_name("PCP_USER", out->pcp_user, err) != HA_OK ||
+        read_settings(&out->settings, err) != HA_OK ||
         pgpool_hba_parse(env_get("PGPOOL_HBA"), out->hba, sizeof out->hba, err) != HA_OK) {
         return HA_EINVAL;
     }

@@ -1,0 +1,240 @@
+#include "agent/config/variable.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/require.h"
+
+#define INTERVAL_MAX_S (366 * 86400U)
+
+static int
+parse_whole(
+    const char *name, const char *value, const char *allowed, uint64_t *out, struct err *err)
+{
+    if (value[0] == 0 || value[strspn(value, "0123456789")] != 0) {
+        return err_set(
+            err, HA_EINVAL, "%s=%s: not a whole number; allowed: %s", name, value, allowed);
+    }
+    *out = strtoull(value, NULL, 10); /* too large a one is UINT64_MAX, which no range has */
+    return HA_OK;
+}
+
+static int
+out_of_bounds(const char *name, const char *value, const char *allowed, struct err *err)
+{
+    return err_set(err, HA_EINVAL, "%s=%s: out of bounds; allowed: %s", name, value, allowed);
+}
+
+int
+config_parse_number(
+    const char *name, const char *value, uint64_t min, uint64_t max, uint64_t *out, struct err *err)
+{
+    char allowed[48];
+
+    (void)snprintf(
+        allowed, sizeof allowed, "%llu to %llu", (unsigned long long)min, (unsigned long long)max);
+    if (parse_whole(name, value, allowed, out, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    return *out >= min && *out <= max ? HA_OK : out_of_bounds(name, value, allowed, err);
+}
+
+/* A number and, maybe, kB, MB or GB (powers of 1024, as PostgreSQL counts). */
+static int
+parse_bytes(const char *name, const char *value, uint64_t *out, struct err *err)
+{
+    static const struct {
+        const char *text;
+        unsigned shift;
+    } units[] = {{"", 0}, {"B", 0}, {"kB", 10}, {"MB", 20}, {"GB", 30}};
+    const unsigned long long max = 1ULL << 50;
+    char *end = NULL;
+    unsigned long long number;
+
+    errno = 0;
+    number = isdigit((unsigned char)value[0]) ? strtoull(value, &end, 10) : 0;
+    for (size_t i = 0; end != NULL && errno == 0 && i < HA_COUNT_OF(units); i++) {
+        if (strcmp(end, units[i].text) == 0 && number <= max >> units[i].shift) {
+            *out = number << units[i].shift;
+            return HA_OK;
+        }
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "%s=%s: not a size; allowed: bytes, or a whole number with kB, MB or GB",
+                   name,
+                   value);
+}
+
+bool
+config_parse_seconds(const char *value, uint32_t max_s, uint32_t *out_s)
+{
+    static const struct {
+        const char *unit;
+        unsigned seconds;
+    } UNITS[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86400}};
+    const size_t digits = strspn(value, "0123456789");
+    const uint64_t number = digits == 0 || digits > 9 ? UINT32_MAX : strtoull(value, NULL, 10);
+
+    *out_s = 0;
+    for (size_t i = 0; i < HA_COUNT_OF(UNITS); i++) {
+        if (strcmp(value + digits, UNITS[i].unit) == 0 && number * UNITS[i].seconds <= max_s) {
+            *out_s = (uint32_t)number * UNITS[i].seconds;
+            return true;
+        }
+    }
+    return strcmp(value, "0") == 0;
+}
+
+int
+config_parse_choice(
+    const char *name, const char *value, const char *choices, uint8_t *out, struct err *err)
+{
+    const char *at = choices;
+
+    for (uint8_t i = 0; *at != 0; i++) {
+        const size_t len = strcspn(at, ",");
+
+        if (strlen(value) == len && strncmp(value, at, len) == 0) {
+            *out = i;
+            return HA_OK;
+        }
+        at += len + strspn(at + len, ", ");
+    }
+    return err_set(err, HA_EINVAL, "%s=%s: unknown; allowed: %s", name, value, choices);
+}
+
+int
+config_parse_text(const char *name, const char *value, char *out, size_t size, struct err *err)
+{
+    if (strlen(value) >= size) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s=%.40s...: too long; allowed: less than %zu characters",
+                       name,
+                       value,
+                       size);
+    }
+    memcpy(out, value, strlen(value) + 1);
+    return HA_OK;
+}
+
+/* The bounds are written as values are, so the row's own parser reads them. */
+static int
+parse_in_range(const struct config_variable *v, const char *value, uint64_t *out, struct err *err)
+{
+    char words[2][24];
+    uint64_t bounds[2] = {0};
+
+    if ((v->type == VARIABLE_BYTES ? parse_bytes(v->name, value, out, err)
+                                   : parse_whole(v->name, value, v->range, out, err)) != HA_OK) {
+        return HA_EINVAL;
+    }
+    if (v->range == NULL || (*out == 0 && strstr(v->range, ", or 0") != NULL)) {
+        return HA_OK;
+    }
+    const int n = sscanf(v->range, "%23s to %23[^,]", words[0], words[1]);
+
+    for (size_t i = 0; i < 2; i++) {
+        const bool is_read =
+            n == 2 &&
+            (v->type == VARIABLE_BYTES ? parse_bytes("", words[i], &bounds[i], NULL)
+                                       : parse_whole("", words[i], "", &bounds[i], NULL)) == HA_OK;
+
+        REQUIRE(is_read, "a range reads LEAST to MOST");
+    }
+    return *out >= bounds[0] && *out <= bounds[1] ? HA_OK
+                                                  : out_of_bounds(v->name, value, v->range, err);
+}
+
+static int
+parse_scalar(const struct config_variable *v, const char *value, uint64_t *out, struct err *err)
+{
+    uint32_t seconds = 0;
+    uint8_t choice = 0;
+
+    if (v->type == VARIABLE_CHOICE) {
+        const int rc = config_parse_choice(v->name, value, v->range, &choice, err);
+
+        *out = choice;
+        return rc;
+    }
+    if (v->type != VARIABLE_INTERVAL) {
+        return parse_in_range(v, value, out, err);
+    }
+    if (!config_parse_seconds(value, INTERVAL_MAX_S, &seconds)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s=%.40s: allowed: a number with s, min, h or d, up to 366d; or 0",
+                       v->name,
+                       value);
+    }
+    *out = seconds;
+    return HA_OK;
+}
+
+static void
+store(char *to, size_t size, uint64_t number)
+{
+    const uint8_t u8 = (uint8_t)number;
+    const uint16_t u16 = (uint16_t)number;
+    const uint32_t u32 = (uint32_t)number;
+    const void *const of_size[] = {[1] = &u8, [2] = &u16, [4] = &u32, [8] = &number};
+
+    REQUIRE(size < HA_COUNT_OF(of_size) && of_size[size] != NULL, "the field is a number");
+    REQUIRE(size == sizeof number || number >> (8 * size) == 0, "the field holds the range");
+    memcpy(to, of_size[size], size);
+}
+
+int
+variable_read(const struct config_variable *v,
+              const char *value,
+              void *config,
+              struct variable_field field,
+              const struct variable_field *like,
+              struct err *err)
+{
+    char *to = (char *)config + field.offset;
+    uint64_t number = 0;
+
+    if (value == NULL && like != NULL) {
+        value = (const char *)config + like->offset;
+    } else if (value == NULL && v->otherwise != NULL) {
+        value = v->otherwise;
+    } else if (value == NULL) {
+        value = strcmp(v->fallback, "none") == 0 ? "" : v->fallback;
+    }
+    if (v->type == VARIABLE_TEXT || v->type == VARIABLE_PATH) {
+        if (config_parse_text(v->name, value, to, field.size, err) != HA_OK) {
+            return HA_EINVAL;
+        }
+        return v->type == VARIABLE_TEXT || value[0] == 0 || value[0] == '/'
+                   ? HA_OK
+                   : err_set(err,
+                             HA_EINVAL,
+                             "%s=%s: not absolute; allowed: a path from /",
+                             v->name,
+                             value);
+    }
+    if (value[0] != 0 && parse_scalar(v, value, &number, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    if (field.size != 0) {
+        store(to, field.size, v->scale == 0 ? number : number * v->scale);
+    }
+    return HA_OK;
+}
+
+const struct config_variable *
+variable_find(const struct config_variable *table, const char *name, size_t len)
+{
+    for (const struct config_variable *v = table; v->name != NULL; v++) {
+        if (strlen(v->name) == len && strncmp(v->name, name, len) == 0) {
+            return v;
+        }
+    }
+    return NULL;
+}
