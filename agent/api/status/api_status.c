@@ -190,6 +190,70 @@ raft_json(const struct picture *p)
     return o;
 }
 
+/* ---- the rows of status_fields.def and pg_fields.def ---- */
+
+/* Runs of keys in a member's object. They keep the keys in the order that people know, which is
+ * not that of the bytes. A member without a database has neither POSTGRES nor HEALTH. */
+enum part {
+    PART_AGENT,
+    PART_POSTGRES,
+    PART_HEALTH, /* what the canary and the look at its host say */
+    PART_DIVERGED,
+    PART_RAFT,
+    PART_APPLIED,
+    PART_TAGS,
+};
+
+static void
+put_unless_zero(json_t *o, const char *key, uint64_t value)
+{
+    if (value != 0) {
+        put_u64(o, key, value);
+    }
+}
+
+static void
+put_if_true(json_t *o, const char *key, bool value)
+{
+    if (value) {
+        put_bool(o, key, true);
+    }
+}
+
+static void
+put_health(json_t *o, const char *key, uint8_t health)
+{
+    put_text(o, key, health_text(health));
+}
+
+/* A row's last column becomes the name of one of these two macros, and its arguments. */
+#define SHOW(value, in, key, put)                                                                  \
+    if (part == PART_##in) {                                                                       \
+        put(o, key, value);                                                                        \
+    }
+#define HIDE(value, nothing)
+#define JSON(in, key, put) SHOW, in, key, put
+#define NO_JSON HIDE, 0
+#define APPLY(value, macro, ...) macro(value, __VA_ARGS__)
+#define FIELD(type, name, wire, json) APPLY(from->name, json)
+#define INNER(name, wire, json) APPLY(from->name, json)
+#define MAY_END
+
+static void
+put_pg_rows(json_t *o, const struct pg_facts *from, enum part part)
+{
+#include "agent/core/io/pg_fields.def"
+}
+
+static void
+put_rows(json_t *o, const struct status *from, enum part part)
+{
+#include "agent/core/io/status_fields.def"
+    put_pg_rows(o, &from->pg, part);
+}
+
+/* ---- a member ---- */
+
 static uint64_t
 percent(uint64_t done, uint64_t total)
 {
@@ -216,29 +280,12 @@ put_postgres(json_t *o, const struct picture_member *m)
     }
     put_text_or_null(o, "upstream", pg->upstream);
     put_bool(o, "is_streaming", pg->run == PG_RUN_UP && pg->is_in_recovery && pg->is_streaming);
-    put_bool(o, "is_in_recovery", pg->is_in_recovery);
-    if (pg->version != 0) {
-        put_int(o, "postgres", pg->version);
-    }
+    put_rows(o, &m->status, PART_POSTGRES);
     if (pg->clone_total_bytes != 0) {
         put_u64(o, "clone_done_bytes", pg->clone_done_bytes);
         put_u64(o, "clone_total_bytes", pg->clone_total_bytes);
         put_u64(o, "clone_percent", percent(pg->clone_done_bytes, pg->clone_total_bytes));
         put_u64(o, "clone_bytes_per_second", pg->clone_rate);
-    }
-}
-
-/* What the canary and the look at its host say. */
-static void
-put_health(json_t *o, const struct status *st)
-{
-    put_text(o, "health", health_text(st->health));
-    put_int(o, "stuck_processes", st->n_stuck);
-    if (st->commit_us != 0) {
-        put_int(o, "commit_us", st->commit_us);
-    }
-    if (st->disk_free != 0) {
-        put_u64(o, "disk_free", st->disk_free);
     }
 }
 
@@ -254,14 +301,12 @@ put_rule(json_t *o, uint16_t rule, const char *why)
 }
 
 static void
-put_diverged(json_t *o, const struct pg_diverged_facts *facts)
+put_diverged(json_t *o, const struct status *st)
 {
-    if (facts->n_cases > 0) {
+    if (st->pg.diverged.n_cases > 0) {
         json_t *diverged = json_object();
 
-        put_u64(diverged, "cases", facts->n_cases);
-        put_u64(diverged, "unsaved", facts->n_unsaved);
-        put_u64(diverged, "commits", facts->n_commits);
+        put_rows(diverged, st, PART_DIVERGED);
         (void)json_object_set_new(o, "diverged", diverged);
     }
 }
@@ -294,35 +339,23 @@ member_json(const struct picture *p, const struct picture_member *m)
         return o;
     }
     put_int(o, "age_ms", m->age_ms);
-    put_text(o, "version", st->version);
-    put_int(o, "level_highest", st->level_highest);
+    put_rows(o, st, PART_AGENT);
     if (kind_has_database(m->kind)) {
         put_postgres(o, m);
-        put_health(o, st);
+        put_rows(o, st, PART_HEALTH);
         api_settings_put(o, &st->pg.settings);
     }
-    put_diverged(o, &st->pg.diverged);
-    if (st->is_state_disk_low) {
-        put_bool(o, "is_state_disk_low", true);
-    }
+    put_diverged(o, st);
+    put_if_true(o, "is_state_disk_low", st->is_state_disk_low);
     put_int(o, "lease_left_ms", st->lease_left_ms);
     put_bool(o, "is_closed", st->is_closed || st->pg.lacks_snapshot || st->pg.prepares_gateways);
     put_text(o, "raft_role", raft_role_text(st->raft_role));
-    put_u64(o, "raft_term", st->raft_term);
-    put_u64(o, "raft_applied", st->raft_applied);
-    put_u64(o, "generation", st->generation);
-    put_u64(o, "members_generation", st->members_generation);
-    put_u64(o, "reign", st->reign);
+    put_rows(o, st, PART_RAFT);
+    put_rows(o, st, PART_APPLIED);
     put_bool(o,
              "is_frozen",
              p->view->core->state.reign != 0 && st->frozen_reign == p->view->core->state.reign);
-    put_bool(o, "is_nofailover", st->is_nofailover);
-    put_bool(o, "is_nosync", st->is_nosync);
-    put_bool(o, "is_noloadbalance", st->is_noloadbalance);
-    put_int(o, "priority", st->priority);
-    if (st->is_cascaded) {
-        put_bool(o, "is_cascaded", true);
-    }
+    put_rows(o, st, PART_TAGS);
     const struct member *recorded = state_member(&p->view->core->state, m->id);
 
     if (recorded != NULL && member_key_is_set(&recorded->key)) {

@@ -5,11 +5,10 @@
  * length of each message. Decoders are bounded.
  *
  * Versions: two of them talk to each other for as long as an update takes
- * (docs/internals/versions.md). A new
- *           field goes to the end of its message or block; the reader asks codec_has_more(), and
- *           the comment of the field says what holds where it is missing. What a later version
- *           added is skipped; a value of an enum that only it knows reads as the one that is named
- *           UNKNOWN or UNCLEAR, and a kind that only it knows as MESSAGE_UNKNOWN.
+ * (docs/internals/versions.md). A new field goes to the end of its message or block, behind a
+ * MAY_END, and the comment of the field says what holds where it is missing. What a later version
+ * added is skipped; a value of an enum that only it knows reads as the one that is named UNKNOWN or
+ * UNCLEAR, and a kind that only it knows as MESSAGE_UNKNOWN.
  *
  * Memory: plain data, but for the WAL of a piece.
  */
@@ -86,70 +85,13 @@ struct mile_taken {
  * directive for a failover (docs/internals/protocol.md, section 4, "freeze").
  */
 struct status {
-    uint64_t cluster_id; /* 0 = in no cluster yet */
-    uint64_t era;        /* of the history that it belongs to */
-    uint64_t id;         /* member id, 0 = none */
-    uint64_t nonce;
-    uint64_t uptime_ms;
-    char name[HA_NAME_MAX];
-
-    uint64_t generation; /* of the declaration that it applied */
-    uint64_t members_generation;
-    uint64_t reign; /* newest that it knows, and who holds it */
-    uint64_t holder;
-    uint64_t lapsed_reign; /* = reign when its promise to that holder has run out, else 0 */
-    int32_t lease_left_ms; /* of the holder itself: until its deadline; 0 = no lease */
-    uint64_t frozen_reign; /* = reign when its PostgreSQL let go of every upstream for the choice */
-    uint64_t frozen_epoch; /* on its disk: it follows no holder before a later sync_epoch */
-
-    uint64_t raft_term;
-    uint64_t raft_leader;
-    uint64_t raft_applied;
-    uint8_t raft_role; /* enum raft_role */
-
-    /* Directive of a ready Raft leader; 0 = none. */
-    uint64_t freeze_reign;
-    uint64_t fetch_member; /* who shall fetch the difference, */
-    uint64_t fetch_from;   /* from whom, */
-    uint64_t fetch_lsn;    /* up to where */
-
-    uint64_t declared; /* digest of its own environment's declaration */
-    bool is_nofailover;
-    bool is_nosync;
-    bool is_noloadbalance;
-    uint16_t priority;
-    uint8_t sync;       /* of the holder: enum sync_phase */
-    uint8_t n_sync;     /* standbys that stream and that its commits wait for */
-    bool is_closed;     /* of the holder: no clients are let in yet */
-    bool is_leaving;    /* wants no reign, and hands over the one it holds: it is told to end */
-    uint8_t health;     /* enum health_verdict of its PostgreSQL */
-    uint16_t n_stuck;   /* processes of its PostgreSQL that do not run on */
-    uint32_t commit_us; /* its last canary commit */
-    uint64_t disk_free; /* bytes where it writes WAL; 0 = not known */
-    uint16_t rule;      /* what it is doing, for people */
-    char why[HA_WHY_MAX];
-    struct pg_facts pg;
-    char version[MESSAGE_VERSION_MAX];
-    uint8_t level_lowest; /* that its program speaks, */
-    uint8_t level_highest;
-    uint8_t level; /* and that of the cluster as it applied it; 0 = in no cluster yet */
-    bool is_quiet; /* it was started a moment ago, and grants no new reign yet; not said: false */
-    /* It has released `reign` for good after a clean stop at this record, and cannot use the log
-     * to say so (docs/internals/versions.md); not said: 0 = it has not. */
-    uint64_t vacated_lsn;
-    bool is_state_disk_low; /* rule 152; not said: false */
-    /* Its tags of these names; not said: it has none. With a delay or an upstream it also says
-     * is_nofailover and is_nosync, which versions that do not know these act by. */
-    bool is_clonefrom;
-    bool is_cascaded;
-    uint32_t delay_ms;
-
-    /* What readers need, which not everybody hears (readers.h); not said: 0. */
-    uint64_t upstream_id; /* the member that its tag `upstream` names */
-    uint8_t depth; /* 1 = it streams from the holder, 2 = from one that does, ...; 0 = neither */
-    uint64_t readers_lsn; /* of the holder: every reader that has a slot has the WAL up to here */
-    /* No lease of `reign` rests on its promise any more, and it gets no WAL; not said: false. */
-    bool expects_lapse;
+#define FIELD(type, name, wire, json) __typeof__(type) name;
+#define INNER(name, wire, json)
+#define MAY_END
+#include "agent/core/io/status_fields.def"
+#undef FIELD
+#undef INNER
+#undef MAY_END
 
     /* The last mile; not said: 0. The order is part of the leader's directive. */
     struct mile_offer mile_offer;

@@ -116,54 +116,21 @@ struct pg_lost_slots {
 };
 
 struct pg_facts {
-    uint8_t run;    /* enum pg_run */
-    uint8_t data;   /* enum pg_data; looked at while stopped, derived while up */
-    uint64_t sysid; /* 0 = unknown */
+    uint8_t run; /* enum pg_run */
 
-    /* While up (kept from the last answer): */
-    bool is_in_recovery;
-    bool is_streaming;             /* its WAL receiver is in state streaming */
-    bool has_receiver;             /* a WAL receiver process exists */
-    char upstream[HA_ADDRESS_MAX]; /* whom it is told to follow; "" = nobody (frozen) */
-    uint32_t
-        timeline; /* primary: of the WAL it writes; standby: the newest it received or replayed */
-    uint64_t lsn; /* primary: flushed; standby: max(received and flushed, replayed) */
-    uint64_t replay_lsn;      /* standby */
-    uint32_t timeline_before; /* the parent, from its own history file; 0 on timeline 1 */
-    uint64_t fork_lsn;        /* where its timeline began, from the same */
-    uint64_t lineage; /* of `timeline`, of control_timeline while stopped; 0 = no history file */
-    uint8_t replay;   /* enum pg_replay; not said: it runs, and replay_lsn alone tells */
-    /* A standby that follows and can be promoted, but lets no client in: it does not know yet which
-     * transactions run on the primary. Not said: false. */
-    bool lacks_snapshot;
-    bool rejects_clients;       /* it lacks its declared pg_hba lines; not said: false */
-    bool has_only_member_slots; /* no user has made one; not said: false, and standbys ask */
-    uint32_t slots_sum; /* changes with the users' slots; not said: 0, and standbys keep asking */
-    /* It was started as a primary, and what gateways log in with may not be there yet. Not said:
-     * false. */
-    bool prepares_gateways;
-    /* As "a, b" or "a, ...". Of a primary: its logical slots that are not copied to standbys. Of a
-     * standby: those of its primary of which it has no usable copy. Not said: none. */
-    char logical_slots[PG_PENDING_MAX];
-    bool has_unlogged_rows; /* primary; not said: false */
+#define FIELD(type, name, wire, json) __typeof__(type) name;
+#define INNER(name, wire, json)
+#define MAY_END
+#include "agent/core/io/pg_fields.def"
+#undef FIELD
+#undef INNER
+#undef MAY_END
+
+    /* While up (kept from the last answer); sent by INNER rows: */
     struct pg_lost_slots lost_slots;
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
     struct pg_diverged_facts diverged; /* also while stopped */
-
-    /* While stopped, from the control file: */
-    bool is_shut_down;         /* "shut down" or "shut down in recovery" */
-    uint32_t control_timeline; /* of the latest checkpoint, or min. recovery end's if greater */
-    uint64_t checkpoint_lsn;   /* latest checkpoint location */
-    uint64_t min_recovery_lsn; /* 0 for a primary */
-    bool was_primary;          /* it last ran as a primary, whatever lies there now */
-
-    int32_t exit_status; /* of the postmaster's last end: exit code, or -signal; 0 = clean */
-    uint32_t version;    /* PG_VERSION_NUM / 10000, of the binaries */
-
-    bool is_fresh_copy; /* the data are a copy, or rewound, and were not started yet */
-    bool has_old;       /* what they replaced is kept aside until they stream */
-    bool misses_wal;    /* its upstream has removed the WAL that it needs */
 
     /* Of the own server only; the status message has no place for them: */
     uint64_t work;         /* grows while the processes of an operation do something */
@@ -191,11 +158,6 @@ struct pg_facts {
 
     /* While it starts: rate and rest of its replay, for people; "" = not known. Not sent. */
     char recovery[PG_PENDING_MAX];
-
-    /* While a copy is made, or data are rewound: */
-    uint64_t clone_done_bytes;
-    uint64_t clone_total_bytes;
-    uint64_t clone_rate; /* bytes a second, lately */
 };
 
 #endif

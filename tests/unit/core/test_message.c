@@ -259,6 +259,24 @@ what_the_first_version_wrote_is_read(void **state)
     }
 }
 
+/* Each of these ends at a MAY_END, or its facts of PostgreSQL do. */
+static void
+every_status_that_was_ever_written_is_read(void **state)
+{
+    (void)state;
+    for (unsigned form = 2; form <= 12; form++) {
+        struct message got;
+        uint8_t bytes[MESSAGE_BYTES_MAX];
+        char name[32];
+
+        (void)snprintf(name, sizeof name, "message_status_%u", form);
+        const size_t len = golden_read_level(1, name, bytes, sizeof bytes);
+        assert_int_equal(agent_message_decode(&got, MESSAGE_STATUS, bytes, len), HA_OK);
+        assert_int_equal(got.status.pg.sysid, SYSID);
+        assert_string_equal(got.status.version, "0.1.0");
+    }
+}
+
 static void
 what_a_later_version_adds_is_skipped(void **state)
 {
@@ -445,6 +463,7 @@ main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_the_first_version_wrote_is_read),
         cmocka_unit_test(level_1_is_written_and_read_as_ever),
+        cmocka_unit_test(every_status_that_was_ever_written_is_read),
         cmocka_unit_test(what_a_later_version_adds_is_skipped),
         cmocka_unit_test(what_a_later_version_adds_to_a_block_is_skipped),
         cmocka_unit_test(a_value_of_a_later_version_is_not_known),
