@@ -90,3 +90,10 @@ api_answer_free(struct api_answer *answer)
     free(answer->memory);
     memset(answer, 0, sizeof *answer);
 }
+
+void
+api_answer_send(struct http_exchange *exchange, struct api_answer *take_answer)
+{
+    http_answer(exchange, &take_answer->http);
+    api_answer_free(take_answer);
+}

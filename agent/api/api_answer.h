@@ -21,6 +21,9 @@ void api_answer_error(struct api_answer *out, int status, const char *fmt, ...) 
 /* A sentence and nothing else, as Patroni answers a request. */
 void api_answer_plain(struct api_answer *out, int status, const char *fmt, ...) HA_PRINTF(3, 4);
 
+/* Answers the request with it, and frees it. */
+void api_answer_send(struct http_exchange *exchange, struct api_answer *take_answer);
+
 /* The status, and the sentence or the "text" if the answer has one. */
 void api_answer_summarize(const struct api_answer *answer, char *out, size_t size);
 

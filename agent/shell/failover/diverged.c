@@ -281,8 +281,7 @@ agent_diverged_on_request(struct agent *agent,
     if (api_is_change(request)) {
         audit_answered(agent, &agent->asked, &answer);
     }
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
 }
 
 /* ---- the archive ---- */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/api/api_answer.h"
 #include "agent/api/membership/api_ca.h"
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/shell/clock.h"
@@ -55,8 +56,7 @@ access_greet(struct agent *agent,
     name_recipient(agent, greeting.time_s, to);
     api_ca(&agent->auth.keys, greeting, request->query, &answer);
     trust_text_free(ca);
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
 }
 
 static int
@@ -176,7 +176,6 @@ access_admit(struct agent *agent,
         http_vouch(exchange);
         return true;
     }
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
     return false;
 }

@@ -178,6 +178,13 @@ audit_answered(struct agent *agent, struct agent_asked *asked, const struct api_
 }
 
 void
+audit_and_send(struct agent *agent, struct http_exchange *exchange, struct api_answer *take_answer)
+{
+    audit_answered(agent, &agent->asked, take_answer);
+    api_answer_send(exchange, take_answer);
+}
+
+void
 audit_decision(struct agent *agent, const struct effect *log)
 {
     for (size_t i = 0; i < HA_COUNT_OF(DECISIONS); i++) {

@@ -30,6 +30,10 @@ void audit_received(struct agent *agent, struct agent_asked *asked);
 void
 audit_answered(struct agent *agent, struct agent_asked *asked, const struct api_answer *answer);
 
+/* Records the answer to the request that is being handled, sends it, and frees it. */
+void
+audit_and_send(struct agent *agent, struct http_exchange *exchange, struct api_answer *take_answer);
+
 /* Something that no request stands behind. `kind` and `who` are constant words. */
 void audit_act(
     struct agent *agent, const char *kind, const char *who, const char *what, const char *outcome);

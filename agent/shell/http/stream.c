@@ -154,8 +154,7 @@ stream_on_request(struct agent *agent,
     struct api_answer refusal = {0};
 
     if (!open_stream(agent, request, exchange, &refusal)) {
-        http_answer(exchange, &refusal.http);
-        api_answer_free(&refusal);
+        api_answer_send(exchange, &refusal);
     }
 }
 
@@ -173,6 +172,5 @@ stream_on_quiet(struct agent *agent,
         }
         api_reply(HA_OK, "", &answer);
     }
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
 }

@@ -125,8 +125,7 @@ watch_on_request(struct agent *agent,
                          "/hawser/status instead",
                          AGENT_WATCHERS_MAX,
                          PLACES_PER_ADDRESS);
-        http_answer(exchange, &refusal.http);
-        api_answer_free(&refusal);
+        api_answer_send(exchange, &refusal);
     } else if (http_stream_open(exchange, "application/x-ndjson", &watcher.ticket)) {
         all->at[all->n++] = watcher;
         send_line(agent, all->n - 1);

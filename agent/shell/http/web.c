@@ -163,14 +163,6 @@ free_place(const struct agent *agent)
 }
 
 static void
-refuse(struct agent *agent, struct http_exchange *exchange, struct api_answer *take_answer)
-{
-    audit_answered(agent, &agent->asked, take_answer);
-    http_answer(exchange, &take_answer->http);
-    api_answer_free(take_answer);
-}
-
-static void
 ask_core(struct agent *agent,
          struct event *event,
          const struct patroni_asked *patroni,
@@ -181,7 +173,7 @@ ask_core(struct agent *agent,
 
     if (place < 0) {
         api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
-        refuse(agent, exchange, &answer);
+        audit_and_send(agent, exchange, &answer);
         return;
     }
     audit_received(agent, &agent->asked);
@@ -203,7 +195,7 @@ change_config(struct agent *agent,
 
     if (!patroni_config_read(
             &agent->core.state, agent_document(agent), request, &wanted, &answer)) {
-        refuse(agent, exchange, &answer);
+        audit_and_send(agent, exchange, &answer);
     } else if (wanted.changes != NULL) {
         document_on_config(agent, request, wanted.changes, exchange);
         free(wanted.changes);
@@ -220,13 +212,6 @@ change_config(struct agent *agent,
     }
 }
 
-static void
-send_answer(struct http_exchange *exchange, struct api_answer *take_answer)
-{
-    http_answer(exchange, &take_answer->http);
-    api_answer_free(take_answer);
-}
-
 /* ---- the handlers of trust/requests/routes.def that have no other home ---- */
 
 static void
@@ -241,7 +226,7 @@ serve_request(struct agent *agent,
     if (api_parse_request(&view, request, &event, &refusal)) {
         ask_core(agent, &event, &(struct patroni_asked){0}, exchange);
     } else {
-        refuse(agent, exchange, &refusal);
+        audit_and_send(agent, exchange, &refusal);
     }
 }
 
@@ -256,7 +241,7 @@ serve_patroni_verb(struct agent *agent,
     struct event event;
 
     if (!patroni_verb_read(&view, request, &event, &asked, &refusal)) {
-        refuse(agent, exchange, &refusal);
+        audit_and_send(agent, exchange, &refusal);
     } else if (asked.change.kind != SCHEDULE_NO_CHANGE) {
         agent_schedule_on_request(agent, &asked.change, exchange);
     } else {
@@ -276,7 +261,7 @@ serve_schedule(struct agent *agent,
     if (schedule_change_parse(&view, request, &change, &refusal)) {
         agent_schedule_on_request(agent, &change, exchange);
     } else {
-        refuse(agent, exchange, &refusal);
+        audit_and_send(agent, exchange, &refusal);
     }
 }
 
@@ -287,7 +272,7 @@ serve_plan(struct agent *agent, const struct http_request *request, struct http_
     struct api_answer answer = {0};
 
     api_plan(&view, request, &answer);
-    send_answer(exchange, &answer);
+    api_answer_send(exchange, &answer);
 }
 
 _Static_assert(LOG_RECENT_PAGE_MAX <= HTTP_ANSWER_MAX, "all recent lines are one answer");
@@ -310,7 +295,7 @@ send_log(const struct agent *agent,
                         "application/json",
                         log_recent_page(agent->config.core.name, after, with_postgres));
     }
-    send_answer(exchange, &answer);
+    api_answer_send(exchange, &answer);
 }
 
 static void
@@ -333,7 +318,7 @@ serve_audit(struct agent *agent, const struct http_request *request, struct http
     struct api_answer answer = {0};
 
     audit_page_of(agent->audit, agent->core.config.address, request->query, &answer);
-    send_answer(exchange, &answer);
+    api_answer_send(exchange, &answer);
 }
 
 static void
@@ -344,7 +329,7 @@ serve_events(struct agent *agent,
     struct api_answer answer = {0};
 
     journal_page(agent, request->query, &answer);
-    send_answer(exchange, &answer);
+    api_answer_send(exchange, &answer);
 }
 
 static void
@@ -358,7 +343,7 @@ serve_upgrade_report(struct agent *agent,
 
     (void)request;
     api_upgrade_report(lines, number, &answer);
-    send_answer(exchange, &answer);
+    api_answer_send(exchange, &answer);
 }
 
 static void
@@ -369,8 +354,7 @@ serve_certificate(struct agent *agent,
     struct api_answer answer = {0};
 
     api_certificate(&agent->trust, request, (time_t)(clock_wall_ms() / 1000), &answer);
-    audit_answered(agent, &agent->asked, &answer);
-    send_answer(exchange, &answer);
+    audit_and_send(agent, exchange, &answer);
 }
 
 /* Only what anybody may read passes the cache. */
@@ -395,7 +379,7 @@ serve_config(struct agent *agent,
     }
     api_answer_json(
         &answer, 200, patroni_config_json(&agent->core.state, agent_document(agent), true));
-    send_answer(exchange, &answer);
+    api_answer_send(exchange, &answer);
 }
 
 static void
@@ -421,7 +405,7 @@ serve_unknown(struct agent *agent,
             &answer,
             404,
             "no such page; there are /hawser/status, /hawser/history and /hawser/explain");
-        send_answer(exchange, &answer);
+        api_answer_send(exchange, &answer);
         return;
     }
     if (other != NULL) {
@@ -429,7 +413,7 @@ serve_unknown(struct agent *agent,
     } else {
         api_answer_error(&answer, 404, "no such request; see docs/reference/http-api.md");
     }
-    refuse(agent, exchange, &answer);
+    audit_and_send(agent, exchange, &answer);
 }
 
 static void (*const HANDLERS[])(struct agent *,
@@ -463,7 +447,7 @@ meets_demands(struct agent *agent,
         audit_identify(agent, request, NULL, false);
         audit_answered(agent, &agent->asked, &answer);
     }
-    send_answer(exchange, &answer);
+    api_answer_send(exchange, &answer);
     return false;
 }
 

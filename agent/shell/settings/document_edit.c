@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/api_answer.h"
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/api/settings/api_document.h"
 #include "agent/shell/clock.h"
@@ -195,8 +196,7 @@ document_on_config(struct agent *agent,
         api_answer_free(&answer);
         patroni_config_done(&agent->core.state, agent_document(agent), "", &answer);
     }
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
 }
 
 void
@@ -207,8 +207,7 @@ document_on_read(struct agent *agent,
     struct api_answer answer = {0};
 
     api_document_page(agent_document_store(agent), request, &answer);
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
 }
 
 void
@@ -221,7 +220,5 @@ document_on_change(struct agent *agent,
     if (may_edit(agent, &answer) && begin_edit(agent, request, exchange, &answer)) {
         return;
     }
-    audit_answered(agent, &agent->asked, &answer);
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    audit_and_send(agent, exchange, &answer);
 }

@@ -109,8 +109,7 @@ settings_on_read(struct agent *agent,
 
     (void)request;
     api_answer_json(&answer, 200, node_json(agent));
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
 }
 
 void
@@ -126,7 +125,5 @@ settings_on_adopted(struct agent *agent,
 
     (void)request;
     api_reply(rc, err.text, &answer);
-    audit_answered(agent, &agent->asked, &answer);
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    audit_and_send(agent, exchange, &answer);
 }
