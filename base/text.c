@@ -1,6 +1,7 @@
 #include "base/text.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -47,4 +48,30 @@ text_vformat(char *out, size_t size, const char *fmt, va_list args)
         fmt = at + 2;
     }
     (void)text_copy(out + len, size - len, fmt);
+}
+
+size_t
+text_distance(const char *text, size_t len, const char *name)
+{
+    const size_t n = strlen(name);
+    size_t row[64] = {0};
+
+    if (n >= sizeof row / sizeof row[0]) {
+        return SIZE_MAX;
+    }
+    for (size_t j = 0; j <= n; j++) {
+        row[j] = j;
+    }
+    for (size_t i = 0; i < len; i++) {
+        size_t corner = row[0]++;
+
+        for (size_t j = 1; j <= n; j++) {
+            const size_t changed = corner + (text[i] != name[j - 1]);
+            const size_t moved = (row[j] < row[j - 1] ? row[j] : row[j - 1]) + 1;
+
+            corner = row[j];
+            row[j] = changed < moved ? changed : moved;
+        }
+    }
+    return row[n];
 }

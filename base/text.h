@@ -18,4 +18,8 @@ size_t text_copy(char *out, size_t size, const char *text);
 /* Writes what vsnprintf() writes, and is fast where `fmt` has no conversion other than %s. */
 void text_vformat(char *out, size_t size, const char *fmt, va_list args) HA_PRINTF(3, 0);
 
+/* How many letters must be changed, added or left out to make `name` of the `len` bytes of `text`.
+ * SIZE_MAX for a name of more than 63 letters. */
+size_t text_distance(const char *text, size_t len, const char *name);
+
 #endif

@@ -27,376 +27,710 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 # VERBS
 
-*leader*
-	Print the address of the primary: the member that has a live lease and accepts
-	writes. If there is none, exit 1 with the reason on standard error.
+; tools/dev/reference-pages --write makes this section and the next one.
+
+## Look at the cluster
 
 *status*
-	Print a table of the members, and lines for the declaration, the reign, and
-	drift (differences between members). With *--watch*, repeat every second. If
-	there is no primary, the first line says so, with the reason and the command
-	that restores one; exit 1.
+	Print a table of the members, and lines for the declaration, the reign, and drift
+	(differences between members). With *--watch*, repeat every second. If there is no
+	primary, the first line says so, with the reason and the command that restores one; exit
+	1.
 
-*list* [_CLUSTER_]
-	List the members that have a database, with the columns of patronictl.
+	*-w*, *--watch* [SECONDS]
+		repeat, by default every second
+
+	*-W*, *--watch-slowly*
+		repeat every 2 seconds
+
+	Example: hactl status *--watch*
 
 *doctor*
 	Examine the primary, the readiness for a failover, members, standbys, disks, settings,
-	schedules, gateways, certificates, versions and clocks, and judge each finding. If it
-	can log in as *query* does, also the primary's connections, transactions, slots and
-	archive. It prints no secret. Exit 1 if a finding is a problem, not for a warning.
+	schedules, gateways, certificates, versions and clocks, and judge each finding. If it can
+	log in as query does, also the primary's connections, transactions, slots and archive. It
+	prints no secret. Exit 1 if a finding is a problem, not for a warning.
 
-*reindex*
-	After a change of the C library or of ICU: in each database of the primary whose collation
-	versions differ from the record, build the affected indexes again, then record the new
-	versions. It logs in as *query* does, and prints each statement; with *--dry-run* it runs
-	none. A table takes no writes while one of its indexes is built. Exit 1 if a statement
-	fails: the old versions of that database stay recorded, and the other databases are done.
+	*--password*
+		ask for the role's password
+
+	*-U*, *--user* ROLE
+		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+
+	*-d*, *--database* NAME
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
+		*--dbname*
+
+	Example: hactl doctor
+
+*leader*
+	Print the address of the primary: the member that has a live lease and accepts writes. If
+	there is none, exit 1 with the reason on standard error.
+
+	Example: hactl leader
 
 *members*
 	List the members of the cluster, and whether they answer.
 
-*topology* [_CLUSTER_]
-	Show which server each standby streams from. Without a primary as *status*.
+	Example: hactl members
 
-*backup* [*--full*]
-	Make a backup into the repository of *HA_BACKUP* now, and wait for its end.
-	Without *--full* it has only the files that have changed. Exit 1 if it fails.
+*topology* [CLUSTER]
+	Show which server each standby streams from. Without a primary as status.
 
-*backups* [*verify*|*drill*|*init*|*cancel*]
-	List the backups. *verify* compares all checksums and looks for a hole in the
-	WAL of all timelines. *drill* restores the newest backup next to a member's
-	data, checks it and removes it. *init* starts again in a repository that was
-	lost. *cancel* ends the job that runs.
+	*-w*, *--watch* [SECONDS]
+		repeat, by default every second
 
-*diverged* [*list*|*show*|*discard*|*open*|*close*] [_CASE_]
-	List the commits that members had beyond a fork, and kept when their data were
-	rewound or replaced. *show* lists the transactions of a case and the relations
-	that they changed. *open* starts its data read-only on that member, which needs
-	HA_DIVERGED=data, and *close* stops them. *discard* removes the case.
+	*-W*, *--watch-slowly*
+		repeat every 2 seconds
+
+	Example: hactl topology
+
+*explain* [NODE|RULE]
+	Show what each agent, or that of NODE, is doing and why, and what an operator has to do,
+	if anything.
+
+	With the number of a rule, as the status and the log show it: print what the rule says and
+	what to do. No agent needs to answer for that.
+
+	Example: hactl explain n2
 
 *guarantee*
-	Show what is guaranteed about acknowledged writes now: which members have them,
-	how many of those a failover needs, or how much it may lose.
+	Show what is guaranteed about acknowledged writes now: which members have them, how many
+	of those a failover needs, or how much it may lose.
 
-*history* [_CLUSTER_]
-	List the primaries so far: since when, and why. With *--format*, the changes of
-	timeline as patronictl lists them.
+	Example: hactl guarantee
 
-*explain* [_NODE_]
-	Show what each agent, or that of _NODE_, is doing and why, and what an operator
-	has to do, if anything.
+*history* [CLUSTER]
+	List the primaries so far: since when, and why. With *--format*, the changes of timeline
+	as patronictl lists them.
 
-*declare* _PRIMARY_
-	Declare another primary (an address, or a member's name). Repeating the last
-	declaration changes nothing, so every deployment may run this command. With
-	*--wait*, wait until the primary accepts writes.
+	*-f*, *--format* pretty|tsv|json|yaml
+		how to print patronictl's table
 
-*switchover* [_CLUSTER_] [_TO_]
-	Move the primary to _TO_, or to the standby with the most WAL, whatever was
-	declared before, and wait until it accepts writes. This also works while there
-	is no primary. With *--at*, schedule it.
+	Example: hactl history
 
-*failover* [_CLUSTER_] *--candidate* _NODE_
-	The same, but refused without a majority.
+*events*
+	List what has happened: failovers, switchovers, lost members, changes of role and so on,
+	each once, with the number of its rule. Exit 1 if an agent does not answer.
 
-*failover* [_TO_] *--force* *--dead* _NODE_[,_NODE_], *recover* [_NODE_] *--dead* _NODE_[,_NODE_]
-	When the majority is permanently lost: one member continues without all others.
-	*--dead* names the lost members; the history records them. *failover* also makes
-	that member the declared primary, and waits until it accepts writes; *recover*
-	keeps a surviving primary as it is. Members that return are admitted as new
-	members and get a new base backup. Both verbs are refused while a majority is
-	available, and if a member that was named dead was active in the last five
-	seconds. If such a member is alive but isolated, it may acknowledge writes until
-	it reaches the others; those writes are lost.
+	*--node* NODE
+		ask the agent of this member only
 
-*accept* _NODE_ [*--force*]
-	When the primary is lost, and with it WAL that no other member has: show what is
-	lost by continuing from the data of _NODE_, and exit with 4. With *--force*, declare
-	_NODE_ and wait until writes continue. Newer data that return are rewound. It needs a
-	majority, and is refused while the primary serves.
+	*--tail* N
+		only the last N
 
-*demote-cluster* [*--force*]
+	Example: hactl events *--tail* 20
+
+*log*
+	Print the last 500 lines of each agent in one order; with *--json*, one object a line. It
+	needs the observer's secret. Exit 1 if an agent does not answer.
+
+	*-f*, *--follow*
+		keep printing new lines
+
+	*--node* NODE
+		ask the agent of this member only
+
+	*--tail* N
+		only the last N
+
+	*--postgres*
+		with the last 500 lines of each PostgreSQL; they quote statements and data, so this needs
+		the operator's secret
+
+	Example: hactl log *-f* *--node* n2
+
+*audit* [NODE]
+	List who asked for what, and every forced act, fence and reinit, of all agents or of that
+	of NODE. Exit 1 if an agent's records are missing.
+
+	Example: hactl audit n2 *--json*
+
+## Move the primary
+
+*switchover* [CLUSTER] [TO]
+	Move the primary to TO, or to the standby with the most WAL, whatever was declared before,
+	and wait until it accepts writes. This also works while there is no primary. With *--at*,
+	schedule it.
+
+	*--candidate* NODE
+		the member that takes over
+
+	*--leader* NODE
+		only if this member is the primary; also *--primary* and *--master*
+
+	*--at* TIME
+		the agents do it once, at that time: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d)
+		or now; a time without a zone is local; also *--scheduled*
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	Example: hactl switchover n2 *--at* 03:00Z
+
+*plan* PRIMARY
+	Show what a switchover to PRIMARY would do, step by step, how long writes would be
+	interrupted and what is at risk. With pause or resume instead, show what that would do.
+	Changes nothing. Exit 1 if the change would wait, with the reason.
+
+	Example: hactl plan n2
+
+*declare* PRIMARY
+	Declare another primary (an address, or a member's name). Repeating the last declaration
+	changes nothing, so every deployment may run this command. With *--wait*, wait until the
+	primary accepts writes.
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	*--number* N
+		the deploy counter (HA\_DECLARATION); a lower number than the recorded one has no effect,
+		but with *--force* it becomes the recorded one, which is the way back from a number that
+		is too high
+
+	Example: hactl declare 10.0.0.12 *--wait*
+
+*pause* [CLUSTER]
+	Suspend failover and switchover until resume. The current primary continues.
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	Example: hactl pause
+
+*resume* [CLUSTER]
+	End a pause: failover and switchover are possible again.
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	Example: hactl resume
+
+*demote-cluster* [CLUSTER]
 	Stop all writes to this cluster, make it follow the other site, and print the
-	*promote-cluster* command that loses nothing there. With *--force*, give up the writes
-	that the other site's primary lacks.
+	promote-cluster command that loses nothing there. With *--force*, give up the writes that
+	the other site's primary lacks.
 
-*promote-cluster* [*--after* _TIMELINE_:_LSN_ | *--force*] [*--candidate* _NODE_]
+	Example: hactl demote-cluster
+
+*promote-cluster* [CLUSTER]
 	Make a standby cluster take writes. With *--after*, wait for the last record of the
 	demoted site. Without it, show what is lost and exit with 4; with *--force*, do it.
 	Nothing but you keeps the other site from taking writes.
 
-*expel* _NODE_
-	Shut out a member that is in other hands: nobody hears its address or streams to it,
-	and it is removed. The other members must be a majority. It still knows the secrets:
-	rotate them.
+	*--candidate* NODE
+		the member that takes over
 
-*readmit* _ADDRESS_
+	*--after* TIMELINE:LSN
+		the other site's last record, as its demote-cluster has printed it: nothing is lost
+
+	Example: hactl promote-cluster *--after* 2:0/3000148
+
+## After a loss
+
+*failover* [TO]
+	With *--candidate* NODE: a switchover to NODE, also without a primary, but refused without
+	a majority.
+
+	With *--force* and *--dead*: as recover, but TO also becomes the declared primary, and
+	hactl waits until it accepts writes.
+
+	*--candidate* NODE
+		the member that takes over
+
+	*--leader* NODE
+		only if this member is the primary; also *--primary* and *--master*
+
+	*--dead* NODE[,NODE]
+		the members that are permanently lost
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	Example: hactl failover n2 *--force* *--dead* n1
+
+*recover* [NODE]
+	When the majority is permanently lost: one member continues without all others. *--dead*
+	names the lost members; the history records them. A surviving primary stays as it is.
+	Members that return are admitted as new members and get a new base backup.
+
+	It is refused while a majority is available, and if a member that was named dead was
+	active in the last five seconds. If such a member is alive but isolated, it may
+	acknowledge writes until it reaches the others; those writes are lost.
+
+	*--dead* NODE[,NODE]
+		the members that are permanently lost
+
+	Example: hactl recover n1 *--dead* n2
+
+*accept* NODE
+	When the primary is lost, and with it WAL that no other member has: show what is lost by
+	continuing from the data of NODE, and exit with 4. With *--force*, declare NODE and wait
+	until writes continue. Newer data that return are rewound. It needs a majority, and is
+	refused while the primary serves.
+
+	Example: hactl accept n3
+
+*diverged* [list|show|discard|open|close] [CASE]
+	List the commits that members had beyond a fork, and kept when their data were rewound or
+	replaced. show lists the transactions of a case and the relations that they changed. open
+	starts its data read-only on that member, which needs HA\_DIVERGED=data, and close stops
+	them. discard removes the case.
+
+	Example: hactl diverged show 5d1c09ae
+
+*expel* NODE
+	Shut out a member that is in other hands: nobody hears its address or streams to it, and
+	it is removed. The other members must be a majority. It still knows the secrets: rotate
+	them.
+
+	Example: hactl expel n3
+
+*readmit* ADDRESS
 	End an expulsion. If the address is declared, its agent joins again.
 
-*plan* _PRIMARY_
-	Show what a switchover to _PRIMARY_ would do, step by step, how long writes would
-	be interrupted and what is at risk. With _pause_ or _resume_ instead,
-	show what that would do. Changes nothing. Exit 1 if the change would wait, with
-	the reason.
+	Example: hactl readmit 10.0.0.13
 
-*settings* [*list* [_NAME_...]]
-	List the settings that the servers run with, where each comes from, and what waits
-	for a restart. Members that differ get separate rows. Exit 1 if a member's settings
-	are missing or not in force.
+## Configure
 
-*settings* *set* _NAME_=_VALUE_..., *settings* *unset* _NAME_...
-	Change the declared settings of PostgreSQL, all of them or none: for all members,
-	or as *--on* or *--role* say. A database member checks the change first. Names
-	that begin with HA\_ are settings of the agent itself.
+*settings* [list|set|unset|edit|show|apply|adopt|history|revert ...]
+	settings [list [NAME...]]: List the settings that the servers run with, where each comes
+	from, and what waits for a restart. Members that differ get separate rows. Exit 1 if a
+	member's settings are missing or not in force.
 
-*settings* *show* [_VERSION_], *settings* *edit*, *settings* *apply* _FILE_
-	Print everything that is declared; change it in an editor; or take it from a file
-	(*-* is standard input). The differences are checked and shown, and made after a
-	question, or at once with *--force*. A text that was not accepted is kept.
+	settings set NAME=VALUE..., settings unset NAME...: Change the declared settings of
+	PostgreSQL, all of them or none: for all members, or as *--on* or *--role* say. A database
+	member checks the change first. Names that begin with HA\_ are settings of the agent
+	itself.
 
-*settings* *history*, *settings* *revert* _VERSION_
-	List who changed what, and when; make a new version with the entries of an earlier
-	one.
+	settings show [VERSION], settings edit, settings apply FILE: Print everything that is
+	declared; change it in an editor; or take it from a file (- is standard input). The
+	differences are checked and shown, and made after a question, or at once with *--force*. A
+	text that was not accepted is kept.
 
-*settings* *adopt* [_NAME_...]
-	Declare what ALTER SYSTEM has set, and remove it from the nodes. With *--on*,
-	only that member's values, and only for that member.
+	settings history, settings revert VERSION: List who changed what, and when; make a new
+	version with the entries of an earlier one.
 
-*show-config* [_CLUSTER_], *edit-config* [_CLUSTER_]
-	Print the settings for all members under Patroni's names, as YAML; or change them, in
-	an editor unless an option says how.
+	settings adopt [NAME...]: Declare what ALTER SYSTEM has set, and remove it from the nodes.
+	With *--on*, only that member's values, and only for that member.
 
-*tags*, *tags* *set* _NODE_ _NAME_=_VALUE_..., *tags* *unset* _NODE_ _NAME_...
+	*--dry-run*
+		check the change and show it, but do not make it
+
+	*--on* NODE
+		for this member only
+
+	*--role* primary|standby
+		for the primary only, or for each standby
+
+	Example: hactl settings set work\_mem=8MB
+
+*hba* [add|insert|remove|load ...]
+	List or change the declared lines of pg\_hba.conf: add LINE, insert N LINE, remove N, or
+	load FILE, which replaces all of them. PostgreSQL judges a change first, and a wrong line
+	is refused with its number. Exit 1 if a node has lines that are not in force.
+
+	*--dry-run*
+		check the change and show it, but do not make it
+
+	Example: hactl hba add 'host all intern all reject'
+
+*ident* [add|insert|remove|load ...]
+	List or change the declared lines of pg\_ident.conf, as hba does for pg\_hba.conf.
+
+	*--dry-run*
+		check the change and show it, but do not make it
+
+	Example: hactl ident add 'staff lena@example.org lena'
+
+*roles* [set|unset ...]
+	List the declared roles with their state, or declare one with set NAME [OPTION...]. The
+	primary's agent creates it and keeps it so; unset NAME drops nothing. Options: login,
+	superuser, createdb, createrole, replication, bypassrls, inherit, each also with no before
+	it; connection\_limit=N, member\_of=ROLE, password\_file=NAME (a file in the agents'
+	HA\_ROLE\_SECRETS\_DIR), verifier\_file=PATH. Exit 1 if a role is not as declared.
+
+	*--dry-run*
+		check the change and show it, but do not make it
+
+	Example: hactl roles set app login connection\_limit=50 member\_of=readers
+	password\_file=app
+
+*databases* [set|unset ...]
+	List or declare databases and their extensions, as roles does for roles. Options:
+	owner=ROLE, connection\_limit=N, encoding=NAME, locale=NAME, extension=NAME,
+	extension\_schema=NAME.
+
+	*--dry-run*
+		check the change and show it, but do not make it
+
+	Example: hactl databases set shop owner=app locale=C.UTF-8 extension=citext
+
+*tags* [set|unset NODE ...]
 	List or change the tags of members: nofailover, priority, nosync, noloadbalance,
-	clonefrom, upstream (a standby to stream from), delay (such as 1h), and free ones.
-	They count at once.
+	clonefrom, upstream (a standby to stream from), delay (such as 1h), and free ones. They
+	count at once. The forms are tags set NODE NAME=VALUE... and tags unset NODE NAME...
 
-*restart* [_CLUSTER_] [_NODE_...], *reload* [_CLUSTER_] [_NODE_...]
-	Restart PostgreSQL in place, or make it reload its settings: on these members, on
-	those with a *--role*, or on all of _CLUSTER_. Standbys come first, each streaming
-	again before the next. No standby takes over meanwhile. With *--at*, schedule the
-	restarts.
+	*--dry-run*
+		check the change and show it, but do not make it
 
-*flush* [_CLUSTER_] [_NODE_...] _restart_|_switchover_
+	Example: hactl tags set n3 delay=1h
+
+## Maintain
+
+*restart* [CLUSTER] [NODE...]
+	Restart PostgreSQL in place: on these members, on those with a *--role*, or on all of
+	CLUSTER. Standbys come first, each streaming again before the next. No standby takes over
+	meanwhile. With *--at*, schedule the restarts.
+
+	With *--pending*, restart each server whose settings wait for it: the standbys one at a
+	time, each streaming again before the next, then the primary. With HA\_FAILOVER=auto the
+	primary hands its role over to a standby that has the new settings, unless one of the five
+	hot-standby settings is lowered. It may be run again after an interruption. *--timeout*
+	applies to each step.
+
+	*--at* TIME
+		the agents do it once, at that time: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d)
+		or now; a time without a zone is local; also *--scheduled*
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	*-r*, *--role* primary|replica|any
+		only members with this role; leader means primary, and standby means replica
+
+	*--pending*
+		only the servers whose settings wait for it
+
+	*--in-place*
+		with *--pending*: the primary keeps its role, also with HA\_FAILOVER=auto
+
+	*--pg-version* VERSION
+		only the servers that are older, such as 15.14
+
+	*--any*
+		only one of them, a standby if possible
+
+	Example: hactl restart n2
+
+*reload* [CLUSTER] [NODE...]
+	Make PostgreSQL reload its settings: on these members, on those with a *--role*, or on all
+	of CLUSTER.
+
+	*-r*, *--role* primary|replica|any
+		only members with this role; leader means primary, and standby means replica
+
+	Example: hactl reload n2
+
+*flush* [CLUSTER] [NODE...] restart|switchover
 	Remove scheduled restarts, or the scheduled switchover, also missed ones.
 
-*restart* *--pending* [*--in-place*]
-	Restart each server whose settings wait for it: the standbys one at a time,
-	each streaming again before the next, then the primary. With
-	*HA_FAILOVER=auto* the primary hands its role over to a standby that has the new
-	settings, unless one of the five hot-standby settings is lowered. It may be run
-	again after an interruption. *--timeout* applies to each step.
+	*-r*, *--role* primary|replica|any
+		only members with this role; leader means primary, and standby means replica
 
-*reinit* [_CLUSTER_] _NODE_...
-	Replace the data of the standby _NODE_ with a base backup of the primary, or of
-	the source that *HA_CLONE_FROM* names. The old data are kept until the new ones
-	stream. Refused for the primary, and while there is no primary. *hactl status*
-	shows the progress.
+	Example: hactl flush switchover
 
-*upgrade* [_MAJOR_]
-	Upgrade PostgreSQL to a later major version, which all members must have installed.
-	Writes stop while *pg_upgrade* runs on the primary; then the standbys are copied
-	again, one at a time. The agents go on if *hactl* ends, and the same command follows
-	them again. It waits for as long as that takes, unless *--timeout* is given. Without
-	_MAJOR_: show where the last upgrade stands. Exit 1 if it was undone.
+*reinit* [CLUSTER] NODE...
+	Replace the data of the standby NODE with a base backup of the primary, or of the source
+	that HA\_CLONE\_FROM names. The old data are kept until the new ones stream. Refused for
+	the primary, and while there is no primary. hactl status shows the progress.
 
-	*--check* runs all checks and changes nothing. *--mode* is *link*, *clone* or *copy*,
-	as for *pg_upgrade*. *--hold* stops before the new server is started. *--undo* goes
-	back, and is refused once the new server may have been started. *--finish* removes
-	the old data on all members. With *--force*, a member that is away hinders nothing.
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
 
-*pause* [_CLUSTER_], *resume* [_CLUSTER_]
-	Suspend failover and switchover until *resume*. The current primary continues.
+	Example: hactl reinit n3 *--wait*
 
-*level* [_hold_|_release_]
-	Show which level the members' common language is at, and which versions they
-	run. After an update the version before can still be started until the level is
-	raised; _hold_ keeps it so, and _release_ lets the level be raised as soon as all
-	members speak it.
+*backup*
+	Make a backup into the repository of HA\_BACKUP now, and wait for its end. Without
+	*--full* it has only the files that have changed. Exit 1 if it fails.
 
-*gateway*
-	Compare each gateway's view of each server (*PGPOOL_HOSTS*) with the cluster's,
-	and mark differences. Exit 1 if there are any, if a gateway is not reached, or if
-	no gateway is known.
+	*--full*
+		copy all files, not only those that have changed
 
-*dsn* [_CLUSTER_]
-	Print connection parameters of the primary; with *--read-only* of a standby. For
-	clients that connect once, and ask again when they lose the connection.
+	Example: hactl backup *--full*
+
+*backups* [verify|drill|init|cancel]
+	List the backups. verify compares all checksums and looks for a hole in the WAL of all
+	timelines. drill restores the newest backup next to a member's data, checks it and removes
+	it. init starts again in a repository that was lost. cancel ends the job that runs.
+
+	Example: hactl backups drill
+
+*upgrade* [MAJOR]
+	Upgrade PostgreSQL to a later major version, which all members must have installed. Writes
+	stop while pg\_upgrade runs on the primary; then the standbys are copied again, one at a
+	time. The agents go on if hactl ends, and the same command follows them again. It waits
+	for as long as that takes, unless *--timeout* is given. Without MAJOR: show where the last
+	upgrade stands. Exit 1 if it was undone.
+
+	*--check* runs all checks and changes nothing. *--mode* is link, clone or copy, as for
+	pg\_upgrade. *--hold* stops before the new server is started. *--undo* goes back, and is
+	refused once the new server may have been started. *--finish* removes the old data on all
+	members. With *--force*, a member that is away hinders nothing.
+
+	*--check*
+		run all checks while the primary runs, and change nothing
+
+	*--hold*
+		stop after pg\_upgrade, while the way back is still open
+
+	*--mode* link|clone|copy
+		how pg\_upgrade gets the files (default: link, without a standby copy)
+
+	*--undo*
+		go back to the old version, unless the new one may have acknowledged a write
+
+	*--finish*
+		remove the old data on all members
+
+	Example: hactl upgrade 17 *--check*
+
+*reindex*
+	After a change of the C library or of ICU: in each database of the primary whose collation
+	versions differ from the record, build the affected indexes again, then record the new
+	versions. It logs in as query does, and prints each statement; with *--dry-run* it runs
+	none. A table takes no writes while one of its indexes is built. Exit 1 if a statement
+	fails: the old versions of that database stay recorded, and the other databases are done.
+
+	*--dry-run*
+		check the change and show it, but do not make it
+
+	*--password*
+		ask for the role's password
+
+	*-U*, *--user* ROLE
+		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+
+	*-d*, *--database* NAME
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
+		*--dbname*
+
+	Example: hactl reindex *--dry-run*
+
+*level* [hold|release]
+	Show which level the members' common language is at, and which versions they run. After an
+	update the version before can still be started until the level is raised; hold keeps it
+	so, and release lets the level be raised as soon as all members speak it.
+
+	Example: hactl level hold
+
+## Connect
 
 *uri*
-	Print one URI with all members, which always leads to the primary; with
-	*--read-only* to a standby. For clients without a gateway: libpq tries the
-	servers in turn until one accepts writes.
+	Print one URI with all members, which always leads to the primary; with *--read-only* to a
+	standby. For clients without a gateway: libpq tries the servers in turn until one accepts
+	writes.
 
-*query* [_CLUSTER_] *--command* _SQL_
-	Run statements on the primary, or where *--role* or *--member* say, and print the rows
-	of the last one. The server is verified with the CA of the agents. The password is
-	*PGPASSWORD*, else for the superuser *POSTGRES_PASSWORD*, else that of ~/.pgpass.
+	*--read-only*
+		prefer a standby
 
-*hba* [*add* _LINE_ | *insert* _N_ _LINE_ | *remove* _N_ | *load* _FILE_]
-	List or change the declared lines of pg_hba.conf; *load* replaces all of them.
-	PostgreSQL judges a change first, and a wrong line is refused with its number. Exit 1
-	if a node has lines that are not in force.
+	*-U*, *--user* ROLE
+		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
 
-*ident* [...]
-	The same for pg_ident.conf.
+	*-d*, *--database* NAME
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
+		*--dbname*
 
-*roles* [*set* _NAME_ [_OPTION_...] | *unset* _NAME_]
-	List the declared roles with their state, or declare one. The primary's agent creates
-	it and keeps it so; *unset* drops nothing. Options: *login*, *superuser*, *createdb*,
-	*createrole*, *replication*, *bypassrls*, *inherit*, each also with *no* before it;
-	*connection_limit=*_N_, *member_of=*_ROLE_, *password_file=*_NAME_ (a file in the agents'
-	HA_ROLE_SECRETS_DIR), *verifier_file=*_PATH_. Exit 1 if a role is not as declared.
+	*--format* libpq|jdbc|npgsql
+		for which driver (default libpq)
 
-*databases* [*set* _NAME_ [_OPTION_...] | *unset* _NAME_]
-	The same for databases. Options: *owner=*_ROLE_, *connection_limit=*_N_,
-	*encoding=*_NAME_, *locale=*_NAME_, *extension=*_NAME_, *extension_schema=*_NAME_.
+	*--ca-file* FILE
+		where the client has the output of hactl ca
 
-*audit* [_NODE_]
-	List who asked for what, and every forced act, fence and reinit, of all agents or
-	of that of _NODE_. Exit 1 if an agent's records are missing.
+	*--sslmode* MODE
+		as in libpq (default: verify-full with *--ca-file*, else require)
 
-*events* [*--node* _NODE_] [*--tail* _N_]
-	List what has happened: failovers, switchovers, lost members, changes of role and
-	so on, each once, with the number of its rule. Exit 1 if an agent does not answer.
+	*--libpq* MAJOR
+		the version of the client's libpq (default: that of the servers)
 
-*log* [*-f*] [*--node* _NODE_] [*--tail* _N_] [*--postgres*]
-	Print the last 500 lines of each agent in one order; with *--json*, one object a
-	line. It needs the observer's secret. Exit 1 if an agent does not answer.
+	Example: psql "$(hactl uri)"
+
+*gateway*
+	Compare each gateway's view of each server (PGPOOL\_HOSTS) with the cluster's, and mark
+	differences. Exit 1 if there are any, if a gateway is not reached, or if no gateway is
+	known.
+
+	Example: hactl gateway
 
 *ca*
-	Print the CA certificates that clients verify servers, gateways and agents with.
-	If the agents are not verified, their fingerprints go to standard error.
+	Print the CA certificates that clients verify servers, gateways and agents with. If the
+	agents are not verified, their fingerprints go to standard error.
 
-*certificate* _NAME_
-	Print a client certificate for the HTTP port and its private key, valid for 90
-	days. The audit shows _NAME_. It needs the cluster secret, and only a rotation of
-	that revokes it. Not for clusters with their own PKI.
+	Example: hactl ca > ca.crt
 
-*version* [_CLUSTER_]
+*certificate* NAME
+	Print a client certificate for the HTTP port and its private key, valid for 90 days. The
+	audit shows NAME. It needs the cluster secret, and only a rotation of that revokes it. Not
+	for clusters with their own PKI.
+
+	Example: hactl certificate prometheus > client.pem
+
+## About hactl
+
+*help* [VERB]
+	Print the list of verbs, the help of VERB, or the options that all verbs take.
+
+	Example: hactl help switchover
+
+*version* [CLUSTER]
 	Print the versions of hactl and of the agents.
 
-*completion* _bash_|_zsh_
-	Print a script that completes verbs, options and members. Source it, or install it
-	where the shell looks for completions.
+	Example: hactl version
+
+*completion* bash|zsh
+	Print a script that completes verbs, options and members. Source it, or install it where
+	the shell looks for completions.
+
+	Example: source <(hactl completion bash)
+
+## As in patronictl
+
+*list* [CLUSTER]
+	List the members that have a database, with the columns of patronictl.
+
+	*-w*, *--watch* [SECONDS]
+		repeat, by default every second
+
+	*-W*, *--watch-slowly*
+		repeat every 2 seconds
+
+	*-f*, *--format* pretty|tsv|json|yaml
+		how to print patronictl's table
+
+	*-e*, *--extended*
+		show the columns that are empty, too
+
+	*-t*, *--timestamp*
+		print the time first
+
+	Example: hactl list *-f* json
+
+*show-config* [CLUSTER]
+	Print the settings for all members under Patroni's names, as YAML.
+
+	Example: hactl show-config
+
+*edit-config* [CLUSTER]
+	Change the settings for all members under Patroni's names, in an editor unless an option
+	says how.
+
+	*-s*, *--set* NAME=VALUE
+		set a key, such as ttl=4; the value null removes it
+
+	*-p*, *--pg* NAME=VALUE
+		the same below postgresql.parameters
+
+	*--apply* FILE
+		merge this YAML; - is standard input
+
+	*--replace* FILE
+		replace everything with this YAML
+
+	*-q*, *--quiet*
+		do not show the differences
+
+	Example: hactl edit-config *-p* work\_mem=8MB *--force*
+
+*dsn* [CLUSTER]
+	Print connection parameters of the primary; with *--read-only* of a standby. For clients
+	that connect once, and ask again when they lose the connection.
+
+	*-r*, *--role* primary|replica|any
+		only members with this role; leader means primary, and standby means replica
+
+	*-m*, *--member* NODE
+		this member
+
+	*--read-only*
+		prefer a standby
+
+	Example: psql "$(hactl dsn) dbname=app"
+
+*query* [CLUSTER]
+	Run statements on the primary, or where *--role* or *--member* say, and print the rows of
+	the last one. The server is verified with the CA of the agents. The password is
+	PGPASSWORD, else for the superuser POSTGRES\_PASSWORD, else that of ~/.pgpass.
+
+	*-w*, *--watch* [SECONDS]
+		repeat, by default every second
+
+	*-W*, *--watch-slowly*
+		repeat every 2 seconds
+
+	*-r*, *--role* primary|replica|any
+		only members with this role; leader means primary, and standby means replica
+
+	*-m*, *--member* NODE
+		this member
+
+	*-c*, *--command* SQL
+		the statements
+
+	*-f*, *--file* FILE
+		a file with the statements; - is standard input
+
+	*--format* pretty|tsv|json|yaml
+		how to print the rows (default tsv)
+
+	*--delimiter* TEXT
+		between the columns of tsv
+
+	*--password*
+		ask for the role's password
+
+	*-U*, *--user* ROLE
+		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+
+	*-d*, *--database* NAME
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
+		*--dbname*
+
+	Example: hactl query *-r* replica *-c* 'SELECT now()'
 
 # OPTIONS
 
-A verb refuses an option that it does not take; *hactl* _VERB_ *--help* lists its own.
+All verbs take these. A verb refuses any other option that is not listed with it.
 
-*--json*
-	Print JSON.
+*-j*, *--json*
+	print JSON
 
-*--url* _URL_[,_URL_]
-	Agents to ask. Default: *HA_URL*, else the members in the environment, else
-	https://127.0.0.1:8008.
+*-u*, *--url* URL[,URL]
+	agents to ask (default: HA\_URL, else PRIMARY\_IP, REPLICAS\_IP, WITNESS\_IPS, READER\_IPS
+	and NODE\_IP with HA\_HTTP\_PORT, else 127.0.0.1:8008)
 
-*--timeout* _SECONDS_
-	Total time to wait; default 60.
-
-*--wait*
-	declare: wait until the declared primary accepts writes. pause, resume: until all
-	agents that answer know. reinit: until the new data stream, for as long as that takes
-	unless *--timeout* is given.
+*--timeout* SECONDS
+	total time to wait (default 60)
 
 *--force*
-	Do not ask. *accept* and *failover* *--dead* require it. *restart* *--at* replaces a
-	schedule with it. *promote-cluster* and *demote-cluster* may lose writes with it.
+	do not ask. Required by accept and by failover *--dead*, which may lose writes, as
+	promote-cluster and demote-cluster then may; declare records a lower *--number*; restart
+	*--at* replaces a schedule
 
-*--after* _TIMELINE_:_LSN_
-	promote-cluster: the other site's last record, as its *demote-cluster* has printed it.
+*--color* auto|always|never
+	when to use colors
 
-*--candidate* _NODE_, *--leader* _NODE_
-	switchover, failover: the member that takes over; the member that must be the primary
-	now. *--primary* and *--master* are the same as *--leader*.
+*-h*, *--help*
+	print the list of verbs, or the help of one
 
-*--at* _TIME_, *--scheduled* _TIME_
-	switchover, restart: the agents do it at that time, once. _TIME_ is ISO 8601, a time
-	of day such as 03:00Z, a delay such as +10min (s, min, h, d), or now. Without a zone
-	it is local time.
+*-V*, *--version*
+	print the version of hactl
 
-*--pending*, *--pg-version* _VERSION_, *--any*
-	restart: only the servers whose settings wait for it; only those older than
-	_VERSION_; only one of them.
-
-*-r*, *--role* _ROLE_
-	restart, reload, flush, dsn, query: primary (or leader), replica (or standby), or any.
-
-*-m*, *--member* _NODE_
-	dsn, query: this member.
-
-*-e*, *--extended*, *-t*, *--timestamp*
-	list: show empty columns too; print the time first.
-
-*-s*, *--set* _NAME_=_VALUE_, *-p*, *--pg* _NAME_=_VALUE_
-	edit-config: set a key, or a setting of PostgreSQL. The value null removes it.
-
-*--apply* _FILE_, *--replace* _FILE_, *-q*, *--quiet*
-	edit-config: merge a file of YAML; replace everything with it; show no differences.
-
-*-c*, *--command* _SQL_, *-f*, *--file* _FILE_, *--delimiter* _TEXT_, *--password*
-	query: the statements; a file with them; what separates the columns of tsv; ask for
-	the password, also for doctor and reindex.
-
-*--config-file* _FILE_
-	Also *-c* before the verb. Accepted for the sake of habit; a warning says that the
-	file is not read.
-
-*--in-place*
-	restart --pending: the primary keeps its role, also with *HA_FAILOVER=auto*.
-
-*--number* _N_
-	declare: the deployment counter (*HA_DECLARATION*). A lower number than the
-	recorded one has no effect, except with *--force*: then it becomes the
-	recorded one. That is the way back from a number that is too high.
-
-*-w*, *--watch* [_SECONDS_], *-W*, *--watch-slowly*
-	status, list, topology, query: repeat, by default every second; with *-W* every two.
-
-*-f*, *--follow*
-	log: keep printing new lines.
-
-*--node* _NODE_
-	log, events: ask the agent of this member only.
-
-*--tail* _N_
-	log, events: only the last _N_.
-
-*--postgres*
-	log: with the last 500 lines of each PostgreSQL. They quote statements and data, so
-	this needs the operator's secret.
-
-*--read-only*
-	dsn, uri: prefer a standby.
-
-*--format* _FORM_
-	list, history (also *-f*), query: pretty, tsv, json or yaml. uri: libpq (default),
-	jdbc or npgsql.
-
-*--user* _ROLE_, *--database* _NAME_
-	uri, query, doctor, reindex: the defaults are those of *POSTGRES_USER* and *POSTGRES_DB*.
-	Also *-U* and *-d*, and for query *--username* and *--dbname*.
-
-*--ca-file* _PATH_, *--sslmode* _MODE_
-	uri: where the client has the output of *hactl ca*, and how it uses TLS; by
-	default verify-full with that file, and require without.
-
-*--libpq* _MAJOR_
-	uri: the version of the client's libpq, if it is not that of the servers.
-
-*--dry-run*
-	settings, tags, hba, ident, roles, databases: check the change and show it, but do
-	not make it.
-
-*--on* _NODE_, *--role* _ROLE_
-	settings: for this member only; for the _primary_ only, or for each _standby_.
-
-*--color* _WHEN_
-	auto, always or never.
-
-*--help*, *--version*
-	Print the help, or the version. *hactl* _VERB_ *--help* describes one verb.
+*--config-file* FILE
+	patronictl's option, also *-c* before the verb; the file is not read
 
 # ENVIRONMENT
 

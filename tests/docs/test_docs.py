@@ -152,7 +152,7 @@ def check_reference_pages():
 
 def check_hactl():
     program = "build/tools/hactl/hactl"
-    verbs = set(re.findall(r"^ *(?:hactl )?([a-z]+)\b", output(program, "--help")[1], re.M))
+    verbs = set(re.findall(r"^ +([a-z]+)/\*\) ", output(program, "completion", "bash")[1], re.M))
     return [f"{doc}:{n}: hactl {words[0]}: no such verb" for doc, n, words in shown_words("hactl")
             if words and re.fullmatch(r"[a-z]+", words[0]) and words[0] not in verbs]
 

@@ -1,9 +1,11 @@
-#include "tools/hactl/completion.h"
-
+/*
+ * hactl completion: a script for bash or zsh, from verbs.def and the table of options.
+ */
 #include <string.h>
 
 #include "tools/hactl/args.h"
 #include "tools/hactl/common/options.h"
+#include "tools/hactl/verbs.h"
 
 /*
  * Both shells run this function. It sets `offer` to what may follow the arguments that it gets, or
@@ -74,8 +76,8 @@ print_values(const char *verb, FILE *to)
     const struct option_row *row;
 
     for (size_t i = 0; (row = options_row(i)) != NULL; i++) {
-        if (row->arg == NULL || row->arg[0] == '[' || !options_is_for(row, verb) ||
-            (verb[0] != 0 && row->verbs == NULL)) {
+        if (row->arg == NULL || row->arg[0] == '[' || !options_is_for(row, args_verb(verb)) ||
+            (verb[0] != 0 && row->variant == NULL)) {
             continue;
         }
         const char *pattern = verb[0] == 0 ? "*" : verb;
@@ -97,7 +99,7 @@ print_options(const char *verb, FILE *to)
 
     (void)fprintf(to, "        %s/-*) offer='", verb);
     for (size_t i = 0; (row = options_row(i)) != NULL; i++) {
-        if (options_is_for(row, verb)) {
+        if (options_is_for(row, args_verb(verb))) {
             (void)fprintf(to, "--%s ", row->name);
         }
     }
@@ -113,16 +115,21 @@ print_offer(FILE *to)
     (void)fputs("    case $verb/$before in\n", to);
     print_values("", to);
     for (size_t i = 0; (verb = args_verb_at(i)) != NULL; i++) {
-        print_values(verb->name, to);
+        if (verb->group == NULL) {
+            print_values(verb->name, to);
+        }
     }
     (void)fputs("    *)\n        case $verb/$current in\n", to);
     print_options("", to);
     (void)fputs("        /*) offer='", to);
     for (size_t i = 0; (verb = args_verb_at(i)) != NULL; i++) {
-        (void)fprintf(to, "%s ", verb->name);
+        (void)fprintf(to, "%s%s", verb->name, verb->group == NULL ? " " : "");
     }
     (void)fputs("' ;;\n", to);
     for (size_t i = 0; (verb = args_verb_at(i)) != NULL; i++) {
+        if (verb->group != NULL) {
+            continue;
+        }
         print_options(verb->name, to);
         (void)fprintf(to, "        %s/*) ", verb->name);
         print_choices(verb->args, to);
@@ -132,17 +139,20 @@ print_offer(FILE *to)
     (void)fputs(OFFER_TAIL, to);
 }
 
-bool
-completion_print(const char *shell, FILE *to)
+enum exit_status
+verb_completion(struct context *c)
 {
+    const char *shell = c->options.words[0];
+    FILE *to = c->out;
     const bool is_zsh = strcmp(shell, "zsh") == 0;
 
     if (!is_zsh && strcmp(shell, "bash") != 0) {
-        return false;
+        (void)fputs("hactl: usage: hactl completion bash|zsh\n", c->err);
+        return EXIT_USAGE;
     }
     (void)fprintf(
         to, "%s# Made by: hactl completion %s\n", is_zsh ? "#compdef hactl\n" : "", shell);
     print_offer(to);
     (void)fputs(is_zsh ? ZSH_TAIL : BASH_TAIL, to);
-    return true;
+    return EXIT_YES;
 }

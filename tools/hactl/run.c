@@ -6,7 +6,7 @@
 #include "tools/hactl/args.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/picture.h"
-#include "tools/hactl/completion.h"
+#include "tools/hactl/verbs.h"
 
 /* For a verb whose only argument is patronictl's name of the cluster. A script that names another
  * cluster must not change this one. */
@@ -93,22 +93,8 @@ hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
         (void)fprintf(c.err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
-    if (c.options.verb == NULL) {
-        args_help(c.out);
-        return EXIT_YES;
-    }
     const struct verb *verb = args_verb(c.options.verb);
+    const bool asks_nobody = verb->run == verb_help || verb->run == verb_completion;
 
-    if (c.options.wants_help) {
-        args_verb_help(c.out, verb);
-        return EXIT_YES;
-    }
-    if (verb->run != NULL) {
-        return ask_agents(&c, verb);
-    }
-    if (!completion_print(c.options.words[0], c.out)) {
-        (void)fprintf(c.err, "hactl: usage: hactl %s %s\n", verb->name, verb->args);
-        return EXIT_USAGE;
-    }
-    return EXIT_YES;
+    return asks_nobody ? verb->run(&c) : ask_agents(&c, verb);
 }

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <wordexp.h>
 
 #include <cmocka.h>
 
@@ -160,25 +161,89 @@ yaml_that_is_no_plain_data_is_refused(void **state)
 }
 
 static void
-the_manual_has_every_verb_and_option(void **state)
+every_example_parses_and_every_option_has_a_verb(void **state)
 {
-    char *manual = golden_read("../../docs/man/hactl.1.scd");
-    char wanted[64];
+    static struct options options;
+    bool is_taken[OPTIONS_MAX] = {false};
+    const struct verb *verb;
 
     (void)state;
-    for (size_t i = 0; args_verb_at(i) != NULL; i++) {
-        (void)snprintf(wanted, sizeof wanted, "*%s*", args_verb_at(i)->name);
-        if (strstr(manual, wanted) == NULL) {
-            fail_msg("hactl.1.scd lacks %s", wanted);
+    for (size_t i = 0; (verb = args_verb_at(i)) != NULL; i++) {
+        struct err err = {0};
+        char line[200];
+        wordexp_t words;
+        size_t n_named = 0;
+        size_t n_found = 0;
+
+        if (verb->group != NULL) {
+            continue;
+        }
+        /* Of psql "$(hactl uri)" or hactl ca > ca.crt, the part that hactl gets. */
+        const char *at = strstr(verb->example, "hactl ");
+
+        (void)snprintf(
+            line, sizeof line, "%.*s", (int)strcspn(at, at == verb->example ? ">" : ")"), at);
+        assert_int_equal(wordexp(line, &words, WRDE_NOCMD), 0);
+        if (args_parse((int)words.we_wordc, words.we_wordv, &options, &err) != HA_OK) {
+            fail_msg("%s: %s", verb->example, err.text);
+        }
+        assert_string_equal(options.verb, verb->name);
+        wordfree(&words);
+        for (at = verb->options; *at != 0; at++) {
+            n_named += at[1] == ' ' || at[1] == 0;
+        }
+        for (size_t k = 0; options_row(k) != NULL; k++) {
+            is_taken[k] = is_taken[k] || options_is_for(options_row(k), verb);
+            n_found += options_row(k)->variant != NULL && options_is_for(options_row(k), verb);
+        }
+        assert_int_equal(n_found, n_named);
+    }
+    for (size_t k = 0; options_row(k) != NULL; k++) {
+        assert_true(is_taken[k]);
+    }
+}
+
+static void
+help_is_short_and_a_typo_gets_the_nearest_name(void **state)
+{
+    static const struct {
+        const char *words[3];
+        enum exit_status status;
+        const char *text;
+    } rows[] = {
+        {{"help", "switchover"}, EXIT_YES, "Example: hactl switchover"},
+        {{"help", "options"}, EXIT_YES, "-u, --url"},
+        {{"help", "swichover"}, EXIT_USAGE, "did you mean switchover?"},
+        {{"stauts"}, EXIT_USAGE, "did you mean status?"},
+        {{"frobnicate"}, EXIT_USAGE, "see hactl --help\n"},
+        {{""}, EXIT_USAGE, "unknown verb"},
+        {{"query", "--pasword=hunter2"}, EXIT_USAGE, "--help; did you mean --password?\n"},
+        {{"restart", "nn2"}, EXIT_REFUSED, "did you mean n2?"},
+        {{"switchover", "nn2"}, EXIT_REFUSED, "did you mean n2?"},
+        {{"explain", "nn2"}, EXIT_UNREACHABLE, "did you mean n2?"},
+        {{"restart", "n9"}, EXIT_REFUSED, "of the cluster hawser\n"},
+        {{"explain", "111"}, EXIT_YES, "... of ... members are here and empty\nWhat to do: Start"},
+        {{"explain", "111", "--json"}, EXIT_YES, "\"rule\": 111"},
+    };
+    struct said said;
+    size_t n_lines = 0;
+
+    (void)state;
+    show_healthy();
+    for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
+        RUN(&said, "--url", "%1,%2", rows[i].words[0], rows[i].words[1], rows[i].words[2]);
+        if (said.status != rows[i].status ||
+            strstr(rows[i].status == EXIT_YES ? said.out : said.err, rows[i].text) == NULL) {
+            fail_msg("row %zu: %d %s%s", i, (int)said.status, said.out, said.err);
         }
     }
-    for (size_t i = 0; options_row(i) != NULL; i++) {
-        (void)snprintf(wanted, sizeof wanted, "*--%s*", options_row(i)->name);
-        if (strstr(manual, wanted) == NULL) {
-            fail_msg("hactl.1.scd lacks %s", wanted);
-        }
+    RUN(&said, "--help");
+    for (const char *at = said.out; *at != 0; at += strcspn(at, "\n") + 1) {
+        assert_in_range(strcspn(at, "\n"), 0, 80);
+        n_lines++;
     }
-    free(manual);
+    assert_in_range(n_lines, 1, 66);
+    assert_non_null(strstr(said.out, "\nAs in patronictl: list, show-config, "));
 }
 
 int
@@ -191,7 +256,8 @@ main(int argc, char **argv)
         cmocka_unit_test(a_time_is_sent_in_utc),
         cmocka_unit_test(the_doctor_says_what_to_type_when_the_primary_is_lost),
         cmocka_unit_test(yaml_that_is_no_plain_data_is_refused),
-        cmocka_unit_test(the_manual_has_every_verb_and_option),
+        cmocka_unit_test(every_example_parses_and_every_option_has_a_verb),
+        cmocka_unit_test(help_is_short_and_a_typo_gets_the_nearest_name),
     };
 
     golden_init(argc, argv);

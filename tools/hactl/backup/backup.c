@@ -1,11 +1,13 @@
-#include "tools/hactl/backup/backup.h"
-
+/*
+ * hactl backup and hactl backups (docs/guide/backup-and-recovery.md).
+ */
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/output/progress.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 #define PATH "/hawser/backups"
 #define LOOK_AGAIN_MS 300

@@ -525,7 +525,8 @@ change_speak_to(struct change *ch, const char *who, char address[64])
         return false;
     }
     if (m == NULL) {
-        (void)snprintf(ch->text, sizeof ch->text, "%s is not a member", who);
+        (void)snprintf(
+            ch->text, sizeof ch->text, "%s is not a member%s", who, picture_member_hint(best, who));
         answers_free(&answers);
         return false;
     }

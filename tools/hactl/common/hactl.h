@@ -130,15 +130,18 @@ struct context {
     FILE *err;
 };
 
-/* One verb: its line in --help, and what it does. */
+/* An entry of verbs.def, which explains the fields. Of a GROUP, only `group` is set. */
 struct verb {
+    const char *group;
+    enum exit_status (*run)(struct context *context);
     const char *name;
-    const char *args; /* as --help shows them; completion.c reads them too */
-    const char *help;
-    const char *example;
+    const char *args;
     int words_min;
     int words_max;
-    enum exit_status (*run)(struct context *context); /* NULL for completion, which asks nobody */
+    const char *summary;
+    const char *options;
+    const char *example;
+    const char *description;
 };
 
 /* The whole of hactl: `argv` as main() has it, texts to `out` and `err`. */

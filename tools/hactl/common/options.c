@@ -173,78 +173,78 @@ take_pg(const char *text, struct options *out, struct err *err)
 
 #define IN(field) offsetof(struct options, field), NULL
 #define BY(function) 0, function
-#define WATCHERS "status list topology query"
-#define MOVES "switchover failover"
+#define ALL NULL
+#define SOME ""
 
 static const struct option_row ROWS[] = {
     /* clang-format off */
-    {"json", 'j', NULL, NULL, IN(is_json), "print JSON"},
-    {"url", 'u', "URL[,URL]", NULL, IN(url), "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
-    {"timeout", 0, "SECONDS", NULL, BY(take_timeout), "total time to wait (default 60)"},
-    {"force", 0, NULL, NULL, IN(is_forced), "do not ask. Required by accept and by failover --dead, which may lose writes, as promote-cluster and demote-cluster then may; declare records a lower --number; restart --at replaces a schedule"},
-    {"color", 0, "auto|always|never", NULL, BY(take_color), "when to use colors"},
-    {"help", 'h', NULL, NULL, IN(wants_help), "print this text, or the help of a verb"},
-    {"version", 'V', NULL, NULL, IN(wants_version), "print the version of hactl"},
-    {"config-file", 0, "FILE", NULL, IN(config_file), "patronictl's option, also -c before the verb; the file is not read"},
+    {"json", 'j', NULL, ALL, IN(is_json), "print JSON"},
+    {"url", 'u', "URL[,URL]", ALL, IN(url), "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
+    {"timeout", 0, "SECONDS", ALL, BY(take_timeout), "total time to wait (default 60)"},
+    {"force", 0, NULL, ALL, IN(is_forced), "do not ask. Required by accept and by failover --dead, which may lose writes, as promote-cluster and demote-cluster then may; declare records a lower --number; restart --at replaces a schedule"},
+    {"color", 0, "auto|always|never", ALL, BY(take_color), "when to use colors"},
+    {"help", 'h', NULL, ALL, IN(wants_help), "print the list of verbs, or the help of one"},
+    {"version", 'V', NULL, ALL, IN(wants_version), "print the version of hactl"},
+    {"config-file", 0, "FILE", ALL, IN(config_file), "patronictl's option, also -c before the verb; the file is not read"},
 
-    {"watch", 'w', "[SECONDS]", WATCHERS, BY(take_watch), "repeat, by default every second"},
-    {"watch-slowly", 'W', NULL, WATCHERS, BY(take_slow_watch), "repeat every 2 seconds"},
-    {"format", 'f', "pretty|tsv|json|yaml", "list history", BY(take_format), "how to print patronictl's table"},
-    {"extended", 'e', NULL, "list", IN(is_extended), "show the columns that are empty, too"},
-    {"timestamp", 't', NULL, "list", IN(has_timestamp), "print the time first"},
-    {"follow", 'f', NULL, "log", IN(is_following), "keep printing new lines"},
-    {"node", 0, "NODE", "log events", IN(node), "ask the agent of this member only"},
-    {"tail", 0, "N", "log events", IN(tail), "only the last N"},
-    {"postgres", 0, NULL, "log", IN(with_postgres), "with PostgreSQL's lines; needs the operator's secret"},
+    {"watch", 'w', "[SECONDS]", SOME, BY(take_watch), "repeat, by default every second"},
+    {"watch-slowly", 'W', NULL, SOME, BY(take_slow_watch), "repeat every 2 seconds"},
+    {"format", 'f', "pretty|tsv|json|yaml", "/table", BY(take_format), "how to print patronictl's table"},
+    {"extended", 'e', NULL, SOME, IN(is_extended), "show the columns that are empty, too"},
+    {"timestamp", 't', NULL, SOME, IN(has_timestamp), "print the time first"},
+    {"follow", 'f', NULL, SOME, IN(is_following), "keep printing new lines"},
+    {"node", 0, "NODE", SOME, IN(node), "ask the agent of this member only"},
+    {"tail", 0, "N", SOME, IN(tail), "only the last N"},
+    {"postgres", 0, NULL, SOME, IN(with_postgres), "with the last 500 lines of each PostgreSQL; they quote statements and data, so this needs the operator's secret"},
 
-    {"candidate", 0, "NODE", MOVES " promote-cluster", IN(candidate), "the member that takes over"},
-    {"after", 0, "TIMELINE:LSN", "promote-cluster", IN(after), "the other site's last record, as its demote-cluster has printed it: nothing is lost"},
-    {"leader", 0, "NODE", MOVES, IN(leader), "only if this member is the primary"},
-    {"primary", 0, "NODE", MOVES, IN(leader), NULL},
-    {"master", 0, "NODE", MOVES, IN(leader), NULL},
-    {"dead", 0, "NODE[,NODE]", "failover recover", IN(dead), "the members that are permanently lost"},
-    {"at", 0, "TIME", "switchover restart", BY(take_at), "schedule it: 2027-01-31T03:00+01:00, 03:00Z or +10min; also --scheduled"},
-    {"scheduled", 0, "TIME", "switchover restart", BY(take_at), NULL},
-    {"wait", 0, NULL, "declare reinit pause resume restart " MOVES, IN(is_waiting), "wait until it has taken effect; a restart and a switchover always do"},
-    {"number", 0, "N", "declare", BY(take_number), "the deploy counter (HA_DECLARATION)"},
-    {"role", 'r', "primary|replica|any", "restart reload flush dsn query", IN(role), "only members with this role"},
-    {"pending", 0, NULL, "restart", IN(is_pending), "only the servers whose settings wait for it"},
-    {"in-place", 0, NULL, "restart", IN(is_in_place), "with --pending: the primary keeps its role, also with HA_FAILOVER=auto"},
-    {"pg-version", 0, "VERSION", "restart", IN(pg_version), "only the servers that are older, such as 15.14"},
-    {"any", 0, NULL, "restart", IN(is_any), "only one of them, a standby if possible"},
+    {"candidate", 0, "NODE", SOME, IN(candidate), "the member that takes over"},
+    {"after", 0, "TIMELINE:LSN", SOME, IN(after), "the other site's last record, as its demote-cluster has printed it: nothing is lost"},
+    {"leader", 0, "NODE", SOME, IN(leader), "only if this member is the primary; also --primary and --master"},
+    {"primary", 0, "NODE", SOME, IN(leader), NULL},
+    {"master", 0, "NODE", SOME, IN(leader), NULL},
+    {"dead", 0, "NODE[,NODE]", SOME, IN(dead), "the members that are permanently lost"},
+    {"at", 0, "TIME", SOME, BY(take_at), "the agents do it once, at that time: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d) or now; a time without a zone is local; also --scheduled"},
+    {"scheduled", 0, "TIME", SOME, BY(take_at), NULL},
+    {"wait", 0, NULL, SOME, IN(is_waiting), "wait until it has taken effect: the declared primary accepts writes, all agents that answer know of a pause, or the new data stream (for as long as that takes, unless --timeout is given); a restart and a switchover always wait"},
+    {"number", 0, "N", SOME, BY(take_number), "the deploy counter (HA_DECLARATION); a lower number than the recorded one has no effect, but with --force it becomes the recorded one, which is the way back from a number that is too high"},
+    {"role", 'r', "primary|replica|any", SOME, IN(role), "only members with this role; leader means primary, and standby means replica"},
+    {"pending", 0, NULL, SOME, IN(is_pending), "only the servers whose settings wait for it"},
+    {"in-place", 0, NULL, SOME, IN(is_in_place), "with --pending: the primary keeps its role, also with HA_FAILOVER=auto"},
+    {"pg-version", 0, "VERSION", SOME, IN(pg_version), "only the servers that are older, such as 15.14"},
+    {"any", 0, NULL, SOME, IN(is_any), "only one of them, a standby if possible"},
 
-    {"full", 0, NULL, "backup", IN(is_full), "copy all files, not only those that have changed"},
+    {"full", 0, NULL, SOME, IN(is_full), "copy all files, not only those that have changed"},
 
-    {"dry-run", 0, NULL, "settings tags hba ident roles databases reindex", IN(is_dry_run), "check the change and show it, but do not make it"},
-    {"on", 0, "NODE", "settings", IN(on), "for this member only"},
-    {"role", 0, "primary|standby", "settings", IN(role), "for the primary only, or for each standby"},
-    {"set", 's', "NAME=VALUE", "edit-config", BY(take_set), "set a key, such as ttl=4; the value null removes it"},
-    {"pg", 'p', "NAME=VALUE", "edit-config", BY(take_pg), "the same below postgresql.parameters"},
-    {"apply", 0, "FILE", "edit-config", IN(apply_file), "merge this YAML; - is standard input"},
-    {"replace", 0, "FILE", "edit-config", IN(replace_file), "replace everything with this YAML"},
-    {"quiet", 'q', NULL, "edit-config", IN(is_quiet), "do not show the differences"},
+    {"dry-run", 0, NULL, SOME, IN(is_dry_run), "check the change and show it, but do not make it"},
+    {"on", 0, "NODE", SOME, IN(on), "for this member only"},
+    {"role", 0, "primary|standby", "/scope", IN(role), "for the primary only, or for each standby"},
+    {"set", 's', "NAME=VALUE", SOME, BY(take_set), "set a key, such as ttl=4; the value null removes it"},
+    {"pg", 'p', "NAME=VALUE", SOME, BY(take_pg), "the same below postgresql.parameters"},
+    {"apply", 0, "FILE", SOME, IN(apply_file), "merge this YAML; - is standard input"},
+    {"replace", 0, "FILE", SOME, IN(replace_file), "replace everything with this YAML"},
+    {"quiet", 'q', NULL, SOME, IN(is_quiet), "do not show the differences"},
 
-    {"check", 0, NULL, "upgrade", IN(upgrade.is_check), "run all checks while the primary runs, and change nothing"},
-    {"hold", 0, NULL, "upgrade", IN(upgrade.is_hold), "stop after pg_upgrade, while the way back is still open"},
-    {"mode", 0, "link|clone|copy", "upgrade", IN(upgrade.mode), "how pg_upgrade gets the files (default: link, without a standby copy)"},
-    {"undo", 0, NULL, "upgrade", IN(upgrade.is_undo), "go back to the old version, unless the new one may have acknowledged a write"},
-    {"finish", 0, NULL, "upgrade", IN(upgrade.is_finish), "remove the old data on all members"},
+    {"check", 0, NULL, SOME, IN(upgrade.is_check), "run all checks while the primary runs, and change nothing"},
+    {"hold", 0, NULL, SOME, IN(upgrade.is_hold), "stop after pg_upgrade, while the way back is still open"},
+    {"mode", 0, "link|clone|copy", SOME, IN(upgrade.mode), "how pg_upgrade gets the files (default: link, without a standby copy)"},
+    {"undo", 0, NULL, SOME, IN(upgrade.is_undo), "go back to the old version, unless the new one may have acknowledged a write"},
+    {"finish", 0, NULL, SOME, IN(upgrade.is_finish), "remove the old data on all members"},
 
-    {"member", 'm', "NODE", "dsn query", IN(member), "this member"},
-    {"read-only", 0, NULL, "dsn uri", IN(is_read_only), "prefer a standby"},
-    {"command", 'c', "SQL", "query", IN(query.command), "the statements"},
-    {"file", 'f', "FILE", "query", IN(query.file), "a file with the statements; - is standard input"},
-    {"format", 0, "pretty|tsv|json|yaml", "query", BY(take_format), "how to print the rows (default tsv)"},
-    {"delimiter", 0, "TEXT", "query", IN(query.delimiter), "between the columns of tsv"},
-    {"password", 0, NULL, "query doctor reindex", IN(query.asks_password), "ask for the role's password"},
-    {"user", 'U', "ROLE", "uri query doctor reindex", IN(uri.user), "the role (default: POSTGRES_USER, else postgres)"},
-    {"username", 0, "ROLE", "query", IN(uri.user), NULL},
-    {"database", 'd', "NAME", "uri query doctor reindex", IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres)"},
-    {"dbname", 0, "NAME", "query", IN(uri.database), NULL},
-    {"format", 0, "libpq|jdbc|npgsql", "uri", IN(uri.format), "for which driver (default libpq)"},
-    {"ca-file", 0, "FILE", "uri", IN(uri.ca_file), "where the client has the output of hactl ca"},
-    {"sslmode", 0, "MODE", "uri", IN(uri.sslmode), "as in libpq (default: verify-full with --ca-file, else require)"},
-    {"libpq", 0, "MAJOR", "uri", IN(uri.libpq), "the version of the client's libpq (default: that of the servers)"},
+    {"member", 'm', "NODE", SOME, IN(member), "this member"},
+    {"read-only", 0, NULL, SOME, IN(is_read_only), "prefer a standby"},
+    {"command", 'c', "SQL", SOME, IN(query.command), "the statements"},
+    {"file", 'f', "FILE", SOME, IN(query.file), "a file with the statements; - is standard input"},
+    {"format", 0, "pretty|tsv|json|yaml", "/rows", BY(take_format), "how to print the rows (default tsv)"},
+    {"delimiter", 0, "TEXT", SOME, IN(query.delimiter), "between the columns of tsv"},
+    {"password", 0, NULL, SOME, IN(query.asks_password), "ask for the role's password"},
+    {"user", 'U', "ROLE", SOME, IN(uri.user), "the role (default: POSTGRES_USER, else postgres); query also takes --username"},
+    {"username", 0, "ROLE", SOME, IN(uri.user), NULL},
+    {"database", 'd', "NAME", SOME, IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres); query also takes --dbname"},
+    {"dbname", 0, "NAME", SOME, IN(uri.database), NULL},
+    {"format", 0, "libpq|jdbc|npgsql", "/driver", IN(uri.format), "for which driver (default libpq)"},
+    {"ca-file", 0, "FILE", SOME, IN(uri.ca_file), "where the client has the output of hactl ca"},
+    {"sslmode", 0, "MODE", SOME, IN(uri.sslmode), "as in libpq (default: verify-full with --ca-file, else require)"},
+    {"libpq", 0, "MAJOR", SOME, IN(uri.libpq), "the version of the client's libpq (default: that of the servers)"},
     /* clang-format on */
 };
 
@@ -257,17 +257,17 @@ options_row(size_t i)
 }
 
 bool
-options_is_for(const struct option_row *row, const char *verb)
+options_is_for(const struct option_row *row, const struct verb *verb)
 {
-    for (const char *at = row->verbs; at != NULL && *at != 0; at += strspn(at, " ")) {
-        const size_t len = strcspn(at, " ");
+    char names[512];
+    char wanted[64];
 
-        if (len == strlen(verb) && strncmp(at, verb, len) == 0) {
-            return true;
-        }
-        at += len;
+    if (row->variant == ALL || verb == NULL) {
+        return row->variant == ALL;
     }
-    return row->verbs == NULL;
+    (void)snprintf(names, sizeof names, " %s ", verb->options);
+    (void)snprintf(wanted, sizeof wanted, " %s%s ", row->name, row->variant);
+    return strstr(names, wanted) != NULL;
 }
 
 int

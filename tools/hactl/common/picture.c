@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/common/nearest.h"
+
 static const json_t *
 find(const json_t *json, const char *path)
 {
@@ -292,6 +294,18 @@ picture_member(const json_t *picture, const char *who)
         }
     }
     return NULL;
+}
+
+const char *
+picture_member_hint(const json_t *picture, const char *who)
+{
+    const json_t *members = json_object_get(picture, "members");
+    struct nearest nearest = {.typed = who};
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        nearest_offer(&nearest, picture_text(json_array_get(members, i), "name"));
+    }
+    return nearest_hint(&nearest, "");
 }
 
 uint64_t

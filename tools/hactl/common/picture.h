@@ -45,6 +45,9 @@ json_t *picture_primary_agent(const struct answers *answers);
 /* The member with that name or address, or NULL. */
 const json_t *picture_member(const json_t *picture, const char *who);
 
+/* For a message about `who`, which names no member: see nearest_hint(). */
+const char *picture_member_hint(const json_t *picture, const char *who);
+
 /* The standby to switch over to: it streams and has the most WAL; NULL when there is none. */
 const json_t *picture_best_standby(const json_t *picture);
 

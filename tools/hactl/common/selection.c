@@ -62,9 +62,10 @@ selection_refuse(struct change *ch, const json_t *picture, const char *who)
 {
     (void)snprintf(ch->text,
                    sizeof ch->text,
-                   "%.80s is not a member of the cluster %.80s",
+                   "%.80s is not a member of the cluster %.80s%s",
                    who,
-                   picture_word(picture, "scope"));
+                   picture_word(picture, "scope"),
+                   picture_member_hint(picture, who));
 }
 
 static bool
@@ -190,7 +191,11 @@ selection_one(const struct options *o, const json_t *picture, struct err *err)
     }
     if (o->member != NULL) {
         m = picture_member(picture, o->member);
-        (void)err_set(err, HA_ENOTFOUND, "%.80s is not a member with a database", o->member);
+        (void)err_set(err,
+                      HA_ENOTFOUND,
+                      "%.80s is not a member with a database%s",
+                      o->member,
+                      picture_member_hint(picture, o->member));
     } else if (role == ROLE_STANDBY || (role == ROLE_ANY && m == NULL)) {
         m = any_standby(picture);
         (void)err_set(err, HA_ENOTFOUND, "no standby streams");

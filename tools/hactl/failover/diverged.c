@@ -1,10 +1,12 @@
-#include "tools/hactl/failover/diverged.h"
-
+/*
+ * hactl diverged: the commits that members have kept when their data were replaced.
+ */
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 #define PATH "/hawser/diverged"
 

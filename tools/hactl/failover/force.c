@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
-#include "tools/hactl/failover/switchover.h"
 #include "tools/hactl/verbs.h"
 
 #define DEAD_MAX 9

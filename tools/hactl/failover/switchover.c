@@ -1,8 +1,10 @@
-#include "tools/hactl/failover/switchover.h"
-
+/*
+ * hactl switchover, which is also patronictl's `failover --candidate`.
+ */
 #include <string.h>
 
 #include "tools/hactl/maintenance/schedule.h"
+#include "tools/hactl/verbs.h"
 
 struct move {
     const char *role; /* that moves */

@@ -13,6 +13,7 @@
 #include "tools/hactl/membership/ca.h"
 #include "tools/hactl/output/printable.h"
 #include "tools/hactl/output/rows.h"
+#include "tools/hactl/verbs.h"
 #include "trust/secrets/secrets.h"
 
 /* Of pg_type; they are the same in every version. */

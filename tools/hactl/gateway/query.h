@@ -31,6 +31,4 @@ int
 query_ask(struct pg_conn *conn, const char *sql, json_t **result, struct err *err) HA_MUST_CHECK;
 void query_close(struct pg_conn *conn);
 
-enum exit_status verb_query(struct context *c);
-
 #endif

@@ -1,5 +1,9 @@
-#include "tools/hactl/health/doctor.h"
-
+/*
+ * hactl doctor: what a support engineer would look at, judged, on one page.
+ *
+ * It changes nothing. It prints no secret, no value of a setting that could have one, and no text
+ * of a statement, so the page can be sent to others.
+ */
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +17,7 @@
 #include "tools/hactl/output/printable.h"
 #include "tools/hactl/status/advice.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 #define CLOCKS_APART_MS 5000 /* the answers of one round may be three seconds apart */
 #define DISK_LOW_BYTES ((int64_t)1 << 30)

@@ -4,6 +4,7 @@
 
 #include "agent/core/io/rules.h"
 #include "tools/hactl/output/progress.h"
+#include "tools/hactl/verbs.h"
 
 #define LOOK_AGAIN_MS 250
 #define START_TIME_MAX 48

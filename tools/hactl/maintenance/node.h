@@ -6,9 +6,6 @@
 
 #include "tools/hactl/common/selection.h"
 
-enum exit_status verb_reload(struct context *c);
-enum exit_status verb_reinit(struct context *c);
-
 /* Reports "ADDRESS: done, after 0.10 s", or ch->text. */
 enum exit_status node_report(struct change *ch,
                              const struct selected *member,

@@ -1,10 +1,12 @@
-#include "tools/hactl/maintenance/reindex.h"
-
+/*
+ * hactl reindex: builds the indexes again that another library has sorted.
+ */
 #include "agent/postgres/catalog/pg_collation_sql.h"
 #include "base/require.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/gateway/query.h"
 #include "tools/hactl/output/printable.h"
+#include "tools/hactl/verbs.h"
 
 /* It runs as a superuser in databases where others may create objects. */
 #define SAFE                                                                                       \

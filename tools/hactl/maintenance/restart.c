@@ -1,4 +1,6 @@
 /*
+ * `hactl restart`: some members, or with --pending all that need it, in a safe order.
+ *
  * Every step of --pending is chosen from what the agents say at that moment, and nothing is kept
  * between two runs: after an interruption the same command goes on where the cluster is.
  *
@@ -9,13 +11,12 @@
  * Where the role may stay with any member, the primary is restarted by a switchover, so that its
  * clients do not wait for a server to start (docs/internals/decisions/0025).
  */
-#include "tools/hactl/maintenance/restart.h"
-
 #include <string.h>
 
 #include "agent/core/io/rules.h"
 #include "tools/hactl/maintenance/node.h"
 #include "tools/hactl/maintenance/schedule.h"
+#include "tools/hactl/verbs.h"
 
 #define LOOK_AGAIN_MS 100
 #define BUSY_MS 5000 /* an agent refuses while a short operation of its own is under way */

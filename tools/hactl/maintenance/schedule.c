@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/system/timestamp.h"
+#include "tools/hactl/verbs.h"
 
 #define PATH "/hawser/schedule"
 

@@ -12,6 +12,4 @@ enum exit_status schedule_switchover(struct change *ch, const char *from, const 
 enum exit_status
 schedule_restarts(struct change *ch, const struct selection *members, json_t *conditions);
 
-enum exit_status verb_flush(struct context *c);
-
 #endif

@@ -3,6 +3,7 @@
 #include <openssl/crypto.h>
 
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 static void
 print_pem(const struct context *c, const char *key, char *take_pem)

@@ -9,7 +9,4 @@
 /* Adds the CAs of answers to /hawser/ca. False if one came from an agent that is not verified. */
 bool ca_collect(const struct answers *answers, struct trust_material *all);
 
-enum exit_status verb_ca(struct context *context);
-enum exit_status verb_certificate(struct context *context);
-
 #endif

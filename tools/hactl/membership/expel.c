@@ -1,9 +1,11 @@
-#include "tools/hactl/membership/expel.h"
-
+/*
+ * the verbs that shut a member out, and let its address in again.
+ */
 #include <string.h>
 
 #include "base/system/address.h"
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/verbs.h"
 
 /* The member in question answers as well, and could give its name to another one. */
 static bool

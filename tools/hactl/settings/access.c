@@ -1,11 +1,13 @@
-#include "tools/hactl/settings/access.h"
-
+/*
+ * hactl hba and hactl ident: the declared lines of pg_hba.conf and pg_ident.conf.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 #define LOOK_AGAIN_MS 50
 #define FILE_BYTES_MAX 65536
@@ -216,8 +218,9 @@ warn_of_last_reject(const struct context *c, const json_t *lines)
     }
 }
 
+/* Both verbs: the verb's name is that of the section. */
 enum exit_status
-verb_access(struct context *c)
+verb_hba(struct context *c)
 {
     struct change ch;
     json_t *lines = NULL;
@@ -231,4 +234,10 @@ verb_access(struct context *c)
     }
     json_decref(lines);
     return status;
+}
+
+enum exit_status
+verb_ident(struct context *c)
+{
+    return verb_hba(c);
 }

@@ -1,10 +1,12 @@
-#include "tools/hactl/settings/catalog.h"
-
+/*
+ * hactl roles and hactl databases: what is declared, and whether the primary has it.
+ */
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 #include "trust/secrets/secrets.h"
 
 #define LOOK_AGAIN_MS 100

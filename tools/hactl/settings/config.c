@@ -1,5 +1,6 @@
-#include "tools/hactl/settings/config.h"
-
+/*
+ * hactl show-config and hactl edit-config: Patroni's /config as YAML.
+ */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -8,6 +9,7 @@
 #include "tools/hactl/output/yaml_text.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 #define PATH "/config"
 #define PARAMETERS "postgresql.parameters."

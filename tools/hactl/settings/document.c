@@ -111,13 +111,14 @@ resolve_node(struct change *ch, const char *who, char out[64])
         return change_report(ch, EXIT_UNREACHABLE, "");
     }
     const json_t *member = picture_member(picture, who);
+    const char *hint = picture_member_hint(picture, who);
 
     (void)snprintf(out, 64, "%s", picture_text(member, "address"));
     answers_free(&answers);
     if (out[0] != 0) {
         return EXIT_YES;
     }
-    (void)snprintf(ch->text, sizeof ch->text, "--on %.80s: no member has this name", who);
+    (void)snprintf(ch->text, sizeof ch->text, "--on %.80s: no member has this name%s", who, hint);
     return change_report(ch, EXIT_REFUSED, "");
 }
 

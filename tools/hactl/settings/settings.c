@@ -1,5 +1,6 @@
-#include "tools/hactl/settings/settings.h"
-
+/*
+ * `hactl settings` and its commands: docs/guide/settings.md.
+ */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -10,6 +11,7 @@
 #include "tools/hactl/settings/settings_edit.h"
 #include "tools/hactl/settings/settings_list.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 static enum exit_status
 usage(const struct change *ch, const char *text)

@@ -1,5 +1,6 @@
-#include "tools/hactl/settings/tags.h"
-
+/*
+ * hactl tags, and the tags that a deployment takes from the labels of a Swarm's nodes.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,6 +8,7 @@
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 #define SECTION "tag"
 
@@ -107,6 +109,18 @@ refuse(struct change *ch, const char *word, const char *why)
     return change_report(ch, EXIT_REFUSED, "");
 }
 
+static enum exit_status
+refuse_member(struct change *ch, const json_t *picture, const char *word, const char *who)
+{
+    char why[160];
+
+    (void)snprintf(why,
+                   sizeof why,
+                   "no member has this name or address; see hactl members%s",
+                   picture_member_hint(picture, who));
+    return refuse(ch, word, why);
+}
+
 /* An address is taken as it is for `unset`: its member may have left. */
 static enum exit_status
 add_change(struct change *ch, const json_t *picture, const char *word, json_t *changes)
@@ -122,7 +136,7 @@ add_change(struct change *ch, const json_t *picture, const char *word, json_t *c
     (void)snprintf(
         name, sizeof name, "%.*s", (int)(len < sizeof name ? len : sizeof name - 1), word);
     if (member == NULL && (value != NULL || strpbrk(o->words[1], ".:") == NULL)) {
-        return refuse(ch, o->words[1], "no member has this name or address; see hactl members");
+        return refuse_member(ch, picture, o->words[1], o->words[1]);
     }
     const char *source =
         json_string_value(json_object_get(json_object_get(member, "tag_sources"), name));
@@ -139,7 +153,7 @@ add_change(struct change *ch, const json_t *picture, const char *word, json_t *c
     }
     if (value != NULL && strcmp(name, "upstream") == 0) {
         if (picture_member(picture, value) == NULL) {
-            return refuse(ch, word, "no member has this name or address; see hactl members");
+            return refuse_member(ch, picture, word, value);
         }
         change_resolve(picture, value, upstream);
         value = upstream;
@@ -295,6 +309,8 @@ declare_labels(struct change *ch)
 }
 
 /* Labels come before the wait: one that was removed may have kept the primary from taking over. */
+/* Declares the primary, and makes the tags that come from labels what HA_NODE_LABELS says, if that
+ * is set (base/label.h). */
 enum exit_status
 verb_declare(struct context *c)
 {

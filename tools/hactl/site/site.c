@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/verbs.h"
 
 #define AGAIN_MS 100
 #define DONE_MAX 400

@@ -6,9 +6,6 @@
 
 #include "tools/hactl/common/client.h"
 
-enum exit_status verb_promote_cluster(struct context *context);
-enum exit_status verb_demote_cluster(struct context *context);
-
 /* One line, and none for a cluster that takes writes. */
 void site_print(const struct answers *answers, const json_t *best, FILE *to);
 

@@ -5,6 +5,7 @@
 
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/rows.h"
+#include "tools/hactl/verbs.h"
 
 #define MEGABYTE ((json_int_t)1024 * 1024)
 

@@ -6,7 +6,6 @@
 
 #include "tools/hactl/common/hactl.h"
 
-enum exit_status verb_list(struct context *c);
 enum exit_status list_history(struct context *c);
 
 #endif

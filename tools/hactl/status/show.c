@@ -305,10 +305,75 @@ explain_node(struct context *c, const char *who)
         }
     }
     if (status == EXIT_UNREACHABLE) {
-        (void)fprintf(c->err, "hactl: the agent of %s does not answer\n", who);
+        answers_free(&answers);
+        client_ask_majority(&c->agents, &answers);
+        (void)fprintf(c->err,
+                      "hactl: the agent of %s does not answer%s\n",
+                      who,
+                      picture_member_hint(picture_best(&answers), who));
     }
     answers_free(&answers);
     return status;
+}
+
+/* As the agent says it, with "..." for names and values. */
+static void
+print_rule(const struct context *c, int number, const char *format, const char *to_do)
+{
+    char text[256] = "";
+
+    for (const char *at = format; *at != 0; at++) {
+        const size_t len = strlen(text);
+
+        (void)snprintf(
+            text + len, sizeof text - len, "%.*s", *at == '%' ? 3 : 1, *at == '%' ? "..." : at);
+        at += *at == '%' ? 1 + strspn(at + 1, ".0123456789lz") : 0;
+    }
+    if (c->options.is_json) {
+        json_t *o = json_pack("{s:i, s:s, s:s}", "rule", number, "why", text, "do", to_do);
+
+        render_json(o, c->out);
+        json_decref(o);
+    } else {
+        (void)fprintf(c->out,
+                      "Rule %d: %s\nWhat to do: %s\n",
+                      number,
+                      text,
+                      to_do[0] != 0 ? to_do : "nothing");
+    }
+}
+
+/* False unless `word` is the number of a rule. A member of that name goes first. */
+static bool
+explain_rule(const struct context *c, const char *word)
+{
+    static const struct {
+        int number;
+        const char *word;
+        const char *format;
+        const char *to_do;
+    } RULES[] = {
+#define RULE(name, number, level, text, to_do) {number, #number, text, to_do},
+#include "agent/core/io/rules.def"
+#undef RULE
+    };
+    struct answers answers;
+    size_t i = 0;
+
+    while (i < HA_COUNT_OF(RULES) && strcmp(RULES[i].word, word) != 0) {
+        i++;
+    }
+    if (i == HA_COUNT_OF(RULES)) {
+        return false;
+    }
+    client_ask_majority(&c->agents, &answers);
+    const bool is_rule = picture_member(picture_best(&answers), word) == NULL;
+
+    answers_free(&answers);
+    if (is_rule) {
+        print_rule(c, RULES[i].number, RULES[i].format, RULES[i].to_do);
+    }
+    return is_rule;
 }
 
 enum exit_status
@@ -318,7 +383,8 @@ verb_explain(struct context *c)
     const json_t *best;
 
     if (c->options.n_words == 1) {
-        return explain_node(c, c->options.words[0]);
+        return explain_rule(c, c->options.words[0]) ? EXIT_YES
+                                                    : explain_node(c, c->options.words[0]);
     }
     best = ask(c, &answers);
     if (best != NULL && c->options.is_json) {

@@ -1,10 +1,13 @@
-#include "tools/hactl/upgrade/upgrade.h"
-
+/*
+ * hactl upgrade: asks for a major upgrade and follows it. The agents carry it out, so
+ * it goes on without hactl, and the same command follows it again. docs/guide/upgrades.md
+ */
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
 #define PATH "/hawser/upgrade"
 #define LOOK_MS 200

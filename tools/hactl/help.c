@@ -1,0 +1,135 @@
+/*
+ * hactl help and --help, from verbs.def and the table of options. tools/dev/reference-pages reads
+ * this output.
+ */
+#include <string.h>
+
+#include "tools/hactl/args.h"
+#include "tools/hactl/common/options.h"
+#include "tools/hactl/verbs.h"
+
+#define WIDTH 80
+#define INDENT 30
+
+/* The line has `indent` characters already. A newline in `text` begins a paragraph. */
+static void
+print_wrapped(const char *text, int indent, FILE *to)
+{
+    int column = indent;
+
+    while (*text != 0) {
+        const int len = (int)strcspn(text, " \n");
+
+        if (column > indent && column + 1 + len > WIDTH) {
+            (void)fprintf(to, "\n%*s", indent, "");
+            column = indent;
+        }
+        column += fprintf(to, "%s%.*s", column > indent ? " " : "", len, text);
+        text += len;
+        if (*text == '\n') {
+            (void)fputc('\n', to);
+            column = WIDTH;
+        }
+        text += *text != 0;
+    }
+    (void)fputc('\n', to);
+}
+
+static void
+print_entry(const char *left, const char *text, FILE *to)
+{
+    const int len = fprintf(to, "  %s", left);
+    const bool fits = len + 2 <= INDENT;
+
+    (void)fprintf(to, "%s%*s", fits ? "" : "\n", fits ? INDENT - len : INDENT, "");
+    print_wrapped(text, INDENT, to);
+}
+
+/* The verb's own options, or for NULL those of all verbs. */
+static void
+print_options(const char *title, const struct verb *verb, FILE *to)
+{
+    const struct option_row *row;
+
+    for (size_t i = 0; (row = options_row(i)) != NULL; i++) {
+        const char letter[] = {'-', row->letter, ',', ' ', 0};
+        char left[80];
+
+        if (row->help == NULL || !options_is_for(row, verb) ||
+            (row->variant == NULL) != (verb == NULL)) {
+            continue;
+        }
+        (void)snprintf(left,
+                       sizeof left,
+                       "%s--%s%s%s",
+                       row->letter == 0 ? "" : letter,
+                       row->name,
+                       row->arg == NULL ? "" : " ",
+                       row->arg == NULL ? "" : row->arg);
+        (void)fputs(title, to);
+        title = "";
+        print_entry(left, row->help, to);
+    }
+}
+
+static void
+print_overview(FILE *to)
+{
+    const struct option_row *row;
+    const struct verb *verb;
+
+    (void)fputs("usage: hactl VERB [options]\n", to);
+    for (size_t i = 0; (verb = args_verb_at(i)) != NULL; i++) {
+        const struct verb *next = args_verb_at(i + 1);
+        const bool is_line_open = next != NULL && next->group == NULL && next->summary[0] == 0;
+        char left[96];
+
+        if (verb->group != NULL) {
+            (void)fprintf(to, "%s:%s", verb->group, is_line_open ? "" : "\n");
+        } else if (verb->summary[0] == 0) {
+            (void)fprintf(to, " %s%s", verb->name, is_line_open ? "," : "\n");
+        } else {
+            if (snprintf(left, sizeof left, "%s %s", verb->name, verb->args) > INDENT - 4) {
+                (void)snprintf(left, sizeof left, "%s ...", verb->name);
+            }
+            print_entry(left, verb->summary, to);
+        }
+    }
+    (void)fputs("\nOptions of all verbs (hactl help options explains them):\n ", to);
+    for (size_t i = 0; (row = options_row(i)) != NULL; i++) {
+        if (row->variant == NULL) {
+            (void)fprintf(to, " --%s", row->name);
+        }
+    }
+    (void)fputs("\nExit status: 0 yes, 1 no, 2 wrong usage, 3 no agent answers, 4 refused,\n"
+                "5 (status) not ready for a failover.\n",
+                to);
+}
+
+enum exit_status
+verb_help(struct context *c)
+{
+    const char *word = c->options.words[0];
+    struct err err = {0};
+
+    if (c->options.n_words == 0) {
+        print_overview(c->out);
+    } else if (strcmp(word, "options") == 0) {
+        print_options("Options of all verbs:\n", NULL, c->out);
+    } else if (args_check_verb(word, &err) == HA_OK) {
+        const struct verb *verb = args_verb(word);
+
+        (void)fprintf(c->out,
+                      "usage: hactl %s%s%s [options]\n\n  ",
+                      verb->name,
+                      verb->args[0] == 0 ? "" : " ",
+                      verb->args);
+        print_wrapped(verb->description, 2, c->out);
+        print_options("\nOptions:\n", verb, c->out);
+        (void)fprintf(c->out, "\nExample: %s\n", verb->example);
+    } else {
+        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        return EXIT_USAGE;
+    }
+    return EXIT_YES;
+}
