@@ -15,9 +15,8 @@ check_cluster(struct context *c)
 {
     struct answers answers;
 
-    client_ask_all(&c->agents, "/hawser/status", &answers);
-    const json_t *best = picture_best(&answers);
-    enum exit_status status = best == NULL ? hactl_unreachable(c, &answers) : EXIT_YES;
+    const json_t *best = picture_ask(c, &answers);
+    enum exit_status status = best == NULL ? EXIT_UNREACHABLE : EXIT_YES;
 
     if (best != NULL && strcmp(picture_text(best, "scope"), c->options.words[0]) != 0) {
         (void)fprintf(c->err,

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/progress.h"
 #include "tools/hactl/output/table.h"
-#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 #define PATH "/hawser/backups"
@@ -58,13 +58,12 @@ wait_for_end(struct change *ch, int64_t number)
         if ((!runs && newest >= number) || (number != 0 && newest > number)) {
             return b != NULL ? b : json_object();
         }
-        (void)snprintf(ch->text,
-                       sizeof ch->text,
-                       "job %lld (%s) %s%s",
-                       (long long)newest,
-                       picture_text(b, "job.kind"),
-                       picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
-                       picture_text(b, "job.node"));
+        change_note(ch,
+                    "job %lld (%s) %s%s",
+                    (long long)newest,
+                    picture_text(b, "job.kind"),
+                    picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
+                    picture_text(b, "job.node"));
         if (runs && strcmp(shown, ch->text) != 0 && !c->options.is_json) {
             (void)fprintf(c->err, "hactl: %s\n", ch->text);
             memcpy(shown, ch->text, sizeof shown);
@@ -72,7 +71,7 @@ wait_for_end(struct change *ch, int64_t number)
         heard_ms = b != NULL ? client_now_ms() : heard_ms;
         json_decref(b);
         if (client_now_ms() - heard_ms > SILENCE_MS) {
-            (void)snprintf(ch->text, sizeof ch->text, "no agent reports on backups any more");
+            change_note(ch, "no agent reports on backups any more");
             return NULL;
         }
         if (c->options.timeout_ms != 0 && client_now_ms() >= ch->until_ms) {

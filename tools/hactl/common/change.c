@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include "tools/hactl/common/stranger.h"
-#include "tools/hactl/status/render.h"
-#include "tools/hactl/verbs.h"
 
 #define TIMEOUT_MS 60000
 #define LOOK_AGAIN_MS 50
@@ -105,11 +103,7 @@ change_ask(struct change *ch, const char *path, const json_t *body, json_t **rep
 
         client_post(agents, i, path, body, &a);
         ch->http_status = a.status;
-        (void)snprintf(ch->text,
-                       sizeof ch->text,
-                       "%s: %s",
-                       a.url,
-                       a.json != NULL ? picture_text(a.json, "text") : a.error);
+        change_note(ch, "%s: %s", a.url, a.json != NULL ? picture_text(a.json, "text") : a.error);
         if (a.status == 200) {
             status = EXIT_YES;
             if (reply != NULL) {
@@ -184,9 +178,7 @@ look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all
     if (best == NULL) {
         (void)hactl_unreachable(ch->context, answers);
     }
-    (void)snprintf(ch->text,
-                   sizeof ch->text,
-                   best == NULL ? "no agent answers" : "the agents have founded no cluster yet");
+    change_note(ch, best == NULL ? "no agent answers" : "the agents have founded no cluster yet");
     answers_free(answers);
     return NULL;
 }
@@ -423,72 +415,6 @@ change_switch_over(struct change *ch, const char *to, int64_t reign)
     return status == EXIT_YES ? change_wait_open(ch, to, false) : status;
 }
 
-/* The whole of a verb that says one thing without more words, and tells what came of it. */
-static enum exit_status
-say(struct context *c, const char *path, const char *done)
-{
-    struct change ch;
-    enum exit_status status = change_init(&ch, c);
-
-    if (status != EXIT_YES) {
-        return status;
-    }
-    return change_report(&ch, change_post(&ch, path, NULL), done);
-}
-
-/* Until every agent that answers has applied it. */
-static enum exit_status
-wait_for_pause(struct change *ch, bool is_paused)
-{
-    for (;;) {
-        struct answers answers;
-        size_t n_behind = 0;
-
-        client_ask_all(&ch->context->agents, "/hawser/status", &answers);
-        for (size_t i = 0; i < answers.n; i++) {
-            const struct answer *a = &answers.at[i];
-
-            if (a->status == 200 && picture_bool(a->json, "is_paused") != is_paused) {
-                (void)snprintf(ch->text, sizeof ch->text, "%s has not applied it", a->url);
-                n_behind++;
-            }
-        }
-        answers_free(&answers);
-        if (n_behind == 0 || !has_time(ch)) {
-            return n_behind == 0 ? EXIT_YES : EXIT_NO;
-        }
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
-}
-
-static enum exit_status
-set_pause(struct context *c, bool is_paused, const char *done)
-{
-    struct change ch;
-    enum exit_status status = change_init(&ch, c);
-
-    if (status != EXIT_YES) {
-        return status;
-    }
-    status = change_post(&ch, is_paused ? "/hawser/pause" : "/hawser/resume", NULL);
-    if (status == EXIT_YES && c->options.is_waiting) {
-        status = wait_for_pause(&ch, is_paused);
-    }
-    return change_report(&ch, status, done);
-}
-
-enum exit_status
-verb_pause(struct context *c)
-{
-    return set_pause(c, true, "paused: no failover or switchover until hactl resume");
-}
-
-enum exit_status
-verb_resume(struct context *c)
-{
-    return set_pause(c, false, "resumed");
-}
-
 void
 change_url_of(const struct change *ch,
               const struct answers *answers,
@@ -525,8 +451,7 @@ change_speak_to(struct change *ch, const char *who, char address[64])
         return false;
     }
     if (m == NULL) {
-        (void)snprintf(
-            ch->text, sizeof ch->text, "%s is not a member%s", who, picture_member_hint(best, who));
+        change_note(ch, "%s is not a member%s", who, picture_member_hint(best, who));
         answers_free(&answers);
         return false;
     }
@@ -536,54 +461,6 @@ change_speak_to(struct change *ch, const char *who, char address[64])
     c->agents.n = 1;
     answers_free(&answers);
     return true;
-}
-
-static enum exit_status
-show_level(struct context *c)
-{
-    struct answers answers;
-    const json_t *picture;
-
-    client_ask_all(&c->agents, "/hawser/status", &answers);
-    picture = picture_best(&answers);
-    if (picture == NULL) {
-        const enum exit_status status = hactl_unreachable(c, &answers);
-
-        answers_free(&answers);
-        return status;
-    }
-    if (c->options.is_json) {
-        (void)json_dumpf(json_object_get(picture, "level"), c->out, JSON_INDENT(2));
-        (void)fputc('\n', c->out);
-    } else {
-        render_level(picture, true, c->out);
-        render_levels(picture, c->out);
-    }
-    answers_free(&answers);
-    return EXIT_YES;
-}
-
-enum exit_status
-verb_level(struct context *c)
-{
-    const char *word = c->options.n_words == 0 ? "" : c->options.words[0];
-
-    if (strcmp(word, "hold") == 0) {
-        return say(c,
-                   "/hawser/level/hold",
-                   "held: the version before can still be started, until hactl level "
-                   "release");
-    }
-    if (strcmp(word, "release") == 0) {
-        return say(c,
-                   "/hawser/level/release",
-                   "released: a later level is in force as soon as all members speak it");
-    }
-    if (word[0] != 0) {
-        (void)fprintf(c->err, "hactl: level: %s: allowed are hold and release\n", word);
-        return EXIT_USAGE;
-    }
-    return show_level(c);
 }
 
 void
@@ -601,4 +478,25 @@ change_say_risk(struct change *ch)
                       picture_text(best, "at_risk"));
     }
     answers_free(&answers);
+}
+
+void
+change_note(struct change *ch, const char *fmt, ...)
+{
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(ch->text, sizeof ch->text, fmt, args);
+    va_end(args);
+}
+
+enum exit_status
+change_fail(struct change *ch, enum exit_status status, const char *fmt, ...)
+{
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(ch->text, sizeof ch->text, fmt, args);
+    va_end(args);
+    return change_report(ch, status, "");
 }

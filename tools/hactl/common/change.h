@@ -47,6 +47,13 @@ enum exit_status change_switch_over(struct change *ch, const char *to, int64_t r
 /* Says what came of it, and ends the change. */
 enum exit_status change_report(struct change *ch, enum exit_status status, const char *done);
 
+/* Sets ch->text, for a later change_report(). */
+void change_note(struct change *ch, const char *fmt, ...) HA_PRINTF(2, 3);
+
+/* Both at once, for a failure. */
+enum exit_status change_fail(struct change *ch, enum exit_status status, const char *fmt, ...)
+    HA_PRINTF(3, 4);
+
 /* The address of a member that is named by address or name; `who` itself when there is none. */
 void change_resolve(const json_t *picture, const char *who, char out[64]);
 

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "tools/hactl/common/environment.h"
-#include "tools/hactl/output/printable.h"
+#include "tools/hactl/common/printable.h"
 #include "trust/authority.h"
 #include "trust/requests/http_access.h"
 

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "tools/client/call.h"
-#include "tools/hactl/status/advice.h"
 #include "trust/files.h"
 #include "trust/secrets/secrets.h"
 

@@ -6,7 +6,6 @@
 
 #include "tools/hactl/common/hactl.h"
 
-struct advice_words;
 struct caller_config;
 struct secret_text;
 struct secrets;
@@ -20,6 +19,13 @@ void environment_login(struct uri_options *options);
 
 /* POSTGRES_PASSWORD, if `user` is the superuser and PGPASSWORD is not set. The caller wipes it. */
 bool environment_password(const char *user, struct secret_text *out);
+
+/* How commands are typed where hactl runs. */
+struct advice_words {
+    const char *hactl;   /* "hactl" */
+    const char *start;   /* what starts a node again, its address follows; NULL = no such command */
+    const char *service; /* of systemd, that runs the agents; NULL = docker */
+};
 
 /* HACTL_AS, HACTL_START and HACTL_SERVICE: how commands are typed where hactl is called. */
 void environment_words(struct advice_words *out);

@@ -1,10 +1,10 @@
 #include "tools/hactl/common/options.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/number.h"
 #include "base/system/timestamp.h"
 
 #define DAY_S 86400
@@ -44,11 +44,7 @@ take_slow_watch(const char *text, struct options *out, struct err *err)
 static int
 take_number(const char *text, struct options *out, struct err *err)
 {
-    char *end = NULL;
-
-    errno = 0;
-    out->number = strtoull(text, &end, 10);
-    if (text[0] < '0' || text[0] > '9' || *end != 0 || errno != 0 || out->number > INT64_MAX) {
+    if (!number_parse(text, INT64_MAX, &out->number)) {
         return err_set(err, HA_EINVAL, "--number %s: allowed: a whole number", text);
     }
     out->has_number = true;

@@ -14,6 +14,9 @@
  */
 const json_t *picture_best(const struct answers *answers);
 
+/* Asks all; the best picture, or NULL after it has told why not. The answers are to be freed. */
+const json_t *picture_ask(const struct context *c, struct answers *answers);
+
 /* Why writes wait, in the words of whoever knows best. */
 void picture_reason(const struct answers *answers, const json_t *best, char *out, size_t size);
 

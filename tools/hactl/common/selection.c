@@ -60,12 +60,11 @@ selection_skip_cluster(const struct options *o, int n_words, const json_t *pictu
 void
 selection_refuse(struct change *ch, const json_t *picture, const char *who)
 {
-    (void)snprintf(ch->text,
-                   sizeof ch->text,
-                   "%.80s is not a member of the cluster %.80s%s",
-                   who,
-                   picture_word(picture, "scope"),
-                   picture_member_hint(picture, who));
+    change_note(ch,
+                "%.80s is not a member of the cluster %.80s%s",
+                who,
+                picture_word(picture, "scope"),
+                picture_member_hint(picture, who));
 }
 
 static bool
@@ -146,7 +145,7 @@ selection_make(struct change *ch, int n_words, bool keeps_silent, struct selecti
         return change_report(ch, EXIT_UNREACHABLE, "");
     }
     select_members(ch, &answers, n_words, keeps_silent, out);
-    (void)snprintf(ch->text, sizeof ch->text, "none of these members has that role, and answers");
+    change_note(ch, "none of these members has that role, and answers");
     for (int i = n_words - 1; i >= selection_skip_cluster(o, n_words, picture); i--) {
         if (picture_member(picture, o->words[i]) == NULL) {
             selection_refuse(ch, picture, o->words[i]);

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
-#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 #define PATH "/hawser/diverged"
@@ -32,11 +32,7 @@ get(struct change *ch, const char *url, const char *target)
     client_send(&ch->context->agents, 0, "GET", target, NULL, &a);
     json_t *page = a.status == 200 ? json_incref(a.json) : NULL;
 
-    (void)snprintf(ch->text,
-                   sizeof ch->text,
-                   "%s: %s",
-                   url,
-                   a.json != NULL ? picture_text(a.json, "text") : a.error);
+    change_note(ch, "%s: %s", url, a.json != NULL ? picture_text(a.json, "text") : a.error);
     answer_free(&a);
     return page;
 }
@@ -173,9 +169,7 @@ print_relations(const json_t *relations, FILE *to)
     struct table t;
 
     table_init(&t, "Relations");
-    table_column(&t, "Tablespace/database/file", false);
-    table_column(&t, "Name", false);
-    table_column(&t, "Commits", true);
+    table_columns(&t, "Tablespace/database/file|Name|>Commits");
     for (size_t i = 0; i < json_array_size(relations); i++) {
         const json_t *r = json_array_get(relations, i);
 
@@ -311,9 +305,8 @@ act_on_all(struct change *ch, const json_t *cases, const char *action, const cha
         status = is_discard && status == EXIT_YES ? act(ch, c, action) : status;
     }
     if (best == NULL) {
-        (void)snprintf(
-            ch->text, sizeof ch->text, "no member has a case %.40s; hactl diverged lists them", id);
-        return change_report(ch, EXIT_REFUSED, "");
+        return change_fail(
+            ch, EXIT_REFUSED, "no member has a case %.40s; hactl diverged lists them", id);
     }
     if (is_discard) {
         return status;

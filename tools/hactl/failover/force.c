@@ -26,12 +26,12 @@ read_dead(struct change *ch, const json_t *picture, struct dead *out)
 
     memset(out, 0, sizeof *out);
     if ((size_t)snprintf(list, sizeof list, "%s", ch->context->options.dead) >= sizeof list) {
-        (void)snprintf(ch->text, sizeof ch->text, "--dead: the list is too long");
+        change_note(ch, "--dead: the list is too long");
         return false;
     }
     for (char *word = strtok_r(list, ",", &rest); word != NULL; word = strtok_r(NULL, ",", &rest)) {
         if (out->n == DEAD_MAX) {
-            (void)snprintf(ch->text, sizeof ch->text, "--dead: more than %d members", DEAD_MAX);
+            change_note(ch, "--dead: more than %d members", DEAD_MAX);
             return false;
         }
         change_resolve(picture, word, out->address[out->n++]);
@@ -68,18 +68,17 @@ choose(struct change *ch, const struct answers *answers, const struct dead *dead
         /* A forced recovery is safe only if the members left out never serve again: one that
          * answers may still have a primary. */
         if (is_dead(dead, address)) {
-            (void)snprintf(ch->text, sizeof ch->text, "%s was named dead, but it answers", address);
+            change_note(ch, "%s was named dead, but it answers", address);
             return false;
         }
         (void)snprintf(to, 64, "%s", address);
         n++;
     }
     if (n != 1 && o->n_words == 0) {
-        (void)snprintf(ch->text,
-                       sizeof ch->text,
-                       n == 0 ? "no agent answers"
-                              : "several members answer: name the one to continue with, the others "
-                                "will follow it");
+        change_note(ch,
+                    n == 0 ? "no agent answers"
+                           : "several members answer: name the one to continue with, the others "
+                             "will follow it");
         return false;
     }
     return true;

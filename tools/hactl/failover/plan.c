@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/verbs.h"
 
 static void
@@ -73,8 +74,7 @@ verb_plan(struct context *c)
         return change_report(&ch, status, "");
     }
     if (c->options.is_json) {
-        (void)json_dumpf(plan, c->out, JSON_INDENT(2));
-        (void)fputc('\n', c->out);
+        render_json(plan, c->out);
     } else {
         print(plan, c->out);
     }

@@ -20,7 +20,7 @@ struct move {
 static bool
 refuse(struct change *ch, const char *who, const char *why)
 {
-    (void)snprintf(ch->text, sizeof ch->text, "%.80s%s", who, why);
+    change_note(ch, "%.80s%s", who, why);
     return false;
 }
 
@@ -39,10 +39,9 @@ choose(struct change *ch, const json_t *picture, struct move *move)
                                        : picture_successor(picture);
 
     if (o->n_words - first + (o->candidate != NULL) > 1) {
-        (void)snprintf(ch->text,
-                       sizeof ch->text,
-                       "name one candidate, and before it at most the cluster, which is %.80s",
-                       picture_word(picture, "scope"));
+        change_note(ch,
+                    "name one candidate, and before it at most the cluster, which is %.80s",
+                    picture_word(picture, "scope"));
         return false;
     }
     move->is_named = who != NULL;

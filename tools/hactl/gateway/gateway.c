@@ -3,8 +3,9 @@
  */
 #include <string.h>
 
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
-#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 static void
@@ -37,12 +38,7 @@ render_gateways(const json_t *gateways, FILE *to)
     struct table t;
 
     table_init(&t, "Gateways");
-    table_column(&t, "Gateway", false);
-    table_column(&t, "Node", true);
-    table_column(&t, "Server", false);
-    table_column(&t, "It sees", false);
-    table_column(&t, "The cluster says", false);
-    table_column(&t, "", false);
+    table_columns(&t, "Gateway|>Node|Server|It sees|The cluster says|");
     for (size_t i = 0; i < json_array_size(gateways); i++) {
         const json_t *g = json_array_get(gateways, i);
         const json_t *nodes = json_object_get(g, "nodes");
@@ -160,8 +156,7 @@ verb_gateway(struct context *c)
         return status;
     }
     if (c->options.is_json) {
-        (void)json_dumpf(gateways, c->out, JSON_INDENT(2));
-        (void)fputc('\n', c->out);
+        render_json(gateways, c->out);
     } else if (json_array_size(gateways) > 0 && is_asked) {
         render_gateways(gateways, c->out);
     }

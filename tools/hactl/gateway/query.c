@@ -9,9 +9,9 @@
 #include "base/system/address.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/common/environment.h"
+#include "tools/hactl/common/printable.h"
 #include "tools/hactl/common/selection.h"
 #include "tools/hactl/membership/ca.h"
-#include "tools/hactl/output/printable.h"
 #include "tools/hactl/output/rows.h"
 #include "tools/hactl/verbs.h"
 #include "trust/secrets/secrets.h"
@@ -262,10 +262,8 @@ verb_query(struct context *c)
     if (text == NULL) {
         return EXIT_USAGE;
     }
-    client_ask_all(&c->agents, "/hawser/status", &answers);
-    const json_t *best = picture_best(&answers);
-    const enum exit_status status =
-        best == NULL ? hactl_unreachable(c, &answers) : query_member(c, best, text);
+    const json_t *best = picture_ask(c, &answers);
+    const enum exit_status status = best == NULL ? EXIT_UNREACHABLE : query_member(c, best, text);
 
     answers_free(&answers);
     free(text);

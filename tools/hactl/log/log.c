@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/log/records.h"
 #include "tools/hactl/log/story.h"
-#include "tools/hactl/status/render.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/verbs.h"
 
 #define FOLLOW_MS 500
@@ -27,13 +28,14 @@ prepare(struct context *c, size_t *tail)
     const char *wanted = c->options.tail;
     struct change ch = {.context = c, .until_ms = client_now_ms() + CLIENT_ASK_MS};
     char address[64];
+    uint64_t n_lines = SIZE_MAX;
 
-    if (wanted != NULL && (wanted[0] == 0 || strlen(wanted) > TAIL_DIGITS_MAX ||
-                           wanted[strspn(wanted, "0123456789")] != 0)) {
+    if (wanted != NULL &&
+        (strlen(wanted) > TAIL_DIGITS_MAX || !number_parse(wanted, SIZE_MAX, &n_lines))) {
         (void)fprintf(c->err, "hactl: --tail %s: allowed: a number of lines\n", wanted);
         return EXIT_USAGE;
     }
-    *tail = wanted == NULL ? SIZE_MAX : strtoul(wanted, NULL, 10);
+    *tail = (size_t)n_lines;
     if (c->options.node != NULL && !change_speak_to(&ch, c->options.node, address)) {
         return change_report(&ch, EXIT_REFUSED, "");
     }

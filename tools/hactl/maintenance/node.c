@@ -93,7 +93,7 @@ judge_copy(struct change *ch,
         started[0] != 0 && strcmp(started, started_before) != 0 &&
         (picture_bool(m, "is_streaming") || strcmp(picture_text(m, "state"), "delayed") == 0);
 
-    (void)snprintf(ch->text, sizeof ch->text, "%s: %s", member->name, picture_word(m, "why"));
+    change_note(ch, "%s: %s", member->name, picture_word(m, "why"));
     (void)progress_text(m, "clone_", progress);
     answers_free(&answers);
     if (rule == RULE_CANNOT_COPY || rule == RULE_COPY_FAILED || rule == RULE_REBUILD_OVERDUE) {

@@ -4,8 +4,8 @@
 #include "agent/postgres/catalog/pg_collation_sql.h"
 #include "base/require.h"
 #include "tools/hactl/common/picture.h"
+#include "tools/hactl/common/printable.h"
 #include "tools/hactl/gateway/query.h"
-#include "tools/hactl/output/printable.h"
 #include "tools/hactl/verbs.h"
 
 /* It runs as a superuser in databases where others may create objects. */
@@ -147,10 +147,8 @@ verb_reindex(struct context *c)
 {
     struct answers answers;
 
-    client_ask_all(&c->agents, "/hawser/status", &answers);
-    const json_t *best = picture_best(&answers);
-    const enum exit_status status =
-        best == NULL ? hactl_unreachable(c, &answers) : repair_all(c, best);
+    const json_t *best = picture_ask(c, &answers);
+    const enum exit_status status = best == NULL ? EXIT_UNREACHABLE : repair_all(c, best);
 
     answers_free(&answers);
     return status;

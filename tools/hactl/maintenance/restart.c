@@ -78,7 +78,7 @@ judge(struct rolling *r, const json_t *picture)
     struct change *ch = &r->ch;
     enum exit_status status = picture_head(picture)[0] != 0 ? EXIT_YES : EXIT_NO;
 
-    (void)snprintf(ch->text, sizeof ch->text, "no primary accepts writes; see hactl status");
+    change_note(ch, "no primary accepts writes; see hactl status");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
 
@@ -87,9 +87,8 @@ judge(struct rolling *r, const json_t *picture)
         }
         if (picture_int(m, "settings.rule") == RULE_SETTINGS_SET_ASIDE ||
             picture_int(m, "rule") == RULE_SETTING_REFUSED) {
-            (void)snprintf(
-                ch->text,
-                sizeof ch->text,
+            change_note(
+                ch,
                 "%.60s: %.160s. No other server is restarted: correct the setting, or "
                 "remove the cause and type hactl restart %.60s",
                 picture_word(m, "name"),
@@ -99,13 +98,11 @@ judge(struct rolling *r, const json_t *picture)
             return EXIT_REFUSED;
         }
         if (status == EXIT_YES && unrest(r, picture, m) != NULL) {
-            (void)snprintf(
-                ch->text,
-                sizeof ch->text,
-                "%.60s %s (see hactl status). Run this again when it does; hactl restart "
-                "NODE does not wait for it",
-                picture_word(m, "name"),
-                unrest(r, picture, m));
+            change_note(ch,
+                        "%.60s %s (see hactl status). Run this again when it does; hactl restart "
+                        "NODE does not wait for it",
+                        picture_word(m, "name"),
+                        unrest(r, picture, m));
             status = EXIT_NO;
         }
     }

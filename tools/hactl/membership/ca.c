@@ -2,7 +2,8 @@
 
 #include <openssl/crypto.h>
 
-#include "tools/hactl/status/render.h"
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/verbs.h"
 
 static void
@@ -10,10 +11,7 @@ print_pem(const struct context *c, const char *key, char *take_pem)
 {
     REQUIRE(take_pem != NULL, "there is memory");
     if (c->options.is_json) {
-        json_t *o = json_pack("{s:s}", key, take_pem);
-
-        render_json(o, c->out);
-        json_decref(o);
+        render_json_new(json_pack("{s:s}", key, take_pem), c->out);
     } else {
         (void)fputs(take_pem, c->out);
     }

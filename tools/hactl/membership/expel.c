@@ -25,16 +25,13 @@ resolve(struct change *ch, const struct answers *answers, const char *who, char 
                 continue;
             }
             if (address[0] != 0 && strcmp(address, picture_text(m, "address")) != 0) {
-                (void)snprintf(ch->text,
-                               sizeof ch->text,
-                               "several members are called %s: give the address",
-                               who);
+                change_note(ch, "several members are called %s: give the address", who);
                 return false;
             }
             (void)snprintf(address, 64, "%s", picture_text(m, "address"));
         }
     }
-    (void)snprintf(ch->text, sizeof ch->text, "%s is neither a member nor an IP address", who);
+    change_note(ch, "%s is neither a member nor an IP address", who);
     return address[0] != 0;
 }
 
@@ -64,8 +61,7 @@ speak_to_others(struct change *ch, const struct answers *answers, const char *ad
         }
     }
     ch->context->agents = others;
-    (void)snprintf(
-        ch->text, sizeof ch->text, "ask the agent of another member than %s (--url)", address);
+    change_note(ch, "ask the agent of another member than %s (--url)", address);
     return others.n > 0;
 }
 

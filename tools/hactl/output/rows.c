@@ -3,9 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/output/yaml_text.h"
-#include "tools/hactl/status/render.h"
 
 enum row_format
 rows_format(const struct options *options, enum row_format usual)

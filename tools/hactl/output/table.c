@@ -148,3 +148,17 @@ table_free(struct table *table)
     scols_unref_table(table->cells);
     table->cells = NULL;
 }
+
+void
+table_columns(struct table *table, const char *heads)
+{
+    for (const char *at = heads; at != NULL;) {
+        const char *bar = strchr(at, '|');
+        const bool is_right = *at == '>';
+        char head[64];
+
+        (void)snprintf(head, sizeof head, "%.*s", (int)strcspn(at + is_right, "|"), at + is_right);
+        table_column(table, head, is_right);
+        at = bar == NULL ? NULL : bar + 1;
+    }
+}

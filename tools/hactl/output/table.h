@@ -24,6 +24,9 @@ void table_init(struct table *table, const char *title);
 /* All columns come before the first row. Figures stand to the right. */
 void table_column(struct table *table, const char *head, bool is_right);
 
+/* Several at once: "Member|>Lag", where ">" puts a column to the right. */
+void table_columns(struct table *table, const char *heads);
+
 /* Begins a row. `color` is an escape sequence, or NULL. */
 void table_row(struct table *table, const char *color);
 

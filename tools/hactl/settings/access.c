@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"

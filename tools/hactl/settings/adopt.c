@@ -73,11 +73,10 @@ collect(struct change *ch, const json_t *page, json_t *values)
             continue;
         }
         if (seen != NULL && !json_equal(seen, value)) {
-            (void)snprintf(ch->text,
-                           sizeof ch->text,
-                           "%.64s has different values on the nodes: adopt each with --on NODE, or "
-                           "ALTER SYSTEM RESET it where it is not wanted",
-                           name);
+            change_note(ch,
+                        "%.64s has different values on the nodes: adopt each with --on NODE, or "
+                        "ALTER SYSTEM RESET it where it is not wanted",
+                        name);
             return false;
         }
         /* A secret is never shown, so it cannot be sent back: null says that it is only removed. */
@@ -94,7 +93,7 @@ find_values(struct change *ch, const char *scope, json_t *values)
     struct answers answers;
 
     client_ask_all(&ch->context->agents, PAGE, &answers);
-    (void)snprintf(ch->text, sizeof ch->text, "no such agent shows its settings; see hactl status");
+    change_note(ch, "no such agent shows its settings; see hactl status");
     for (size_t i = 0; i < answers.n && status != EXIT_REFUSED; i++) {
         if (is_in_scope(o, scope, &answers.at[i])) {
             status = collect(ch, answers.at[i].json, values) ? EXIT_YES : EXIT_REFUSED;
@@ -113,8 +112,7 @@ find_values(struct change *ch, const char *scope, json_t *values)
             is_found = is_found || strcasecmp(json_object_iter_key(at), o->words[i]) == 0;
         }
         if (!is_found) {
-            (void)snprintf(
-                ch->text, sizeof ch->text, "ALTER SYSTEM has not set %.64s", o->words[i]);
+            change_note(ch, "ALTER SYSTEM has not set %.64s", o->words[i]);
             status = EXIT_REFUSED;
         }
     }
@@ -151,14 +149,12 @@ is_clean(struct change *ch, const json_t *page)
 
     for (size_t i = 0; i < json_array_size(rows); i++) {
         if (is_chosen(&ch->context->options, json_array_get(rows, i))) {
-            (void)snprintf(
-                ch->text,
-                sizeof ch->text,
-                "%.60s keeps its own %.64s: what is declared for it differs, or the value "
-                "has a secret, which must be declared with hactl settings set. Then run "
-                "this again",
-                picture_word(page, "name"),
-                picture_text(json_array_get(rows, i), "name"));
+            change_note(ch,
+                        "%.60s keeps its own %.64s: what is declared for it differs, or the value "
+                        "has a secret, which must be declared with hactl settings set. Then run "
+                        "this again",
+                        picture_word(page, "name"),
+                        picture_text(json_array_get(rows, i), "name"));
             return false;
         }
     }

@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
-#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 #include "trust/secrets/secrets.h"
 
@@ -177,8 +178,7 @@ unset(struct change *ch, const char *section, const json_t *entries)
             return declare(ch, section, NULL);
         }
     }
-    (void)snprintf(ch->text, sizeof ch->text, "no %s \"%.100s\" is declared", section, name);
-    return change_report(ch, EXIT_REFUSED, "");
+    return change_fail(ch, EXIT_REFUSED, "no %s \"%.100s\" is declared", section, name);
 }
 
 static enum exit_status

@@ -6,9 +6,10 @@
 #include <unistd.h>
 
 #include "tools/hactl/common/editor.h"
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/yaml_text.h"
 #include "tools/hactl/settings/document.h"
-#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 #define PATH "/config"
@@ -220,10 +221,7 @@ put(struct change *ch, const json_t *body)
         struct answer a;
 
         client_send(agents, i, "PUT", PATH, body, &a);
-        (void)snprintf(ch->text,
-                       sizeof ch->text,
-                       "%s",
-                       a.json != NULL ? picture_text(a.json, "text") : a.error);
+        change_note(ch, "%s", a.json != NULL ? picture_text(a.json, "text") : a.error);
         status = a.status == 200 ? EXIT_YES : a.status / 100 == 4 ? EXIT_REFUSED : status;
         if (status == EXIT_YES && picture_text(a.json, "hawser.warning")[0] != 0) {
             (void)fprintf(

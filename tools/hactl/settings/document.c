@@ -5,8 +5,8 @@
 
 #include "base/system/address.h"
 #include "tools/hactl/common/stranger.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document_text.h"
-#include "tools/hactl/status/render.h"
 
 #define PATH "/hawser/document"
 #define AGAIN_MS 100
@@ -24,8 +24,7 @@ report_no_page(struct change *ch, const struct answers *answers)
             return change_report(ch, EXIT_REFUSED, "");
         }
         if (a->status == 422) {
-            (void)snprintf(ch->text, sizeof ch->text, "%s", picture_text(a->json, "text"));
-            return change_report(ch, EXIT_REFUSED, "");
+            return change_fail(ch, EXIT_REFUSED, "%s", picture_text(a->json, "text"));
         }
     }
     return hactl_unreachable(ch->context, answers);
@@ -118,8 +117,7 @@ resolve_node(struct change *ch, const char *who, char out[64])
     if (out[0] != 0) {
         return EXIT_YES;
     }
-    (void)snprintf(ch->text, sizeof ch->text, "--on %.80s: no member has this name%s", who, hint);
-    return change_report(ch, EXIT_REFUSED, "");
+    return change_fail(ch, EXIT_REFUSED, "--on %.80s: no member has this name%s", who, hint);
 }
 
 enum exit_status
@@ -178,10 +176,7 @@ report_refusal(struct change *ch, const struct answer *a)
     const char *text = picture_text(a->json, "text");
 
     if (ch->context->options.is_json) {
-        json_t *o = json_pack("{s:b, s:s}", "done", false, "text", text);
-
-        render_json(o, ch->context->out);
-        json_decref(o);
+        render_json_new(json_pack("{s:b, s:s}", "done", false, "text", text), ch->context->out);
     }
     (void)fprintf(ch->context->err, "hactl: refused: %s\n", text);
     return EXIT_REFUSED;
@@ -204,13 +199,12 @@ post_until_decided(struct change *ch, const json_t *body, struct answer *a)
         }
         may_be_pending = may_be_pending || a->status != 503;
         if (a->json != NULL || i == 0) {
-            (void)snprintf(ch->text,
-                           sizeof ch->text,
-                           "%s: %.200s%s",
-                           a->url,
-                           a->json != NULL ? picture_text(a->json, "text") : a->error,
-                           may_be_pending ? ". It may still take effect: see hactl settings history"
-                                          : "");
+            change_note(ch,
+                        "%s: %.200s%s",
+                        a->url,
+                        a->json != NULL ? picture_text(a->json, "text") : a->error,
+                        may_be_pending ? ". It may still take effect: see hactl settings history"
+                                       : "");
         }
         answer_free(a);
         if ((i + 1) % agents->n == 0) {
@@ -238,8 +232,7 @@ name_version(struct change *ch, int64_t version, json_t *body)
     if (request_fault(body) == NULL) {
         return EXIT_YES;
     }
-    (void)snprintf(ch->text, sizeof ch->text, "%s", request_fault(body));
-    return change_report(ch, EXIT_REFUSED, "");
+    return change_fail(ch, EXIT_REFUSED, "%s", request_fault(body));
 }
 
 enum exit_status

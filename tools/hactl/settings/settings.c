@@ -5,12 +5,13 @@
 #include <string.h>
 #include <time.h>
 
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/adopt.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/settings/settings_edit.h"
 #include "tools/hactl/settings/settings_list.h"
-#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 static enum exit_status

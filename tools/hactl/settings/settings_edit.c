@@ -48,13 +48,12 @@ find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *
                        json_object_get(newest, "entries"),
                        changes,
                        &err) != HA_OK) {
-        (void)snprintf(ch->text,
-                       sizeof ch->text,
-                       "somebody else has changed %.128s since version %lld (hactl settings "
-                       "history). To replace all that is in force by your text, remove its first "
-                       "line",
-                       err.text,
-                       json_integer_value(named));
+        change_note(ch,
+                    "somebody else has changed %.128s since version %lld (hactl settings "
+                    "history). To replace all that is in force by your text, remove its first "
+                    "line",
+                    err.text,
+                    json_integer_value(named));
         status = change_report(ch, EXIT_REFUSED, "");
     }
     json_decref(newest);

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/settings/document.h"
-#include "tools/hactl/status/render.h"
 
 #define N_COLUMNS 5
 #define WIDTH_MAX 40 /* a longer cell is printed whole, and pushes the rest of its row aside */

@@ -5,9 +5,10 @@
 #include <string.h>
 
 #include "base/label.h"
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/settings/document.h"
-#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 #define SECTION "tag"
@@ -43,11 +44,7 @@ print_tags(const struct context *c, const json_t *members)
     json_t *by_name = json_object();
 
     table_init(&t, "Tags");
-    table_column(&t, "Member", false);
-    table_column(&t, "Host", false);
-    table_column(&t, "Tag", false);
-    table_column(&t, "Value", false);
-    table_column(&t, "Source", false);
+    table_columns(&t, "Member|Host|Tag|Value|Source");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         json_t *tags = json_object_get(member, "tags");
@@ -105,8 +102,7 @@ show(struct context *c)
 static enum exit_status
 refuse(struct change *ch, const char *word, const char *why)
 {
-    (void)snprintf(ch->text, sizeof ch->text, "%.80s: %s", word, why);
-    return change_report(ch, EXIT_REFUSED, "");
+    return change_fail(ch, EXIT_REFUSED, "%.80s: %s", word, why);
 }
 
 static enum exit_status

@@ -220,7 +220,7 @@ post_promotion(struct change *ch, const json_t *body)
     if (best == NULL) {
         return status;
     }
-    (void)snprintf(ch->text, sizeof ch->text, "no such member; see hactl members");
+    change_note(ch, "no such member; see hactl members");
     if (m != NULL) {
         change_url_of(ch, &answers, picture_text(m, "address"), url);
         memcpy(c->agents.urls[0], url, sizeof url);

@@ -6,18 +6,12 @@
 #ifndef HA_TOOLS_HACTL_ADVICE_H
 #define HA_TOOLS_HACTL_ADVICE_H
 
+#include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/picture.h"
 
 struct advice {
     char why[640];
     char act[480]; /* whole sentences, with commands that work as they stand */
-};
-
-/* How commands are typed where hactl runs; see environment.c. */
-struct advice_words {
-    const char *hactl;   /* "hactl" */
-    const char *start;   /* what starts a node again, its address follows; NULL = no such command */
-    const char *service; /* of systemd, that runs the agents; NULL = docker */
 };
 
 /* False while somebody takes writes. `best` is the picture_best() of the answers. */

@@ -304,15 +304,7 @@ render_status(const json_t *picture, bool has_color, FILE *to)
 
     title_of(picture, title, sizeof title);
     table_init(&t, title);
-    table_column(&t, "Member", false);
-    table_column(&t, "Host", false);
-    table_column(&t, "Role", false);
-    table_column(&t, "State", false);
-    table_column(&t, "TL", true);
-    table_column(&t, "LSN", true);
-    table_column(&t, "Lag", true);
-    table_column(&t, "Lease", true);
-    table_column(&t, "Raft", false);
+    table_columns(&t, "Member|Host|Role|State|>TL|>LSN|>Lag|>Lease|Raft");
     for (size_t i = 0; i < json_array_size(members); i++) {
         status_row(&t, json_array_get(members, i), has_color);
     }
@@ -362,12 +354,7 @@ render_members(const json_t *picture, FILE *to)
 
     title_of(picture, title, sizeof title);
     table_init(&t, title);
-    table_column(&t, "Member", false);
-    table_column(&t, "Host", false);
-    table_column(&t, "Kind", false);
-    table_column(&t, "Id", false);
-    table_column(&t, "Raft", false);
-    table_column(&t, "Heard", true);
+    table_columns(&t, "Member|Host|Kind|Id|Raft|>Heard");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
 
@@ -446,12 +433,7 @@ render_history(const json_t *page, FILE *to)
     const json_t *reigns = list_of(page, "reigns");
 
     table_init(&t, "Reigns");
-    table_column(&t, "Reign", true);
-    table_column(&t, "Holder", false);
-    table_column(&t, "Since", false);
-    table_column(&t, "TL", true);
-    table_column(&t, "Fork LSN", true);
-    table_column(&t, "Why", false);
+    table_columns(&t, ">Reign|Holder|Since|>TL|>Fork LSN|Why");
     for (size_t i = 0; i < json_array_size(reigns); i++) {
         const json_t *r = json_array_get(reigns, i);
         const char *name = picture_text(r, "holder_name");
@@ -538,10 +520,7 @@ render_explain_all(const json_t *picture, FILE *to)
     const json_t *members = list_of(picture, "members");
 
     table_init(&t, "What each agent does");
-    table_column(&t, "Member", false);
-    table_column(&t, "Role", false);
-    table_column(&t, "Rule", true);
-    table_column(&t, "Why", false);
+    table_columns(&t, "Member|Role|>Rule|Why");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
 
@@ -567,11 +546,4 @@ render_explain_all(const json_t *picture, FILE *to)
                 to, "What to do for %s: %s\n", picture_text(m, "name"), picture_text(m, "do"));
         }
     }
-}
-
-void
-render_json(const json_t *json, FILE *to)
-{
-    (void)json_dumpf(json, to, JSON_INDENT(2));
-    (void)fputc('\n', to);
 }

@@ -6,8 +6,6 @@
 
 #include "tools/hactl/common/picture.h"
 
-void render_json(const json_t *json, FILE *to);
-void render_audit(const json_t *records, FILE *to); /* render_audit.c */
 void render_audit_problems(const struct answers *answers, FILE *to);
 
 /* A line for each agent that has refused lines of pg_hba or pg_ident. Returns how many. */
@@ -25,14 +23,13 @@ void render_sick(const json_t *picture, FILE *to);
 void render_restart_waits(const struct answers *answers, FILE *to);
 void render_secrets(const struct answers *answers, FILE *to);
 /* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */
-void render_level(const json_t *picture, bool is_whole, FILE *to); /* level.c */
+void render_level(const json_t *picture, bool is_whole, FILE *to);
 void render_levels(const json_t *picture, FILE *to);               /* of each member */
 void render_certificates(const struct answers *answers, FILE *to); /* each knows only its own */
-/* render_tags.c: lines with the members' tags and the pinned settings, where there are any. */
+/* Lines with the members' tags and the pinned settings, where there are any. */
 void render_tags(const json_t *picture, FILE *to);
-void render_tag_value(const json_t *value, char *out, size_t size);
 void render_settings_problems(const struct answers *answers, FILE *to); /* each knows its own */
-/* render_upgrade.c: one line; unless `is_whole`, only while something is left to do. */
+/* One line; unless `is_whole`, only while something is left to do. */
 void render_upgrade(const json_t *picture, bool is_whole, FILE *to);
 void render_members(const json_t *picture, FILE *to);
 void render_topology(const json_t *picture, FILE *to);

@@ -9,6 +9,7 @@
 #include "tools/hactl/common/stranger.h"
 #include "tools/hactl/gateway/uri.h"
 #include "tools/hactl/log/story.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/site/site.h"
 #include "tools/hactl/status/advice.h"
 #include "tools/hactl/status/list.h"
@@ -25,20 +26,6 @@ tell_waiting(const struct context *c, const struct answers *answers)
                 c->err, "hactl: %s: %s\n", answers->at[i].url, stranger_reason(c, &answers->at[i]));
         }
     }
-}
-
-/* Asks all; the best picture, or NULL after it has told why not. */
-static const json_t *
-ask(const struct context *c, struct answers *answers)
-{
-    const json_t *best;
-
-    client_ask_all(&c->agents, "/hawser/status", answers);
-    best = picture_best(answers);
-    if (best == NULL) {
-        (void)hactl_unreachable(c, answers);
-    }
-    return best;
 }
 
 /* Why there is no primary, and what to type; false when there is one. */
@@ -72,8 +59,7 @@ print_advised(const struct context *c, const json_t *best, const struct advice *
 
     (void)json_object_set_new(
         copy, "no_primary", json_pack("{s:s, s:s}", "why", advice->why, "do", advice->act));
-    render_json(copy, c->out);
-    json_decref(copy);
+    render_json_new(copy, c->out);
 }
 
 enum exit_status
@@ -81,7 +67,7 @@ verb_leader(struct context *c)
 {
     enum exit_status status = EXIT_UNREACHABLE;
     struct answers answers;
-    const json_t *best = ask(c, &answers);
+    const json_t *best = picture_ask(c, &answers);
 
     if (best != NULL) {
         const char *leader = picture_leader(best);
@@ -102,8 +88,7 @@ verb_leader(struct context *c)
                           advice.why,
                           "do",
                           advice.act);
-            render_json(o, c->out);
-            json_decref(o);
+            render_json_new(o, c->out);
         } else if (leader[0] != 0) {
             (void)fprintf(c->out, "%s\n", leader);
         }
@@ -153,7 +138,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
     enum exit_status status = EXIT_UNREACHABLE;
     struct answers answers;
     struct advice advice;
-    const json_t *best = ask(c, &answers);
+    const json_t *best = picture_ask(c, &answers);
 
     if (best != NULL) {
         const bool is_lost = advise(&answers, best, &advice);
@@ -189,7 +174,7 @@ static enum exit_status
 show(struct context *c, void (*render)(const json_t *picture, FILE *to))
 {
     struct answers answers;
-    const json_t *best = ask(c, &answers);
+    const json_t *best = picture_ask(c, &answers);
 
     if (best != NULL && c->options.is_json) {
         render_json(best, c->out);
@@ -330,10 +315,8 @@ print_rule(const struct context *c, int number, const char *format, const char *
         at += *at == '%' ? 1 + strspn(at + 1, ".0123456789lz") : 0;
     }
     if (c->options.is_json) {
-        json_t *o = json_pack("{s:i, s:s, s:s}", "rule", number, "why", text, "do", to_do);
-
-        render_json(o, c->out);
-        json_decref(o);
+        render_json_new(json_pack("{s:i, s:s, s:s}", "rule", number, "why", text, "do", to_do),
+                        c->out);
     } else {
         (void)fprintf(c->out,
                       "Rule %d: %s\nWhat to do: %s\n",
@@ -386,7 +369,7 @@ verb_explain(struct context *c)
         return explain_rule(c, c->options.words[0]) ? EXIT_YES
                                                     : explain_node(c, c->options.words[0]);
     }
-    best = ask(c, &answers);
+    best = picture_ask(c, &answers);
     if (best != NULL && c->options.is_json) {
         render_json(best, c->out);
     } else if (best != NULL) {
@@ -462,7 +445,7 @@ verb_dsn(struct context *c)
 {
     enum exit_status status = EXIT_UNREACHABLE;
     struct answers answers;
-    const json_t *best = ask(c, &answers);
+    const json_t *best = picture_ask(c, &answers);
     const bool is_chosen = c->options.role != NULL || c->options.member != NULL;
     struct err err = {0};
     const json_t *member = is_chosen                 ? selection_one(&c->options, best, &err)
@@ -483,10 +466,8 @@ verb_dsn(struct context *c)
             status = EXIT_UNREACHABLE;
         }
         if (status == EXIT_YES && c->options.is_json) {
-            json_t *o = json_pack("{s:s, s:I}", "host", leader, "port", (json_int_t)port);
-
-            render_json(o, c->out);
-            json_decref(o);
+            render_json_new(json_pack("{s:s, s:I}", "host", leader, "port", (json_int_t)port),
+                            c->out);
         } else if (status == EXIT_YES) {
             (void)fprintf(c->out, "host=%s port=%lld\n", leader, port);
         }
@@ -507,10 +488,7 @@ print_uri(const struct context *c, const json_t *best)
         return EXIT_UNREACHABLE;
     }
     if (c->options.is_json) {
-        json_t *o = json_pack("{s:s}", "uri", uri);
-
-        render_json(o, c->out);
-        json_decref(o);
+        render_json_new(json_pack("{s:s}", "uri", uri), c->out);
     } else {
         (void)fprintf(c->out, "%s\n", uri);
     }
@@ -528,7 +506,7 @@ verb_uri(struct context *c)
         (void)fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
-    const json_t *best = ask(c, &answers);
+    const json_t *best = picture_ask(c, &answers);
     enum exit_status status = best == NULL ? EXIT_UNREACHABLE : require_port(c, best);
 
     if (status == EXIT_YES) {

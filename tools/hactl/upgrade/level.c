@@ -1,133 +1,61 @@
 /*
- * The level of what members write to each other, and the way back from an update:
- * docs/internals/versions.md.
+ * hactl level: the way back from an update (docs/internals/versions.md).
  */
 #include <string.h>
 
+#include "tools/hactl/common/change.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/status/render.h"
+#include "tools/hactl/verbs.h"
 
-/* One that has not said its version runs none that is worth naming. */
-static const char *
-version_of(const json_t *member)
+/* The whole of a verb that says one thing without more words, and tells what came of it. */
+static enum exit_status
+say(struct context *c, const char *path, const char *done)
 {
-    const char *version = picture_text(member, "version");
+    struct change ch;
+    enum exit_status status = change_init(&ch, c);
 
-    return version[0] == 0 ? "of an unknown version" : version;
+    if (status != EXIT_YES) {
+        return status;
+    }
+    return change_report(&ch, change_post(&ch, path, NULL), done);
 }
 
-static long long
-highest_of(const json_t *members)
+static enum exit_status
+show_level(struct context *c)
 {
-    long long highest = 0;
+    struct answers answers;
+    const json_t *picture = picture_ask(c, &answers);
 
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const long long level = (long long)picture_int(json_array_get(members, i), "level_highest");
-
-        highest = level > highest ? level : highest;
+    if (picture != NULL && c->options.is_json) {
+        render_json(json_object_get(picture, "level"), c->out);
+    } else if (picture != NULL) {
+        render_level(picture, true, c->out);
+        render_levels(picture, c->out);
     }
-    return highest;
+    answers_free(&answers);
+    return picture == NULL ? EXIT_UNREACHABLE : EXIT_YES;
 }
 
-static bool
-is_one_version(const json_t *members)
+enum exit_status
+verb_level(struct context *c)
 {
-    const char *first = "";
+    const char *word = c->options.n_words == 0 ? "" : c->options.words[0];
 
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const char *version = picture_text(json_array_get(members, i), "version");
-
-        if (first[0] == 0) {
-            first = version;
-        } else if (version[0] != 0 && strcmp(version, first) != 0) {
-            return false;
-        }
+    if (strcmp(word, "hold") == 0) {
+        return say(c,
+                   "/hawser/level/hold",
+                   "held: the version before can still be started, until hactl level "
+                   "release");
     }
-    return true;
-}
-
-/* "n1 (0.1.0), n3 (0.1.0)": who does not speak that level, or does not answer. */
-static void
-print_missing(const json_t *members, long long level, FILE *to)
-{
-    const char *comma = "";
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-
-        if (picture_int(m, "level_highest") < level || !picture_bool(m, "is_fresh")) {
-            (void)fprintf(to, "%s%s (%s)", comma, picture_text(m, "name"), version_of(m));
-            comma = ", ";
-        }
+    if (strcmp(word, "release") == 0) {
+        return say(c,
+                   "/hawser/level/release",
+                   "released: a later level is in force as soon as all members speak it");
     }
-}
-
-static bool
-is_anybody_missing(const json_t *members, long long level)
-{
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-
-        if (picture_int(m, "level_highest") < level || !picture_bool(m, "is_fresh")) {
-            return true;
-        }
+    if (word[0] != 0) {
+        (void)fprintf(c->err, "hactl: level: %s: allowed are hold and release\n", word);
+        return EXIT_USAGE;
     }
-    return false;
-}
-
-void
-render_level(const json_t *picture, bool is_whole, FILE *to)
-{
-    const json_t *members = json_object_get(picture, "members");
-    const long long in_force = (long long)picture_int(picture, "level.in_force");
-    const bool is_held = strcmp(picture_text(picture, "level.wish"), "held") == 0;
-    const long long highest = highest_of(members);
-
-    if (in_force == 0) { /* founding, or an agent of before there were levels */
-        if (is_whole) {
-            (void)fputs("Level: unknown\n", to);
-        }
-        return;
-    }
-    if (!is_whole && is_one_version(members) && highest <= in_force && !is_held) {
-        return;
-    }
-    if (!is_whole && !is_one_version(members)) {
-        (void)fputs("Versions: ", to);
-        print_missing(members, highest + 1, to); /* which is all of them */
-        (void)fputc('\n', to);
-    }
-    (void)fprintf(to, "Level: %lld", in_force);
-    if (highest <= in_force) {
-        (void)fprintf(
-            to, "%s\n", is_held ? "; a later one is held back (hactl level release)" : "");
-        return;
-    }
-    (void)fputs("; the version before can still be started. ", to);
-    if (is_held) {
-        (void)fprintf(to, "Level %lld is held back (hactl level release)\n", highest);
-    } else if (is_anybody_missing(members, highest)) {
-        (void)fprintf(to, "Level %lld waits for ", highest);
-        print_missing(members, highest, to);
-        (void)fputc('\n', to);
-    } else {
-        (void)fprintf(to, "Level %lld follows soon (hactl level hold keeps it back)\n", highest);
-    }
-}
-
-void
-render_levels(const json_t *picture, FILE *to)
-{
-    const json_t *members = json_object_get(picture, "members");
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-        const long long level = (long long)picture_int(m, "level_highest");
-
-        (void)fprintf(to, "%s (%s): ", picture_text(m, "name"), picture_text(m, "address"));
-        if (level == 0) {
-            (void)fputs("unknown\n", to);
-        } else {
-            (void)fprintf(to, "version %s, levels up to %lld\n", version_of(m), level);
-        }
-    }
+    return show_level(c);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 

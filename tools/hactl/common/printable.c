@@ -1,4 +1,4 @@
-#include "tools/hactl/output/printable.h"
+#include "tools/hactl/common/printable.h"
 
 #include <stdlib.h>
 #include <string.h>

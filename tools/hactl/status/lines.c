@@ -1,0 +1,433 @@
+/*
+ * The lines below the table of hactl status, by subject. hactl doctor shows some of them too.
+ */
+#include <string.h>
+
+#include "agent/core/io/rules.h"
+#include "tools/hactl/output/json.h"
+#include "tools/hactl/output/progress.h"
+#include "tools/hactl/status/render.h"
+
+/* ---- tags, schedules and the agents' own settings ---- */
+
+static void
+print_member(const json_t *member, json_t *tags, FILE *to)
+{
+    const char *name;
+    json_t *value;
+    char text[100];
+
+    (void)fprintf(to, "Tags of %s:", picture_word(member, "name"));
+    json_object_foreach(tags, name, value)
+    {
+        render_tag_value(value, text, sizeof text);
+        (void)fprintf(to, " %s=%s", name, text);
+    }
+    (void)fputc('\n', to);
+}
+
+void
+render_tags(const json_t *picture, FILE *to)
+{
+    const json_t *members = json_object_get(picture, "members");
+    const json_t *pinned = json_object_get(json_object_get(picture, "declaration"), "pinned");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *tags = json_object_get(json_array_get(members, i), "tags");
+
+        if (json_object_size(tags) != 0) {
+            print_member(json_array_get(members, i), tags, to);
+        }
+    }
+    for (size_t i = 0; i < json_array_size(pinned); i++) {
+        const char *name = json_string_value(json_array_get(pinned, i));
+
+        (void)fprintf(to,
+                      "%s %s%s",
+                      i == 0 ? "Set by hactl settings, whatever is deployed:" : "",
+                      name == NULL ? "?" : name,
+                      i + 1 == json_array_size(pinned) ? "\n" : ",");
+    }
+}
+
+void
+render_schedules(const json_t *picture, FILE *to)
+{
+    const json_t *all = json_object_get(picture, "scheduled");
+
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *one = json_array_get(all, i);
+        const char *phase = picture_text(one, "phase");
+
+        if (strcmp(phase, "missed") == 0) {
+            (void)fprintf(to,
+                          "Missed: %s: %s. Schedule it again, or type: hactl flush %s\n",
+                          picture_word(one, "text"),
+                          picture_word(one, "why"),
+                          picture_word(one, "action"));
+        } else {
+            (void)fprintf(to,
+                          "Scheduled: %s%s\n",
+                          picture_word(one, "text"),
+                          strcmp(phase, "begun") == 0   ? "; it has begun"
+                          : picture_bool(one, "is_due") ? "; it is due, and waits up to ten minutes"
+                                                        : "");
+        }
+    }
+}
+
+void
+render_settings_problems(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *problem = picture_text(page, "agent.settings_problem");
+
+        if (problem[0] != 0) {
+            (void)fprintf(to,
+                          "Agent: %s keeps its former settings: %s (rule %d)\n",
+                          picture_word(page, "agent.node"),
+                          problem,
+                          RULE_SETTINGS_REFUSED);
+        }
+    }
+}
+
+/* ---- declared access, roles and databases ---- */
+
+size_t
+render_access_problems(const struct answers *answers, FILE *to)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *problem = picture_text(page, "agent.access_problem");
+
+        if (problem[0] != 0) {
+            (void)fprintf(to,
+                          "Access: %s: %s (rule %d)\n",
+                          picture_word(page, "agent.node"),
+                          problem,
+                          RULE_ACCESS_REFUSED);
+            n++;
+        }
+    }
+    return n;
+}
+
+void
+render_catalog_problems(const struct answers *answers, FILE *to)
+{
+    const json_t *problems = json_object_get(picture_primary_agent(answers), "catalog_problems");
+
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const json_t *p = json_array_get(problems, i);
+
+        (void)fprintf(to,
+                      "Not as declared: %s \"%s\": %s (rule %d)\n",
+                      picture_word(p, "section"),
+                      picture_word(p, "name"),
+                      picture_word(p, "why"),
+                      RULE_NOT_AS_DECLARED);
+    }
+}
+
+/* ---- the audit, restarts and secrets ---- */
+
+void
+render_audit_problems(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *problem = picture_text(page, "agent.audit_problem");
+
+        if (problem[0] != 0) {
+            (void)fprintf(to,
+                          "Audit not written: %s: %s (rule %d)\n",
+                          picture_word(page, "agent.node"),
+                          problem,
+                          RULE_AUDIT_NOT_WRITTEN);
+        }
+    }
+}
+
+void
+render_restart_waits(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *page = answers->at[i].json;
+        const char *why = picture_text(page, "agent.restart_waits");
+
+        if (why[0] != 0) {
+            (void)fprintf(to,
+                          "Restart waits: %s: %s. To restart at once, type there: systemctl "
+                          "restart hawser-agent\n",
+                          picture_word(page, "agent.node"),
+                          why);
+        }
+    }
+}
+
+/* Each agent knows only its own. */
+void
+render_secrets(const struct answers *answers, FILE *to)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *agent = json_object_get(answers->at[i].json, "agent");
+        const json_t *names = json_object_get(agent, "secrets_rotating");
+        const char *fault = picture_text(agent, "secrets_fault");
+        const char *node = picture_word(agent, "node");
+
+        if (fault[0] != 0) {
+            (void)fprintf(to, "Secrets: %s keeps its former ones: %s\n", node, fault);
+        }
+        if (json_array_size(names) == 0) {
+            continue;
+        }
+        (void)fprintf(to, "Secrets: %s accepts two generations of:", node);
+        for (size_t k = 0; k < json_array_size(names); k++) {
+            const char *name = json_string_value(json_array_get(names, k));
+
+            (void)fprintf(to, " %s", name == NULL ? "?" : name);
+        }
+        (void)fputc('\n', to);
+    }
+}
+
+/* ---- backups and a restore; what has failed is among the drift ---- */
+
+static void
+render_restoring(const json_t *picture, FILE *to)
+{
+    const json_t *holder = picture_member(picture, picture_text(picture, "holder"));
+    char progress[PROGRESS_TEXT_MAX];
+
+    if (!progress_text(holder, "clone_", progress)) {
+        (void)fputs("Restoring: a backup is chosen\n", to);
+    } else if (picture_int(holder, "clone_percent") < 100) {
+        (void)fprintf(to, "Restoring: %s\n", progress);
+    } else {
+        (void)fprintf(to, "Restoring: %s; its WAL is replayed\n", progress);
+    }
+}
+
+static void
+render_last_drill(const json_t *picture, FILE *to)
+{
+    const char *good = picture_text(picture, "backups.drill.last_good");
+
+    if (good[0] == 0) {
+        (void)fputs("none was ever restored", to);
+    } else {
+        (void)fprintf(to, "restored and drilled %.10s", good);
+    }
+    if (picture_bool(picture, "backups.drill.is_skipped")) {
+        (void)fprintf(
+            to, " (no room for a drill: %s)", picture_text(picture, "backups.drill.text"));
+    }
+}
+
+void
+render_backups(const json_t *picture, FILE *to)
+{
+    const json_t *b = json_object_get(picture, "backups");
+    const char *good = picture_text(b, "backup.last_good");
+
+    if (picture_text(picture, "restore.failure")[0] != 0) {
+        (void)fprintf(to, "Restore fails: %s\n", picture_text(picture, "restore.failure"));
+    } else if (json_object_get(picture, "restore") != NULL) {
+        render_restoring(picture, to);
+    }
+    if (picture_text(picture, "restored")[0] != 0) {
+        (void)fprintf(to, "Restored: %s\n", picture_text(picture, "restored"));
+    }
+    if (b == NULL) {
+        return;
+    }
+    (void)fprintf(to, "Backup: %s%s", good[0] == 0 ? "none yet" : "last good ", good);
+    if (picture_text(b, "verify.last_good")[0] != 0) {
+        (void)fprintf(to, ", verified %.10s", picture_text(b, "verify.last_good"));
+    }
+    if (good[0] != 0) {
+        (void)fputs(", ", to);
+        render_last_drill(picture, to);
+    }
+    if (picture_text(b, "job.kind")[0] != 0) {
+        (void)fprintf(to,
+                      "; %s %s%s",
+                      picture_text(b, "job.kind"),
+                      picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
+                      picture_text(b, "job.node"));
+    }
+    (void)fputc('\n', to);
+}
+
+/* ---- where a major upgrade stands, and what an operator can do next ---- */
+
+void
+render_upgrade(const json_t *picture, bool is_whole, FILE *to)
+{
+    const json_t *u = json_object_get(picture, "upgrade");
+    const char *phase = picture_text(u, "phase");
+    const long long major = (long long)picture_int(u, "to");
+    const bool is_unfinished =
+        picture_bool(u, "keeps_old_data") || picture_bool(u, "needs_tending");
+
+    if (!is_whole && !is_unfinished && !picture_bool(u, "has_way_back")) {
+        return;
+    }
+    if (u == NULL) {
+        (void)fputs("Upgrade: none so far\n", to);
+        return;
+    }
+    (void)fprintf(
+        to, "Upgrade: PostgreSQL %lld to %lld ", (long long)picture_int(u, "from"), major);
+    if (strcmp(phase, "done") == 0) {
+        (void)fprintf(to,
+                      "is done, and the way back is closed%s%s\n",
+                      picture_bool(u, "needs_tending") ? "; statistics are being made" : "",
+                      picture_bool(u, "keeps_old_data")
+                          ? "; the old data are kept until hactl upgrade --finish"
+                          : "");
+    } else if (strcmp(phase, "undone") == 0) {
+        (void)fprintf(to, "was not made: %s\n", picture_text(u, "why"));
+    } else if (strcmp(phase, "checked") == 0) {
+        (void)fputs("has passed its check; nothing was changed\n", to);
+    } else if (strcmp(phase, "converted") == 0 && strcmp(picture_text(u, "goal"), "hold") == 0) {
+        (void)fprintf(to,
+                      "is held, and writes wait: hactl upgrade %lld goes on, hactl upgrade --undo "
+                      "goes back\n",
+                      major);
+    } else {
+        (void)fputs("is under way; hactl upgrade --undo goes back\n", to);
+    }
+}
+
+/* ---- the level, and the way back from an update: docs/internals/versions.md ---- */
+
+/* One that has not said its version runs none that is worth naming. */
+static const char *
+version_of(const json_t *member)
+{
+    const char *version = picture_text(member, "version");
+
+    return version[0] == 0 ? "of an unknown version" : version;
+}
+
+static long long
+highest_of(const json_t *members)
+{
+    long long highest = 0;
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const long long level = (long long)picture_int(json_array_get(members, i), "level_highest");
+
+        highest = level > highest ? level : highest;
+    }
+    return highest;
+}
+
+static bool
+is_one_version(const json_t *members)
+{
+    const char *first = "";
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const char *version = picture_text(json_array_get(members, i), "version");
+
+        if (first[0] == 0) {
+            first = version;
+        } else if (version[0] != 0 && strcmp(version, first) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* "n1 (0.1.0), n3 (0.1.0)": who does not speak that level, or does not answer. */
+static void
+print_missing(const json_t *members, long long level, FILE *to)
+{
+    const char *comma = "";
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (picture_int(m, "level_highest") < level || !picture_bool(m, "is_fresh")) {
+            (void)fprintf(to, "%s%s (%s)", comma, picture_text(m, "name"), version_of(m));
+            comma = ", ";
+        }
+    }
+}
+
+static bool
+is_anybody_missing(const json_t *members, long long level)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (picture_int(m, "level_highest") < level || !picture_bool(m, "is_fresh")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void
+render_level(const json_t *picture, bool is_whole, FILE *to)
+{
+    const json_t *members = json_object_get(picture, "members");
+    const long long in_force = (long long)picture_int(picture, "level.in_force");
+    const bool is_held = strcmp(picture_text(picture, "level.wish"), "held") == 0;
+    const long long highest = highest_of(members);
+
+    if (in_force == 0) { /* founding, or an agent of before there were levels */
+        if (is_whole) {
+            (void)fputs("Level: unknown\n", to);
+        }
+        return;
+    }
+    if (!is_whole && is_one_version(members) && highest <= in_force && !is_held) {
+        return;
+    }
+    if (!is_whole && !is_one_version(members)) {
+        (void)fputs("Versions: ", to);
+        print_missing(members, highest + 1, to); /* which is all of them */
+        (void)fputc('\n', to);
+    }
+    (void)fprintf(to, "Level: %lld", in_force);
+    if (highest <= in_force) {
+        (void)fprintf(
+            to, "%s\n", is_held ? "; a later one is held back (hactl level release)" : "");
+        return;
+    }
+    (void)fputs("; the version before can still be started. ", to);
+    if (is_held) {
+        (void)fprintf(to, "Level %lld is held back (hactl level release)\n", highest);
+    } else if (is_anybody_missing(members, highest)) {
+        (void)fprintf(to, "Level %lld waits for ", highest);
+        print_missing(members, highest, to);
+        (void)fputc('\n', to);
+    } else {
+        (void)fprintf(to, "Level %lld follows soon (hactl level hold keeps it back)\n", highest);
+    }
+}
+
+void
+render_levels(const json_t *picture, FILE *to)
+{
+    const json_t *members = json_object_get(picture, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const long long level = (long long)picture_int(m, "level_highest");
+
+        (void)fprintf(to, "%s (%s): ", picture_text(m, "name"), picture_text(m, "address"));
+        if (level == 0) {
+            (void)fputs("unknown\n", to);
+        } else {
+            (void)fprintf(to, "version %s, levels up to %lld\n", version_of(m), level);
+        }
+    }
+}
