@@ -7,6 +7,7 @@
  *   sim --mixed ...                           of two versions side by side (-Dtest_next_level=true)
  *   sim --readers ...                         with readers; 32 members where the seed ends in 00
  *   sim --sites ...                           of a cluster that follows another, and changes roles
+ *   sim --duties ...                          with scheduled switchovers, restarts and backups
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +23,7 @@
 
 #include "agent/core/io/rules.h"
 #include "base/level.h"
-#include "tests/sim/faults.h"
+#include "tests/sim/duties.h"
 
 #define FAULTS_MS 30000
 #define SETTLE_US (62000LL * SIM_MS)
@@ -41,6 +42,7 @@ struct options {
     bool is_mixed;
     bool has_readers;
     bool has_site;
+    bool has_duties;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
 };
@@ -155,9 +157,15 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
               sim->declaration.lease_ms,
               sim->has_guardian ? "with guardian" : "without guardian");
     end = end > sim->faults_end ? end : sim->faults_end;
+    if (o->has_duties) {
+        duties_start(sim);
+    }
     if (o->has_site ? site_run(sim, end) : sim_run(sim, end)) {
         faults_end(sim);
         settle(sim, r);
+        if (o->has_duties && !sim->is_broken && !r->is_waiting) {
+            duties_finish(sim);
+        }
         if (o->is_mixed && !sim->is_broken) {
             sim->is_updated = true;
             settle(sim, r);
@@ -287,6 +295,7 @@ run_many(const struct options *o, struct result *r)
                    o->is_mixed      ? " --mixed"
                    : o->has_readers ? " --readers"
                    : o->has_site    ? " --sites"
+                   : o->has_duties  ? " --duties"
                                     : "");
             (void)fflush(stdout);
         }
@@ -374,6 +383,8 @@ parse(struct options *o, int argc, char **argv)
             o->has_readers = true;
         } else if (strcmp(argv[i], "--sites") == 0) {
             o->has_site = true;
+        } else if (strcmp(argv[i], "--duties") == 0) {
+            o->has_duties = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {
             o->is_quiet = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value) {

@@ -195,6 +195,9 @@ run_effect(struct sim_node *n, const struct effect *e)
         if (e->reply.token == SIM_TOKEN_DOCUMENT) {
             document_on_reply(n, e->reply.rc);
         }
+        if (n->sim->on_reply != NULL) {
+            n->sim->on_reply(n, e);
+        }
         (void)snprintf(n->answer, sizeof n->answer, "%.159s", e->reply.text);
         n->n_replies++;
         n->last_reply_rc = e->reply.rc;

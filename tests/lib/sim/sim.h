@@ -30,7 +30,7 @@
 #define SIM_INDEX_MAX 65536
 #define SIM_POOLERS_MAX 3
 #define SIM_PLAN_MAX 96
-#define SIM_VERSIONS_MAX (SIM_PLAN_MAX + 2)
+#define SIM_VERSIONS_MAX 1024
 #define SIM_TOKEN_DOCUMENT 0xd0c
 #define SIM_LEAST_COUNT 5
 #define SIM_RECORDS_MAX 1024
@@ -440,6 +440,7 @@ struct sim {
     unsigned cut[SIM_NODES_MAX][SIM_NODES_MAX]; /* how many faults cut from -> to */
 
     void (*on_fault)(struct sim *sim, const struct sim_event *e);
+    void (*on_reply)(struct sim_node *n, const struct effect *e); /* may be NULL */
     struct sim_fault plan[SIM_PLAN_MAX];
     unsigned n_plan;
     int64_t faults_end;
