@@ -15,8 +15,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/core/backup/backup_plan.h"
 #include "agent/config/variable.h"
+#include "agent/core/backup/backup_plan.h"
 #include "agent/core/core.h"
 #include "agent/net/http/http_demands.h"
 #include "agent/net/http/http_login.h"

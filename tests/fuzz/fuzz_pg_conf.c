@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/bootstrap/pg_initdb_args.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_declared.h"
+#include "agent/postgres/settings/pg_initdb_args.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_syntax.h"
 #include "agent/postgres/sql/pg_text.h"
