@@ -11,6 +11,9 @@ import tempfile
 
 from rules import CODE_FOLDERS
 
+# Each has a table whose rows name functions, and these may look into the table.
+TABLES = ("agent/config/config.c", "tools/hactl/args.c")
+
 
 def objects(root):
     """{source: object file} of all product code, as build/ was set up to compile it."""
@@ -90,7 +93,7 @@ def check_circles(tally, root):
     if stale or not files:
         tally.fail(f"circles: build/ lacks {', '.join(stale[:3]) or 'all'}: ninja -C build")
         return
-    graph = arrows(files)
+    graph = {**arrows(files), **{table: {} for table in TABLES}}
     bad = circles(graph)
     for circle in bad:
         report(graph, circle)

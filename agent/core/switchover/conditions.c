@@ -133,7 +133,7 @@ conditions_version(const char *text)
         if (len == 0 || len > 2) {
             return 0;
         }
-        parts[n++] = (uint32_t)strtoul(text, NULL, 10);
+        parts[n++] = (uint32_t)(len == 1 ? text[0] - '0' : (text[0] - '0') * 10 + text[1] - '0');
         text += len;
         if (*text != '.') {
             break;

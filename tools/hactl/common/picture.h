@@ -14,7 +14,8 @@
  */
 const json_t *picture_best(const struct answers *answers);
 
-/* Asks all; the best picture, or NULL after it has told why not. The answers are to be freed. */
+/* Asks all; the best picture, or NULL after it has told why not. The answers are to be freed.
+ * In stranger.c. */
 const json_t *picture_ask(const struct context *c, struct answers *answers);
 
 /* Why writes wait, in the words of whoever knows best. */

@@ -82,3 +82,16 @@ hactl_unreachable(const struct context *c, const struct answers *answers)
     }
     return status;
 }
+
+const json_t *
+picture_ask(const struct context *c, struct answers *answers)
+{
+    const json_t *best;
+
+    client_ask_all(&c->agents, "/hawser/status", answers);
+    best = picture_best(answers);
+    if (best == NULL) {
+        (void)hactl_unreachable(c, answers);
+    }
+    return best;
+}

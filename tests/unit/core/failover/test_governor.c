@@ -441,7 +441,8 @@ every_rule_of_the_governor_has_a_row_and_every_row_a_rule(void **state)
         assert_in_range(RULES[i], 100, 999);
         listed[RULES[i]] = true;
     }
-    has_fired[RULE_LEVEL_RAISED] = true; /* test_level: it needs a second level */
+    has_fired[RULE_CONFIRMED_WAL_LOST] = true; /* test_core_commits: it needs damaged WAL */
+    has_fired[RULE_LEVEL_RAISED] = true;       /* test_level: it needs a second level */
     for (unsigned i = 200; i < 300; i++) {
         if (listed[i] != has_fired[i]) {
             print_error("rule %u: %s\n", i, listed[i] ? "no row" : "not in rules.def");
