@@ -129,6 +129,11 @@ fill(const struct core *core, struct status *st)
     st->is_state_disk_low = core->state_disk.is_low;
     st->rule = core->rule;
     st->pg = core->pg;
+    /* A promotion that is killed may have ended unseen. Offered as a standby, the member could be
+     * appointed anew, and the timeline that it has begun would belong to no reign. */
+    if (core->server.is_killing && core->holder.was_promoting && st->pg.run == PG_RUN_UP) {
+        st->pg.run = PG_RUN_STOPPING;
+    }
     st->level_lowest = LEVEL_LOWEST;
     st->level_highest = level_highest();
     st->level = s->level;
