@@ -125,12 +125,13 @@ duties_start(struct sim *sim)
 static void
 await(struct sim *sim, int64_t backup_since_s)
 {
-    const int64_t end = sim->now + PATIENCE_US + 3 * sim->hangs_us;
+    const int64_t begin = sim->now;
     const char *missing = "calm";
     char why[160];
 
     for (unsigned n_good = 0; n_good < 10;) {
-        if (sim->now > end) {
+        /* An operation that a fault has marked may begin, and hang, only now. */
+        if (sim->now > begin + PATIENCE_US + 3 * sim->hangs_us) {
             sim_violation(sim, NULL, "long after the last fault: %s", missing);
         }
         if (!sim_run(sim, sim->now + LOOK_US)) {
