@@ -182,8 +182,10 @@ schedule_step_of(const struct picture *p,
     struct schedule one;
 
     for (size_t at = 0; schedule_next(doc, &at, &one);) {
-        all = realloc(all, (facts.n + 1) * sizeof *all);
-        REQUIRE(all != NULL, "there is memory");
+        struct schedule *more = realloc(all, (facts.n + 1) * sizeof *all);
+
+        REQUIRE(more != NULL, "there is memory");
+        all = more;
         all[facts.n++] = one;
     }
     facts.all = all;

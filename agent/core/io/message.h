@@ -85,6 +85,7 @@ struct mile_taken {
  * directive for a failover (docs/internals/protocol.md, section 4, "freeze").
  */
 struct status {
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): it is the name of a field */
 #define FIELD(type, name, wire, json) __typeof__(type) name;
 #define INNER(name, wire, json)
 #define MAY_END

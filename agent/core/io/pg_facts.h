@@ -118,6 +118,7 @@ struct pg_lost_slots {
 struct pg_facts {
     uint8_t run; /* enum pg_run */
 
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): it is the name of a field */
 #define FIELD(type, name, wire, json) __typeof__(type) name;
 #define INNER(name, wire, json)
 #define MAY_END
