@@ -1,6 +1,7 @@
 base_lib = static_library('base',
   'codec.c',
   'crc32c.c',
+  'envfile.c',
   'err.c',
   'label.c',
   'level.c',

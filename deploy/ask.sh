@@ -50,8 +50,10 @@ declare_from_member() {
 # Prints $1, the output of hactl status. The agents do not know which primary the file of variables names.
 with_drift_of_file() {
     local declared others
-    declared=$(sed -n 's/^Declaration [0-9]*: primary \([^,]*\),.*/\1/p' <<<"$1")
-    if [[ -z $declared || $declared = "$PRIMARY_IP" || $1 = *"deploy with PRIMARY_IP=$declared;"* ]]; then
+    seen=()
+    [ -z "$reader" ] || see_status || true
+    declared=${seen[declaration.primary]:-}
+    if [[ -z $declared || $declared = "$PRIMARY_IP" || -n ${seen[is_undeployed]:-} ]]; then
         printf '%s\n' "$1"
         return
     fi
@@ -64,4 +66,20 @@ with_drift_of_file() {
     else
         echo "  What to do: To keep it where it is, set PRIMARY_IP=$declared and REPLICAS_IP=$others."
     fi
+}
+
+# `upgrade` is hactl upgrade in the container of a member on this node.
+# That container has the secret; and the agents go on if this command is interrupted.
+upgrade() {
+    local id terminal=()
+    local typed="hactl upgrade${*:+ $*}"
+    # A task that is replaced meanwhile would undo it.
+    [ $# -eq 0 ] || contains --undo "$@" || wait_updated "${STACK}_database"
+    id=$(docker ps -q -f "name=/${STACK}_database\\." -f "name=/${STACK}_witness\\.")
+    [ -n "$id" ] || die "no member runs on this node; on one that runs a database, type:" \
+        "docker exec -it \$(docker ps -qf name=/${STACK}_database.) $typed"
+    if [ -t 0 ] && [ -t 1 ]; then terminal=(-it); fi
+    docker exec "${terminal[@]}" "${id%%$'\n'*}" hactl upgrade "$@" || exit
+    ! contains --finish "$@" ||
+        say "next, set HAWSER_DATABASE_IMAGE to the image with the new version alone: $(me deploy)"
 }

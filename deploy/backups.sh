@@ -23,19 +23,17 @@ file_of_backups() {
     [[ ${PGBACKREST_REPO1_TYPE:-} != @(azure|gcs|sftp) ]] || mounts='' # the path is not the node's
     [ -n "${HA_BACKUP:-}$mounts" ] || return 0
     {
-        printf 'version: "3.8"\nservices:\n  database:\n'
+        echo "  database:"
         [ -z "${HA_BACKUP:-}" ] || printf '    ports:\n      - {target: %s, published: %s, mode: host}\n' "$port" "$port"
         [ -z "$mounts" ] || printf '    volumes:\n%s' "$mounts"
-    } >"$scratch/backups.yml"
-    echo "-c $scratch/backups.yml"
+    } | overlay "backups"
 }
 
 # Whether the stack was deployed by `restore`, and is not known to have data.
 is_restoring() {
-    local said
     [ -n "$(service_env "${STACK}_database" HA_RESTORE_FROM || true)" ] || return 1
-    said=$(ask_agents hactl status 2>&1) || true
-    [[ $said != *"Restored: "* && $said != *"nothing was restored"* ]]
+    see_status || true
+    [ -z "${seen[restored]}${seen[is_restore_ignored]:-}" ]
 }
 
 # Without these variables the tasks would restart, and found an empty cluster.
@@ -51,21 +49,24 @@ keep_restore() {
 
 # A restore takes as long as its data need, so only an outcome ends this.
 wait_restored() {
-    local said silent_since=$SECONDS
+    local failure silent_since=$SECONDS
     while :; do
-        said=$(ask_agents hactl status 2>&1) || true
+        see_status || true
+        failure=${seen[restore.failure]:+Restore fails: ${seen[restore.failure]}}
         [ ! -t 2 ] || printf '\r\e[K' >&2
-        if grep '^Restored: ' <<<"$said"; then
+        if [ -n "${seen[restored]}" ]; then
+            echo "Restored: ${seen[restored]}"
             return 0
-        elif [[ $said = *"nothing was restored"* ]]; then
+        elif [ -n "${seen[is_restore_ignored]:-}" ]; then
             die "nothing was restored: the volumes of $STACK have data already, and these are in service now;" \
                 "allowed: another STACK, or remove the stack and the volume ${STACK}_database of each node"
-        elif { grep '^Restore fails: ' <<<"$said" || grep -m 1 -o 'initdb fails: .*' <<<"$said"; } >&2; then
+        elif [ -n "${failure:=${seen[initdb_failure]:-}}" ]; then
+            echo "$failure" >&2
             die "the restore fails, and is tried again every 30 s. The whole reason: $(me logs)." \
                 "Repeat this command with other options or variables"
-        elif [[ $said = *"Cluster: "* ]]; then
+        elif [ -n "${seen[cluster_id]}" ]; then
             silent_since=$SECONDS
-            [ ! -t 2 ] || printf '\r\e[K%s' "$(grep '^Restoring: ' <<<"$said")" >&2
+            [ ! -t 2 ] || printf '\r\e[K%s' "${seen[progress]:+Restoring: ${seen[progress]}}" >&2
         elif [ $((SECONDS - silent_since)) -ge 600 ]; then
             tell_tasks
             die "the agents have founded no cluster: $(me status)"

@@ -39,8 +39,6 @@ collect_configs() {
         chmod 0644 "$scratch/configs/$file"
         [ "$is_read" = no ] || config_args+=(-e "$variable=/tmp/configs/$file")
     done <<<"$CONFIG_TABLE"
-    [[ ${ROLE_SECRETS:-} =~ ^([A-Za-z0-9][A-Za-z0-9_.-]{0,62}([,\ ]+|$))*$ ]] ||
-        fault "ROLE_SECRETS=$ROLE_SECRETS: allowed: names of Docker secrets, separated by commas"
 }
 
 role_secrets() { tr -s ', ' '\n' <<<"${ROLE_SECRETS:-}" | sort -u; }
@@ -60,19 +58,16 @@ files_of_configs() {
         [ -f "$scratch/configs/$file" ] || continue
         name=${STACK}_${file}_$(sha256sum <"$scratch/configs/$file" | cut -c 1-12)
         {
-            printf 'version: "3.8"\nservices:\n  database:\n'
+            echo "  database:"
             echo "    configs: [{source: $file, target: /run/configs/$file, mode: $mode}]"
             [ "$is_read" = no ] || echo "    environment: {$variable: /run/configs/$file}"
             echo "configs: {$file: {name: $name, file: \"$scratch/configs/$file\"}}"
-        } >"$scratch/config-$file.yml"
-        echo "-c $scratch/config-$file.yml"
+        } | overlay "config-$file"
     done <<<"$CONFIG_TABLE"
     for name in $(role_secrets); do
         {
-            printf 'version: "3.8"\nservices:\n'
             echo "  database: {secrets: [{source: role_$name, target: roles/$name, mode: 0400}]}"
             echo "secrets: {role_$name: {external: true, name: \"$name\"}}"
-        } >"$scratch/role-$name.yml"
-        echo "-c $scratch/role-$name.yml"
+        } | overlay "role-$name"
     done
 }

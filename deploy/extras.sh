@@ -11,28 +11,6 @@ ENV_DIR=/run/secrets/env
 HOOKS_DIR=/run/configs/hooks
 declare -A extra=() # name -> value
 
-is_reserved() {
-    [[ $1 = HA_* || ($1 = PG* && $1 != PG_* && $1 != PGBACKREST_* && $1 != PGTZ) ]] ||
-        contains "$1" "${SETTABLE[@]}" || [ -n "$(why_not "$1")" ]
-}
-
-# Whether the name $1 is in one of the lists $2...: names, or their beginnings with a *.
-is_listed() {
-    local item items lists="${*:2}"
-    read -r -a items <<<"${lists//,/ }"
-    for item in "${items[@]}"; do
-        [[ $1 != "$item" && ($item != *\* || $1 != "${item%\*}"*) ]] || return 0
-    done
-    return 1
-}
-
-# Whether the file $2 may set the variable $1 for another program. The lists may stand further down.
-is_extra() {
-    local lists
-    lists=$(sed -nE 's/^HA_(SERVER|INITDB)_ENV=//p' "$2" | tr '\r\n' '  ')
-    ! is_reserved "$1" && is_listed "$1" "$SERVER_ENV" "$lists" "${HA_SERVER_ENV:-}" "${HA_INITDB_ENV:-}"
-}
-
 # A text in a compose file, which replaces $NAME even between single quotes.
 yaml_text() {
     local text=${1//\'/\'\'}
@@ -49,23 +27,20 @@ is_secret_of_cluster() {
 # HAWSER_SECRETS. Each becomes a line in the files $scratch/extra-secrets-*.
 find_extra_secrets() {
     local item items name secret mount n=0
-    local -A seen=()
+    local -A named=()
     read -r -a items <<<"${HAWSER_SECRETS//,/ }"
     for item in "${items[@]}"; do
         name=${item%%=*} secret=${item#*=} n=$((n + 1))
         if ! [[ $item =~ ^[A-Za-z_][A-Za-z0-9_]*=[A-Za-z0-9][A-Za-z0-9_.-]*$ ]]; then
             fault "HAWSER_SECRETS: item $n: allowed: VARIABLE=name_of_a_docker_secret"
-        elif ! is_extra "$name" "$env_file"; then
-            fault "HAWSER_SECRETS: $name: nothing would use it; allowed: a variable that HA_SERVER_ENV or" \
-                "HA_INITDB_ENV names, or one of: $SERVER_ENV"
-        elif [ -n "${extra[$name]+set}${seen[$name]:-}" ]; then
+        elif [ -n "${extra[$name]+set}${named[$name]:-}" ]; then
             fault "HAWSER_SECRETS: $name is set twice; allowed: once"
         elif is_secret_of_cluster "$secret"; then
             fault "HAWSER_SECRETS: $name: $secret is a secret of the cluster; allowed: a separate one"
         elif ! has_secret "$secret"; then
             fault "HAWSER_SECRETS: $name: no such secret; create it: docker secret create NAME FILE"
         else
-            seen[$name]=1
+            named[$name]=1
             if [[ $name = *_FILE ]]; then
                 extra[$name]=/run/secrets/$name
                 mount="target: $name, uid: \"999\""
@@ -148,13 +123,12 @@ file_of_extras() {
     local name
     [ ${#extra[@]} -gt 0 ] || [ -e "$scratch/extra-configs-used" ] || return 0
     {
-        printf 'version: "3.8"\nservices:\n  database:\n'
+        echo "  database:"
         [ ${#extra[@]} -eq 0 ] || echo "    environment:"
         for name in "${!extra[@]}"; do echo "      \"$name\": $(yaml_text "${extra[$name]}")"; done
         extra_section "    secrets:" secrets-used
         extra_section "    configs:" configs-used
         extra_section "secrets:" secrets-named
         extra_section "configs:" configs-named
-    } >"$scratch/extras.yml"
-    echo "-c $scratch/extras.yml"
+    } | overlay "extras"
 }

@@ -7,44 +7,18 @@ gateways() { if [ "$gateway" = both ]; then echo pgpool pgbouncer; else echo "$g
 # shellcheck disable=SC2046 # one word each
 has_gateway() { contains "$1" $(gateways); }
 
-# PgBouncer stays in the stack over deployments, or it would keep its old members and secrets.
-find_gateway() {
-    local there
-    [ -z "$gateway" ] || return 0
-    there=$(docker service ls --filter "label=com.docker.stack.namespace=$STACK" --format '{{.Name}}' \
-        2>/dev/null) || true # prepare() says why
-    gateway=pgpool
-    if grep -Fqx "${STACK}_pgbouncer" <<<"$there"; then
-        gateway=pgbouncer
-        ! grep -Fqx "${STACK}_pgpool" <<<"$there" || gateway=both
-    fi
-}
-
 # Filters the lines of files(): a file that names a pooler which is not wanted is replaced by a copy
 # without that service. Without Pgpool the agents do not look for it either.
 without_other_poolers() {
-    local file other=pgbouncer
-    [ "$gateway" != pgbouncer ] || other=pgpool
+    local file other=pgbouncer unwanted=''
+    [ "$gateway" != pgbouncer ] || other=pgpool unwanted='/^ *PGPOOL_HOSTS:/d'
     while read -r _ file; do
         if [ "$gateway" != both ] && grep -q "^  $other:" "$file"; then
-            awk -v other="$other:" '
-                /^[a-z]/ {skip = inside = /^services:/}
-                inside && /^  [a-z_]+:/ {skip = $1 == other; if (!skip && !n++) print "services:"}
-                !skip && !(other == "pgpool:" && $1 == "PGPOOL_HOSTS:")' "$file" >"$scratch/kept-${file##*/}"
+            with_services "$file" "$other" 0 | sed "$unwanted" >"$scratch/kept-${file##*/}"
             file=$scratch/kept-${file##*/}
         fi
         echo "-c $file"
     done
-}
-
-check_pgbouncer_values() {
-    one_of PGBOUNCER_PUBLISH_MODE ingress host
-    one_of PGBOUNCER_ENDPOINT_MODE vip dnsrr
-    [[ ${PGBOUNCER_REPLICAS:-2} =~ ^[1-8]$ ]] || fault "PGBOUNCER_REPLICAS=$PGBOUNCER_REPLICAS: allowed: 1 to 8"
-    [ "${PGBOUNCER_ENDPOINT_MODE:-vip} ${PGBOUNCER_PUBLISH_MODE:-ingress}" != "dnsrr ingress" ] ||
-        fault "PGBOUNCER_ENDPOINT_MODE=dnsrr: Swarm's mesh needs vip; allowed with dnsrr:" \
-            "PGBOUNCER_PUBLISH_MODE=host"
-    check_values PGBOUNCER_PORT:6432 PGBOUNCER_READ_PORT:6433
 }
 
 check_gateways() {
@@ -77,4 +51,62 @@ wait_for_gateways() {
             sleep 0.5
         done
     done
+}
+
+# HAProxy's configuration, and the CA with which it verifies the agents.
+
+CA_SECONDS=300
+
+# haproxy.cfg with the members in the place of its examples. The CA is known only when agents run.
+render_haproxy() {
+    local address n=0 lines=''
+    for address in $(sorted "$PRIMARY_IP" "$REPLICAS_IP" "$READER_IPS"); do
+        n=$((n + 1))
+        lines+="    server node$n $address:${PORT_DATABASE:-5432} check port ${HA_HTTP_PORT:-8008}"
+        lines+=" verifyhost $address"$'\n'
+    done
+    export HAPROXY_CFG=$here/haproxy.rendered.cfg HAPROXY_CA=$scratch/haproxy-ca.crt
+    awk -v lines="$lines" '/^    server node1 /{printf "%s", lines} !/^    server node[0-9]+ /' \
+        "$here/haproxy.cfg" >"$HAPROXY_CFG"
+    echo "${1:-# deploy/hawser puts here what hactl ca prints}" >"$HAPROXY_CA"
+    HAPROXY_CFG_SUM=$(cat "$HAPROXY_CFG" "$HAPROXY_CA" | sha256sum | cut -c 1-12)
+    export HAPROXY_CFG_SUM
+}
+
+# Prints the CA certificates. The agents prove them with a secret, which only a task can read: one runs
+# on this node for a moment.
+ask_for_ca() {
+    local name=${STACK}_ask_for_ca node state='' ca='' until=$((SECONDS + 60))
+    node=$(docker info --format '{{.Swarm.NodeID}}')
+    docker service rm "$name" >/dev/null 2>&1 || true
+    docker service create --detach --no-resolve-image --name "$name" --constraint "node.id==$node" \
+        --restart-condition none --no-healthcheck --log-driver json-file \
+        --secret "source=$OBSERVER_SECRET,target=observer_secret,mode=0400" \
+        --env HA_OBSERVER_SECRET_FILE=/run/secrets/observer_secret \
+        --env "PRIMARY_IP=$PRIMARY_IP" --env "REPLICAS_IP=$REPLICAS_IP" \
+        --env "HA_HTTP_PORT=${HA_HTTP_PORT:-8008}" "$HAWSER_DATABASE_IMAGE" hactl ca >/dev/null || return 1
+    until [[ $state =~ ^(Complete|Failed|Rejected) ]] || [ "$SECONDS" -ge "$until" ]; do
+        sleep 0.3
+        state=$(docker service ps --format '{{.CurrentState}}' "$name" | head -n 1)
+    done
+    [[ $state != Complete* ]] || ca=$(docker logs "$(docker ps -aq --filter "name=$name" | head -n 1)")
+    docker service rm "$name" >/dev/null
+    [[ $ca = -----BEGIN* ]] && echo "$ca"
+}
+
+give_haproxy_the_ca() {
+    local ca until
+    [ "$gateway" = haproxy ] || return 0
+    # shellcheck disable=SC2086 # one word each
+    if ! contains "${STACK}_database" $services || ! ca=$(ask_for_ca); then
+        say "HAProxy needs the agents' CA certificate, so they are deployed first"
+        deploy_agents
+        until=$((SECONDS + CA_SECONDS))
+        until ca=$(ask_for_ca); do
+            [ "$SECONDS" -lt "$until" ] ||
+                die "no agent tells its CA certificate, and HAProxy was not deployed: $(me status)"
+            sleep 1
+        done
+    fi
+    render_haproxy "$ca"
 }

@@ -80,14 +80,12 @@ files_of_other_generations() {
     for file in "${!other_of[@]}"; do
         [ -n "${other_of[$file]}" ] || continue
         {
-            printf 'version: "3.8"\nservices:\n'
             for service in database ${witness:+witness}; do
                 [ "$service" = database ] || grep -q "source: $file," "$here/witness.yml" || continue
                 echo "  $service: {secrets: [{source: ${file}_other, target: $file.other, mode: 0400}]}"
             done
             echo "secrets: {${file}_other: {external: true, name: \"${other_of[$file]}\"}}"
-        } >"$scratch/$file.yml"
-        echo "-c $scratch/$file.yml"
+        } | overlay "$file"
     done
 }
 

@@ -34,15 +34,20 @@ wait_updated() {
     done
 }
 
+# The compose file $1 with the service $2 alone (if $3 is 1), or with all others (0).
+with_services() {
+    awk -v name="$2:" -v alone="$3" '
+        /^[a-z]/ {skip = inside = /^services:/}
+        inside && /^  [a-z_]+:/ {skip = ($1 == name) != alone; if (!skip && !n++) print "services:"}
+        !skip' "$1"
+}
+
 # Deploys copies of the stack's files from which all services but $1 are left out, and waits for it.
 deploy_service() {
     local file copy options=()
     for file in $(files | cut -c 4-); do
         copy=$scratch/only-$(basename "$file")
-        awk -v wanted="$1:" '
-            /^[a-z]/ {skip = inside = /^services:/}
-            inside && /^  [a-z_]+:/ {skip = $1 != wanted; if (!skip) print "services:"}
-            !skip' "$file" >"$copy"
+        with_services "$file" "$1" 1 >"$copy"
         options+=(-c "$copy")
     done
     docker stack deploy --resolve-image "$resolve" "${options[@]}" "$STACK"

@@ -1,4 +1,5 @@
 subdir('client')
 subdir('habackup')
 subdir('hactl')
+subdir('hadeploy')
 subdir('hapool')

@@ -2,6 +2,7 @@
 
 The real Docker client reads and merges the compose files (kept-stack); no engine runs them.
 """
+import json
 import os
 import shutil
 
@@ -9,6 +10,10 @@ import additions as extras
 import harness
 from harness import check
 import rotations
+
+IGNORED = {"drift": [{"what": "nothing was restored from HA_RESTORE_FROM, because this cluster had "
+                              "data already"}]}
+FAILS = {"members": [{"is_fresh": True, "rule": 390, "why": "initdb fails: restore: x"}]}
 
 
 def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
@@ -23,17 +28,17 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
         swarm.hawser("restore --from /mnt/old --time yesterday", "--time yesterday: allowed")
         swarm.hawser("deploy --latest", "only for restore")
         swarm.hawser("restore --from /mnt/old --latest", "founds a new cluster")
-        for status, refusal in (("Drift: n1: nothing was restored", "have data already"),
-                                ("Drift: n1: initdb fails: restore: x", "the restore fails"),
-                                ("Restored: backup", None)):
+        for status, refusal in ((IGNORED, "have data already"), (FAILS, "initdb fails: restore: x"),
+                                ({"restore": {"failure": "y"}}, "Restore fails: y"),
+                                ({"restored": "backup"}, None)):
             shutil.rmtree(f"{swarm.dir}/services")
             os.mkdir(f"{swarm.dir}/services")
-            extras.write(swarm, "status", f"{status}\n")
+            extras.write(swarm, "status", json.dumps(status))
             swarm.hawser("restore --from /mnt/old --lsn 0/3000060", refusal)
         extras.write(swarm, "variables", "HA_RESTORE_FROM=/mnt/old\nHA_RESTORE_TO=0/3000060\n")
         swarm.hawser("deploy")
         check("/mnt/old" not in merged(), "a restore that has ended is deployed again")
-        extras.write(swarm, "status", "Drift: n1: initdb fails: restore: x\n")
+        extras.write(swarm, "status", json.dumps(FAILS))
         swarm.hawser("restore --from /mnt/old --latest --cluster 00c0ffee --timeline 7",
                      "the restore fails")
         if 'HA_RESTORE_TIMELINE: "7"' not in merged():

@@ -1,12 +1,13 @@
 """The files of deploy/ agree with each other and the programs; wrong variables are refused.
 
 Goal:   nothing that a person writes into hawser.env is without effect and without a word.
-Method: deploy/hawser itself with small files; it refuses them before it asks any Docker engine, and
-        there is none to ask: what is right comes as far as "no manager of a Swarm". Where the nodes
-        count, a few lines of shell answer in Docker's place. What the agent and the gateway know
-        is read from their sources. No engine, no network, a few seconds.
+Method: deploy/hawser itself with small files, and the hadeploy of the build. A few lines of shell
+        answer in Docker's place; where the nodes do not count, what is right comes as far as "no
+        manager of a Swarm". What the agent and the gateway know is read from their sources. No
+        engine, no network, a few seconds.
 """
 import glob
+import json
 import os
 import re
 import subprocess
@@ -20,6 +21,7 @@ PASSED = "this engine is no manager of a Swarm"
 # What makes the declaration, and what whoever leads Raft goes by: a witness must have them too.
 # Three nodes; node3 was joined anew, so its old self is there as well.
 DOCKER = """#!/bin/bash
+. tests/deploy/in-image.sh
 case "$1 $2" in
 "node ls") [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; } ;;
 "node inspect")
@@ -45,8 +47,10 @@ case "$1 $2" in
 "stack --help") echo "  config " ;;
 "stack config") echo "# the tasks name $MEMBERS_PRIMARY_IP"
     for word in "$@"; do [ ! -f "$word" ] || cat "$word"; done ;;
+"service logs") echo "$*" ;;
 "ps -q") echo "${MEMBER:-}" ;;
-"run --rm" | "exec -e" | "exec c1") echo "$*"; printf '%s' "${STATUS:-}"
+"run --rm" | "exec -e" | "exec c1") [[ $* != *--json ]] || { echo "${JSON:-}"; exit; }
+    echo "$*"; printf '%s' "${STATUS:-}"
     [ -z "${LABELS:-}" ] || echo "labels: $HA_NODE_LABELS."
     exit "${ANSWER:-0}" ;;
 esac
@@ -62,31 +66,23 @@ def read(path):
         return f.read()
 
 
-def ask(code, *words):
-    """Lines that the functions of deploy/variables.sh print."""
-    done = subprocess.run(["bash", "-c", f". deploy/variables.sh; {code}", "bash", *words],
-                          cwd=ROOT, check=True, capture_output=True, text=True)
-    return done.stdout.splitlines()
-
-
-def hawser(text, *words, **environment):
+def hawser_on_a_swarm(text, *words, **environment):
     """What deploy/hawser says to a file of variables: status and text."""
-    with tempfile.NamedTemporaryFile("w", suffix=".env", encoding="utf-8") as f:
-        f.write(text)
+    with tempfile.NamedTemporaryFile(suffix=".env") as f, tempfile.TemporaryDirectory() as d:
+        f.write(text if isinstance(text, bytes) else text.encode())
         f.flush()
+        with open(f"{d}/docker", "w", encoding="utf-8") as docker:
+            docker.write(DOCKER)
+        os.chmod(f"{d}/docker", 0o755)
         done = subprocess.run(
             ["deploy/hawser", *(words or ["check"]), "--env", f.name], cwd=ROOT, check=False,
             capture_output=True, text=True, timeout=60 * harness.stretch(),
-            env={"PATH": os.environ["PATH"], "DOCKER_HOST": "unix:///nowhere"} | environment)
+            env={"PATH": f"{d}:{os.environ['PATH']}"} | environment)
     return done.returncode, done.stdout + done.stderr
 
 
-def hawser_on_a_swarm(text, *words, **environment):
-    with tempfile.TemporaryDirectory() as d:
-        with open(f"{d}/docker", "w", encoding="utf-8") as f:
-            f.write(DOCKER)
-        os.chmod(f"{d}/docker", 0o755)
-        return hawser(text, *words, PATH=f"{d}:{os.environ['PATH']}", **environment)
+def hawser(text, *words, **environment):
+    return hawser_on_a_swarm(text, *words, LOST="1", **environment)
 
 
 def names(text, pattern):
@@ -95,14 +91,15 @@ def names(text, pattern):
 
 def the_table_has_every_variable_and_every_one_is_used():
     table = names(read("agent/config/variables.def"), r'^(?:VARIABLE|OTHER)\("(\w+)"')
-    settable = set(ask("variables"))
+    settable = names(read("deploy/hawser.env"), r"^#?([A-Z]\w+)=")
     of_gateways, of_files, of_scripts = set(), set(), set()
     for path in glob.glob("tools/hapool/**/*.c", root_dir=ROOT, recursive=True):
         of_gateways |= names(read(path), r'env_\w+\(\s*"([A-Z]\w+)"')
     for path in glob.glob("deploy/*", root_dir=ROOT):
         found = names(read(path), r"\$\{?([A-Z][A-Z0-9_]*)")
         (of_files if path.endswith(".yml") else of_scripts).update(found)
-    of_scripts |= set(ask(". deploy/configs.sh; cut -d ' ' -f 1 <<<$CONFIG_TABLE"))
+    of_scripts |= names(read("deploy/configs.sh"), r"(\w+_FILE) \S+ 04")
+    of_scripts |= names(read("tools/hadeploy/members.c"), r'get\("(\w+)"')
     if len(of_gateways) < 8 or len(of_files) < 50:
         yield f"only {len(of_gateways)} and {len(of_files)} variables were found"
     yield from (f"{n}: hapool reads it, and the table lacks it" for n in of_gateways - table)
@@ -211,16 +208,16 @@ WRONG = (
     ("PRIMARY_IP=192.0.2.12", "line 2: PRIMARY_IP is already set in line 1"),
     ("HA_PRIORITY=200", "line 2: HA_PRIORITY: the stack does not support it; it is for a single"),
     ("POSTGRES_PASSWORD=hUsH", "its name in SUPERADMIN_PASS_SECRET"),
-    ('HA_SYNC="on"', 'line 2: HA_SYNC="on": the quotes'),
+    ('HA_SYNC="hUsH', "line 2: HA_SYNC: the quote is not closed"),
     ("BASH_ENV=/x.sh", "line 2: BASH_ENV: no such variable"),
     ("DOCKER_HOST=tcp://192.0.2.66", "line 2: DOCKER_HOST: no such variable"),
     ("scratch=/nowhere", "line 2: scratch: no such variable"),
     ("HA_POOLER_SECRET=hUsH", "its name in POOLER_SECRET"),
     ("POOLER_SECRET=hUsH --mount x", "POOLER_SECRET: not the name of a Docker secret"),
     ("HA_SYNC on", "line 2: allowed: NAME=value"),
-    ("export HA_SYNC=on", "line 2: allowed: NAME=value without a blank before the = and without"),
+    ('AWS_KEY="hUsH$1"', "line 2: AWS_KEY: a shell would replace"),
     ("ha_sync=on", "ha_sync: no such variable; is HA_SYNC meant?"),
-    ("POSTGRES_DB=app # ours", "line 2: POSTGRES_DB=app # ours: the comment would be part of"),
+    ("HA_BACKUP_DRILL_SQL=SELECT 5 # 3", "line 2: HA_BACKUP_DRILL_SQL: the # may begin a comment"),
     ("PGPOOL_PORT=99999", "PGPOOL_PORT=99999: no port; allowed: 1 to 65535"),
     ("HA_PEER_PORT=5432", "HA_PEER_PORT=5432: PORT_DATABASE is the same"),
     ("PGPOOL_PUBLISH_MODE=hst", "PGPOOL_PUBLISH_MODE=hst: allowed: ingress, host"),
@@ -273,6 +270,7 @@ def an_env_py_is_read_and_not_run():
             ("STACK='a'\nPOSTGRES_PRIMARY_NODE='n1'\nSTACK='b'\n", "line 3: STACK is already set"),
             ("POSTGRES_PRIMARY_NODE='n1'\nHA_SYNC='on'\n", "line 2: HA_SYNC: not read there"),
             ("POSTGRES_PRIMARY_NODE=node()\n", "_PRIMARY_NODE: the file is parsed, not executed"),
+            ("POSTGRES_PRIMARY_NODE='n1'\nSTACK: str = 'a'\n", "line 2: STACK: the file is parsed"),
             ("STACK='a'\n", "no POSTGRES_PRIMARY_NODE = '...' in it"))
     for text, wanted in rows:
         with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8") as f:
@@ -281,6 +279,34 @@ def an_env_py_is_read_and_not_run():
             said = hawser(RIGHT, "check", "--env-py", f.name)[1]
         if wanted not in said or (wanted != PASSED and PASSED in said):
             yield f"{text!r}: {said}"
+
+
+def files_are_read_as_people_save_them():
+    text = ("\ufeffexport STACK = 'shop'\r\n PRIMARY_IP=192.0.2.11 # ours\r\nAWS_KEY=a # b\r\n"
+            'HAWSER_DATABASE_IMAGE="mine" # new\r\n')
+    got, said = hawser_on_a_swarm(text, "check", "--print")
+    if got != 0 or "\"AWS_KEY\": 'a # b'" not in said or " mine sh -c" not in said:
+        yield f"{got}: {said[:900]}"
+    if "line 1: UTF-16" not in (said := hawser(RIGHT.encode("utf-16"))[1]) or PASSED in said:
+        yield said
+    with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8-sig") as f:
+        print("STACK = 'py'\r\nPOSTGRES_PRIMARY_NODE = 'node1'", file=f, flush=True)
+        if "py_database" not in (said := hawser_on_a_swarm(text, "logs", "--env-py", f.name)[1]):
+            yield f"an env.py with a byte order mark: {said}"
+
+
+def the_image_of_the_last_release_has_no_reader():
+    former = "\ufeffSTACK='shop'\r\nHAWSER_DATABASE_IMAGE=former\r\n"
+    running = {"SERVICES": "shop_database", "SETTINGS": "PRIMARY_IP=192.0.2.12\n", "NEWEST": ""}
+    for text, verb, environment, status, wanted in (
+            (RIGHT, "deploy", {}, 0, " former sh -c"),
+            (RIGHT, "deploy", {"NEWEST": ""}, 1, "no other one to read"),
+            (RIGHT, "status", {"NEWEST": ""}, 0, "HA_URL=http://192.0.2.11:8008 "),
+            ("POSTGRES_PRIMARY_NODE=node2", "status", running, 0, "HA_URL=http://192.0.2.12:8008 "),
+            (RIGHT, "logs", {"NEWEST": ""}, 0, "--tail 200 shop_database")):
+        got, said = hawser_on_a_swarm(former + text, verb, **environment)
+        if got != status or wanted not in said:
+            yield f"{verb}, {environment}: {got}: {said}"
 
 
 ON_A_SWARM = (
@@ -316,8 +342,9 @@ def a_file_that_would_move_the_primary_is_drift():
     advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13."
     for declared, wanted, unwanted in (("11", "Drift: none", "What to do"),
                                        ("12", advice, "Drift: none")):
-        status = f"Declaration 4: primary 192.0.2.{declared}, failover declared\nDrift: none\n"
-        got, said = hawser_on_a_swarm(text, "status", STATUS=status)
+        status = "Drift: none\n"
+        got, said = hawser_on_a_swarm(text, "status", STATUS=status, JSON=json.dumps(
+            {"declaration": {"primary": f"192.0.2.{declared}"}}))
         if got != 0 or wanted not in said or unwanted in said:
             yield f"{declared} is declared: {got}: {said}"
 
@@ -488,6 +515,7 @@ CHECKS = (the_table_has_every_variable_and_every_one_is_used,
           mounts_stand_as_docker_service_update_writes_them,
           what_is_wrong_in_hawser_env_is_refused_by_name, what_is_right_goes_on_to_docker,
           the_callers_environment_wins_with_a_note, an_env_py_is_read_and_not_run,
+          files_are_read_as_people_save_them, the_image_of_the_last_release_has_no_reader,
           the_alerts_know_every_state_that_stays_bad, agents_are_asked_as_they_demand,
           a_stack_of_another_version_is_refused_or_told_about,
           every_service_says_the_level_of_its_files, the_stack_has_the_poolers_that_were_chosen,

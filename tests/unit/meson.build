@@ -13,6 +13,7 @@ unit_tests = {
   'api/patroni': [api_dep],
   'api/schedule': [api_dep],
   'base/codec': [base_dep],
+  'base/envfile': [base_dep],
   'base/system': [system_dep],
   'base/text': [base_dep],
   # The tests of the configuration play the host themselves.

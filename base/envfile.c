@@ -1,0 +1,109 @@
+#include "base/envfile.h"
+
+#include <string.h>
+
+#define BLANKS " \t\f\v"
+#define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
+
+static char *
+skip_blanks(char *text)
+{
+    return text + strspn(text, BLANKS);
+}
+
+/* Ends the text at `len`, and before its last blanks. */
+static void
+cut(char *text, size_t len)
+{
+    while (len > 0 && strchr(BLANKS, text[len - 1]) != NULL) {
+        len--;
+    }
+    text[len] = '\0';
+}
+
+int
+envfile_next(struct envfile *file, struct err *err)
+{
+    char *line;
+    size_t len;
+
+    do {
+        if (file->at >= file->end) {
+            return HA_ENOTFOUND;
+        }
+        line = file->at;
+        len = strcspn(line, "\r\n");
+        file->line++;
+        if (line[len] == '\0' && line + len < file->end) {
+            file->at = file->end;
+            return err_set(err, HA_ECORRUPT, "UTF-16, or no text; allowed: a file saved as UTF-8");
+        }
+        file->at += len + (strncmp(line + len, "\r\n", 2) == 0 ? 2 : 1);
+        cut(line, len);
+        line = skip_blanks(line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0));
+    } while (line[0] == '\0' || line[0] == '#');
+    if (strncmp(line, "export", 6) == 0 && strspn(line + 6, BLANKS) > 0) {
+        line = skip_blanks(line + 6);
+    }
+    file->name = line;
+    len = strspn(line, LETTERS);
+    line = skip_blanks(line + len);
+    file->value = line[0] == '=' && len > 0 ? skip_blanks(line + 1) : NULL;
+    file->name[len] = '\0';
+    return file->value != NULL
+               ? HA_OK
+               : err_set(err, HA_EINVAL, "allowed: NAME=value, a comment or nothing");
+}
+
+/* Of a value without quotes around it. After a quote or in running text, a # may be meant. */
+static const char *
+cut_comment(char *value)
+{
+    bool is_text = value[0] == '#' && strchr(BLANKS, value[1]) == NULL;
+
+    for (char *at = value; *at != '\0'; at++) {
+        const bool begins_word = at == value || strchr(BLANKS, at[-1]) != NULL;
+
+        if (*at == '#' && begins_word) {
+            cut(value, (size_t)(at - value));
+            return is_text ? "the # may begin a comment or belong to the value" : NULL;
+        }
+        is_text = is_text || *at == '"' || *at == '\'' ||
+                  (*at != ',' && strchr(BLANKS, *at) == NULL && strspn(at + 1, BLANKS) > 0 &&
+                   strchr("#,", *skip_blanks(at + 1)) == NULL);
+    }
+    return NULL;
+}
+
+int
+envfile_unquote(char *value, bool is_verbatim, struct err *err)
+{
+    const bool is_quoted = value[0] == '"' || value[0] == '\'';
+    char *close = is_quoted ? strchr(value + 1, value[0]) : NULL;
+    const char *doubt = NULL;
+
+    if (close != NULL &&
+        (close[1] == '\0' || (close[1] != '#' && *skip_blanks(close + 1) == '#'))) {
+        if (value[0] == '"' && value + strcspn(value, "\\$`") < close) {
+            doubt = "a shell would replace \\, $ or ` between double quotes";
+        } else if (is_verbatim && close[1] != '\0') {
+            doubt = "the quotes and the # may belong to the value";
+        }
+        *close = '\0';
+        memmove(value, value + 1, (size_t)(close - value));
+    } else if (is_verbatim) {
+        return HA_OK;
+    } else if (is_quoted && close == NULL) {
+        doubt = "the quote is not closed";
+    } else if (strncmp(value, "\xe2\x80", 2) == 0 || strstr(value, "\xc2\xa0") != NULL) {
+        doubt = "a typographic quote or a no-break space would be part of the value";
+    } else {
+        doubt = cut_comment(value);
+    }
+    return doubt == NULL ? HA_OK
+                         : err_set(err,
+                                   HA_EINVAL,
+                                   "%s; allowed: the value in single quotes, and a comment on a "
+                                   "separate line",
+                                   doubt);
+}

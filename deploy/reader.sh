@@ -1,0 +1,115 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: running hadeploy (tools/hadeploy) from the database image. It reads and checks the
+# files of variables, finds the members and their tags, and picks values out of hactl's JSON.
+# shellcheck disable=SC2154,SC2034
+
+HADEPLOY=/usr/lib/hawser/hadeploy
+reader='' # an image that has it
+# By variable: the file and line that gave it its value; for all that hawser.env may set, the stack's default.
+declare -A set_in=() preset=()
+declare -A seen=() # of hactl status --json
+tags=()
+
+# Runs hadeploy $1 with the variables $2... besides the exported ones, and with the standard input.
+ask_reader() {
+    local kind text
+    { env -0; printf '%s\0' "${@:2}" ''; cat; } |
+        docker run --rm -i --network none --log-driver none --entrypoint $HADEPLOY "$reader" "$1" \
+            >"$scratch/answer" 2>"$scratch/complaint" || return
+    while IFS= read -r -d '' text; do
+        kind=${text%% *} text=${text#* }
+        case $kind in
+        set) export "${text?}" ;;
+        place) set_in[${text%%=*}]=${text#*=} ;;
+        preset) preset[${text%%=*}]=${text#*=} ;;
+        extra) extra[${text%%=*}]=${text#*=} ;;
+        seen) seen[${text%%=*}]=${text#*=} ;;
+        label) tags+=("$text") ;;
+        gateway) gateway=$text ;;
+        note) say "note: $text" >&2 ;;
+        say | fault | die) "$kind" "$text" ;;
+        esac
+    done <"$scratch/answer"
+}
+no_reading() { die "$HADEPLOY of the image $reader fails: $(cat "$scratch/complaint")"; }
+
+# The value of $1 at a glance, unchecked: the image's name is needed before anything can be run from it.
+peek() {
+    local value
+    value=$(cat "$scratch/env" <(echo) "$scratch/env.py" | tr -d '\0' | tr '\r' '\n' | LC_ALL=C sed -nE \
+        "s/^[^[:alnum:]_#]*(export\s+)?$1\s*=\s*[\"']?([^\"'#]*[^\"'#[:space:]]).*/\2/p" | tail -n 1)
+    # What the caller's environment has comes before hawser.env, and an env.py before both.
+    if grep -aqE "^[^#]*\b$1\s*=" "$scratch/env.py"; then echo "$value"; else echo "${!1:-$value}"; fi
+}
+
+# The image of 0.1.0 has no hadeploy. For the way back to it, that of the running stack serves, or of the
+# stack before, or the newest one on this manager.
+images() {
+    echo "$1"
+    docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}
+        {{with .PreviousSpec}}{{.TaskTemplate.ContainerSpec.Image}}{{end}}' "${2:-hawser}_database" || true
+    docker image ls -q --filter label=hawser.hadeploy || true
+} 2>/dev/null
+
+read_files() {
+    local image name services
+    [ -r "$env_file" ] || die "--env $env_file: not readable"
+    [ -r "${env_py:-/dev/null}" ] || die "--env-py $env_py: not readable"
+    cat "$env_file" >"$scratch/env"
+    cat "${env_py:-/dev/null}" >"$scratch/env.py"
+    image=$(peek HAWSER_DATABASE_IMAGE) image=${image:-hawser-database}
+    ! contains "${words[0]}" deploy check rotate secrets || pull "$image" || true
+    services=$(docker service ls --format '{{.Name}}' 2>/dev/null) || true # prepare says why
+    for reader in $(images "$image" "$(peek STACK)"); do
+        docker image inspect "$reader" >/dev/null 2>&1 || continue
+        ! ask_reader files "env_file=$env_file" "env_py=$env_py" "env_size=$(wc -c <"$scratch/env")" "gateway=$gateway" \
+            "services=$services" < <(cat "$scratch/env"; printf '\0'; cat "$scratch/env.py") || return 0
+    done
+    reader=''
+    if contains "${words[0]}" deploy check rotate secrets; then
+        need_manager
+        [ ! -s "$scratch/complaint" ] || cat "$scratch/complaint" >&2
+        die "HAWSER_DATABASE_IMAGE=$image: no such image, or one of 0.1.0, and this manager has no other one to" \
+            "read $env_file with; docs/install/swarm.md, step 2, builds it. Or use the deploy directory of 0.1.0"
+    fi
+    # Who asks for the state, or moves the primary away, is not held up by that.
+    say "note: no image here has $HADEPLOY, so $env_file is not checked" >&2
+    for name in STACK HAWSER_DATABASE_IMAGE {PRIMARY,REPLICAS}_IP {WITNESS,READER}_IPS OPERATOR_SECRET \
+        HA_HTTP_{PORT,TLS,CLIENT_CERT}; do
+        export "$name=$(peek "$name")"
+    done
+    if [ -z "$PRIMARY_IP" ]; then # the file names a node
+        PRIMARY_IP=$(service_env "${STACK:-hawser}_database" PRIMARY_IP || true)
+        REPLICAS_IP=$(service_env "${STACK:-hawser}_database" REPLICAS_IP || true)
+    fi
+}
+
+# PRIMARY_IP and REPLICAS_IP, from one another and from the names of nodes. For a deployment also
+# HA_NODE_LABELS, which only the job `declare` gets: a label that changes restarts no database.
+find_members() {
+    local known labels='' verb=members
+    export READER_IPS=${READER_IPS:-}
+    [ -n "$reader" ] || return 0
+    ! deploys || verb=labels
+    known=$(nodes) || die "Swarm does not tell its nodes"
+    # An empty answer would remove every tag.
+    # shellcheck disable=SC2016 # a template of Docker's
+    ! deploys || labels=$(docker node ls -q | xargs docker node inspect --format \
+        '{{$n := .Description.Hostname}}{{range $k, $v := .Spec.Labels}}{{$n}} {{$k}}={{$v}}{{println}}{{end}}') ||
+        die "Swarm does not tell the labels of its nodes"
+    ask_reader $verb "nodes=$known" "labels=$labels" "in_place=${set_in[REPLICAS_IP]:+ in ${set_in[REPLICAS_IP]}}" \
+        </dev/null || no_reading
+    deploys || return 0
+    end_if_faulty
+    HA_NODE_LABELS=$(printf '%s\n' "${tags[@]:-none}" | LC_ALL=C sort -u | paste -sd ' ')
+    export HA_NODE_LABELS
+}
+
+# Fills `seen`, and has the exit status of hactl status.
+see_status() {
+    local status=0
+    seen=()
+    ask_agents hactl status --json >"$scratch/status" 2>/dev/null || status=$?
+    ask_reader status <"$scratch/status" || no_reading
+    return "$status"
+}

@@ -1,0 +1,98 @@
+/*
+ * Goal:   a file as people save it gives what the clean one gives, or a line and a cause.
+ * Method: small texts, and all that is read from each as one string.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/envfile.h"
+
+#define READ(text, is_verbatim) read_all(text, sizeof(text) - 1, is_verbatim)
+
+/* "LINE:NAME=<value>" or "LINE:the first words of the cause", one after the other. */
+static const char *
+read_all(const char *text, size_t size, bool is_verbatim)
+{
+    static char out[512];
+    char copy[256] = "";
+    struct envfile f = {.at = memcpy(copy, text, size), .end = copy + size};
+    struct err err;
+    size_t n = 0;
+
+    out[0] = '\0';
+    for (int rc; (rc = envfile_next(&f, &err)) != HA_ENOTFOUND; n = strlen(out)) {
+        if (rc == HA_OK && envfile_unquote(f.value, is_verbatim, &err) == HA_OK) {
+            (void)snprintf(out + n, sizeof out - n, "%u:%s=<%s>", f.line, f.name, f.value);
+        } else {
+            (void)snprintf(out + n, sizeof out - n, "%u:%.13s", f.line, err.text);
+        }
+    }
+    return out;
+}
+
+static void
+the_way_of_writing_changes_nothing(void **state)
+{
+    static const char *const texts[] = {
+        "A=b, c",
+        "A=b, c\n",
+        "A=b, c\r\n\r\n",
+        "A=b, c\r# d\r",
+        "\357\273\277A=b, c",
+        " \tA = b, c \t",
+        "export  A=b, c",
+        "A='b, c'",
+        "A= \"b, c\" ",
+        "A=b, c # it's d",
+        "A=\"b, c\"\t# $d",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
+        assert_string_equal(read_all(texts[i], strlen(texts[i]), false), "1:A=<b, c>");
+    }
+    assert_string_equal(READ("# a\r\n\r\nA=\nB= # c\rexport=''", false), "3:A=<>4:B=<>5:export=<>");
+}
+
+static void
+a_value_keeps_what_belongs_to_it(void **state)
+{
+    (void)state;
+    assert_string_equal(READ("A=b#c=$d\\n\nB=' $e # '", false), "1:A=<b#c=$d\\n>2:B=< $e # >");
+    assert_string_equal(READ("A='b' 'c'\nB=it's", false), "1:A=<'b' 'c'>2:B=<it's>");
+    assert_string_equal(READ("A=%m # \nB=#c\nC=\"d\nD='e'", true),
+                        "1:A=<%m #>2:B=<#c>3:C=<\"d>4:D=<e>");
+}
+
+static void
+what_is_ambiguous_gets_its_line_and_its_cause(void **state)
+{
+    (void)state;
+    assert_string_equal(READ("A b\n=c\nD=e", false), "1:allowed: NAME2:allowed: NAME3:D=<e>");
+    assert_string_equal(READ("A=#b\nB=select 5 # 3\nC=p='%m # '", false),
+                        "1:the # may beg2:the # may beg3:the # may beg");
+    assert_string_equal(READ("A=\"b\nB=\"$c\"", false), "1:the quote is 2:a shell would");
+    assert_string_equal(READ("A=\342\200\234b\nB=c\302\240", false),
+                        "1:a typographic2:a typographic");
+    assert_string_equal(READ("A='b' # c", true), "1:the quotes an");
+    assert_string_equal(READ("\377\376A\0=\0b\0\n\0", false), "1:UTF-16, or no");
+    assert_string_equal(READ("\0A\0=\0b\0\n", false), "1:UTF-16, or no");
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_way_of_writing_changes_nothing),
+        cmocka_unit_test(a_value_keeps_what_belongs_to_it),
+        cmocka_unit_test(what_is_ambiguous_gets_its_line_and_its_cause),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,42 @@
+/*
+ * hadeploy.h - reads and checks for deploy/hawser, which runs it from the database image.
+ *
+ * The engine may be on another machine, so all comes on the standard input: the script's variables
+ * as NAME=value and a NUL each, another NUL, and then files. The answer is records of a word, a
+ * blank, a text and a NUL; deploy/reader.sh acts on them.
+ *
+ * Memory: nothing is freed, for the program ends at once.
+ */
+#ifndef HA_HADEPLOY_HADEPLOY_H
+#define HA_HADEPLOY_HADEPLOY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include "base/require.h"
+
+/* Writes a record; the format begins with its word. */
+#define TELL(...) ((void)printf(__VA_ARGS__), (void)putchar('\0'))
+
+char *format(const char *fmt, ...) HA_PRINTF(1, 2);
+
+/* A variable of the script; "" if it is not set. */
+const char *get(const char *name);
+void set(const char *name, const char *value);
+
+/* The items of a list with commas or blanks, and a NULL. */
+char **items(const char *list);
+
+/* `pattern` is an extended regular expression. */
+bool matches(const char *text, const char *pattern);
+
+/* hawser.env, of `env_size` bytes, and behind it an env.py. */
+void read_files(char *text, size_t size);
+void check_values(void);
+
+/* From `nodes`, lines of "name address label-of-database", and `labels`, of "node name=value". */
+bool find_members(void);
+void find_labels(void);
+
+#endif

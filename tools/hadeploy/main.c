@@ -1,0 +1,73 @@
+/*
+ * hadeploy - see hadeploy.h.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/core/io/rules.h"
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/progress.h"
+#include "tools/hadeploy/hadeploy.h"
+
+/* What the script goes by in the answer of `hactl status --json`. */
+static void
+pick(const json_t *status)
+{
+    const json_t *holder = picture_member(status, picture_text(status, "holder"));
+    char progress[PROGRESS_TEXT_MAX];
+    const json_t *item;
+    size_t i;
+
+    for (char **path = items("cluster_id declaration.primary site.role restored restore.failure");
+         *path != NULL;
+         path++) {
+        TELL("seen %s=%s", *path, picture_text(status, *path));
+    }
+    if (json_object_get(status, "restore") != NULL) {
+        TELL("seen progress=%s%s",
+             progress_text(holder, "clone_", progress) ? progress : "a backup is chosen",
+             picture_int(holder, "clone_percent") < 100 ? "" : "; its WAL is replayed");
+    }
+    json_array_foreach(json_object_get(status, "members"), i, item)
+    {
+        if (picture_bool(item, "is_fresh") && picture_int(item, "rule") == RULE_INITDB_FAILS) {
+            TELL("seen initdb_failure=%s", picture_text(item, "why"));
+        }
+    }
+    json_array_foreach(json_object_get(status, "drift"), i, item)
+    {
+        if (picture_bool(item, "is_undeployed")) {
+            TELL("seen is_undeployed=1");
+        } else if (strstr(picture_text(item, "what"), TEXT_OF_RULE_RESTORE_IGNORED) != NULL) {
+            TELL("seen is_restore_ignored=1");
+        }
+    }
+}
+
+int
+main(int argc, char **argv)
+{
+    const char *verb = argc == 2 ? argv[1] : "";
+    static char input[16 << 20];
+    char *const end = input + fread(input, 1, sizeof input - 2, stdin);
+    char *at = input;
+
+    (void)clearenv();
+    for (; at < end && *at != '\0'; at += strlen(at) + 1) {
+        (void)putenv(at);
+    }
+    if (at++ >= end || !feof(stdin) || !matches(verb, "^(files|members|labels|status)$")) {
+        (void)fputs("hadeploy: it is run by deploy/hawser, with less than 16 MB of files\n",
+                    stderr);
+        return 2;
+    }
+    if (strcmp(verb, "files") == 0) {
+        read_files(at, (size_t)(end - at));
+        check_values();
+    } else if (strcmp(verb, "status") == 0) {
+        pick(json_loads(at, 0, NULL));
+    } else if (find_members() && strcmp(verb, "labels") == 0) {
+        find_labels();
+    }
+    return fflush(stdout) == 0 ? 0 : 1;
+}

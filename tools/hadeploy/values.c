@@ -1,0 +1,110 @@
+/*
+ * Values that only Docker would refuse, halfway through a deployment. `haagent --check` and
+ * `hapool --check` judge all others.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/names.h"
+#include "tools/hadeploy/hadeploy.h"
+
+#define ALL "pgpool pgbouncer both haproxy"
+#define BOUNCER "pgbouncer both"
+/* Elsewhere the data would lie in the container, and be gone with it at each deployment. */
+#define VOLUME                                                                                     \
+    "not in the volume, or in the agent's part of it; allowed: a directory below "                 \
+    "/var/lib/postgresql, such as /var/lib/postgresql/data"
+
+/* clang-format off */
+static const struct {
+    const char *gateways, *name, *pattern; /* after a !, what it must not match */
+    const char *otherwise;
+} RULES[] = {
+    {ALL, "PGPOOL_PUBLISH_MODE", "^(ingress|host)$", "allowed: ingress, host"},
+    {ALL, "PGPOOL_DEPLOY_MODE", "^(replicated|global)$", "allowed: replicated, global"},
+    {ALL, "PGPOOL_ENDPOINT_MODE", "^(vip|dnsrr)$", "allowed: vip, dnsrr"},
+    {ALL, "HA_TLS_DIR", "^/", "not absolute; allowed: a directory that each node has"},
+    {ALL, "PGDATA", "^/var/lib/postgresql/[^/.]", VOLUME},
+    {ALL, "PGDATA", "!^/var/lib/postgresql/hawser(/|$)|/\\.\\./", VOLUME},
+    {ALL, "ROLE_SECRETS", "^([A-Za-z0-9][A-Za-z0-9_.-]{0,62}([, ]+|$))*$",
+        "allowed: names of Docker secrets, separated by commas"},
+    {BOUNCER, "PGBOUNCER_PUBLISH_MODE", "^(ingress|host)$", "allowed: ingress, host"},
+    {BOUNCER, "PGBOUNCER_ENDPOINT_MODE", "^(vip|dnsrr)$", "allowed: vip, dnsrr"},
+    {BOUNCER, "PGBOUNCER_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
+    {"haproxy", "HA_HTTP_CLIENT_CERT", "!^required$",
+        "the stack's HAProxy has no client certificate; allowed: optional, or another gateway"},
+};
+/* clang-format on */
+
+static void
+check_mesh(const char *pooler)
+{
+    if (strcmp(get(format("%s_ENDPOINT_MODE", pooler)), "dnsrr") == 0 &&
+        matches(get(format("%s_PUBLISH_MODE", pooler)), "^(ingress)?$")) {
+        TELL("fault %s_ENDPOINT_MODE=dnsrr: Swarm's mesh needs vip; allowed with dnsrr: "
+             "%s_PUBLISH_MODE=host",
+             pooler,
+             pooler);
+    }
+}
+
+/* Pairs of a name and its default. */
+static void
+check_ports(char **ports)
+{
+    static const char *name_of[65536];
+
+    for (; *ports != NULL; ports += 2) {
+        const bool is_set = *get(ports[0]) != '\0';
+        const char *text = is_set ? get(ports[0]) : ports[1];
+        const unsigned long port = strtoul(text, NULL, 10);
+
+        if (!matches(text, "^[1-9][0-9]*$") || port >= HA_COUNT_OF(name_of)) {
+            TELL("fault %s=%s: no port; allowed: 1 to 65535", ports[0], text);
+        } else if (name_of[port] != NULL) {
+            TELL("fault %s=%s: %s is the same; allowed: a port for each",
+                 is_set ? ports[0] : name_of[port],
+                 text,
+                 is_set ? name_of[port] : ports[0]);
+        } else {
+            name_of[port] = ports[0];
+        }
+    }
+}
+
+void
+check_values(void)
+{
+    const char *stack = *get("STACK") != '\0' ? get("STACK") : "hawser";
+    const char *gateway = get("gateway");
+    const char *ports = "";
+
+    if (!matches(stack, "^[a-z0-9][a-z0-9_-]*$")) {
+        TELL("die STACK=%s: allowed: a-z, 0-9, _ and -", stack);
+    }
+    /* PgBouncer stays in the stack over deployments, or it would keep old members and secrets. */
+    if (*gateway == '\0') {
+        gateway = !names_contain(get("services"), format("%s_pgbouncer", stack)) ? "pgpool"
+                  : names_contain(get("services"), format("%s_pgpool", stack))   ? "both"
+                                                                                 : "pgbouncer";
+    }
+    TELL("gateway %s", gateway);
+    for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {
+        const char *value = get(RULES[i].name);
+        const bool is_negated = RULES[i].pattern[0] == '!';
+
+        if (*value != '\0' && names_contain(RULES[i].gateways, gateway) &&
+            matches(value, RULES[i].pattern + is_negated) == is_negated) {
+            TELL("fault %s=%s: %s", RULES[i].name, value, RULES[i].otherwise);
+        }
+    }
+    check_mesh("PGPOOL");
+    if (names_contain(BOUNCER, gateway)) {
+        check_mesh("PGBOUNCER");
+        ports = "PGBOUNCER_PORT 6432 PGBOUNCER_READ_PORT 6433";
+    } else if (strcmp(gateway, "haproxy") == 0) {
+        ports = "HAPROXY_WRITE_PORT 5000 HAPROXY_READ_PORT 5001";
+    }
+    check_ports(items(format(
+        "PORT_DATABASE 5432 HA_PEER_PORT 7420 HA_HTTP_PORT 8008 PGPOOL_PORT 9999 %s", ports)));
+}
