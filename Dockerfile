@@ -148,11 +148,12 @@ ARG BASE
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 COPY --from=build /out/usr/sbin/hapool /usr/sbin/
+COPY --from=build /out/usr/lib/hawser/pgbouncer_cancel.so /usr/lib/hawser/
 COPY --from=build /src/tools/write-sbom /usr/share/hawser/
 RUN /usr/share/hawser/write-sbom hawser-pgbouncer "$VERSION" "$REVISION" "$BASE" \
     >/usr/share/hawser/sbom.spdx.json
 ENV HA_GATEWAY=pgbouncer
-EXPOSE 6432 6433
+EXPOSE 6432 6433 6434
 STOPSIGNAL SIGTERM
 # Swarm sends clients to a task, and stops the one that it replaces, when this has passed. It passes
 # once PgBouncer runs, and the wait for a first primary may be long.

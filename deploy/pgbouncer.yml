@@ -19,6 +19,8 @@ services:
       HA_WAIT_MS: ${HA_WAIT_MS:-}
       PGBOUNCER_PORT: ${PGBOUNCER_PORT:-6432}
       PGBOUNCER_READ_PORT: ${PGBOUNCER_READ_PORT:-6433}
+      PGBOUNCER_SESSION_PORT: ${PGBOUNCER_SESSION_PORT:-6434}
+      PGBOUNCER_PEERS: ${PGBOUNCER_PEERS:-pgbouncer-1,pgbouncer-2,pgbouncer-3,pgbouncer-4,pgbouncer-5,pgbouncer-6,pgbouncer-7,pgbouncer-8}
       PGBOUNCER_CONF: ${PGBOUNCER_CONF:-}
       PGBOUNCER_DRAIN_MS: ${PGBOUNCER_DRAIN_MS:-}
     secrets:

@@ -14,6 +14,7 @@
 #include "tcop/utility.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/pooled.h"
 
 static ProcessUtility_hook_type prev_process_utility = NULL;
 static bool has_changed_access = false;
@@ -122,6 +123,7 @@ changes_process_utility(PlannedStmt *stmt,
 
     if (!IsA(stmt->utilityStmt, TransactionStmt)) {
         note(stmt->utilityStmt, text);
+        fence_end_pooled(stmt->utilityStmt);
     }
 #if PG_VERSION_NUM >= 140000
     next(stmt, text, is_read_only_tree, context, params, env, dest, completion);

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-from bouncers import PORT, READ_PORT, SERVER
+from bouncers import PORT, READ_PORT, SERVER, SESSION_PORT
 from gatewaylab import SHARED, claim, freeze, new_lab, others, share
 from gateways import labs
 from harness import Skip, check, only_full, scenario
@@ -202,6 +202,8 @@ def pgbouncer_takes_settings_and_refuses_wrong_ones_by_name(_run, lab):
             ("PGBOUNCER_CONF", "verbose=0|verbose=1", "twice"),
             ("PGBOUNCER_CONF", "server_tls_sslmode=disable", "allowed: verify-full"),
             ("PGBOUNCER_PORT", "0", "allowed"), ("PGBOUNCER_READ_PORT", PORT, "the same"),
+            ("PGBOUNCER_SESSION_PORT", READ_PORT, "PGBOUNCER_READ_PORT is the same"),
+            ("PGBOUNCER_PEERS", "a,b:6432", "b:6432; allowed"), ("PGBOUNCER_PEERS", "a'b", "a'b"),
             ("HA_WAIT_MS", "5s", "allowed"), ("HA_CLIENT_TLS", "yes", "required"),
             ("HA_GATEWAY", "pgcat", "pgbouncer"), ("HAPOOL_PGBOUNCER", "/bin/true", "not run"),
             ("HA_POOLER_SECRET_FILE", "", "not set"), ("HA_TLS_CA_FILE", "/nowhere", "")):
@@ -414,7 +416,7 @@ def pgbouncer_bounds_the_wait_and_does_without_pidfd_getfd(_run, lab):
 
 @sharing
 def pgbouncer_reloads_revives_and_drains(_run, lab):
-    """No writer notices a reload, or the end of the readers' process. After SIGTERM clients are
+    """No writer notices a reload, or the end of another process. After SIGTERM clients are
     served until they leave; one that does not leave cannot keep the gateway."""
     b, p = lab.bouncers[0], lab.primary()
     with restarted(b, PGBOUNCER_DRAIN_MS=60000):
@@ -422,9 +424,11 @@ def pgbouncer_reloads_revives_and_drains(_run, lab):
         expect(session.ask(f"BEGIN; {ROW}"), p.ip)
         reloads = b.log_text().count("RELOAD command")
         b.kill_agent(signal.SIGHUP)
-        labs.wait_for("the reload", lambda: b.log_text().count("RELOAD command") > reloads + 1, 60)
-        pooler(b, READ_PORT).kill()
-        labs.wait_for("reads again", lambda: once(b, "SELECT 1", READ_PORT) == "1", 60, every=0.1)
+        labs.wait_for("the reload", lambda: b.log_text().count("RELOAD command") > reloads + 2, 60)
+        for port in (READ_PORT, SESSION_PORT):
+            pooler(b, port).kill()
+            labs.wait_for(f"port {port} again", lambda at=port: once(b, "SELECT 1", at) == "1", 60,
+                          every=0.1)
         b.kill_agent(signal.SIGSTOP)
         labs.wait_for("a frozen hapool to fail its health check", lambda: b.exec(
             "touch", "-d", "-1 min", "/run/hapool") and "stood" in b.hapool("--health").stdout)
@@ -457,7 +461,7 @@ def pgbouncer_interrupts_no_login_to_a_server(_run, lab):
         s for s in b.console("SHOW SERVERS") if s["state"] == "new"])[0]
     begun, reloads = time.monotonic(), b.log_text().count("RELOAD command")
     b.kill_agent(signal.SIGHUP)
-    labs.wait_for("the readers' reload", lambda: b.log_text().count("RELOAD command") > reloads)
+    labs.wait_for("another port's reload", lambda: b.log_text().count("RELOAD command") > reloads)
     p.kill_postmaster(signal.SIGCONT)
     port = session.answer()
     if time.monotonic() - begun > 3:

@@ -43,6 +43,8 @@ struct hapool_config {
     uint16_t port;
     /* PgBouncer */
     uint16_t port_read;
+    uint16_t port_session; /* 0 = none */
+    char peers[1024];      /* the gateways behind the same address */
     /* Pgpool-II */
     uint16_t port_pcp;
     unsigned n_children;

@@ -20,6 +20,7 @@ hapool_lib = static_library('hapool_parts',
   'pgbouncer/drop.c',
   'pgbouncer/health.c',
   'pgbouncer/ini.c',
+  'pgbouncer/peers.c',
   'pgbouncer/pool.c',
   'pgpool/config.c',
   'pgpool/driver.c',
@@ -37,5 +38,11 @@ pgpool_tls = shared_module('pgpool_tls', 'pgpool/tls_preload.c', name_prefix: ''
   dependencies: openssl, override_options: ['b_sanitize=none', 'b_coverage=false'],
   install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
 
+# Preloaded into PgBouncer.
+pgbouncer_cancel = shared_module('pgbouncer_cancel', 'pgbouncer/cancel_preload.c', name_prefix: '',
+  dependencies: dependency('threads'), override_options: ['b_sanitize=none', 'b_coverage=false'],
+  install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
+
 executable('hapool', 'main.c', include_directories: root_inc, install: true,
-  install_dir: get_option('sbindir'), dependencies: hapool_dep, link_depends: pgpool_tls)
+  install_dir: get_option('sbindir'), dependencies: hapool_dep,
+  link_depends: [pgpool_tls, pgbouncer_cancel])

@@ -9,9 +9,14 @@ import subprocess
 import lab as labs
 import shipped
 
-PORT, READ_PORT = 6432, 6433
+PORT, READ_PORT, SESSION_PORT = 6432, 6433, 6434
 PGBOUNCER = os.environ.get("HAWSER_PGBOUNCER", "/usr/sbin/pgbouncer")  # for another version
 SERVER = "SELECT host(inet_server_addr())"
+
+
+def version():
+    """Of PgBouncer, such as (1, 18)."""
+    return tuple(map(int, re.findall(r"\d+", labs.run(PGBOUNCER, "--version").stdout)[:2]))
 
 
 class Bouncer(labs.Node):
@@ -69,11 +74,12 @@ class Bouncer(labs.Node):
         return bool(said) and said[-1].startswith("pause")
 
     def wait_right(self, seconds=60):
-        """Until a client gets to the primary, and the process of the readers listens too."""
+        """Until a client gets to the primary, and the other processes listen too."""
         def is_right():
             if not (self.agent and self.agent.alive()):
                 raise labs.LabError(f"hapool of {self.name} has ended: {self.log_text()[-600:]}")
-            return self.sql(SERVER, check=False) == self.lab.primary().ip and self.hosts(READ_PORT)
+            return (self.sql(SERVER, check=False) == self.lab.primary().ip and self.hosts(READ_PORT)
+                    and self.hosts(SESSION_PORT))
         labs.wait_for(f"{self.name} to lead to the primary", is_right, seconds, every=0.1,
                       saw=lambda: self.log_text()[-600:])
 

@@ -1,5 +1,5 @@
 /*
- * From what the agents say to what the two PgBouncers should do.
+ * From what the agents say to what the PgBouncers should do.
  */
 #include "tools/hapool/pgbouncer/aim.h"
 
@@ -25,6 +25,14 @@ aim_node(const struct hapool_config *config, const char *address)
         }
     }
     return 0;
+}
+
+uint16_t
+aim_port(const struct hapool_config *config, enum aim_side side)
+{
+    const uint16_t ports[AIM_SIDES] = {config->port, config->port_read, config->port_session};
+
+    return ports[side];
 }
 
 void
@@ -109,6 +117,7 @@ aim_update(struct aims *aims,
                                        .gone = aims->primary == 0 ? 0 : ~aims->primary,
                                        .is_paused = aims->primary == 0 || aims->hold_id != 0,
                                        .wait_ms = config->wait_ms + aims->hold_ms};
+    aims->of[AIM_SESSION] = aims->of[AIM_WRITE];
     reads.hosts = choose_standbys(aims, config);
     if (reads.hosts == 0) {
         reads = aims->of[AIM_WRITE];

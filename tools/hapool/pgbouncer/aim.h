@@ -1,5 +1,5 @@
 /*
- * aim.h - where each of the two PgBouncers should lead, and whether its clients wait. No I/O.
+ * aim.h - where each of the PgBouncers should lead, and whether its clients wait. No I/O.
  *
  * A set of nodes has a bit for each index of hapool_config.nodes.
  */
@@ -8,7 +8,7 @@
 
 #include "tools/hapool/hapool.h"
 
-enum aim_side { AIM_WRITE = 0, AIM_READ, AIM_SIDES };
+enum aim_side { AIM_WRITE = 0, AIM_READ, AIM_SESSION, AIM_SIDES };
 
 struct aim {
     uint32_t hosts;   /* where new server connections go; empty only while clients wait */
@@ -35,6 +35,9 @@ void aim_update(struct aims *aims,
                 const struct hapool_config *config,
                 const struct hapool_fact *fact,
                 int64_t now);
+
+/* 0 = the gateway has no such process. */
+uint16_t aim_port(const struct hapool_config *config, enum aim_side side);
 
 #define AIM_LIST_MAX (HAPOOL_NODES_MAX * HAPOOL_ADDRESS_MAX)
 

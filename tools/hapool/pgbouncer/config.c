@@ -10,9 +10,12 @@
 #include <unistd.h>
 
 #include "tools/hapool/env.h"
+#include "tools/hapool/pgbouncer/peers.h"
+
+#define USUAL_SESSION_PORT 6434
 
 static const struct settings_owned OWNED[] = {
-    {"listen_port", "allowed: PGBOUNCER_PORT and PGBOUNCER_READ_PORT"},
+    {"listen_port", "allowed: PGBOUNCER_PORT, PGBOUNCER_READ_PORT and PGBOUNCER_SESSION_PORT"},
     {"query_wait_timeout", "allowed: HA_WAIT_MS"},
     {"client_tls_sslmode", "allowed: HA_CLIENT_TLS"},
     {"*_tls_*_file", "allowed: HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE"},
@@ -28,6 +31,23 @@ static const struct settings_owned OWNED[] = {
     {"logfile", "the log is the container's"},
     {NULL, NULL},
 };
+
+static int
+check_session_port(struct hapool_config *c, struct err *err)
+{
+    if (c->port_session != c->port && c->port_session != c->port_read) {
+        return HA_OK;
+    }
+    if (c->port_session == USUAL_SESSION_PORT) { /* an environment of 0.1.0 may use it otherwise */
+        c->port_session = 0;
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "PGBOUNCER_SESSION_PORT=%u: %s is the same; allowed: a port for each, or 0",
+                   c->port_session,
+                   c->port_session == c->port ? "PGBOUNCER_PORT" : "PGBOUNCER_READ_PORT");
+}
 
 int
 pgbouncer_config_read(struct hapool_config *out, struct err *err)
@@ -45,6 +65,9 @@ pgbouncer_config_read(struct hapool_config *out, struct err *err)
             HA_EINVAL,
             "PGBOUNCER_READ_PORT=%u: PGBOUNCER_PORT is the same; allowed: a port for each",
             out->port_read);
+    }
+    if (check_session_port(out, err) != HA_OK || peers_check(out->peers, err) != HA_OK) {
+        return HA_EINVAL;
     }
     sslmode = settings_get(&out->settings, "server_tls_sslmode", NULL);
     if (sslmode != NULL && strcmp(sslmode, "verify-full") != 0) {

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 #include <sys/resource.h>
 
+#include "tools/hapool/pgbouncer/peers.h"
 #include "tools/hapool/pgbouncer/pool.h"
 
 #define RESTART_MS 1000
@@ -34,8 +35,15 @@ raise_file_limit(const struct hapool_config *config)
 static pid_t
 start(const struct hapool_config *config, const struct hapool_fact *fact, struct err *err)
 {
-    const uint16_t ports[AIM_SIDES] = {config->port, config->port_read};
+    const char *obstacle = peers_obstacle(config);
 
+    if (obstacle != NULL) {
+        hapool_say(
+            "config", "cancel requests may be lost: PGBOUNCER_PEERS is not used, as %s", obstacle);
+    }
+    if (config->port_session == 0) {
+        hapool_say("config", "no port keeps sessions; give PGBOUNCER_SESSION_PORT a free one");
+    }
     if (!config->can_hold) {
         hapool_say("config", "pool_mode=session: a planned switchover ends the clients' sessions");
     }
@@ -47,11 +55,12 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     const uint32_t standby = gateway.aims.standbys & ~(gateway.aims.standbys - 1);
     const uint32_t meanwhile = standby != 0 ? standby : aim_node(config, config->nodes[0]);
 
-    for (unsigned i = 0; i < AIM_SIDES; i++) {
+    for (enum aim_side i = 0; i < AIM_SIDES; i++) {
+        const uint16_t port = aim_port(config, i);
         struct aim aim = gateway.aims.of[i];
 
         aim.hosts = aim.hosts != 0 ? aim.hosts : meanwhile;
-        if (pool_start(&gateway.pools[i], config, ports[i], &aim, err) != HA_OK) {
+        if (port != 0 && pool_start(&gateway.pools[i], config, port, &aim, err) != HA_OK) {
             return -1;
         }
     }
@@ -77,19 +86,21 @@ is_running(const struct pool *pool)
     return pool->pid > 0 && kill(pool->pid, 0) == 0;
 }
 
-/* The end of the readers' process shall not cost the writers their connections. */
+/* The end of another process shall not cost the writers their connections. */
 static void
-revive_readers(const struct hapool_config *config)
+revive(const struct hapool_config *config, enum aim_side side)
 {
-    struct pool *pool = &gateway.pools[AIM_READ];
-    const struct aim *aim = &gateway.aims.of[AIM_READ];
+    const uint16_t port = aim_port(config, side);
+    struct pool *pool = &gateway.pools[side];
+    const struct aim *aim = &gateway.aims.of[side];
     struct err err = {0};
 
-    if (is_running(pool) || aim->is_paused || hapool_now_ms() - pool->started_at < RESTART_MS) {
+    if (port == 0 || is_running(pool) || aim->is_paused ||
+        hapool_now_ms() - pool->started_at < RESTART_MS) {
         return;
     }
-    hapool_say("start", "the PgBouncer of port %u has ended; starting another", config->port_read);
-    if (pool_start(pool, config, config->port_read, aim, &err) != HA_OK) {
+    hapool_say("start", "the PgBouncer of port %u has ended; starting another", port);
+    if (pool_start(pool, config, port, aim, &err) != HA_OK) {
         hapool_say("start", "%s", err.text);
     }
 }
@@ -143,7 +154,8 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
         drain(config);
         ms = DRAIN_LOOK_MS;
     } else {
-        revive_readers(config);
+        revive(config, AIM_READ);
+        revive(config, AIM_SESSION);
     }
     for (unsigned i = 0; i < AIM_SIDES; i++) {
         struct pool *pool = &gateway.pools[i];
@@ -154,7 +166,8 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
         }
         next_ms = pool_steer(pool, config, &gateway.aims.of[i]);
         ms = MIN(ms, next_ms);
-        if (gateway.aims.of[i].is_paused && !pool->is_quiet) {
+        /* A session may last for days: new ones wait, but nobody waits for the old ones. */
+        if (i != AIM_SESSION && gateway.aims.of[i].is_paused && !pool->is_quiet) {
             wake.is_quiet = false;
             wake.fd = PQsocket(pool->pauser.conn);
         }

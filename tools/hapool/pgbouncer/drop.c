@@ -130,9 +130,10 @@ drop_databases(const struct hapool_config *config,
 
     for (int i = 0; rc == HA_OK && i < PQntuples(rows); i++) {
         const char *database = console_field(rows, i, "database");
+        const char *state = console_field(rows, i, "state"); /* "tested" while it is reset */
 
         if ((aim_node(config, console_field(rows, i, "addr")) & nodes) != 0 &&
-            strcmp(console_field(rows, i, "state"), "active") == 0 &&
+            (strcmp(state, "active") == 0 || strcmp(state, "tested") == 0) &&
             strcmp(database, killed) != 0) {
             hapool_say(
                 "drop",

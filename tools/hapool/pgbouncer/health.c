@@ -1,5 +1,5 @@
 /*
- * hapool --health for PgBouncer. A gateway is well when both of its processes serve a client. The
+ * hapool --health for PgBouncer. A gateway is well when each of its processes serves a client. The
  * servers behind it do not count: a restart would not mend them, and would cut those who wait.
  */
 #include "tools/hapool/pgbouncer/pgbouncer.h"
@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/hapool/pgbouncer/aim.h"
 #include "tools/hapool/pgbouncer/console.h"
 
 static bool
@@ -48,5 +49,10 @@ pgbouncer_health(const struct hapool_config *config)
         (void)printf("cannot become the owner of %s: %s\n", config->run_dir, strerror(errno));
         return 1;
     }
-    return report(config, config->port) && report(config, config->port_read) ? 0 : 1;
+    for (enum aim_side side = 0; side < AIM_SIDES; side++) {
+        if (aim_port(config, side) != 0 && !report(config, aim_port(config, side))) {
+            return 1;
+        }
+    }
+    return 0;
 }

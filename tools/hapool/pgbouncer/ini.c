@@ -5,7 +5,9 @@
 
 #include <string.h>
 
+#include "fence/pooled_mark.h"
 #include "tools/hapool/out.h"
+#include "tools/hapool/pgbouncer/peers.h"
 
 #define HOLD_S 35 /* the longest hold with the default of HA_PAUSE_MS */
 
@@ -14,6 +16,13 @@ static const char DEFAULTS[] =
     "listen_addr = *\n"
     "; Only between two transactions can a client be moved to another server.\n"
     "pool_mode = transaction\n"
+    "; What a client leaves behind (SET, LISTEN, locks, temporary tables) reaches no other.\n"
+    "server_reset_query = " POOLED_MARK "DISCARD ALL\n"
+    "server_reset_query_always = 1\n"
+    "server_check_query = " POOLED_MARK "SELECT 1\n"
+    "; The only names are those of other gateways, and a new task has a new address.\n"
+    "dns_max_ttl = 1\n"
+    "dns_nxdomain_ttl = 1\n"
     "; Clients are cheap, and many arrive while the gateway holds.\n"
     "max_client_conn = 5000\n"
     "listen_backlog = 4096\n"
@@ -36,7 +45,18 @@ static const char DEFAULTS[] =
     "log_stats = 0\n"
     "; The client's proof opens the server too, so no password is needed here.\n"
     "auth_type = scram-sha-256\n"
-    "auth_query = " POOLER_AUTH_QUERY "\n";
+    "auth_query = " POOLED_MARK POOLER_AUTH_QUERY "\n";
+
+/* A copy of template0 gets the lookup a moment after it is made, and pg_restore --create comes
+ * sooner. So the gateway's own role waits for it, for 10 s at most. Every new connection runs this,
+ * with a search_path that the database's owner may have chosen. */
+static const char AWAIT_LOOKUP[] = POOLED_MARK
+    "DO $$BEGIN IF pg_catalog.starts_with(session_user::pg_catalog.text, ''" POOLER_GROUP "_'')"
+    " THEN FOR i IN 1..200 LOOP"
+    " EXIT WHEN EXISTS (SELECT FROM pg_catalog.pg_proc"
+    " WHERE proname OPERATOR(pg_catalog.=) ''" POOLER_LOOKUP "'');"
+    " PERFORM pg_catalog.pg_sleep(0.05);"
+    " END LOOP; END IF; END$$";
 
 static int
 write_login(const struct hapool_config *c, struct err *err)
@@ -54,7 +74,12 @@ static void
 put_databases(FILE *f, const struct hapool_config *c, const char *hosts)
 {
     (void)fputs("[databases]\n", f);
-    (void)fprintf(f, "* = host=%s port=%u auth_user=%s\n", hosts, c->port_database, c->login.user);
+    (void)fprintf(f,
+                  "* = host=%s port=%u auth_user=%s connect_query='%s'\n",
+                  hosts,
+                  c->port_database,
+                  c->login.user,
+                  AWAIT_LOOKUP);
     (void)fputs("; No lookup here: its idle connection would block CREATE DATABASE.\n", f);
     (void)fprintf(f, "template1 = host=%s port=%u\n", hosts, c->port_database);
 }
@@ -102,5 +127,10 @@ ini_write(const struct hapool_config *config, uint16_t port, const struct aim *a
     for (unsigned i = 0; i < config->settings.n; i++) {
         (void)fprintf(o.f, "%s = %s\n", config->settings.of[i].name, config->settings.of[i].value);
     }
+    (void)fputs("; Whatever PGBOUNCER_CONF says\n", o.f);
+    if (port == config->port_session) {
+        (void)fputs("pool_mode = session\n", o.f);
+    }
+    peers_put(o.f, config, port);
     return out_close(&o, err);
 }

@@ -1,8 +1,8 @@
 /*
  * pgbouncer.h - PgBouncer as a gateway (docs/internals/decisions/0022).
  *
- * Two processes run: one leads to the primary, the other to the standbys. aim.h decides where each
- * should lead and whether its clients wait; pool.h makes a process do that.
+ * Each port is a process: to the primary, to the standbys, and to the primary for whole sessions.
+ * aim.h decides where each should lead and whether its clients wait; pool.h makes it do that.
  */
 #ifndef HA_HAPOOL_PGBOUNCER_PGBOUNCER_H
 #define HA_HAPOOL_PGBOUNCER_PGBOUNCER_H

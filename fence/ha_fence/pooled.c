@@ -1,0 +1,126 @@
+/*
+ * pooled.c - PostgreSQL drops, renames, moves or copies a database only while nobody is connected.
+ *
+ * A pool stays connected when its clients have left, also with the gateway's own role, which not
+ * even DROP DATABASE (FORCE) lets an owner end. Such a connection is known by its last statement.
+ * Anybody can send one like it, and risks only their own session.
+ */
+#include "fence/ha_fence/pooled.h"
+
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "access/xlog.h"
+#include "catalog/pg_database.h"
+#include "commands/dbcommands.h"
+#include "commands/defrem.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "storage/procarray.h"
+#include "utils/acl.h"
+
+#include "fence/pooled_mark.h"
+
+#define LOOK_US 10000
+#define LOOKS 500 /* as long as PostgreSQL itself waits for sessions to end */
+
+static DefElem *
+find_option(const List *options, const char *name)
+{
+    for (int i = 0; i < list_length(options); i++) {
+        DefElem *option = list_nth(options, i);
+
+        if (strcmp(option->defname, name) == 0 && option->arg != NULL) {
+            return option;
+        }
+    }
+    return NULL;
+}
+
+/* The database that the statement needs for itself, or NULL. */
+static const char *
+needed_database(const Node *node)
+{
+    const RenameStmt *renaming = (const RenameStmt *)node;
+    const AlterDatabaseStmt *altering = (const AlterDatabaseStmt *)node;
+    DefElem *source;
+
+    switch (nodeTag(node)) {
+    case T_DropdbStmt:
+        return ((const DropdbStmt *)node)->dbname;
+    case T_RenameStmt:
+        return renaming->renameType == OBJECT_DATABASE ? renaming->subname : NULL;
+    case T_AlterDatabaseStmt:
+        return find_option(altering->options, "tablespace") != NULL ? altering->dbname : NULL;
+    case T_CreatedbStmt:
+        source = find_option(((const CreatedbStmt *)node)->options, "template");
+        return source != NULL ? defGetString(source) : NULL;
+    default:
+        return NULL;
+    }
+}
+
+static bool
+is_owner(Oid database)
+{
+#if PG_VERSION_NUM >= 160000
+    return object_ownercheck(DatabaseRelationId, database, GetUserId());
+#else
+    return pg_database_ownercheck(database, GetUserId());
+#endif
+}
+
+/* From 1. */
+static const PgBackendStatus *
+backend_at(int index)
+{
+#if PG_VERSION_NUM >= 160000
+    return &pgstat_get_local_beentry_by_index(index)->backendStatus;
+#else
+    return &pgstat_fetch_stat_local_beentry(index)->backendStatus;
+#endif
+}
+
+/* The ids of the processes that were told to end. */
+static List *
+signal_pooled(Oid database)
+{
+    List *pids = NIL;
+
+    pgstat_clear_snapshot();
+    for (int i = pgstat_fetch_stat_numbackends(); i > 0; i--) {
+        const PgBackendStatus *b = backend_at(i);
+
+        if (b->st_databaseid == database && b->st_backendType == B_BACKEND &&
+            b->st_procpid != MyProcPid &&
+            strncmp(b->st_activity_raw, POOLED_MARK, strlen(POOLED_MARK)) == 0 &&
+            kill(b->st_procpid, SIGTERM) == 0) {
+            pids = lappend_int(pids, b->st_procpid);
+        }
+    }
+    pgstat_clear_snapshot();
+    return pids;
+}
+
+void
+fence_end_pooled(const Node *statement)
+{
+    const char *name = needed_database(statement);
+    const Oid database = name != NULL ? get_database_oid(name, true) : InvalidOid;
+    List *pids;
+    int looks = 0;
+
+    if (!OidIsValid(database) || RecoveryInProgress() || !is_owner(database)) {
+        return;
+    }
+    pids = signal_pooled(database);
+    /* FORCE would refuse a process that is still ending. */
+    for (int i = 0; i < list_length(pids); i++) {
+        while (BackendPidGetProc(list_nth_int(pids, i)) != NULL && looks++ < LOOKS) {
+            CHECK_FOR_INTERRUPTS();
+            pg_usleep(LOOK_US);
+        }
+    }
+    list_free(pids);
+}
