@@ -533,7 +533,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 *uri*
 	Print one URI with all members, which always leads to the primary; with *--read-only* to a
 	standby. For clients without a gateway: libpq tries the servers in turn until one accepts
-	writes.
+	writes. With *--gateway* the URI leads there, and the port decides where its statements
+	go. Node's pg knows only one host, so *--format* node needs *--gateway*.
 
 	*--read-only*
 		prefer a standby
@@ -545,8 +546,11 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
 		*--dbname*
 
-	*--format* libpq|jdbc|npgsql
-		for which driver (default libpq)
+	*--format* DRIVER
+		libpq (the default), psycopg, asyncpg, jdbc, npgsql or node
+
+	*--gateway* HOST:PORT
+		lead to this gateway instead of the servers; several with commas
 
 	*--ca-file* FILE
 		where the client has the output of hactl ca

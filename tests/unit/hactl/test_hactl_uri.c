@@ -40,28 +40,42 @@ each_driver_gets_its_own_words(void **state)
         bool is_read_only;
         const char *uri;
     } cases[] = {
-        {{"libpq", "u", "d", NULL, NULL, "16"},
+        {{"libpq", "u", "d", NULL, NULL, "16", NULL},
          true,
          "postgres://u@" HOSTS "/d?target_session_attrs=prefer-standby&connect_timeout=2"
          "&load_balance_hosts=random&sslmode=require"},
-        {{NULL, "u", "d", NULL, "prefer", "13"},
+        {{NULL, "u", "d", NULL, "prefer", "13", NULL},
          true,
          "postgres://u@" HOSTS "/d?target_session_attrs=any&connect_timeout=2&sslmode=prefer"},
-        {{"jdbc", "u&", "d", "/ca.crt", NULL, NULL},
+        {{"jdbc", "u&", "d", "/ca.crt", NULL, NULL, NULL},
          false,
          "jdbc:postgresql://" HOSTS "/d?user=u%26&targetServerType=primary&connectTimeout=2"
          "&hostRecheckSeconds=1&sslmode=verify-full&sslrootcert=/ca.crt"},
-        {{"npgsql", "u;\"", "d", "/ca.crt", NULL, NULL},
+        {{"npgsql", "u;\"", "d", "/ca.crt", NULL, NULL, NULL},
          true,
          "Host=" HOSTS ";Database=d;Username=\"u;\"\"\";Target Session Attributes=prefer-standby;"
          "Load Balance Hosts=true;Host Recheck Seconds=1;Timeout=2;SSL Mode=VerifyFull;"
          "Root Certificate=/ca.crt"},
+        {{.format = "asyncpg", .user = "u", .database = "d"},
+         false,
+         "postgres://u@" HOSTS "/d?target_session_attrs=read-write&sslmode=require"},
+        {{.format = "psycopg", .user = "u", .database = "d", .gateway = "g:1,[::1]:2"},
+         false,
+         "postgres://u@g:1,[::1]:2/d?sslmode=require"},
+        {{.format = "node", .user = "u@", .database = "d+ e", .gateway = "g:1"},
+         false,
+         "postgres://u%40@g:1/d+%20e?sslmode=no-verify"},
+        {{.format = "npgsql", .user = "u", .database = "d", .gateway = "g:1,h:1"},
+         false,
+         "Host=g:1,h:1;Database=d;Username=u;SSL Mode=Require"},
     };
 
     (void)state;
     for (size_t i = 0; i < HA_COUNT_OF(cases); i++) {
         char *uri = make(&cases[i].options, cases[i].is_read_only);
 
+        assert_int_equal(uri_check(&cases[i].options, cases[i].is_read_only, &(struct err){0}),
+                         HA_OK);
         assert_string_equal(uri, cases[i].uri);
         free(uri);
     }
@@ -91,9 +105,37 @@ unknown_words_are_named(void **state)
 
     (void)state;
     for (size_t i = 0; i < HA_COUNT_OF(bad); i++) {
-        assert_int_equal(uri_check(&bad[i], &err), HA_EINVAL);
+        assert_int_equal(uri_check(&bad[i], false, &err), HA_EINVAL);
         assert_non_null(strstr(err.text, " x: allowed: "));
     }
+}
+
+static void
+a_gateway_is_a_host_and_a_port(void **state)
+{
+    static const char *const bad[] = {"",
+                                      "g",
+                                      "g:",
+                                      ":1",
+                                      "g:0",
+                                      "g:65536",
+                                      "g:-1",
+                                      "g:1,",
+                                      "g:1/?a=b",
+                                      "u@g:1",
+                                      "::1:1",
+                                      "[::1:1",
+                                      "[]:1"};
+    struct err err;
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(bad); i++) {
+        assert_int_equal(uri_check(&(struct uri_options){.gateway = bad[i]}, false, &err),
+                         HA_EINVAL);
+    }
+    assert_int_equal(uri_check(&(struct uri_options){.gateway = "g:1"}, true, &err), HA_EINVAL);
+    assert_int_equal(uri_check(&(struct uri_options){.format = "node"}, false, &err), HA_EINVAL);
+    assert_non_null(strstr(err.text, "--gateway"));
 }
 
 int
@@ -103,6 +145,7 @@ main(void)
         cmocka_unit_test(each_driver_gets_its_own_words),
         cmocka_unit_test(libpq_reads_odd_names_back),
         cmocka_unit_test(unknown_words_are_named),
+        cmocka_unit_test(a_gateway_is_a_host_and_a_port),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

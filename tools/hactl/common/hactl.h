@@ -43,6 +43,7 @@ struct uri_options {
     const char *ca_file;
     const char *sslmode;
     const char *libpq;
+    const char *gateway;
 };
 
 struct query_options {

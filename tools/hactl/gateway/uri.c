@@ -8,6 +8,7 @@
 #include "tools/hactl/common/picture.h"
 
 #define UNRESERVED "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
+#define DIGITS "0123456789"
 #define TIMEOUT_S "2" /* drivers try the servers in turn, and one may be a black hole */
 #define LIBPQ_PREFERS_STANDBY 14
 #define LIBPQ_BALANCES 16
@@ -15,12 +16,13 @@
 static const struct ssl_mode {
     const char *name;
     const char *npgsql;
+    const char *node; /* its "prefer" and "require" verify the certificate */
 } SSL_MODES[] = {
-    {"disable", "Disable"},
-    {"prefer", "Prefer"},
-    {"require", "Require"},
-    {"verify-ca", "VerifyCA"},
-    {"verify-full", "VerifyFull"},
+    {"disable", "Disable", "disable"},
+    {"prefer", "Prefer", "no-verify"},
+    {"require", "Require", "no-verify"},
+    {"verify-ca", "VerifyCA", "verify-ca"},
+    {"verify-full", "VerifyFull", "verify-full"},
 };
 
 struct uri {
@@ -29,6 +31,7 @@ struct uri {
     const struct ssl_mode *ssl_mode;
     int64_t libpq;
     bool is_read_only;
+    bool is_direct; /* a gateway chooses the server, and may keep a login waiting meanwhile */
 };
 
 static void
@@ -40,14 +43,24 @@ put_encoded(const char *before, const char *text, const char *allowed, FILE *to)
     }
 }
 
-/* libpq and JDBC agree on these. */
+/* The end of each URI. */
 static void
-put_ssl(const struct uri *u, FILE *to)
+put_ssl(const struct uri *u, const char *mode, FILE *to)
 {
-    (void)fprintf(to, "&sslmode=%s", u->ssl_mode->name);
+    (void)fprintf(to, "sslmode=%s", mode);
     if (u->options->ca_file != NULL) {
         put_encoded("&sslrootcert=", u->options->ca_file, UNRESERVED "/", to);
     }
+}
+
+/* Up to the question mark. */
+static void
+put_place(const struct uri *u, const char *allowed_in_database, FILE *to)
+{
+    put_encoded("postgres://", u->options->user, UNRESERVED, to);
+    (void)fprintf(to, "@%s", u->hosts);
+    put_encoded("/", u->options->database, allowed_in_database, to);
+    (void)fputc('?', to);
 }
 
 static void
@@ -55,16 +68,36 @@ write_libpq(const struct uri *u, FILE *to)
 {
     const char *reader = u->libpq >= LIBPQ_PREFERS_STANDBY ? "prefer-standby" : "any";
 
-    put_encoded("postgres://", u->options->user, UNRESERVED, to);
-    (void)fprintf(to, "@%s", u->hosts);
-    put_encoded("/", u->options->database, UNRESERVED, to);
-    (void)fprintf(to,
-                  "?target_session_attrs=%s&connect_timeout=" TIMEOUT_S,
-                  u->is_read_only ? reader : "read-write");
-    if (u->is_read_only && u->libpq >= LIBPQ_BALANCES) {
-        (void)fputs("&load_balance_hosts=random", to);
+    put_place(u, UNRESERVED, to);
+    if (u->is_direct) {
+        (void)fprintf(to,
+                      "target_session_attrs=%s&connect_timeout=" TIMEOUT_S "&",
+                      u->is_read_only ? reader : "read-write");
     }
-    put_ssl(u, to);
+    if (u->is_direct && u->is_read_only && u->libpq >= LIBPQ_BALANCES) {
+        (void)fputs("load_balance_hosts=random&", to);
+    }
+    put_ssl(u, u->ssl_mode->name, to);
+}
+
+/* It sends a parameter that it does not know to the server, as a setting. */
+static void
+write_asyncpg(const struct uri *u, FILE *to)
+{
+    put_place(u, UNRESERVED, to);
+    if (u->is_direct) {
+        (void)fprintf(
+            to, "target_session_attrs=%s&", u->is_read_only ? "prefer-standby" : "read-write");
+    }
+    put_ssl(u, u->ssl_mode->name, to);
+}
+
+/* It reads the database's name with decodeURI(), which would leave these encoded. */
+static void
+write_node(const struct uri *u, FILE *to)
+{
+    put_place(u, UNRESERVED ";/:@&=+$,", to);
+    put_ssl(u, u->ssl_mode->node, to);
 }
 
 static void
@@ -73,10 +106,14 @@ write_jdbc(const struct uri *u, FILE *to)
     (void)fprintf(to, "jdbc:postgresql://%s", u->hosts);
     put_encoded("/", u->options->database, UNRESERVED, to);
     put_encoded("?user=", u->options->user, UNRESERVED, to);
-    (void)fprintf(to,
-                  "&targetServerType=%s&connectTimeout=" TIMEOUT_S "&hostRecheckSeconds=1",
-                  u->is_read_only ? "preferSecondary&loadBalanceHosts=true" : "primary");
-    put_ssl(u, to);
+    if (u->is_direct) {
+        (void)fprintf(to,
+                      "&targetServerType=%s&connectTimeout=" TIMEOUT_S "&hostRecheckSeconds=1&",
+                      u->is_read_only ? "preferSecondary&loadBalanceHosts=true" : "primary");
+    } else { /* its time limit is for TCP alone; PgBouncer 1.18 keeps no prepared statement */
+        (void)fputs("&connectTimeout=" TIMEOUT_S "&prepareThreshold=0&", to);
+    }
+    put_ssl(u, u->ssl_mode->name, to);
 }
 
 /* As in ADO.NET: between double quotes, which are doubled inside. */
@@ -98,12 +135,13 @@ write_npgsql(const struct uri *u, FILE *to)
     (void)fprintf(to, "Host=%s", u->hosts);
     put_quoted(";Database=", u->options->database, to);
     put_quoted(";Username=", u->options->user, to);
-    if (strchr(u->hosts, ',') != NULL) { /* Npgsql refuses them for a single host */
+    if (u->is_direct && strchr(u->hosts, ',') != NULL) { /* Npgsql refuses them for a single host */
         (void)fprintf(to,
                       ";Target Session Attributes=%s;Host Recheck Seconds=1",
                       u->is_read_only ? "prefer-standby;Load Balance Hosts=true" : "primary");
     }
-    (void)fprintf(to, ";Timeout=" TIMEOUT_S ";SSL Mode=%s", u->ssl_mode->npgsql);
+    (void)fprintf(
+        to, "%s;SSL Mode=%s", u->is_direct ? ";Timeout=" TIMEOUT_S : "", u->ssl_mode->npgsql);
     if (u->options->ca_file != NULL) {
         put_quoted(";Root Certificate=", u->options->ca_file, to);
     }
@@ -112,7 +150,14 @@ write_npgsql(const struct uri *u, FILE *to)
 static const struct format {
     const char *name;
     void (*write)(const struct uri *u, FILE *to);
-} FORMATS[] = {{"libpq", write_libpq}, {"jdbc", write_jdbc}, {"npgsql", write_npgsql}};
+} FORMATS[] = {
+    {"libpq", write_libpq},
+    {"psycopg", write_libpq},
+    {"asyncpg", write_asyncpg},
+    {"jdbc", write_jdbc},
+    {"npgsql", write_npgsql},
+    {"node", write_node},
+};
 
 /* The first one for NULL. */
 static const struct format *
@@ -137,11 +182,59 @@ find_ssl_mode(const char *name)
     return NULL;
 }
 
+/* "host:port,[::1]:port". Anything else could add parameters of its own. */
+static bool
+is_host_list(const char *at)
+{
+    do {
+        const bool is_bracketed = *at == '[';
+        const size_t len =
+            is_bracketed ? strspn(at + 1, DIGITS "abcdefABCDEF:.") : strspn(at, UNRESERVED);
+        const char *before_port = is_bracketed ? "]:" : ":";
+        char *end = NULL;
+
+        at += len + is_bracketed;
+        if (len == 0 || strncmp(at, before_port, strlen(before_port)) != 0) {
+            return false;
+        }
+        at += strlen(before_port);
+        if (strspn(at, "123456789") == 0 || strtol(at, &end, 10) > UINT16_MAX) {
+            return false;
+        }
+        at = end;
+    } while (*at++ == ',');
+    return at[-1] == 0;
+}
+
+static int
+check_gateway(const struct uri_options *o, bool is_read_only, struct err *err)
+{
+    if (o->gateway != NULL && !is_host_list(o->gateway)) {
+        return err_set(
+            err, HA_EINVAL, "--gateway %s: allowed: HOST:PORT, such as pgbouncer:6432", o->gateway);
+    }
+    if (o->gateway != NULL && is_read_only) {
+        return err_set(
+            err,
+            HA_EINVAL,
+            "--read-only is for the servers; give --gateway the read port, such as 6433");
+    }
+    if (find_format(o->format)->write == write_node &&
+        (o->gateway == NULL || strchr(o->gateway, ',') != NULL)) {
+        return err_set(
+            err, HA_EINVAL, "--format node: pg knows only one host; give one --gateway HOST:PORT");
+    }
+    return HA_OK;
+}
+
 int
-uri_check(const struct uri_options *o, struct err *err)
+uri_check(const struct uri_options *o, bool is_read_only, struct err *err)
 {
     if (find_format(o->format) == NULL) {
-        return err_set(err, HA_EINVAL, "--format %s: allowed: libpq, jdbc, npgsql", o->format);
+        return err_set(err,
+                       HA_EINVAL,
+                       "--format %s: allowed: libpq, psycopg, asyncpg, jdbc, npgsql, node",
+                       o->format);
     }
     if (o->sslmode != NULL && find_ssl_mode(o->sslmode) == NULL) {
         return err_set(err,
@@ -149,11 +242,11 @@ uri_check(const struct uri_options *o, struct err *err)
                        "--sslmode %s: allowed: disable, prefer, require, verify-ca, verify-full",
                        o->sslmode);
     }
-    if (o->libpq != NULL && (strlen(o->libpq) != 2 || strspn(o->libpq, "0123456789") != 2)) {
+    if (o->libpq != NULL && (strlen(o->libpq) != 2 || strspn(o->libpq, DIGITS) != 2)) {
         return err_set(
             err, HA_EINVAL, "--libpq %s: allowed: a major version, such as 16", o->libpq);
     }
-    return HA_OK;
+    return check_gateway(o, is_read_only, err);
 }
 
 /* "host:port,host:port". Anything but an address could add parameters of its own. */
@@ -207,16 +300,17 @@ uri_make(const json_t *picture, const struct uri_options *o, bool is_read_only)
     const struct format *format = find_format(o->format);
     char *hosts = list_hosts(picture);
     const struct uri u = {.options = o,
-                          .hosts = hosts,
+                          .hosts = o->gateway != NULL ? o->gateway : hosts,
                           .ssl_mode = find_ssl_mode(o->sslmode != NULL ? o->sslmode : usual),
                           .libpq =
                               o->libpq != NULL ? strtol(o->libpq, NULL, 10) : guess_libpq(picture),
-                          .is_read_only = is_read_only};
+                          .is_read_only = is_read_only,
+                          .is_direct = o->gateway == NULL};
     char *text = NULL;
     size_t len = 0;
 
     REQUIRE(format != NULL && u.ssl_mode != NULL, "the options are checked");
-    if (hosts[0] != 0) {
+    if (u.hosts[0] != 0) {
         FILE *to = open_memstream(&text, &len);
 
         REQUIRE(to != NULL, "there is memory");

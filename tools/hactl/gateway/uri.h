@@ -1,5 +1,5 @@
 /*
- * uri.h - all servers of a cluster as one connection string, in the syntax of a driver.
+ * uri.h - all servers of a cluster, or its gateways, as one string in the syntax of a driver.
  *
  * Pure. docs/guide/connections.md
  */
@@ -9,7 +9,7 @@
 #include "tools/hactl/common/hactl.h"
 
 /* Judges the options' words; the error names the option. */
-int uri_check(const struct uri_options *options, struct err *err) HA_MUST_CHECK;
+int uri_check(const struct uri_options *options, bool is_read_only, struct err *err) HA_MUST_CHECK;
 
 /* From malloc(); NULL when the picture has no server. The options are checked, and name a user and
  * a database. */

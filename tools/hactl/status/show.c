@@ -502,7 +502,7 @@ verb_uri(struct context *c)
     struct answers answers;
     struct err err = {0};
 
-    if (uri_check(&c->options.uri, &err) != HA_OK) {
+    if (uri_check(&c->options.uri, c->options.is_read_only, &err) != HA_OK) {
         (void)fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
