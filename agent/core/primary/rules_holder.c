@@ -231,6 +231,8 @@ holder_stopped(struct core *core, struct effect_list *fx)
         break;
     case PG_DATA_PRIMARY:
         if (core->server.was_primary_up && core->state.is_opened && is_replaceable) {
+            /* Under a rule that waits for an operator, nobody would wait for its WAL. */
+            core_explain(core, fx, RULE_PRIMARY_ENDED);
             vacate_begin(core, fx, 0, "PostgreSQL ended on the primary");
         } else if (core->server.start_failures >= START_FAILURES_MAX &&
                    may_give_up_promoted(core)) {

@@ -94,10 +94,13 @@ static bool
 will_start(const struct core *core, const struct candidate *c)
 {
     const struct pg_facts *pg = &c->status->pg;
+    /* The log has the rebuild until the member streams, also when its new data are whole. */
+    const bool is_rebuilt =
+        (c->member->rebuild_rung == REBUILD_REWIND || c->member->rebuild_rung == REBUILD_COPY) &&
+        c->status->rule != RULE_STARTING_STANDBY;
     const char *why;
 
-    if (c->member->rebuild_rung == REBUILD_REWIND || c->member->rebuild_rung == REBUILD_COPY ||
-        c->status->rule == RULE_NO_SOURCE || c->status->rule == RULE_STANDBY_WAITS ||
+    if (is_rebuilt || c->status->rule == RULE_NO_SOURCE || c->status->rule == RULE_STANDBY_WAITS ||
         pg->data == PG_DATA_EMPTY) {
         return false;
     }
