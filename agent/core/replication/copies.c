@@ -121,9 +121,11 @@ is_on_its_way(const struct core *core, const struct candidate *c, const struct c
     if (rule_waits_for_operator(st->rule)) {
         return false;
     }
-    /* It is heard, but may hear nobody: then it never learns that its reign is over. */
+    /* It is heard, but may hear nobody: then it never learns that its reign is over. Just after an
+     * election its status cannot name the leader yet. */
     if (c->member->id == s->holder && !s->is_vacant &&
-        (st->raft_leader != core->raft.leader ||
+        ((st->raft_leader != core->raft.leader &&
+          mono_sub(core->now, core->leader_since) >= SETTLED_MS) ||
          mono_sub(core->now, core->governor.freeze_at) >= HOLDER_MS)) {
         return false;
     }

@@ -70,7 +70,9 @@ governor_mile_is_waived(const struct core *core,
 {
     const struct mile_offer *offer = &writer->status->mile_offer;
 
-    if (writer->status->pg.run == PG_RUN_STOPPED && writer->status->pg.is_shut_down) {
+    /* One that was appointed again has been a standby since, and has no crash to recover from. */
+    if ((writer->status->pg.run == PG_RUN_STOPPED && writer->status->pg.is_shut_down) ||
+        (writer->member->id == core->state.holder && !core->state.is_opened)) {
         return false;
     }
     /* An offer without bytes is one that could not be read. */
