@@ -142,6 +142,25 @@ groups:
           summary: "a Pgpool-II of {{ $labels.scope }} is not reached, or has a wrong view"
           description: "hactl gateway says which."
 
+      - alert: HawserNoGateway
+        # During an update Raft's leader may be an agent that does not tell.
+        expr: >-
+          max by (scope) (hawser_gateways_serving) == 0 and max by (scope) (hawser_gateways) > 0
+          unless count by (scope) (hawser_gateways) > count by (scope) (hawser_gateways_serving)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "no Pgpool-II of {{ $labels.scope }} serves"
+          description: "hactl gateway says why."
+
+      - alert: HawserOneGateway
+        expr: max by (scope) (hawser_gateways_serving) == 1 and count by (scope) (hawser_gateways) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "only one Pgpool-II of {{ $labels.scope }} serves"
+          description: "Its clients depend on its node. hactl gateway shows the others."
+
       - alert: HawserDrift
         expr: max by (scope) (hawser_drift) > 0
         for: 1h

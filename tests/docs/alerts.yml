@@ -688,6 +688,35 @@ tests:
               summary: "t has differed from its declaration for an hour"
               description: "The lines Drift of hactl status say what to do."
 
+  - name: too few gateways are told, but not of a single machine or a cluster without any
+    interval: 1m
+    input_series:
+      - {series: 'hawser_gateways{scope="none",instance="a"}', values: '2+0x20'}
+      - {series: 'hawser_gateways_serving{scope="none",instance="a"}', values: '0+0x20'}
+      - {series: 'hawser_gateways{scope="one",instance="b"}', values: '2+0x20'}
+      - {series: 'hawser_gateways_serving{scope="one",instance="b"}', values: '1+0x20'}
+      - {series: 'hawser_gateways{scope="one",instance="c"}', values: '2+0x20'}
+      - {series: 'hawser_gateways_serving{scope="one",instance="c"}', values: '0+0x20'}
+      - {series: 'hawser_gateways{scope="single",instance="d"}', values: '1+0x20'}
+      - {series: 'hawser_gateways_serving{scope="single",instance="d"}', values: '1+0x20'}
+      - {series: 'hawser_gateways{scope="direct",instance="e"}', values: '0+0x20'}
+      - {series: 'hawser_gateways_serving{scope="direct",instance="e"}', values: '0+0x20'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HawserNoGateway
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: none}
+            exp_annotations:
+              summary: "no Pgpool-II of none serves"
+              description: "hactl gateway says why."
+      - eval_time: 11m
+        alertname: HawserOneGateway
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: one}
+            exp_annotations:
+              summary: "only one Pgpool-II of one serves"
+              description: "Its clients depend on its node. hactl gateway shows the others."
+
   - name: a standby cluster needs no primary, but another site that it follows
     interval: 15s
     input_series:

@@ -11,7 +11,7 @@ import signal
 import threading
 import time
 
-from gatewaylab import SHARED, audit, claim, freeze, new_lab, others, share
+from gatewaylab import SHARED, audit, claim, freeze, metric, new_lab, others, share
 from harness import check, only_full, scenario
 import gateways
 from gateways import PCP_USER, labs
@@ -536,6 +536,24 @@ def a_gateway_restarted_in_the_middle_and_one_that_no_agent_reaches(run, lab):
     old.start()
     lab.wait_healthy()
     audit(lab, t, also, may_lose=10)
+
+
+@sharing
+def the_status_says_when_one_gateway_serves_or_none(_run, lab):
+    def wait_told(text, serving):
+        def said():
+            return lab.hactl("status").stdout
+        labs.wait_for(f"the status to say {text!r}", lambda: text in said(), 60, 0.3, saw=said)
+        check(text in lab.hactl("doctor").stdout, "the doctor does not say it")
+        check(metric(lab, "hawser_gateways_serving") == serving, "the metric differs")
+    labs.wait_for("both to serve", lambda: metric(lab, "hawser_gateways_serving") == 2, 60, 0.3)
+    check("Pgpool-II" not in lab.hactl("status").stdout, "two gateways are too few")
+    lab.gateways[0].stop_agent()
+    wait_told("Only one Pgpool-II serves", 1)
+    lab.gateways[1].stop_agent()
+    wait_told("No Pgpool-II serves", 0)
+    for g in lab.gateways:
+        g.start()
 
 
 @only_full

@@ -63,6 +63,11 @@ def others(lab, node):
     return [n for n in lab.databases if n is not node]
 
 
+def metric(lab, name):
+    """The highest value that an agent has: only Raft's leader asks the gateways."""
+    return max(n.metric(name) for n in lab.nodes)
+
+
 def audit(lab, *traffics, may_lose=0, refused=2, unaware=()):
     """What must be true of all that clients saw. Without synchronous replication a crash may lose
     what was in flight: `may_lose` rows. A write that a gateway sends to a standby is `refused`

@@ -52,6 +52,7 @@ gateway_json(const struct picture *p, const struct gateway_view *g)
     }
     put_bool(o, "is_right", gateway_is_right(g));
     put_bool(o, "is_reached", g->has_view);
+    put_bool(o, "is_serving", gateway_is_serving(all, g));
     put_bool(o, "is_password_refused", g->rc == HA_EAUTH);
     put_int(o, "rule", g->rule);
     put_text(o, "why", g->why);

@@ -63,3 +63,20 @@ gateway_is_right(const struct gateway_view *gateway)
 {
     return gateway->has_view && gateway->rule == RULE_GATEWAY_AGREES;
 }
+
+bool
+gateway_is_serving(const struct gateways_view *all, const struct gateway_view *gateway)
+{
+    bool has_server = false;
+
+    for (uint32_t i = 0; gateway->has_view && i < gateway->view.n_nodes; i++) {
+        const struct gateway_node *node = &gateway->view.nodes[i];
+        const uint8_t want = gateways_want(all, node->host);
+
+        if (want == GATEWAY_WANT_PRIMARY) {
+            return gateway_node_is_right(node, want);
+        }
+        has_server |= node->state == GATEWAY_NODE_UP && want != GATEWAY_WANT_AWAY;
+    }
+    return has_server;
+}

@@ -183,6 +183,17 @@ function driftNotice(status) {
         advice: "See the list below." };
 }
 
+// Only Raft's leader knows who serves; the others know how many there are.
+function gatewaysNotice({ gateways = [], members }) {
+    const serving = gateways.filter((g) => g.is_serving !== false).length;
+    if (gateways.length > 0 && serving === 0) {
+        return { level: "bad", text: "No Pgpool-II serves", command: "hactl gateway" };
+    }
+    return serving === 1 && members.length > 1 && { level: "warn",
+        text: "Only one Pgpool-II serves, and its clients depend on its node",
+        command: "hactl gateway" };
+}
+
 export function notices(status) {
     const pending = status.members.filter((m) => m.is_fresh && m.settings?.pending_restart);
     return [
@@ -192,6 +203,7 @@ export function notices(status) {
         status.leader && !status.raft.leader && { level: "warn", text: "Raft has no leader" },
         status.members.map((m) => memberNotices(status, m)),
         agentNotices(status),
+        gatewaysNotice(status),
         (status.gateways ?? []).map((g) =>
             g.is_right === false && ruleNotice(`Gateway ${g.address}`, g)),
         pending.length > 0 && { level: "warn",

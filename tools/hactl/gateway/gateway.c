@@ -93,6 +93,28 @@ find_gateways(const struct answers *answers, bool *is_asked)
     return found;
 }
 
+/* Agents of earlier versions do not say who serves. A single machine needs no second gateway. */
+void
+render_gateway_problems(const struct answers *answers, FILE *to)
+{
+    bool is_asked;
+    const json_t *gateways = find_gateways(answers, &is_asked);
+    const size_t n = is_asked ? json_array_size(gateways) : 0;
+    const size_t n_members = json_array_size(json_object_get(picture_best(answers), "members"));
+    size_t n_serving = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        n_serving += !json_is_false(json_object_get(json_array_get(gateways, i), "is_serving"));
+    }
+    if (n > 0 && n_serving == 0) {
+        (void)fputs("No Pgpool-II serves: hactl gateway says why\n", to);
+    } else if (n_serving == 1 && n_members > 1) {
+        (void)fprintf(to,
+                      "Only one Pgpool-II serves, and its clients depend on its node: %s\n",
+                      n > 1 ? "hactl gateway says why" : "run a second one");
+    }
+}
+
 static bool
 are_all_right(const json_t *gateways)
 {

@@ -314,6 +314,7 @@ check_gateways(struct doctor *d)
              picture_word(g, "address"),
              picture_word(g, "why"));
     }
+    find_lines(d, WARNING, NULL, render_gateway_problems);
     for (size_t i = 0; i < d->statuses.n; i++) { /* only the holder's agent hears them */
         const json_t *page = d->statuses.at[i].json;
 

@@ -21,6 +21,7 @@ void render_schedules(const json_t *picture, FILE *to);
 void render_backups(const json_t *picture, FILE *to);
 void render_sick(const json_t *picture, FILE *to);
 void render_restart_waits(const struct answers *answers, FILE *to);
+void render_gateway_problems(const struct answers *answers, FILE *to); /* gateway.c */
 void render_secrets(const struct answers *answers, FILE *to);
 /* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */
 void render_level(const json_t *picture, bool is_whole, FILE *to);

@@ -160,6 +160,7 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
             story_print_hook_problems(&answers, c->out);
             (void)render_access_problems(&answers, c->out);
             render_catalog_problems(&answers, c->out);
+            render_gateway_problems(&answers, c->out);
             render_secrets(&answers, c->out);
             render_restart_waits(&answers, c->out);
             tell_waiting(c, &answers);
