@@ -161,6 +161,14 @@ groups:
           summary: "only one Pgpool-II of {{ $labels.scope }} serves"
           description: "Its clients depend on its node. hactl gateway shows the others."
 
+      - alert: HawserGatewayFull
+        expr: max by (scope) (hawser_gateways_full) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "a Pgpool-II of {{ $labels.scope }} turns clients away"
+          description: "Make their pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
+
       - alert: HawserDrift
         expr: max by (scope) (hawser_drift) > 0
         for: 1h

@@ -279,6 +279,10 @@ on_done(void *data, int rc, const struct pcp_session *s)
     if (s->has_nodes) {
         pcp_take_nodes(s, &facts);
     }
+    if (s->has_nodes && rc != HA_OK) { /* only the count of sessions is missing */
+        facts.rc = HA_OK;
+        facts.max_sessions = 0;
+    }
     g->config.on_facts(g->config.data, &facts);
 }
 
@@ -322,6 +326,9 @@ gateways_run(struct gateways *g, const char *address, const struct gateway_op *o
     if (run != NULL) {
         pcp_ops(ops, n_ops, run->ops);
         run->n_ops = n_ops;
+        if (n_ops == 1 && ops[0].verb == GATEWAY_LOOK) {
+            run->ops[run->n_ops++] = (struct pcp_op){.verb = PCP_CHILDREN};
+        }
         run->owner = g;
         memset(&run->facts, 0, sizeof run->facts);
         (void)snprintf(run->facts.address, sizeof run->facts.address, "%s", address);

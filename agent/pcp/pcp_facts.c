@@ -8,6 +8,10 @@ pcp_take_nodes(const struct pcp_session *session, struct gateway_facts *facts)
 {
     facts->has_nodes = true;
     facts->n_nodes = 0;
+    if (session->n_children > GATEWAY_SPARE_CHILDREN) {
+        facts->n_sessions = session->n_busy;
+        facts->max_sessions = session->n_children - GATEWAY_SPARE_CHILDREN;
+    }
     for (uint32_t i = 0; i < session->n_nodes && i < GATEWAY_NODES_MAX; i++) {
         const struct pcp_node *from = &session->nodes[i];
         struct gateway_node *node = &facts->nodes[facts->n_nodes++];

@@ -28,6 +28,7 @@ static const struct {
     [PCP_ATTACH] = {'C', 'c'},
     [PCP_PROMOTE] = {'J', 'd'},
     [PCP_RELOAD] = {'Z', 'z'},
+    [PCP_CHILDREN] = {'P', 'p'},
 };
 
 /* ---- out ---- */
@@ -59,6 +60,9 @@ put_op(struct pcp_session *s, const struct pcp_op *op)
     switch ((enum pcp_verb)op->verb) {
     case PCP_NODE_INFO:
         len = snprintf(body, sizeof body, "-1") + 1;
+        break;
+    case PCP_CHILDREN:
+        len = snprintf(body, sizeof body, "0") + 1; /* all of them */
         break;
     case PCP_DETACH:
     case PCP_ATTACH:
@@ -184,6 +188,17 @@ take_node(struct pcp_session *s, const struct fields *f)
     return HA_OK;
 }
 
+/* "ProcessInfo" pid start clients pool server ... status: a row for each pool and server. */
+static void
+take_child(struct pcp_session *s, const struct fields *f)
+{
+    s->n_messages--; /* there may be thousands; the transport's deadline ends too many */
+    if (f->n >= 18 && strcmp(f->at[4], "0") == 0 && strcmp(f->at[5], "0") == 0) {
+        s->n_children++;
+        s->n_busy += strcmp(f->at[1], "0") != 0 && strcmp(f->at[17], "Wait for connection") != 0;
+    }
+}
+
 /* An answer to the operation that is under way. */
 static int
 take_answer(struct pcp_session *s, const struct fields *f)
@@ -201,6 +216,10 @@ take_answer(struct pcp_session *s, const struct fields *f)
     }
     if (verb == PCP_NODE_INFO && strcmp(word, "CommandComplete") == 0) {
         s->has_nodes = true;
+    }
+    if (verb == PCP_CHILDREN && strcmp(word, "CommandComplete") != 0) {
+        take_child(s, f);
+        return HA_OK;
     }
     if (verb == PCP_NODE_COUNT && f->n >= 2 && number_parse(f->at[1], 1024, &count)) {
         s->node_count = (int32_t)count;

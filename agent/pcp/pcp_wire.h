@@ -35,8 +35,9 @@ enum pcp_verb {
     PCP_NODE_INFO, /* of all nodes */
     PCP_DETACH,
     PCP_ATTACH,
-    PCP_PROMOTE, /* Pgpool takes it as the primary and every other node as down; no search */
-    PCP_RELOAD,  /* the configuration file */
+    PCP_PROMOTE,  /* Pgpool takes it as the primary and every other node as down; no search */
+    PCP_RELOAD,   /* the configuration file */
+    PCP_CHILDREN, /* what each of its processes for clients does */
     PCP_VERB_COUNT,
 };
 
@@ -91,7 +92,9 @@ struct pcp_session {
     uint32_t n_nodes;
     struct pcp_node nodes[PCP_NODES_MAX];
     int32_t node_count;
-    struct err err; /* the first refusal; the operations behind it are sent all the same */
+    uint32_t n_children;
+    uint32_t n_busy; /* children that have a client */
+    struct err err;  /* the first refusal; the operations behind it are sent all the same */
 };
 
 /* Begins: `out` holds the first bytes to send. REQUIREs that user, password and operations fit. */

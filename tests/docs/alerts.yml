@@ -699,6 +699,8 @@ tests:
       - {series: 'hawser_gateways_serving{scope="one",instance="c"}', values: '0+0x20'}
       - {series: 'hawser_gateways{scope="single",instance="d"}', values: '1+0x20'}
       - {series: 'hawser_gateways_serving{scope="single",instance="d"}', values: '1+0x20'}
+      - {series: 'hawser_gateways_full{scope="single",instance="d"}', values: '1+0x20'}
+      - {series: 'hawser_gateways_full{scope="one",instance="b"}', values: '0 1 0+0x18'}
       - {series: 'hawser_gateways{scope="direct",instance="e"}', values: '0+0x20'}
       - {series: 'hawser_gateways_serving{scope="direct",instance="e"}', values: '0+0x20'}
     alert_rule_test:
@@ -709,6 +711,13 @@ tests:
             exp_annotations:
               summary: "no Pgpool-II of none serves"
               description: "hactl gateway says why."
+      - eval_time: 3m
+        alertname: HawserGatewayFull
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: single}
+            exp_annotations:
+              summary: "a Pgpool-II of single turns clients away"
+              description: "Make their pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
       - eval_time: 11m
         alertname: HawserOneGateway
         exp_alerts:

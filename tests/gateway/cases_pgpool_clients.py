@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 
-from gatewaylab import SHARED, new_lab, share
+from gatewaylab import SHARED, metric, new_lab, share
 from harness import check, only_full
 import clusters
 import gateways
@@ -158,6 +158,25 @@ def a_session_reads_its_own_writes_through_pgpool(run, lab):
             check(said.split() == ["seen"] * 200, f"{env}: {write}: {said[:300]}")
         standby.sql("SELECT pg_wal_replay_resume()")
         run.note(f"0 of 1,000 reads missed the write before, with {env or 'the defaults'}")
+
+
+@sharing
+def a_full_pgpool_is_well_and_says_that_it_is_full(_run, lab):
+    """Four application instances with pools of ten."""
+    g = gateway(lab)
+    labs.wait_for("the agents to count", lambda: any(
+        v.get("sessions") == 0 for v in lab.views()[1].values()), 60, 0.5, saw=lab.views)
+    sessions = [open_session(g) for _ in range(40)]
+    for sslmode in ("require", "disable", "prefer") * 2:
+        said = ask(g, "", sslmode=sslmode)
+        check("too many clients" in said, f"sslmode={sslmode}: {said}")
+    g.wait_well("alive and full")
+    labs.wait_for("the metric", lambda: metric(lab, "hawser_gateways_full") == 1, 60, 0.5)
+    said = lab.hactl("doctor").stdout
+    check("is full: all 40 sessions are in use" in said, said)
+    said = {s.communicate("COMMIT; SELECT 'done';")[0] for s in sessions}
+    check(said == {"done\n"}, said)
+    g.wait_well("alive;")
 
 
 @sharing

@@ -20,7 +20,8 @@ parse_op(const char *word, struct pcp_op *out)
                                                       [PCP_DETACH] = "detach:",
                                                       [PCP_ATTACH] = "attach:",
                                                       [PCP_PROMOTE] = "promote:",
-                                                      [PCP_RELOAD] = "reload"};
+                                                      [PCP_RELOAD] = "reload",
+                                                      [PCP_CHILDREN] = "children"};
 
     for (uint8_t v = 1; v < PCP_VERB_COUNT; v++) {
         const size_t len = strlen(words[v]);

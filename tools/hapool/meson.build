@@ -34,7 +34,10 @@ hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root
   dependencies: hapool_deps)
 
 # Preloaded into Pgpool-II, which is built without sanitizers.
-pgpool_tls = shared_module('pgpool_tls', 'pgpool/tls_preload.c', name_prefix: '',
+pgpool_tls = shared_module('pgpool_tls',
+  'pgpool/full_preload.c',
+  'pgpool/tls_preload.c',
+  name_prefix: '', include_directories: root_inc,
   dependencies: openssl, override_options: ['b_sanitize=none', 'b_coverage=false'],
   install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
 

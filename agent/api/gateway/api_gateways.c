@@ -56,6 +56,11 @@ gateway_json(const struct picture *p, const struct gateway_view *g)
     put_bool(o, "is_password_refused", g->rc == HA_EAUTH);
     put_int(o, "rule", g->rule);
     put_text(o, "why", g->why);
+    if (g->has_view && g->view.max_sessions > 0) {
+        put_int(o, "sessions", g->view.n_sessions);
+        put_int(o, "max_sessions", g->view.max_sessions);
+        put_bool(o, "is_full", gateway_is_full(g));
+    }
     if (g->has_view) {
         put_int(o, "age_ms", mono_sub(p->view->now, g->seen_at));
         for (uint32_t i = 0; i < g->view.n_nodes && i < GATEWAY_NODES_MAX; i++) {

@@ -290,11 +290,13 @@ put_gateways(struct metrics_page *page, const struct core *core)
     size_t n_unreached = 0;
     size_t n_wrong = 0;
     size_t n_serving = 0;
+    size_t n_full = 0;
 
     for (uint32_t i = 0; core->raft.is_ready && i < all->n && i < GATEWAYS_MAX; i++) {
         n_unreached += !all->at[i].has_view;
         n_wrong += all->at[i].has_view && !gateway_is_right(&all->at[i]);
         n_serving += gateway_is_serving(all, &all->at[i]);
+        n_full += gateway_is_full(&all->at[i]);
     }
     metrics_gauge(page, "hawser_gateways", "Addresses of Pgpool-II behind PGPOOL_HOSTS.", all->n);
     metrics_gauge(page,
@@ -309,6 +311,10 @@ put_gateways(struct metrics_page *page, const struct core *core)
                   "hawser_gateways_serving",
                   "Those that lead clients to the right server; 0 unless this node leads Raft.",
                   n_serving);
+    metrics_gauge(page,
+                  "hawser_gateways_full",
+                  "Those whose sessions are all in use; 0 unless this node leads Raft.",
+                  n_full);
 }
 
 static void

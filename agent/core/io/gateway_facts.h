@@ -15,6 +15,7 @@
 #define GATEWAY_NODES_MAX HA_MEMBERS_MAX
 #define GATEWAY_OPS_MAX 16
 #define GATEWAY_TEXT_MAX 120
+#define GATEWAY_SPARE_CHILDREN 2 /* processes of Pgpool that only tell clients that it is full */
 
 enum gateway_verb {
     GATEWAY_LOOK = 1, /* only read its view */
@@ -50,6 +51,8 @@ struct gateway_facts {
     bool has_nodes;              /* it was asked for its view, and gave it */
     uint32_t n_nodes;
     struct gateway_node nodes[GATEWAY_NODES_MAX]; /* by its own numbers */
+    uint32_t n_sessions;
+    uint32_t max_sessions; /* 0 = it has not said */
 };
 
 /* The addresses behind PGPOOL_HOSTS, as resolved last. */

@@ -80,3 +80,11 @@ gateway_is_serving(const struct gateways_view *all, const struct gateway_view *g
     }
     return has_server;
 }
+
+bool
+gateway_is_full(const struct gateway_view *gateway)
+{
+    const struct gateway_facts *view = &gateway->view;
+
+    return gateway->has_view && view->max_sessions > 0 && view->n_sessions >= view->max_sessions;
+}

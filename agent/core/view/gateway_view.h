@@ -62,6 +62,9 @@ bool gateway_node_is_right(const struct gateway_node *node, uint8_t want);
 /* It was seen, and nothing is to be told to it. */
 bool gateway_is_right(const struct gateway_view *gateway);
 
+/* At the last look it had no place for another client. */
+bool gateway_is_full(const struct gateway_view *gateway);
+
 /* It was seen, has a server, and takes the primary as such if there is one. */
 bool gateway_is_serving(const struct gateways_view *all, const struct gateway_view *gateway);
 

@@ -204,6 +204,8 @@ export function notices(status) {
         status.members.map((m) => memberNotices(status, m)),
         agentNotices(status),
         gatewaysNotice(status),
+        (status.gateways ?? []).map((g) => g.is_full && { level: "warn",
+            text: `Pgpool-II ${g.address} is full: all ${g.max_sessions} sessions are in use` }),
         (status.gateways ?? []).map((g) =>
             g.is_right === false && ruleNotice(`Gateway ${g.address}`, g)),
         pending.length > 0 && { level: "warn",

@@ -104,7 +104,16 @@ render_gateway_problems(const struct answers *answers, FILE *to)
     size_t n_serving = 0;
 
     for (size_t i = 0; i < n; i++) {
-        n_serving += !json_is_false(json_object_get(json_array_get(gateways, i), "is_serving"));
+        const json_t *g = json_array_get(gateways, i);
+
+        n_serving += !json_is_false(json_object_get(g, "is_serving"));
+        if (picture_bool(g, "is_full")) {
+            (void)fprintf(to,
+                          "Pgpool-II %s is full: all %lld sessions are in use; see "
+                          "PGPOOL_NUM_INIT_CHILDREN\n",
+                          picture_word(g, "address"),
+                          (long long)picture_int(g, "max_sessions"));
+        }
     }
     if (n > 0 && n_serving == 0) {
         (void)fputs("No Pgpool-II serves: hactl gateway says why\n", to);

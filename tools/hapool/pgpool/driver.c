@@ -13,6 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/hapool/pgpool/preload.h"
+
 #define LIBRARY "pgpool_tls.so"
 #define PRELOAD "LD_PRELOAD="
 #define PRELOAD_MAX (PATH_MAX + 32)
@@ -132,33 +134,38 @@ reload(const struct hapool_config *config, pid_t pooler, struct err *err)
 }
 
 /* The kernel also knows those that still wait for a child of Pgpool. */
-static bool
-has_clients(const char *table, uint16_t port)
+static unsigned
+count_in(const char *table, uint16_t port)
 {
     FILE *f = fopen(table, "re");
     char line[256];
-    bool has = false;
+    unsigned n = 0;
 
     if (f == NULL) {
-        return false;
+        return 0;
     }
-    while (!has && fgets(line, sizeof line, f) != NULL) {
+    while (fgets(line, sizeof line, f) != NULL) {
         unsigned local;
         unsigned state;
 
-        has = sscanf(line, "%*s %*[0-9A-F]:%x %*s %x", &local, &state) == 2 && local == port &&
-              state == TCP_ESTABLISHED;
+        n += sscanf(line, "%*s %*[0-9A-F]:%x %*s %x", &local, &state) == 2 && local == port &&
+             state == TCP_ESTABLISHED;
     }
     (void)fclose(f);
-    return has;
+    return n;
+}
+
+static unsigned
+count_clients(const struct hapool_config *config)
+{
+    return count_in("/proc/net/tcp", config->port) + count_in("/proc/net/tcp6", config->port);
 }
 
 /* Pgpool's own smart shutdown has no limit, and cannot be made a fast one later. */
 static struct hapool_wake
 drain(const struct hapool_config *config)
 {
-    const bool is_used =
-        has_clients("/proc/net/tcp", config->port) || has_clients("/proc/net/tcp6", config->port);
+    const bool is_used = count_clients(config) > 0;
 
     if (draining.pooler != 0 && (!is_used || hapool_now_ms() >= draining.until)) {
         (void)kill(draining.pooler, SIGINT);
@@ -234,6 +241,14 @@ hapool_answers(const struct hapool_config *config, char *text, size_t size)
     return false;
 }
 
+/* A restart would cut sessions that work. But Pgpool goes on counting the client of a child that
+ * has crashed, and only a restart mends that. */
+static bool
+is_full(const struct hapool_config *config, const char *refusal)
+{
+    return strstr(refusal, PGPOOL_FULL) != NULL && count_clients(config) * 2 >= config->n_children;
+}
+
 /* A query through Pgpool, and the role that Pgpool has for the primary that the agents name. */
 static int
 health(const struct hapool_config *config)
@@ -242,8 +257,9 @@ health(const struct hapool_config *config)
     const struct pcp_op look = {.verb = PCP_NODE_INFO};
     struct pcp_session session;
     struct hapool_fact fact;
+    const bool is_answered = hapool_answers(config, text, sizeof text);
 
-    if (!hapool_answers(config, text, sizeof text)) {
+    if (!is_answered && !is_full(config, text)) {
         (void)printf("a query through Pgpool fails: %s\n", text);
         return 1;
     }
@@ -262,7 +278,9 @@ health(const struct hapool_config *config)
             return 1;
         }
     }
-    (void)printf("alive; the primary is %s\n", fact.primary[0] == 0 ? "unknown" : fact.primary);
+    (void)printf("alive%s; the primary is %s\n",
+                 is_answered ? "" : " and full",
+                 fact.primary[0] == 0 ? "unknown" : fact.primary);
     return 0;
 }
 

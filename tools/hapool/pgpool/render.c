@@ -150,7 +150,13 @@ render_conf(const struct hapool_config *c, struct err *err)
     (void)fputs(FIXED_SETTINGS, o.f);
     (void)fprintf(o.f, "port = %u\npcp_port = %u\n", c->port, c->port_pcp);
     /* A child each is what a change of the primary costs: sized to the need. */
-    (void)fprintf(o.f, "num_init_children = %u\nmax_pool = %u\n", c->n_children, c->max_pool);
+    (void)fprintf(o.f,
+                  "num_init_children = %u\nmax_pool = %u\n"
+                  "# Without spare children, a client too many and the health check would hang.\n"
+                  "reserved_connections = %u\n",
+                  c->n_children + GATEWAY_SPARE_CHILDREN,
+                  c->max_pool,
+                  (unsigned)GATEWAY_SPARE_CHILDREN);
     put_quoted(o.f, c->version >= 404 ? "unix_socket_directories" : "socket_dir", c->run_dir);
     put_quoted(o.f, "pcp_socket_dir", c->run_dir);
     put_quoted(o.f, c->version >= 407 ? "work_dir" : "logdir", c->run_dir);

@@ -1,5 +1,5 @@
 /*
- * pgpool_tls.so, which hapool preloads into Pgpool-II. It does three things that Pgpool has no
+ * pgpool_tls.so, which hapool preloads into Pgpool-II. Here are three things that Pgpool has no
  * setting for (docs/internals/decisions/0023):
  *
  * - No session with a server begins without TLS. Pgpool goes on in clear text when the server
@@ -20,7 +20,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define EXPORTED __attribute__((visibility("default")))
+#include "tools/hapool/pgpool/preload.h"
+
 #define LONG_STARTUP_LEAST 8000 /* Pgpool writes the length of so long a packet by itself */
 #define LONG_STARTUP_MOST 10004
 
@@ -65,6 +66,7 @@ write(int fd, const void *buf, size_t n)
         errno = EPIPE;
         return -1;
     }
+    full_on_write(fd, buf, n);
     return syscall(SYS_write, fd, buf, n);
 }
 
