@@ -5,6 +5,7 @@ The scenarios share two databases and one gateway, which has its defaults unless
 import os
 import signal
 import subprocess
+import sys
 
 from gatewaylab import SHARED, metric, new_lab, share
 from harness import check, only_full
@@ -15,7 +16,8 @@ import pooler_login
 import rest
 
 SUPERUSER = ("postgres", gateways.SUPER)
-DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": ""}
+DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
+            "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": ""}
 ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
        ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]
 WHERE = "SELECT host(inet_server_addr())"
@@ -86,6 +88,13 @@ def open_session(g):
     return p
 
 
+def requests(g, login, database="postgres"):
+    """The numbers of the requests for authentication that a client with TLS gets, and its answer.
+    It knows only the clear text."""
+    return g.lab.client(sys.executable, f"{os.path.dirname(__file__)}/plain_client.py", g.ip,
+                        str(g.sql_port), *login, database).stdout.strip()
+
+
 def wait_replayed(lab):
     lsn = lab.nodes[0].sql("SELECT pg_current_wal_lsn()")
     labs.wait_for("the standby to replay", lambda: lab.nodes[1].sql(
@@ -115,6 +124,57 @@ def every_role_logs_in_through_pgpool_until_it_is_locked(_run, lab):
             wait_login(g, ("web", "new"), "shop")
     labs.wait_for("no connection to be kept for the next client", lambda: primary.sql(
         "SELECT count(*) FROM pg_stat_activity WHERE datname = 'shop'") == "0", 30)
+
+
+@sharing
+def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
+    primary = lab.nodes[0]
+    listed = [SUPERUSER, ("list ed", "TEXT a:b\\c " + "z" * 113), ("fenced", "x")]
+    for name, password in listed[1:] + [("unlisted", "y")]:
+        primary.sql(f'CREATE ROLE "{name}" LOGIN PASSWORD $p${password}$p$')
+    lab.secret_file("users", "# roles\n\n" + "".join(f"{n}:{p}\n" for n, p in listed))
+    users = {"PGPOOL_USERS_FILE": f"{lab.dir}/secrets/users"}
+    wait_replayed(lab)
+    g = gateway(lab, PGPOOL_HBA='hostssl template1 nobody,"fenced" all password|'
+                                "hostssl all fenced all reject", **users)
+
+    def plain(login, database="postgres"):
+        return ask(g, "SELECT current_user", login, database, sslmode="disable")
+    for login in listed[:2]:
+        check(plain(login) == login[0] and logs_in(g, login), plain(login))
+        check(requests(g, login) == "10", f"{login[0]} is asked by {requests(g, login)}")
+        check("authentication failed" in plain((login[0], login[1][:-1])), "a part of it is taken")
+    check(plain(listed[2], "template1") == "fenced" and "pool_hba.conf" in plain(listed[2])
+          and requests(g, listed[2], "template1") == "10", "PGPOOL_HBA does not hold for it")
+    check("SSL off" in plain(("unlisted", "y")), plain(("unlisted", "y")))
+    check(requests(g, ("unlisted", "y")) == "3 0", requests(g, ("unlisted", "y")))
+    check(requests(g, ("unlisted", "y$")) == "3", "a password without its end is taken")
+    said = g.exec("sh", "-c", "cd /run/hapool; stat -c %a pool_passwd; stat -fc %T .").stdout
+    check(said.split() == ["600", "tmpfs"], said)
+
+    declared = [("de:clared", gateways.APP), ("lengthy", "y" * 125)]
+    for k, (name, password) in enumerate(declared):
+        for node in (*lab.nodes, g):
+            node.exec("sh", "-c", "mkdir -p /run/secrets/roles && umask 077 &&"
+                      f" cat > /run/secrets/roles/s{k}", input=password + "\n")
+        lab.hactl("roles", "set", name, "login", f"password_file=s{k}", check=True)
+    labs.wait_for("the declared role to need no TLS", lambda: plain(declared[0]) == "de:clared", 30,
+                  saw=lambda: plain(declared[0]))
+    g.wait_logged("the role lengthy needs TLS")
+    wait_login(g, declared[1])
+    lab.secret_file("users", "postgres:x\nhUsH\n")
+    g.wait_logged("PGPOOL_USERS_FILE: line 2; allowed: ROLE:PASSWORD; the old files stay")
+    check(plain(SUPERUSER) == "postgres" and "hUsH" not in g.log_text(), plain(SUPERUSER))
+    for text in ("a:" + "hUsH" * 32, "a:hUsH\na:hUsH", ":hUsH", 'a"b:hUsH', "a:"):
+        lab.secret_file("users", text)
+        done = g.hapool("--check")
+        check(done.returncode == 1 and "PGPOOL_USERS_FILE: line" in done.stderr
+              and "hUsH" not in done.stderr, f"{text}: {done.stderr}")
+    lab.secret_file("users", f"postgres:{gateways.SUPER}\n")
+    g = gateway(lab, HA_CLIENT_TLS="required", **users)
+    check("SSL off" in plain(SUPERUSER) and requests(g, SUPERUSER) == "10", plain(SUPERUSER))
+    for name, _ in declared:
+        lab.hactl("roles", "unset", name, check=True)
 
 
 @sharing

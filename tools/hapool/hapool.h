@@ -93,6 +93,7 @@ struct hapool_fact {
     uint64_t led_term;                   /* of who leads Raft and said so; 0 = nobody did */
     uint8_t reach;                       /* enum hapool_reach, by its word */
     uint64_t authorities;                /* changes with the agents' CAs */
+    uint64_t document_version;           /* changes with the declared roles */
     unsigned n_new;                      /* database members that the configuration lacks */
     char added[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
 };

@@ -138,7 +138,9 @@ read_files(struct hapool *h, bool *is_new, struct err *err)
         hapool_config_wipe(&next);
         *is_new = true;
     }
-    return rc == HA_OK ? tls_files_read(&h->tls, err) : rc;
+    rc = rc == HA_OK ? tls_files_read(&h->tls, err) : rc;
+    return rc == HA_OK && h->driver->read_secrets != NULL ? h->driver->read_secrets(is_new, err)
+                                                          : rc;
 }
 
 /* Follows the files of secrets and certificates. `is_new`: the pooler reloads in any case. */
@@ -146,9 +148,10 @@ static void
 keep_files(struct hapool *h, bool is_new)
 {
     const uid_t uid = geteuid();
+    const bool has_news = h->driver->ask != NULL && h->driver->ask(h->agents, &h->fact);
     struct err err = {0};
 
-    if (is_new || hapool_now_ms() >= h->files_at) {
+    if (is_new || has_news || hapool_now_ms() >= h->files_at) {
         h->files_at = hapool_now_ms() + FILES_MS;
         REQUIRE(!h->is_root || seteuid(0) == 0, "the saved user can be taken again");
         if (read_files(h, &is_new, &err) != HA_OK && strcmp(err.text, h->files_err.text) != 0) {

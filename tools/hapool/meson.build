@@ -28,6 +28,7 @@ hapool_lib = static_library('hapool_parts',
   'pgpool/hba.c',
   'pgpool/pcp.c',
   'pgpool/render.c',
+  'pgpool/users.c',
   include_directories: root_inc,
   dependencies: hapool_deps)
 hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root_inc,
@@ -36,6 +37,7 @@ hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root
 # Preloaded into Pgpool-II, which is built without sanitizers.
 pgpool_tls = shared_module('pgpool_tls',
   'pgpool/full_preload.c',
+  'pgpool/login_preload.c',
   'pgpool/tls_preload.c',
   name_prefix: '', include_directories: root_inc,
   dependencies: openssl, override_options: ['b_sanitize=none', 'b_coverage=false'],

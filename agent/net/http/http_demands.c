@@ -8,8 +8,12 @@
 static bool
 is_open_without_certificate(const char *path)
 {
-    static const char *const PATHS[] = {
-        "/liveness", "/hawser/ca", "/hawser/certificate", "/hawser/stream", "/hawser/quiet"};
+    static const char *const PATHS[] = {"/liveness",
+                                        "/hawser/ca",
+                                        "/hawser/certificate",
+                                        "/hawser/logins",
+                                        "/hawser/stream",
+                                        "/hawser/quiet"};
 
     for (size_t i = 0; i < HA_COUNT_OF(PATHS); i++) {
         if (strcmp(PATHS[i], path) == 0) {

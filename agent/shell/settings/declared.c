@@ -2,9 +2,11 @@
 
 #include <string.h>
 
+#include "agent/api/api_answer.h"
 #include "agent/core/io/rules.h"
 #include "agent/log/log.h"
 #include "agent/postgres/access/pg_access.h"
+#include "agent/postgres/catalog/catalog_entry.h"
 #include "agent/postgres/catalog/pg_catalog.h"
 
 /* Roles and databases are the same on all servers. Lines that came with a promotion would be judged
@@ -138,4 +140,37 @@ agent_declared_view(const struct agent *agent)
                                  .catalog_version = pg_catalog_is_settled(pg) ? version : 0,
                                  .access_problem = pg_access_problem(pg),
                                  .catalog_problems = pg_catalog_problems(pg)};
+}
+
+void
+agent_declared_on_logins(struct agent *agent,
+                         const struct http_request *request,
+                         struct http_exchange *exchange)
+{
+    const struct catalog_own_roles none = {.superuser = "", .replication = ""};
+    const struct document_place everywhere = {.address = ""};
+    const struct document *doc = agent_document(agent);
+    json_t *files = json_object();
+    struct api_answer answer = {0};
+    struct document_entry e;
+
+    (void)request;
+    for (size_t at = 0; document_next_at(doc, DOCUMENT_ROLE, everywhere, &at, &e);) {
+        struct catalog_entry role;
+        struct err err = {0};
+        const char *file = catalog_entry_read(&e, none, &role, &err) == HA_OK
+                               ? catalog_entry_get(&role, CATALOG_PASSWORD_FILE, 0)
+                               : NULL;
+
+        if (file != NULL) {
+            (void)json_object_set_new(files, e.name, json_string(file));
+        }
+    }
+    api_answer_json(
+        &answer,
+        200,
+        json_pack(
+            "{s:I,s:o}", "document_version", (json_int_t)doc->version, "password_files", files));
+    http_answer(exchange, &answer.http);
+    api_answer_free(&answer);
 }

@@ -332,6 +332,13 @@ hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *tak
     return post(agents, agents->believed, (struct call_request){.target = target}, take_body);
 }
 
+struct call *
+hapool_agents_get(struct hapool_agents *agents, const char *target)
+{
+    REQUIRE(agents->believed != NULL, "the last fact has a reign");
+    return start(agents, agents->believed->address, (struct call_request){.target = target});
+}
+
 const char *
 hapool_agents_trouble(const struct call_result *result)
 {

@@ -41,6 +41,9 @@ void hapool_agents_say_drained(struct hapool_agents *agents,
 struct call *
 hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *take_body);
 
+/* The same without a body. */
+struct call *hapool_agents_get(struct hapool_agents *agents, const char *target);
+
 /* Why a call did not succeed; borrowed from the result. */
 const char *hapool_agents_trouble(const struct call_result *result);
 

@@ -15,7 +15,7 @@
 #define WAIT_MS 1000
 
 #define AGENTS_DECIDE "the agents decide which servers are used"
-#define SERVERS_JUDGE "PostgreSQL checks every login; allowed: PGPOOL_HBA"
+#define SERVERS_JUDGE "hapool arranges the logins; allowed: PGPOOL_HBA, PGPOOL_USERS_FILE"
 #define OWN_FILES "hapool writes and reads these files"
 #define OWN_TLS "allowed: HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE"
 
@@ -112,13 +112,6 @@ check_name(const char *variable, const char *name, struct err *err)
 int
 pgpool_config_read(struct hapool_config *out, struct err *err)
 {
-    if (env_get("PGPOOL_USERS_FILE") != NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "PGPOOL_USERS_FILE is no longer used: every role logs in with its own "
-                       "password, over TLS; "
-                       "allowed: PGPOOL_HBA, to keep roles out");
-    }
     if (env_read(TO_PGPOOL, out, err) != HA_OK ||
         check_name("POSTGRES_USER", out->superuser, err) != HA_OK ||
         check_name("POSTGRES_DB", out->database, err) != HA_OK ||

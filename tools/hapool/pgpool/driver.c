@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "tools/hapool/pgpool/preload.h"
+#include "tools/hapool/pgpool/users.h"
 
 #define LIBRARY "pgpool_tls.so"
 #define PRELOAD "LD_PRELOAD="
@@ -36,6 +37,7 @@ check(struct hapool_config *config, struct err *err)
     const char *at;
     unsigned major;
     unsigned minor;
+    bool is_new;
 
     if (hapool_capture(argv, NULL, text, sizeof text) != HA_OK ||
         (at = strstr(text, "version ")) == NULL ||
@@ -47,7 +49,7 @@ check(struct hapool_config *config, struct err *err)
         return err_set(
             err, HA_EVERSION, "Pgpool-II %u.%u; 4.3 is the oldest that will do", major, minor);
     }
-    return pgpool_config_try(config, err);
+    return users_read(&is_new, err) == HA_OK ? pgpool_config_try(config, err) : HA_EINVAL;
 }
 
 /* pcp_node_info -w reads ~/.pcppass of whoever runs it in the container. */
@@ -291,6 +293,8 @@ const struct hapool_driver pgpool_driver = {
     .read = pgpool_config_read,
     .check = check,
     .prepare = link_passfile,
+    .ask = users_ask,
+    .read_secrets = users_read,
     .start = start,
     .reload = reload,
     .follow = follow,

@@ -18,7 +18,6 @@
 #define SSL_REQUEST 80877103
 #define GSS_REQUEST 80877104
 #define PATIENCE_S 3
-#define EXIT_AND_RESTART 1 /* Pgpool starts another child in the place of this one */
 
 /* The protocol's version, or the code of a request. */
 static uint32_t

@@ -115,3 +115,58 @@ pgpool_hba_parse(const char *text, char *out, size_t size, struct err *err)
     }
     return HA_OK;
 }
+
+/* `list` is a USER word, read as Pgpool does: `all` in quotes is a name, and "" in them a quote. */
+static bool
+names_role(const char *list, const char *role)
+{
+    while (*list != 0) {
+        const bool may_be_all = *list != '"';
+        bool is_quoted = false;
+        char name[WORD_MAX];
+        size_t len = 0;
+
+        for (; *list != 0 && (is_quoted || *list != ','); list++) {
+            if (*list != '"' || (is_quoted && list[1] == '"')) {
+                list += *list == '"';
+                name[len++] = *list;
+            } else {
+                is_quoted = !is_quoted;
+            }
+        }
+        name[len] = 0;
+        if (strcmp(name, role) == 0 || (may_be_all && strcmp(name, "all") == 0)) {
+            return true;
+        }
+        list += *list == ',';
+    }
+    return false;
+}
+
+/* What the user's lines say of clients with TLS holds without it too: they were written when no
+ * other client got in. */
+void
+pgpool_hba_put_listed(FILE *f, const struct hapool_config *config, const char *role)
+{
+    const char *let_in = config->is_tls_required ? "hostssl" : "host";
+
+    (void)fprintf(f, "local all \"%s\" scram-sha-256\n", role);
+    for (const char *line = config->hba; *line != 0; line += strcspn(line, "\n") + 1) {
+        char words[WORD_COUNT][WORD_MAX];
+
+        if (split(line, line + strcspn(line, "\n"), words) && names_role(words[WORD_USER], role)) {
+            const bool is_reject = strcmp(words[WORD_METHOD], "reject") == 0;
+            const char *kept_out =
+                strcmp(words[WORD_TYPE], "hostnossl") == 0 ? "hostnossl" : "host";
+
+            (void)fprintf(f,
+                          "%s %s \"%s\" %s %s\n",
+                          is_reject ? kept_out : let_in,
+                          words[WORD_DATABASE],
+                          role,
+                          words[WORD_ADDRESS],
+                          is_reject ? "reject" : "scram-sha-256");
+        }
+    }
+    (void)fprintf(f, "%s all \"%s\" all scram-sha-256\n", let_in, role);
+}

@@ -7,6 +7,8 @@
 #ifndef HA_HAPOOL_PGPOOL_PGPOOL_H
 #define HA_HAPOOL_PGPOOL_PGPOOL_H
 
+#include <stdio.h>
+
 #include "agent/core/view/gateway_plan.h"
 #include "agent/pcp/pcp_wire.h"
 #include "tools/hapool/driver.h"
@@ -23,6 +25,9 @@ int pgpool_config_try(const struct hapool_config *config, struct err *err) HA_MU
 
 /* hba.c: the value of PGPOOL_HBA (NULL = none) as lines of pool_hba.conf. */
 int pgpool_hba_parse(const char *text, char *out, size_t size, struct err *err) HA_MUST_CHECK;
+
+/* hba.c: the lines of pool_hba.conf for a role of pool_passwd. One of them fits every client. */
+void pgpool_hba_put_listed(FILE *f, const struct hapool_config *config, const char *role);
 
 /* render.c: writes all files. `fact` gives the state that Pgpool starts in; NULL keeps it. */
 int hapool_render(const struct hapool_config *config,

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "tools/hapool/out.h"
+#include "tools/hapool/pgpool/users.h"
 
 /* 'text' with quotes and backslashes as pgpool.conf wants them. */
 static void
@@ -180,19 +181,52 @@ render_conf(const struct hapool_config *c, struct err *err)
     return out_close(&o, err);
 }
 
-/* pool_passwd stays empty. For a role in it Pgpool would check the password itself, and only as
- * many bytes of it as the client has sent. */
+static void
+put_escaped(FILE *f, const char *text)
+{
+    for (; *text != 0; text++) {
+        if (*text == ':' || *text == '\\') {
+            (void)fputc('\\', f);
+        }
+        (void)fputc(*text, f);
+    }
+}
+
+static int
+render_passwords(const struct hapool_config *c, struct err *err)
+{
+    const struct users *users = users_listed();
+    struct out o;
+
+    if (out_open(&o, c->run_dir, "pool_passwd", err) != HA_OK) {
+        return err->code;
+    }
+    for (unsigned i = 0; i < users->n; i++) {
+        put_escaped(o.f, users->at[i].name);
+        (void)fputs(":TEXT", o.f);
+        put_escaped(o.f, users->at[i].password);
+        (void)fputc('\n', o.f);
+    }
+    return out_close(&o, err);
+}
+
+/* A role of pool_passwd must not reach a line with the method `password`: there Pgpool would check
+ * the password itself, and only as many bytes of it as the client has sent. */
 static int
 render_access(const struct hapool_config *c, struct err *err)
 {
+    const struct users *users = users_listed();
     struct out o;
 
-    if (out_open(&o, c->run_dir, "pool_passwd", err) != HA_OK || out_close(&o, err) != HA_OK ||
+    if (render_passwords(c, err) != HA_OK ||
         out_open(&o, c->run_dir, "pool_hba.conf", err) != HA_OK) {
         return err->code;
     }
     /* To a server, the clients of a gateway on a member's node come from that member. */
     (void)fprintf(o.f, "host all \"%s\" all reject\n", c->replication_user);
+    for (unsigned i = 0; i < users->n; i++) {
+        pgpool_hba_put_listed(o.f, c, users->at[i].name);
+    }
     (void)fprintf(o.f, "local all all password\n%shostssl all all all password\n", c->hba);
     return out_close(&o, err);
 }
@@ -259,17 +293,6 @@ render_pcp(const struct hapool_config *c, struct err *err)
         OPENSSL_cleanse(digest, sizeof digest);
     }
     return out_close(&o, err);
-}
-
-static void
-put_escaped(FILE *f, const char *text)
-{
-    for (; *text != 0; text++) {
-        if (*text == ':' || *text == '\\') {
-            (void)fputc('\\', f);
-        }
-        (void)fputc(*text, f);
-    }
 }
 
 /* For `psql` of the health check, and for people: pcp_node_info -h localhost -U USER -w. */

@@ -70,13 +70,24 @@ write(int fd, const void *buf, size_t n)
     return syscall(SYS_write, fd, buf, n);
 }
 
+void
+preload_find(const char *name, void *call)
+{
+    const void *found;
+
+    memcpy(&found, call, sizeof found); /* ISO C has no cast between data and a function */
+    if (found == NULL) {
+        found = dlsym(RTLD_NEXT, name);
+        memcpy(call, &found, sizeof found);
+    }
+}
+
 static int
 call_openssl(const char *name, SSL *ssl)
 {
-    const void *found = dlsym(RTLD_NEXT, name);
-    int (*call)(SSL *);
+    int (*call)(SSL *) = NULL;
 
-    memcpy(&call, &found, sizeof call);             /* ISO C has no cast from data to a function */
+    preload_find(name, (void *)&call);
     return call != NULL && call(ssl) == 1 ? 1 : -1; /* Pgpool takes 0 for success */
 }
 
@@ -114,5 +125,6 @@ SSL_accept(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
         (void)shutdown(SSL_get_fd(ssl), SHUT_RDWR);
         return -1;
     }
+    login_begin(ssl);
     return 1;
 }

@@ -1,0 +1,197 @@
+#include "tools/hapool/pgpool/users.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <openssl/crypto.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/hapool/agents/page.h"
+#include "tools/hapool/env.h"
+
+#define AGAIN_MS 1000
+#define REFUSED_AGAIN_MS 10000 /* an agent of an earlier version has no such route */
+
+static struct users listed;
+
+static struct {
+    struct call *call;
+    int64_t ask_at;
+    uint64_t version;
+    json_t *files; /* role -> name of its password file; NULL = none */
+    json_t *said;  /* role -> why it is left out, as it was logged */
+} declared;
+
+const struct users *
+users_listed(void)
+{
+    return &listed;
+}
+
+bool
+users_ask(struct hapool_agents *agents, const struct hapool_fact *fact)
+{
+    const struct call_result *result = declared.call == NULL ? NULL : call_result(declared.call);
+    const bool is_answered = result != NULL && result->status == 200 && result->is_verified;
+
+    if (is_answered) {
+        json_decref(declared.files);
+        declared.files = json_deep_copy(json_object_get(result->json, "password_files"));
+        declared.version = (uint64_t)int_of(result->json, "document_version");
+    }
+    if (result != NULL) {
+        declared.ask_at = hapool_now_ms() + (result->status > 401 ? REFUSED_AGAIN_MS : AGAIN_MS);
+        call_end(declared.call);
+        declared.call = NULL;
+    }
+    if (declared.call == NULL && fact->reign != 0 && fact->document_version != declared.version &&
+        hapool_now_ms() >= declared.ask_at) {
+        declared.call = hapool_agents_get(agents, "/hawser/logins");
+    }
+    return is_answered;
+}
+
+static bool
+has_user(const struct users *users, const char *name)
+{
+    for (unsigned i = 0; i < users->n; i++) {
+        if (strcmp(users->at[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What is wrong with it, or NULL when it was added. */
+static const char *
+add_user(struct users *users, const char *name, const char *password)
+{
+    bool is_name = name[0] != 0 && strlen(name) < HAPOOL_NAME_MAX;
+
+    for (const char *at = name; *at != 0; at++) {
+        is_name = is_name && *at != '"' && !iscntrl((unsigned char)*at);
+    }
+    if (!is_name) {
+        return "a name of 1 to 63 bytes without double quotes";
+    }
+    if (password[0] == 0 || strlen(password) >= USER_PASSWORD_MAX ||
+        strpbrk(password, "\r\n") != NULL) {
+        return "a password of 1 to 124 bytes in one line";
+    }
+    if (has_user(users, name)) {
+        return "each role once";
+    }
+    if (users->n == USERS_MAX) {
+        return "at most 1024 roles";
+    }
+    memcpy(users->at[users->n].name, name, strlen(name));
+    memcpy(users->at[users->n++].password, password, strlen(password));
+    return NULL;
+}
+
+static const char *
+add_line(struct users *users, char *line)
+{
+    char *colon;
+
+    line[strcspn(line, "\r\n")] = 0;
+    if (line[0] == 0 || line[0] == '#') {
+        return NULL;
+    }
+    colon = strchr(line, ':');
+    if (colon == NULL) {
+        return "ROLE:PASSWORD";
+    }
+    *colon = 0;
+    return add_user(users, line, colon + 1);
+}
+
+static int
+add_file(struct users *users, const char *path, struct err *err)
+{
+    FILE *f = fopen(path, "re");
+    const char *fault = NULL;
+    char line[1024];
+    unsigned n = 0;
+    int rc = HA_OK;
+
+    if (f == NULL) {
+        return err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
+    }
+    for (; fault == NULL && fgets(line, sizeof line, f) != NULL; n++) {
+        fault = strlen(line) + 1 == sizeof line ? "shorter lines" : add_line(users, line);
+    }
+    if (fault != NULL) {
+        rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE: line %u; allowed: %s", n, fault);
+    } else if (ferror(f)) {
+        rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
+    }
+    OPENSSL_cleanse(line, sizeof line);
+    (void)fclose(f);
+    return rc;
+}
+
+static int
+add_secret(struct users *users, const char *role, const char *file, struct err *err)
+{
+    const char *dir = env_get("HA_ROLE_SECRETS_DIR");
+    struct secret_text password;
+    char path[2 * HAPOOL_PATH_MAX];
+    const char *fault;
+
+    if (file == NULL || strchr(file, '/') != NULL) {
+        return err_set(err, HA_EINVAL, "the agent names no file");
+    }
+    (void)snprintf(path, sizeof path, "%s/%s", dir != NULL ? dir : "/run/secrets/roles", file);
+    if (secret_text_read("password", NULL, path, &password, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    fault = add_user(users, role, password.bytes);
+    OPENSSL_cleanse(&password, sizeof password);
+    return fault == NULL ? HA_OK : err_set(err, HA_EINVAL, "pool_passwd takes only %s", fault);
+}
+
+/* One that is left out still logs in as all other roles do. */
+static void
+add_declared(struct users *users)
+{
+    json_t *faults = json_object();
+    const char *role;
+    json_t *file;
+
+    json_object_foreach(declared.files, role, file)
+    {
+        struct err err = {0};
+
+        if (has_user(users, role) ||
+            add_secret(users, role, json_string_value(file), &err) == HA_OK) {
+            continue;
+        }
+        if (strcmp(text_of(declared.said, role), err.text) != 0) {
+            hapool_say("users", "the role %s needs TLS, and gets no SCRAM: %s", role, err.text);
+        }
+        (void)json_object_set_new_nocheck(faults, role, json_string_nocheck(err.text));
+    }
+    json_decref(declared.said);
+    declared.said = faults;
+}
+
+int
+users_read(bool *is_new, struct err *err)
+{
+    static struct users next;
+    const char *path = env_get("PGPOOL_USERS_FILE");
+    const int rc = path == NULL ? HA_OK : add_file(&next, path, err);
+
+    if (rc == HA_OK) {
+        add_declared(&next);
+    }
+    if (rc == HA_OK &&
+        (next.n != listed.n || memcmp(next.at, listed.at, next.n * sizeof *next.at) != 0)) {
+        listed = next;
+        *is_new = true;
+    }
+    OPENSSL_cleanse(next.at, next.n * sizeof *next.at);
+    next.n = 0;
+    return rc;
+}
