@@ -659,7 +659,7 @@ def a_member_that_joins_becomes_a_node_of_the_running_gateway(run):
 
 
 WRONG_SETTINGS = ("child_live_time=5", "child_life_time=soon", "child_life_time=-5", "ssl=off",
-                  "Connection_Cache=on", "sr_check_password=hUsH", "backend_hostname0=10.0.0.1",
+                  "Max_Pool=2", "sr_check_password=hUsH", "backend_hostname0=10.0.0.1",
                   "log_statement=no", "write_function_list=f(", "write_function_list=a' ssl='off",
                   "write_function_list=a\\", "write_function_list=a\nssl=off", "log_statement",
                   "disable_load_balance_on_write=never", "log_min_messages=fatal|nothing=1")

@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 
 from gatewaylab import SHARED, metric, new_lab, share
 from harness import check, only_full
@@ -17,7 +18,7 @@ import rest
 
 SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
-            "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": ""}
+            "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "", "HAPOOL_PGPOOL": gateways.PGPOOL}
 ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
        ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]
 WHERE = "SELECT host(inet_server_addr())"
@@ -76,6 +77,17 @@ def wait_login(g, login, database="postgres"):
                   saw=lambda: ask(g, "", login, database))
 
 
+def check_locked_out(g, login, database, change):
+    """Logins go on meanwhile, so that the cached connection never lies idle. A slow machine cannot
+    fail this: only one that began 5 s after the change counts."""
+    until = time.monotonic() + 5
+    while True:
+        is_late = time.monotonic() > until
+        if not logs_in(g, login, database):
+            return
+        check(not is_late, f"it logs in 5 s after {change}")
+
+
 def open_session(g):
     """psql inside a transaction; the rest of its script goes to communicate()."""
     words, env = psql(g)
@@ -119,11 +131,53 @@ def every_role_logs_in_through_pgpool_until_it_is_locked(_run, lab):
         primary.sql("ALTER ROLE web LOGIN PASSWORD 'old' VALID UNTIL 'infinity'")
         wait_login(g, ("web", "old"), "shop")
         primary.sql(change)
-        check(not logs_in(g, ("web", "old"), "shop"), f"it logs in after {change}")
+        check_locked_out(g, ("web", "old"), "shop", change)
         if "'new'" in change:
             wait_login(g, ("web", "new"), "shop")
     labs.wait_for("no connection to be kept for the next client", lambda: primary.sql(
         "SELECT count(*) FROM pg_stat_activity WHERE datname = 'shop'") == "0", 30)
+
+
+@sharing
+def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
+    primary, login = lab.nodes[0], ("again", gateways.APP)
+    primary.sql(f"CREATE ROLE again LOGIN PASSWORD $p${login[1]}$p$", "CREATE DATABASE kept")
+    wait_replayed(lab)
+    g = gateway(lab)
+
+    def pid(**options):
+        """Each session leaves something behind, which the next one must not find."""
+        said = ask(g, "SELECT pg_backend_pid() WHERE current_setting('work_mem') <> '77kB';"
+                      "SET work_mem = 77; CREATE TEMP TABLE mine ()", login, "kept", **options)
+        check(said.isdigit(), said)
+        return said
+
+    def wait_reused(**options):
+        labs.wait_for("a connection to be reused", lambda: pid(**options) == pid(**options), 60)
+    wait_reused()
+    wait_reused(application_name=r"'it\'s'")
+    said = {requests(g, login, "kept") for _ in range(6)}
+    check(said == {"3 0"}, f"a client is asked by {said}")
+    for _ in range(3):
+        pid()
+        check(not logs_in(g, ("again", "wrong"), "kept"), "a wrong password is taken")
+    pid()
+    lab.hactl("hba", "insert", "1", "host kept again all reject", check=True)
+    check_locked_out(g, login, "kept", "a rule of pg_hba.conf")
+    lab.hactl("hba", "remove", "1", check=True)
+    wait_login(g, login, "kept")
+    primary.sql("DROP DATABASE kept", "CREATE DATABASE kept")
+
+    # As a version without the fix, of which nothing else is known.
+    old = f"{lab.dir}/old-pgpool"
+    with open(old, "w", encoding="ascii") as f:
+        f.write('#!/bin/sh\n[ "$1" != --version ] || exec echo pgpool-II version 4.3.14\n'
+                f'exec {gateways.PGPOOL} "$@"\n')
+    os.chmod(old, 0o755)
+    wait_replayed(lab)
+    g = gateway(lab, HAPOOL_PGPOOL=old, PGPOOL_CONF="connection_cache=on")
+    g.wait_logged("lacks the fix of CVE-2025-46801")
+    check(len({pid() for _ in range(6)}) == 6, "it reuses connections all the same")
 
 
 @sharing

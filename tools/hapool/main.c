@@ -134,6 +134,7 @@ read_files(struct hapool *h, bool *is_new, struct err *err)
         memcpy(next.nodes, h->config.nodes, sizeof next.nodes);
         next.n_nodes = h->config.n_nodes;
         next.version = h->config.version;
+        next.may_cache = h->config.may_cache;
         memcpy(&h->config, &next, sizeof next);
         hapool_config_wipe(&next);
         *is_new = true;

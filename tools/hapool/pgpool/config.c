@@ -23,7 +23,7 @@ static const struct settings_owned OWNED[] = {
     {"port", "allowed: PGPOOL_PORT"},
     {"pcp_*", "allowed: PGPOOL_PCP_PORT"},
     {"num_init_children", "allowed: PGPOOL_NUM_INIT_CHILDREN"},
-    {"max_pool", "allowed: PGPOOL_MAX_POOL"},
+    {"max_pool", "a second cached connection would block DROP DATABASE"},
     {"load_balance_mode", "allowed: PGPOOL_LOAD_BALANCE"},
     {"search_primary_node_timeout", "allowed: HA_WAIT_MS"},
     {"backend_[!w]*", AGENTS_DECIDE "; allowed: backend_weightN"},
@@ -38,7 +38,6 @@ static const struct settings_owned OWNED[] = {
     {"use_watchdog", AGENTS_DECIDE},
     {"delay_threshold*", "allowed: HA_MAX_LAG"},
     {"enable_shared_relcache", "with it, one lost server stops all sessions"},
-    {"connection_cache", "a cached connection would let a dropped or locked role in"},
     {"enable_pool_hba", SERVERS_JUDGE},
     {"pool_passwd", SERVERS_JUDGE},
     {"allow_clear_text_frontend_auth", SERVERS_JUDGE},
@@ -58,7 +57,7 @@ static const char BOOLEANS[] =
     "@(log_@(*connections|hostname|client_messages|pcp_processes|truncate_on_rotation)|*_statement|"
     "logging_collector|serialize_accept|allow_sql_comments|ignore_leading_white_space|"
     "check_unlogged_table|statement_level_load_balance|prefer_*|ssl_prefer_*|memory_cache_enabled|"
-    "memqcache_auto_*)";
+    "memqcache_auto_*|connection_cache)";
 static const char BOOLEAN_VALUES[] = "@(on|off|true|false|1|0)";
 
 /* A value goes between quotes as it is: Pgpool leaves backslashes to its regular expressions. */

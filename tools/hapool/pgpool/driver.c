@@ -29,6 +29,28 @@ static struct {
 
 static pid_t started;
 
+static bool
+has_text(const char *program, const char *text)
+{
+    const char *const argv[] = {"grep", "-qF", text, program, NULL};
+    char said[64];
+
+    return hapool_capture(argv, NULL, said, sizeof said) == HA_OK;
+}
+
+/* Before the fix of CVE-2025-46801 any password opened a cached connection. Distributions add it
+ * to older versions without a new number; it shows in that it also removed the method crypt. */
+static bool
+checks_cached_logins(const struct hapool_config *config, unsigned patch)
+{
+    static const unsigned FIXED_IN[] = {15, 12, 7, 1}; /* of 4.3 to 4.6 */
+    const unsigned i = config->version - 403;
+
+    return i >= HA_COUNT_OF(FIXED_IN) || patch >= FIXED_IN[i] ||
+           (has_text(config->program, "SCRAM authentication failed") &&
+            !has_text(config->program, "crypt authentication failed"));
+}
+
 static int
 check(struct hapool_config *config, struct err *err)
 {
@@ -37,17 +59,26 @@ check(struct hapool_config *config, struct err *err)
     const char *at;
     unsigned major;
     unsigned minor;
+    unsigned patch = 0;
     bool is_new;
 
     if (hapool_capture(argv, NULL, text, sizeof text) != HA_OK ||
         (at = strstr(text, "version ")) == NULL ||
-        sscanf(at, "version %u.%u", &major, &minor) != 2) {
+        sscanf(at, "version %u.%u.%u", &major, &minor, &patch) < 2) {
         return err_set(err, HA_EFAILED, "HAPOOL_PGPOOL=%s does not run", config->program);
     }
     config->version = major * 100 + minor;
     if (config->version < 403) {
         return err_set(
             err, HA_EVERSION, "Pgpool-II %u.%u; 4.3 is the oldest that will do", major, minor);
+    }
+    config->may_cache = checks_cached_logins(config, patch);
+    if (!config->may_cache) {
+        hapool_say("cache",
+                   "Pgpool-II %u.%u.%u lacks the fix of CVE-2025-46801, so no connection is reused",
+                   major,
+                   minor,
+                   patch);
     }
     return users_read(&is_new, err) == HA_OK ? pgpool_config_try(config, err) : HA_EINVAL;
 }

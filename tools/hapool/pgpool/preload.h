@@ -17,6 +17,12 @@
 /* tls_preload.c: stores in `*call`, once, the function of that name that the library hides. */
 void preload_find(const char *name, void *call);
 
+/* cache_preload.c: the connections of this process to servers. Between two clients they are its
+ * cache; Pgpool replaces one that it finds closed. */
+void cache_add(SSL *ssl);
+void cache_forget(const SSL *ssl);
+void cache_close(void);
+
 /* login_preload.c: a client has finished its handshake. */
 void login_begin(SSL *ssl);
 

@@ -34,10 +34,12 @@ static const char FIXED_SETTINGS[] =
     "pcp_listen_addresses = '*'\n"
     "enable_pool_hba = on\n"
     "pool_passwd = 'pool_passwd'\n"
-    "# A client's password comes over TLS, and Pgpool logs in with it by SCRAM. On a cached\n"
-    "# connection no server would check it.\n"
+    "# A client's password comes over TLS, and Pgpool logs in with it by SCRAM.\n"
     "allow_clear_text_frontend_auth = on\n"
-    "connection_cache = off\n"
+    "# DROP DATABASE waits 5 s for sessions to end. A child with a client ends none of its cached\n"
+    "# connections, so it must have no second one.\n"
+    "connection_life_time = 3\n"
+    "max_pool = 1\n"
     "ssl = on\n"
     "ssl_cert = '" PGPOOL_PEM "'\n"
     "ssl_key = '" PGPOOL_PEM "'\n"
@@ -152,11 +154,10 @@ render_conf(const struct hapool_config *c, struct err *err)
     (void)fprintf(o.f, "port = %u\npcp_port = %u\n", c->port, c->port_pcp);
     /* A child each is what a change of the primary costs: sized to the need. */
     (void)fprintf(o.f,
-                  "num_init_children = %u\nmax_pool = %u\n"
+                  "num_init_children = %u\n"
                   "# Without spare children, a client too many and the health check would hang.\n"
                   "reserved_connections = %u\n",
                   c->n_children + GATEWAY_SPARE_CHILDREN,
-                  c->max_pool,
                   (unsigned)GATEWAY_SPARE_CHILDREN);
     put_quoted(o.f, c->version >= 404 ? "unix_socket_directories" : "socket_dir", c->run_dir);
     put_quoted(o.f, "pcp_socket_dir", c->run_dir);
@@ -178,6 +179,9 @@ render_conf(const struct hapool_config *c, struct err *err)
                   c->login.password);
     put_backends(o.f, c);
     put_settings(o.f, &c->settings);
+    if (!c->may_cache) {
+        (void)fputs("# CVE-2025-46801\nconnection_cache = off\n", o.f);
+    }
     return out_close(&o, err);
 }
 

@@ -101,7 +101,11 @@ SSL_connect(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name *
         X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), address) != 1) {
         return -1;
     }
-    return call_openssl("SSL_connect", ssl);
+    if (call_openssl("SSL_connect", ssl) != 1) {
+        return -1;
+    }
+    cache_add(ssl);
+    return 1;
 }
 
 static bool
