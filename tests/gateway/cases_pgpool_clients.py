@@ -311,6 +311,29 @@ def pgpool_takes_the_users_settings_and_lines(_run, lab):
     g.wait_well()
 
 
+@sharing
+def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
+    """Or the page on troubleshooting has Pgpool's words."""
+    lab.nodes[0].sql("CREATE ROLE told LOGIN PASSWORD 'x'", "CREATE ROLE stale LOGIN PASSWORD 'x'",
+                     "CREATE ROLE locked PASSWORD 'x'")
+    lab.secret_file("users", "stale:old\n")
+    wait_replayed(lab)
+    g = gateway(lab, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    for login, database, cause in (
+            (("told", "y"), "postgres", 'password authentication failed for user "told"'),
+            (("stale", "old"), "postgres", 'password authentication failed for user "stale"'),
+            (("locked", "x"), "postgres", "is not permitted to log in"),
+            (("told", "x"), "nowhere", 'database "nowhere" does not exist')):
+        said = ask(g, "", login, database, sslmode="require")
+        check(cause in said, said)
+    with open(f"{labs.ROOT}/docs/troubleshooting.md", encoding="utf-8") as f:
+        page = f.read()
+    for login, words in ((("told", "x"), "SSL off"),
+                         (("stale", "y"), "or password does not exist in backend")):
+        said = ask(g, "", login, sslmode="disable")
+        check(words in said and words in page, said)
+
+
 @only_full
 @sharing
 def pgpool_lets_its_clients_finish_before_it_stops(_run, lab):

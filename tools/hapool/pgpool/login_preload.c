@@ -7,6 +7,8 @@
  * To let such a client use a cached connection, Pgpool challenges it a second time, by SCRAM. Some
  * drivers (Go's lib/pq, for one) end there, so the challenge is answered here, with the password
  * that the client has just sent. Pgpool still judges the answer.
+ *
+ * When a server refuses a login, the client gets that server's error. Pgpool's names no cause.
  */
 #include "tools/hapool/pgpool/preload.h"
 
@@ -34,8 +36,9 @@ enum request {
 enum step { STEP_DONE = 0, STEP_BEGUN, STEP_ASKED, STEP_HEARD };
 
 static struct {
-    const SSL *ssl;
+    SSL *ssl;
     enum step step;
+    bool is_over; /* the client has been let in, or refused */
     uint8_t heard[HEAD + PASSWORD_MAX];
     size_t n_heard;
     uint8_t answer[256]; /* what Pgpool reads next */
@@ -63,6 +66,12 @@ static int
 request_of(const uint8_t *bytes, int n)
 {
     return n >= HEAD + 4 && bytes[0] == 'R' ? (int)number_at(bytes + HEAD) : REQUEST_NONE;
+}
+
+static bool
+is_error(const uint8_t *bytes, int n)
+{
+    return n > HEAD && bytes[0] == 'E' && 1 + number_at(bytes + 1) == (size_t)n;
 }
 
 /* False when these bytes cannot be part of a password with its NUL. */
@@ -197,6 +206,10 @@ SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming):
         return n;
     }
     n = call(ssl, buf, num);
+    if (login.ssl != NULL && ssl != login.ssl && !login.is_over && is_error(buf, n)) {
+        (void)SSL_write(login.ssl, buf, n);
+        exit(EXIT_AND_RESTART);
+    }
     if (n > 0 && ssl == login.ssl && login.step == STEP_ASKED && !hear(buf, (size_t)n)) {
         exit(EXIT_AND_RESTART);
     }
@@ -209,6 +222,9 @@ SSL_write(SSL *ssl, const void *buf, int num) /* NOLINT(readability-identifier-n
     static int (*call)(SSL *, const void *, int);
 
     preload_find("SSL_write", (void *)&call);
+    if (ssl == login.ssl && request_of(buf, num) <= 0) {
+        login.is_over = true;
+    }
     if (ssl != login.ssl || login.step == STEP_DONE) {
         return call(ssl, buf, num);
     }
