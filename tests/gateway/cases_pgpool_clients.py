@@ -88,13 +88,13 @@ def check_locked_out(g, login, database, change):
         check(not is_late, f"it logs in 5 s after {change}")
 
 
-def open_session(g):
+def open_session(g, begin="BEGIN;"):
     """psql inside a transaction; the rest of its script goes to communicate()."""
     words, env = psql(g)
     p = subprocess.Popen(["ip", "netns", "exec", f"{g.lab.prefix}-sw", *words], env=env, text=True,
                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     g.lab.popen.append(p)
-    print("BEGIN; SELECT 'begun';", file=p.stdin, flush=True)
+    print(f"{begin} SELECT 'begun';", file=p.stdin, flush=True)
     said = p.stdout.readline()
     check(said == "begun\n", said)
     return p
@@ -332,6 +332,23 @@ def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
                          (("stale", "y"), "or password does not exist in backend")):
         said = ask(g, "", login, sslmode="disable")
         check(words in said and words in page, said)
+
+
+@sharing
+def no_open_session_reads_on_from_a_standby_that_was_detached(_run, lab):
+    """Pgpool ends the sessions whose last read went there. With a choice for each statement, the
+    others would go there with their next one."""
+    primary, standby = lab.nodes
+    g = gateway(lab, PGPOOL_LOAD_BALANCE="on", PGPOOL_CONF="statement_level_load_balance=on")
+    sessions = [open_session(g, "") for _ in range(20)]
+    lab.hactl("tags", "set", standby.ip, "noloadbalance=true", check=True)
+    g.wait_detached(standby)
+    wait_login(g, SUPERUSER)
+    said = "".join(s.communicate(f"{WHERE};\n" * 20)[0] for s in sessions).split()
+    lab.hactl("tags", "unset", standby.ip, "noloadbalance", check=True)
+    check(standby.ip not in said, f"{said.count(standby.ip)} reads went to it")
+    check(primary.ip in said, "the sessions on the primary were ended too")
+    g.wait_logged("statement_level_load_balance is ignored")
 
 
 @only_full

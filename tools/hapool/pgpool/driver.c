@@ -80,6 +80,11 @@ check(struct hapool_config *config, struct err *err)
                    minor,
                    patch);
     }
+    if (settings_get(&config->settings, "statement_level_load_balance", NULL) != NULL) {
+        hapool_say("config",
+                   "PGPOOL_CONF: statement_level_load_balance is ignored: sessions would go on "
+                   "reading from a standby that was detached");
+    }
     return users_read(&is_new, err) == HA_OK ? pgpool_config_try(config, err) : HA_EINVAL;
 }
 

@@ -179,6 +179,10 @@ render_conf(const struct hapool_config *c, struct err *err)
                   c->login.password);
     put_backends(o.f, c);
     put_settings(o.f, &c->settings);
+    (void)fputs("# A session keeps the list of servers that it began with, and a detach ends only\n"
+                "# those that read there at that moment.\n"
+                "statement_level_load_balance = off\n",
+                o.f);
     if (!c->may_cache) {
         (void)fputs("# CVE-2025-46801\nconnection_cache = off\n", o.f);
     }
