@@ -18,7 +18,8 @@ import rest
 
 SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
-            "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "", "HAPOOL_PGPOOL": gateways.PGPOOL}
+            "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "", "HA_ROLE_SECRETS_DIR": "",
+            "HAPOOL_PGPOOL": gateways.PGPOOL}
 ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
        ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]
 WHERE = "SELECT host(inet_server_addr())"
@@ -100,11 +101,11 @@ def open_session(g, begin="BEGIN;"):
     return p
 
 
-def requests(g, login, database="postgres"):
+def requests(g, login, database="postgres", pause_s="0"):
     """The numbers of the requests for authentication that a client with TLS gets, and its answer.
     It knows only the clear text."""
     return g.lab.client(sys.executable, f"{os.path.dirname(__file__)}/plain_client.py", g.ip,
-                        str(g.sql_port), *login, database).stdout.strip()
+                        str(g.sql_port), *login, database, pause_s).stdout.strip()
 
 
 def wait_replayed(lab):
@@ -138,33 +139,102 @@ def every_role_logs_in_through_pgpool_until_it_is_locked(_run, lab):
         "SELECT count(*) FROM pg_stat_activity WHERE datname = 'shop'") == "0", 30)
 
 
+def kept_role(lab, name):
+    """A role with a database of that name, whose connections Pgpool caches."""
+    lab.nodes[0].sql(f"CREATE ROLE {name} LOGIN PASSWORD $p${gateways.APP}$p$",
+                     f"CREATE DATABASE {name} OWNER {name}")
+    wait_replayed(lab)
+    return name, gateways.APP
+
+
+def server_pid(g, login, then="", **options):
+    said = ask(g, f"SELECT pg_backend_pid(); {then}", login, login[0], **options)
+    check(said.split()[0].isdigit(), said)
+    return said.split()[0]
+
+
+def wait_reused(g, login, **options):
+    labs.wait_for("a connection to be reused", lambda: server_pid(
+        g, login, **options) == server_pid(g, login, **options), 60)
+
+
+@sharing
+def a_cached_connection_of_pgpool_opens_to_no_wrong_password(_run, lab):
+    """Each try comes right after a login that left a connection in the cache."""
+    told, listed = kept_role(lab, "asked"), kept_role(lab, "scrammed")
+    lab.secret_file("users", f"scrammed:{listed[1]}\n")
+    g = gateway(lab, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    for (name, right), sslmode in ((told, "require"), (listed, "require"), (listed, "disable")):
+        for wrong in ("wrong", right[:1], right[:-1], right + "x"):
+            wait_reused(g, (name, right), sslmode=sslmode)
+            for _ in range(2):
+                said = ask(g, "SELECT 'let in'", (name, wrong), name, sslmode=sslmode)
+                check("authentication failed" in said and "let in" not in said, f"{name}: {said}")
+    # Without TLS the library does not see the password: Pgpool's own check is all there is.
+    labs.wait_for("a connection to be reused", lambda: local_pid(g, told) == local_pid(g, told), 60)
+    said = local_pid(g, (told[0], "wrong"))
+    check("authentication failed" in said, said)
+
+
+def local_pid(g, login):
+    done = g.exec("env", f"PGPASSWORD={login[1]}", labs.PSQL, "-XAtw", "-h", "/run/hapool", "-p",
+                  str(g.sql_port), "-U", login[0], "-c", "SELECT pg_backend_pid()", check=False)
+    return done.stdout + done.stderr
+
+
+@sharing
+def no_session_state_passes_to_the_next_client_of_pgpool(_run, lab):
+    """On the primary and on the standby; also when the reset fails."""
+    primary, standby = lab.nodes
+    login = kept_role(lab, "tidy")
+    primary.sql("CREATE ROLE other", "GRANT other TO tidy")
+    wait_replayed(lab)
+    g = gateway(lab, PGPOOL_LOAD_BALANCE="on", PGPOOL_CONF=STANDBY_ONLY)
+    state = ("SELECT host(inet_server_addr()), pg_backend_pid(), current_user,"
+             " current_setting('work_mem'), current_setting('statement_timeout'),"
+             " (SELECT count(*) FROM pg_listening_channels());")
+    look = (f"{state} /*NO LOAD BALANCE*/ {state} /*NO LOAD BALANCE*/ SELECT pg_my_temp_schema() IN"
+            " (SELECT relnamespace FROM pg_class), (SELECT count(*) FROM pg_prepared_statements),"
+            " (SELECT count(*) FROM pg_cursors), (SELECT count(*) FROM pg_locks"
+            " WHERE locktype = 'advisory' AND pid = pg_backend_pid()), to_regclass('unfinished');")
+    mess = ("SET work_mem = 77; PREPARE p AS SELECT 1; LISTEN x; CREATE TEMP TABLE mine ();"
+            "SELECT pg_advisory_lock(pg_backend_pid()); DECLARE c CURSOR WITH HOLD FOR SELECT 1;")
+
+    def pids(then):
+        rows = [line.split("|") for line in ask(g, look + then, login, "tidy").splitlines()]
+        check([r[:1] + r[2:] for r in rows[:2]] == [[n.ip, "tidy", "4MB", "0", "0"]
+                                                    for n in (standby, primary)]
+              and rows[2] == ["f", "0", "0", "0", ""], rows)
+        return rows[0][1], rows[1][1]
+    for then in ("SET ROLE other;", "BEGIN; CREATE TABLE unfinished ();", "BEGIN; SELECT 1 / 0;"):
+        labs.wait_for("a connection to be reused",
+                      lambda then=then: pids(mess + then) == pids(mess + then), 60)
+    for _ in range(4):  # dropping these tables takes longer than the reset may
+        pids("DO $$BEGIN FOR i IN 1..200 LOOP EXECUTE 'CREATE TEMP TABLE t' || i || ' (t text)';"
+             " END LOOP; END$$; SET statement_timeout = 5;")
+
+
 @sharing
 def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
-    primary, login = lab.nodes[0], ("again", gateways.APP)
-    primary.sql(f"CREATE ROLE again LOGIN PASSWORD $p${login[1]}$p$", "CREATE DATABASE kept")
-    wait_replayed(lab)
+    primary, login = lab.nodes[0], kept_role(lab, "kept")
     g = gateway(lab)
-
-    def pid(**options):
-        """Each session leaves something behind, which the next one must not find."""
-        said = ask(g, "SELECT pg_backend_pid() WHERE current_setting('work_mem') <> '77kB';"
-                      "SET work_mem = 77; CREATE TEMP TABLE mine ()", login, "kept", **options)
-        check(said.isdigit(), said)
-        return said
-
-    def wait_reused(**options):
-        labs.wait_for("a connection to be reused", lambda: pid(**options) == pid(**options), 60)
-    wait_reused()
-    wait_reused(application_name=r"'it\'s'")
+    wait_reused(g, login)
     said = {requests(g, login, "kept") for _ in range(6)}
-    check(said == {"3 0"}, f"a client is asked by {said}")
-    for _ in range(3):
-        pid()
-        check(not logs_in(g, ("again", "wrong"), "kept"), "a wrong password is taken")
-    pid()
-    lab.hactl("hba", "insert", "1", "host kept again all reject", check=True)
+    check(said == {"3 0 ready"}, f"a client is asked by {said}")
+    for _ in range(4):
+        said = ask(g, "SHOW application_name; SHOW work_mem", login, "kept",
+                   application_name=r"'a\';SET work_mem=\'77'")
+        check(said == "a';SET work_mem='77\n4MB", said)
+    wait_reused(g, login)
+    lab.hactl("hba", "insert", "1", "host kept kept all reject", check=True)
     check_locked_out(g, login, "kept", "a rule of pg_hba.conf")
     lab.hactl("hba", "remove", "1", check=True)
+    wait_login(g, login, "kept")
+    requests(g, login, "kept")
+    primary.sql("ALTER ROLE kept NOLOGIN")
+    said = requests(g, login, "kept", "5")
+    check(said in ("3", "3 0"), f"a slow client got in: {said}")
+    primary.sql("ALTER ROLE kept LOGIN")
     wait_login(g, login, "kept")
     primary.sql("DROP DATABASE kept", "CREATE DATABASE kept")
 
@@ -177,7 +247,7 @@ def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
     wait_replayed(lab)
     g = gateway(lab, HAPOOL_PGPOOL=old, PGPOOL_CONF="connection_cache=on")
     g.wait_logged("lacks the fix of CVE-2025-46801")
-    check(len({pid() for _ in range(6)}) == 6, "it reuses connections all the same")
+    check(len({server_pid(g, login) for _ in range(6)}) == 6, "it reuses connections all the same")
 
 
 @sharing
@@ -201,7 +271,7 @@ def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
     check(plain(listed[2], "template1") == "fenced" and "pool_hba.conf" in plain(listed[2])
           and requests(g, listed[2], "template1") == "10", "PGPOOL_HBA does not hold for it")
     check("SSL off" in plain(("unlisted", "y")), plain(("unlisted", "y")))
-    check(requests(g, ("unlisted", "y")) == "3 0", requests(g, ("unlisted", "y")))
+    check(requests(g, ("unlisted", "y")) == "3 0 ready", requests(g, ("unlisted", "y")))
     check(requests(g, ("unlisted", "y$")) == "3", "a password without its end is taken")
     said = g.exec("sh", "-c", "cd /run/hapool; stat -c %a pool_passwd; stat -fc %T .").stdout
     check(said.split() == ["600", "tmpfs"], said)
@@ -223,9 +293,12 @@ def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
         lab.secret_file("users", text)
         done = g.hapool("--check")
         check(done.returncode == 1 and "PGPOOL_USERS_FILE: line" in done.stderr
+              and ("(role a)" in done.stderr) == text.startswith("a:")
               and "hUsH" not in done.stderr, f"{text}: {done.stderr}")
     lab.secret_file("users", f"postgres:{gateways.SUPER}\n")
-    g = gateway(lab, HA_CLIENT_TLS="required", **users)
+    lab.secret_file("s0", declared[0][1])  # so that Pgpool is to reload while it starts
+    g = gateway(lab, HA_CLIENT_TLS="required", HA_ROLE_SECRETS_DIR=f"{lab.dir}/secrets", **users)
+    labs.wait_for("SCRAM for the declared role", lambda: requests(g, declared[0]) == "10", 30)
     check("SSL off" in plain(SUPERUSER) and requests(g, SUPERUSER) == "10", plain(SUPERUSER))
     for name, _ in declared:
         lab.hactl("roles", "unset", name, check=True)

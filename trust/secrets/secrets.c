@@ -210,23 +210,37 @@ load(struct secret *secret, unsigned p, unsigned g, struct err *err)
     return secret_text_read(name, NULL, path, &secret->generations[g], err);
 }
 
+/* Stacks from migasfree-swarm give PCP the superuser's password. */
+static bool
+is_superusers(const struct secrets *s, const struct secret_text *text)
+{
+    const struct secret_text *passwords = s->of[SECRET_SUPERUSER].generations;
+
+    return text->len > 0 &&
+           (is_same(text, &passwords[SECRET_USED]) || is_same(text, &passwords[SECRET_OTHER]));
+}
+
 static int
 judge(const struct secrets *s, unsigned p, unsigned g, struct err *err)
 {
     const struct secret_text *text = &s->of[p].generations[g];
+    /* A gateway cannot tell whether it has been given that password; the agents can. */
+    const bool may_be_password = p == SECRET_PCP && s->of[SECRET_SUPERUSER].n == 0;
+    const unsigned least_bits = may_be_password ? PASSWORD_BITS : PURPOSES[p].least_bits;
     char source[SOURCE_MAX];
 
-    if (text->len == 0 || s->legacy != SECRETS_LEGACY_OFF) {
+    if (text->len == 0 || s->legacy != SECRETS_LEGACY_OFF ||
+        (p == SECRET_PCP && is_superusers(s, text))) {
         return HA_OK;
     }
-    if (secret_strength_bits(text->bytes) < PURPOSES[p].least_bits) {
+    if (secret_strength_bits(text->bytes) < least_bits) {
         return err_set(err,
                        HA_EINVAL,
                        "%s: too weak; allowed: a text with at least %u bits of chance, such as the "
                        "output of `openssl rand -hex 24` (for a cluster that already runs with it: "
                        "HA_LEGACY_SECRETS=use)",
                        source_of(s, p, g, source),
-                       PURPOSES[p].least_bits);
+                       least_bits);
     }
     for (unsigned before = 0; before < p; before++) {
         if (is_same(text, &s->of[before].generations[SECRET_USED]) ||
@@ -366,6 +380,11 @@ secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
         warn(data,
              "HA_LEGACY_SECRETS is set: secrets that can be guessed are accepted; rotate them, "
              "then remove the variable (docs/guide/security.md)");
+    }
+    if (is_superusers(secrets, &secrets->of[SECRET_PCP].generations[SECRET_USED])) {
+        warn(data,
+             "PCP_PASSWORD is the superuser's password: the gateways have it, and PCP sends its "
+             "MD5 hash without TLS; a separate secret is safer (docs/guide/security.md)");
     }
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
         for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {

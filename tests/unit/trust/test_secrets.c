@@ -153,6 +153,32 @@ the_secrets_of_level_1_are_used_or_accepted_on_demand(void **state)
 }
 
 static void
+count_note(void *data, const char *text)
+{
+    *(unsigned *)data += strstr(text, "PCP_PASSWORD is the superuser's") != NULL;
+}
+
+static void
+pcp_may_have_the_superusers_password_and_no_other(void **state)
+{
+    static const char PASSWORD[] = "qzkvxjwgfbpmh"; /* too weak for a key */
+    unsigned n_notes = 0;
+
+    (void)state;
+    assert_int_equal(setenv("HA_CLUSTER_SECRET", ONE, 1), 0);
+    assert_int_equal(setenv("POSTGRES_PASSWORD", PASSWORD, 1), 0);
+    assert_int_equal(read_with("PCP_PASSWORD", ONE, SECRETS_ALL), HA_EINVAL);
+    assert_int_equal(read_with("PCP_PASSWORD", "hmpbfgwjxvkzq", SECRETS_ALL), HA_EINVAL);
+    assert_int_equal(read_with("PCP_PASSWORD", TWO, SECRETS_ALL), HA_OK);
+    secrets_warn(&secrets, count_note, &n_notes);
+    assert_int_equal(n_notes, 0);
+    assert_int_equal(read_with("PCP_PASSWORD", PASSWORD, SECRETS_ALL), HA_OK);
+    secrets_warn(&secrets, count_note, &n_notes);
+    assert_int_equal(n_notes, 1);
+    assert_int_equal(read_with("PCP_PASSWORD", PASSWORD, SECRET_BIT(SECRET_PCP)), HA_OK);
+}
+
+static void
 length_alone_is_no_strength(void **state)
 {
     static const char *const WEAK[] = {
@@ -196,6 +222,7 @@ main(void)
         cmocka_unit_test_teardown(another_user_cannot_add_a_generation, clear),
         cmocka_unit_test_teardown(a_tool_reads_no_more_than_it_needs, clear),
         cmocka_unit_test_teardown(the_secrets_of_level_1_are_used_or_accepted_on_demand, clear),
+        cmocka_unit_test_teardown(pcp_may_have_the_superusers_password_and_no_other, clear),
         cmocka_unit_test(length_alone_is_no_strength),
         cmocka_unit_test(random_digits_always_pass),
     };

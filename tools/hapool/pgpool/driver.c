@@ -135,7 +135,9 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
     char pem[HAPOOL_PATH_MAX + 32];
     char preload[PRELOAD_MAX];
+    /* A reload would end Pgpool before it has a handler. It unblocks the signal then. */
     const char *const argv[] = {"env",
+                                "--block-signal=HUP",
                                 preload,
                                 pem,
                                 config->program,

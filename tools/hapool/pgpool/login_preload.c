@@ -92,7 +92,7 @@ hear(const uint8_t *bytes, size_t n)
     }
     login.step = STEP_HEARD;
     if (CRYPTO_memcmp(password, login.heard + HEAD, size - HEAD) != 0) {
-        cache_close(); /* it may be the role's new one: the servers shall judge */
+        cache_expire(); /* it may be the role's new one: the servers shall judge */
         memcpy(password, login.heard + HEAD, size - HEAD);
     }
     return true;
@@ -206,6 +206,9 @@ SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming):
         return n;
     }
     n = call(ssl, buf, num);
+    if (n > 0 && ssl != login.ssl) {
+        cache_on_read(buf, (size_t)n);
+    }
     if (login.ssl != NULL && ssl != login.ssl && !login.is_over && is_error(buf, n)) {
         (void)SSL_write(login.ssl, buf, n);
         exit(EXIT_AND_RESTART);
@@ -222,7 +225,9 @@ SSL_write(SSL *ssl, const void *buf, int num) /* NOLINT(readability-identifier-n
     static int (*call)(SSL *, const void *, int);
 
     preload_find("SSL_write", (void *)&call);
-    if (ssl == login.ssl && request_of(buf, num) <= 0) {
+    if (ssl != login.ssl) {
+        cache_on_write(buf, (size_t)num);
+    } else if (request_of(buf, num) <= 0) {
         login.is_over = true;
     }
     if (ssl != login.ssl || login.step == STEP_DONE) {

@@ -18,10 +18,12 @@
 void preload_find(const char *name, void *call);
 
 /* cache_preload.c: the connections of this process to servers. Between two clients they are its
- * cache; Pgpool replaces one that it finds closed. */
+ * cache, which no further client gets once it has expired. */
 void cache_add(SSL *ssl);
 void cache_forget(const SSL *ssl);
-void cache_close(void);
+void cache_expire(void);
+void cache_on_write(const char *bytes, size_t n); /* to a server */
+void cache_on_read(const char *bytes, size_t n);
 
 /* login_preload.c: a client has finished its handshake. */
 void login_begin(SSL *ssl);

@@ -62,16 +62,22 @@ has_user(const struct users *users, const char *name)
     return false;
 }
 
+static bool
+is_name(const char *name)
+{
+    for (const char *at = name; *at != 0; at++) {
+        if (*at == '"' || iscntrl((unsigned char)*at)) {
+            return false;
+        }
+    }
+    return name[0] != 0 && strlen(name) < HAPOOL_NAME_MAX;
+}
+
 /* What is wrong with it, or NULL when it was added. */
 static const char *
 add_user(struct users *users, const char *name, const char *password)
 {
-    bool is_name = name[0] != 0 && strlen(name) < HAPOOL_NAME_MAX;
-
-    for (const char *at = name; *at != 0; at++) {
-        is_name = is_name && *at != '"' && !iscntrl((unsigned char)*at);
-    }
-    if (!is_name) {
+    if (!is_name(name)) {
         return "a name of 1 to 63 bytes without double quotes";
     }
     if (password[0] == 0 || strlen(password) >= USER_PASSWORD_MAX ||
@@ -89,9 +95,11 @@ add_user(struct users *users, const char *name, const char *password)
     return NULL;
 }
 
+/* `role` gets the words for the role of a wrong line. One without a colon may be a password. */
 static const char *
-add_line(struct users *users, char *line)
+add_line(struct users *users, char *line, char role[HAPOOL_NAME_MAX + 16])
 {
+    const char *fault;
     char *colon;
 
     line[strcspn(line, "\r\n")] = 0;
@@ -103,7 +111,11 @@ add_line(struct users *users, char *line)
         return "ROLE:PASSWORD";
     }
     *colon = 0;
-    return add_user(users, line, colon + 1);
+    fault = add_user(users, line, colon + 1);
+    if (fault != NULL && is_name(line)) {
+        (void)snprintf(role, HAPOOL_NAME_MAX + 16, " (role %.63s)", line);
+    }
+    return fault;
 }
 
 static int
@@ -112,6 +124,7 @@ add_file(struct users *users, const char *path, struct err *err)
     FILE *f = fopen(path, "re");
     const char *fault = NULL;
     char line[1024];
+    char role[HAPOOL_NAME_MAX + 16] = "";
     unsigned n = 0;
     int rc = HA_OK;
 
@@ -119,10 +132,10 @@ add_file(struct users *users, const char *path, struct err *err)
         return err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
     }
     for (; fault == NULL && fgets(line, sizeof line, f) != NULL; n++) {
-        fault = strlen(line) + 1 == sizeof line ? "shorter lines" : add_line(users, line);
+        fault = strlen(line) + 1 == sizeof line ? "shorter lines" : add_line(users, line, role);
     }
     if (fault != NULL) {
-        rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE: line %u; allowed: %s", n, fault);
+        rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE: line %u%s; allowed: %s", n, role, fault);
     } else if (ferror(f)) {
         rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
     }
