@@ -67,6 +67,7 @@ files_of_configs() {
     for name in $(role_secrets); do
         {
             echo "  database: {secrets: [{source: role_$name, target: roles/$name, mode: 0400}]}"
+            ! has_gateway pgpool || echo "  pgpool: {secrets: [{source: role_$name, target: roles/$name, mode: 0400}]}"
             echo "secrets: {role_$name: {external: true, name: \"$name\"}}"
         } | overlay "role-$name"
     done

@@ -12,17 +12,96 @@ has_gateway() { contains "$1" $(gateways); }
 without_other_poolers() {
     local file other=pgbouncer unwanted=''
     [ "$gateway" != pgbouncer ] || other=pgpool unwanted='/^ *PGPOOL_HOSTS:/d'
-    while read -r _ file; do
+    while IFS= read -r file; do
         if [ "$gateway" != both ] && grep -q "^  $other:" "$file"; then
             with_services "$file" "$other" 0 | sed "$unwanted" >"$scratch/kept-${file##*/}"
             file=$scratch/kept-${file##*/}
         fi
-        echo "-c $file"
+        echo "$file"
     done
+}
+
+# How many tasks the service of Pgpool-II or HAProxy gets.
+count_gateways() {
+    local n
+    n=$(nodes | sort -u | wc -l)
+    n_gateways=${PGPOOL_REPLICAS:-1}
+    if [ "${PGPOOL_DEPLOY_MODE:-}" = global ] && [ "$gateway" != haproxy ]; then
+        n_gateways=$n
+    elif [ "$n_gateways" -gt 1 ] && [ "$n_gateways" -ge "$n" ]; then
+        # No node is free for a new task beside the old ones.
+        n_gateways=$n
+        [ "$n" -le 1 ] || GATEWAY_UPDATE_ORDER=stop-first
+    fi
+}
+
+# For files(). A global service refuses `replicas`, and a compose file cannot leave a port out.
+files_of_gateways() {
+    local service=pgpool port
+    [ "$gateway" != haproxy ] || service=haproxy
+    if [ "$n_gateways" -gt 1 ] && has_gateway "$service" && [ "$service ${PGPOOL_DEPLOY_MODE:-}" != "pgpool global" ]; then
+        printf '  %s:\n    deploy: {replicas: %s, placement: {max_replicas_per_node: 1}}\n' "$service" "$n_gateways" |
+            overlay replicas
+    fi
+    if has_gateway pgpool && [ -n "${PGPOOL_NETWORK_PORT:-}" ]; then
+        # Docker merges ports by the published one.
+        overlay network-port <<END
+  pgpool:
+    environment: {PGPOOL_PORT: "$PGPOOL_NETWORK_PORT"}
+    ports: [{target: $PGPOOL_NETWORK_PORT, published: ${PGPOOL_PORT:-9999}, mode: ${PGPOOL_PUBLISH_MODE:-ingress}}]
+END
+    fi
+    if has_gateway pgpool && [ -n "${PGPOOL_USERS_FILE:-}" ]; then
+        overlay users <<END
+  pgpool:
+    environment: {PGPOOL_USERS_FILE: /run/secrets/pgpool_users}
+    secrets: [{source: pgpool_users, target: pgpool_users, mode: 0400}]
+secrets:
+  pgpool_users:
+    name: ${STACK}_pgpool_users_$(sha256sum <"$scratch/users" | cut -c 1-12)
+    file: "$scratch/users"
+END
+    fi
+    port=${PGBOUNCER_SESSION_PORT:-6434}
+    if has_gateway pgbouncer && [ "$port" != 0 ]; then
+        printf '  pgbouncer:\n    ports: [{target: %s, published: %s, mode: %s}]\n' "$port" "$port" \
+            "${PGBOUNCER_PUBLISH_MODE:-ingress}" | overlay session-port
+    fi
+}
+
+# The copy is what is checked and deployed.
+collect_users() {
+    local path=${PGPOOL_USERS_FILE:-}
+    : >"$scratch/users"
+    [ -n "$path" ] && has_gateway pgpool || return 0
+    [[ $path = /* ]] || path=$(dirname "$env_file")/$path
+    if [ -f "$path" ] && [ -r "$path" ] && [ -s "$path" ]; then
+        cat "$path" >"$scratch/users"
+    else
+        fault "PGPOOL_USERS_FILE=$PGPOOL_USERS_FILE: $path is empty or cannot be read; allowed: a file on this machine"
+    fi
+}
+
+# Whether the nodes have the ports, and the servers the connections.
+check_room() {
+    local ports id control='' had=0 n=0 conf=$scratch/configs/postgresql.conf
+    # shellcheck disable=SC2016 # a template of Docker's
+    ports=$(docker service ls -q | xargs -r docker service inspect --format '{{$s := .Spec}}
+        {{- range .Endpoint.Ports}}{{$s.Name}} {{.PublishedPort}} {{.Protocol}} {{.PublishMode}}
+        {{- with $s.TaskTemplate.Placement}}{{range .Constraints}} {{.}}{{end}}{{end}}{{println}}{{end}}' \
+        2>/dev/null) || true # a service may end meanwhile
+    id=$(docker ps -q -f "name=/${STACK}_database\\.") || no_answer
+    [ -z "$id" ] || control=$(docker exec -e LC_ALL=C "${id%%$'\n'*}" pg_controldata 2>/dev/null) || true
+    ! has_gateway pgpool || n=$n_gateways
+    had=$(ask_service "${STACK}_pgpool" "{{with .Spec.Mode.Replicated}}{{.Replicas}}{{else}}$n{{end}}") || no_answer
+    [ -f "$conf" ] || conf=/dev/null
+    ask_reader room "gateway=$gateway" "ports=$ports" "control=$control" "n_pgpools=$n" "had_pgpools=$had" \
+        "had_children=$(service_env "${STACK}_pgpool" PGPOOL_NUM_INIT_CHILDREN || true)" <"$conf" || no_reading
 }
 
 check_gateways() {
     local name
+    check_room
     for name in pgpool pgbouncer; do
         # shellcheck disable=SC2086 # one word each
         if contains "${STACK}_$name" $services && ! has_gateway "$name" &&

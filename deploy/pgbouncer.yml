@@ -5,6 +5,8 @@ version: "3.8"
 services:
   pgbouncer:
     image: ${HAWSER_PGBOUNCER_IMAGE:-hawser-pgbouncer}
+    # By these names the gateways pass cancel requests to each other.
+    hostname: "pgbouncer-{{.Task.Slot}}"
     environment:
       # tools/dev/variables makes this from agent/config/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}

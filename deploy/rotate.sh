@@ -103,8 +103,7 @@ deploy_step() {
     deploy_agents
     wait_settled "$health"
     give_haproxy_the_ca
-    # shellcheck disable=SC2046 # two words a file
-    docker stack deploy --resolve-image "$resolve" $(files) "$STACK"
+    with_files deploy
     local service
     for service in $(gateways); do wait_updated "${STACK}_$service"; done
 }
@@ -140,6 +139,9 @@ rotate() {
     local purpose file variable of_agent begun old new used step health
     read -r purpose file variable of_agent < <(awk -v p="$1" '$1 == p' <<<"$SECRET_TABLE") ||
         die "rotate $1: no such secret; allowed: $(cut -d ' ' -f 1 <<<"$SECRET_TABLE" | xargs)"
+    # Its next generation would be taken for the superuser's.
+    [ "$purpose" != pcp ] || [ "${first_name_of[pcp_pass]}" != "${first_name_of[superadmin_pass]}" ] ||
+        die "PCP_PASS_SECRET is the superuser's secret; allowed: a separate one, and then a deployment"
     [ "$(level_of "${STACK}_database")" = "$STACK_LEVEL" ] ||
         die "the stack $STACK does not run, or not with these files; first: $(me deploy)"
     begun=$(rotation_there) || no_answer

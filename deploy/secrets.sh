@@ -128,6 +128,8 @@ check_secrets() {
         [ -z "${other_of[$file]:-}" ] || [ "${words[0]}" = rotate ] ||
             say "note: two generations of the $purpose secret stay valid until: $(me rotate "$purpose")"
     done <<<"$SECRET_TABLE"
+    [ "${first_name_of[pcp_pass]}" != "${first_name_of[superadmin_pass]}" ] ||
+        say "note: $(with_line "PCP_PASS_SECRET is the superuser's secret"), so the gateways have that password"
     [ ${#missing[@]} -eq 0 ] || fault "no such secret: ${missing[*]}; create the missing ones:" \
         "$(me secrets), or one with your own password: docker secret create NAME FILE"
     end_if_faulty

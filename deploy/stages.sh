@@ -45,11 +45,11 @@ with_services() {
 # Deploys copies of the stack's files from which all services but $1 are left out, and waits for it.
 deploy_service() {
     local file copy options=()
-    for file in $(files | cut -c 4-); do
+    while IFS= read -r file; do
         copy=$scratch/only-$(basename "$file")
         with_services "$file" "$1" 1 >"$copy"
         options+=(-c "$copy")
-    done
+    done < <(files)
     docker stack deploy --resolve-image "$resolve" "${options[@]}" "$STACK"
     wait_updated "${STACK}_$1"
 }

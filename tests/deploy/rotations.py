@@ -16,6 +16,7 @@ MEMBERS = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12\nWITNESS_IPS=192.0.2.13
 class Swarm:
     def __init__(self, folder, client):
         self.dir = folder
+        self.program = f"{ROOT}/deploy/hawser"
         self.env = {"PATH": f"{folder}:{os.environ['PATH']}", "KEPT": folder, "CLIENT": client,
                     "DOCKER_HOST": "unix:///nowhere"}
         os.symlink(f"{ROOT}/tests/deploy/kept-stack", f"{folder}/docker")
@@ -26,10 +27,11 @@ class Swarm:
 
     def hawser(self, words, refusal=None, **env):
         done = subprocess.run(
-            [f"{ROOT}/deploy/hawser", *words.split(), "--env", f"{self.dir}/env"], check=False,
+            [self.program, *words.split(), "--env", f"{self.dir}/env"], check=False,
             capture_output=True, text=True, env=self.env | env, timeout=120 * harness.stretch())
         check(done.returncode == bool(refusal) and (refusal or "") in done.stderr,
               f"{words}: {done.returncode}: {done.stdout}{done.stderr}")
+        return done.stdout + done.stderr
 
     def states(self):
         """After each deployment: {service: {file: secret}}."""

@@ -5,6 +5,7 @@ import os
 ROLE_PASSWORD = "of the 'reporter' 7"
 SHOP_PASSWORD = "of the shop 3"
 BACKUP_KEY = "key of the backup 5"
+NODE_PASSWORD = "of node's pg: 9"
 LABEL = "database.dc=berlin"  # of the first node
 
 CONF = "work_mem = 5MB\nlog_line_prefix = '%m | %p '\n"
@@ -26,13 +27,16 @@ psql -v ON_ERROR_STOP=1 -d "$POSTGRES_DB" -c "INSERT INTO steps (what) VALUES ('
 """
 FILES = {
     "postgresql.conf": CONF, "pg_hba.conf": HBA, "pg_ident.conf": "staff lena lena\n",
-    "initdb/10.sql": "CREATE TABLE steps (n serial, what text); CREATE ROLE intern LOGIN;",
+    "pgpool-users": f"# ours\nnode:{NODE_PASSWORD}\n",
+    "initdb/10.sql": "CREATE TABLE steps (n serial, what text); CREATE ROLE intern LOGIN;"
+                     f"CREATE ROLE node LOGIN PASSWORD $${NODE_PASSWORD}$$;",
     "initdb/20_sourced.sh": SOURCED, "initdb/30_executed.sh": EXECUTED,
     "initdb/40.sql.gz": gzip.compress(b"INSERT INTO steps (what) VALUES ('gz');", mtime=0)}
 SECRETS = {"reporter": ROLE_PASSWORD, "shop_pass": SHOP_PASSWORD, "backup_key": BACKUP_KEY}
 VARIABLES = {
     "POSTGRESQL_CONF_FILE": "postgresql.conf", "HA_HBA_FILE": "pg_hba.conf",
     "HA_IDENT_FILE": "pg_ident.conf", "ROLE_SECRETS": "reporter", "HA_INITDB_SCRIPTS": "initdb",
+    "PGPOOL_USERS_FILE": "pgpool-users",
     "HA_INITDB_ENV": "SHOP_*", "SHOP_NAME": "it's $HOME", "WALG_S3_PREFIX": "s3://backups/shop",
     "HAWSER_SECRETS": "AWS_SECRET_ACCESS_KEY=backup_key,SHOP_PASSWORD_FILE=shop_pass"}
 NONE = dict.fromkeys(VARIABLES)  # for Stack.script(): without them, a check is quicker

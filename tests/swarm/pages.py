@@ -27,6 +27,11 @@ def blocks(heading, document=DEPLOYING):
     return re.findall(r"^```(\w*)\n(.*?)^```$", section, re.M | re.S)
 
 
+def mesh(lab, first):
+    """For libpq, in the place of the port that Swarm would forward on each node."""
+    return ",".join([first, *(n.ip for n in lab.nodes if n.ip != first and n.is_on())])
+
+
 def build(builder, command, args=(), tag="test"):
     """Begins a page's `docker build`. The image also gets that tag."""
     target = re.search(r"--target (\w+)", command)[1]
@@ -58,6 +63,7 @@ class Reader:
         check(self.todo and self.todo[0][0] == language, f"the page has changed: {self.todo}")
         text = self.todo.pop(0)[1]
         text = re.sub(r"192\.0\.2\.1([123])\b", lambda n: self.machines[int(n[1]) - 1].ip, text)
+        text = re.sub(r"(?<=-h )\S+(?= -p 9999)", lambda ip: mesh(self.lab, ip[0]), text)
         for theirs, ours in self.names.items():
             text = text.replace(theirs, ours)
         return text.replace("192.0.2.", f"{engines.NET}.")

@@ -6,9 +6,9 @@ import time
 from harness import check, only_full, scenario
 import extras
 import stack as stacks
-from shared import (NEXT, app_logs_in, check_deploy_after_service_update, other, replace_gateways,
-                    runs, task_ids, timeline, update, wait_gateways, wait_update)
-from stack import APP, APP_PASSWORD, GATEWAY_PORT, NAME, USER, GatewayWriter, labs
+from shared import (NEXT, app_logs_in, check_deploy_after_service_update, other, runs, task_ids,
+                    timeline, update, wait_gateways, wait_update)
+from stack import APP, GATEWAY_PORT, NAME, USER, GatewayWriter, labs
 
 
 @scenario
@@ -74,16 +74,26 @@ def memory(node):
 
 @scenario
 def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_full):
-    """Passwords; reads of all servers, writes of one; the manual's PCP commands by hand."""
-    node, = replace_gateways(stack, PGPOOL_DEPLOY_MODE=None, PGPOOL_LOAD_BALANCE="on")
+    """The shipped gateways: two, pooled, with SCRAM; reads of all servers; PCP commands by hand."""
+    node, _ = stack.gateway_nodes()
     ask = stack.gateway(node)
     # Its address tells no server from another: each task has one of its own node's bridge. And what
     # Pgpool shall spread must be stable.
     servers = {ask("SELECT pg_postmaster_start_time()") for _ in range(24)}
     check(len(servers - {None}) > 1, f"reads were spread over {servers} only")
     check(ask("INSERT INTO first VALUES (1)") is not None, "it takes writes")
+    pids = []
+    labs.wait_for("a server process to serve a second client", lambda: pids.append(ask(
+        "/*NO LOAD BALANCE*/ SELECT pg_backend_pid()", check_status=True)) or pids[-1] in pids[:-1])
     refused = stack.log_in(node.ip, USER, "wrong", GATEWAY_PORT)
-    check(refused.returncode != 0, "a wrong password was let in")
+    check(refused.returncode != 0 and "password authentication failed" in refused.stderr,
+          f"a wrong password: {refused.stderr}")
+    # As a service on the stack's network does it; this libpq can insist on the method.
+    said = stack.in_container(
+        node, "env", f"PGPASSWORD={extras.NODE_PASSWORD}", "psql", "-XAtc", "SELECT current_user",
+        f"host=pgpool port=5432 user=node dbname={USER} sslmode=disable"
+        + " require_auth=scram-sha-256" * (not stack.build_args)).stdout
+    check(said == "node\n", said)
     scram = stack.sql(stack.primary.ip, "SELECT rolpassword LIKE 'SCRAM-SHA-256$%' FROM pg_authid "
                                         "WHERE rolname = current_user")
     check(scram == "t", "the verifier is SCRAM's")
@@ -102,13 +112,12 @@ def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_ful
         seen = stack.in_container(node, "cat", f"/proc/sys/net/ipv4/{name}",
                                   service="pgpool").stdout.strip()
         check(seen == value, f"net.ipv4.{name} of the gateway is {seen}")
-    replace_gateways(stack)
 
 
 @scenario
 def the_shipped_gateways_follow_a_switchover(stack, _note, _is_full):
-    """The number of gateways and their settings are those of deploy/, whatever these are."""
-    node = replace_gateways(stack, PGPOOL_DEPLOY_MODE=None)[0]
+    """No acknowledged row is missing afterwards."""
+    node = stack.members[0]
     writer = GatewayWriter(stack, node)
     for primary in (other(stack, stack.primary), stack.primary):
         stack.hactl(node, "switchover", primary.ip)
@@ -117,7 +126,6 @@ def the_shipped_gateways_follow_a_switchover(stack, _note, _is_full):
     writer.stop()
     rows = stack.gateway(node)("SELECT count(*) FROM through", check_status=True)
     check(int(rows) >= len(writer.acks), f"{rows} of {len(writer.acks)} rows are there")
-    replace_gateways(stack)
 
 
 @scenario
@@ -380,10 +388,13 @@ def an_image_is_rolled_out_with_hand_over(stack, note, _is_full):
 
 @scenario
 def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full):
-    """auto: the best standby takes over by itself, and the gateway follows."""
+    """auto: the best standby takes over by itself. A gateway is lost too, and the other follows."""
     check(stack.failover == "auto", "the scenario before left the cluster under auto")
-    old = stack.wait_ready()
-    third = other(stack, old)
+    wait_gateways(stack, stack.wait_ready())
+    old, third = sorted(stack.gateway_nodes(), key=lambda n: n is not stack.wait_primary())
+    if old is not stack.wait_primary():
+        stack.hactl(old, "switchover", old.ip)
+        stack.wait_ready(old)
     gateway = GatewayWriter(stack, third)
     writers = stack.write()
     writers.wait_acks(labs.boottime_ns(), old.ip)
@@ -395,6 +406,8 @@ def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full
     through = gateway.wait_write(time.monotonic())
     note(f"power-off to the first write (auto): {(first.received - at) / 1e9:.1f} s at the server, "
          f"{through - at_wall:.1f} s at most through Pgpool")
+    labs.wait_for("the status to miss a gateway", lambda: "Only one Pgpool-II serves" in stack.hactl(
+        third, "status", check_status=False).stdout, 60, 0.5)
     old.power_on()
     stack.wait_ready()
     # The declared primary has the right to come back under auto, once it streams.

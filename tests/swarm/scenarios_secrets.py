@@ -28,8 +28,9 @@ def opens(stack, purpose, value):
             labs.PSQL, "-Xw", f"host={primary.ip} user=repuser replication=true", "-c",
             "IDENTIFY_SYSTEM", check=False, env=os.environ | {"PGPASSWORD": value})
     elif purpose == "pcp":
-        done = primary.docker(
-            "exec", stack.container(primary, "pgpool"), "sh", "-c",
+        node = stack.with_gateway(primary)
+        done = node.docker(
+            "exec", stack.container(node, "pgpool"), "sh", "-c",
             'umask 077; export PCPPASSFILE=/run/hapool/tried; echo "*:*:$0:$1" >$PCPPASSFILE;'
             'pcp_node_count -h localhost -U "$0" -w', USER, value, check=False)
     else:
@@ -126,7 +127,8 @@ def bouncers(stack):
 
 def wait_served(stack, wanted):
     for (address, port), certificate in wanted.items():
-        if port == 6432 and (address, port) not in bouncers(stack):
+        if (port == 6432 and (address, port) not in bouncers(stack)) or (
+                port == GATEWAY_PORT and address not in [n.ip for n in stack.gateway_nodes()]):
             continue
         words = ("openssl", "s_client", "-connect", f"{address}:{port}",
                  *(() if port == 8008 else ("-starttls", "postgres")))

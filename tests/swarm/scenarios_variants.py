@@ -17,7 +17,6 @@ def haproxy_leads_to_the_primary(stack, note, _is_full):
     stack.build_and_load(os.path.join(os.path.dirname(__file__), "haproxy"), "haproxy")
     stack.manager().docker("service", "rm", f"{NAME}_pgpool")
     stack.primary = primary
-    stack.env["PGPOOL_DEPLOY_MODE"] = "replicated"
     stack.script("deploy", "--gateway", "haproxy", HAWSER_HAPROXY_IMAGE="hawser-haproxy:test")
 
     def where(port, sql):
@@ -43,7 +42,6 @@ def haproxy_leads_to_the_primary(stack, note, _is_full):
     note("writes and reads went through HAProxy, before and after a switchover")
     for name in ("pgpool", "haproxy"):
         stack.manager().docker("service", "rm", f"{NAME}_{name}")
-    del stack.env["PGPOOL_DEPLOY_MODE"]
     stack.deploy()
     wait_gateways(stack, new)
 

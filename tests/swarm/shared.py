@@ -42,21 +42,11 @@ def wait_replaced(stack, service, count, old=()):
 
 
 def wait_gateways(stack, primary):
+    """As many as are shipped, where all nodes are on."""
+    least = min(2, len(stack.on())) if stack.on() == stack.members else 1
+    labs.wait_for(f"{least} gateways", lambda: len(stack.gateway_nodes()) >= least, 240, 0.5)
     for node in stack.on():
         stack.wait_gateway(node, primary)
-
-
-def replace_gateways(stack, **changes):
-    """A service cannot change its mode, so it is removed first. -> the nodes that have a gateway"""
-    stack.ask_swarm("service", "rm", f"{NAME}_pgpool")
-    labs.wait_for("the gateways to end", lambda: not any(
-        stack.container(node, "pgpool") for node in stack.on()), 120, 0.5)
-    stack.deploy(**changes)
-    wait_replaced(stack, "pgpool", 1 if "PGPOOL_DEPLOY_MODE" in changes else len(stack.on()))
-    nodes = [node for node in stack.on() if node.name in stack.tasks("pgpool")]
-    for node in nodes:
-        stack.wait_gateway(node, stack.primary)
-    return nodes
 
 
 def load_images(stack, node):

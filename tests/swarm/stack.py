@@ -25,9 +25,8 @@ SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret"
            "breakglass_secret", "pooler_secret", "pcp_pass")
 GATEWAY_PORT = 9999
 # All that differs from the shipped stack. A kernel without IPVS has no routing mesh and no virtual
-# addresses, so a gateway on each node stands in for the port that each node would forward.
-WITHOUT_IPVS = {"PGPOOL_PUBLISH_MODE": "host", "PGPOOL_ENDPOINT_MODE": "dnsrr",
-                "PGPOOL_DEPLOY_MODE": "global"}
+# addresses, so a client of the gateways tries each node in turn (Stack.mesh()).
+WITHOUT_IPVS = {"PGPOOL_PUBLISH_MODE": "host", "PGPOOL_ENDPOINT_MODE": "dnsrr"}
 BOOKWORM = ("DEBIAN=bookworm",)
 IMAGES = ("hawser-database:test", "hawser-pgpool:test")
 
@@ -161,7 +160,15 @@ class Stack:
         ids = node.docker("ps", "-q", "--filter", f"name={NAME}_{service}").stdout.split()
         return ids[0] if ids else None
 
+    def gateway_nodes(self):
+        return [n for n in self.on() if self.container(n, "pgpool")]
+
+    def with_gateway(self, node):
+        """That node if it runs a Pgpool, or else one that does."""
+        return node if self.container(node, "pgpool") else (self.gateway_nodes() or [node])[0]
+
     def in_container(self, node, *words, service="database", check_status=True, seconds=90):
+        node = self.with_gateway(node) if service == "pgpool" else node
         container = self.container(node, service)
         if container is None:
             raise labs.LabError(f"{node.name} has no container of {service}")
@@ -172,9 +179,13 @@ class Stack:
     def client(self, *words, **more):
         return self.lab.client(*words, **more)
 
+    def mesh(self, ip, port):
+        return pages.mesh(self.lab, ip) if port == GATEWAY_PORT else ip
+
     def sql(self, ip, text, port=5432, check_status=False, seconds=15, user=USER, **env):
         done = self.client(
-            labs.PSQL, "-X", "-A", "-t", "-q", "-v", "ON_ERROR_STOP=1", "-h", ip, "-p", str(port),
+            labs.PSQL, "-X", "-A", "-t", "-q", "-v", "ON_ERROR_STOP=1",
+            "-h", self.mesh(ip, port), "-p", str(port),
             "-U", user, "-d", USER, "-c", text, check=False, timeout=seconds + 10,
             env={**os.environ, "PGPASSFILE": f"{self.secrets}/pgpass", "PGCONNECT_TIMEOUT":
                  str(int(10 * labs.stretch())), **env})
@@ -186,12 +197,12 @@ class Stack:
 
     def log_in(self, ip, user, password, port=5432):
         """The end of a psql with that password."""
-        return self.client(labs.PSQL, "-Xw", "-h", ip, "-p", str(port), "-U", user, "-d", USER,
-                           "-c", "SELECT", check=False,
+        return self.client(labs.PSQL, "-Xw", "-h", self.mesh(ip, port), "-p", str(port), "-U", user,
+                           "-d", USER, "-c", "SELECT", check=False,
                            env={**os.environ, "PGPASSWORD": password, "PGPASSFILE": "/dev/null"})
 
     def gateway(self, node):
-        """A way to ask through the gateway of that node."""
+        """A way to ask through the gateways, beginning at that node."""
         return lambda text, **more: self.sql(node.ip, text, port=GATEWAY_PORT, **more)
 
     def on(self):
@@ -231,7 +242,8 @@ class Stack:
             primary.ip, f"SELECT bool_and(replay_lsn >= '{lsn}') FROM pg_stat_replication") == "t")
 
     def pool_nodes(self, node):
-        """Address -> (status, role) as the gateway on that node has it; none without it."""
+        """Address -> (status, role) as with_gateway() has it; none without a gateway."""
+        node = self.with_gateway(node)
         container = self.container(node, "pgpool")
         if container is None:
             return {}

@@ -51,7 +51,7 @@ ARROWS = {
               "agent/core/io/rules.h", "agent/pcp/pcp_facts.h", "agent/pcp/pcp_wire.h",
               "agent/core/io/rules.def", "agent/postgres/catalog/pg_collation_sql.h"],
     "tools/hadeploy": ["base/", "tools/hadeploy/", "tools/hactl/", "agent/core/io/rules.h",
-                       "agent/config/"],
+                       "agent/core/io/gateway_facts.h", "agent/config/"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/postgres/wal/pg_wal.h",
                        "agent/postgres/wal/pg_wal_end.h", "agent/postgres/sql/pg_pins.h"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],

@@ -34,6 +34,13 @@ bool matches(const char *text, const char *pattern);
 /* hawser.env, of `env_size` bytes, and behind it an env.py. */
 void read_files(char *text, size_t size);
 void check_values(void);
+void check_own_ports(const char *gateway);
+
+/* From `ports`, lines of "service port protocol mode constraints...". */
+void check_others_ports(void);
+
+/* From `n_pgpools`, `had_pgpools`, `had_children`, and `control`, the words of pg_controldata. */
+void check_connections(const char *conf_file);
 
 /* From `nodes`, lines of "name address label-of-database", and `labels`, of "node name=value". */
 bool find_members(void);

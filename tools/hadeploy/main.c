@@ -56,7 +56,7 @@ main(int argc, char **argv)
     for (; at < end && *at != '\0'; at += strlen(at) + 1) {
         (void)putenv(at);
     }
-    if (at++ >= end || !feof(stdin) || !matches(verb, "^(files|members|labels|status)$")) {
+    if (at++ >= end || !feof(stdin) || !matches(verb, "^(files|members|labels|room|status)$")) {
         (void)fputs("hadeploy: it is run by deploy/hawser, with less than 16 MB of files\n",
                     stderr);
         return 2;
@@ -64,6 +64,9 @@ main(int argc, char **argv)
     if (strcmp(verb, "files") == 0) {
         read_files(at, (size_t)(end - at));
         check_values();
+    } else if (strcmp(verb, "room") == 0) {
+        check_others_ports();
+        check_connections(at);
     } else if (strcmp(verb, "status") == 0) {
         pick(json_loads(at, 0, NULL));
     } else if (find_members() && strcmp(verb, "labels") == 0) {

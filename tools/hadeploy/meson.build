@@ -1,3 +1,4 @@
 # What deploy/hawser runs from the database image.
-hadeploy = executable('hadeploy', 'files.c', 'main.c', 'members.c', 'text.c', 'values.c',
+hadeploy = executable('hadeploy',
+  'connections.c', 'files.c', 'main.c', 'members.c', 'ports.c', 'text.c', 'values.c',
   install: true, install_dir: get_option('libdir') / 'hawser', dependencies: [shell_dep, hactl_dep])

@@ -2,7 +2,6 @@
  * Values that only Docker would refuse, halfway through a deployment. `haagent --check` and
  * `hapool --check` judge all others.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/names.h"
@@ -23,6 +22,7 @@ static const struct {
     {ALL, "PGPOOL_PUBLISH_MODE", "^(ingress|host)$", "allowed: ingress, host"},
     {ALL, "PGPOOL_DEPLOY_MODE", "^(replicated|global)$", "allowed: replicated, global"},
     {ALL, "PGPOOL_ENDPOINT_MODE", "^(vip|dnsrr)$", "allowed: vip, dnsrr"},
+    {ALL, "PGPOOL_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
     {ALL, "HA_TLS_DIR", "^/", "not absolute; allowed: a directory that each node has"},
     {ALL, "PGDATA", "^/var/lib/postgresql/[^/.]", VOLUME},
     {ALL, "PGDATA", "!^/var/lib/postgresql/hawser(/|$)|/\\.\\./", VOLUME},
@@ -48,36 +48,11 @@ check_mesh(const char *pooler)
     }
 }
 
-/* Pairs of a name and its default. */
-static void
-check_ports(char **ports)
-{
-    static const char *name_of[65536];
-
-    for (; *ports != NULL; ports += 2) {
-        const bool is_set = *get(ports[0]) != '\0';
-        const char *text = is_set ? get(ports[0]) : ports[1];
-        const unsigned long port = strtoul(text, NULL, 10);
-
-        if (!matches(text, "^[1-9][0-9]*$") || port >= HA_COUNT_OF(name_of)) {
-            TELL("fault %s=%s: no port; allowed: 1 to 65535", ports[0], text);
-        } else if (name_of[port] != NULL) {
-            TELL("fault %s=%s: %s is the same; allowed: a port for each",
-                 is_set ? ports[0] : name_of[port],
-                 text,
-                 is_set ? name_of[port] : ports[0]);
-        } else {
-            name_of[port] = ports[0];
-        }
-    }
-}
-
 void
 check_values(void)
 {
     const char *stack = *get("STACK") != '\0' ? get("STACK") : "hawser";
     const char *gateway = get("gateway");
-    const char *ports = "";
 
     if (!matches(stack, "^[a-z0-9][a-z0-9_-]*$")) {
         TELL("die STACK=%s: allowed: a-z, 0-9, _ and -", stack);
@@ -101,10 +76,6 @@ check_values(void)
     check_mesh("PGPOOL");
     if (names_contain(BOUNCER, gateway)) {
         check_mesh("PGBOUNCER");
-        ports = "PGBOUNCER_PORT 6432 PGBOUNCER_READ_PORT 6433";
-    } else if (strcmp(gateway, "haproxy") == 0) {
-        ports = "HAPROXY_WRITE_PORT 5000 HAPROXY_READ_PORT 5001";
     }
-    check_ports(items(format(
-        "PORT_DATABASE 5432 HA_PEER_PORT 7420 HA_HTTP_PORT 8008 PGPOOL_PORT 9999 %s", ports)));
+    check_own_ports(gateway);
 }

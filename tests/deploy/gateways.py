@@ -1,0 +1,112 @@
+"""How many gateways the stack has, on which ports, and whether there is room for them.
+
+The real Docker client reads and merges the compose files (kept-stack); no engine runs them.
+"""
+import os
+import shutil
+
+import yaml
+
+import additions as extras
+import harness
+from harness import ROOT, check
+import rotations
+import shipped
+
+SHIPPED = "".join(f"{name}={value}\n" for name, value in shipped.settings().items()
+                  if not name.endswith("_IP"))
+
+
+def deploy(swarm, text, words="deploy", refusal=None, **env):
+    extras.write(swarm, "env", rotations.MEMBERS + text)
+    said = swarm.hawser(words, refusal, **env)
+    return yaml.safe_load(harness.read(f"{swarm.dir}/merged")), said
+
+
+def ports(service):
+    return sorted((int(port["published"]), port["target"]) for port in service["ports"])
+
+
+def the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack():
+    with rotations.deployed() as swarm:
+        pgpool = deploy(swarm, "")[0]["services"]["pgpool"]
+        check("replicas" not in pgpool["deploy"] and ports(pgpool) == [(9999, 9999)], pgpool)
+        pgpool = deploy(swarm, SHIPPED)[0]["services"]["pgpool"]
+        check(pgpool["deploy"]["replicas"] == 2
+              and pgpool["deploy"]["placement"] == {"max_replicas_per_node": 1}, pgpool)
+        check(pgpool["deploy"]["update_config"]["order"] == "stop-first", "no third node is free")
+        check(ports(pgpool) == [(9999, 5432)] and pgpool["environment"]["PGPOOL_PORT"] == "5432",
+              pgpool)
+        pgpool = deploy(swarm, f"{SHIPPED}PGPOOL_DEPLOY_MODE=global\n")[0]["services"]["pgpool"]
+        check("replicas" not in pgpool["deploy"], pgpool)
+        deploy(swarm, "PGPOOL_PORT=5432\n", refusal="PGPOOL_NETWORK_PORT gives it that port")
+    return ()
+
+
+def pgpool_gets_the_passwords_as_secrets():
+    with rotations.deployed() as swarm:
+        extras.write(swarm, "secrets/shop", "hUsH")
+        text = "ROLE_SECRETS=shop\nPGPOOL_USERS_FILE=users\nPCP_PASS_SECRET=hawser_superadmin_pass\n"
+        deploy(swarm, text, refusal="line 5: PGPOOL_USERS_FILE=users: ")
+        extras.write(swarm, "users", "app:hUsH\n")
+        stack, said = deploy(swarm, text)
+        mounted = swarm.now()["pgpool"]
+        check(mounted["roles/shop"] == "shop" and mounted["pcp_pass"] == "hawser_superadmin_pass"
+              and mounted["pgpool_users"].startswith("hawser_pgpool_users_"), mounted)
+        check("so the gateways have that password" in said, said)
+        check("hUsH" not in f"{stack}{said}", "a password is shown")
+        swarm.hawser("rotate pcp", "allowed: a separate one")
+    return ()
+
+
+def more_sessions_than_the_servers_allow_are_refused():
+    many = "PGPOOL_REPLICAS=2\nPGPOOL_NUM_INIT_CHILDREN=45\n"
+    with rotations.deployed() as swarm:
+        check("max_connections" not in deploy(swarm, SHIPPED)[1], "the shipped sessions do not fit")
+        deploy(swarm, many, refusal="line 5: PGPOOL_NUM_INIT_CHILDREN=45: the gateways can open "
+                                    "2 times 47 connections")
+        deploy(swarm, f"{many}POSTGRESQL_CONF=work_mem=8MB|max_connections=102\n")
+        for conf, refusal in (("max_connections = '102'\r\n", None),
+                              ("#max_connections = 102\n", "has max_connections=100"),
+                              ("max_connections 200\nMAX_CONNECTIONS=50\n", "max_connections=50 ")):
+            extras.write(swarm, "conf", conf)
+            deploy(swarm, f"{many}POSTGRESQL_CONF_FILE=conf\n", refusal=refusal)
+        deploy(swarm, many, CONTROL="max_connections setting:              300")
+        extras.write(swarm, "variables", "PGPOOL_NUM_INIT_CHILDREN=45\n")
+        check("note: PGPOOL_NUM_INIT_CHILDREN=45" in deploy(swarm, many, REPLICAS="2")[1],
+              "what runs already passes without a word")
+    return ()
+
+
+def a_port_of_another_service_is_refused():
+    with rotations.deployed() as swarm:
+        for text, taken, refusal in (
+                ("", "shop_db 5432 tcp host", "PORT_DATABASE=5432: the service shop_db publishes"),
+                ("", "dns 5432 udp ingress\nweb 54321 tcp ingress", None),
+                ("", "pinned 5432 tcp host node.hostname==x", None),
+                ("", "shop_db 5432 tcp host\nhawser_database 5432 tcp host", None),
+                ("", "b_database 8432 tcp host node.labels.database != false", None),
+                ("HA_BACKUP=/mnt\n", "b_database 8432 tcp host node.labels.database != false",
+                 "HA_BACKUP_PORT=8432: the service b_database")):
+            deploy(swarm, text, refusal=refusal, PORTS=taken)
+        both = "deploy --gateway both"
+        for text, taken, wanted in (("", "", [6432, 6433, 6434]),
+                                    ("", "b_pgbouncer 6434 tcp ingress", [6432, 6433]),
+                                    ("PGBOUNCER_READ_PORT=6434\n", "", [6432, 6434])):
+            pgbouncer = deploy(swarm, text, both, PORTS=taken)[0]["services"]["pgbouncer"]
+            check(ports(pgbouncer) == list(zip(wanted, wanted)), f"{text}{taken}: {pgbouncer}")
+    return ()
+
+
+def the_checkout_may_have_a_space_in_its_path():
+    with rotations.deployed() as swarm:
+        swarm.program = shutil.copytree(f"{ROOT}/deploy", f"{swarm.dir}/my projects") + "/hawser"
+        os.mkdir(f"{swarm.dir}/my scratch")
+        deploy(swarm, SHIPPED, "rotate pooler", TMPDIR=f"{swarm.dir}/my scratch")
+        check(swarm.now()["pgpool"]["pooler_secret"] == rotations.NEW, swarm.now())
+    return ()
+
+
+CHECKS = (the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack,
+          pgpool_gets_the_passwords_as_secrets, more_sessions_than_the_servers_allow_are_refused,
+          a_port_of_another_service_is_refused, the_checkout_may_have_a_space_in_its_path)
