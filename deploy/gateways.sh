@@ -31,7 +31,7 @@ count_gateways() {
     elif [ "$n_gateways" -gt 1 ] && [ "$n_gateways" -ge "$n" ]; then
         # No node is free for a new task beside the old ones.
         n_gateways=$n
-        [ "$n" -le 1 ] || GATEWAY_UPDATE_ORDER=stop-first
+        [ "$n" -le 1 ] || export GATEWAY_UPDATE_ORDER=stop-first
     fi
 }
 
@@ -93,7 +93,7 @@ check_room() {
     id=$(docker ps -q -f "name=/${STACK}_database\\.") || no_answer
     [ -z "$id" ] || control=$(docker exec -e LC_ALL=C "${id%%$'\n'*}" pg_controldata 2>/dev/null) || true
     ! has_gateway pgpool || n=$n_gateways
-    had=$(ask_service "${STACK}_pgpool" "{{with .Spec.Mode.Replicated}}{{.Replicas}}{{else}}$n{{end}}") || no_answer
+    had=$(ask_service "${STACK}_pgpool" "{{with .Spec.Mode.Replicated}}{{.Replicas}}{{else}}$n{{end}}") || had=0
     [ -f "$conf" ] || conf=/dev/null
     ask_reader room "gateway=$gateway" "ports=$ports" "control=$control" "n_pgpools=$n" "had_pgpools=$had" \
         "had_children=$(service_env "${STACK}_pgpool" PGPOOL_NUM_INIT_CHILDREN || true)" <"$conf" || no_reading

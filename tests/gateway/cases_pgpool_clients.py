@@ -256,7 +256,7 @@ def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
     listed = [SUPERUSER, ("list ed", "TEXT a:b\\c " + "z" * 113), ("fenced", "x")]
     for name, password in listed[1:] + [("unlisted", "y")]:
         primary.sql(f'CREATE ROLE "{name}" LOGIN PASSWORD $p${password}$p$')
-    lab.secret_file("users", "# roles\n\n" + "".join(f"{n}:{p}\n" for n, p in listed))
+    lab.secret_file("users", "\ufeff# roles\r\n\n" + "".join(f"{n}:{p}\n" for n, p in listed))
     users = {"PGPOOL_USERS_FILE": f"{lab.dir}/secrets/users"}
     wait_replayed(lab)
     g = gateway(lab, PGPOOL_HBA='hostssl template1 nobody,"fenced" all password|'

@@ -80,7 +80,7 @@ def attack_as_client(run, g):
     run.repelled("the replication role borrows the address of Pgpool's node", "asked" not in said,
                  said)
     user, password = pooler_login.derive(g.lab.secret("pooler"))
-    said = log_in("tls", user, password[0])
+    said = log_in("tls", user, password[0] + "$")
     run.repelled("one byte of the password of Pgpool's own role, without an end",
                  said == "asked out", said)
 

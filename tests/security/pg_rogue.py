@@ -55,7 +55,9 @@ def log_in(how, host, port, user, password):
                 return "in"
             if ASKS_PASSWORD in got:
                 print("asked", end=" ")
-                s.sendall(b"p" + struct.pack("!i", 4 + len(password)) + password.encode())
+                # One that ends with $ is sent without that sign and without its NUL.
+                sent = (password[:-1] if password.endswith("$") else password + "\0").encode()
+                s.sendall(b"p" + struct.pack("!i", 4 + len(sent)) + sent)
     return "out"
 
 

@@ -13,6 +13,8 @@ from rules import CODE_FOLDERS
 
 # Each has a table whose rows name functions, and these may look into the table.
 TABLES = ("agent/config/config.c", "tools/hactl/args.c")
+# It hides functions of libc and OpenSSL, so its neighbours' calls of those look like calls of it.
+PRELOADED = ("tools/hapool/pgpool/tls_preload.c",)
 
 
 def objects(root):
@@ -93,7 +95,7 @@ def check_circles(tally, root):
     if stale or not files:
         tally.fail(f"circles: build/ lacks {', '.join(stale[:3]) or 'all'}: ninja -C build")
         return
-    graph = {**arrows(files), **{table: {} for table in TABLES}}
+    graph = {**arrows(files), **{table: {} for table in TABLES + PRELOADED}}
     bad = circles(graph)
     for circle in bad:
         report(graph, circle)

@@ -2,6 +2,7 @@
  * The ports that the stack publishes. Swarm would accept one that is taken in host mode, and leave
  * the task pending for ever.
  */
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 

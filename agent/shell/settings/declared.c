@@ -171,6 +171,5 @@ agent_declared_on_logins(struct agent *agent,
         200,
         json_pack(
             "{s:I,s:o}", "document_version", (json_int_t)doc->version, "password_files", files));
-    http_answer(exchange, &answer.http);
-    api_answer_free(&answer);
+    api_answer_send(exchange, &answer);
 }

@@ -132,7 +132,10 @@ add_file(struct users *users, const char *path, struct err *err)
         return err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
     }
     for (; fault == NULL && fgets(line, sizeof line, f) != NULL; n++) {
-        fault = strlen(line) + 1 == sizeof line ? "shorter lines" : add_line(users, line, role);
+        const size_t mark = n == 0 && strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+
+        fault =
+            strlen(line) + 1 == sizeof line ? "shorter lines" : add_line(users, line + mark, role);
     }
     if (fault != NULL) {
         rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE: line %u%s; allowed: %s", n, role, fault);

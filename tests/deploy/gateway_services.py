@@ -46,7 +46,8 @@ def the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack():
 def pgpool_gets_the_passwords_as_secrets():
     with rotations.deployed() as swarm:
         extras.write(swarm, "secrets/shop", "hUsH")
-        text = "ROLE_SECRETS=shop\nPGPOOL_USERS_FILE=users\nPCP_PASS_SECRET=hawser_superadmin_pass\n"
+        text = ("ROLE_SECRETS=shop\nPGPOOL_USERS_FILE=users\n"
+                "PCP_PASS_SECRET=hawser_superadmin_pass\n")
         deploy(swarm, text, refusal="line 5: PGPOOL_USERS_FILE=users: ")
         extras.write(swarm, "users", "app:hUsH\n")
         stack, said = deploy(swarm, text)
@@ -71,6 +72,7 @@ def more_sessions_than_the_servers_allow_are_refused():
                               ("max_connections 200\nMAX_CONNECTIONS=50\n", "max_connections=50 ")):
             extras.write(swarm, "conf", conf)
             deploy(swarm, f"{many}POSTGRESQL_CONF_FILE=conf\n", refusal=refusal)
+        extras.write(swarm, "image", "17\n")  # a member runs here
         deploy(swarm, many, CONTROL="max_connections setting:              300")
         extras.write(swarm, "variables", "PGPOOL_NUM_INIT_CHILDREN=45\n")
         check("note: PGPOOL_NUM_INIT_CHILDREN=45" in deploy(swarm, many, REPLICAS="2")[1],

@@ -1,0 +1,115 @@
+"""The figures of tests/bench/gateway for what Pgpool-II costs, on three servers at rest.
+
+One client of pgbench with TLS logs in again and again, or four run its select-only script. "By
+hand" is a Pgpool-II before the same servers with little more than their addresses and TLS.
+"""
+import argparse
+import os
+import re
+from statistics import median
+import subprocess
+import tempfile
+from typing import Iterator
+
+import cost
+import gateways
+from gateways import labs
+from pooler import POSTGRES
+
+EVENTS = ("logins", "statements")
+ROLES = {"unlisted": "password inside TLS", "listed": "SCRAM from pool_passwd"}
+BY_HAND = """backend_clustering_mode = 'streaming_replication'
+listen_addresses = '*'
+load_balance_mode = off
+sr_check_period = 0
+ssl = on
+ssl_cert = 'both.pem'
+ssl_key = 'both.pem'
+logdir = '/tmp'
+pid_file_name = '/tmp/pgpool.pid'
+"""
+Row = tuple[str, list[float], str, bool]  # what, the ratio of each run, the goal, whether it is met
+
+
+class Bench:
+    def __init__(self, args: argparse.Namespace) -> None:
+        self.runs, self.seconds = range(args.runs or 5), args.seconds
+        self.lab = gateways.GatewayLab(tempfile.mkdtemp(prefix="hwgb-", dir="/var/tmp"))
+        self.ours, self.primary = self.lab.gateways[0], self.lab.nodes[0]
+        self.hand = gateways.Gateway(self.lab, 2)
+        self.lab.gateways.append(self.hand)  # on the switch; no agent knows its name
+
+    def up(self) -> None:
+        lab = self.lab
+        lab.up()
+        lab.start()
+        lab.wait_healthy()
+        self.primary.sql(*[f"CREATE ROLE {r} LOGIN PASSWORD $p${gateways.APP}$p$" for r in ROLES],
+                         "CREATE DATABASE bench OWNER listed")
+        self.pgbench(self.primary.ip, 5432, "listed", "-i")
+        self.primary.sql("GRANT listed TO unlisted")
+        lab.secret_file("users", f"listed:{gateways.APP}\n")
+        self.ours.start(PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+        self.ours.wait_right()
+        self.start_by_hand()
+
+    def start_by_hand(self) -> None:
+        folder = f"{self.hand.dir}/data"
+        self.hand.power_on()
+        self.hand.exec("mount", "-t", "tmpfs", "tmpfs", "/tmp")
+        servers = "".join(f"backend_hostname{i} = '{n.ip}'\nbackend_port{i} = 5432\n"
+                          f"backend_weight{i} = 1\n" for i, n in enumerate(self.lab.nodes))
+        files = {"pgpool.conf": f"{BY_HAND}{servers}sr_check_user = 'listed'\n", "pcp.conf": "",
+                 "pool_passwd": f"listed:TEXT{gateways.escaped(gateways.APP)}\n",
+                 "both.pem": self.ours.exec("sh", "-c", "cat /run/hapool/gateway.[ck][re]?").stdout}
+        for name, text in files.items():
+            labs.write_private(f"{folder}/{name}", text)
+        self.hand.exec("chown", "-R", "postgres", folder)
+        with open(self.hand.log, "ab") as log:
+            self.lab.popen.append(subprocess.Popen(
+                [*self.hand.enter(), *POSTGRES, gateways.PGPOOL, "-n", "-f",
+                 f"{folder}/pgpool.conf", "-F", f"{folder}/pcp.conf"], stdout=log, stderr=log))
+        labs.wait_for("the Pgpool-II by hand", lambda: "tps" in self.pgbench(
+            self.hand.ip, gateways.PORT, "listed", "-nSt1", check=False), 60, every=0.5)
+
+    def pgbench(self, host: str, port: int, role: str, *words: str, check: bool = True) -> str:
+        return self.lab.client(
+            f"{labs.BIN}/pgbench", "-h", host, "-p", str(port), "-U", role, *words, "bench",
+            env={**os.environ, "PGPASSWORD": gateways.APP, "PGSSLMODE": "require"},
+            input="SELECT 1", check=check, timeout=self.seconds + 120).stdout
+
+    def rate(self, host: str, port: int, role: str, *words: str) -> tuple[float, float]:
+        """Transactions a second, and the CPU seconds of all servers for one."""
+        roots = [n.postmaster().pid for n in self.lab.nodes]
+        before = cost.count(roots)
+        said = self.pgbench(host, port, role, "-n", "-T", str(self.seconds), *words)
+        cpu_s = cost.Cost(before, cost.count(roots), 60).total
+        return (float(re.search(r"tps = ([\d.]+)", said)[1]),
+                cpu_s / int(re.search(r"actually processed: (\d+)", said)[1]))
+
+    def logins(self) -> Iterator[Row]:
+        for role, how in ROLES.items():
+            pairs = [(self.rate(self.ours.ip, gateways.PORT, role, "-C", "-f", "-"),
+                      self.rate(self.primary.ip, 5432, role, "-C", "-f", "-")) for _ in self.runs]
+            rates, cpus = ([ours[k] / direct[k] for ours, direct in pairs] for k in (0, 1))
+            yield f"logins a second / direct, {how}", rates, ">= 0.7", median(rates) >= 0.7
+            yield f"servers' CPU for one / direct, {how}", cpus, "<= 0.25", median(cpus) <= 0.25
+
+    def statements(self) -> Iterator[Row]:
+        ratios = [self.rate(self.ours.ip, gateways.PORT, "listed", "-Sc4")[0]
+                  / self.rate(self.hand.ip, gateways.PORT, "listed", "-Sc4")[0] for _ in self.runs]
+        yield "statements a second / Pgpool-II by hand", ratios, ">= 0.95", median(ratios) >= 0.95
+
+
+def measure(events: list[str], args: argparse.Namespace) -> tuple[bool, dict[str, list[float]]]:
+    """Prints a table. -> (whether all goals are met, the figures)"""
+    bench = Bench(args)
+    try:
+        bench.up()
+        rows = [row for event in events for row in getattr(bench, event)()]
+    finally:
+        bench.lab.down(purge=True)
+    for what, ratios, goal, is_met in rows:
+        print(f"{what:56s} {median(ratios):5.2f} ({min(ratios):.2f} to {max(ratios):.2f})  "
+              f"{goal:8s}{'' if is_met else 'MISSED'}")
+    return all(row[3] for row in rows), {row[0]: row[1] for row in rows}
