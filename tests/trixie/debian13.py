@@ -29,7 +29,8 @@ exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 CI="${CI:
 """
 INSTALL = """tools/dev/install-packages demo
 DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends ccache curl haproxy \
-    openssl pgbackrest python3-pytest python3-pytest-timeout python3-pytest-xdist
+    openssl pgbackrest python3-pytest python3-pytest-timeout python3-pytest-xdist \
+    default-jdk-headless libpostgresql-jdbc-java nodejs python3-psycopg python3-psycopg2
 """
 
 
