@@ -43,6 +43,8 @@ services:
       HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
       HA_LAST_MILE: ${HA_LAST_MILE:-}
       HA_LAST_MILE_MS: ${HA_LAST_MILE_MS:-}
+      HA_STANDBY_READS: ${HA_STANDBY_READS:-}
+      HA_STANDBY_READS_WAIT_MS: ${HA_STANDBY_READS_WAIT_MS:-}
       HA_ON_CRASH: ${HA_ON_CRASH:-default}
       HA_ON_STOP: ${HA_ON_STOP:-handover}
       HA_PAUSE_MS: ${HA_PAUSE_MS:-}

@@ -115,6 +115,23 @@ struct pulse_fenced {
     uint64_t n_cut;     /* connections */
 };
 
+/* What a read on a standby gets, unless its session has chosen `any`. */
+enum pulse_reads_state {
+    PULSE_READS_ANY = 0,
+    PULSE_READS_FRESH,
+    PULSE_READS_UNCHECKED, /* there is no primary: an answer with a warning */
+    PULSE_READS_REFUSED,   /* one has waited in vain, and the standby has not caught up since */
+};
+
+/* Fresh reads since the server was started. */
+struct pulse_reads {
+    uint64_t state; /* enum pulse_reads_state */
+    uint64_t n_waits;
+    uint64_t waited_us;
+    uint64_t n_refused;
+    uint64_t n_unchecked;
+};
+
 struct pulse {
     uint64_t beats;    /* counts up with every page that is written */
     uint64_t began_ns; /* all below was looked at after this moment */
@@ -165,6 +182,8 @@ struct pulse {
     uint64_t slots_sum; /* changes with the slots of users; its lower half is not 0 */
 
     uint64_t awaits_replay; /* primary: some commit waits under remote_apply */
+
+    struct pulse_reads reads;
 };
 
 /* The byte with which the agent asks for a beat. */

@@ -48,6 +48,10 @@ struct api_server {
     uint64_t pulse_age_us;
     uint64_t n_refused; /* by the fence, over all servers that this agent has started */
     uint64_t n_cut;
+    uint64_t n_read_waits; /* fresh reads, since the newest server was started */
+    uint64_t read_waits_us;
+    uint64_t n_reads_refused;
+    uint64_t n_reads_unchecked;
 };
 
 /* HA_HOOKS and HA_WEBHOOK_URL on this member. */

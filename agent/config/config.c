@@ -131,6 +131,20 @@ settle_last_mile(struct config *out, struct err *err)
 }
 
 static int
+check_reads(struct config *out, struct err *err)
+{
+    const char *fence = config_env("HA_FENCE");
+
+    if (out->core.has_fresh_reads && fence != NULL && strcmp(fence, "off") == 0) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_STANDBY_READS=fresh: with HA_FENCE=off a deposed primary could answer; "
+                       "allowed: any, or HA_FENCE=on");
+    }
+    return HA_OK;
+}
+
+static int
 check_pause(struct config *out, struct err *err)
 {
     if (out->core.pause_ms == 0 && out->core.on_busy == ON_BUSY_CALL_OFF) {

@@ -16,6 +16,7 @@
 #include "agent/core/site/rules_site.h"
 #include "agent/core/standby/cascade.h"
 #include "agent/core/standby/delay.h"
+#include "agent/core/standby/reads.h"
 #include "agent/core/standby/rules_standby.h"
 #include "agent/core/switchover/rules_handover.h"
 #include "agent/core/switchover/rules_restart.h"
@@ -204,6 +205,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
         watch(core, fx);
         cascade_watch(core);
         delay_step(core, fx);
+        reads_step(core, fx);
         slots_step(core, fx);
         site_watch(core, fx);
     }

@@ -189,7 +189,8 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->pg.is_in_recovery != st->pg.is_in_recovery ||
            old->pg.prepares_gateways != st->pg.prepares_gateways ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||
-           old->pg.replay != st->pg.replay || strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
+           old->pg.replay != st->pg.replay || old->pg.reads != st->pg.reads ||
+           strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
            (core->is_watched &&
             (old->pg.lsn != st->pg.lsn || old->pg.replay_lsn != st->pg.replay_lsn));
 }

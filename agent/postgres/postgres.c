@@ -432,6 +432,15 @@ postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside)
 }
 
 void
+postgres_set_reads(struct postgres *pg, const struct pg_reads_wish *wish)
+{
+    pg_settings_reads(pg, wish);
+    if (pg_postmaster_is_real(pg)) {
+        pg_owned_put_back(pg);
+    }
+}
+
+void
 postgres_set_slots(struct postgres *pg, const struct pg_slots *wish)
 {
     pg_slots_set(pg, wish);

@@ -22,6 +22,7 @@
 
 #include "agent/core/io/pg_facts.h"
 #include "agent/core/io/pg_op.h"
+#include "agent/core/io/pg_reads.h"
 #include "agent/core/io/pg_slots.h"
 #include "agent/core/io/pg_sync.h"
 #include "agent/core/io/site_facts.h"
@@ -100,6 +101,9 @@ void postgres_set_slots(struct postgres *pg, const struct pg_slots *wish);
 
 /* How it replays as a standby: at once in a running server, and at each start. */
 void postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
+
+/* How it serves reads as a standby: at once in a running server, and at each start. */
+void postgres_set_reads(struct postgres *pg, const struct pg_reads_wish *wish);
 
 /* Takes client_networks, sick_ms, keep_old, clone_rate, diverged and diverged_max of `config`, and
  * nothing else. A base backup that runs keeps its rate. */

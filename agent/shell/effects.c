@@ -257,6 +257,14 @@ run_pg_replay(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_pg_reads(struct agent *agent, const struct effect *e)
+{
+    if (agent->postgres != NULL) {
+        postgres_set_reads(agent->postgres, &e->pg_reads);
+    }
+}
+
+static void
 run_pg_site(struct agent *agent, const struct effect *e)
 {
     if (agent->postgres != NULL) {
@@ -467,6 +475,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_GATE] = run_pg_gate,
     [EFFECT_PG_SLOTS] = run_pg_slots,
     [EFFECT_PG_REPLAY] = run_pg_replay,
+    [EFFECT_PG_READS] = run_pg_reads,
     [EFFECT_PG_SITE] = run_pg_site,
     [EFFECT_PG_MILE] = run_pg_mile,
     [EFFECT_PG_DISCARD] = run_pg_discard,

@@ -96,7 +96,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 *guarantee*
 	Show what is guaranteed about acknowledged writes now: which members have them, how many
-	of those a failover needs, or how much it may lose.
+	of those a failover needs, or how much it may lose. A second line says whether reads on
+	standbys are fresh.
 
 	Example: hactl guarantee
 

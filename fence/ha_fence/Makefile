@@ -2,12 +2,12 @@
 #   make PG_CONFIG=/usr/lib/postgresql/15/bin/pg_config with_llvm=no
 MODULE_big = ha_fence
 OBJS = ha_fence.o gate.o commit.o canary.o changes.o logins.o output.o owned.o process.o pulse.o \
-	obstacles.o replay.o replicator.o standbys.o settings.o worker.o \
-	pooled.o lease_view.o lease_host.o
+	asker.o fresh.o input.o messages.o newest.o obstacles.o pooled.o replay.o replicator.o \
+	standbys.o settings.o worker.o lease_view.o lease_host.o
 EXTENSION = ha_fence
 DATA = ha_fence--1.0.sql
 EXTRA_CLEAN = ha_fence.control
-PG_CPPFLAGS = -I$(CURDIR)/../..
+PG_CPPFLAGS = -I$(CURDIR)/../.. -I$(includedir)
 PG_CFLAGS = -fno-plt
 SHLIB_LINK = -Wl,-Bsymbolic-functions
 

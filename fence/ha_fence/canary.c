@@ -7,18 +7,21 @@
  * unimportant: archive_timeout closes no segment for it, and an idle server makes no checkpoint.
  *
  * Without a lease it writes nothing: what a former primary has beyond its end must be rewound.
+ *
+ * Until a standby is promoted, the same process is its asker (asker.h): a third worker would take
+ * one more of max_worker_processes.
  */
 #include "postgres.h"
 
 #include "access/xlog.h"
-#include "access/xloginsert.h"
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
-#include "replication/message.h"
 
+#include "fence/ha_fence/asker.h"
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/newest.h"
 
 #define EVERY_MS 1000
 
@@ -27,18 +30,11 @@ PGDLLEXPORT void ha_fence_canary(Datum arg);
 static void
 write_and_flush(void)
 {
-    static char prefix[] = "hawser"; /* with its end, as the record wants it */
-    xl_logical_message message = {
-        .dbId = InvalidOid, .transactional = false, .prefix_size = sizeof prefix};
     const uint64_t began_ns = fence_now_ns();
     struct pulse_canary *c = &fence_shared->canary;
 
     __atomic_store_n(&c->began_ns, began_ns, __ATOMIC_RELEASE);
-    XLogBeginInsert();
-    XLogRegisterData((char *)&message, SizeOfLogicalMessage);
-    XLogRegisterData(prefix, sizeof prefix);
-    XLogSetRecordFlags(XLOG_MARK_UNIMPORTANT);
-    XLogFlush(XLogInsert(RM_LOGICALMSG_ID, XLOG_LOGICAL_MESSAGE));
+    XLogFlush(fence_newest_insert());
     __atomic_store_n(&c->done_ns, fence_now_ns(), __ATOMIC_RELAXED);
     __atomic_store_n(&c->took_ns, c->done_ns - began_ns, __ATOMIC_RELAXED);
     __atomic_store_n(&c->n_done, c->n_done + 1, __ATOMIC_RELAXED);
@@ -69,17 +65,12 @@ ha_fence_canary(Datum arg)
 {
     (void)arg;
     fence_process_begin();
+    fence_asker_run();
     for (;;) {
-        if (!RecoveryInProgress()) {
-            if (fence_is_off || fence_look() == LEASE_LIVE) {
-                write_and_flush();
-            }
-#if PG_VERSION_NUM >= 150000
-            look_at_checkpoint(GetWALInsertionTimeLine());
-#else
-            look_at_checkpoint(ThisTimeLineID);
-#endif
+        if (fence_is_off || fence_look() == LEASE_LIVE) {
+            write_and_flush();
         }
+        look_at_checkpoint(fence_newest_timeline());
         fence_process_wait(EVERY_MS, -1);
     }
 }

@@ -16,6 +16,7 @@
 #include "tcop/utility.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/newest.h"
 #include "fence/ha_fence/standbys.h"
 
 static ExecutorStart_hook_type prev_executor_start = NULL;
@@ -202,8 +203,10 @@ fence_xact(XactEvent event, void *arg)
     case XACT_EVENT_COMMIT:
         end_guard();
         if (two_phase_end != InvalidXLogRecPtr) {
+            fence_newest_raise(two_phase_end);
             after_commit(two_phase_end, true);
         } else if (has_xid) {
+            fence_newest_raise(XactLastCommitEnd);
             after_commit(wrote_wal ? XactLastCommitEnd : InvalidXLogRecPtr, true);
         }
         two_phase_end = InvalidXLogRecPtr;

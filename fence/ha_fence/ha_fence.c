@@ -11,9 +11,12 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 
+#include "fence/ha_fence/asker.h"
 #include "fence/ha_fence/changes.h"
+#include "fence/ha_fence/fresh.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/logins.h"
+#include "fence/ha_fence/newest.h"
 #include "fence/ha_fence/replicator.h"
 
 PG_MODULE_MAGIC;
@@ -119,8 +122,11 @@ _PG_init(void)
         /* By LOAD or CREATE FUNCTION: too late for anything but the error of the function. */
         return;
     }
-    fence_init_owned(); /* these two have settings, which come before the prefix is reserved */
+    fence_init_owned(); /* these have settings, which come before the prefix is reserved */
     fence_init_replicator();
+    fence_init_newest();
+    fence_init_asker();
+    fence_init_fresh(); /* after the replicator, whose login it asks about */
     define_settings();
     fence_init_gate();
     fence_init_changes();

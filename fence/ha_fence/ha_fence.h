@@ -35,6 +35,10 @@ struct fence_shared {
     uint64_t checkpoint_timeline; /* of the latest checkpoint; 0 = not looked yet */
 
     struct pulse_changes changes; /* changes.c */
+
+    uint64_t newest_lsn;      /* where the newest commit ends: newest.c */
+    uint64_t knows_newest;    /* 1 when that lies behind the commits of earlier starts, too */
+    struct pulse_reads reads; /* fresh.c */
 };
 
 /* PostgreSQL calls none of these by name, so they are reached without a table. */

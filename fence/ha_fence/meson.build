@@ -2,7 +2,8 @@
 # (shared_preload_libraries takes one), so it need not lie in the server's own directory.
 module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.c', 'logins.c',
   'obstacles.c', 'output.c', 'owned.c', 'process.c', 'pulse.c', 'replay.c', 'replicator.c',
-  'standbys.c', 'settings.c', 'pooled.c', 'worker.c')
+  'standbys.c', 'settings.c', 'pooled.c', 'worker.c', 'asker.c', 'fresh.c', 'input.c', 'messages.c',
+  'newest.c')
 ha_fence_modules = {}
 
 # The server's headers do not pass our warnings; these are the ones that they do.
@@ -15,6 +16,7 @@ foreach pg_config : run_command('sh', '-c',
     'ls -d /usr/lib/postgresql/*/bin/pg_config 2>/dev/null || true', check: true).stdout().split(
     ) + get_option('pg_config')
   pg_include = run_command(pg_config, '--includedir-server', check: true).stdout().strip()
+  libpq_include = run_command(pg_config, '--includedir', check: true).stdout().strip()
   major = run_command(pg_config, '--version', check: true).stdout().split()[1].substring(0, 2)
   if not import('fs').exists(pg_include / 'postgres.h')
     message('ha_fence: no headers of PostgreSQL @0@, skipped'.format(major))
@@ -24,7 +26,7 @@ foreach pg_config : run_command('sh', '-c',
   install_dir = get_option('prefix') / get_option('libdir') / 'hawser'
   module = shared_module(name, module_sources, lease_view_sources,
     name_prefix: '',
-    c_args: ['-isystem', pg_include, '-fno-plt', module_c_args],
+    c_args: ['-isystem', pg_include, '-idirafter', libpq_include, '-fno-plt', module_c_args],
     link_args: '-Wl,-Bsymbolic-functions',
     include_directories: root_inc,
     override_options: ['c_std=gnu11', 'b_sanitize=none', 'b_coverage=false'],

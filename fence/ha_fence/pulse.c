@@ -30,6 +30,7 @@
 #include "utils/guc.h"
 #include "utils/timestamp.h"
 
+#include "fence/ha_fence/fresh.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/obstacles.h"
 #include "fence/ha_fence/settings.h"
@@ -337,6 +338,7 @@ fence_pulse_beat(void)
     look_at_logins(p);
     look_for_monitors(&p->about);
     p->changes = fence_shared->changes;
+    p->reads = fence_fresh_look();
     fence_settings_tell(page_fd, p);
     page.sum = pulse_sum(&page, sizeof page);
     /* In memory, and in one piece: a reader that comes in between finds a wrong sum. */

@@ -45,6 +45,7 @@ static const char *const VOLATILE_FUNCTIONS[] = {
 #endif
 
 static char *replication_role = NULL;
+static bool is_replicator = false;
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
 static ExecutorStart_hook_type prev_executor_start = NULL;
@@ -170,12 +171,19 @@ confine_authentication(Port *port, int status)
     if (status != STATUS_OK || strcmp(port->user_name, replication_role) != 0) {
         return;
     }
+    is_replicator = true;
     prev_executor_start = ExecutorStart_hook;
     ExecutorStart_hook = confine_executor_start;
     prev_process_utility = ProcessUtility_hook;
     ProcessUtility_hook = confine_process_utility;
     prev_object_access = object_access_hook;
     object_access_hook = confine_object_access;
+}
+
+bool
+fence_is_replicator(void)
+{
+    return is_replicator;
 }
 
 void

@@ -21,6 +21,7 @@
 #include "postmaster/bgworker.h"
 #include "storage/ipc.h"
 
+#include "fence/ha_fence/asker.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/pulse_layout.h"
 
@@ -132,6 +133,9 @@ ha_fence_worker(Datum arg)
                 end_server(fault);
             }
         }
+        if (!RecoveryInProgress()) {
+            fence_asker_wake(); /* if there still is one, it becomes the canary */
+        }
         fence_replay_clear_way();
         if (!fence_pulse_beat()) {
             wait_ms = Min(wait_ms, LOOK_EVERY_MS);
@@ -171,6 +175,6 @@ fence_init_worker(void)
     }
     add_worker("ha_fence_worker", "ha_fence", BgWorkerStart_PostmasterStart);
     if (fence_pulse_file[0] != '\0') {
-        add_worker("ha_fence_canary", "ha_fence canary", BgWorkerStart_RecoveryFinished);
+        add_worker("ha_fence_canary", "ha_fence canary", BgWorkerStart_ConsistentState);
     }
 }

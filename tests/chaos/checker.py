@@ -42,6 +42,8 @@ def parse_attempts(lines):
             reads.append(Read(int(w[1]), int(w[2]), w[3],
                               int(w[4]) if w[4] != "-" else None, int(w[5], 16), int(w[6]),
                               int(w[7])))
+        elif w[0] == "S" and len(w) == 6:  # a standby names no reign and no timeline
+            reads.append(Read(int(w[1]), int(w[2]), w[3], None, None, int(w[4]), int(w[5])))
         else:
             raise ValueError(f"not a line of client.c: {line!r}")
     return writes, reads
@@ -63,7 +65,8 @@ class History:
                  slack_ms=1000, record=None):
         self.record = record  # without one, S2 is not judged
         self.writes = writes
-        self.reads = reads
+        self.reads = [r for r in reads if r.timeline is not None]
+        self.standby_reads = [r for r in reads if r.timeline is None]
         self.rows = rows  # set of (writer, seq)
         self.forks = forks
         self.is_synchronous = is_synchronous
@@ -249,6 +252,23 @@ def reads_go_back(h):
     return bad
 
 
+def stale_on_a_standby(h: History) -> list[str]:
+    """S3: a standby shows every row that was acknowledged before it was asked, of all that were
+    not lost. A writer's rows are acknowledged in the order of their numbers."""
+    acks = collections.defaultdict(list)
+    for w in h.acks:
+        if (w.writer, w.seq) in h.rows:
+            acks[w.writer].append(w)
+    times = {writer: [w.received for w in own] for writer, own in acks.items()}
+    bad = []
+    for r in h.standby_reads:
+        n = bisect.bisect_left(times.get(r.writer, []), r.sent)
+        if n and (w := acks[r.writer][n - 1]).seq > r.seq:
+            bad.append(f"{r.host} showed row {r.seq} of writer {r.writer} as the last, "
+                       f"{ms(r.sent - w.received)} after the acknowledgement of {told(w)}")
+    return bad
+
+
 def reads_of_what_went(h):
     """With synchronous replication nothing that a reader saw is lost."""
     if not h.is_synchronous:
@@ -267,7 +287,7 @@ def reads_of_the_future(h):
 
 CHECKS = [two_servers, lost_synchronous, lost_within_the_bound, lost_and_not_kept,
           lost_in_a_restart, lost_against_its_word, refused_but_there, nobody_wrote, reads_go_back,
-          reads_of_what_went, reads_of_the_future]
+          stale_on_a_standby, reads_of_what_went, reads_of_the_future]
 
 
 def check(h):

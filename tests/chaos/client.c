@@ -2,11 +2,13 @@
  * client - writers and readers that remember every attempt, answered or not.
  *
  * For each host one prober asks whether it takes writes; while it does, W threads
- * write one row at a time there and R threads read how far a writer has come. Every
- * attempt becomes a line (times are CLOCK_BOOTTIME, ns):
+ * write one row at a time there and R threads read how far a writer has come. S threads
+ * read the same there while it is a standby. Every attempt becomes a line (times are
+ * CLOCK_BOOTTIME, ns):
  *
  *   W sent received outcome host reign timeline lsn writer seq sqlstate
  *   R sent received host reign timeline writer seq
+ *   S sent received host writer seq      unless it came with a warning that it may be stale
  *
  * outcome: ok; no (refused by an error, so it must not be there); open (no answer, or a
  * session that broke: it may be there or not). What was not told is a dash. An attempt is
@@ -14,7 +16,7 @@
  * late is what the checker looks for.
  *
  * usage: client --hosts A,B,C [--port P] [--user U] [--db D] [--writers W] [--readers R]
- *               [--pause-us N] --seconds S --out FILE
+ *               [--standby-readers S] [--pause-us N] --seconds S --out FILE
  * The password comes from PGPASSFILE. Ends after S seconds or on SIGTERM.
  */
 #include <stdio.h>
@@ -34,6 +36,7 @@
     "left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), pg_current_wal_insert_lsn()"
 
 static unsigned n_numbers; /* of writers: all hosts' together */
+static atomic_uint last_writer;
 
 static const char *
 column(const PGresult *r, int n)
@@ -84,6 +87,7 @@ write_row(const struct pg_crew_worker *w, PGconn *conn, uint64_t seq)
     r = pg_ask(conn, sql, ANSWER_MS);
     received = pg_ask_now_ns();
     outcome = outcome_of(conn, r);
+    last_writer = w->number;
     pg_crew_note("W %llu %llu %s %s %s %s %s %u %llu %s",
                  (unsigned long long)sent,
                  (unsigned long long)received,
@@ -132,6 +136,46 @@ read_row(const struct pg_crew_worker *w, PGconn *conn, uint64_t n)
     return is_good;
 }
 
+static void
+on_notice(void *is_warned, const char *text)
+{
+    *(bool *)is_warned |= strstr(text, "may be stale") != NULL;
+}
+
+/* Mostly of the writer that was answered last, whose row is most likely to be missing. */
+static bool
+read_on_standby(const struct pg_crew_worker *w, PGconn *conn, uint64_t n)
+{
+    static _Thread_local bool is_warned;
+    const unsigned writer = n % 4 == 0 ? (unsigned)(n / 4 % n_numbers) : last_writer;
+    const uint64_t sent = pg_ask_now_ns();
+    char sql[160];
+    PGresult *r;
+    bool is_answered;
+
+    (void)snprintf(sql,
+                   sizeof sql,
+                   "SELECT coalesce(max(seq), 0), pg_is_in_recovery() FROM hawser_chaos WHERE "
+                   "writer = %u",
+                   writer);
+    is_warned = false;
+    (void)PQsetNoticeProcessor(conn, on_notice, &is_warned);
+    r = pg_ask(conn, sql, ANSWER_MS);
+    is_answered = r != NULL && PQstatus(conn) == CONNECTION_OK;
+    if (strcmp(column(r, 1), "t") == 0 && !is_warned) {
+        pg_crew_note("S %llu %llu %s %u %s",
+                     (unsigned long long)sent,
+                     (unsigned long long)pg_ask_now_ns(),
+                     w->host,
+                     writer,
+                     column(r, 0));
+    } else {
+        pg_ask_pause_us(PROBE_EVERY_US);
+    }
+    PQclear(r);
+    return is_answered;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -143,8 +187,11 @@ main(int argc, char **argv)
                            .connect_ms = CONNECT_MS};
     unsigned n_writers = 8;
     unsigned n_readers = 2;
-    const struct pg_crew_option more[] = {
-        {"writers", &n_writers}, {"readers", &n_readers}, {NULL, NULL}};
+    unsigned n_standby_readers = 1;
+    const struct pg_crew_option more[] = {{"writers", &n_writers},
+                                          {"readers", &n_readers},
+                                          {"standby-readers", &n_standby_readers},
+                                          {NULL, NULL}};
 
     if (!pg_crew_parse(&crew, argc, argv, more) || n_writers == 0) {
         return 2;
@@ -153,6 +200,7 @@ main(int argc, char **argv)
     for (unsigned h = 0; h < crew.n_hosts; h++) {
         pg_crew_add(&crew, h, n_writers, h * n_writers, write_row);
         pg_crew_add(&crew, h, n_readers, h * n_readers, read_row);
+        pg_crew_add_steady(&crew, h, n_standby_readers, read_on_standby);
     }
     return pg_crew_run(&crew);
 }

@@ -80,6 +80,17 @@ def what_an_asynchronous_failover_loses_is_a_loss_when_it_claims_to_be_synchrono
 
 
 @scenario
+def a_stale_read_on_a_standby_is_found():
+    s = Story()
+    s.reads += checker.parse_attempts([f"S {SECOND + SECOND // 100} {2 * SECOND} {B} 0 26\n"])[1]
+    last_kept = max(seq for writer, seq in s.rows if writer == 0 and seq <= 250)
+    s.reads.append(Read(11 * SECOND, 12 * SECOND, B, None, None, 0, last_kept))
+    expect(s.found())
+    s.reads.append(Read(SECOND + SECOND // 100, 2 * SECOND, B, None, None, 0, 25))
+    expect(s.found(), "stale_on_a_standby")
+
+
+@scenario
 def a_row_lost_in_the_middle_is_found():
     s = Story()
     s.rows.remove((1, 50))

@@ -143,6 +143,7 @@ class Trial:
         self.is_synchronous = REPLICATION[replication]
         self.env = {"POSTGRESQL_CONF": CONF, "HA_MAX_LAG": MAX_LAG,
                     "HA_SICK_MS": str(SICK_MS), "HA_BOOT_GRACE_MS": "5000",
+                    "HA_STANDBY_READS": "fresh",
                     "HA_LOG_LEVEL": "debug" if seconds <= 1200 else "info",
                     **replication_settings(replication)}
         self.plan = schedule.make(seed, seconds, nodes, only)
@@ -196,10 +197,15 @@ class Trial:
         self.tail = Tail(self.attempts)
         now = labs.boottime_ns()
         labs.wait_for("the first write", lambda: self.tail.acknowledged_since(now))
+        labs.wait_for("a read on a standby", self.has_read_on_standby)
         if not (self.n_witnesses and self.replication == "sync"):  # never ready for a failover
             rest.wait(self.lab)
         self.watcher = Watcher(self.lab, f"{self.folder}/status.jsonl")
         self.watcher.start()
+
+    def has_read_on_standby(self) -> bool:
+        with open(self.attempts, encoding="ascii") as f:
+            return any(line.startswith("S") for line in f)
 
     def victim(self, fault):
         """Who has the role now, as the clients see it."""
@@ -348,10 +354,12 @@ class Trial:
         counts = collections.Counter(w.outcome for w in writes)
         before = [t for ns, t in self.said if ns <= at and "fault" in t]
         reigns = {w.reign for w in acks}
+        on_standbys = sum(r.timeline is None for r in reads)
         return (f"{len(self.plan)} faults in {self.seconds:g} s; {self.faults.n_cuts} power cuts "
                 f"of {self.faults.n_disks_cut} disks; {counts['ok']} acknowledged, "
-                f"{counts['no']} refused, {counts['open']} without an answer, {len(reads)} reads "
-                f"on primaries; {sum((w.writer, w.seq) not in rows for w in acks)} lost; "
+                f"{counts['no']} refused, {counts['open']} without an answer, "
+                f"{len(reads) - on_standbys} reads on primaries, {on_standbys} on standbys; "
+                f"{sum((w.writer, w.seq) not in rows for w in acks)} lost; "
                 f"{len(reigns)} reigns served; longest outage {gap:.0f} ms (after "
                 f"{before[-1] if before else 'the start'}); well {self.healed_s:.1f} s after the "
                 f"last fault (bound {HEAL_S} s)")

@@ -66,6 +66,12 @@ def test_the_last_line_of_the_demo_writes_a_row(demo):
         socket.create_connection(("127.0.0.1", int(re.search(r":(\d+)/demo", said)[1])))
 
 
+def test_the_demo_counts_stale_reads(demo):
+    process = demo("reads")
+    said = process.communicate()[0]
+    assert process.returncode == 0 and re.search(r"=fresh: +0 stale reads", said), said
+
+
 def test_ctrl_c_leaves_nothing_of_the_demo(demo, place):
     process = demo()
     wait_for("a node to have data", lambda: os.path.exists(f"{place.dir}/demo/n1/data/pgdata"))

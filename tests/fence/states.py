@@ -322,6 +322,26 @@ def alter_system_does_not_move_the_lease_file(bench):
     assert server.sql("SHOW ha_fence.reads") == "off"
 
 
+def only_a_primary_with_a_lease_names_its_newest_commit(bench):
+    """To the replication role alone. Reads are open, so that no other check answers first."""
+    settings = {"ha_fence.reads": "on", "ha_fence.replication_role": "standby"}
+    server, stub = bench.fenced(**settings)
+    question = "SHOW ha_fence.newest_commit"
+    server.sql("CREATE ROLE standby LOGIN")
+    before = int(server.sql("SELECT pg_current_wal_flush_lsn() - '0/0'"))
+    server.stop()
+    stub.hold()
+    server.start(**settings)
+    assert server.sql(question) == "only the replication role may ask"
+    with server.session(user="standby") as asker:
+        assert int(asker.value(question).split()[2]) >= before, "a restart forgets the commits"
+        assert asker.query(f"{question} now").error == "42601"
+        server.sql("INSERT INTO t VALUES (1)")
+        assert int(asker.value(question).split()[2]) > before
+        stub.revoke()
+        assert "revoked" in asker.value(question), "it answers without a lease"
+
+
 def the_worker_ends_the_server_at_expiry(bench):
     server = bench.server()
     server.initdb()
@@ -493,6 +513,7 @@ TESTS = [initdb_and_single_user_mode_need_no_lease,
          pg_rewind_recovers_a_crashed_server_without_a_lease,
          a_missing_library_prevents_the_start,
          alter_system_does_not_move_the_lease_file,
+         only_a_primary_with_a_lease_names_its_newest_commit,
          the_worker_ends_the_server_at_expiry,
          the_worker_comes_back_when_terminated,
          the_worker_kills_when_the_postmaster_is_stopped,

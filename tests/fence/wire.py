@@ -28,6 +28,7 @@ class Answer:
         self.text = ""
         self.is_lost = False
         self.notified = 0
+        self.notices = []
         self.ready = False
 
     def kind(self):
@@ -94,6 +95,8 @@ class Session:
             answer.rows.append(body)
         elif kind == b"A":
             answer.notified += 1
+        elif kind == b"N":
+            answer.notices += [f[1:].decode() for f in body.split(b"\0") if f[:1] == b"M"]
         elif kind == b"K":
             self.pid = struct.unpack("!i", body[:4])[0]
         elif kind == b"E" and answer.error is None:

@@ -25,6 +25,7 @@ TESTS = {
     "the fence": ["fence each_kind_of_work_is_refused_and_leaves_nothing",
                   "fence no_ack_after_expiry_when_the_agent_is_stopped",
                   "fence a_cancelled_wait_for_a_standby_is_not_acknowledged"],
+    "fresh reads": ["integration reads_on_a_standby_see_every_acknowledged_commit"],
     "rejoin": ["rejoin each_rung_of_the_ladder"],
     "diverged commits": [
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],

@@ -90,6 +90,17 @@ pg_crew_add(struct pg_crew *crew, unsigned host, unsigned n, unsigned first, pg_
     }
 }
 
+void
+pg_crew_add_steady(struct pg_crew *crew, unsigned host, unsigned n, pg_crew_step step)
+{
+    static const atomic_bool ALWAYS = true;
+
+    pg_crew_add(crew, host, n, 0, step);
+    for (unsigned i = n_workers - n; i < n_workers; i++) {
+        workers[i].is_writable = &ALWAYS;
+    }
+}
+
 static void
 take_option(struct pg_crew *crew, char option, char *value)
 {

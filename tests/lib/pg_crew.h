@@ -56,6 +56,9 @@ bool pg_crew_parse(struct pg_crew *crew, int argc, char **argv, const struct pg_
 void
 pg_crew_add(struct pg_crew *crew, unsigned host, unsigned n, unsigned first, pg_crew_step step);
 
+/* The same, but they work whether the host takes writes or not. */
+void pg_crew_add_steady(struct pg_crew *crew, unsigned host, unsigned n, pg_crew_step step);
+
 /* A line into the file of --out. */
 void pg_crew_note(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 

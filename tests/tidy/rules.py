@@ -67,7 +67,7 @@ POSTGRES_LAYERS = ["sql", "log", "common", "process", "wal", "datadir", "access"
 OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
     r"libpq-fe\.h": ["agent/postgres/sql/pg_query.c", "tools/hapool/pgbouncer/",
-                     "tools/hactl/gateway/query.c", "tests/"],
+                     "tools/hactl/gateway/query.c", "fence/ha_fence/asker.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "agent/events/", "tests/"],
     r"openssl/": ["trust/", "agent/net/", "agent/postgres/catalog/pg_scram.c", "agent/pcp/",
@@ -92,6 +92,7 @@ EXCEPTIONS = {
     ("sleep", "tools/hapool/pgpool/cache_preload.c"): "lets another process win the race",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/changes.c"): "the same hook",
+    ("parameters", "fence/ha_fence/fresh.c"): "the same hook",
     ("parameters", "fence/ha_fence/owned.c"): "the same hook",
     ("parameters", "fence/ha_fence/replicator.c"): "the same hook",
     ("parameters", "raft/io_load.c"): "libraft's raft_io.load has seven",

@@ -57,6 +57,7 @@ unit_tests = {
   'core/replication/slots': [core_dep],
   'core/replication/sync_override': [core_dep],
   'core/site/site': [corelab_dep],
+  'core/standby/reads': [core_dep],
   'core/standby/standby': [core_dep],
   'core/switchover/core_hold': [corelab_dep],
   'core/switchover/core_stop': [corelab_dep],

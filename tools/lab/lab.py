@@ -357,11 +357,12 @@ class Node:
         return json.loads(found[1])
 
     def psql(self, connect_s, user=None, database=None):
-        """(the client's command, its environment)"""
+        """(the client's command, its environment). It sees a standby as it is, without a wait."""
+        options = {"PGOPTIONS": "-c hawser.standby_reads=any"} if self in self.lab.nodes else {}
         return (["ip", "netns", "exec", f"{self.lab.prefix}-sw", PSQL, "-X", "-A", "-t", "-q", "-v",
                  "ON_ERROR_STOP=1", "-h", self.ip, "-p", str(self.sql_port), "-U",
                  user or self.lab.user, "-d", database or self.lab.database],
-                {**os.environ, "PGPASSFILE": f"{self.lab.dir}/secrets/pgpass",
+                {**options, **os.environ, "PGPASSFILE": f"{self.lab.dir}/secrets/pgpass",
                  "PGCONNECT_TIMEOUT": str(max(2, int(connect_s * stretch())))})
 
     def sql(self, *texts, user=None, seconds=None, check=True, database=None):

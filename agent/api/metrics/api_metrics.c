@@ -155,6 +155,31 @@ put_lease(struct metrics_page *page, const struct picture *p, const struct api_f
 }
 
 static void
+put_reads(struct metrics_page *page, const struct api_view *view)
+{
+    static const char SECONDS[] = "hawser_fresh_read_wait_seconds_total";
+
+    metrics_gauge(page,
+                  "hawser_fresh_reads_failing",
+                  "1 while this standby refuses fresh reads.",
+                  view->core->pg.run == PG_RUN_UP && view->core->pg.reads == PG_READS_REFUSED);
+    metrics_counter(page,
+                    "hawser_fresh_read_waits_total",
+                    "Waits for the primary's newest commit, since PostgreSQL's start.",
+                    view->server.n_read_waits);
+    metrics_head(page, SECONDS, "counter", "Length of those waits.");
+    metrics_sample_seconds(page, SECONDS, view->server.read_waits_us);
+    metrics_counter(page,
+                    "hawser_fresh_read_refusals_total",
+                    "Reads that failed because they could have been stale.",
+                    view->server.n_reads_refused);
+    metrics_counter(page,
+                    "hawser_fresh_read_warnings_total",
+                    "Reads that were answered with a warning that they may be stale.",
+                    view->server.n_reads_unchecked);
+}
+
+static void
 put_raft(struct metrics_page *page, const struct api_view *view, const struct api_figures *f)
 {
     const struct raft_facts *raft = &view->core->raft;
@@ -543,6 +568,7 @@ api_metrics_text(const struct picture *p)
     put_readiness(&page, view->core);
     api_upgrade_put_metrics(&page, view->core);
     put_lease(&page, p, figures);
+    put_reads(&page, view);
     put_raft(&page, view, figures);
     put_replication(&page, p);
     api_site_put_metrics(&page, p);

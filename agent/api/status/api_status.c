@@ -13,6 +13,7 @@
 #include "agent/api/gateway/api_gateways.h"
 #include "agent/api/gateway/api_hold.h"
 #include "agent/api/membership/api_admission.h"
+#include "agent/api/replication/api_reads.h"
 #include "agent/api/replication/api_sync.h"
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/api/settings/api_settings.h"
@@ -447,6 +448,7 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "raft", raft_json(p));
     (void)json_object_set_new(o, "governor", governor_json(core));
     (void)json_object_set_new(o, "sync", api_sync_json(p));
+    (void)json_object_set_new(o, "standby_reads", api_reads_json(p));
     (void)json_object_set_new(o, "readiness", api_readiness_json(p));
     api_sync_put_risk(o, p);
     for (size_t i = 0; i < p->n; i++) {

@@ -13,6 +13,7 @@
 #include "agent/core/io/message.h"
 #include "agent/core/io/mile_facts.h"
 #include "agent/core/io/pg_op.h"
+#include "agent/core/io/pg_reads.h"
 #include "agent/core/io/pg_slots.h"
 #include "agent/core/io/pg_sync.h"
 #include "agent/core/io/site_facts.h"
@@ -41,6 +42,7 @@ enum effect_type {
     EFFECT_PG_ROLES,    /* see that the replication role can log in */
     EFFECT_PG_CUT_STOP, /* end what is left of it after its shutdown checkpoint */
     EFFECT_PG_REPLAY,   /* how it replays as a standby */
+    EFFECT_PG_READS,    /* how it serves reads as a standby */
     EFFECT_UPGRADE,     /* begin a job of a major upgrade, or end the one that runs */
     EFFECT_PG_SITE,     /* whether the other site is asked */
     EFFECT_PG_MILE,     /* begin a job of the last mile */
@@ -85,6 +87,7 @@ struct effect {
         } pg_watch;
         struct sync_names pg_sync;
         struct pg_slots pg_slots;
+        struct pg_reads_wish pg_reads;
         struct upgrade_order upgrade;
         struct site_wish pg_site;
         struct mile_job pg_mile;

@@ -42,6 +42,15 @@ enum pg_replay {
     PG_REPLAY_COUNT,
 };
 
+/* What a read on a standby gets, unless its session has chosen `any`. */
+enum pg_reads {
+    PG_READS_ANY = 0,
+    PG_READS_FRESH,
+    PG_READS_UNCHECKED, /* there is no primary: an answer with a warning */
+    PG_READS_REFUSED,   /* it cannot ask the primary, or does not catch up */
+    PG_READS_UNCLEAR,   /* what a later version says; never sent */
+};
+
 /* What keeps a session of the agent from its usual way into a server; bits. */
 enum pg_detour {
     PG_DETOUR_ROLE = 1,     /* POSTGRES_USER cannot log in as a superuser */

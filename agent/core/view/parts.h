@@ -217,6 +217,11 @@ struct delay {
     struct mono asked_since; /* an election may need its position; 0 = none does */
 };
 
+struct reads {
+    struct pg_reads_wish told; /* as PostgreSQL was configured last */
+    struct mono lapsed_since;  /* a majority says so of the reign; 0 = none does */
+};
+
 /* The other site, as the holder knows it. */
 struct site {
     struct site_wish wish; /* as agent/postgres was told last */

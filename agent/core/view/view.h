@@ -72,11 +72,13 @@ struct core_config {
     bool is_standby_of;    /* STANDBY_OF: a cluster without data begins by following */
     bool has_other_site;   /* that, or HA_OTHER_SITE, has addresses */
     bool is_nofailover;
-    bool is_nosync;        /* HA_NOSYNC: no commit waits for this member */
-    bool is_noloadbalance; /* HA_NOLOADBALANCE: no gateway sends reads here */
-    uint16_t priority;     /* HA_PRIORITY: of two with the same WAL the higher takes over */
-    bool is_clonefrom;     /* base backups are taken from this standby rather than the primary */
-    uint32_t delay_ms;     /* as a standby it replays each commit so much later */
+    bool is_nosync;         /* HA_NOSYNC: no commit waits for this member */
+    bool is_noloadbalance;  /* HA_NOLOADBALANCE: no gateway sends reads here */
+    uint16_t priority;      /* HA_PRIORITY: of two with the same WAL the higher takes over */
+    bool is_clonefrom;      /* base backups are taken from this standby rather than the primary */
+    uint32_t delay_ms;      /* as a standby it replays each commit so much later */
+    bool has_fresh_reads;   /* HA_STANDBY_READS */
+    uint32_t reads_wait_ms; /* HA_STANDBY_READS_WAIT_MS */
     char upstream[HA_ADDRESS_MAX]; /* the standby that it streams from; "" = the primary */
     /* Members whose declared tags keep commits from waiting for them, heard or not; "" = none. */
     char nosync[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
@@ -172,6 +174,7 @@ struct core {
     struct standby standby;
     struct cascade cascade;
     struct delay delay;
+    struct reads reads;
     struct settings settings;
     struct rebuild rebuild;
     struct survey survey;

@@ -7,6 +7,7 @@
 #ifndef HA_POSTGRES_PG_CONTEXT_H
 #define HA_POSTGRES_PG_CONTEXT_H
 
+#include "agent/core/io/pg_reads.h"
 #include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_config.h"
 #include "agent/postgres/common/pg_limits.h"
@@ -55,6 +56,7 @@ struct pg_settings {
     unsigned slot_keep_mb;       /* default of max_slot_wal_keep_size; 0 = not looked */
     uint32_t delay_ms;           /* of the tag `delay`; 0 = none */
     bool is_aside;               /* it is tagged `delay` or `upstream` */
+    struct pg_reads_wish reads;
 };
 
 /* Of directory trees, in the thread pool. */

@@ -42,6 +42,7 @@ struct pg_look {
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;
     struct pulse_changes changes;
+    struct pulse_reads reads;
     bool are_logins_locked;
     struct pg_replayed replayed;
     uint64_t settings_sum; /* changes with the list that pg_watch_read_settings() reads */

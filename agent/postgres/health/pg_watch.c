@@ -172,6 +172,22 @@ obstacle_of(const struct pulse *p)
     return p->obstacle < HA_COUNT_OF(OBSTACLES) ? OBSTACLES[p->obstacle] : 0;
 }
 
+/* Where replay is paused, gateways need not wait until a read has failed. A look by SQL says
+ * nothing of reads, so the newest beat counts. */
+static uint8_t
+reads_of(const struct postgres *pg, const struct pg_facts *f)
+{
+    static const uint8_t READS[] = {[PULSE_READS_FRESH] = PG_READS_FRESH,
+                                    [PULSE_READS_UNCHECKED] = PG_READS_UNCHECKED,
+                                    [PULSE_READS_REFUSED] = PG_READS_REFUSED};
+    const uint64_t state = pg->look.reads.state;
+
+    if (state == PULSE_READS_FRESH && f->replay == PG_REPLAY_PAUSED) {
+        return PG_READS_REFUSED;
+    }
+    return state < HA_COUNT_OF(READS) ? READS[state] : 0;
+}
+
 static void
 look_take(struct postgres *pg, const struct pulse *p)
 {
@@ -196,6 +212,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     } else {
         facts_of_primary(pg, p, &f);
     }
+    f.reads = reads_of(pg, &f);
     last->receiver_pid = (pid_t)p->receiver_pid;
     last->received_lsn = p->received_lsn;
     last->is_local_wal_replayed = p->replay == PULSE_REPLAY_AT_END;
@@ -386,6 +403,7 @@ look_at_page(struct postgres *pg)
         pg->look.beats = p.beats;
         pg->look.canary = p.canary;
         pg->look.changes = p.changes;
+        pg->look.reads = p.reads;
         pg->look.settings_sum = p.settings_sum;
         pg->look.settings_bytes = p.settings_bytes;
         pg->look.are_logins_locked = p.n_locked_logins != 0;
@@ -489,6 +507,7 @@ pg_watch_figures(const struct postgres *pg)
     const struct pg_watch *w = pg->watch;
 
     return (struct pg_pulse_figures){.is_expected = w->is_running && w->page.fd >= 0,
+                                     .reads = pg->look.reads,
                                      .age_us = (uv_hrtime() - w->heard_ns) / 1000,
                                      .fenced = {w->fenced_before.n_refused + w->fenced.n_refused,
                                                 w->fenced_before.n_cut + w->fenced.n_cut}};

@@ -31,6 +31,7 @@ struct pg_pulse_figures {
     bool is_expected;           /* a server runs that writes a pulse page */
     uint64_t age_us;            /* of its newest beat, or since its start */
     struct pulse_fenced fenced; /* over all servers that this agent has started */
+    struct pulse_reads reads;   /* of the newest one */
 };
 
 struct pg_pulse_figures pg_watch_figures(const struct postgres *pg);

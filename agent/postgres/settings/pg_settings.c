@@ -46,6 +46,12 @@ pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside)
     pg->settings.is_aside = is_aside;
 }
 
+void
+pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish)
+{
+    pg->settings.reads = *wish;
+}
+
 /* What an absent member may hold back: half of what is free when the agent starts. */
 static unsigned
 slot_keep_mb(struct postgres *pg)
@@ -121,6 +127,24 @@ add_tags(const struct postgres *pg, struct pg_text *text)
     }
 }
 
+static void
+add_reads(const struct postgres *pg, struct pg_text *text)
+{
+    const struct pg_reads_wish *reads = &pg->settings.reads;
+
+    if (reads->wait_ms != 0) {
+        pg_text_add(text,
+                    "hawser.standby_reads = fresh\n"
+                    "ha_fence.fresh_reads_wait = %ums\n"
+                    "ha_fence.has_primary = %s\n"
+                    "ha_fence.primary_host = ",
+                    (unsigned)reads->wait_ms,
+                    reads->has_no_primary ? "off" : "on");
+        pg_text_add_conf(text, reads->primary);
+        pg_text_add(text, "\n");
+    }
+}
+
 /* Defaults of ours that an operator may override, then the operator's, then what we own. */
 int
 pg_settings_write(struct postgres *pg, struct err *err)
@@ -137,6 +161,10 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 pg->adopted->is_logical ? "logical" : "replica",
                 slot_keep_mb(pg));
     add_connection_defaults(pg, &text);
+    if (pg->settings.reads.wait_ms != 0) {
+        /* While replay waits for one query, all fresh reads wait. */
+        pg_text_add(&text, "hot_standby_feedback = on\n");
+    }
     pg_least_add_senders(pg, &text);
     pg_parts_add_defaults(pg, &text);
     pg_user_conf_write(pg->user_conf, "shared_preload_libraries", &text);
@@ -158,6 +186,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
     add_replication_role(pg, &text);
     pg_parts_add_settings(pg, &text);
     add_tags(pg, &text);
+    add_reads(pg, &text);
     if (pg->settings.follow[0] == '\0') {
         /* A WAL receiver that starts after this with the old conninfo finds no password. */
         (void)unlink(pg->paths.follow_passfile);

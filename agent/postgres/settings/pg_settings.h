@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 
+#include "agent/core/io/pg_reads.h"
 #include "base/err.h"
 #include "store/state/state.h"
 
@@ -18,6 +19,7 @@ struct postgres;
 /* From the next time that they are written. */
 void pg_settings_follow(struct postgres *pg, const char *upstream);
 void pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
+void pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish);
 
 /* Defaults, then pg->user_conf, then what the agent owns; and the passfile for the upstream. */
 int pg_settings_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;

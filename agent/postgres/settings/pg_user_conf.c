@@ -14,6 +14,7 @@ static const char *const OWNED[] = {
     "config_file",
     "data_directory",
     "external_pid_file",
+    "hawser.standby_reads",
     "hba_file",
     "hot_standby",
     "ident_file",

@@ -23,6 +23,8 @@ static const struct {
     {"standard_conforming_strings=on", 0, false},
     {"client_min_messages=error", 0, false},
     {"row_security=off", 0, false},
+    /* A standby is asked most when it is behind. */
+    {"hawser.standby_reads=any", 0, false},
     {"lc_messages=C", 0, true},
     /* Where a kind of join is forbidden the planner reckons with 10^10 for one: each question,
      * however small, would be compiled, for a second of a processor. */

@@ -56,7 +56,11 @@ server_now(const struct agent *agent)
                                .has_pulse = pulse.is_expected,
                                .pulse_age_us = pulse.age_us,
                                .n_refused = pulse.fenced.n_refused,
-                               .n_cut = pulse.fenced.n_cut};
+                               .n_cut = pulse.fenced.n_cut,
+                               .n_read_waits = pulse.reads.n_waits,
+                               .read_waits_us = pulse.reads.waited_us,
+                               .n_reads_refused = pulse.reads.n_refused,
+                               .n_reads_unchecked = pulse.reads.n_unchecked};
 }
 
 static unsigned

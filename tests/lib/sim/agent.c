@@ -166,6 +166,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         postgres_discard(n);
         break;
     case EFFECT_PG_SLOTS:
+    case EFFECT_PG_READS:
     case EFFECT_PG_SITE:
     case EFFECT_GUARANTEE:
     case EFFECT_PG_BALLAST:

@@ -613,6 +613,10 @@ static const struct {
     {{GOOD, "POSTGRES_USER=a234567890123456789012345678901234567890123456789012345678901234"},
      "POSTGRES_USER=a234567890123456789012345678901234567890...: too long"},
     {{GOOD, "HA_FENCE=maybe"}, "HA_FENCE=maybe: unknown; allowed: off, on"},
+    {{GOOD, "HA_STANDBY_READS=new"}, "HA_STANDBY_READS=new: unknown; allowed: any, fresh"},
+    {{GOOD, "HA_STANDBY_READS=fresh", "HA_FENCE=off"},
+     "HA_STANDBY_READS=fresh: with HA_FENCE=off a deposed primary could answer; allowed: any, or "
+     "HA_FENCE=on"},
     {{GOOD, "HA_PG_BIN=/nowhere"}, "HA_PG_BIN=/nowhere: no program `postgres` in it"},
     {{GOOD, "HA_PG_USER=root"}, "HA_PG_USER=root: PostgreSQL refuses to run as root; allowed:"},
     {{GOOD, "HA_PG_USER=nobody-here"}, "HA_PG_USER=nobody-here: no such user"},

@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_12",
+    [MESSAGE_STATUS] = "message_status_13",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -134,6 +134,7 @@ a_status(void)
                              .logical_slots = "orders",
                              .has_unlogged_rows = true,
                              .lost_slots = {.n = 84, .names = "feed"},
+                             .reads = PG_READS_REFUSED,
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -237,6 +238,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.diverged = (struct pg_diverged_facts){0};
             m.status.pg.logical_slots[0] = 0;
             m.status.pg.has_unlogged_rows = false;
+            m.status.pg.reads = PG_READS_ANY;
             m.status.pg.lost_slots = (struct pg_lost_slots){0};
             m.status.pg.unarchived = (struct pg_unarchived){0};
             m.status.pg.settings = (struct pg_settings_facts){0};
@@ -264,7 +266,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 12; form++) {
+    for (unsigned form = 2; form <= 13; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];

@@ -209,6 +209,9 @@ static void
 render_guarantee(const json_t *picture, FILE *to)
 {
     (void)fprintf(to, "%s\n", picture_word(picture, "sync.guarantee"));
+    if (picture_text(picture, "standby_reads.guarantee")[0] != '\0') {
+        (void)fprintf(to, "%s\n", picture_text(picture, "standby_reads.guarantee"));
+    }
 }
 
 enum exit_status

@@ -1,0 +1,55 @@
+#include "agent/core/standby/reads.h"
+
+#include <string.h>
+
+#include "agent/core/replication/candidate.h"
+#include "agent/core/view/effects.h"
+#include "base/level.h"
+#include "base/text.h"
+
+#define SUCCESSOR_MS 1000 /* reads rather wait for a failover than go on unchecked */
+
+static bool
+has_no_primary(struct core *core)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+
+    if (core->state.reign == 0 || !candidates_say_lapsed(core, list, candidates_list(core, list))) {
+        core->reads.lapsed_since = (struct mono){0};
+        return false;
+    }
+    if (core->reads.lapsed_since.ms == 0) {
+        core->reads.lapsed_since = core->now;
+    }
+    return mono_sub(core->now, core->reads.lapsed_since) >= SUCCESSOR_MS;
+}
+
+/* A primary of an earlier release does not answer the question. Nor does a standby leader. */
+static bool
+is_in_force(const struct core *core)
+{
+    return core->config.has_fresh_reads && core->state.level >= LEVEL_POSITION &&
+           core->config.delay_ms == 0 && !state_is_following(&core->state);
+}
+
+void
+reads_step(struct core *core, struct effect_list *fx)
+{
+    struct pg_reads_wish *told = &core->reads.told;
+    struct pg_reads_wish wish = {0};
+
+    if (is_in_force(core)) {
+        const struct member *holder = state_member(&core->state, core->state.holder);
+
+        wish.wait_ms = core->config.reads_wait_ms;
+        wish.has_no_primary = has_no_primary(core);
+        if (holder != NULL && core->config.upstream[0] != 0) {
+            (void)text_copy(wish.primary, sizeof wish.primary, holder->address);
+        }
+    }
+    if (wish.wait_ms != told->wait_ms || wish.has_no_primary != told->has_no_primary ||
+        strcmp(wish.primary, told->primary) != 0) {
+        *told = wish;
+        effect_push(fx, EFFECT_PG_READS)->pg_reads = wish;
+    }
+}

@@ -1,0 +1,401 @@
+/*
+ * fresh.c - the session's side of fresh reads: docs/internals/protocol.md, section 9.
+ *
+ * The wait is where a message arrives (input.c): outside a transaction the session holds no
+ * snapshot and no lock there. No error can be raised at that point, so the wait leaves a verdict,
+ * and the hooks of the statement act on it. They are set at the login, and only on a standby.
+ */
+#include "fence/ha_fence/fresh.h"
+
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "catalog/catalog.h"
+#include "catalog/objectaccess.h"
+#include "catalog/pg_class.h"
+#include "executor/executor.h"
+#include "libpq/auth.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "postmaster/interrupt.h"
+#include "replication/walsender.h"
+#include "tcop/utility.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+#if PG_VERSION_NUM >= 140000
+#include "utils/wait_event.h"
+#endif
+
+#include "fence/ha_fence/asker.h"
+#include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/input.h"
+#include "fence/ha_fence/messages.h"
+#include "fence/ha_fence/replicator.h"
+
+#define SETTING "hawser.standby_reads"
+#define ASK_AGAIN_US 50000 /* the question may have failed, or the primary may be another one */
+#define BEHIND_US 100000   /* after one read has waited in vain, the next ones fail soon */
+#define BLOCKED_US 1000000 /* as deadlock_timeout */
+#define POLL_LEAST_US 50   /* nothing tells when a record is replayed */
+#define POLL_MOST_US 10000
+
+enum { READS_ANY, READS_FRESH };
+
+/* Of the newest message that could begin a read. */
+enum verdict {
+    VERDICT_NOT_ASKED,
+    VERDICT_FRESH,
+    VERDICT_NO_PRIMARY,
+    VERDICT_NOT_IN_FORCE,
+    VERDICT_CANCELLED,
+    VERDICT_NO_ANSWER,
+    VERDICT_BEHIND,
+    VERDICT_BLOCKED,
+};
+
+static int standby_reads = READS_ANY;
+static enum verdict verdict = VERDICT_NOT_ASKED;
+static bool is_warned = false; /* of this verdict */
+static bool is_watching = false;
+
+static ClientAuthentication_hook_type prev_authentication = NULL;
+static ExecutorStart_hook_type prev_executor_start = NULL;
+static ProcessUtility_hook_type prev_process_utility = NULL;
+static object_access_hook_type prev_object_access = NULL;
+
+static void
+count(uint64_t *counter, uint64_t n) /* NOLINT(readability-non-const-parameter): it is written */
+{
+    __atomic_add_fetch(counter, n, __ATOMIC_RELAXED);
+}
+
+/* ---- the statement ---- */
+
+static bool
+is_in_doubt(void)
+{
+    return standby_reads == READS_FRESH && verdict != VERDICT_FRESH && RecoveryInProgress();
+}
+
+static const char *
+why_not_fresh(void)
+{
+    switch (verdict) {
+    case VERDICT_NO_PRIMARY:
+        return "the cluster has no primary";
+    case VERDICT_NOT_IN_FORCE:
+        return "fresh reads are not in force on this standby";
+    case VERDICT_NO_ANSWER:
+        return "no primary with a lease answers this standby";
+    case VERDICT_BEHIND:
+        return fence_replay_look() == PULSE_REPLAY_PAUSED
+                   ? "replay is paused on this standby"
+                   : "this standby has not replayed the primary's newest commit";
+    case VERDICT_BLOCKED:
+        return "replay waits for a transaction on this standby, perhaps for this one";
+    default:
+        return is_watching ? SETTING " was not yet fresh when this message or snapshot began"
+                           : "this build of PostgreSQL does not let a read wait";
+    }
+}
+
+/* The code of a conflict with recovery, which clients of a standby must repeat in any case. */
+FENCE_RARE static void
+refuse_or_warn(void)
+{
+    if (verdict == VERDICT_CANCELLED) {
+        ereport(
+            ERROR,
+            (errcode(ERRCODE_QUERY_CANCELED), errmsg("canceling statement due to user request")));
+    }
+    if (verdict != VERDICT_NO_PRIMARY && verdict != VERDICT_NOT_IN_FORCE) {
+        count(&fence_shared->reads.n_refused, 1);
+        ereport(ERROR,
+                (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+                 errmsg("this read could be stale: %s", why_not_fresh()),
+                 verdict == VERDICT_NO_ANSWER && fence_asker_fault()[0] != '\0'
+                     ? errdetail("The last question failed: %s", fence_asker_fault())
+                     : 0,
+                 errhint("Try again, or on another server. SET " SETTING
+                         " = 'any' allows stale reads.")));
+    }
+    if (!is_warned) {
+        is_warned = true;
+        count(&fence_shared->reads.n_unchecked, 1);
+        ereport(WARNING, (errmsg("this read may be stale: %s", why_not_fresh())));
+    }
+}
+
+/* Whoever looks into a standby that is behind needs pg_stat_activity and its like, which join the
+ * lists of roles and databases. A user's function or domain is among the invalItems. */
+static bool
+shows_data(const PlannedStmt *stmt)
+{
+    for (int i = 0; i < list_length(stmt->relationOids); i++) {
+        const Oid relation = list_nth_oid(stmt->relationOids, i);
+
+        if (relation >= FirstNormalObjectId ||
+            (!IsSharedRelation(relation) && get_rel_relkind(relation) != RELKIND_VIEW)) {
+            return true;
+        }
+    }
+    return stmt->invalItems != NIL;
+}
+
+static void
+fresh_executor_start(QueryDesc *query, int eflags)
+{
+    if (is_in_doubt() && shows_data(query->plannedstmt)) {
+        refuse_or_warn();
+    }
+    (prev_executor_start != NULL ? prev_executor_start : standard_ExecutorStart)(query, eflags);
+}
+
+static void
+fresh_process_utility(PlannedStmt *stmt,
+                      const char *text,
+#if PG_VERSION_NUM >= 140000
+                      bool is_read_only_tree,
+#endif
+                      ProcessUtilityContext context,
+                      ParamListInfo params,
+                      QueryEnvironment *env,
+                      DestReceiver *dest,
+                      QueryCompletion *completion)
+{
+    const ProcessUtility_hook_type next =
+        prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
+
+    if (is_in_doubt() && (IsA(stmt->utilityStmt, CopyStmt) || IsA(stmt->utilityStmt, CallStmt))) {
+        refuse_or_warn();
+    }
+#if PG_VERSION_NUM >= 140000
+    next(stmt, text, is_read_only_tree, context, params, env, dest, completion);
+#else
+    next(stmt, text, context, params, env, dest, completion);
+#endif
+}
+
+/* Large objects, sequences and names are read without a plan, and a fast-path call has none. */
+static bool
+function_shows_data(Oid function)
+{
+    static const char *const PREFIXES[] = {"lo_", "loread", "pg_sequence", "to_reg"};
+    const char *name = function < FirstNormalObjectId ? get_func_name(function) : NULL;
+
+    for (size_t i = 0; name != NULL && i < lengthof(PREFIXES); i++) {
+        if (strncmp(name, PREFIXES[i], strlen(PREFIXES[i])) == 0) {
+            return true;
+        }
+    }
+    return name == NULL;
+}
+
+static void
+fresh_object_access(ObjectAccessType access, Oid catalog, Oid object, int part, void *arg)
+{
+    if (access == OAT_FUNCTION_EXECUTE && is_in_doubt() && function_shows_data(object)) {
+        refuse_or_warn();
+    }
+    if (prev_object_access != NULL) {
+        prev_object_access(access, catalog, object, part, arg);
+    }
+}
+
+/* ---- the wait ---- */
+
+struct wait {
+    uint64_t ticket;
+    struct fence_answer answer; /* to a question that was sent after the ticket was drawn */
+    uint64_t began_ns;
+    long us;       /* since then */
+    long asked_us; /* when it drew its newest ticket */
+    long free_us;  /* when replay was last seen not to wait for a query */
+};
+
+/* PostgreSQL would do both as soon as it has the message. */
+static void
+take_signals(void)
+{
+    CHECK_FOR_INTERRUPTS();
+    if (ConfigReloadPending) {
+        ConfigReloadPending = false;
+        ProcessConfigFile(PGC_SIGHUP);
+    }
+}
+
+/* VERDICT_NOT_ASKED while it goes on. A promoted server's own fence takes over. */
+static enum verdict
+judge_wait(struct wait *w)
+{
+    const long limit_us = fence_reads_wait_ms * 1000L;
+
+    if (fence_asker_has_replayed(&w->answer) || !RecoveryInProgress()) {
+        return VERDICT_FRESH;
+    }
+    if (fence_reads_wait_ms == 0) {
+        return VERDICT_NOT_IN_FORCE;
+    }
+    if (!fence_has_primary) {
+        return VERDICT_NO_PRIMARY;
+    }
+    if (QueryCancelPending) {
+        return VERDICT_CANCELLED;
+    }
+    if (!IsTransactionOrTransactionBlock() || fence_replay_look() != PULSE_REPLAY_BLOCKED) {
+        w->free_us = w->us;
+    } else if (w->us - w->free_us >= BLOCKED_US) {
+        return VERDICT_BLOCKED;
+    }
+    if (w->us < limit_us && (w->us < BEHIND_US || !fence_asker_is_behind())) {
+        return VERDICT_NOT_ASKED;
+    }
+    if (w->us >= limit_us) {
+        fence_asker_set_behind();
+    }
+    return w->answer.ticket == 0 ? VERDICT_NO_ANSWER : VERDICT_BEHIND;
+}
+
+/* The first answer stays the goal, or a busy primary would never be reached. But the WAL of a
+ * primary that was replaced may never arrive. */
+static void
+wait_a_little(struct wait *w)
+{
+    struct fence_answer newest;
+
+    if (w->ticket == 0 || w->us - w->asked_us >= ASK_AGAIN_US) {
+        const uint64_t ticket = fence_asker_draw();
+
+        w->ticket = w->ticket == 0 ? ticket : w->ticket;
+        w->asked_us = w->us;
+    }
+    if (w->answer.ticket != 0) {
+        pg_usleep(Min(Max(w->us / 4, POLL_LEAST_US), POLL_MOST_US));
+    }
+    newest = fence_asker_await(w->ticket, ASK_AGAIN_US);
+    if (newest.ticket >= w->ticket && newest.timeline != w->answer.timeline) {
+        w->answer = newest;
+    }
+    w->us = (long)((fence_now_ns() - w->began_ns) / 1000);
+}
+
+static uint32
+wait_event(void)
+{
+#if PG_VERSION_NUM >= 170000
+    static uint32 event = 0;
+
+    if (event == 0) {
+        event = WaitEventExtensionNew("HawserFreshRead");
+    }
+    return event;
+#else
+    return PG_WAIT_EXTENSION;
+#endif
+}
+
+static enum verdict
+wait_until_fresh(void)
+{
+    struct wait w = {.began_ns = fence_now_ns()};
+    enum verdict found;
+
+    QueryCancelPending = false; /* PostgreSQL ignores one that came while the session was idle */
+    while ((found = judge_wait(&w)) == VERDICT_NOT_ASKED) {
+        pgstat_report_wait_start(wait_event());
+        wait_a_little(&w);
+        pgstat_report_wait_end();
+        take_signals();
+    }
+    if (w.ticket != 0) {
+        count(&fence_shared->reads.n_waits, 1);
+        count(&fence_shared->reads.waited_us, (uint64_t)w.us);
+    }
+    return found;
+}
+
+/* In REPEATABLE READ the verdict belongs to the transaction's snapshot: no later wait makes that
+ * fresh, and none is needed unless the transaction ends among these messages. */
+static bool
+keeps_verdict(unsigned messages)
+{
+    return FirstSnapshotSet && IsolationUsesXactSnapshot() &&
+           (verdict != VERDICT_FRESH ||
+            (IsTransactionBlock() && (messages & MESSAGES_CONTROL) == 0));
+}
+
+static void
+on_arrival(const char *bytes, size_t len)
+{
+    unsigned messages;
+
+    take_signals();
+    if (standby_reads != READS_FRESH || !RecoveryInProgress()) {
+        verdict = VERDICT_NOT_ASKED;
+        fence_messages_miss();
+        return;
+    }
+    messages = fence_messages_judge(bytes, len);
+    if ((messages & MESSAGES_READ) != 0) {
+        is_warned = false;
+        verdict = keeps_verdict(messages) ? verdict : wait_until_fresh();
+    }
+}
+
+/* ---- the beginning ---- */
+
+static void
+fresh_authentication(Port *port, int status)
+{
+    if (prev_authentication != NULL) {
+        prev_authentication(port, status);
+    }
+    if (status != STATUS_OK || am_walsender || fence_is_replicator() || !RecoveryInProgress()) {
+        return;
+    }
+    is_watching = fence_input_watch(on_arrival);
+    prev_executor_start = ExecutorStart_hook;
+    ExecutorStart_hook = fresh_executor_start;
+    prev_process_utility = ProcessUtility_hook;
+    ProcessUtility_hook = fresh_process_utility;
+    prev_object_access = object_access_hook;
+    object_access_hook = fresh_object_access;
+}
+
+struct pulse_reads
+fence_fresh_look(void)
+{
+    struct pulse_reads reads = fence_shared->reads;
+
+    reads.state = standby_reads != READS_FRESH || fence_reads_wait_ms == 0 ? PULSE_READS_ANY
+                  : !fence_has_primary                                     ? PULSE_READS_UNCHECKED
+                  : fence_asker_is_behind() && RecoveryInProgress()        ? PULSE_READS_REFUSED
+                                                                           : PULSE_READS_FRESH;
+    return reads;
+}
+
+/* Outside the reserved prefix: a server with an older module takes the name, and ignores it. */
+void
+fence_init_fresh(void)
+{
+    static const struct config_enum_entry CHOICES[] = {
+        {.name = "any", .val = READS_ANY}, {.name = "fresh", .val = READS_FRESH}, {.name = NULL}};
+
+    DefineCustomEnumVariable(SETTING,
+                             "Whether a read on a standby sees every acknowledged commit.",
+                             "With fresh it does, or fails. With any it may see less.",
+                             &standby_reads,
+                             READS_ANY,
+                             CHOICES,
+                             PGC_USERSET,
+                             GUC_NOT_IN_SAMPLE,
+                             NULL,
+                             NULL,
+                             NULL);
+    fence_input_find();
+    prev_authentication = ClientAuthentication_hook;
+    ClientAuthentication_hook = fresh_authentication;
+}
