@@ -165,7 +165,7 @@ def a_standby_that_is_cut_off_says_so(run):
 @only_full
 def a_server_without_a_pulse_is_asked_for_the_same(run):
     lab = run.cluster(nodes=1, start=False, env={"STACK": "other", "HA_SCOPE": SCOPE,
-                                                 "HA_FENCE": "off"})
+                                                 "HA_FENCE": "off", "HA_STANDBY_READS": "any"})
     node = lab.nodes[0]
     node.haagent = shutil.copy(lab.haagent, run.dir)  # away from the module
     node.start()

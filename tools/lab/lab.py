@@ -249,7 +249,7 @@ class Node:
         others = [n for n in lab.nodes if not n.is_witness and not n.is_reader]
         primary = lab.primary_ip
         env = {
-            **(WITNESS if self.is_witness else DATABASE),
+            **shipped.known_to(self.haagent, WITNESS if self.is_witness else DATABASE),
             "PATH": os.environ.get("PATH", "/usr/sbin:/usr/bin:/sbin:/bin"),
             "LANG": "C.UTF-8",
             "PRIMARY_IP": primary,

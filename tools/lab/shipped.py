@@ -1,4 +1,5 @@
 """What deploy/ gives to a service when its user changes nothing. Labs begin with these values."""
+import functools
 import re
 from pathlib import Path
 
@@ -24,3 +25,15 @@ def environment(service: str) -> dict[str, str]:
     found = {name: chosen.get(name, default) for name, default in
              re.findall(r"^      (\w+): \$\{\1:-([^}]*)\}$", block[0], re.M)}
     return {name: value for name, value in found.items() if value and name not in NAMES}
+
+
+@functools.cache
+def _unknown_to(agent: str) -> frozenset[str]:
+    program = Path(agent).read_bytes() if Path(agent).is_file() else b""
+    return frozenset(name for name in environment("database")
+                     if b"HA_LEASE_MS" in program and name.encode() not in program)
+
+
+def known_to(agent: str, values: dict[str, str]) -> dict[str, str]:
+    """The agent of an earlier release refuses the variables that have come since."""
+    return {name: value for name, value in values.items() if name not in _unknown_to(agent)}
