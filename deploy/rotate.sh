@@ -139,8 +139,8 @@ rotate() {
     local purpose file variable of_agent begun old new used step health
     read -r purpose file variable of_agent < <(awk -v p="$1" '$1 == p' <<<"$SECRET_TABLE") ||
         die "rotate $1: no such secret; allowed: $(cut -d ' ' -f 1 <<<"$SECRET_TABLE" | xargs)"
-    # Its next generation would be taken for the superuser's.
-    [ "$purpose" != pcp ] || [ "${first_name_of[pcp_pass]}" != "${first_name_of[superadmin_pass]}" ] ||
+    # The next generation of one would be taken for that of the other.
+    ! contains "$purpose" pcp superuser || [ "${first_name_of[pcp_pass]}" != "${first_name_of[superadmin_pass]}" ] ||
         die "PCP_PASS_SECRET is the superuser's secret; allowed: a separate one, and then a deployment"
     [ "$(level_of "${STACK}_database")" = "$STACK_LEVEL" ] ||
         die "the stack $STACK does not run, or not with these files; first: $(me deploy)"

@@ -56,7 +56,8 @@ def pgpool_gets_the_passwords_as_secrets():
               and mounted["pgpool_users"].startswith("hawser_pgpool_users_"), mounted)
         check("so the gateways have that password" in said, said)
         check("hUsH" not in f"{stack}{said}", "a password is shown")
-        swarm.hawser("rotate pcp", "allowed: a separate one")
+        for purpose in ("pcp", "superuser"):
+            swarm.hawser(f"rotate {purpose}", "allowed: a separate one")
     return ()
 
 

@@ -50,6 +50,11 @@ def switch_over(stack, primary):
     wait_replaced(stack, "pgbouncer", 2)
     labs.wait_for("the gateways' name", lambda: all(stack.in_container(
         n, "getent", "hosts", "pgbouncer", check_status=False).stdout for n in stack.on()), 90, 1)
+    # By these names they pass cancel requests to each other.
+    for node in (n for n in stack.on() if n.name in stack.tasks("pgbouncer")):
+        labs.wait_for(f"the peers of {node.name}", lambda n=node: stack.in_container(
+            n, "getent", "hosts", "pgbouncer-1", "pgbouncer-2", service="pgbouncer",
+            check_status=False).returncode == 0, 60, 1)
     start_application(stack, f"-c{CLIENTS}")
     check_all_commit(stack, CLIENTS, "at first")
     stack.deploy(other(stack, primary), **VARIABLES)

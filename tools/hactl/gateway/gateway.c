@@ -6,6 +6,7 @@
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
+#include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 static void

@@ -219,7 +219,7 @@ check_gateway(const struct uri_options *o, bool is_read_only, struct err *err)
             HA_EINVAL,
             "--read-only is for the servers; give --gateway the read port, such as 6433");
     }
-    if (find_format(o->format)->write == write_node &&
+    if (o->format != NULL && strcmp(o->format, "node") == 0 &&
         (o->gateway == NULL || strchr(o->gateway, ',') != NULL)) {
         return err_set(
             err, HA_EINVAL, "--format node: pg knows only one host; give one --gateway HOST:PORT");
