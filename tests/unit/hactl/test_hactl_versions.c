@@ -148,6 +148,7 @@ what_is_missing_is_a_question_mark_and_no_zero(void **state)
     assert_non_null(strstr(said.out, "\nDrift: ?\n"));
     assert_non_null(strstr(said.out, "\nPaused: ?\n"));
     set(&agents[0], "sync", "guarantee", NULL);
+    set(&agents[0], "standby_reads", "guarantee", NULL);
     ASK(&said, "guarantee");
     assert_string_equal(said.out, "?\n");
 }

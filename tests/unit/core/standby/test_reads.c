@@ -33,7 +33,7 @@ set_up(void **unused)
     core.state.holder = HOLDER + 1;
     core.state.level = LEVEL_POSITION;
     core.durable.id = SELF + 1;
-    core.now = mono_ms(1000000);
+    core.now = core.status_at = mono_ms(1000000);
     core.config.has_fresh_reads = true;
     core.config.reads_wait_ms = WAIT_MS;
     told = (struct pg_reads_wish){0};
