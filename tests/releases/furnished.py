@@ -33,7 +33,10 @@ def found(run, checkout, gateways=0):
     wait_for("the first backup", lambda: all(
         n.status()["backups"].get("backup", {}).get("is_good") for n in lab.nodes), 120, every=0.5)
     for words in DECLARED:
-        lab.hactl(*words, check=True)
+        # The record of the first backup is in the same document, and may come in between.
+        done = wait_for(f"{words[0]} to meet no other change", lambda words=words: (
+            (said := lab.hactl(*words)) and "meanwhile" not in said.stderr and said), 60, 0.5)
+        check(done.returncode == 0, f"{words}: {done.stderr}")
     lab.start_gateways()
     return lab
 
