@@ -34,6 +34,10 @@ foreach pg_config : run_command('sh', '-c',
   ha_fence_modules += {major: module}
 
   pg_extension = run_command(pg_config, '--sharedir', check: true).stdout().strip() / 'extension'
+  # Nothing goes outside the prefix. The fence works without these files: docs/install/source.md.
+  if not pg_extension.startswith(get_option('prefix') / '')
+    pg_extension = get_option('datadir') / 'hawser' / 'extension' / major
+  endif
   control = configure_file(input: 'ha_fence.control.in', output: name + '.control',
     configuration: {'MODULE_PATHNAME': install_dir / name + '.so'})
   install_data(control, rename: 'ha_fence.control', install_dir: pg_extension)

@@ -54,7 +54,7 @@ def build(is_next=False):
     for path in paths:
         os.makedirs(os.path.dirname(f"{tree}/{path}"), exist_ok=True)
         shutil.copy2(f"{ROOT}/{path}", f"{tree}/{path}")
-    command = blocks("1.")[0].strip()
+    command = blocks("1.")[1].strip()
     if is_next:
         labs.run("sed", "-i", "1s/)/+next)/", f"{tree}/debian/changelog")
         command += " --build=binary --build-profiles=pkg.hawser.next-level"
