@@ -1,7 +1,8 @@
 """The figures of tests/bench/gateway for what Pgpool-II costs, on three servers at rest.
 
 One client of pgbench with TLS logs in again and again, or four run its select-only script. "By
-hand" is a Pgpool-II before the same servers with little more than their addresses and TLS.
+hand" is a Pgpool-II before the same servers with little more than their addresses and TLS. Neither
+balances reads: tests/bench/reads has what a fresh one costs.
 """
 import argparse
 import os
@@ -49,7 +50,7 @@ class Bench:
         self.pgbench(self.primary.ip, 5432, "listed", "-i")
         self.primary.sql("GRANT listed TO unlisted")
         lab.secret_file("users", f"listed:{gateways.APP}\n")
-        self.ours.start(PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+        self.ours.start(PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users", PGPOOL_LOAD_BALANCE="off")
         self.ours.wait_right()
         self.start_by_hand()
 
