@@ -22,7 +22,7 @@ TOOLS = ["systemd", "systemd-sysv", "dbus", "procps", "openssh-server", "pgpool2
 NEWER = "/var/cache/newer"  # PostgreSQL's newest packages
 # The server is installed in its oldest minor version that the mirror has.
 MAKE_ROOT = f"""
-export DEBIAN_FRONTEND=noninteractive
+export DEBIAN_FRONTEND=noninteractive TMPDIR=/tmp
 apt-get update
 server=postgresql-{labs.PG_MAJOR}
 oldest=$(apt-cache madison $server | awk 'END {{print $3}}')
