@@ -175,7 +175,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.scope }} has differed from its declaration for an hour"
-          description: "The lines Drift of hactl status say what to do."
+          description: "The warnings of hactl status say what to do."
 
       - alert: HawserNotSynchronous
         expr: hawser_rule == 333

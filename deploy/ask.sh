@@ -58,8 +58,8 @@ with_drift_of_file() {
         return
     fi
     others=$(tr -s ', ' '\n' <<<"$PRIMARY_IP,${REPLICAS_IP:-}" | grep -Fvx "$declared" | paste -sd ,)
-    grep -vx 'Drift: none' <<<"$1"
-    echo "Drift: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
+    printf '%s\n' "$1"
+    echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
         "$PRIMARY_IP there, but $declared is declared; the next deployment can move the primary"
     if [ -n "${POSTGRES_PRIMARY_NODE:-}" ]; then
         echo "  What to do: To keep it where it is, set POSTGRES_PRIMARY_NODE to the node with $declared."

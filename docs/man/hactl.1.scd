@@ -32,16 +32,18 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 ## Look at the cluster
 
 *status*
-	Print a table of the members, and lines for the declaration, the reign, and drift
-	(differences between members). With *--watch*, repeat every second. If there is no
-	primary, the first line says so, with the reason and the command that restores one; exit
-	1.
+	Say whether a failover would work, and print a table of the members and a line for each
+	warning. If there is no primary (exit 1), or if commits wait, the first three lines say
+	what is wrong, what going on would cost, and what to type.
 
 	*-w*, *--watch* [SECONDS]
 		repeat, by default every second
 
 	*-W*, *--watch-slowly*
 		repeat every 2 seconds
+
+	*-v*, *--verbose*
+		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
 
 	Example: hactl status *--watch*
 

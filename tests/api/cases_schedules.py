@@ -91,8 +91,9 @@ def schedules_are_shown_survive_a_revert_and_can_be_flushed(run):
           and [m.get("scheduled_restart") for m in cluster["members"] if m["name"] == a.name]
           == [restart] and nagios.cluster(a)["has_scheduled_action"], str(cluster))
     said = run.lab.hactl("status").stdout
-    check(f"Scheduled: switchover from {primary.name} to {a.name} at {FAR}\n" in said and
-          f"Scheduled: restart of {a.name} at {FAR}, if PostgreSQL is older than 99.1" in said,
+    far = FAR.replace("+00:00", "Z")
+    check(f"Scheduled: switchover from {primary.name} to {a.name} at {far}\n" in said and
+          f"Scheduled: restart of {a.name} at {far}, if PostgreSQL is older than 99.1" in said,
           said)
     check(a.metric("hawser_schedules_waiting") == 2, "the metric")
     check("already scheduled" in run.hactl("restart", a.name, "--at", "+1h", status=4), "no force")

@@ -89,6 +89,11 @@ class Run(clusters.Run):
         wait_for(f"the status to say {text!r}", lambda: text in self.hactl("status", status=None),
                  seconds, every=0.5, saw=lambda: self.hactl("status", status=None))
 
+    def wait_no_warning(self):
+        def warnings():
+            return json.loads(self.hactl("status", "--json", status=None))["drift"]
+        wait_for("the status to warn no more", lambda: not warnings(), 60, every=0.5, saw=warnings)
+
     def listed(self):
         return json.loads(self.lab.hactl("backups", "--json", check=True).stdout)
 

@@ -32,7 +32,7 @@ def a_hole_and_a_lost_repository_are_reported(run):
     os.mkdir(run.repository)
     os.chown(run.repository, os.stat(n1.pgdata).st_uid, -1)
     run.says("(full)", "backups", "init")
-    run.wait_status("Drift: none")
+    run.wait_no_warning()
     run.says("POST /hawser/backups", "audit")
 
 
@@ -95,7 +95,7 @@ def a_full_repository_stops_no_write_and_loses_no_wal(run):
         wait_for("the next attempt", lambda: run.result()["is_good"], 120, every=1)
         said = run.says("no hole", "backups", "verify")
         check("lacks" not in said, said)
-        run.wait_status("Drift: none")
+        run.wait_no_warning()
     finally:
         labs.run("umount", "--lazy", run.repository)
 

@@ -42,7 +42,7 @@ def the_first_backup_is_drilled_by_itself_if_there_is_room(run):
     n1.exec("mount", "-t", "tmpfs", "-o", "size=500m", "tmpfs", room)
     run.start()
     run.wait_status("none was ever restored (no room for a drill: it needs")
-    run.says("Drift: none", "status", status=None)
+    check("Warning:" not in run.says("Backup:", "status", status=None), "the status warns")
     check(doctor_of_backups(run)["verdict"] == "warning", doctor_of_backups(run))
     check(run.says("it needs", "backups", "drill", status=1).count("The drill has failed") == 1,
           "no verdict")

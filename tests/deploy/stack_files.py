@@ -340,9 +340,9 @@ def the_state_is_told_whoever_is_lost():
 def a_file_that_would_move_the_primary_is_drift():
     text = RIGHT + "REPLICAS_IP=192.0.2.12,192.0.2.13\n"
     advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13."
-    for declared, wanted, unwanted in (("11", "Drift: none", "What to do"),
-                                       ("12", advice, "Drift: none")):
-        status = "Drift: none\n"
+    for declared, wanted, unwanted in (("11", "Ready", "Warning"),
+                                       ("12", advice, "PRIMARY_IP=192.0.2.11")):
+        status = "Ready\n"
         got, said = hawser_on_a_swarm(text, "status", STATUS=status, JSON=json.dumps(
             {"declaration": {"primary": f"192.0.2.{declared}"}}))
         if got != 0 or wanted not in said or unwanted in said:

@@ -686,7 +686,7 @@ tests:
           - exp_labels: {severity: warning, scope: t}
             exp_annotations:
               summary: "t has differed from its declaration for an hour"
-              description: "The lines Drift of hactl status say what to do."
+              description: "The warnings of hactl status say what to do."
 
   - name: too few gateways are told, but not of a single machine or a cluster without any
     interval: 1m

@@ -55,7 +55,8 @@ def under_declared_a_veto_ends_with_what_to_type(run):
     wait_for("the status to name the hook", lambda: "pre_promote vetoed the promotion (killed after"
              in run.lab.hactl("status").stdout, 90)
     check(not processes_of(wanted, "4242"), "a process of the hook is left")
-    wait_for("the reason", lambda: "nofailover (rule 231)" in run.lab.hactl("status").stdout, 60)
+    wait_for("the reason",
+             lambda: "nofailover (rule 231)" in run.lab.hactl("status", "--verbose").stdout, 60)
     type_what_the_status_says(run, "switchover")
     check(run.lab.wait_primary() is not wanted and not was_promoted(wanted, since),
           "the veto was ignored")

@@ -1,7 +1,7 @@
 """One case: something ordinary happens to a running cluster. What must follow is the same for all.
 
     1. The cluster takes writes again: without a person, or (command=True) because
-       the test types exactly the command that the first line of `hactl status` says.
+       the test types exactly the command that the head of `hactl status` says.
     2. `hactl status` says that it is ready for a failover, or (not_ready=TEXT) why it is not. The
        primary's power goes, whatever the event has left behind: another node takes over.
     3. Everything streams again, and no write is missing that was acknowledged while the guarantee
@@ -162,14 +162,15 @@ def ending(node):
 # ---- what must follow ----
 
 def type_command(case):
-    """Exactly what the first line of `hactl status` says, until it is accepted."""
+    """Exactly what the head of `hactl status` says, until it is accepted."""
     def command():
-        first = case.lab.hactl("status").stdout.partition("\n")[0]
-        found = re.search(r"\btype: (hactl (?!explain).+?)([,;] |$)", first, re.IGNORECASE)
+        lines = case.lab.hactl("status").stdout.split("\n")
+        line = lines[2 if lines[0].startswith("No primary") else 0]
+        found = re.search(r"\btype: (hactl (?!explain).+?)([,;] |$)", line, re.IGNORECASE)
         return found and found[1]
 
     def typed():
-        line = labs.wait_for("the first line of hactl status to name a command", command, 60,
+        line = labs.wait_for("the head of hactl status to name a command", command, 60,
                              saw=lambda: case.lab.hactl("status").stdout)
         done = [case.lab.hactl(*words.split()[1:]) for words in line.split("&&")]
         said.append(f"{line}: {' '.join((d.stdout + d.stderr).strip() for d in done)}"[:300])

@@ -134,7 +134,7 @@ def newest_wal_behind_closed_doors(case):
     case.primary.power_off()
     case.lab.heal()
     labs.wait_for("the declaration", lambda: case.lab.hactl("declare", behind.ip).returncode == 0)
-    case.says(rf"^.*{closed.ip} has the newest WAL and cannot pass it on", 40)
+    case.says(rf"^.*{closed.name} has the newest WAL and cannot pass it on", 40)
     yield
     case.ask(case.latest(), "DROP TABLE sub")
 

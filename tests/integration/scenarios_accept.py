@@ -43,14 +43,14 @@ def write_much(lab, primary):
 
 def accept_as_told(run, lab):
     """Types what the status says. -> the new primary"""
-    address = labs.wait_for("the status to name a command", lambda: re.search(
-        r"hactl accept ([\d.]+\d)", lab.hactl("status").stdout), every=0.5)[1]
+    name = labs.wait_for("the status to name a command", lambda: re.search(
+        r"hactl accept (n\d+)", lab.hactl("status").stdout), every=0.5)[1]
     run.note(lab.hactl("status").stdout.split("\n\n")[0])
-    shown = lab.hactl("accept", address)
+    shown = lab.hactl("accept", name)
     check(shown.returncode == REFUSED and "add --force" in shown.stderr, shown.stderr)
     check(not lab.writable(), "it was done without --force")
-    run.note(shown.stderr + lab.hactl("accept", address, "--force", check=True).stdout)
-    return lab.wait_primary(lab.node(address))
+    run.note(shown.stderr + lab.hactl("accept", name, "--force", check=True).stdout)
+    return lab.wait_primary(lab.node(name))
 
 
 @only_full

@@ -216,14 +216,14 @@ def declared_policy_promotes_nobody_by_itself(run):
 
 
 def type_what_status_says(lab, wanted):
-    """The first line of `hactl status` without a primary; its last command is typed."""
+    """The first three lines of `hactl status` without a primary; its last command is typed."""
     def look():
         done = lab.hactl("status")
-        first = done.stdout.partition("\n")[0]
+        first = "\n".join(done.stdout.split("\n")[:3])
         return (done, first) if all(w in first for w in wanted) else None
-    done, first = labs.wait_for(f"the first line of the status to say {wanted}", look, 60)
+    done, first = labs.wait_for(f"the status to begin with {wanted}", look, 60)
     check(done.returncode == 1, f"exit status {done.returncode} without a primary")
-    check("Drift: none" not in done.stdout, "without a primary the status says: Drift: none")
+    check(first.split("\n")[1].startswith("At risk"), f"no cost in: {first}")
     _, found, command = first.rpartition(": hactl ")
     check(found, f"no command in: {first}")
     done = lab.hactl(*command.split())
@@ -239,18 +239,18 @@ def the_status_says_how_to_have_a_primary_again(run):
     w = run.writers(lab)
     labs.wait_for("exit status 0 with a primary", lambda: lab.hactl("status").returncode == 0)
     n1.power_off()
-    run.note(type_what_status_says(lab, ["No primary", n1.ip, "does not answer", "switchover"]))
+    run.note(type_what_status_says(lab, ["No primary", n1.name, "does not answer", "switchover"]))
     second = lab.wait_primary()
     w.wait_acks(labs.boottime_ns())
     n1.start()
     wait_settled(lab)
     labs.wait_for("a primary that a person moved to be no drift",
-                  lambda: "Drift: none" in lab.hactl("status").stdout, 30)
+                  lambda: not second.status()["drift"], 30)
     control = f"{second.pgdata}/global/pg_control"
     server = second.postmaster()  # a checkpoint without that file ends it, too
     os.rename(control, f"{control}.away")
     server.kill()
-    run.note(type_what_status_says(lab, ["No primary", second.ip, "cannot be read", ". Type: "]))
+    run.note(type_what_status_says(lab, ["No primary", second.name, "cannot be read", "\nType: "]))
     third = lab.wait_primary()
     check(third is not second, "the role did not move")
     w.wait_acks(labs.boottime_ns())

@@ -70,7 +70,7 @@ def a_killed_postmaster_loses_nothing(run):
     lab = run.cluster(failover="auto", env={**ENV, "POSTGRESQL_CONF": (
         f"archive_mode=on|archive_command=test ! -e {archive}/down && cp %p {archive}/%f")})
     said = lab.hactl("guarantee").stdout
-    check("PostgreSQL dies, a failover loses nothing" in said and "may lose" in said, said)
+    check("unless only the primary's PostgreSQL dies;" in said and "may lose" in said, said)
     for _ in range(2):  # the second one has made no checkpoint of its own timeline
         labs.write_private(f"{archive}/down", "")
         lag = Lag(lab)

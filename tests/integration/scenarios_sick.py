@@ -204,7 +204,7 @@ def disk_fills(run, leave_mb):
     took = took_over(w, at, n1)
     gap = labs.outage_ms(w.acks(), at, within_s=took / 1000 + 1)
     check("PANIC" not in n1.log_text(), "PostgreSQL came to its PANIC")
-    check("handover" in lab.hactl("history").stdout, "no handover in the history")
+    check("switchover" in lab.hactl("history").stdout, "no switchover in the history")
     n1.wait_logged("removing the ballast file")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")  # a standby, too, needs room
     lab.wait_healthy()

@@ -44,7 +44,7 @@ def rolling_restart_under_declared(run):
     """SIGTERM hands over also under `declared`, and the declared one returns: 0 lost."""
     lab = roll(run, "declared")
     whys = lab.hactl("history").stdout
-    check("handover" in whys, f"no handover in the history: {whys}")
+    check("switchover" in whys, f"no switchover in the history: {whys}")
 
 
 @scenario

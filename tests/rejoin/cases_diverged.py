@@ -90,7 +90,7 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     check("no member has a case" in hactl(lab, "diverged", "discard", "../state", status=4), "id")
     hactl(lab, "diverged", "discard", case["id"])
     check(not os.path.exists(shown["directory"]), "its files are still there")
-    wait_for("no drift", lambda: "Drift: none" in hactl(lab, "status", status=None))
+    wait_for("no drift", lambda: not old.status()["drift"])
 
     log = Since(old)
     hactl(lab, "reinit", old.name, "--wait", "--force")
@@ -111,7 +111,7 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
         old.start()
         case = wait_case(lab, node=old.name, commits=3, is_saved=False)
         log.wait(f"clone: refused: HA_DIVERGED_MAX is below .* diverged discard {case['id']}")
-        check("rule 741" in hactl(lab, "status", status=None), "the status does not say it")
+        check("cannot save all of" in hactl(lab, "status", status=None), "the status is silent")
         check(old.metric("hawser_diverged_unsaved") == 1, "the metric does not show it")
         check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
         if way_out == "settings":

@@ -318,7 +318,7 @@ def a_wrong_file_leaves_the_old_lines_in_force_or_refuses_the_start(run):
         check_refused(REJECTS, node, "mallory", "m")
         wait_let_in(node, "guest")
         said = lab.hactl("status").stdout
-        check(f"Access: n1: {fault}; its previous lines stay in force (rule 620)" in said, said)
+        check(f"Access: n1: {fault}; its previous lines stay in force" in said, said)
         check(node.metric("hawser_access_problem") == 1, "the metric does not show it")
 
     os.unlink(path)

@@ -205,7 +205,7 @@ def a_member_that_is_cut_off_shows_as_drift_and_catches_up(run):
     lab.cut(last)
     run.hactl("settings", "set", "doc.x=1")
     run.hactl("settings", "set", "doc.x=2")
-    wait_for("the drift", lambda: "Drift: n3: it has version 0 of the declared settings, not 2"
+    wait_for("the drift", lambda: "n3: it has version 0 of the declared settings, not 2"
              in lab.hactl("status").stdout, saw=lambda: lab.hactl("status").stdout)
     lab.heal()
     wait_everywhere(lab, 2)

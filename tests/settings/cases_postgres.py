@@ -42,7 +42,7 @@ def wait_shown(nodes, name, value):
 
 def wait_status(run, text, is_there=True):
     def status():
-        return run.labs[-1].hactl("status").stdout
+        return run.labs[-1].hactl("status", "--verbose").stdout
     wait_for(f"hactl status {'to say' if is_there else 'not to say'}: {text}",
              lambda: bool(re.search(text, status())) == is_there, saw=status)
 

@@ -268,7 +268,7 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
     tasks = task_ids(stack)
     told = stack.script("status", check_status=False).stdout
     check(re.search(rf"{old.name} +\| +{old.ip} +\| Primary +\| running", told), told)
-    check(told.count("| Replica | streaming |") == len(stack.members) - 1, told)
+    check(told.count("| Standby | streaming |") == len(stack.members) - 1, told)
     for words, wanted in ((["logs"], " ev="), (["logs", "pgpool"], "pool: "),
                           (["logs", "declare"], "declaration ")):
         def said(words=words, wanted=wanted):  # Docker shows nothing of what began just now
@@ -290,7 +290,7 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
     done = stack.reader.type()
     check(f"declared {new.ip}; write it into hawser.env too" in done, done)
     check(stack.writable() == [new], "it says so before the primary is open")
-    check("Drift: none" not in done and "the next deployment can move the primary" in done, done)
+    check("Warning: " in done and "the next deployment can move the primary" in done, done)
     primary, _ = stack.reader.edit(stack.variables())
     check(f"set {primary} and REPLICAS_IP=" in done, f"the page edits what is not advised: {done}")
     done = stack.reader.shell("deploy/hawser status")

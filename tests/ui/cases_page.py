@@ -67,7 +67,8 @@ def a_healthy_cluster_is_shown_as_healthy(run):
     for n in (near, far):
         page.wait_text(f".linked:has({member(n)}) .link", f"streams from {primary.name}")
         page.wait_text(f".linked:has({member(n)}) .link", "lag 0 B")
-    page.wait_text("#promises", "takes over when you declare it, nothing lost")
+    page.wait_text("#promises", "It waits for you\n\nWrites would stop until you run hactl")
+    page.wait_text("#promises", "takes over, nothing lost")
     page.wait_text("#promises", "Guaranteed\n\nNo acknowledged write is lost by a failover")
     page.wait_text("#timeline", "n1 is the primary, on timeline 1")
     page.wait_text("#drift", "None: every member runs as declared")

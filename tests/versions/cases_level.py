@@ -79,7 +79,7 @@ def an_old_program_is_refused_once_the_level_is_raised(run):
     run.note(f"{len(acks)} acknowledged, 0 lost")
 
 
-ASKS = {"status": f"Level {LEVEL + 1} waits for", "version": "-next", "level": "-next",
+ASKS = {"status": "The update waits for", "version": "-next", "level": "-next",
         "members": "",
         "topology": "", "history": "", "explain": "", "guarantee": "", "leader": "", "uri": ""}
 
@@ -98,7 +98,7 @@ def each_hactl_understands_agents_of_both_versions(run):
     primary = wait_whole(lab)
     other = next(n for n in lab.nodes if n is not primary)
     shown = hactl_does(lab, "status")
-    check("Level" not in shown, f"the status of one version shows two: {shown}")
+    check("Update:" not in shown, f"the status of one version shows two: {shown}")
     update(lab, [other], lab.programs.new)
     for path, to in ((lab.programs.old_hactl, other), (lab.programs.new_hactl, primary)):
         lab.hactl_path = path

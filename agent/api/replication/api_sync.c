@@ -53,18 +53,18 @@ say_asynchronous(const struct picture *p, const char *because, char *out, size_t
     } else if (least_lag(p, &lag) && lag < p->leader->status.mile_offer.most_bytes &&
                p->view->core->state.level >= LEVEL_MILE) {
         const struct mile_offer *offer = &p->leader->status.mile_offer;
-        char limit[40] = "";
+        char limit[64] = "";
 
         if (offer->most_bytes < MILE_BYTES_ANY) {
-            (void)snprintf(
-                limit, sizeof limit, " (up to %llu bytes)", (unsigned long long)offer->most_bytes);
+            (void)snprintf(limit,
+                           sizeof limit,
+                           " and at most %llu bytes are unsent",
+                           (unsigned long long)offer->most_bytes);
         }
         (void)snprintf(out,
                        size,
-                       "%sif only the primary's PostgreSQL dies, a failover loses nothing as long "
-                       "as its agent can hand over the rest of its WAL%s. If its node, disk, "
-                       "agent or network is lost, a failover may lose the newest acknowledged "
-                       "writes; the closest standby is %llu bytes behind now",
+                       "%sa failover may lose the newest acknowledged writes, unless only the "
+                       "primary's PostgreSQL dies%s; the closest standby is %llu bytes behind now",
                        because,
                        limit,
                        (unsigned long long)lag);
@@ -93,12 +93,12 @@ say_synchronous(const struct picture *p, const char *members, char *out, size_t 
     (void)snprintf(out,
                    size,
                    "no acknowledged write is lost by a failover: each is on the primary and on at "
-                   "least %u of %s; a successor is chosen only when %u of these, or the last "
-                   "primary, are frozen%s",
+                   "least %u of %s. A failover waits for %u of these, or for the last primary%s",
                    s->sync_count,
                    members,
                    sync_heard_needed(s),
-                   phase == SYNC_PHASE_WAITING ? "; commits wait now: too few of them stream" : "");
+                   phase == SYNC_PHASE_WAITING ? "; commits wait now: too few of them confirm"
+                                               : "");
 }
 
 /* Whose commits count: the primary's, or those of the one that was it and is not heard of. */

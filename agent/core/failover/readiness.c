@@ -184,10 +184,12 @@ say_ready(const struct cluster *cl, const struct candidate *to, struct readiness
     out->is_ready = true;
     out->successor = to->member->id;
     out->is_lossless = is_guaranteed(cl);
-    say(out, "%s takes over", name_of(to));
     if (out->needs_operator) {
-        say(out, " when you declare it");
+        say(out,
+            "%s until you run hactl switchover; then ",
+            state_is_following(&cl->core->state) ? "replication would stop" : "writes would stop");
     }
+    say(out, "%s takes over", name_of(to));
     if (candidate_backlog(&to->status->pg) != 0) {
         say(out,
             " after it has replayed %llu MB",

@@ -18,6 +18,11 @@ export function withNames(status, text) {
     return text.replace(/[0-9a-f:.]*[0-9a-f]/g, (address) => nameAt(status, address));
 }
 
+// `hactl explain` has the numbers.
+export function withoutRules(text) {
+    return text.replace(/ \(rule \d+\)/g, "");
+}
+
 export function isSick(member) {
     return ![undefined, "well", "unknown"].includes(member.health);
 }
@@ -64,13 +69,12 @@ function asksOperator(said) {
 }
 
 function ruleNotice(who, said, level = "warn") {
-    const rule = said.why.includes("(rule ") ? "" : ` (rule ${said.rule})`;
-    return { level, text: `${who}: ${said.why}${rule}`, advice: prose(said.do ?? "") };
+    return { level, text: `${who}: ${withoutRules(said.why)}`, advice: prose(said.do ?? "") };
 }
 
 function governorNotice(status, level) {
-    const { is_here: isHere, why, rule, do: advice } = status.governor ?? {};
-    return isHere && why && { level, text: `${capital(withNames(status, why))} (rule ${rule})`,
+    const { is_here: isHere, why, do: advice } = status.governor ?? {};
+    return isHere && why && { level, text: capital(withNames(status, why)),
         advice: prose(advice ?? "") };
 }
 
@@ -80,7 +84,7 @@ function memberNotices(status, m) {
     }
     if (!m.is_fresh) {
         return [{ level: "bad", text: `${m.name} does not answer`,
-            advice: `Check the machine at ${m.address}, its Docker service and its network.` }];
+            advice: `Check the machine at ${m.address}, its agent and its network.` }];
     }
     const lacksPrimary = !status.leader && ["replica", "reader"].includes(m.role) &&
         m.state === "not streaming";
@@ -133,19 +137,21 @@ function vacancyNotice(status) {
     const isDeclared = status.declaration.failover === "declared";
     const command = isDeclared && holder && !holder.is_fresh && best && !status.is_paused &&
         `hactl switchover ${best.address}`;
+    const risk = ` At risk: ${withNames(status, status.at_risk ?? "no acknowledged commit")}.`;
     const notice = governorNotice(status, "bad");
     if (notice) {
-        return /declare another primary/.test(status.governor.do) ? { ...notice, command } : notice;
+        return /declare another primary/.test(status.governor.do)
+            ? { ...notice, advice: [notice.advice, command && risk], command } : notice;
     }
     const governor = memberAt(status, status.raft.leader);
     const details = governor
-        ? ["The page of ", pageOf(status, governor), ", which leads Raft, and "] : [];
+        ? ["The page of ", pageOf(status, governor), ", which chooses the primary, and "] : [];
     return {
         level: "bad",
         text: command ? `Writes wait for ${holder.name} to return, or for your decision`
             : "No primary is open yet",
         advice: [details, prose("`hactl status`"), governor ? " say" : " says",
-            " what the cluster waits for.", command && ` To let ${best.name} take over:`],
+            " what the cluster waits for.", command && `${risk} To let ${best.name} take over:`],
         command,
     };
 }
@@ -179,8 +185,8 @@ function driftNotice(status) {
         const m = memberAt(status, d.address);
         return !(asksOperator(m) && d.what === m.why) && d.what !== m?.settings?.why;
     }).map((d) => d.name);
-    return names.length > 0 && { level: "warn", text: `Drift on ${[...new Set(names)].join(", ")}`,
-        advice: "See the list below." };
+    return names.length > 0 && { level: "warn",
+        text: `Warnings about ${[...new Set(names)].join(", ")}`, advice: "See the list below." };
 }
 
 // Only Raft's leader knows who serves; the others know how many there are.
@@ -200,7 +206,8 @@ export function notices(status) {
         clusterNotice(status),
         status.is_paused && { level: "warn", text: "Failover and switchover are paused",
             command: "hactl resume" },
-        status.leader && !status.raft.leader && { level: "warn", text: "Raft has no leader" },
+        status.leader && !status.raft.leader && { level: "warn",
+            text: "No agent can choose another primary now" },
         status.members.map((m) => memberNotices(status, m)),
         agentNotices(status),
         gatewaysNotice(status),
@@ -263,10 +270,11 @@ export function promises(status) {
     const { readiness, sync } = status;
     const isHeld = sync.count > 0 && !sync.guarantee.startsWith("NOT ");
     const isChosen = sync.mode === "off" && !sync.guarantee.startsWith("NOT ");
+    const failover = !readiness.is_ready ? ["warn", "Not ready"]
+        : readiness.needs_operator ? ["unknown", "It waits for you"] : ["good", "Ready"];
     return [
         (status.leader || isSwitching(status)) &&
-        ["If the primary failed now", readiness.is_ready ? "good" : "warn",
-            readiness.is_ready ? "Ready" : "Not ready", sentence(readiness.text)],
+        ["If the primary failed now", ...failover, sentence(withoutRules(readiness.text))],
         hasMajority(status) && // a forced recovery is outside the guarantee
         ["Acknowledged writes", isHeld ? "good" : isChosen ? "unknown" : "warn",
             isHeld ? "Guaranteed" : "Not guaranteed", sentence(withNames(status, sync.guarantee))],

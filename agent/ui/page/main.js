@@ -89,8 +89,7 @@ function showFacts(status) {
     show("timeline", timeline(events(newest) ?? [], revisions(version) ?? [], showsAllEvents));
     show("panels", panels(status, entries(version)));
     show("footer", `As ${status.agent.node} (${status.agent.address}) sees it \u00b7 ` +
-        `Hawser ${status.agent.version} \u00b7 reign ${status.reign.reign} \u00b7 ` +
-        `Raft term ${status.raft.term}`);
+        `Hawser ${status.agent.version}`);
 }
 
 function drawStatus(status) {

@@ -1,7 +1,7 @@
 // The smaller sections: settings, backups, drift and gateways.
 
 import { bytes, count, h, pageOf } from "./dom.js";
-import { memberAt } from "./judge.js";
+import { memberAt, withoutRules } from "./judge.js";
 
 function panel(id, title, ...content) {
     return h("section", { id }, h("h2", title), h("div.card.panel", content));
@@ -25,7 +25,7 @@ function settings(status, entries) {
     const pending = status.members.filter((m) => m.is_fresh && m.settings?.pending_restart);
     return panel("settings", "Settings",
         h("dl.rows",
-            row("Failover", failover === "auto" ? "automatic" : "when you declare it"),
+            row("Failover", failover === "auto" ? "automatic" : "by hand"),
             row("Synchronous commits",
                 sync === "off" ? sync : `${sync}, ${count(status.sync.wanted, "standby")}`),
             row("Lease", `${lease} ms`),
@@ -54,8 +54,9 @@ function backups({ backups: b }) {
 function drift(status) {
     const isKnown = Array.isArray(status.drift) &&
         status.members.every((m) => m.is_fresh || m.is_watched === false);
-    return panel("drift", "Drift", status.drift?.length > 0
-        ? h("ul.lines", status.drift.map((d) => h("li", h("strong", d.name), ` ${d.what}`,
+    return panel("drift", "Warnings", status.drift?.length > 0
+        ? h("ul.lines", status.drift.map((d) => h("li", h("strong", d.name),
+            ` ${withoutRules(d.what)}`,
             d.do && h("p.note", d.do.replaceAll("`", "")))))
         : h("p.note", isKnown ? "None: every member runs as declared."
             : "None among the members that answer."));
@@ -64,7 +65,7 @@ function drift(status) {
 function gateways(status) {
     const { gateways: pgpools = [], poolers = [] } = status;
     const governor = memberAt(status, status.raft.leader);
-    const unchecked = ["checked by ", governor ? pageOf(status, governor) : "Raft's leader"];
+    const unchecked = ["checked by ", governor ? pageOf(status, governor) : "another agent"];
     return pgpools.length + poolers.length > 0 && panel("gateways", "Gateways", h("dl.rows",
         pgpools.map((g) => row(`Pgpool-II ${g.address}`, g.why ?? unchecked)),
         poolers.map((p) => row(`PgBouncer ${p.name}`, p.state))));

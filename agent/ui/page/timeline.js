@@ -25,7 +25,7 @@ export function compareClocks(status) {
 function eventEntry(e) {
     return { at: e.wall_ms, text: prose(capital(e.text ?? "")),
         level: LEVELS[e.level] ?? (UNDER_WAY.includes(e.event) ? "busy" : "good"),
-        detail: `${e.event}, reign ${e.reign}${e.rule ? `, rule ${e.rule}` : ""}` };
+        detail: e.event };
 }
 
 function revisionEntry(r) {

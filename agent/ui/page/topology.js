@@ -3,8 +3,9 @@
 import { bytes, duration, h } from "./dom.js";
 import { candidates, isSick, isUnwatched, levelOf, memberAt, nameAt } from "./judge.js";
 
-const ROLES = { primary: "Primary", holder: "Appointed", replica: "Standby", witness: "Witness",
+const ROLES = { primary: "Primary", holder: "Next primary", replica: "Standby", witness: "Witness",
     reader: "Reader" };
+const STATES = { "creating replica": "base backup", frozen: "disconnected" };
 
 function streams(member) {
     return member.is_fresh && member.is_streaming;
@@ -15,16 +16,19 @@ function figure(name, value) {
 }
 
 // What a silent member said last is not shown: it would look current.
-function figures(m) {
+function figures(status, m) {
     if (isUnwatched(m)) {
         return figure("Shown on", "the primary's page");
     }
     if (!m.is_fresh) {
         return figure("Last seen", m.age_ms === undefined ? "never" : `${duration(m.age_ms)} ago`);
     }
+    // A standby's report may be newer than the primary's, and must not seem to be ahead of it.
+    const primary = memberAt(status, status.leader);
+    const hasAll = m.is_streaming && m.lag === 0 && m.timeline === primary?.timeline;
     return [
         figure("Timeline", m.timeline),
-        figure("LSN", m.lsn),
+        figure("LSN", hasAll ? primary.lsn : m.lsn),
         m.replay_lag !== undefined && figure("Replay lag", bytes(m.replay_lag)),
         m.role === "primary" && m.commit_us > 0 &&
             figure("Commit", `${Number((m.commit_us / 1000).toPrecision(2))} ms`),
@@ -37,21 +41,22 @@ function chips(status, m) {
     return [
         status.sync.set.includes(m.address) && h("li", "synchronous"),
         status.readiness.successor === m.address && h("li", "next in line"),
-        status.raft.leader === m.address && h("li", "leads Raft"),
         pending && h("li.warn", "restart pending"),
         Object.entries(m.tags ?? {}).map(([name, value]) => h("li.tag", `${name}=${value}`)),
     ];
 }
 
 function card(status, m, maySwitch) {
-    const state = isSick(m) && m.is_fresh ? `${m.state}, ${m.health}` : m.state;
+    const word = m.role === "holder" && m.state === "running" ? "takes no writes"
+        : STATES[m.state] ?? m.state;
+    const state = isSick(m) && m.is_fresh ? `${word}, ${m.health}` : word;
     const canTakeOver = maySwitch && candidates(status).includes(m);
     const role = m.role === "holder" && status.reign.is_opened ? "Last primary" : ROLES[m.role];
     return h("article.card.member", { "data-name": m.name, "data-role": m.role,
         "data-level": levelOf(m) },
     h("div.title", h("h3", m.name), h("span.role", role ?? m.role), h("span.address", m.address),
         h("span.state", state, m.is_fresh && m.clone_percent >= 0 && ` ${m.clone_percent}%`)),
-    h("dl.figures", figures(m)),
+    h("dl.figures", figures(status, m)),
     m.is_fresh && m.unfit && m.role === "replica" && h("p.note", `Cannot take over: ${m.unfit}`),
     h("div.foot", h("ul.chips", chips(status, m)),
         canTakeOver && h("button", { "data-action": "switchover", "data-address": m.address,

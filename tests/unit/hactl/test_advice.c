@@ -13,7 +13,7 @@
 #include "tools/hactl/status/advice.h"
 
 #define START_N1 "Start 10.0.0.1 again (on that machine: systemctl start docker)"
-#define N1_IS_GONE "10.0.0.1 (n1), the declared primary, does not answer (rule 230)"
+#define N1_IS_GONE "10.0.0.1 (n1), the primary, does not answer (rule 230)"
 #define MEND_N1 "Fix that, or type: hactl switchover "
 #define EXPLAIN "Type: hactl explain, which shows what each agent waits for"
 #define N1_WAITS "10.0.0.1 (n1) is to be the primary, and is not ready: the primary "
@@ -78,7 +78,7 @@ static const struct row ROWS[] = {
      0,
      340,
      false,
-     "only 1 of 4 members are here, which is no majority; 10.0.0.1,10.0.0.3,10.0.0.9: no answer",
+     "only 1 of 4 members answer, which is no majority; no answer from 10.0.0.1,10.0.0.3,10.0.0.9",
      "Start 10.0.0.1,10.0.0.3,10.0.0.9 again (on that machine: systemctl start docker); only if "
      "they are permanently lost, type: hactl failover 10.0.0.2 --force --dead "
      "10.0.0.1,10.0.0.3,10.0.0.9"},
@@ -137,8 +137,14 @@ what_a_switchover_would_lose_stands_before_its_command(void **state)
     (void)state;
     (void)json_object_set_new(answers.at[0].json, "at_risk", json_string("these commits"));
     assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
-    assert_string_equal(advice.why, N1_IS_GONE ". At risk in a switchover: these commits");
+    assert_string_equal(advice.cost, "At risk in a switchover: these commits");
     assert_string_equal(advice.act, ROWS[0].act);
+    (void)json_object_del(answers.at[0].json, "at_risk");
+    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
+    assert_string_equal(advice.cost, "At risk in a switchover: no acknowledged commit");
+    (void)json_object_del(answers.at[0].json, "level"); /* an older agent, which does not say */
+    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
+    assert_string_equal(advice.cost, "At risk in a switchover: what only the last primary has");
     json_decref(answers.at[0].json);
 }
 

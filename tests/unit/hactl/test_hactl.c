@@ -17,6 +17,7 @@
 #include "tests/unit/hactl/played_agents.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/status/render.h"
 
 /* ---- tests ---- */
@@ -39,10 +40,10 @@ leader_is_one_line_and_a_reason_when_there_is_none(void **state)
     check_status(&said, EXIT_NO);
     assert_string_equal(said.out, "");
     assert_string_equal(said.err,
-                        "hactl: no primary, writes wait: 10.0.0.1 (n1), the declared primary, does "
-                        "not answer (rule 230). At risk in a switchover: what only 10.0.0.1 has, "
-                        "and no standby received (at least 256 bytes of WAL). "
-                        "Type: hactl resume && hactl switchover 10.0.0.2\n");
+                        "hactl: no primary, writes wait: n1, the primary, does not answer\n"
+                        "At risk in a switchover: what only n1 has, and no standby received (at "
+                        "least 256 bytes of WAL)\n"
+                        "Type: hactl resume && hactl switchover n2\n");
 }
 
 /* What the line says, case by case: test_advice. */
@@ -50,7 +51,7 @@ static void
 without_a_primary_the_first_line_says_so_and_the_exit_status_too(void **state)
 {
     static const char *const verbs[] = {"status", "topology", "explain"};
-    static const char line[] = "No primary, writes wait: 10.0.0.1 (n1), the declared primary, does";
+    static const char line[] = "No primary, writes wait: n1, the primary, does not answer\nAt risk";
     struct said said;
 
     (void)state;
@@ -60,7 +61,6 @@ without_a_primary_the_first_line_says_so_and_the_exit_status_too(void **state)
         ASK(&said, verbs[i]);
         check_status(&said, i == 2 ? EXIT_YES : EXIT_NO);
         assert_memory_equal(said.out, line, sizeof line - 1);
-        assert_null(strstr(said.out, "Drift: none"));
     }
     assert_non_null(
         strstr(said.out, "\nWhat to do: Start it again, or declare another primary.\n"));
@@ -85,9 +85,8 @@ the_commands_are_those_of_whoever_calls_hactl(void **state)
     ASK(&said, "status");
     (void)unsetenv("HACTL_AS");
     (void)unsetenv("HACTL_START");
-    assert_non_null(strstr(said.out,
-                           "Type: ./demo poweron 10.0.0.1, or type: ./demo hactl switchover "
-                           "10.0.0.2\n"));
+    assert_non_null(
+        strstr(said.out, "\nType: ./demo poweron n1, or type: ./demo hactl switchover n2\n"));
     /* Without a name it goes to the same one: no standby streams while there is no primary. */
     ASK(&said, "switchover");
     check_status(&said, EXIT_YES);
@@ -468,13 +467,20 @@ check_text(const char *golden_json, void (*render)(const json_t *, FILE *), cons
 static void
 plain_status(const json_t *picture, FILE *to)
 {
-    render_status(picture, false, to);
+    char text[4096] = "";
+    FILE *lines = fmemopen(text, sizeof text, "w");
+
+    render_table(picture, false, false, to);
+    render_summary(picture, false, lines);
+    (void)fclose(lines);
+    plain_print(picture, text, to);
 }
 
 static void
 colored_status(const json_t *picture, FILE *to)
 {
-    render_status(picture, true, to);
+    render_table(picture, true, true, to);
+    render_summary(picture, true, to);
 }
 
 static void
@@ -550,6 +556,56 @@ a_copy_that_cannot_be_made_is_in_the_status(void **state)
 }
 
 static void
+sentences_have_names_and_one_format_for_times(void **state)
+{
+    static const char *const ROWS[][2] = {
+        {"10.0.0.1 (n1), not 10.0.0.10 (rule 230)\n", "n1, not 10.0.0.10\n"},
+        {"--dead 10.0.0.1,10.0.0.9: 10.0.0.2.", "--dead n1,w: n2."},
+        {"at 10.0.0.1:5432 in 10.0.0.1/32, x=10.0.0.1",
+         "at 10.0.0.1:5432 in 10.0.0.1/32, x=10.0.0.1"},
+        {"Put 10.0.0.2 into REPLICAS_IP\non 10.0.0.2", "Put 10.0.0.2 into REPLICAS_IP\non n2"},
+        {"at 2027-01-31T02:00:00.123+00:00; (rule x)", "at 2027-01-31T02:00:00Z; (rule x)"},
+        {"at 2027-01-31T02:00:00+01:00", "at 2027-01-31T02:00:00+01:00"},
+        {"on 10.0.0.3", "on 10.0.0.3"}, /* its name is no word for a shell */
+    };
+    char *golden = golden_read("status_healthy.json");
+    json_t *picture = json_loads(golden, 0, NULL);
+    json_t *n3 = json_array_get(json_object_get(picture, "members"), 2);
+
+    (void)state;
+    (void)json_object_set_new(n3, "name", json_string("n3; reboot"));
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        char text[256] = "";
+        FILE *to = fmemopen(text, sizeof text, "w");
+
+        plain_print(picture, ROWS[i][0], to);
+        (void)fclose(to);
+        assert_string_equal(text, ROWS[i][1]);
+    }
+    (void)json_object_set_new(n3, "name", json_string("n2"));
+    assert_string_equal(plain_name(picture, "10.0.0.2"), "10.0.0.2");
+    json_decref(picture);
+    free(golden);
+}
+
+static void
+no_standby_is_shown_ahead_of_its_primary(void **state)
+{
+    struct said said;
+
+    (void)state;
+    show(&agents[0], "status_healthy.json");
+    show(&agents[1], NULL);
+    (void)pthread_mutex_lock(&mutex);
+    (void)json_object_set_new(json_array_get(json_object_get(agents[0].status, "members"), 1),
+                              "lsn",
+                              json_string("0/5000168"));
+    (void)pthread_mutex_unlock(&mutex);
+    ASK(&said, "status");
+    assert_non_null(strstr(said.out, "| Standby | streaming |  2 | 0/5000100 |"));
+}
+
+static void
 tables_look_like_the_golden_ones(void **state)
 {
     (void)state;
@@ -617,6 +673,8 @@ main(int argc, char **argv)
         cmocka_unit_test(agents_are_found_in_the_environment),
         cmocka_unit_test(gateways_are_shown_beside_the_cluster_and_mismatches_are_marked),
         cmocka_unit_test(a_copy_that_cannot_be_made_is_in_the_status),
+        cmocka_unit_test(sentences_have_names_and_one_format_for_times),
+        cmocka_unit_test(no_standby_is_shown_ahead_of_its_primary),
         cmocka_unit_test(tables_look_like_the_golden_ones),
         cmocka_unit_test(a_server_that_does_not_end_is_told),
         cmocka_unit_test(an_lsn_is_a_number),

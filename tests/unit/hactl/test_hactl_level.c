@@ -21,7 +21,7 @@ print_level(const json_t *page, bool is_whole, char *text, size_t size)
 
     memset(text, 0, size);
     assert_non_null(to);
-    render_level(page, is_whole, to);
+    (is_whole ? render_level : render_update)(page, to);
     assert_int_equal(fclose(to), 0);
 }
 
@@ -60,14 +60,16 @@ members_of_two_versions_are_told(void **state)
     print_level(page, false, text, sizeof text);
     assert_string_equal(text,
                         "Versions: n1 (0.2.0), n2 (0.1.0), n3 (0.2.0), w (0.2.0)\n"
-                        "Level: 6; the version before can still be started. Level 7 waits for n2 "
+                        "Update: the version before can still be started. The update waits for n2 "
                         "(0.1.0)\n");
+    print_level(page, true, text, sizeof text);
+    assert_non_null(strstr(text, "Level 7 waits for n2 (0.1.0)"));
     (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(7));
     print_level(page, false, text, sizeof text);
-    assert_non_null(strstr(text, "Level 7 follows soon"));
+    assert_non_null(strstr(text, "becomes final soon"));
     (void)json_object_set_new(level, "wish", json_string("held"));
     print_level(page, false, text, sizeof text);
-    assert_non_null(strstr(text, "Level 7 is held back (hactl level release)"));
+    assert_non_null(strstr(text, "hactl level release makes the update final"));
     (void)json_object_del(page, "level"); /* an agent of before */
     print_level(page, true, text, sizeof text);
     assert_string_equal(text, "Level: unknown\n");

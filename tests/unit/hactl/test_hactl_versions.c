@@ -140,12 +140,12 @@ what_is_missing_is_a_question_mark_and_no_zero(void **state)
     (void)pthread_mutex_lock(&mutex);
     (void)json_object_del(json_array_get(json_object_get(agents[0].status, "members"), 1), "role");
     (void)pthread_mutex_unlock(&mutex);
-    ASK(&said, "status");
+    ASK(&said, "status", "--verbose");
     check_status(&said, EXIT_YES);
     assert_non_null(strstr(said.out, "| n2     | 10.0.0.2 | ? "));
     assert_non_null(
         strstr(said.out, "\nDeclaration ?: primary 10.0.0.1, failover auto, lease ? ms"));
-    assert_non_null(strstr(said.out, "\nDrift: ?\n"));
+    assert_non_null(strstr(said.out, "\nWarning: ?\n"));
     assert_non_null(strstr(said.out, "\nPaused: ?\n"));
     set(&agents[0], "sync", "guarantee", NULL);
     set(&agents[0], "standby_reads", "guarantee", NULL);
@@ -242,7 +242,7 @@ an_unknown_rule_is_no_promise(void **state)
     set(&agents[1], "governor", "is_here", json_true());
     ASK(&said, "leader");
     check_status(&said, EXIT_NO);
-    assert_non_null(strstr(said.err, "a reason of tomorrow (rule 999)"));
+    assert_non_null(strstr(said.err, "a reason of tomorrow\n"));
     assert_null(strstr(said.err, "by itself"));
     assert_non_null(strstr(said.err, "hactl explain"));
 }

@@ -82,6 +82,7 @@ struct options {
     bool is_extended;
     bool has_timestamp;
     bool is_quiet;
+    bool is_verbose;
     bool is_read_only;
     bool is_forced;
     const char *dead; /* --dead, or NULL */

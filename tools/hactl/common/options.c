@@ -185,6 +185,7 @@ static const struct option_row ROWS[] = {
 
     {"watch", 'w', "[SECONDS]", SOME, BY(take_watch), "repeat, by default every second"},
     {"watch-slowly", 'W', NULL, SOME, BY(take_slow_watch), "repeat every 2 seconds"},
+    {"verbose", 'v', NULL, SOME, IN(is_verbose), "also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers"},
     {"format", 'f', "pretty|tsv|json|yaml", "/table", BY(take_format), "how to print patronictl's table"},
     {"extended", 'e', NULL, SOME, IN(is_extended), "show the columns that are empty, too"},
     {"timestamp", 't', NULL, SOME, IN(has_timestamp), "print the time first"},

@@ -15,6 +15,7 @@
 #include "tools/hactl/gateway/query.h"
 #include "tools/hactl/log/story.h"
 #include "tools/hactl/output/json.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/status/advice.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
@@ -85,9 +86,9 @@ find_lines(struct doctor *d,
     }
     for (char *line = strtok_r(text, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
-        if (strcmp(line, "Drift: none") != 0) {
-            find(d, verdict, "%s", line);
-        }
+        const size_t label = strlen(RENDER_WARNING); /* the verdict says that */
+
+        find(d, verdict, "%s", strncmp(line, RENDER_WARNING, label) == 0 ? line + label : line);
     }
     free(text);
 }
@@ -105,18 +106,28 @@ check_primary(struct doctor *d)
 {
     struct advice_words words;
     struct advice advice;
+    char when[PLAIN_TIME_MAX];
 
     environment_words(&words);
     if (advice_make(&d->statuses, d->picture, &words, &advice)) {
-        find(d, PROBLEM, "there is none, and writes wait: %s. %s", advice.why, advice.act);
+        find(d,
+             PROBLEM,
+             "there is none, and writes wait: %s. %s. %s",
+             advice.why,
+             advice.cost,
+             advice.act);
+        return;
+    }
+    if (advice_for_commits(d->picture, &words, &advice)) {
+        find(d, PROBLEM, "commits wait: %s. %s. %s", advice.why, advice.cost, advice.act);
         return;
     }
     find(d,
          OK,
-         "%s (%s) since %.19s (%s)",
+         "%s (%s) since %s (%s)",
          picture_word(picture_member(d->picture, picture_head(d->picture)), "name"),
          picture_head(d->picture),
-         picture_word(d->picture, "reign.since"),
+         plain_time(picture_word(d->picture, "reign.since"), when),
          picture_word(d->picture, "reign.why"));
 }
 
@@ -267,7 +278,7 @@ check_backups(struct doctor *d)
 static void
 check_drift(struct doctor *d)
 {
-    find_lines(d, WARNING, render_drift, NULL);
+    find_lines(d, WARNING, render_warnings, NULL);
 }
 
 static void
@@ -355,18 +366,12 @@ check_security(struct doctor *d)
 }
 
 static void
-print_level(const json_t *picture, FILE *to)
-{
-    render_level(picture, false, to);
-}
-
-static void
 check_versions(struct doctor *d)
 {
     int64_t oldest = INT64_MAX;
     int64_t newest = 0;
 
-    find_lines(d, WARNING, print_level, NULL);
+    find_lines(d, WARNING, render_update, NULL);
     for (size_t i = 0; i < d->explains.n; i++) {
         const int64_t version = picture_int(d->explains.at[i].json, "server_version");
 

@@ -9,8 +9,12 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "base/level.h"
 
 #define LIST_MAX 256
+#define COST_OF_FORCE                                                                              \
+    "At risk with --force: commits that only the missing members have, and two primaries if they " \
+    "still run"
 
 struct view {
     const json_t *picture;
@@ -92,14 +96,14 @@ explain(const struct view *v, const struct answers *answers, struct advice *out)
     if (picture_text(v->picture, "cluster_id")[0] != 0 && v->n_here <= n / 2) {
         (void)snprintf(out->why,
                        sizeof out->why,
-                       "only %zu of %zu members are here, which is no majority; %s: no answer",
+                       "only %zu of %zu members answer, which is no majority; no answer from %s",
                        v->n_here,
                        n,
                        v->away);
     } else if (v->rule == RULE_PRIMARY_LOST && v->holder != NULL && !is_holder_here(v)) {
         (void)snprintf(out->why,
                        sizeof out->why,
-                       "%s (%s), the declared primary, does not answer (rule %d)",
+                       "%s (%s), the primary, does not answer (rule %d)",
                        picture_text(v->holder, "address"),
                        picture_text(v->holder, "name"),
                        RULE_PRIMARY_LOST);
@@ -136,14 +140,9 @@ add_start(const struct view *v, struct advice *out)
     }
 }
 
-/* Nobody can move anything without a majority, but by force. */
 static void
-advise_majority(const struct view *v, struct advice *out)
+add_force(const struct view *v, const json_t *to, struct advice *out)
 {
-    const json_t *self = picture_member(v->picture, picture_text(v->picture, "agent.address"));
-    const json_t *to = v->to != NULL ? v->to : v->reader != NULL ? v->reader : self;
-
-    add_start(v, out);
     if (strcmp(picture_text(to, "kind"), "database") == 0) {
         add(out,
             "; only if they are permanently lost, type: %s failover %s --force --dead %s",
@@ -151,6 +150,16 @@ advise_majority(const struct view *v, struct advice *out)
             picture_text(to, "address"),
             v->away);
     }
+}
+
+/* Nobody can move anything without a majority, but by force. */
+static void
+advise_majority(const struct view *v, struct advice *out)
+{
+    const json_t *self = picture_member(v->picture, picture_text(v->picture, "agent.address"));
+
+    add_start(v, out);
+    add_force(v, v->to != NULL ? v->to : v->reader != NULL ? v->reader : self, out);
 }
 
 static void
@@ -365,17 +374,34 @@ advise(const struct view *v, struct advice *out)
     }
 }
 
-/* It stands before the command, so that a line can be pasted from there to its end. */
+/* Waiting loses nothing, so the cost is that of the command which ends the wait. */
 static void
-warn(const struct view *v, struct advice *out)
+weigh(const struct view *v, struct advice *out)
 {
     const char *risk = picture_text(v->picture, "at_risk");
-    const size_t len = strlen(out->why);
+    const char *cost = "At risk: nothing while writes wait";
 
-    if (risk[0] != 0 && strstr(out->act, " switchover ") != NULL) {
-        (void)snprintf(
-            out->why + len, sizeof out->why - len, ". At risk in a switchover: %s", risk);
+    if (strstr(out->act, " switchover ") != NULL) {
+        /* Agents of earlier versions do not say what is at risk. */
+        const bool is_known = picture_int(v->picture, "level.common") >= LEVEL_POSITION;
+
+        (void)snprintf(out->cost,
+                       sizeof out->cost,
+                       "At risk in a switchover: %s",
+                       risk[0] != 0 ? risk
+                       : is_known   ? "no acknowledged commit"
+                                    : "what only the last primary has");
+        return;
     }
+    if (strstr(out->act, " --force ") != NULL) {
+        cost = COST_OF_FORCE;
+    } else if (strstr(out->act, " accept ") != NULL) {
+        cost = "At risk with accept: commits that this member lacks; it says which, and acts only "
+               "with --force";
+    } else if (strstr(out->act, "READER_IPS") != NULL) {
+        cost = "At risk with the reader as the primary: commits that it has not received";
+    }
+    (void)snprintf(out->cost, sizeof out->cost, "%s", cost);
 }
 
 bool
@@ -397,9 +423,88 @@ advice_make(const struct answers *answers,
     look(&v);
     explain(&v, answers, out);
     advise(&v, out);
-    warn(&v, out);
     if (out->act[0] == 0) {
         add(out, "Type: %s explain, which shows what each agent waits for", words->hactl);
     }
+    weigh(&v, out);
     return true;
+}
+
+/* A standby that answers, and confirms no commit; NULL if there is none. */
+static const json_t *
+find_idle_standby(const json_t *picture)
+{
+    const json_t *members = json_object_get(picture, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const int64_t rule = picture_int(m, "rule");
+
+        if (picture_bool(m, "is_fresh") && strcmp(picture_text(m, "role"), "replica") == 0 &&
+            (!picture_bool(m, "is_streaming") || rule == RULE_REPLAY_PAUSED ||
+             rule == RULE_REPLAY_DELAYED || rule == RULE_REPLAY_BLOCKED)) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+bool
+advice_for_commits(const json_t *best, const struct advice_words *words, struct advice *out)
+{
+    struct view v = {.picture = best, .words = words};
+    const json_t *idle = find_idle_standby(best);
+    const char *mode = picture_word(best, "sync.mode");
+
+    memset(out, 0, sizeof *out);
+    if (picture_leader(best)[0] == 0 ||
+        strcmp(picture_text(best, "sync.commits"), "commits wait") != 0) {
+        return false;
+    }
+    look(&v);
+    (void)snprintf(out->why,
+                   sizeof out->why,
+                   "too few synchronous standbys confirm them (HA_SYNC=%s)%s%s%s%s%s%s",
+                   mode,
+                   v.n_away == 0 ? "" : "; no answer from ",
+                   v.away,
+                   idle == NULL ? "" : "; ",
+                   picture_text(idle, "address"),
+                   idle == NULL ? "" : ": ",
+                   picture_text(idle, "why"));
+    add_start(&v, out);
+    if (out->act[0] == 0 && idle != NULL) {
+        add(out, "Fix that on %s", picture_text(idle, "address"));
+    } else if (out->act[0] == 0) {
+        add(out, "Add a standby that has no tag nosync");
+    }
+    /* Two members can record nothing without each other, not even that commits go on alone. */
+    const bool can_change = v.n_here > v.n_away;
+    const bool is_strict = can_change && strcmp(mode, "on") != 0;
+
+    if (is_strict) {
+        add(out, ", or type: %s settings set HA_SYNC=on", words->hactl);
+    } else if (can_change) {
+        add(out, "; commits go on by themselves within seconds");
+    } else {
+        add_force(&v, picture_member(best, picture_leader(best)), out);
+    }
+    (void)snprintf(out->cost,
+                   sizeof out->cost,
+                   "%s",
+                   can_change ? "At risk with HA_SYNC=on: new commits are on fewer servers, or on "
+                                "the primary alone, until the standbys are back"
+                              : COST_OF_FORCE);
+    return true;
+}
+
+bool
+advice_for_absent(const json_t *best, const struct advice_words *words, struct advice *out)
+{
+    struct view v = {.picture = best, .words = words};
+
+    memset(out, 0, sizeof *out);
+    look(&v);
+    add_start(&v, out);
+    return v.n_away > 0;
 }

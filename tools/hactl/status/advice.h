@@ -1,5 +1,5 @@
 /*
- * advice.h - why there is no primary, and what a person types to have one again.
+ * advice.h - why writes wait, what going on would cost, and what a person types.
  *
  * Pure: the same answers and the same words give the same text.
  */
@@ -11,7 +11,8 @@
 
 struct advice {
     char why[640];
-    char act[480]; /* whole sentences, with commands that work as they stand */
+    char cost[480]; /* "At risk ...": of the command that `act` names last */
+    char act[480];  /* whole sentences, with commands that work as they stand */
 };
 
 /* False while somebody takes writes. `best` is the picture_best() of the answers. */
@@ -19,5 +20,11 @@ bool advice_make(const struct answers *answers,
                  const json_t *best,
                  const struct advice_words *words,
                  struct advice *out);
+
+/* False unless there is a primary whose commits wait for standbys. */
+bool advice_for_commits(const json_t *best, const struct advice_words *words, struct advice *out);
+
+/* Only `act`: how to start the members that do not answer. False if all answer. */
+bool advice_for_absent(const json_t *best, const struct advice_words *words, struct advice *out);
 
 #endif

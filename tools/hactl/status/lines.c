@@ -375,7 +375,7 @@ is_anybody_missing(const json_t *members, long long level)
 }
 
 void
-render_level(const json_t *picture, bool is_whole, FILE *to)
+render_update(const json_t *picture, FILE *to)
 {
     const json_t *members = json_object_get(picture, "members");
     const long long in_force = (long long)picture_int(picture, "level.in_force");
@@ -383,18 +383,42 @@ render_level(const json_t *picture, bool is_whole, FILE *to)
     const long long highest = highest_of(members);
 
     if (in_force == 0) { /* founding, or an agent of before there were levels */
-        if (is_whole) {
-            (void)fputs("Level: unknown\n", to);
-        }
         return;
     }
-    if (!is_whole && is_one_version(members) && highest <= in_force && !is_held) {
-        return;
-    }
-    if (!is_whole && !is_one_version(members)) {
+    if (!is_one_version(members)) {
         (void)fputs("Versions: ", to);
         print_missing(members, highest + 1, to); /* which is all of them */
         (void)fputc('\n', to);
+    }
+    if (highest <= in_force) {
+        if (is_held) {
+            (void)fputs("Update: the next one can be undone until hactl level release\n", to);
+        }
+        return;
+    }
+    (void)fputs("Update: the version before can still be started. ", to);
+    if (is_held) {
+        (void)fputs("hactl level release makes the update final\n", to);
+    } else if (is_anybody_missing(members, highest)) {
+        (void)fputs("The update waits for ", to);
+        print_missing(members, highest, to);
+        (void)fputc('\n', to);
+    } else {
+        (void)fputs("The update becomes final soon, unless you run hactl level hold\n", to);
+    }
+}
+
+void
+render_level(const json_t *picture, FILE *to)
+{
+    const json_t *members = json_object_get(picture, "members");
+    const long long in_force = (long long)picture_int(picture, "level.in_force");
+    const bool is_held = strcmp(picture_text(picture, "level.wish"), "held") == 0;
+    const long long highest = highest_of(members);
+
+    if (in_force == 0) {
+        (void)fputs("Level: unknown\n", to);
+        return;
     }
     (void)fprintf(to, "Level: %lld", in_force);
     if (highest <= in_force) {

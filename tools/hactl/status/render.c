@@ -1,11 +1,14 @@
 #include "tools/hactl/status/render.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/table.h"
 
 #define TOPOLOGY_LINES_MAX 80
+#define TITLE_MAX 160
 #define GREEN "\x1b[32;1m"
 #define RED "\x1b[31m"
 #define YELLOW "\x1b[33m"
@@ -16,14 +19,48 @@ list_of(const json_t *json, const char *key)
     return json_object_get(json, key);
 }
 
-/* "primary" -> "Primary", as patronictl has it. */
-static void
-title_case(const char *word, char out[32])
+/* PostgreSQL's words for those of the agents, which are Patroni's or their own. */
+static const char *
+translate(const char *word)
 {
-    (void)snprintf(out, 32, "%s", word);
-    if (out[0] >= 'a' && out[0] <= 'z') {
-        out[0] = (char)(out[0] - 'a' + 'A');
+    static const char *const WORDS[][2] = {
+        {"replica", "standby"},
+        {"creating replica", "base backup"},
+        {"frozen", "disconnected"},
+        {"handover", "switchover"},
+        {"the first reign: the declared primary", "the first primary"},
+    };
+
+    for (size_t i = 0; i < HA_COUNT_OF(WORDS); i++) {
+        if (strcmp(word, WORDS[i][0]) == 0) {
+            return WORDS[i][1];
+        }
     }
+    return word;
+}
+
+/* The holder is who was appointed last, and takes no writes now. */
+static bool
+is_holder(const json_t *m)
+{
+    return strcmp(picture_text(m, "role"), "holder") == 0;
+}
+
+static const char *
+role_of(const json_t *picture, const json_t *m)
+{
+    if (is_holder(m)) {
+        return picture_bool(picture, "reign.is_opened") ? "last primary" : "next primary";
+    }
+    return translate(picture_word(m, "role"));
+}
+
+static const char *
+state_of(const json_t *m)
+{
+    const char *state = picture_word(m, "state");
+
+    return is_holder(m) && strcmp(state, "running") == 0 ? "takes no writes" : translate(state);
 }
 
 /* "1.5 MB"; small figures exactly. */
@@ -47,14 +84,17 @@ human_bytes(int64_t bytes, char out[24])
 static void
 title_of(const json_t *picture, char *out, size_t size)
 {
-    const char *id = picture_text(picture, "cluster_id");
     const char *sysid = picture_text(picture, "sysid");
 
-    if (id[0] == 0) {
+    if (picture_text(picture, "cluster_id")[0] == 0) {
         (void)snprintf(out, size, "No cluster yet");
         return;
     }
-    (void)snprintf(out, size, "Cluster: %s (%s)", id, sysid[0] == 0 ? "no data yet" : sysid);
+    (void)snprintf(out,
+                   size,
+                   "Cluster: %s (%s)",
+                   picture_word(picture, "scope"),
+                   sysid[0] == 0 ? "no data yet" : sysid);
 }
 
 /* The state, and how far a copy is. */
@@ -67,10 +107,10 @@ state_text(const json_t *m, char *out, size_t size)
         (void)snprintf(out,
                        size,
                        "%s %d%%",
-                       picture_word(m, "state"),
+                       state_of(m),
                        (int)((uint64_t)picture_int(m, "clone_done_bytes") * 100 / (uint64_t)total));
     } else {
-        (void)snprintf(out, size, "%s", picture_word(m, "state"));
+        (void)snprintf(out, size, "%s", state_of(m));
     }
 }
 
@@ -102,32 +142,96 @@ color_of(const json_t *m)
                : YELLOW;
 }
 
-static void
-status_row(struct table *t, const json_t *m, bool has_color)
+/* Each member reports at its own moment, so a standby's newer report can be ahead of the
+ * primary's. That is shown as what it means: it has caught up. */
+static const char *
+lsn_of(const json_t *picture, const json_t *m)
 {
-    char role[32];
+    const json_t *head = picture_member(picture, picture_head(picture));
+    const char *own = picture_text(m, "lsn");
+    const char *most = picture_text(head, "lsn");
+    const bool follows = picture_bool(m, "is_streaming") && most[0] != 0 &&
+                         picture_int(m, "timeline") == picture_int(head, "timeline");
+
+    return follows && picture_lsn_bytes(own) > picture_lsn_bytes(most) ? most : own;
+}
+
+static void
+status_row(struct table *t, const json_t *picture, const json_t *m, bool is_verbose)
+{
+    const char *role = role_of(picture, m);
     char state[64];
     char lag[24] = "";
 
-    title_case(picture_word(m, "role"), role);
     state_text(m, state, sizeof state);
     if (json_is_integer(json_object_get(m, "lag"))) {
         human_bytes(picture_int(m, "lag"), lag);
     }
-    table_row(t, has_color ? color_of(m) : NULL);
     table_cell(t, 0, "%s", picture_word(m, "name"));
     table_cell(t, 1, "%s", picture_word(m, "address"));
-    table_cell(t, 2, "%s", role);
+    if (role[0] != 0) {
+        table_cell(t, 2, "%c%s", toupper((unsigned char)role[0]), role + 1);
+    }
     table_cell(t, 3, "%s", state);
     if (picture_int(m, "timeline") > 0) {
         table_cell(t, 4, "%lld", (long long)picture_int(m, "timeline"));
     }
-    table_cell(t, 5, "%s", picture_text(m, "lsn"));
+    table_cell(t, 5, "%s", lsn_of(picture, m));
     table_cell(t, 6, "%s", lag);
-    if (picture_int(m, "lease_left_ms") > 0) {
+    if (is_verbose && picture_int(m, "lease_left_ms") > 0) {
         table_cell(t, 7, "%lld ms", (long long)picture_int(m, "lease_left_ms"));
     }
-    table_cell(t, 8, "%s", picture_bool(m, "is_fresh") ? picture_text(m, "raft_role") : "");
+    if (is_verbose && picture_bool(m, "is_fresh")) {
+        table_cell(t, 8, "%s", picture_text(m, "raft_role"));
+    }
+}
+
+void
+render_table(const json_t *picture, bool has_color, bool is_verbose, FILE *to)
+{
+    struct table t;
+    const json_t *members = list_of(picture, "members");
+    char title[TITLE_MAX];
+
+    title_of(picture, title, sizeof title);
+    table_init(&t, title);
+    table_columns(&t, "Member|Host|Role|State|>TL|>LSN|>Lag");
+    if (is_verbose) {
+        table_columns(&t, ">Lease|Raft");
+    }
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        table_row(&t, has_color ? color_of(m) : NULL);
+        status_row(&t, picture, m, is_verbose);
+    }
+    table_print(&t, to);
+}
+
+static void
+print_primary(const json_t *p, FILE *to)
+{
+    const char *failover = picture_word(p, "declaration.failover");
+
+    if (picture_head(p)[0] != 0) {
+        (void)fprintf(to,
+                      "%s: %s since %s (%s)\n",
+                      picture_leader(p)[0] != 0 ? "Primary" : "Standby leader",
+                      picture_head(p),
+                      picture_word(p, "reign.since"),
+                      translate(picture_word(p, "reign.why")));
+    }
+    if (picture_text(p, "reign.handover")[0] != 0) {
+        (void)fprintf(to, "Switchover to %s is under way\n", picture_text(p, "reign.handover"));
+    }
+    if (picture_text(p, "cluster_id")[0] != 0) {
+        (void)fprintf(to,
+                      "Failover: %s (HA_FAILOVER=%s)\n",
+                      strcmp(failover, "auto") == 0       ? "automatic"
+                      : strcmp(failover, "declared") == 0 ? "by hand"
+                                                          : "?",
+                      failover);
+    }
 }
 
 static void
@@ -158,7 +262,7 @@ print_reign(const json_t *p, FILE *to)
         return;
     }
     (void)fprintf(to,
-                  "Reign %s: %s since %.19s (%s)%s\n",
+                  "Reign %s: %s since %s (%s)%s\n",
                   picture_number(p, "reign.reign"),
                   picture_word(p, "reign.holder"),
                   picture_word(p, "reign.since"),
@@ -168,9 +272,6 @@ print_reign(const json_t *p, FILE *to)
                       ? ", without a live lease"
                   : !picture_bool(p, "reign.is_opened") ? ", being opened"
                                                         : "");
-    if (picture_text(p, "reign.handover")[0] != 0) {
-        (void)fprintf(to, "Switchover to %s is under way\n", picture_text(p, "reign.handover"));
-    }
 }
 
 static void
@@ -185,47 +286,65 @@ print_mile(const json_t *p, FILE *to)
     }
 }
 
+/* "each commit is on at least 1 of 10.0.0.2, 10.0.0.3" */
+static void
+print_sync_set(const json_t *p, FILE *to)
+{
+    const json_t *set = list_of(json_object_get(p, "sync"), "set");
+
+    (void)fprintf(to, "each commit is on at least %s of ", picture_number(p, "sync.count"));
+    for (size_t i = 0; i < json_array_size(set); i++) {
+        const char *address = json_string_value(json_array_get(set, i));
+
+        (void)fprintf(to, "%s%s", i == 0 ? "" : ", ", address == NULL ? "?" : address);
+    }
+    if (picture_int(p, "sync.lost") > 0) {
+        (void)fprintf(to,
+                      "%s%s that are gone",
+                      json_array_size(set) == 0 ? "" : " and ",
+                      picture_number(p, "sync.lost"));
+    }
+}
+
 static void
 print_sync(const json_t *p, FILE *to)
 {
     const char *commits = picture_text(p, "sync.commits");
+    const char *mode = picture_word(p, "sync.mode");
 
-    if (strcmp(commits, "overridden") == 0) {
-        (void)fprintf(to, "%s\n", picture_text(p, "sync.guarantee"));
-    }
-    if (strcmp(picture_text(p, "sync.mode"), "off") == 0 && picture_int(p, "sync.count") == 0) {
+    if (picture_text(p, "cluster_id")[0] == 0) {
         return;
     }
-    (void)fprintf(to,
-                  "Synchronous (%s): %s of %zu have each commit, %s wanted, %s stream%s%s%s\n",
-                  picture_word(p, "sync.mode"),
-                  picture_number(p, "sync.count"),
-                  json_array_size(list_of(json_object_get(p, "sync"), "set")),
-                  picture_number(p, "sync.wanted"),
-                  picture_number(p, "sync.streaming"),
-                  commits[0] == 0 ? "" : "; commits: ",
-                  commits,
-                  picture_bool(p, "sync.is_closed") ? "; clients cannot connect yet" : "");
+    (void)fprintf(to, "Replication (HA_SYNC=%s): ", mode);
+    if (strcmp(commits, "overridden") == 0 || strcmp(commits, "unknown") == 0) {
+        (void)fputs(picture_word(p, "sync.guarantee"), to);
+    } else if (strcmp(commits, "asynchronous") == 0) {
+        (void)fputs("asynchronous until a standby is back", to);
+    } else if (picture_int(p, "sync.count") == 0) {
+        (void)fputs(strcmp(mode, "off") == 0 ? "asynchronous" : "not synchronous yet", to);
+    } else {
+        (void)fputs("synchronous; ", to);
+        print_sync_set(p, to);
+    }
+    if (strcmp(commits, "less than wanted") == 0) {
+        (void)fprintf(to, "; HA_SYNC_COUNT asks for %s", picture_number(p, "sync.wanted"));
+    }
+    (void)fputc('\n', to);
 }
 
 void
-render_drift(const json_t *p, FILE *to)
+render_warnings(const json_t *p, FILE *to)
 {
     const json_t *list = list_of(p, "drift");
 
     if (!json_is_array(list)) {
-        (void)fputs("Drift: ?\n", to);
-        return;
-    }
-    /* "None" is no word for a cluster without its primary. */
-    if (json_array_size(list) == 0 &&
-        (picture_text(p, "leader")[0] != 0 || picture_head(p)[0] != 0)) {
-        (void)fputs("Drift: none\n", to);
+        (void)fputs(RENDER_WARNING "?\n", to);
     }
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *d = json_array_get(list, i);
 
-        (void)fprintf(to, "Drift: %s: %s\n", picture_text(d, "name"), picture_text(d, "what"));
+        (void)fprintf(
+            to, RENDER_WARNING "%s: %s\n", picture_text(d, "name"), picture_text(d, "what"));
         if (picture_text(d, "do")[0] != 0) { /* agents of earlier versions do not say it */
             (void)fprintf(to, "  What to do: %s\n", picture_text(d, "do"));
         }
@@ -296,35 +415,29 @@ render_sick(const json_t *picture, FILE *to)
 }
 
 void
-render_status(const json_t *picture, bool has_color, FILE *to)
+render_summary(const json_t *picture, bool is_verbose, FILE *to)
 {
-    struct table t;
-    const json_t *members = list_of(picture, "members");
-    char title[96];
-
-    title_of(picture, title, sizeof title);
-    table_init(&t, title);
-    table_columns(&t, "Member|Host|Role|State|>TL|>LSN|>Lag|>Lease|Raft");
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        status_row(&t, json_array_get(members, i), has_color);
-    }
-    table_print(&t, to);
-    print_declaration(picture, to);
-    print_reign(picture, to);
+    print_primary(picture, to);
     print_sync(picture, to);
     print_mile(picture, to);
     render_tags(picture, to);
     render_backups(picture, to);
-    render_drift(picture, to);
+    render_warnings(picture, to);
     render_pending(picture, to);
     render_schedules(picture, to);
     render_sick(picture, to);
-    render_level(picture, false, to);
+    render_update(picture, to);
     render_upgrade(picture, false, to);
     if (!json_is_boolean(json_object_get(picture, "is_paused"))) {
         (void)fputs("Paused: ?\n", to);
     } else if (picture_bool(picture, "is_paused")) {
         (void)fputs("Paused: no failover or switchover; hactl resume ends it\n", to);
+    }
+    if (is_verbose) {
+        (void)fprintf(to, "Cluster ID: %s\n", picture_word(picture, "cluster_id"));
+        print_declaration(picture, to);
+        print_reign(picture, to);
+        render_level(picture, to);
     }
 }
 
@@ -350,7 +463,7 @@ render_members(const json_t *picture, FILE *to)
 {
     struct table t;
     const json_t *members = list_of(picture, "members");
-    char title[96];
+    char title[TITLE_MAX];
 
     title_of(picture, title, sizeof title);
     table_init(&t, title);
@@ -418,8 +531,8 @@ render_topology(const json_t *picture, FILE *to)
                           "- %s (%s) %s, %s\n",
                           picture_word(m, "name"),
                           picture_word(m, "address"),
-                          picture_word(m, "role"),
-                          picture_word(m, "state"));
+                          role_of(picture, m),
+                          state_of(m));
         }
     }
 }
@@ -432,29 +545,30 @@ render_history(const json_t *page, FILE *to)
     struct table t;
     const json_t *reigns = list_of(page, "reigns");
 
-    table_init(&t, "Reigns");
-    table_columns(&t, ">Reign|Holder|Since|>TL|>Fork LSN|Why");
+    table_init(&t, "Primaries");
+    table_columns(&t, "Member|Since|>TL|>Fork LSN|Why");
     for (size_t i = 0; i < json_array_size(reigns); i++) {
         const json_t *r = json_array_get(reigns, i);
         const char *name = picture_text(r, "holder_name");
+        const char *why = translate(picture_text(r, "why"));
+        char when[PLAIN_TIME_MAX];
 
         table_row(&t, NULL);
-        table_cell(&t, 0, "%s", picture_number(r, "reign"));
-        table_cell(&t, 1, "%s", name[0] != 0 ? name : picture_text(r, "holder"));
-        table_cell(&t, 2, "%.19s", picture_word(r, "since"));
+        table_cell(&t, 0, "%s", name[0] != 0 ? name : picture_text(r, "holder"));
+        table_cell(&t, 1, "%s", plain_time(picture_word(r, "since"), when));
         if (picture_int(r, "timeline") > 0) {
-            table_cell(&t, 3, "%lld", (long long)picture_int(r, "timeline"));
+            table_cell(&t, 2, "%lld", (long long)picture_int(r, "timeline"));
         }
-        table_cell(&t, 4, "%s", picture_text(r, "fork_lsn"));
+        table_cell(&t, 3, "%s", picture_text(r, "fork_lsn"));
         if (picture_int(r, "left_bytes") > 0 || picture_int(r, "carried_bytes") > 0) {
             table_cell(&t,
-                       5,
+                       4,
                        "%s (last mile: %lld bytes carried, %lld left behind)",
-                       picture_text(r, "why"),
+                       why,
                        (long long)picture_int(r, "carried_bytes"),
                        (long long)picture_int(r, "left_bytes"));
         } else {
-            table_cell(&t, 5, "%s", picture_text(r, "why"));
+            table_cell(&t, 4, "%s", why);
         }
     }
     table_print(&t, to);

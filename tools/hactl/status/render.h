@@ -13,9 +13,12 @@ size_t render_access_problems(const struct answers *answers, FILE *to);
 
 /* A line for each role or database that the primary has not been able to make as declared. */
 void render_catalog_problems(const struct answers *answers, FILE *to);
-void render_status(const json_t *picture, bool has_color, FILE *to);
+/* hactl status: the members, and the lines below them, which are yet to go through plain.h. */
+void render_table(const json_t *picture, bool has_color, bool is_verbose, FILE *to);
+void render_summary(const json_t *picture, bool is_verbose, FILE *to);
 /* Lines of the status, which hactl doctor shows too. Each prints nothing if there is nothing. */
-void render_drift(const json_t *picture, FILE *to); /* but "Drift: none" */
+#define RENDER_WARNING "Warning: "
+void render_warnings(const json_t *picture, FILE *to);
 void render_pending(const json_t *picture, FILE *to);
 void render_schedules(const json_t *picture, FILE *to);
 void render_backups(const json_t *picture, FILE *to);
@@ -23,9 +26,9 @@ void render_sick(const json_t *picture, FILE *to);
 void render_restart_waits(const struct answers *answers, FILE *to);
 void render_gateway_problems(const struct answers *answers, FILE *to); /* gateway.c */
 void render_secrets(const struct answers *answers, FILE *to);
-/* The level in force and what comes next. Of a cluster of one version only when `is_whole`. */
-void render_level(const json_t *picture, bool is_whole, FILE *to);
-void render_levels(const json_t *picture, FILE *to);               /* of each member */
+void render_update(const json_t *picture, FILE *to); /* while the way back from one is open */
+void render_level(const json_t *picture, FILE *to);  /* the one in force, and what comes next */
+void render_levels(const json_t *picture, FILE *to); /* of each member */
 void render_certificates(const struct answers *answers, FILE *to); /* each knows only its own */
 /* Lines with the members' tags and the pinned settings, where there are any. */
 void render_tags(const json_t *picture, FILE *to);

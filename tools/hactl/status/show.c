@@ -10,11 +10,14 @@
 #include "tools/hactl/gateway/uri.h"
 #include "tools/hactl/log/story.h"
 #include "tools/hactl/output/json.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/site/site.h"
 #include "tools/hactl/status/advice.h"
 #include "tools/hactl/status/list.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
+
+#define NO_PRIMARY "No primary, writes wait"
 
 /* Agents that answer, but not as members yet: they say what they wait for. */
 static void
@@ -38,17 +41,74 @@ advise(const struct answers *answers, const json_t *best, struct advice *out)
     return advice_make(answers, best, &words, out);
 }
 
+/* Text that is gathered, to be printed in plain words. */
+struct draft {
+    char *text;
+    size_t len;
+    FILE *file;
+};
+
+static FILE *
+draft_open(struct draft *d)
+{
+    d->file = open_memstream(&d->text, &d->len);
+    REQUIRE(d->file != NULL, "there is memory");
+    return d->file;
+}
+
+/* `picture` has the names for addresses; it is NULL for lines that quote what users wrote. */
+static void
+draft_print(struct draft *d, const struct context *c, const json_t *picture, FILE *to)
+{
+    (void)fclose(d->file);
+    if (c->options.is_verbose) {
+        (void)fputs(d->text, to);
+    } else {
+        plain_print(picture, d->text, to);
+    }
+    free(d->text);
+}
+
+/* Three lines: what is wrong, what going on would cost, and what to type. */
+static void
+print_outage(const struct context *c,
+             const json_t *best,
+             const char *title,
+             const struct advice *advice,
+             FILE *to)
+{
+    const bool is_colored = c->has_color && to == c->out;
+    struct draft d;
+
+    (void)fprintf(draft_open(&d),
+                  "%s%s: %s%s\n%s\n%s\n",
+                  is_colored ? "\x1b[31;1m" : "",
+                  title,
+                  advice->why,
+                  is_colored ? "\x1b[0m" : "",
+                  advice->cost,
+                  advice->act);
+    draft_print(&d, c, best, to);
+}
+
 static enum exit_status
 no_primary(const struct context *c, const struct answers *answers, const json_t *best)
 {
     struct advice advice;
 
     if (advise(answers, best, &advice)) {
-        (void)fprintf(c->err, "hactl: no primary, writes wait: %s. %s\n", advice.why, advice.act);
+        print_outage(c, best, "hactl: no primary, writes wait", &advice, c->err);
     } else {
         (void)fputs("hactl: no primary: this cluster follows another one\n", c->err);
     }
     return EXIT_NO;
+}
+
+/* In JSON the cost belongs to the reason. */
+static json_t *
+why_json(const struct advice *advice)
+{
+    return json_sprintf("%s%s%s", advice->why, advice->cost[0] == 0 ? "" : ". ", advice->cost);
 }
 
 /* The picture with why there is no primary, and what to do. */
@@ -58,7 +118,7 @@ print_advised(const struct context *c, const json_t *best, const struct advice *
     json_t *copy = json_deep_copy(best);
 
     (void)json_object_set_new(
-        copy, "no_primary", json_pack("{s:s, s:s}", "why", advice->why, "do", advice->act));
+        copy, "no_primary", json_pack("{s:o, s:s}", "why", why_json(advice), "do", advice->act));
     render_json_new(copy, c->out);
 }
 
@@ -77,7 +137,7 @@ verb_leader(struct context *c)
             json_t *o;
 
             (void)advise(&answers, best, &advice); /* empty texts where there is a primary */
-            o = json_pack("{s:o, s:I, s:I, s:s, s:s}",
+            o = json_pack("{s:o, s:I, s:I, s:o, s:s}",
                           "leader",
                           leader[0] == 0 ? json_null() : json_string(leader),
                           "reign",
@@ -85,7 +145,7 @@ verb_leader(struct context *c)
                           "lease_left_ms",
                           (json_int_t)picture_int(best, "lease_left_ms"),
                           "why",
-                          advice.why,
+                          why_json(&advice),
                           "do",
                           advice.act);
             render_json_new(o, c->out);
@@ -98,42 +158,83 @@ verb_leader(struct context *c)
     return status;
 }
 
-/* The worst comes first: nobody takes writes. */
+/* What if the primary died now? An agent of an earlier version does not say. */
 static void
-print_head(const struct context *c, const struct advice *advice)
-{
-    (void)fprintf(c->out,
-                  "%sNo primary, writes wait: %s. %s%s\n",
-                  c->has_color ? "\x1b[31;1m" : "",
-                  advice->why,
-                  advice->act,
-                  c->has_color ? "\x1b[0m" : "");
-}
-
-/* Next to that: what if the primary died now? An agent of an earlier version does not say. */
-static enum exit_status
-judge_readiness(const struct context *c, const json_t *best)
+print_readiness(const struct context *c, const json_t *best)
 {
     const json_t *readiness = json_object_get(best, "readiness");
     const bool is_bad = json_is_false(json_object_get(readiness, "is_ready"));
     const bool is_colored = is_bad && c->has_color;
+    struct advice_words words;
+    struct advice advice;
+    struct draft d;
 
-    if (!c->options.is_json && !is_bad && !picture_bool(readiness, "is_ready")) {
-        (void)fputs("Whether a failover would work: ?\n", c->out);
-    } else if (!c->options.is_json) {
-        (void)fprintf(c->out,
-                      "%s%s for a failover: %s%s\n",
-                      is_colored ? "\x1b[33;1m" : "",
-                      is_bad ? "NOT READY" : "Ready",
-                      picture_word(readiness, "text"),
-                      is_colored ? "\x1b[0m" : "");
+    environment_words(&words);
+    const bool is_waiting = advice_for_commits(best, &words, &advice);
+
+    if (is_waiting) {
+        print_outage(c, best, "Commits wait", &advice, c->out);
     }
-    return is_bad ? EXIT_NOT_READY : EXIT_YES;
+    if (!is_bad && !picture_bool(readiness, "is_ready")) {
+        (void)fputs("Whether a failover would work: ?\n", c->out);
+        return;
+    }
+    (void)fprintf(draft_open(&d),
+                  "%s%s for a failover: %s%s\n",
+                  is_colored ? "\x1b[33;1m" : "",
+                  is_bad ? "NOT READY" : "Ready",
+                  picture_word(readiness, "text"),
+                  is_colored ? "\x1b[0m" : "");
+    if (!is_waiting && advice_for_absent(best, &words, &advice)) {
+        (void)fprintf(d.file, "%s\n", advice.act);
+    }
+    draft_print(&d, c, best, c->out);
+}
+
+static void
+print_status(const struct context *c, const json_t *best)
+{
+    struct draft d;
+
+    if (picture_head(best)[0] != 0) {
+        print_readiness(c, best);
+    }
+    render_table(best, c->has_color, c->options.is_verbose, c->out);
+    render_summary(best, c->options.is_verbose, draft_open(&d));
+    draft_print(&d, c, best, c->out);
+}
+
+static void
+print_topology(const struct context *c, const json_t *best)
+{
+    render_topology(best, c->out);
+}
+
+/* What each agent knows only of itself. */
+static void
+print_own_problems(const struct context *c, const struct answers *answers, const json_t *best)
+{
+    struct draft d;
+    FILE *to = draft_open(&d);
+
+    render_certificates(answers, to);
+    site_print(answers, best, to);
+    render_settings_problems(answers, to);
+    render_audit_problems(answers, to);
+    story_print_hook_problems(answers, to);
+    (void)render_access_problems(answers, to);
+    render_catalog_problems(answers, to);
+    render_gateway_problems(answers, to);
+    render_secrets(answers, to);
+    render_restart_waits(answers, to);
+    draft_print(&d, c, NULL, c->out);
 }
 
 /* Asks, and shows the cluster one way or another; EXIT_NO while it has no primary. */
 static enum exit_status
-show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to), bool has_verdict)
+show_cluster(struct context *c,
+             void (*print)(const struct context *c, const json_t *best),
+             bool has_verdict)
 {
     enum exit_status status = EXIT_UNREACHABLE;
     struct answers answers;
@@ -142,27 +243,21 @@ show_cluster(struct context *c, void (*render)(const json_t *picture, FILE *to),
 
     if (best != NULL) {
         const bool is_lost = advise(&answers, best, &advice);
+        const json_t *is_ready = json_object_get(json_object_get(best, "readiness"), "is_ready");
 
-        status = is_lost ? EXIT_NO : has_verdict ? judge_readiness(c, best) : EXIT_YES;
+        status = is_lost                                  ? EXIT_NO
+                 : has_verdict && json_is_false(is_ready) ? EXIT_NOT_READY
+                                                          : EXIT_YES;
         if (is_lost && c->options.is_json) {
             print_advised(c, best, &advice);
         } else if (c->options.is_json) {
             render_json(best, c->out);
         } else {
             if (is_lost) {
-                print_head(c, &advice);
+                print_outage(c, best, NO_PRIMARY, &advice, c->out);
             }
-            render(best, c->out);
-            render_certificates(&answers, c->out);
-            site_print(&answers, best, c->out);
-            render_settings_problems(&answers, c->out);
-            render_audit_problems(&answers, c->out);
-            story_print_hook_problems(&answers, c->out);
-            (void)render_access_problems(&answers, c->out);
-            render_catalog_problems(&answers, c->out);
-            render_gateway_problems(&answers, c->out);
-            render_secrets(&answers, c->out);
-            render_restart_waits(&answers, c->out);
+            print(c, best);
+            print_own_problems(c, &answers, best);
             tell_waiting(c, &answers);
         }
     }
@@ -187,22 +282,10 @@ show(struct context *c, void (*render)(const json_t *picture, FILE *to))
     return best == NULL ? EXIT_UNREACHABLE : EXIT_YES;
 }
 
-static void
-render_plain_status(const json_t *picture, FILE *to)
-{
-    render_status(picture, false, to);
-}
-
-static void
-render_colored_status(const json_t *picture, FILE *to)
-{
-    render_status(picture, true, to);
-}
-
 enum exit_status
 verb_status(struct context *c)
 {
-    return show_cluster(c, c->has_color ? render_colored_status : render_plain_status, true);
+    return show_cluster(c, print_status, true);
 }
 
 static void
@@ -229,7 +312,7 @@ verb_members(struct context *c)
 enum exit_status
 verb_topology(struct context *c)
 {
-    return show_cluster(c, render_topology, false);
+    return show_cluster(c, print_topology, false);
 }
 
 /* Of the histories, the one that goes on longest. */
@@ -382,7 +465,7 @@ verb_explain(struct context *c)
         char why[320];
 
         if (advise(&answers, best, &advice)) {
-            print_head(c, &advice);
+            print_outage(c, best, NO_PRIMARY, &advice, c->out);
         }
         render_explain_all(best, c->out);
         picture_reason(&answers, best, why, sizeof why);

@@ -30,7 +30,7 @@ show_level(struct context *c)
     if (picture != NULL && c->options.is_json) {
         render_json(json_object_get(picture, "level"), c->out);
     } else if (picture != NULL) {
-        render_level(picture, true, c->out);
+        render_level(picture, c->out);
         render_levels(picture, c->out);
     }
     answers_free(&answers);
