@@ -30,6 +30,7 @@ store_dep = declare_dependency(link_with: store_lib, dependencies: base_dep)
 store_disk_lib = static_library('store_disk',
   'disk/document_file.c',
   'disk/durable.c',
+  'disk/first_release.c',
   'disk/form.c',
   'disk/fs_posix.c',
   'disk/fs_replace.c',

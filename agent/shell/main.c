@@ -33,6 +33,7 @@
 #include "agent/shell/stall.h"
 #include "base/level.h"
 #include "store/disk/durable.h"
+#include "store/disk/first_release.h"
 #include "store/disk/lock.h"
 #include "store/state/voters.h"
 
@@ -188,8 +189,17 @@ random_u64(void)
 static int
 load_memory(struct agent *agent, struct durable *durable, struct err *err)
 {
-    int rc = durable_load(fs_posix(), agent->config.state_dir, durable, err);
+    int rc = first_release_convert(fs_posix(), agent->config.state_dir, err);
 
+    if (rc == HA_OK) {
+        log_write(LOG_LEVEL_WARN,
+                  "converted",
+                  "the state of the first release was converted. Its agents and this one cannot "
+                  "hear each other: update all other members too");
+    } else if (rc != HA_ENOTFOUND) {
+        return rc;
+    }
+    rc = durable_load(fs_posix(), agent->config.state_dir, durable, err);
     if (rc == HA_ENOTFOUND) {
         memset(durable, 0, sizeof *durable);
         durable->level = LEVEL_LOWEST;
@@ -449,8 +459,12 @@ check_state(const struct config *config, struct err *err)
     static struct state remembered;
     struct durable durable;
     uint64_t index;
-    int rc = durable_load(fs_posix(), config->state_dir, &durable, err);
+    int rc = first_release_check(fs_posix(), config->state_dir, err);
 
+    if (rc != HA_ENOTFOUND) {
+        return rc;
+    }
+    rc = durable_load(fs_posix(), config->state_dir, &durable, err);
     if (rc == HA_OK || rc == HA_ENOTFOUND) {
         rc = state_cache_load(fs_posix(), config->state_dir, &remembered, &index, err);
     }

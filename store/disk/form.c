@@ -9,7 +9,6 @@
 
 #define VERSION_BYTES 28
 #define CRC_OFFSET (FORM_BYTES - 4)
-#define OLD_MAGIC "hw" /* what every file began with before there were levels */
 
 void
 form_encode(const char *kind, uint8_t level, uint8_t *out)
@@ -62,15 +61,6 @@ form_decode(const char *kind,
     char version[VERSION_BYTES + 1] = "";
     struct codec_reader r;
 
-    if (len >= sizeof OLD_MAGIC - 1 && memcmp(bytes, OLD_MAGIC, sizeof OLD_MAGIC - 1) == 0) {
-        return err_set(err,
-                       HA_EVERSION,
-                       "%s was written before level 1, and Hawser %s cannot read it: stop this "
-                       "agent, empty its HA_STATE_DIR and start it, and it joins as a new member; "
-                       "do so on all nodes if all report this, and they found a new cluster",
-                       path,
-                       HAWSER_VERSION);
-    }
     if (len < FORM_BYTES || memcmp(bytes, kind, FORM_KIND_BYTES) != 0) {
         return HA_ECORRUPT;
     }

@@ -21,8 +21,8 @@ void form_encode(const char *kind, uint8_t level, uint8_t *out);
 
 /*
  * HA_OK with the level. HA_ECORRUPT, without a text: these are not the first bytes of such a file.
- * HA_EVERSION: this program does not speak its level, or it is older than level 1; the text names
- * `path`, both versions, both levels, and what to do.
+ * HA_EVERSION: this program does not speak its level; the text names `path`, both versions, both
+ * levels, and what to do.
  */
 int form_decode(const char *kind,
                 const uint8_t *bytes,

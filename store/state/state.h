@@ -241,6 +241,9 @@ void state_init(struct state *state);
 /* The level whose form new commands, snapshots and files have: the lowest before the founding. */
 uint8_t state_level(const struct state *state);
 
+/* It registered with the first release, whose agents nobody hears, and with no later one yet. */
+bool member_awaits_update(const struct state *state, const struct member *member);
+
 /* The id of a member: a hash of its address and the generation at which it joined; never 0. */
 uint64_t member_id(const char *address, uint64_t joined);
 

@@ -305,27 +305,6 @@ a_file_of_a_later_level_is_refused_and_left_alone(void **unused)
     }
 }
 
-static void
-a_file_from_before_there_were_levels_is_refused(void **unused)
-{
-    static const char *const OLD[] = {"hwdura02", "hwvote01", "hwlog01\n", "hwsnap01", "hwstat01"};
-
-    (void)unused;
-    for (size_t i = 0; i < N_FILES; i++) {
-        struct fs_mem *const disk = member_disk(LEVEL_LOWEST);
-        uint8_t bytes[2 * SLOT_BYTES] = {0};
-        struct err err = {0};
-
-        memcpy(bytes, OLD[i], 8);
-        memcpy(bytes + SLOT_BYTES, OLD[i], 8);
-        fs_mem_put(disk, path_of(FILES[i].name), bytes, sizeof bytes);
-        assert_int_equal(read_file(disk, FILES[i].name, &err), HA_EVERSION);
-        assert_non_null(strstr(err.text, "was written before level 1"));
-        assert_non_null(strstr(err.text, "empty its HA_STATE_DIR"));
-        fs_mem_free(disk);
-    }
-}
-
 #ifdef HA_TEST_NEXT_LEVEL
 static void
 the_next_level_is_written_when_it_is_in_force(void **unused)
@@ -357,7 +336,6 @@ main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_level_is_read_as_its_first_program_wrote_it),
         cmocka_unit_test(a_file_of_a_later_level_is_refused_and_left_alone),
-        cmocka_unit_test(a_file_from_before_there_were_levels_is_refused),
 #ifdef HA_TEST_NEXT_LEVEL
         cmocka_unit_test(the_next_level_is_written_when_it_is_in_force),
 #endif
