@@ -91,7 +91,8 @@ class Run(clusters.Run):
 
     def wait_no_warning(self):
         def warnings():
-            return json.loads(self.hactl("status", "--json", status=None))["drift"]
+            drift = json.loads(self.hactl("status", "--json", status=None))["drift"]
+            return [d for d in drift if not d.get("is_undeployed")]
         wait_for("the status to warn no more", lambda: not warnings(), 60, every=0.5, saw=warnings)
 
     def listed(self):

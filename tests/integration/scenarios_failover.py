@@ -244,8 +244,11 @@ def the_status_says_how_to_have_a_primary_again(run):
     w.wait_acks(labs.boottime_ns())
     n1.start()
     wait_settled(lab)
-    labs.wait_for("a primary that a person moved to be no drift",
-                  lambda: not second.status()["drift"], 30)
+    labs.wait_for("the environments to be the only drift", lambda: [
+        (d["name"], d["do"].rpartition(": ")[2]) for d in second.status()["drift"]
+    ] == [(n1.name, f"hactl declare {second.ip}")], 30)
+    lab.hactl("declare", second.ip, check=True)
+    labs.wait_for("that advice to end it", lambda: not second.status()["drift"], 30)
     control = f"{second.pgdata}/global/pg_control"
     server = second.postmaster()  # a checkpoint without that file ends it, too
     os.rename(control, f"{control}.away")

@@ -90,7 +90,7 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     check("no member has a case" in hactl(lab, "diverged", "discard", "../state", status=4), "id")
     hactl(lab, "diverged", "discard", case["id"])
     check(not os.path.exists(shown["directory"]), "its files are still there")
-    wait_for("no drift", lambda: not old.status()["drift"])
+    wait_for("no drift", lambda: not old.drift())
 
     log = Since(old)
     hactl(lab, "reinit", old.name, "--wait", "--force")

@@ -55,7 +55,7 @@ def the_declarations_settings_are_pinned_and_are_no_drift(run):
     wait_declared(lab, lease_ms=4000, max_lag=1 << 30, sync="quorum")
     labs.wait_for("a longer lease", lambda: max(
         m["lease_left_ms"] for m in primary.status()["members"]) > 2000, 30)
-    labs.wait_for("no drift", lambda: not primary.status()["drift"], 30)
+    labs.wait_for("no drift", lambda: not primary.drift(), 30)
     said = lab.hactl("status").stdout
     check("whatever is deployed: HA_LEASE_MS, HA_MAX_LAG, HA_SYNC\n" in said, said)
     run.hactl("settings", "unset", "HA_LEASE_MS", "HA_MAX_LAG", "HA_SYNC")
@@ -117,6 +117,6 @@ def a_pinned_setting_outlives_a_deployment_whose_value_holds_afterwards(run):
         clusters.wait_settled(lab)
     wait_declared(lab, lease_ms=4000, max_lag=1 << 20)
     check(not any("lease 3000 ms" in n.log_text() for n in lab.nodes), "not for a moment")
-    check(not lab.primary().status()["drift"], "it is no drift")
+    check(not lab.primary().drift(), "it is no drift")
     run.hactl("settings", "unset", "HA_LEASE_MS")
     wait_declared(lab, lease_ms=3000)

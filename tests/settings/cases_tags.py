@@ -181,7 +181,7 @@ def drop_behind_a_delay(run, primary, node):
 def check_still_delayed(primary, node, logged):
     wait_member(primary, node, state="delayed", rule=662, unfit="it is tagged delay")
     check(node.sql("SELECT count(*) FROM precious") == "100", "it still has the rows")
-    check(not any(d["address"] == node.ip for d in primary.status()["drift"]), "it is no alarm")
+    check(not any(d["address"] == node.ip for d in primary.drift()), "it is no alarm")
     for event in ("ev=clone", "ev=rewind", "ev=postgres_kill"):
         check(event not in node.log_text()[logged:], f"{event} in its log")
 

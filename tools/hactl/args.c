@@ -202,6 +202,28 @@ read_arguments(struct parser *p, int argc, char **argv, struct options *out, str
     return rc;
 }
 
+static bool
+is_among(const char *word, const char *words)
+{
+    const char *at = words;
+    const size_t len = strlen(word);
+
+    while ((at = strstr(at + 1, word)) != NULL && (at[-1] != ' ' || at[len] != ' ')) {
+    }
+    return at != NULL;
+}
+
+/* The first release took each of its options with each of its verbs, and scripts may still. */
+static bool
+was_ignored(const char *verb, const char *option)
+{
+    return is_among(option, " wait number watch read-only dead ") &&
+           is_among(verb,
+                    " leader status members topology history explain declare switchover failover "
+                    "recover plan restart reload reinit guarantee pause resume gateway dsn uri "
+                    "version ");
+}
+
 int
 args_parse(int argc, char **argv, struct options *out, struct err *err)
 {
@@ -217,7 +239,9 @@ args_parse(int argc, char **argv, struct options *out, struct err *err)
         const char *name = out->verb != NULL ? out->verb : "";
         const struct option_row *row = find_option(0, p.given[i].name, name);
 
-        if (row == NULL && out->verb != NULL) {
+        if (row == NULL && out->verb != NULL && was_ignored(name, p.given[i].name)) {
+            (void)fprintf(stderr, "hactl: warning: %s ignores --%s\n", name, p.given[i].name);
+        } else if (row == NULL && out->verb != NULL) {
             return err_set(err,
                            HA_EINVAL,
                            "hactl %s takes no --%s; see hactl %s --help",

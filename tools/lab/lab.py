@@ -299,11 +299,20 @@ class Node:
 
     def stop_agent(self, seconds=60):
         """SIGTERM, and until it has ended."""
+        said = len(self.log_text())
         self.kill_agent(signal.SIGTERM)
-        wait_for(f"the agent of {self.name} to end",
-                 lambda: not (self.agent and self.agent.alive()), seconds)
+
+        def has_ended():
+            if not self.lab.lets_stops_wait and "ev=stop_waits" in self.log_text()[said:]:
+                self.kill_agent(signal.SIGINT)
+            return not (self.agent and self.agent.alive())
+        wait_for(f"the agent of {self.name} to end", has_ended, seconds)
         self.agent = None
         self.lab.save()
+
+    def drift(self):
+        """Its warnings, without the one that every switchover leaves."""
+        return [d for d in self.status()["drift"] if not d.get("is_undeployed")]
 
     def postmaster(self, check=True):
         """The postmaster's process. NoAnswer where none runs, or None (not `check`)."""
@@ -420,6 +429,8 @@ class Node:
 
 
 class Lab:
+    lets_stops_wait = True  # for their turn; else stop_agent() insists
+
     def __init__(self, directory, nodes=3, witnesses=0, failover=FAILOVER, lease_ms=LEASE_MS,
                  prefix=None, build=None, env=None, readers=0):
         self.dir = os.path.abspath(directory)

@@ -135,6 +135,10 @@ put_lease(struct metrics_page *page, const struct picture *p, const struct api_f
                     "hawser_lease_left_seconds",
                     "Remaining time of this node's lease, 0 without one.",
                     p->has_lease ? us_of(mono_sub(view->core->lease.deadline, view->now)) : 0);
+    metrics_gauge(page,
+                  "hawser_lease_left_milliseconds",
+                  "The same in milliseconds, as the first release had it.",
+                  p->has_lease ? (uint64_t)mono_sub(view->core->lease.deadline, view->now) : 0);
     if (api_figures_margin(f, view->now, &margin_ms)) {
         metrics_seconds(
             page,
@@ -420,8 +424,8 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   p->view->audit_problem != NULL);
     metrics_gauge(page,
                   "hawser_restart_waits",
-                  "1 while hawser-node waits until it can restart this agent.",
-                  p->view->restart_waits != NULL);
+                  "1 while a restart or a stop of this agent waits until the cluster can spare it.",
+                  p->view->restart_waits != NULL || p->view->core->stop.obstacle != NULL);
     metrics_gauge(page,
                   "hawser_access_problem",
                   "1 if lines of pg_hba or pg_ident were refused.",
@@ -432,6 +436,8 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   api_declared_has_catalog_problem(&p->view->declared));
     metrics_counter(
         page, "hawser_log_lost_total", "Log lines that were dropped.", p->view->log_lost);
+    metrics_counter(
+        page, "hawser_log_lost", "The same, by its name in the first release.", p->view->log_lost);
 }
 
 static void

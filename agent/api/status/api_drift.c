@@ -127,29 +127,36 @@ names_another_primary(const struct declaration *in_force, uint64_t said)
     return false;
 }
 
-/* True if the last `hactl declare`, which is a stack's deploy job, named this member. The state has
- * only a digest of the address and of the job's number. */
+/* True if the last `hactl declare`, which is a stack's deploy job, named this member; where none
+ * has run, if its own environment does. Of both only a digest is known. */
 static bool
 was_deployed_as_primary(const struct state *s, const struct picture_member *m)
 {
-    struct declaration said = {0};
+    const bool has_job = s->job_declared != 0;
+    const uint64_t digest = has_job ? s->job_declared : m->status.declared;
+    struct declaration said = has_job ? (struct declaration){0} : pins_deployed(s);
 
+    memset(said.primary, 0, sizeof said.primary);
     (void)snprintf(said.primary, sizeof said.primary, "%s", m->address);
-    if (declaration_digest(&said) == s->job_declared) {
+    said.number = 0;
+    if (declaration_digest(&said) == digest) {
         return true;
     }
     said.number = s->declaration.number;
-    return declaration_digest(&said) == s->job_declared;
+    return declaration_digest(&said) == digest;
 }
 
-/* After a switchover the operator's files still name the old primary. */
+/* After a switchover the operator's files still name the old primary. The member that was declared
+ * since may be lost by now, so the advice names the one that serves. */
 static void
-add_undeployed_move(json_t *list, const struct state *s, const struct picture_member *m)
+add_undeployed_move(json_t *list, const struct picture *p, const struct picture_member *m)
 {
+    const struct state *s = &p->view->core->state;
     char what[TEXT_MAX];
     char to_do[TEXT_MAX];
 
-    if (strcmp(m->address, s->declaration.primary) == 0 || !was_deployed_as_primary(s, m)) {
+    if (p->leader == NULL || p->leader == m || strcmp(m->address, s->declaration.primary) == 0 ||
+        !was_deployed_as_primary(s, m)) {
         return;
     }
     (void)snprintf(what,
@@ -157,10 +164,15 @@ add_undeployed_move(json_t *list, const struct state *s, const struct picture_me
                    "it was deployed as the primary, and %s was declared since; the next deployment "
                    "can move the primary back",
                    s->declaration.primary);
-    (void)snprintf(to_do,
-                   sizeof to_do,
-                   "To keep the primary there, deploy with PRIMARY_IP=%s; that restarts nothing.",
-                   s->declaration.primary);
+    (void)snprintf(
+        to_do,
+        sizeof to_do,
+        s->job_declared != 0
+            ? "To keep the primary where it is, deploy with PRIMARY_IP=%s; that restarts "
+              "nothing."
+            : "To keep the primary where it is, set PRIMARY_IP on all machines, and type: "
+              "hactl declare %s",
+        p->leader->address);
     put_bool(add(list, m, what, to_do), "is_undeployed", true);
 }
 
@@ -280,7 +292,7 @@ api_drift_json(const struct picture *picture)
         const struct picture_member *m = &picture->members[i];
 
         add_double(list, picture->view->core, m);
-        add_undeployed_move(list, s, m);
+        add_undeployed_move(list, picture, m);
         add_diverged(list, m);
         add_lost_slots(list, m);
         if (m->is_fresh) {

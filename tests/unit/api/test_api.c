@@ -375,11 +375,13 @@ a_switchover_is_drift_until_it_is_deployed(void **state)
     (void)state;
     for (uint64_t number = 0; number <= 7; number += 7) {
         scene_healthy(&core, 0);
-        declare("10.0.0.1", number, false);
-        check_to_do("");
-        declare("10.0.0.2", 0, true);
-        check_to_do("deploy with PRIMARY_IP=10.0.0.2");
         declare("10.0.0.2", number, false);
+        check_to_do("");
+        declare("10.0.0.1", 0, true);
+        check_to_do("deploy with PRIMARY_IP=10.0.0.1");
+        declare("10.0.0.3", 0, true); /* and it is lost: the first one serves */
+        check_to_do("deploy with PRIMARY_IP=10.0.0.1");
+        declare("10.0.0.1", number, false);
         check_to_do("");
     }
 }
