@@ -58,7 +58,7 @@ services:
     ports:
       - {target: "${HA_PEER_PORT:-7420}", published: "${HA_PEER_PORT:-7420}", mode: host}
       - {target: "${HA_HTTP_PORT:-8008}", published: "${HA_HTTP_PORT:-8008}", mode: host}
-    stop_grace_period: 30s
+    stop_grace_period: 120s
     deploy:
       mode: global
       labels: {hawser.stack: "2"}

@@ -359,7 +359,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         on_request(core, fx, event);
         break;
     case EVENT_STOP:
-        stop_begin(core, fx, event->stop.status);
+        stop_begin(core, fx, event->stop.status, event->stop.takes_turn);
         break;
     case EVENT_GATEWAYS:
         gateway_on_list(core, fx, &event->gateways);

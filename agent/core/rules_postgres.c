@@ -198,6 +198,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
     if (core->is_exiting) { /* since this very step */
         return;
     }
+    stop_await_turn(core, fx);
     if (!core_is_holder(core) && !core_is_stopping(core)) {
         handover_end(core, fx);
     }

@@ -122,6 +122,8 @@ fill(const struct core *core, struct status *st)
     st->n_sync = core->sync.n_streaming;
     st->is_closed = core->sync.is_closed;
     st->is_leaving = is_leaving(core);
+    st->awaits_turn = core->stop.machine.state == STOP_TURN;
+    st->is_stopping = core_is_stopping(core);
     st->health = core->sick.verdict;
     st->n_stuck = core->health.host.n_stuck;
     st->commit_us = core->health.server.took_us;
@@ -177,6 +179,7 @@ static bool
 is_news(const struct core *core, const struct status *old, const struct status *st)
 {
     return old->reign != st->reign || old->is_leaving != st->is_leaving ||
+           old->awaits_turn != st->awaits_turn || old->is_stopping != st->is_stopping ||
            old->is_closed != st->is_closed || old->health != st->health ||
            old->lapsed_reign != st->lapsed_reign || old->frozen_reign != st->frozen_reign ||
            old->frozen_epoch != st->frozen_epoch || old->raft_role != st->raft_role ||
@@ -242,7 +245,7 @@ status_is_at_rest(const struct core *core)
 
     return s->is_opened && !s->is_vacant && s->handover == 0 && core->raft.leader != 0 &&
            is_lease_renewed(core) && core->server.op == PG_OP_NONE && !core->is_watched &&
-           !core_is_stopping(core) && mono_reached(core->now, core->rests_from) &&
+           core->stop.machine.state == STOP_NONE && mono_reached(core->now, core->rests_from) &&
            hears_all_voters(core);
 }
 

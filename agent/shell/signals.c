@@ -68,7 +68,7 @@ static void
 on_signal(uv_signal_t *handle, int number)
 {
     struct agent *agent = handle->data;
-    const struct event stop = {.type = EVENT_STOP};
+    const struct event stop = {.type = EVENT_STOP, .stop.takes_turn = number == SIGTERM};
 
     switch (meaning_of(number)) {
     case MEANS_STOP:

@@ -50,8 +50,12 @@ the same on every node.
 
 # SIGNALS
 
-*SIGTERM*, *SIGINT*
-	Stop. A primary hands over to a standby first, unless *HA_ON_STOP* is stop.
+*SIGTERM*
+	Stop as soon as the cluster can spare this member, and after a minute at the
+	latest. A primary hands over to a standby first, unless *HA_ON_STOP* is stop.
+
+*SIGINT*
+	The same, without waiting until the cluster can spare this member.
 
 *SIGHUP*
 	Make PostgreSQL reload its settings, as *hactl reload* does. The result is in

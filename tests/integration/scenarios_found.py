@@ -170,3 +170,32 @@ def five_members_and_a_witness_arbiter(run):
     lab.wait_healthy()
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
+
+
+@scenario
+def no_empty_cluster_is_founded_beside_data(run):
+    """The volume of the official image of PostgreSQL 18, and PGDATA is forgotten."""
+    lab = run.cluster(start=False)
+    n1 = lab.nodes[0]
+    volume = os.path.dirname(n1.pgdata)
+    theirs, other = f"{volume}/18/docker", f"{volume}/copy"
+    os.makedirs(theirs)
+    shutil.chown(theirs, "postgres", "postgres")
+    labs.run("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups",
+             f"{labs.BIN}/initdb", "--no-sync", "-D", theirs, cwd="/")
+    control = labs.run(f"{labs.BIN}/pg_controldata", theirs).stdout
+    sysid = control.split("identifier:")[1].split()[0]
+    shutil.copytree(theirs, other)
+    lab.start()
+    labs.wait_for("the status to name the data", lambda: any(
+        "outside PGDATA" in line and ("/18/docker" in line or "/copy" in line)
+        for line in lab.hactl("status").stdout.splitlines()))
+    for path in (theirs, other):
+        check(f"{path} is a data directory" in n1.log_text(), f"the log does not name {path}")
+    check(not any(os.path.exists(n.pgdata) for n in lab.nodes), "a database was made")
+
+    n1.stop_agent()
+    n1.env["PGDATA"] = theirs
+    n1.start()
+    wait_settled(lab)
+    check(sysids(lab) == {sysid}, "the cluster has other data than the volume had")

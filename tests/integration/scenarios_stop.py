@@ -140,6 +140,7 @@ def an_agent_that_is_closing_bears_further_signals(run):
     for n in [n for n in lab.nodes if n is not primary]:
         def has_ended(n=n):
             n.agent.kill(signal.SIGTERM)
+            n.agent.kill(signal.SIGINT)
             n.agent.kill(signal.SIGHUP)
             return n.agent_popen.poll() is not None
         labs.wait_for(f"the agent of {n.name} to end", has_ended)

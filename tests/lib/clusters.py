@@ -20,6 +20,9 @@ NEVER_READY = ("a failover needs three members", "the successor's commits would 
 LACKS_LEDGER = ("SELECT to_regclass('hawser_ledger') IS NULL FROM pg_stat_wal_receiver"
                 " WHERE status = 'streaming'")
 
+# Who stops a second member in a scenario means it, and need not wait half a minute for that.
+labs.Lab.lets_stops_wait = False
+
 
 class Run(harness.Place):
     def __init__(self, name, args):

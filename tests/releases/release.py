@@ -1,4 +1,4 @@
-"""The last release, built from git's history. The build is kept for all later runs."""
+"""The releases, built from git's history. A build is kept for all later runs."""
 import fcntl
 import pathlib
 import shutil
@@ -9,21 +9,22 @@ import lab as labs
 from harness import ROOT, Missing
 
 COMMIT = "12ec0e0c"
+FIRST = "a9e51624"
 
 
-def tree():
+def tree(commit=COMMIT):
     """Its checkout, with the programs in build/."""
-    place = pathlib.Path(engines.CACHE, f"release-{COMMIT}")
+    place = pathlib.Path(engines.CACHE, f"release-{commit}")
     place.parent.mkdir(parents=True, exist_ok=True)
     with open(f"{place}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (place / "is-built").exists():
-            if labs.run("git", "-C", ROOT, "cat-file", "-e", COMMIT, check=False).returncode != 0:
-                raise Missing(f"this clone lacks the release {COMMIT}: git fetch --unshallow")
+            if labs.run("git", "-C", ROOT, "cat-file", "-e", commit, check=False).returncode != 0:
+                raise Missing(f"this clone lacks the release {commit}: git fetch --unshallow")
             shutil.rmtree(place, ignore_errors=True)
             place.mkdir()
             labs.run("bash", "-o", "pipefail", "-c", 'git -C "$1" archive "$2" | tar -x -C "$3"',
-                     "bash", ROOT, COMMIT, str(place))
+                     "bash", ROOT, commit, str(place))
             builds.set_up(place / "build", place, {"tests": "false", "werror": "true"})
             builds.ninja(place / "build")
             (place / "is-built").touch()

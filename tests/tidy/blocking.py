@@ -65,6 +65,7 @@ AUDIT = {
         postgres/bootstrap/pg_diverged.c opendir
         postgres/settings/pg_least.c opendir
         postgres/bootstrap/pg_scripts.c opendir
+        postgres/datadir/pg_neighbours.c opendir
         postgres/datadir/pg_side.c opendir pg_file_remove_tree
         postgres/replication/pg_slots_lost.c opendir
         postgres/datadir/pg_tblspc.c opendir pg_file_remove_tree""",

@@ -102,6 +102,14 @@ governor_choose_first(struct core *core,
 
     n = candidates_list_all(core, all);
     for (size_t i = 0; i < n && d->status->pg.data == PG_DATA_EMPTY; i++) {
+        if (all[i].is_fresh && all[i].status->pg.data_beside[0] != 0) {
+            governor_explain(core,
+                             fx,
+                             RULE_DATA_OUTSIDE_PGDATA,
+                             all[i].member->address,
+                             all[i].status->pg.data_beside);
+            return NULL;
+        }
         if (all[i].is_fresh && kind_has_database(all[i].member->kind) &&
             all[i].status->pg.data != PG_DATA_EMPTY && all[i].status->pg.data != PG_DATA_UNKNOWN) {
             governor_explain(core,

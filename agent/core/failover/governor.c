@@ -428,6 +428,21 @@ governor_fail_over(struct core *core, struct effect_list *fx)
     choose(core, fx, list, n);
 }
 
+/* A primary of the first release is silent for this version although it runs, and has acknowledged
+ * commits until the update took its majority. */
+static bool
+awaits_update(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
+{
+    const struct candidate *holder = candidate_find(list, n, core->state.holder);
+
+    if (holder == NULL || holder->is_fresh || !member_awaits_update(&core->state, holder->member)) {
+        return false;
+    }
+    thaw(core);
+    governor_explain(core, fx, RULE_PRIMARY_NOT_UPDATED, holder->member->address);
+    return true;
+}
+
 /* ---- Raft's own leader ---- */
 
 static bool
@@ -556,7 +571,9 @@ governor_step(struct core *core, struct effect_list *fx)
         governor_explain(core, fx, RULE_PAUSED);
         return;
     }
-    governor_fail_over(core, fx);
+    if (!awaits_update(core, fx, list, n)) {
+        governor_fail_over(core, fx);
+    }
 }
 
 void

@@ -104,7 +104,8 @@ struct event {
             int rc;
         } persisted;
         struct {
-            uint8_t status; /* of the exit; not 0: this member cannot follow the log any more */
+            uint8_t status;  /* of the exit; not 0: this member cannot follow the log any more */
+            bool takes_turn; /* it may wait until the cluster can spare this member */
         } stop;
         struct {
             uint64_t token;    /* comes back in EFFECT_REPLY */

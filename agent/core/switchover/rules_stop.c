@@ -9,6 +9,7 @@
 #include "agent/core/replication/successor.h"
 #include "agent/core/switchover/rules_handover.h"
 #include "agent/core/switchover/rules_hold.h"
+#include "agent/core/switchover/stop_turn.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/machine.h"
 #include "agent/core/view/server.h"
@@ -19,6 +20,8 @@
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
+#define TURN_MS 60000   /* half of the grace period that the stack and systemd's unit give */
+#define ANNOUNCE_MS 100 /* two that are told to stop at the same moment hear of each other */
 /* In a rolling update the task before this one was started again a moment ago: its server may not
  * stream yet, and a stop without a successor costs writers the whole restart. */
 #define ASK_MS 5000
@@ -34,7 +37,8 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
 /* clang-format off */
 static const struct machine_row ROWS[] = {
-    [STOP_NONE] = MACHINE_RESTS("none", MACHINE_BIT(STOP_ASK)),
+    [STOP_NONE] = MACHINE_RESTS("none", MACHINE_BIT(STOP_TURN) | MACHINE_BIT(STOP_ASK)),
+    [STOP_TURN] = MACHINE_WAITS("wait for its turn", 0, WAITS_FOR_PEER, TURN_MS, STOP_ASK),
     [STOP_ASK] = MACHINE_WAITS("ask", MACHINE_BIT(STOP_HAND_OVER), WAITS_FOR_PEER, ASK_MS, STOP_QUIET),
     [STOP_HAND_OVER] = MACHINE_WAITS("hand over", MACHINE_BIT(STOP_QUIET), WAITS_FOR_PEER, HAND_OVER_MS, STOP_SERVER),
     [STOP_QUIET] = MACHINE_WAITS("quiet", 0, WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, STOP_SERVER),
@@ -65,18 +69,37 @@ move(struct core *core, struct effect_list *fx, enum stop_state to)
 static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
-    if (from == STOP_SERVER) {
+    if (from == STOP_TURN) {
+        effect_log(fx, LOG_LEVEL_WARN, 0, "stop_overdue", "its turn has not come: stopping now");
+    } else if (from == STOP_SERVER) {
         effect_pg_kill(core, fx, "the agent is stopping");
     }
 }
 
 void
-stop_begin(struct core *core, struct effect_list *fx, uint8_t status)
+stop_begin(struct core *core, struct effect_list *fx, uint8_t status, bool takes_turn)
 {
     if (status != 0) {
         core->stop.status = status;
     }
-    if (core->stop.machine.state == STOP_NONE) {
+    if (!takes_turn && !core_is_stopping(core)) {
+        move(core, fx, STOP_ASK);
+    } else if (core->stop.machine.state == STOP_NONE) {
+        move(core, fx, STOP_TURN);
+    }
+}
+
+void
+stop_await_turn(struct core *core, struct effect_list *fx)
+{
+    const bool waits = core->stop.machine.state == STOP_TURN;
+    const char *obstacle = waits ? stop_turn_obstacle(core) : NULL;
+
+    if (obstacle != NULL && obstacle != core->stop.obstacle) {
+        effect_log_rule(fx, "stop_waits", RULE_STOP_AWAITS_TURN, obstacle);
+    }
+    core->stop.obstacle = obstacle;
+    if (waits && obstacle == NULL && mono_sub(core->now, core->stop.machine.since) >= ANNOUNCE_MS) {
         move(core, fx, STOP_ASK);
     }
 }

@@ -85,6 +85,7 @@ struct restart {
 /* Shutdown was requested. */
 enum stop_state {
     STOP_NONE = 0,
+    STOP_TURN,      /* all goes on as before until the others can spare this member */
     STOP_ASK,       /* clients are served until a successor is fit and named */
     STOP_HAND_OVER, /* rules_handover.c */
     STOP_QUIET,     /* nobody took over: gateways hold their clients all the same */
@@ -99,8 +100,9 @@ enum stop_state {
 
 struct stop {
     struct machine machine;
-    uint64_t vacated; /* the reign that was given back on the way out */
-    uint8_t status;   /* of the exit; not 0: the log says nothing any more */
+    uint64_t vacated;     /* the reign that was given back on the way out */
+    uint8_t status;       /* of the exit; not 0: the log says nothing any more */
+    const char *obstacle; /* why it is not its turn yet, or NULL */
 };
 
 /* A reign that is being given back: PostgreSQL has stopped. */

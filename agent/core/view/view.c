@@ -104,7 +104,7 @@ core_majority(const struct core *core)
 bool
 core_is_stopping(const struct core *core)
 {
-    return core->stop.machine.state != STOP_NONE;
+    return core->stop.machine.state > STOP_TURN;
 }
 
 bool

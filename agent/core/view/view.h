@@ -229,7 +229,7 @@ bool core_is_in_lapse(const struct core *core);
 /* How many of the voters of now are a majority of them. */
 unsigned core_majority(const struct core *core);
 
-/* Shutdown was requested. */
+/* Shutdown was requested, and it is this member's turn. */
 bool core_is_stopping(const struct core *core);
 
 /* The member at that address, or one that this environment declares there, has no PostgreSQL. */

@@ -10,6 +10,7 @@
 #include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_control.h"
+#include "agent/postgres/datadir/pg_neighbours.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/wal/pg_history.h"
@@ -67,6 +68,35 @@ on_controldata(struct postgres *pg, int status)
     take_control(pg, &control);
 }
 
+/* A restore and a copy of another site are asked for by name, and make no empty database. */
+static void
+look_around(const struct postgres *pg, struct pg_facts *f)
+{
+    const size_t most = sizeof f->data_beside - 1;
+    struct pg_neighbours found = {0};
+
+    if ((pg->config.restore_from == NULL || pg->config.restore_from[0] == '\0') &&
+        pg->config.n_other_site == 0) {
+        pg_neighbours_find(pg->config.pgdata, &found);
+    }
+    for (size_t i = 0; i < found.n && pg->facts.data_beside[0] == '\0'; i++) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "data_beside",
+               "%s is a data directory, but PGDATA is %s, which is empty",
+               found.paths[i],
+               pg->config.pgdata);
+    }
+    if (found.n > 0) {
+        const size_t len = strlen(found.paths[0]);
+
+        memcpy(f->data_beside,
+               found.paths[0] + (len > most ? len - most : 0),
+               len > most ? most : len);
+        memset(f->data_beside, '.', len > most ? 3 : 0);
+    }
+}
+
 void
 pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
 {
@@ -83,7 +113,9 @@ pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
     f.has_receiver = f.is_streaming = false;
     f.has_old = pg_side_has_old(pg);
     f.is_fresh_copy = pg_file_has_backup_label(pgdata);
+    memset(f.data_beside, 0, sizeof f.data_beside);
     if (pg_side_is_empty(pgdata)) {
+        look_around(pg, &f);
         f.data = pg_side_is_torn(pg) ? PG_DATA_TORN : PG_DATA_EMPTY;
         f.sysid = f.checkpoint_lsn = f.min_recovery_lsn = 0;
         f.control_timeline = f.timeline_before = 0;

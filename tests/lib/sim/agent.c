@@ -411,7 +411,7 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
         mile_end_job(n);
         break;
     case SIM_STOP:
-        agent_give(n, &(struct event){.type = EVENT_STOP});
+        agent_give(n, &(struct event){.type = EVENT_STOP, .stop.takes_turn = n->sim->now % 2 == 0});
         break;
     case SIM_EXIT:
         n->exit_status = e->rc;

@@ -117,6 +117,13 @@ first_another_has_data(struct core *core)
 }
 
 static inline void
+first_another_has_data_outside_pgdata(struct core *core)
+{
+    first(core);
+    (void)snprintf(status_of(core, N3)->pg.data_beside, PG_FAULTY_MAX, "/srv/18/docker");
+}
+
+static inline void
 first_another_has_data_that_nobody_can_read(struct core *core)
 {
     first(core);
@@ -444,6 +451,17 @@ nearly_lost_under_declared(struct core *core)
 {
     nearly_lost(core);
     policy(core, FAILOVER_DECLARED);
+}
+
+static inline void
+lost_and_of_the_first_release(struct core *core)
+{
+    lost(core);
+    core->state.level = 1;
+    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+        core->state.members[i].level = 0;
+        core->state.members[i].nonce = core->state.members[i].id;
+    }
 }
 
 static inline void

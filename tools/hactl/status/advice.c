@@ -26,7 +26,8 @@ struct view {
     const char *governor_why;
     size_t n_here;
     size_t n_away;
-    char away[LIST_MAX]; /* addresses, with commas between */
+    char away[LIST_MAX];        /* addresses, with commas between */
+    char not_updated[LIST_MAX]; /* those of them that ran the first release last */
 };
 
 static void HA_PRINTF(2, 3) add(struct advice *out, const char *fmt, ...)
@@ -52,13 +53,21 @@ has_more(const json_t *m, const json_t *than)
 }
 
 static void
+append_address(char list[LIST_MAX], const json_t *m)
+{
+    const size_t len = strlen(list);
+
+    (void)snprintf(
+        list + len, LIST_MAX - len, "%s%s", len == 0 ? "" : ",", picture_text(m, "address"));
+}
+
+static void
 look(struct view *v)
 {
     const json_t *members = json_object_get(v->picture, "members");
 
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
-        const size_t len = strlen(v->away);
 
         if (picture_bool(m, "is_reader")) {
             v->reader = has_more(m, v->reader) ? m : v->reader;
@@ -69,11 +78,10 @@ look(struct view *v)
             continue;
         }
         v->n_away++;
-        (void)snprintf(v->away + len,
-                       sizeof v->away - len,
-                       "%s%s",
-                       len == 0 ? "" : ",",
-                       picture_text(m, "address"));
+        append_address(v->away, m);
+        if (picture_bool(m, "awaits_update")) {
+            append_address(v->not_updated, m);
+        }
     }
 }
 
@@ -289,6 +297,8 @@ advise_first(const struct view *v, struct advice *out)
 
     if (v->rule == RULE_FOUNDER_UNREADABLE) {
         add(out, "Restore the data directory of %s, or move it away", declared);
+    } else if (v->rule == RULE_DATA_OUTSIDE_PGDATA) {
+        add(out, "Set PGDATA to that directory, or move it out of the volume; then start again");
     } else if (v->rule == RULE_DATA_ELSEWHERE && !is_holder_away &&
                picture_int(v->to, "timeline") != 0) {
         add(out, "Type: %s switchover %s", v->words->hactl, picture_text(v->to, "address"));
@@ -301,6 +311,17 @@ advise_first(const struct view *v, struct advice *out)
     } else if (v->rule == RULE_DATA_ELSEWHERE || v->rule == RULE_NONE) {
         add_start(v, out);
     }
+}
+
+/* Those members may well run and take writes, so no force is offered. */
+static void
+advise_update(const struct view *v, struct advice *out)
+{
+    (void)snprintf(out->why,
+                   sizeof out->why,
+                   "this version cannot hear the first release, which is still on %s",
+                   v->not_updated);
+    add(out, "Start the new version on %s too, and keep all state directories", v->not_updated);
 }
 
 static void
@@ -350,6 +371,7 @@ advise(const struct view *v, struct advice *out)
     case RULE_FOUNDER_MISSING:
     case RULE_FOUNDER_UNREADABLE:
     case RULE_DATA_ELSEWHERE:
+    case RULE_DATA_OUTSIDE_PGDATA:
         advise_first(v, out);
         return;
     case RULE_NOT_A_MEMBER:
@@ -422,7 +444,11 @@ advice_make(const struct answers *answers,
     v.governor_why = picture_text(picture_governor(answers), "governor.why");
     look(&v);
     explain(&v, answers, out);
-    advise(&v, out);
+    if (v.not_updated[0] != 0 && (v.n_here <= v.n_away || v.rule == RULE_PRIMARY_NOT_UPDATED)) {
+        advise_update(&v, out);
+    } else {
+        advise(&v, out);
+    }
     if (out->act[0] == 0) {
         add(out, "Type: %s explain, which shows what each agent waits for", words->hactl);
     }

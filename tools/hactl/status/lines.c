@@ -166,6 +166,12 @@ render_restart_waits(const struct answers *answers, FILE *to)
                           picture_word(page, "agent.node"),
                           why);
         }
+        if (picture_text(page, "agent.stop_waits")[0] != 0) {
+            (void)fprintf(to,
+                          "Stop waits: %s: %s. It stops within a minute\n",
+                          picture_word(page, "agent.node"),
+                          picture_text(page, "agent.stop_waits"));
+        }
     }
 }
 

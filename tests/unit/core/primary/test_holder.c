@@ -121,7 +121,7 @@ a_server_that_is_being_started_ends_before_its_reign(void **state)
     core.pg.is_shut_down = true;
     core.server.op = PG_OP_START_PRIMARY;
     fx.n = 0;
-    stop_begin(&core, &fx, 0);
+    stop_begin(&core, &fx, 0, false);
     stop_step(&core, &fx);
     assert_true(core.server.is_killing);
     assert_int_equal(core.vacate.reign, 0);
