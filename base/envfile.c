@@ -4,6 +4,7 @@
 
 #define BLANKS " \t\f\v"
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
+#define NO_TEXT "UTF-16, or no text; allowed: a file saved as UTF-8"
 
 static char *
 skip_blanks(char *text)
@@ -21,6 +22,57 @@ cut(char *text, size_t len)
     text[len] = '\0';
 }
 
+/* Whether the text begins with the word of capital letters, in any case. */
+static bool
+begins_with(const char *text, const char *word)
+{
+    for (; *word != '\0' && (*text == *word || *text == *word - 'A' + 'a'); text++) {
+        word++;
+    }
+    return *word == '\0';
+}
+
+size_t
+envfile_mark(const char *text)
+{
+    return strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+}
+
+/* Of the line end at `at`, or of the NUL there. */
+static size_t
+end_length(const char *at)
+{
+    return strncmp(at, "\r\n", 2) == 0 ? 2 : 1;
+}
+
+int
+envfile_clean(char *text, size_t len, struct err *err)
+{
+    const char *at = text;
+    unsigned line = 1;
+
+    if (strlen(text) < len) {
+        for (; *(at += strcspn(at, "\r\n")) != '\0'; at += end_length(at)) {
+            line++;
+        }
+        return err_set(err, HA_EINVAL, "line %u: " NO_TEXT, line);
+    }
+    /* Files that were joined have a mark at the beginning of each part. */
+    while (*(at += envfile_mark(at)) != '\0') {
+        const size_t n = strcspn(at, "\r\n");
+
+        memmove(text, at, n);
+        text += n;
+        at += n;
+        if (*at != '\0') {
+            at += end_length(at);
+            *text++ = '\n';
+        }
+    }
+    *text = '\0';
+    return HA_OK;
+}
+
 int
 envfile_next(struct envfile *file, struct err *err)
 {
@@ -36,23 +88,47 @@ envfile_next(struct envfile *file, struct err *err)
         file->line++;
         if (line[len] == '\0' && line + len < file->end) {
             file->at = file->end;
-            return err_set(err, HA_ECORRUPT, "UTF-16, or no text; allowed: a file saved as UTF-8");
+            return err_set(err, HA_ECORRUPT, NO_TEXT);
         }
-        file->at += len + (strncmp(line + len, "\r\n", 2) == 0 ? 2 : 1);
+        file->at += len + end_length(line + len);
+        file->is_padded = len > 0 && strchr(BLANKS, line[len - 1]) != NULL;
         cut(line, len);
-        line = skip_blanks(line + (strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0));
+        line = skip_blanks(line + envfile_mark(line));
     } while (line[0] == '\0' || line[0] == '#');
-    if (strncmp(line, "export", 6) == 0 && strspn(line + 6, BLANKS) > 0) {
+    if (begins_with(line, "EXPORT") && strspn(line + 6, BLANKS) > 0) {
         line = skip_blanks(line + 6);
     }
     file->name = line;
     len = strspn(line, LETTERS);
     line = skip_blanks(line + len);
     file->value = line[0] == '=' && len > 0 ? skip_blanks(line + 1) : NULL;
+    file->is_padded = file->value != NULL && line == file->name + len &&
+                      (file->is_padded || file->value != line + 1);
     file->name[len] = '\0';
     return file->value != NULL
                ? HA_OK
                : err_set(err, HA_EINVAL, "allowed: NAME=value, a comment or nothing");
+}
+
+bool
+envfile_is_secret(const char *name)
+{
+    static const char *const ENDS[] = {"SECRET", "PASS", "PASSWORD", "PASSPHRASE", "KEY", "TOKEN"};
+    const size_t len = strlen(name);
+
+    for (size_t i = 0; i < HA_COUNT_OF(ENDS); i++) {
+        if (len >= strlen(ENDS[i]) && begins_with(name + len - strlen(ENDS[i]), ENDS[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
+envfile_is_verbatim(const char *name)
+{
+    return envfile_is_secret(name) || strcmp(name, "POSTGRESQL_CONF") == 0 ||
+           strcmp(name, "POSTGRES_INITDB_ARGS") == 0;
 }
 
 /* Of a value without quotes around it. After a quote or in running text, a # may be meant. */

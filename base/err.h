@@ -53,4 +53,10 @@ int err_set(struct err *err, int code, const char *fmt, ...) HA_PRINTF(3, 4);
 /* Puts "prefix: " before the text that is there; returns err->code. `err` may be NULL. */
 int err_prefix(struct err *err, const char *fmt, ...) HA_PRINTF(2, 3);
 
+/*
+ * Adds "place: cause" to the faults of one input, which begin as a zeroed `err`. Places with one
+ * cause share it, and when room is short only the place is added. Returns HA_EINVAL.
+ */
+int err_add(struct err *err, const char *cause, const char *place_fmt, ...) HA_PRINTF(3, 4);
+
 #endif

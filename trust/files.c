@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/envfile.h"
+
 #define SECURITY_LEVEL 2 /* Debian's: 112 bits, so no RSA below 2048 and no SHA-1 */
 
 /* Reads the text of one file into its part of a material. */
@@ -85,6 +87,17 @@ parse_key(const char *text, size_t len, struct trust_material *out, struct err *
     return HA_OK;
 }
 
+/* OpenSSL would pass over a certificate that follows a byte order mark in the middle of a file. */
+static int
+parse_text(char *text, size_t len, parse_fn parse, struct trust_material *out, struct err *err)
+{
+    text[len] = '\0';
+    if (envfile_clean(text, len, NULL) == HA_OK) {
+        return parse(text, strlen(text), out, err);
+    }
+    return parse(text, len, out, err) == HA_OK ? HA_OK : err_prefix(err, "UTF-16, or no text");
+}
+
 static int
 load(const char *path, parse_fn parse, struct trust_material *out, struct err *err)
 {
@@ -100,10 +113,10 @@ load(const char *path, parse_fn parse, struct trust_material *out, struct err *e
     } else {
         const size_t size = (size_t)st.st_size + 1;
         char *text = OPENSSL_malloc(size);
-        const ssize_t len = text == NULL ? -1 : read(fd, text, size);
+        const ssize_t len = text == NULL ? -1 : read(fd, text, size - 1);
 
         rc = len < 0 ? err_set(err, HA_EIO, "%s; allowed: a file that can be read", strerror(errno))
-                     : parse(text, (size_t)len, out, err);
+                     : parse_text(text, (size_t)len, parse, out, err);
         OPENSSL_clear_free(text, size);
     }
     (void)close(fd);

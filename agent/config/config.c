@@ -8,6 +8,7 @@
 
 #include "agent/config/config_internal.h"
 #include "agent/config/config_site.h"
+#include "base/envfile.h"
 #include "base/names.h"
 #include "base/system/address.h"
 #include "store/state/sync.h"
@@ -224,6 +225,11 @@ read_webhook(struct config *out, struct err *err)
 {
     if (config_secret_text("HA_WEBHOOK_SECRET", &out->webhook_secret, err) != HA_OK) {
         return HA_EINVAL;
+    }
+    if (envfile_mark(out->webhook_secret.bytes) > 0) {
+        config_warn(out,
+                    "HA_WEBHOOK_SECRET_FILE begins with a byte order mark, which is a part of the "
+                    "key: the receiver needs it too, or save the file without it");
     }
     /* A URL often contains a token, so no message quotes it. */
     if (config_text("HA_WEBHOOK_URL", "", out->webhook_url, sizeof out->webhook_url, err) !=

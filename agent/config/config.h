@@ -47,7 +47,7 @@ enum postgres_log {
 #define CONFIG_SERVER_ENV                                                                          \
     "WALG_* AWS_* PGBACKREST_* http_proxy https_proxy no_proxy HTTP_PROXY HTTPS_PROXY NO_PROXY"
 
-/* The text of HA_SETTINGS_FILE, with a NUL in the place of each newline. */
+/* The settings of HA_SETTINGS_FILE, each as NAME=value with a NUL behind it. */
 struct config_file {
     size_t len;
     char lines[2 * CONFIG_TEXT_MAX];

@@ -133,11 +133,21 @@ config_read_value(const char *name, struct config *out, struct err *err)
     if (config_secret_text(name, &text, err) != HA_OK) {
         return HA_EINVAL;
     }
-    if (text.len >= v->field.size) {
+    (void)secret_text_unmark(&text);
+    const char *value = text.bytes + strspn(text.bytes, " \t");
+    size_t len = strlen(value);
+
+    while (len > 0 && strchr(" \t", value[len - 1]) != NULL) {
+        len--;
+    }
+    if (len == 0) {
+        return err_set(err, HA_EINVAL, "%s=%s: empty; allowed: one line of text", file, get(file));
+    }
+    if (len >= v->field.size) {
         return err_set(
             err, HA_EINVAL, "%s: too long; allowed: %zu characters", file, v->field.size - 1);
     }
-    memcpy((char *)out + v->field.offset, text.bytes, text.len + 1);
+    (void)snprintf((char *)out + v->field.offset, v->field.size, "%.*s", (int)len, value);
     return HA_OK;
 }
 

@@ -1,13 +1,17 @@
 #include "agent/config/config_live.h"
 
 #include <errno.h>
-#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/config/config_internal.h"
 #include "agent/config/config_tags.h"
+#include "base/envfile.h"
+#include "base/system/small_file.h"
 #include "store/state/pins.h"
+
+#define FILE_BYTES_MAX 65536
 
 struct sources {
     const struct config_file *file;
@@ -71,65 +75,85 @@ file_value(const struct config_file *file, const char *name)
 }
 
 static int
-check_line(const struct config_file *file, const char *line, struct err *err)
+add_line(struct config_file *file, const struct envfile *line, struct err *err)
 {
-    const size_t len = strcspn(line, "=");
-    const struct config_variable *v;
+    const struct config_variable *v = find_live(line->name, strlen(line->name), err);
+    const size_t room = sizeof file->lines - file->len;
 
-    if (line[0] == 0 || line[0] == '#') {
-        return HA_OK;
-    }
-    if (line[len] != '=' || line[len + 1] == 0) {
-        return err_set(err, HA_EINVAL, "allowed: NAME=value, a comment or an empty line");
-    }
-    v = find_live(line, len, err);
     if (v == NULL) {
         return HA_EINVAL;
+    }
+    if (envfile_unquote(line->value, envfile_is_verbatim(v->name), err) != HA_OK) {
+        return err_prefix(err, "%s", v->name);
+    }
+    if (line->value[0] == 0) {
+        return err_set(err, HA_EINVAL, "allowed: NAME=value; to use the default, leave it out");
     }
     if (v->live == LIVE_CLUSTER) {
         return err_set(
             err, HA_EINVAL, "%s is the same for all members; allowed: hactl settings set", v->name);
     }
-    return file_value(file, v->name) == line + len + 1
-               ? HA_OK
-               : err_set(err, HA_EINVAL, "%s is set twice", v->name);
+    if (file_value(file, v->name) != NULL) {
+        return err_set(err, HA_EINVAL, "%s is set twice", v->name);
+    }
+    const size_t len =
+        (size_t)snprintf(file->lines + file->len, room, "%s=%s", v->name, line->value);
+
+    if (len >= room) {
+        return err_set(
+            err, HA_EINVAL, "allowed: settings of less than %zu bytes", sizeof file->lines);
+    }
+    file->len += len + 1;
+    return HA_OK;
+}
+
+/* A value whose bounds depend on no other variable is judged here, where its line is known. */
+static int
+check_value(const struct envfile *line, struct err *err)
+{
+    const struct config_variable *v =
+        variable_find(CONFIG_VARIABLES, line->name, strlen(line->name));
+    uint64_t number;
+
+    return v->by == NULL && v->type >= VARIABLE_NUMBER && v->type <= VARIABLE_CHOICE
+               ? variable_read(v,
+                               line->value,
+                               &number,
+                               (struct variable_field){.size = sizeof number},
+                               NULL,
+                               err)
+               : HA_OK;
 }
 
 int
 config_live_read_file(const char *path, struct config_file *out, struct err *err)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    const ssize_t len = fd < 0 ? -1 : read(fd, out->lines, sizeof out->lines);
-    const int why = errno;
-    unsigned number = 1;
+    char *const text = malloc(FILE_BYTES_MAX + 1);
+    struct err faults = {0};
+    struct err fault;
 
-    if (fd >= 0) {
-        (void)close(fd);
+    REQUIRE(text != NULL, "there is memory");
+    const ssize_t len = small_file_read(text, FILE_BYTES_MAX + 1, "%s", path);
+
+    if (len < 0 || len == FILE_BYTES_MAX) {
+        const char *why = len < 0 ? strerror(errno) : "allowed: a text of less than 64 kB";
+
+        free(text);
+        return err_set(err, HA_EINVAL, "HA_SETTINGS_FILE=%s: %s", path, why);
     }
-    if (len < 0) {
-        return err_set(err, HA_EINVAL, "HA_SETTINGS_FILE=%s: %s", path, strerror(why));
-    }
-    if ((size_t)len == sizeof out->lines || memchr(out->lines, 0, (size_t)len) != NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_SETTINGS_FILE=%s: allowed: a text of less than %zu bytes",
-                       path,
-                       sizeof out->lines);
-    }
-    out->len = (size_t)len;
-    out->lines[len] = 0;
-    for (size_t i = 0; i < out->len; i++) {
-        if (out->lines[i] == '\n') {
-            out->lines[i] = 0;
+    struct envfile line = {.at = text, .end = text + len};
+
+    out->len = 0;
+    for (int rc; (rc = envfile_next(&line, &fault)) != HA_ENOTFOUND;) {
+        if (rc != HA_OK || add_line(out, &line, &fault) != HA_OK ||
+            check_value(&line, &fault) != HA_OK) {
+            (void)err_add(&faults, fault.text, "line %u", line.line);
         }
     }
-    for (size_t at = 0; at < out->len; at += strlen(out->lines + at) + 1, number++) {
-        if (check_line(out, out->lines + at, err) != HA_OK) {
-            err_prefix(err, "HA_SETTINGS_FILE=%s, line %u", path, number);
-            return HA_EINVAL;
-        }
-    }
-    return HA_OK;
+    free(text);
+    return faults.code == HA_OK
+               ? HA_OK
+               : err_set(err, HA_EINVAL, "HA_SETTINGS_FILE=%s, %s", path, faults.text);
 }
 
 /* ---- what holds ---- */
@@ -234,6 +258,11 @@ check_entry(const struct document_entry *entry, struct err *err)
                        HA_EINVAL,
                        "%s is the same for all members; allowed: without --on and --role",
                        v->name);
+    }
+    /* An agent of an earlier version reads the document, too. */
+    if (v->type == VARIABLE_CHOICE && strpbrk(entry->value, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL) {
+        return err_set(
+            err, HA_EINVAL, "%s=%.40s: unknown; allowed: %s", v->name, entry->value, v->range);
     }
     if (entry->value[0] == 0) {
         return err_set(

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/envfile.h"
 #include "base/names.h"
 #include "trust/secrets/key.h"
 
@@ -84,11 +85,25 @@ read_value(int dir, const char *name, char value[VALUE_MAX])
         len--;
     }
     value[len] = '\0';
-    return len == 0 ? "empty" : strlen(value) != (size_t)len ? "it contains a NUL byte" : NULL;
+    return len == 0 ? "empty" : strlen(value) != (size_t)len ? "UTF-16, or a NUL byte" : NULL;
+}
+
+/* What was encrypted with a byte order mark in its key is lost without that mark. */
+static bool
+may_encrypt(const char *name)
+{
+    static const char *const WORDS[] = {"CIPHER", "CRYPT", "PASSPHRASE", "SODIUM", "SSE_C"};
+
+    for (size_t i = 0; i < HA_COUNT_OF(WORDS); i++) {
+        if (strstr(name, WORDS[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int
-add_file(const struct config *config, int dir, const char *name, struct err *err)
+add_file(struct config *config, int dir, const char *name, struct err *err)
 {
     static char value[VALUE_MAX];
     const char *fault = fault_of(name, strlen(name));
@@ -96,10 +111,19 @@ add_file(const struct config *config, int dir, const char *name, struct err *err
     if (fault == NULL) {
         fault = read_value(dir, name, value);
     }
-    if (fault == NULL && is_a_secret(&config->secrets, value)) {
+    const char *unmarked = value + envfile_mark(value);
+
+    if (fault == NULL && unmarked != value && may_encrypt(name)) {
+        config_warn(config,
+                    "HA_ENV_DIR: %.64s begins with a byte order mark, which is a part of the key: "
+                    "keep this very file for a restore",
+                    name);
+    }
+    if (fault == NULL &&
+        (is_a_secret(&config->secrets, value) || is_a_secret(&config->secrets, unmarked))) {
         fault = "it contains a secret of the cluster";
     }
-    if (fault == NULL && !config_env_add(name, value)) {
+    if (fault == NULL && !config_env_add(name, may_encrypt(name) ? value : unmarked)) {
         fault = "the environment sets that variable as well";
     }
     key_wipe(value, sizeof value);
@@ -113,7 +137,7 @@ add_file(const struct config *config, int dir, const char *name, struct err *err
 }
 
 static int
-read_directory(const struct config *config, struct err *err)
+read_directory(struct config *config, struct err *err)
 {
     const char *path = config_env("HA_ENV_DIR");
     DIR *dir = path == NULL ? NULL : opendir(path);

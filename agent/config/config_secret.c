@@ -38,6 +38,9 @@ print_secret(enum secret_purpose purpose, struct err *err)
     struct secrets secrets;
     int rc = config_env_secrets(&secrets, SECRET_BIT(purpose), err);
 
+    if (secrets.of[purpose].is_given) {
+        (void)secret_text_unmark(&secrets.of[purpose].generations[SECRET_USED]);
+    }
     if (rc == HA_OK && secrets.of[purpose].n == 0) {
         rc = err_set(err,
                      HA_EINVAL,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/require.h"
 
@@ -98,7 +99,7 @@ config_parse_choice(
     for (uint8_t i = 0; *at != 0; i++) {
         const size_t len = strcspn(at, ",");
 
-        if (strlen(value) == len && strncmp(value, at, len) == 0) {
+        if (strlen(value) == len && strncasecmp(value, at, len) == 0) {
             *out = i;
             return HA_OK;
         }

@@ -287,15 +287,15 @@ def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
     g.wait_logged("the role lengthy needs TLS")
     wait_login(g, declared[1])
     lab.secret_file("users", "postgres:x\nhUsH\n")
-    g.wait_logged("PGPOOL_USERS_FILE: line 2; allowed: ROLE:PASSWORD; the old files stay")
+    g.wait_logged("/users: line 2: allowed: ROLE:PASSWORD; the old files stay")
     check(plain(SUPERUSER) == "postgres" and "hUsH" not in g.log_text(), plain(SUPERUSER))
     for text in ("a:" + "hUsH" * 32, "a:hUsH\na:hUsH", ":hUsH", 'a"b:hUsH', "a:"):
         lab.secret_file("users", text)
         done = g.hapool("--check")
-        check(done.returncode == 1 and "PGPOOL_USERS_FILE: line" in done.stderr
+        check(done.returncode == 1 and "/users: line" in done.stderr
               and ("(role a)" in done.stderr) == text.startswith("a:")
               and "hUsH" not in done.stderr, f"{text}: {done.stderr}")
-    lab.secret_file("users", f"postgres:{gateways.SUPER}\n")
+    lab.secret_file("users", f"\ufeff # ours\r\n \r\n postgres :{gateways.SUPER}\r\n")
     lab.secret_file("s0", declared[0][1])  # so that Pgpool is to reload while it starts
     g = gateway(lab, HA_CLIENT_TLS="required", HA_ROLE_SECRETS_DIR=f"{lab.dir}/secrets", **users)
     labs.wait_for("SCRAM for the declared role", lambda: requests(g, declared[0]) == "10", 30)

@@ -49,8 +49,8 @@ def wrong_files_are_named_and_restart_nothing(run):
     machine = run.three().nodes[2]
     before = machine.unit("InvocationID")
     n = int(machine.says(f"cp {CONF} sound; wc -l <{CONF}")) + 1
-    for line, text in (("HA_PAUSE_MS = 1", f"hawser.env:{n}: not a setting"),
-                       ('HA_PAUSE_MS="1"', f"hawser.env:{n}: HA_PAUSE_MS is in quotes"),
+    for line, text in (("HA_PAUSE_MS 1", f"hawser.env:{n}: allowed: NAME=value"),
+                       ('HA_PAUSE_MS="1', f"hawser.env:{n}: HA_PAUSE_MS: the quote is not"),
                        ("HA_SYNC=off", f"hawser.env:{n}: HA_SYNC is also set in line"),
                        (f"PGDATA=/var/lib/postgresql/{labs.PG_MAJOR}/main/", "Debian's cluster"),
                        ("HA_PAUSE_MS=$(touch /run/ran)", "HA_PAUSE_MS=$(touch"),

@@ -26,6 +26,7 @@ AUDIT = {
         postgres/process/pg_child.c getgrouplist getpwuid
         postgres/server/pg_find.c getpwuid pg_judge_ask
         postgres/settings/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
+        postgres/settings/pg_wanted.c opendir
         postgres/process/pg_judge_run.c program_run pg_judge_ask pg_judge_run
         postgres/wal/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
         postgres/health/pg_probe_host.c opendir posix_fallocate statvfs

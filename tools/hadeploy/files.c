@@ -95,6 +95,16 @@ is_first(json_t *lines, const char *path, const struct envfile *f)
 static void
 take(const char *path, const struct envfile *f)
 {
+    size_t n;
+
+    /* The script compares these words, too. */
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        const bool is_choice = v->type == VARIABLE_CHOICE && strcmp(v->name, f->name) == 0;
+
+        for (char *c = f->value; is_choice && *c != '\0'; c++) {
+            *c = (char)tolower((unsigned char)*c);
+        }
+    }
     set(f->name, f->value);
     TELL("place %s=%s line %u", f->name, path, f->line);
 }
@@ -112,14 +122,15 @@ read_env(const char *path, struct envfile f, json_t *lines)
 
     for (int rc; (rc = envfile_next(&f, &err)) != HA_ENOTFOUND;) {
         const bool is_ours = rc == HA_OK && names_contain(settable, f.name);
+        /* The stack's own variables have only the names of secrets. */
+        const bool is_verbatim =
+            rc == HA_OK && envfile_is_verbatim(f.name) && !(is_ours && envfile_is_secret(f.name));
 
         if (rc != HA_OK) {
             FAULT(path, f.line, "%s", err.text);
         } else if (!is_first(lines, path, &f)) {
             continue;
-        } else if (envfile_unquote(f.value,
-                                   !is_ours || matches(f.name, "^POSTGRES(QL_CONF|_INITDB_ARGS)$"),
-                                   &err) != HA_OK) {
+        } else if (envfile_unquote(f.value, is_verbatim, &err) != HA_OK) {
             FAULT(path, f.line, "%s: %s", f.name, err.text);
         } else if (!is_ours) {
             (void)json_object_set_new(others, f.name, json_string_nocheck(f.value));

@@ -65,4 +65,5 @@ http_access_add_keys(struct http_keys *keys, enum http_role role, const struct s
     for (unsigned g = 0; g < secret->n; g++) {
         http_keys_add(keys, role, secret->generations[g].bytes, secret->generations[g].len);
     }
+    http_keys_add(keys, role, secret->unmarked.bytes, secret->unmarked.len);
 }

@@ -131,7 +131,7 @@ http_keys_add(struct http_keys *keys, enum http_role role, const void *secret, s
     if (len == 0) {
         return;
     }
-    REQUIRE(keys->n < HTTP_AUTH_KEYS_MAX, "a role has two generations at most");
+    REQUIRE(keys->n < HTTP_AUTH_KEYS_MAX, "a role has three keys at most");
     struct http_key *key = &keys->at[keys->n++];
     const int rc = role == HTTP_ROLE_LEVEL_1
                        ? key_derive(secret, len, KEY_LABEL_HTTP, "", key->bytes)

@@ -27,7 +27,7 @@
 #define HTTP_AUTH_WINDOW_S 10
 #define HTTP_AUTH_LEVEL_1_WINDOW_S 60
 #define HTTP_AUTH_NONCES 512 /* for each role, so that none uses up those of another */
-#define HTTP_AUTH_KEYS_MAX 12
+#define HTTP_AUTH_KEYS_MAX 16
 
 /* Sizes of texts, each with its NUL. */
 #define HTTP_AUTH_ID_SIZE 17

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/envfile.h"
+
 /* Reads until the end or until `size` is full; the bytes, or -1 with errno. */
 static ssize_t
 read_all(const char *path, char *out, size_t size)
@@ -30,25 +32,32 @@ read_all(const char *path, char *out, size_t size)
     return n < 0 ? -1 : (ssize_t)len;
 }
 
-/* Without line ends behind it; what is left must be one line of text. */
+/* Without the blank lines behind it; what is left must be one line of text. */
 static int
 check_text(const char *name, const char *path, struct secret_text *secret, struct err *err)
 {
     const char *of = path == NULL ? "" : "_FILE=";
     const char *file = path == NULL ? "" : path;
 
-    while (secret->len > 0 &&
-           (secret->bytes[secret->len - 1] == '\n' || secret->bytes[secret->len - 1] == '\r')) {
-        secret->len--;
-    }
     secret->bytes[secret->len] = 0;
+    const size_t len = strcspn(secret->bytes, "\r\n");
+
+    if (len + strspn(secret->bytes + len, "\r\n \t") == secret->len) {
+        secret->len = len;
+        secret->bytes[len] = 0;
+    }
     if (secret->len == 0) {
         return err_set(err, HA_EINVAL, "%s%s%s: empty; allowed: one line of text", name, of, file);
     }
-    if (strlen(secret->bytes) != secret->len || strpbrk(secret->bytes, "\r\n") != NULL) {
+    if (strlen(secret->bytes) != secret->len &&
+        envfile_clean(secret->bytes, secret->len, err) != HA_OK) {
+        (void)err_prefix(err, "%s%s%s", name, of, file);
+        return HA_EINVAL;
+    }
+    if (strpbrk(secret->bytes, "\r\n") != NULL) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s%s%s: more than one line, or a NUL byte; allowed: one line of text",
+                       "%s%s%s: more than one line; allowed: one line of text",
                        name,
                        of,
                        file);
@@ -110,4 +119,14 @@ secret_text_read(
     }
     memcpy(out->bytes, value, out->len + 1);
     return check_text(name, NULL, out, err);
+}
+
+bool
+secret_text_unmark(struct secret_text *text)
+{
+    const size_t n = envfile_mark(text->bytes);
+
+    text->len -= n;
+    memmove(text->bytes, text->bytes + n, text->len + 1);
+    return n > 0;
 }

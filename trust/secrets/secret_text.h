@@ -9,6 +9,7 @@
 #ifndef HA_NET_SECRET_TEXT_H
 #define HA_NET_SECRET_TEXT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"
@@ -30,5 +31,9 @@ int secret_text_read(const char *name,
                      const char *path,
                      struct secret_text *out,
                      struct err *err) HA_MUST_CHECK;
+
+/* Removes a byte order mark, and says whether there was one. Reading keeps it, because clusters
+ * have keys and certificates that were derived with it. */
+bool secret_text_unmark(struct secret_text *text);
 
 #endif

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -87,7 +88,7 @@ find_legacy(struct secrets *s, secrets_env_fn env, struct err *err)
     const char *value = get(env, "HA_LEGACY_SECRETS", "");
 
     for (unsigned i = 0; i < HA_COUNT_OF(WORDS); i++) {
-        if (value == NULL || strcmp(value, WORDS[i]) == 0) {
+        if (value == NULL || strcasecmp(value, WORDS[i]) == 0) {
             s->legacy = (enum secrets_legacy)i;
             return HA_OK;
         }
@@ -101,9 +102,9 @@ guard_process(secrets_env_fn env, struct err *err)
 {
     const char *value = get(env, "HA_CORE_DUMPS", "");
 
-    if (value == NULL || strcmp(value, "off") == 0) {
+    if (value == NULL || strcasecmp(value, "off") == 0) {
         key_guard_process();
-    } else if (strcmp(value, "on") != 0) {
+    } else if (strcasecmp(value, "on") != 0) {
         return err_set(err, HA_EINVAL, "HA_CORE_DUMPS=%.40s: unknown; allowed: off, on", value);
     }
     return HA_OK;
@@ -297,6 +298,28 @@ derive(struct secrets *s, const struct secrets *before, unsigned p, unsigned g)
 }
 
 static int
+derive_unmarked(struct secrets *s, unsigned p)
+{
+    const struct secret_text *from =
+        &s->of[p > SECRET_CLUSTER ? SECRET_CLUSTER : SECRET_SUPERUSER].unmarked;
+    struct secret_text *out = &s->of[p].unmarked;
+
+    *out = s->of[p].generations[SECRET_USED];
+    if (s->of[p].is_given && secret_text_unmark(out)) {
+        return HA_OK;
+    }
+    key_wipe(out, sizeof *out);
+    if (s->of[p].is_given || from->len == 0) {
+        return HA_OK;
+    }
+    if (p > SECRET_CLUSTER) {
+        return secret_derive_purpose(from, PURPOSES[p].name, out);
+    }
+    return s->legacy == SECRETS_LEGACY_USE ? secret_derive_legacy(from, out)
+                                           : secret_derive_cluster(from, out);
+}
+
+static int
 fill(struct secrets *s, const struct secrets *before, struct err *err)
 {
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
@@ -308,7 +331,8 @@ fill(struct secrets *s, const struct secrets *before, struct err *err)
             if (load(secret, p, g, err) != HA_OK || judge(s, p, g, err) != HA_OK) {
                 return HA_EINVAL;
             }
-            if (derive(s, before, p, g) != HA_OK) {
+            if (derive(s, before, p, g) != HA_OK ||
+                (g == SECRET_USED && derive_unmarked(s, p) != HA_OK)) {
                 return err_set(err,
                                HA_EFAILED,
                                "%s_FILE is not set, and OpenSSL cannot derive that secret (scrypt "
@@ -369,6 +393,15 @@ is_exposed(const struct stat *st)
     return is_open || (st->st_uid != 0 && st->st_uid != geteuid());
 }
 
+/* Requests are accepted with the mark and without it, and SCRAM drops it from a password. */
+static bool
+has_mark_that_matters(const struct secrets *s, unsigned p)
+{
+    return s->of[p].is_given && s->of[p].unmarked.len > 0 &&
+           (p == SECRET_CLUSTER || p == SECRET_POOLER || p == SECRET_PCP ||
+            (p == SECRET_SUPERUSER && !s->of[SECRET_CLUSTER].is_given));
+}
+
 void
 secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
 {
@@ -387,6 +420,14 @@ secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
              "MD5 hash without TLS; a separate secret is safer (docs/guide/security.md)");
     }
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        if (has_mark_that_matters(secrets, p)) {
+            (void)snprintf(text,
+                           sizeof text,
+                           "%s: it begins with a byte order mark, which counts between members and "
+                           "gateways: give all the same file, or rotate the secret",
+                           source_of(secrets, p, SECRET_USED, source));
+            warn(data, text);
+        }
         for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {
             if (stat(secrets->of[p].paths[g], &st) == 0 && is_exposed(&st)) {
                 (void)snprintf(

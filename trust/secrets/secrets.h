@@ -42,6 +42,8 @@ struct secret {
     unsigned n;
     /* Text, except for a cluster secret that is derived as at level 1: use its `len`. */
     struct secret_text generations[SECRET_GENERATIONS];
+    /* What the used one would be if no file had a byte order mark; empty if it is the same. */
+    struct secret_text unmarked;
     char paths[SECRET_GENERATIONS][SECRET_PATH_MAX]; /* "" = no file */
     bool is_given;                                   /* not derived */
 };
@@ -88,7 +90,8 @@ int secrets_read(struct secrets *out, unsigned wanted, secrets_env_fn env, struc
  */
 int secrets_read_again(struct secrets *secrets, unsigned *changed, struct err *err) HA_MUST_CHECK;
 
-/* Calls `warn` for each file that another user can read or write, and for HA_LEGACY_SECRETS. */
+/* Calls `warn` for each file that another user can read or write or whose byte order mark matters,
+ * and for HA_LEGACY_SECRETS. */
 void secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data);
 
 /* The SECRET_BIT()s of those that have two generations. */

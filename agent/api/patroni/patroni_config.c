@@ -207,6 +207,7 @@ struct translation {
     json_t *changes;
     json_t *taken; /* keeps alive what take() has returned */
     struct err err;
+    struct err rest; /* all keys without a counterpart */
 };
 
 /* Takes a key out of the body, so that unknown ones are left. NULL: a PATCH does not name it. */
@@ -416,7 +417,10 @@ translate_lines(struct translation *t, const char *key, uint8_t section, const j
         if (line == NULL) {
             return refuse(t, key, "a list of texts");
         }
-        line = unmask(t->doc, section, "", line);
+        line = unmask(t->doc, section, "", line + strspn(line, " \t"));
+        if (line[0] == '\0' || line[0] == '#') {
+            continue;
+        }
         (void)json_array_append_new(
             t->changes, json_pack("{s:s, s:s, s:s}", "op", "add", "section", name, "value", line));
     }
@@ -424,7 +428,7 @@ translate_lines(struct translation *t, const char *key, uint8_t section, const j
 }
 
 /* The keys that are left have no counterpart. null removes what is not there, so it passes. */
-static int
+static void
 check_rest(struct translation *t, const char *prefix, json_t *object)
 {
     const char *name;
@@ -444,10 +448,9 @@ check_rest(struct translation *t, const char *prefix, json_t *object)
             }
         }
         if (!passes) {
-            return err_set(&t->err, HA_EINVAL, "%s has no counterpart in Hawser: %s", key, why);
+            (void)err_add(&t->rest, why, "%s has no counterpart in Hawser", key);
         }
     }
-    return HA_OK;
 }
 
 static int
@@ -473,7 +476,8 @@ translate_postgresql(struct translation *t, json_t *postgresql)
         translate_lines(t, "pg_ident", DOCUMENT_IDENT, take(t, postgresql, "pg_ident")) != HA_OK) {
         return HA_EINVAL;
     }
-    return check_rest(t, "postgresql.", postgresql);
+    check_rest(t, "postgresql.", postgresql);
+    return HA_OK;
 }
 
 /* A page that comes back says which version it was made from, and whether it had everything. */
@@ -514,7 +518,11 @@ translate(struct translation *t, json_t *body)
     if (rc == HA_OK) {
         rc = translate_postgresql(t, take(t, body, "postgresql"));
     }
-    return rc == HA_OK ? check_rest(t, "", body) : rc;
+    if (rc == HA_OK) {
+        check_rest(t, "", body);
+        t->err = t->rest;
+    }
+    return t->err.code;
 }
 
 /* The pause is no part of the document, and two commands could not be made all or none. */

@@ -243,6 +243,12 @@ normalize(struct change *c)
     for (char *at = c->value; document_section_is_ordered(e->section) && *at != 0; at++) {
         *at = (char)(*at == '\t' ? ' ' : *at);
     }
+    if (document_section_is_ordered(e->section) && strlen(c->value) < DOCUMENT_VALUE_MAX) {
+        for (size_t len = strlen(c->value); len > 0 && c->value[len - 1] == ' '; len--) {
+            c->value[len - 1] = 0;
+        }
+        e->value += strspn(e->value, " ");
+    }
 }
 
 static int

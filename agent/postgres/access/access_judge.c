@@ -26,7 +26,7 @@ static const char ASK[] =
                  "--ident_file=\"$0/lines\" --ssl=on --fsync=off --shared_buffers=1MB "
                  "--huge_pages=off --log_checkpoints=off template1 <question";
 
-/* The first wrong line, or 0. For some faults PostgreSQL has no text, only an empty row. */
+/* A line for each of the first wrong ones. For some faults PostgreSQL has only an empty row. */
 static int
 write_question(const struct postgres *pg, const char *dir, enum access_kind kind, struct err *err)
 {
@@ -34,9 +34,10 @@ write_question(const struct postgres *pg, const char *dir, enum access_kind kind
     struct pg_text sql = {0};
 
     pg_text_add(&sql,
-                "SELECT '" MARK "' || coalesce((SELECT line_number || ' ' || coalesce(error,"
-                " 'an option has a wrong value') FROM %s IS NULL OR error IS NOT NULL"
-                " ORDER BY line_number LIMIT 1), '0 ')\n",
+                "SELECT '" MARK "' || coalesce(string_agg(fault, chr(10)), '') FROM (SELECT"
+                " line_number || ' ' || left(coalesce(error, 'an option has a wrong value'), 150)"
+                " AS fault FROM %s IS NULL OR error IS NOT NULL"
+                " ORDER BY line_number LIMIT 40) wrong\n",
                 kind == ACCESS_HBA ? "pg_hba_file_rules WHERE type"
                                    : "pg_ident_file_mappings WHERE map_name");
     (void)snprintf(path, sizeof path, "%s/question", dir);
@@ -105,44 +106,40 @@ may_hold_secret(const char *lines, unsigned long number)
     return memmem(lines, len, "passw", 5) != NULL || memmem(lines, len, "secret", 6) != NULL;
 }
 
-static int
+/* Adds to the faults that `err` has already. */
+static void
 take_verdict(char *answer, const char *lines, struct err *err)
 {
-    char *why;
-    const unsigned long number = strtoul(answer, &why, 10);
+    for (char *line; (line = strsep(&answer, "\n")) != NULL && *line != '\0';) {
+        char *why;
+        const unsigned long number = strtoul(line, &why, 10);
 
-    if (number == 0) {
-        return HA_OK;
+        /* PostgreSQL quotes what it has not understood, which can be a part of a password. */
+        if (may_hold_secret(lines, number) && strstr(why, " requires argument ") == NULL) {
+            why[strcspn(why, ":\"")] = '\0';
+        }
+        (void)err_add(err, plain(why + strspn(why, " ")), "line %lu", number);
     }
-    /* PostgreSQL quotes what it has not understood, which can be a part of a password. */
-    if (may_hold_secret(lines, number) && strstr(why, " requires argument ") == NULL) {
-        why[strcspn(why, ":\"")] = '\0';
-    }
-    return err_set(err, HA_EINVAL, "line %lu:%.300s", number, plain(why));
 }
 
-int
-access_judge(const struct postgres *pg,
-             const char *dir,
-             enum access_kind kind,
-             const char *text,
-             struct pg_text *out,
-             struct err *err)
+/* Adds what PostgreSQL refuses to `faults`; `err` says why it could not be asked. */
+static int
+ask_server(const struct postgres *pg,
+           const char *dir,
+           enum access_kind kind,
+           const char *text,
+           struct err *faults,
+           struct err *err)
 {
     char path[PATH_BYTES];
     char said[SAID_MAX];
     struct pg_text lines = {0};
     char *answer;
-    const int rc = access_lines_read(kind, text, pg->facts.version, out, err);
 
-    if (rc != HA_OK || out->len == 0 ||
-        (kind == ACCESS_IDENT && pg->facts.version < ACCESS_IDENT_VIEW_SINCE)) {
-        return rc;
-    }
     (void)mkdir(dir, 0755);
     (void)chmod(dir, 0755);
     (void)snprintf(path, sizeof path, "%s/lines", dir);
-    pg_text_add(&lines, "%s", out->data);
+    pg_text_add(&lines, "%s", text);
     if (pg_file_put(pg, path, &lines, err) != HA_OK ||
         write_question(pg, dir, kind, err) != HA_OK) {
         err->code = HA_EBUSY;
@@ -162,5 +159,26 @@ access_judge(const struct postgres *pg,
                        dir,
                        plain(said + (len > 250 ? len - 250 : 0)));
     }
-    return take_verdict(answer, out->data, err);
+    take_verdict(answer, text, faults);
+    return HA_OK;
+}
+
+int
+access_judge(const struct postgres *pg,
+             const char *dir,
+             enum access_kind kind,
+             const char *text,
+             struct pg_text *out,
+             struct err *err)
+{
+    struct err faults = {0};
+    struct err failure = {0};
+    const int rc = access_lines_read(kind, text, pg->facts.version, out, &faults);
+
+    if ((rc == HA_OK || rc == HA_EINVAL) && out->len > 0 &&
+        (kind == ACCESS_HBA || pg->facts.version >= ACCESS_IDENT_VIEW_SINCE) &&
+        ask_server(pg, dir, kind, out->data, &faults, &failure) != HA_OK && rc == HA_OK) {
+        faults = failure;
+    }
+    return faults.code == HA_OK ? HA_OK : err_set(err, faults.code, "%s", faults.text);
 }

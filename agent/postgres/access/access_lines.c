@@ -2,10 +2,11 @@
 
 #include <string.h>
 
+#include "base/envfile.h"
+
 #define LINE_BYTES_MAX 4096
 #define OLD_TOKEN_MAX 255 /* what PostgreSQL 13 and 14 read of a name */
 #define FIELD_OF_METHOD 3 /* the earliest, from 0: that of a `local` line */
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define RADIUS_SERVERS "radiusservers="
 
 /* A name or an option, without its quotes. A field is a list of them with commas between. */
@@ -162,6 +163,7 @@ take_line(const char **at, struct line *line, unsigned *n_taken)
 {
     size_t len = 0;
     bool is_continued = true;
+    bool is_too_long = false;
 
     for (*n_taken = 0; is_continued && **at != '\0'; (*n_taken)++) {
         const size_t whole = strcspn(*at, "\n");
@@ -169,12 +171,15 @@ take_line(const char **at, struct line *line, unsigned *n_taken)
 
         is_continued = n > 0 && (*at)[n - 1] == '\\';
         n -= is_continued;
-        if (n >= sizeof line->text - len) {
-            return "too long; allowed: less than 4096 bytes";
+        is_too_long |= n >= sizeof line->text - len;
+        if (!is_too_long) {
+            memcpy(line->text + len, *at, n);
+            len += n;
         }
-        memcpy(line->text + len, *at, n);
-        len += n;
         *at += whole + ((*at)[whole] == '\n');
+    }
+    if (is_too_long) {
+        return "too long; allowed: less than 4096 bytes";
     }
     line->text[len] = '\0';
     for (size_t i = 0; i < len; i++) {
@@ -190,6 +195,7 @@ int
 access_lines_read(
     enum access_kind kind, const char *text, unsigned major, struct pg_text *out, struct err *err)
 {
+    struct err faults = {0};
     struct line line;
     unsigned n_written = 0;
     unsigned n_taken = 0;
@@ -197,23 +203,24 @@ access_lines_read(
     if (strlen(text) > ACCESS_TEXT_MAX) {
         return err_set(err, HA_EINVAL, "too long; allowed: %d bytes", ACCESS_TEXT_MAX);
     }
-    if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0) {
-        text += strlen(BYTE_ORDER_MARK);
-    }
+    text += envfile_mark(text); /* of a copy that an earlier version has kept */
     for (unsigned number = 1; *text != '\0'; number += n_taken) {
         const char *fault = take_line(&text, &line, &n_taken);
 
         fault = fault != NULL ? fault : fault_of(kind, &line, major);
         if (fault != NULL) {
-            return err_set(err, HA_EINVAL, "line %u: %s", number, fault);
+            (void)err_add(&faults, fault, "line %u", number);
         }
-        if (line.n_tokens == 0) {
+        if (fault != NULL || line.n_tokens == 0) {
             continue;
         }
         for (n_written++; n_written < number; n_written++) {
             pg_text_add(out, "\n");
         }
         pg_text_add(out, "%.*s\n", (int)(line.comment - line.text), line.text);
+    }
+    if (faults.code != HA_OK) {
+        return err_set(err, HA_EINVAL, "%s", faults.text);
     }
     return out->has_failed ? err_set(err, HA_ENOMEM, "%s", err_code_text(HA_ENOMEM)) : HA_OK;
 }

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/postgres/access/access_judge.h"
@@ -91,19 +90,9 @@ static int
 read_file(const struct postgres *pg, enum access_kind kind, char **out, struct err *err)
 {
     const char *path = kind == ACCESS_HBA ? pg->config.hba_file : pg->config.ident_file;
-    struct stat st;
 
     *out = NULL;
-    if (path[0] == '\0') {
-        return HA_OK;
-    }
-    if (pg_file_read(path, out, err) != HA_OK) {
-        return err->code;
-    }
-    if (stat(path, &st) != 0 || (size_t)st.st_size != strlen(*out)) {
-        return err_set(err, HA_EINVAL, "%s has a NUL byte, or changed while it was read", path);
-    }
-    return HA_OK;
+    return path[0] == '\0' ? HA_OK : pg_file_read_users(path, out, err);
 }
 
 static void

@@ -37,7 +37,7 @@ int
 catalog_password_compare(const char *path, char verifier[CATALOG_VERIFIER_MAX], struct err *err)
 {
     char *text;
-    int rc = pg_file_read(path, &text, err);
+    int rc = pg_file_read_users(path, &text, err);
 
     if (rc != HA_OK) {
         return rc;
@@ -45,7 +45,7 @@ catalog_password_compare(const char *path, char verifier[CATALOG_VERIFIER_MAX], 
     const size_t size = strlen(text);
     const size_t len = strcspn(text, "\r\n");
 
-    if (len == 0 || len > PASSWORD_MAX || len + strspn(text + len, "\r\n") != size) {
+    if (len == 0 || len > PASSWORD_MAX || len + strspn(text + len, "\n \t") != size) {
         rc = err_set(err, HA_EINVAL, "%s: allowed: one line of 1 to %d bytes", path, PASSWORD_MAX);
     } else {
         text[len] = '\0';

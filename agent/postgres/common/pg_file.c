@@ -13,6 +13,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/envfile.h"
 #include "base/require.h"
 #include "base/system/small_file.h"
 #include "base/system/span.h"
@@ -184,8 +185,8 @@ open_to_read(const char *path)
     return fd;
 }
 
-int
-pg_file_read(const char *path, char **out, struct err *err)
+static int
+read_whole(const char *path, char **out, size_t *n_read, struct err *err)
 {
     const int64_t begun = span_begin();
     char *data = malloc(READ_MAX + 1);
@@ -208,6 +209,36 @@ pg_file_read(const char *path, char **out, struct err *err)
         return err_set(err, HA_EIO, "%s: cannot be read, or is too long", path);
     }
     *out = data;
+    *n_read = (size_t)len;
+    return HA_OK;
+}
+
+int
+pg_file_read(const char *path, char **out, struct err *err)
+{
+    size_t len;
+
+    return read_whole(path, out, &len, err);
+}
+
+int
+pg_file_read_users(const char *path, char **out, struct err *err)
+{
+    size_t len = 0;
+    char *text = NULL;
+    const int rc = read_whole(path, &text, &len, err);
+
+    if (rc != HA_OK || text == NULL) {
+        return rc;
+    }
+    if (envfile_clean(text, len, err) != HA_OK) {
+        explicit_bzero(text, len);
+        free(text);
+        (void)err_prefix(err, "%s", path);
+        return HA_EINVAL;
+    }
+    explicit_bzero(text + strlen(text), len - strlen(text)); /* it may be a password */
+    *out = text;
     return HA_OK;
 }
 

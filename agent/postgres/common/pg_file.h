@@ -57,6 +57,9 @@ int pg_file_fail(struct err *err, const char *path);
  * for what is no plain file, and for a link to one that only root may read. */
 int pg_file_read(const char *path, char **out, struct err *err) HA_MUST_CHECK;
 
+/* The same for a file that a user has written, as envfile_clean() leaves it. */
+int pg_file_read_users(const char *path, char **out, struct err *err) HA_MUST_CHECK;
+
 int pg_file_write_standby_signal(struct postgres *pg,
                                  const char *pgdata,
                                  struct err *err) HA_MUST_CHECK;

@@ -122,7 +122,8 @@ check_paths(struct postgres *pg, struct err *err)
         if (paths[i][0] != '/' || strlen(paths[i]) >= max || strpbrk(paths[i], "\r\n,'") != NULL) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s: \"%.200s\" must be an absolute path of less than %zu bytes",
+                           "%s: \"%.200s\" must be an absolute path of less than %zu bytes, "
+                           "without a comma or a single quote",
                            names[i],
                            paths[i],
                            max);

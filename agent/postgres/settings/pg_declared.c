@@ -395,6 +395,13 @@ pg_declared_read_deployed(struct postgres *pg, struct err *err)
     for (size_t role = 0; role < PG_DECLARED_ROLES; role++) {
         pg_user_conf_copy(&j->accepted[role], &j->deployed);
     }
+    if (rc == HA_OK && err->text[0] != '\0' && pg->config.callbacks.on_log != NULL) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "setting_ignored",
+               "POSTGRESQL_CONF_FILE: left out, because the agent sets them: %s",
+               err->text);
+    }
     for (size_t i = 0; rc == HA_OK && pg->config.callbacks.on_log != NULL && i < j->deployed.n;
          i++) {
         const struct pg_user_setting *s = &j->deployed.settings[i];

@@ -3,8 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#include "base/names.h"
+
 #define SPACE " \t\r"
+/* What a server's own postgresql.conf says about its place, and the agent says anew. */
+#define OF_THE_PLACE                                                                               \
+    "cluster_name data_directory external_pid_file hba_file hot_standby ident_file "               \
+    "listen_addresses password_encryption port ssl ssl_cert_file ssl_key_file "                    \
+    "unix_socket_directories unix_socket_group unix_socket_permissions wal_log_hints"
 #define TOO_MANY "there are too many settings"
 
 static void
@@ -207,21 +213,20 @@ cut_line(char *name, const char **value_out)
     return fault;
 }
 
-int
-pg_syntax_parse(const char *text, bool is_checked, struct pg_user_conf *out, struct err *err)
+/* Goes on after a wrong line. With `aside`, which may be NULL, the place's settings go there. */
+static void
+parse(const char *text,
+      bool is_checked,
+      struct pg_user_conf *out,
+      struct pg_user_conf *aside,
+      struct err *faults)
 {
-    const size_t mark_len = strlen(BYTE_ORDER_MARK);
-    char *const copy =
-        strdup(text + (strncmp(text, BYTE_ORDER_MARK, mark_len) == 0 ? mark_len : 0));
+    char *const copy = strdup(text);
     struct pg_user_setting setting = {.origin = PG_ORIGIN_FILE};
-    const char *fault = NULL;
-    int rc = HA_OK;
 
     out->n = 0;
-    if (copy == NULL) {
-        return err_set(err, HA_ENOMEM, "%s", err_code_text(HA_ENOMEM));
-    }
-    for (char *rest = copy; rest != NULL && fault == NULL;) {
+    REQUIRE(copy != NULL, "there is memory");
+    for (char *rest = copy; rest != NULL;) {
         char *line = strsep(&rest, "\n");
 
         line += strspn(line, SPACE);
@@ -230,18 +235,50 @@ pg_syntax_parse(const char *text, bool is_checked, struct pg_user_conf *out, str
             continue;
         }
         setting.name = line;
-        fault = cut_line(line, &setting.value);
-        if (fault == NULL && is_checked) {
+        const char *fault = cut_line(line, &setting.value);
+        const bool is_aside =
+            fault == NULL && aside != NULL &&
+            (names_contain(OF_THE_PLACE, line) ||
+             (strcmp(line, "include_dir") == 0 && strcmp(setting.value, PG_SYNTAX_CONF_D) == 0));
+
+        if (fault == NULL && is_checked && !is_aside) {
             fault = pg_user_conf_fault(setting.name, setting.value);
         }
-        if (fault == NULL && !pg_user_conf_put(out, &setting)) {
+        if (fault == NULL && !pg_user_conf_put(is_aside ? aside : out, &setting)) {
             fault = TOO_MANY;
         }
-    }
-    if (fault != NULL) {
-        rc = err_set(err, HA_EINVAL, "line %u, \"%.80s\": %s", setting.line, setting.name, fault);
-        pg_user_conf_free(out);
+        if (fault != NULL) {
+            (void)err_add(faults, fault, "line %u, \"%.64s\"", setting.line, setting.name);
+        }
     }
     free(copy);
-    return rc;
+}
+
+int
+pg_syntax_parse(const char *text, bool is_checked, struct pg_user_conf *out, struct err *err)
+{
+    struct err faults = {0};
+
+    parse(text, is_checked, out, NULL, &faults);
+    if (faults.code == HA_OK) {
+        return HA_OK;
+    }
+    pg_user_conf_free(out);
+    return err_set(err, HA_EINVAL, "%s", faults.text);
+}
+
+void
+pg_syntax_parse_users(const char *text,
+                      struct pg_user_conf *out,
+                      struct pg_user_conf *left_out,
+                      struct err *faults)
+{
+    left_out->n = 0;
+    parse(text, true, out, left_out, faults);
+    if (pg_user_conf_get(left_out, "data_directory") == NULL) {
+        pg_user_conf_free(left_out);
+        pg_user_conf_free(out);
+        *faults = (struct err){0};
+        parse(text, true, out, NULL, faults);
+    }
 }

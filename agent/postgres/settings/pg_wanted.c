@@ -1,5 +1,6 @@
 #include "agent/postgres/settings/pg_wanted.h"
 
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "agent/postgres/settings/pg_syntax.h"
 
 #define NOBODY "" /* the address of a member for which nothing of its own is declared */
+#define ROUNDS_MAX 5
 
 static int
 too_many(struct err *err)
@@ -22,21 +24,57 @@ too_many(struct err *err)
 
 /* --- the deployment --- */
 
-static int
-read_file(const char *path, struct pg_user_conf *out, struct err *err)
+/* Whether PostgreSQL would find a file to include in the conf.d beside that file. */
+static bool
+has_included_file(const char *path)
 {
+    const char *slash = strrchr(path, '/');
+    const int len = slash == NULL ? 0 : (int)(slash + 1 - path);
+    char name[PG_PATH_MAX + sizeof PG_SYNTAX_CONF_D];
+    bool has_one = false;
+
+    (void)snprintf(name, sizeof name, "%.*s" PG_SYNTAX_CONF_D, len, path);
+    DIR *dir = opendir(name);
+
+    if (dir == NULL) {
+        return false;
+    }
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        const char *dot = strrchr(entry->d_name, '.');
+
+        has_one |= entry->d_name[0] != '.' && dot != NULL && strcmp(dot, ".conf") == 0;
+    }
+    (void)closedir(dir);
+    return has_one;
+}
+
+/* Wrong lines go to `faults`. On success the text of `err` names what was left out, if anything. */
+static int
+read_file(const char *path, struct pg_user_conf *out, struct err *faults, struct err *err)
+{
+    struct pg_user_conf left_out;
+    char names[HA_ERR_TEXT_MAX / 2] = "";
     char *text = NULL;
-    int rc;
 
     if (path[0] == '\0') {
         return HA_OK;
     }
-    if (pg_file_read(path, &text, err) != HA_OK) {
+    if (pg_file_read_users(path, &text, err) != HA_OK) {
         return err_prefix(err, "POSTGRESQL_CONF_FILE");
     }
-    rc = pg_syntax_parse(text, true, out, err);
+    pg_syntax_parse_users(text, out, &left_out, faults);
     free(text);
-    return rc == HA_OK ? HA_OK : err_prefix(err, "POSTGRESQL_CONF_FILE=%s", path);
+    for (size_t i = 0; i < left_out.n; i++) {
+        const struct pg_user_setting *s = &left_out.settings[i];
+
+        if (strcmp(s->name, "include_dir") == 0 && has_included_file(path)) {
+            (void)err_add(
+                faults, pg_user_conf_fault(s->name, s->value), "line %u, \"%s\"", s->line, s->name);
+        }
+        pg_user_conf_list_name(names, sizeof names, s->name);
+    }
+    pg_user_conf_free(&left_out);
+    return err_set(err, HA_OK, "%s", names);
 }
 
 /* The setting that a refusal is about: of those that it names, the one with the longest name. */
@@ -62,9 +100,6 @@ name_source(const struct postgres *pg, const struct pg_user_conf *conf, struct e
     const struct pg_user_setting *s = blamed(conf, err->text);
     const char *path = pg->config.conf_file;
 
-    if (s != NULL && s->origin == PG_ORIGIN_FILE) {
-        return err_prefix(err, "POSTGRESQL_CONF_FILE=%s: line %u", path, s->line);
-    }
     if (s != NULL || path[0] == '\0') {
         return err_prefix(err, "POSTGRESQL_CONF");
     }
@@ -74,23 +109,66 @@ name_source(const struct postgres *pg, const struct pg_user_conf *conf, struct e
                       pg->config.extra_conf[0] == '\0' ? "" : " or POSTGRESQL_CONF");
 }
 
+/* Takes the file's settings that a refusal is about out of `conf`. False if there is none. */
+static bool
+blame_lines(struct pg_user_conf *conf, const char *refusal, struct err *faults)
+{
+    static const struct pg_user_conf NONE;
+    const struct pg_user_setting *first = blamed(conf, refusal);
+    char name[PG_USER_CONF_NAME_MAX];
+    char quoted[PG_USER_CONF_NAME_MAX + 16];
+
+    if (first == NULL || first->origin != PG_ORIGIN_FILE) {
+        return false;
+    }
+    const unsigned line = first->line;
+
+    for (size_t i = 0; i < conf->n;) {
+        const struct pg_user_setting *s = &conf->settings[i];
+
+        (void)snprintf(name, sizeof name, "%s", s->name);
+        (void)snprintf(quoted, sizeof quoted, "parameter \"%s\"", name);
+        if (s->origin == PG_ORIGIN_FILE && (s->line == line || strcasestr(refusal, quoted))) {
+            (void)err_add(faults, refusal, "line %u", s->line);
+            pg_user_conf_take(conf, &NONE, name);
+        } else {
+            i++;
+        }
+    }
+    return true;
+}
+
 int
 pg_wanted_deployed(const struct postgres *pg, struct pg_user_conf *out, struct err *err)
 {
     struct pg_user_conf variable = {0};
-    int rc = pg_syntax_split(pg->config.extra_conf, &variable, err);
+    struct err faults = {0};
+    struct err refusal = {0};
 
+    *err = (struct err){0};
     pg_user_conf_free(out);
-    if (rc == HA_OK) {
-        rc = read_file(pg->config.conf_file, out, err);
+    if (pg_syntax_split(pg->config.extra_conf, &variable, err) != HA_OK ||
+        read_file(pg->config.conf_file, out, &faults, err) != HA_OK) {
+        pg_user_conf_free(&variable);
+        return err->code;
     }
-    if (rc == HA_OK &&
-        (!pg_user_conf_put_all(out, &variable) ? too_many(err)
-                                               : pg_judge_conf(pg, out, true, err)) != HA_OK) {
-        rc = name_source(pg, out, err);
-    }
+    int rc = pg_user_conf_put_all(out, &variable) ? pg_judge_conf(pg, out, true, &refusal)
+                                                  : too_many(&refusal);
+
     pg_user_conf_free(&variable);
-    return rc;
+    /* PostgreSQL looks at the values only when it knows all names. */
+    for (int i = 0; rc != HA_OK && i < ROUNDS_MAX && blame_lines(out, refusal.text, &faults); i++) {
+        rc = pg_judge_conf(pg, out, true, &refusal);
+    }
+    if (faults.code != HA_OK) {
+        *err = faults;
+        return err_prefix(err, "POSTGRESQL_CONF_FILE=%s", pg->config.conf_file);
+    }
+    if (rc != HA_OK) {
+        *err = refusal;
+        return name_source(pg, out, err);
+    }
+    return HA_OK;
 }
 
 /* --- the document --- */
@@ -231,6 +309,7 @@ judge_members(struct change *c, const struct document *doc, struct err *err)
 static int
 judge_entries(struct change *c, struct err *warning, struct err *err)
 {
+    struct err faults = {0};
     struct document_entry e;
 
     for (size_t at = 0; document_next(c->after, &at, &e);) {
@@ -248,7 +327,7 @@ judge_entries(struct change *c, struct err *warning, struct err *err)
                     "allowed: one value for all, without --on and --role";
         }
         if (fault != NULL) {
-            return err_set(err, HA_EINVAL, "%s: %s", e.name, fault);
+            (void)err_add(&faults, fault, "%s", e.name);
         }
         if (risk != NULL) {
             (void)snprintf(warning->text + len,
@@ -260,7 +339,7 @@ judge_entries(struct change *c, struct err *warning, struct err *err)
                            risk);
         }
     }
-    return HA_OK;
+    return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
 }
 
 int

@@ -15,7 +15,8 @@
 
 struct postgres;
 
-/* POSTGRESQL_CONF_FILE with POSTGRESQL_CONF over it, judged. An error names the source. */
+/* POSTGRESQL_CONF_FILE with POSTGRESQL_CONF over it, judged. An error names the source; without
+ * one, the text of `err` lists the settings that were left out of a whole server's file. */
 int pg_wanted_deployed(const struct postgres *pg,
                        struct pg_user_conf *out,
                        struct err *err) HA_MUST_CHECK;

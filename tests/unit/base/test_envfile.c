@@ -85,6 +85,39 @@ what_is_ambiguous_gets_its_line_and_its_cause(void **state)
     assert_string_equal(READ("\0A\0=\0b\0\n", false), "1:UTF-16, or no");
 }
 
+static void
+a_file_of_another_syntax_is_cleaned(void **state)
+{
+    char text[] = "\357\273\277a \r\n\r\n\357\273\277 b\rc\n#";
+    char wide[] = "a\r\nb\0c";
+    struct err err;
+
+    (void)state;
+    assert_int_equal(envfile_clean(text, sizeof text - 1, &err), HA_OK);
+    assert_string_equal(text, "a \n\n b\nc\n#");
+    assert_int_equal(envfile_clean(wide, sizeof wide - 1, &err), HA_EINVAL);
+    assert_non_null(strstr(err.text, "line 2: UTF-16"));
+}
+
+static void
+all_faults_share_one_text(void **state)
+{
+    struct err err = {0};
+    char cause[80];
+
+    (void)state;
+    assert_int_equal(err_add(&err, "a; b", "line %d", 1), HA_EINVAL);
+    (void)err_add(&err, "a", "line %d", 2);
+    (void)err_add(&err, "a; b", "line %d", 3);
+    assert_string_equal(err.text, "line 1 and line 3: a; b; also line 2: a");
+    for (int i = 4; i < 200; i++) {
+        (void)snprintf(cause, sizeof cause, "%060d", i);
+        (void)err_add(&err, cause, "line %d", i);
+    }
+    assert_non_null(strstr(err.text, "; more faults: line 8, line 9, "));
+    assert_string_equal(strrchr(err.text, ';'), "; and more");
+}
+
 int
 main(void)
 {
@@ -92,6 +125,8 @@ main(void)
         cmocka_unit_test(the_way_of_writing_changes_nothing),
         cmocka_unit_test(a_value_keeps_what_belongs_to_it),
         cmocka_unit_test(what_is_ambiguous_gets_its_line_and_its_cause),
+        cmocka_unit_test(a_file_of_another_syntax_is_cleaned),
+        cmocka_unit_test(all_faults_share_one_text),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

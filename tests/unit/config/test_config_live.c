@@ -170,7 +170,9 @@ the_document_wins_over_the_file_and_that_over_the_environment(void **unused)
     static struct config_file file;
 
     (void)unused;
-    assert_int_equal(read_file("# which\n\nHA_KEEP_OLD=2\nHA_PAUSE_MS=2"), HA_OK);
+    assert_int_equal(
+        read_file("\357\273\277 # which\r\n \r\nexport HA_KEEP_OLD = '2' \r\nHA_PAUSE_MS=2 # so"),
+        HA_OK);
     file = got.file;
     assert_int_equal(setenv("HA_KEEP_OLD", "1", 1) | setenv("HA_PAUSE_MS", "1", 1) |
                          setenv("HA_SLOT_TTL", "1", 1) | setenv("HA_SYNC", "on", 1) |
@@ -196,9 +198,11 @@ a_wrong_file_is_refused_with_its_line(void **unused)
         {"HA_KEEP_OLD=1\n#\nHA_KEEP_OLD=1\n", "line 3: HA_KEEP_OLD is set twice"},
         {"HA_LEASE_MS=3000", "hactl settings set"},
         {"PGDATA=/x", "cannot change"},
-        {"=1", "no such variable"},
+        {"=1", "line 1: allowed: NAME=value"},
+        {"HA_PAUSE=x\r\nA\r\nB", "line 1: HA_PAUSE=x: unknown"},
+        {"HA_PAUSE=x\r\nA\r\nB", "also line 2 and line 3: allowed: NAME=value"},
     };
-    static char huge[sizeof got.file.lines + 1];
+    static char huge[65536 + 1];
 
     (void)unused;
     for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {

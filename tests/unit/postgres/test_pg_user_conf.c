@@ -123,7 +123,7 @@ a_file_is_read_as_postgresql_reads_it(void **state)
         const char *value;
     } ROWS[] = {
         {"a=1", "1"},
-        {"\xef\xbb\xbf  A 1\r\n", "1"},
+        {"  A 1\r\n", "1"},
         {"# a = 0\n\n\ta\t=\t8MB# why", "8MB"},
         {"a = 1\na = 2", "2"},
         {"a = ''", ""},

@@ -73,6 +73,25 @@ read_again(int rc)
     return changed;
 }
 
+/* Agents of earlier versions derive their keys and their CA from the text with its mark. */
+static void
+a_byte_order_mark_stays_and_the_text_without_it_is_known_too(void **state)
+{
+    struct secret_text clean;
+
+    (void)state;
+    put("key", ONE);
+    assert_int_equal(read_with("HA_CLUSTER_SECRET_FILE", "key", SECRETS_ALL), HA_OK);
+    assert_int_equal(secrets.of[SECRET_OPERATOR].unmarked.len, 0);
+    clean = *secrets_used(&secrets, SECRET_OPERATOR);
+    put("key", "\357\273\277" ONE "\r\n");
+    (void)read_again(HA_OK);
+    assert_string_equal(secrets_used(&secrets, SECRET_CLUSTER)->bytes, "\357\273\277" ONE);
+    assert_string_not_equal(secrets_used(&secrets, SECRET_OPERATOR)->bytes, clean.bytes);
+    assert_string_equal(secrets.of[SECRET_OPERATOR].unmarked.bytes, clean.bytes);
+    assert_int_equal(secrets_rotating(&secrets), 0);
+}
+
 static void
 derived_secrets_follow_both_generations_and_given_ones_do_not(void **state)
 {
@@ -218,6 +237,8 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             derived_secrets_follow_both_generations_and_given_ones_do_not, clear, clear),
+        cmocka_unit_test_setup_teardown(
+            a_byte_order_mark_stays_and_the_text_without_it_is_known_too, clear, clear),
         cmocka_unit_test_teardown(one_bad_file_changes_nothing, clear),
         cmocka_unit_test_teardown(another_user_cannot_add_a_generation, clear),
         cmocka_unit_test_teardown(a_tool_reads_no_more_than_it_needs, clear),

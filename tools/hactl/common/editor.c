@@ -7,32 +7,49 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/envfile.h"
 #include "base/require.h"
 
-#define FILE_BYTES_MAX ((size_t)256 * 1024)
+#define FILE_BYTES_MAX ((size_t)2 * 1024 * 1024)
 
 char *
-editor_read(const char *path, size_t *len, FILE *err)
+editor_read_any(const char *path, size_t *len, FILE *err)
 {
     char *text = calloc(1, FILE_BYTES_MAX + 2);
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    struct err fault = {0};
     bool is_good = false;
 
     REQUIRE(text != NULL, "there is memory");
     *len = file == NULL ? 0 : fread(text, 1, FILE_BYTES_MAX + 1, file);
     if (file == NULL || ferror(file)) {
         (void)fprintf(err, "hactl: %s: %s\n", path, strerror(errno));
-    } else if (*len == 0 || *len > FILE_BYTES_MAX) {
-        /* An empty one is more often an accident than the wish to remove everything. */
-        (void)fprintf(
-            err, "hactl: %s: it is empty, or bigger than %zu bytes\n", path, FILE_BYTES_MAX);
+    } else if (*len > FILE_BYTES_MAX) {
+        (void)fprintf(err, "hactl: %s: it is bigger than %zu bytes\n", path, FILE_BYTES_MAX);
+    } else if (envfile_clean(text, *len, &fault) != HA_OK) {
+        (void)fprintf(err, "hactl: %s: %s\n", path, fault.text);
     } else {
+        *len = strlen(text);
         is_good = true;
     }
     if (file != NULL && file != stdin) {
         (void)fclose(file);
     }
     if (!is_good) {
+        free(text);
+        return NULL;
+    }
+    return text;
+}
+
+/* An empty one is more often an accident than the wish to remove everything. */
+char *
+editor_read(const char *path, size_t *len, FILE *err)
+{
+    char *text = editor_read_any(path, len, err);
+
+    if (text != NULL && *len == 0) {
+        (void)fprintf(err, "hactl: %s: it is empty\n", path);
         free(text);
         return NULL;
     }

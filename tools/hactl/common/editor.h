@@ -10,9 +10,12 @@
 
 #define EDITOR_PATH_MAX 512
 
-/* The whole file, or standard input for "-", with a NUL behind it; to be freed. NULL, after a
- * message to `err`, if it cannot be read, is empty or is too big. */
+/* The whole file, or standard input for "-", as envfile_clean() leaves it; to be freed. NULL, after
+ * a message to `err`, if it cannot be read, is empty, is too big or is no text. */
 char *editor_read(const char *path, size_t *len, FILE *err);
+
+/* The same, but it may be empty. */
+char *editor_read_any(const char *path, size_t *len, FILE *err);
 
 /*
  * Prints the page into a temporary file that only its owner can read, and runs VISUAL or EDITOR on

@@ -1,17 +1,18 @@
 /*
  * hactl hba and hactl ident: the declared lines of pg_hba.conf and pg_ident.conf.
  */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "store/document/document.h"
+#include "tools/hactl/common/editor.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 #define LOOK_AGAIN_MS 50
-#define FILE_BYTES_MAX 65536
+#define BLANKS " \t"
 
 /* The name of a database node that answers and has not judged that version yet, or NULL. */
 static const char *
@@ -82,68 +83,121 @@ append_change(json_t *changes, const char *section, long number, const char *lin
     (void)json_array_append_new(changes, change);
 }
 
-/* A line that is empty, or that continues another, becomes a comment, so that each line has the
- * number that it has in the file. */
-static void
-append_lines(json_t *changes, const char *section, char *text)
+/* Cuts a line and those that continue it off `text`. Returns how many lines of the file it took. */
+static size_t
+take_line(char **text)
 {
-    size_t n_left_out = 0;
+    char *const line = *text;
+    char *at = line;
+    size_t len = 0;
+    size_t n_taken = 1;
 
-    while (*text != 0) {
-        char *line = text;
-        size_t len = 0;
-        size_t n_joined = 0;
-
-        for (; *text != 0 && (*text != '\n' || (len > 0 && line[len - 1] == '\\')); text++) {
-            if (*text == '\n') {
-                len--;
-                n_joined++;
-            } else if (*text != '\r') {
-                line[len++] = *text;
-            }
+    for (; *at != 0 && (*at != '\n' || (at > line && at[-1] == '\\')); at++) {
+        if (*at != '\n') {
+            line[len++] = *at;
+        } else {
+            len--;
+            n_taken++;
         }
-        text += *text == '\n';
-        line[len] = 0;
-        if (line[strspn(line, " \t")] == 0) {
-            n_left_out += n_joined + 1;
-            continue;
-        }
-        for (; n_left_out > 0; n_left_out--) {
-            append_change(changes, section, 0, "#");
-        }
-        append_change(changes, section, 0, line);
-        n_left_out = n_joined;
     }
+    *text = at + (*at == '\n');
+    line[len] = 0;
+    return n_taken;
 }
 
-static bool
-load(const struct context *c, size_t n_lines, json_t *changes)
+/* The line as the document takes it. A comment stays, but may be in any encoding. */
+static char *
+tidy_line(char *line)
 {
-    static char text[FILE_BYTES_MAX + 1];
-    const char *path = c->options.words[1];
-    FILE *file = fopen(path, "re");
-    const size_t len = file == NULL ? 0 : fread(text, 1, sizeof text, file);
-    const char *fault = file == NULL || ferror(file) != 0 ? strerror(errno) : NULL;
+    size_t len = strlen(line);
+    bool is_in_quotes = false;
+    char *comment = line;
 
-    if (file != NULL) {
-        (void)fclose(file);
+    while (len > 0 && strchr(BLANKS, line[len - 1]) != NULL) {
+        line[--len] = 0;
     }
-    if (fault == NULL && (len == sizeof text || memchr(text, 0, len) != NULL)) {
-        fault = "allowed: a text of 64 kB at most";
+    for (; *comment != 0 && (is_in_quotes || *comment != '#'); comment++) {
+        is_in_quotes ^= *comment == '"';
     }
-    if (fault == NULL && len == 0 && n_lines > 0) { /* as from `docker exec` without -i */
-        fault = "it is empty; to remove all lines, load a file with one blank line";
+    json_t *text = json_string(comment);
+
+    for (; text == NULL && *comment != 0; comment++) {
+        *comment = (char)((unsigned char)*comment > '~' ? '?' : *comment);
     }
-    if (fault != NULL) {
-        (void)fprintf(c->err, "hactl: %s: %s\n", path, fault);
+    json_decref(text);
+    return line + strspn(line, BLANKS);
+}
+
+/* `numbers` gets the line of the file for each rule. */
+static bool
+load(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
+{
+    const char *path = c->options.words[1];
+    struct err faults = {0};
+    size_t len;
+    char *const text = editor_read_any(path, &len, c->err);
+
+    if (text == NULL) {
         return false;
     }
-    text[len] = 0;
-    for (size_t i = 0; i < n_lines; i++) {
-        append_change(changes, c->options.verb, 1, NULL);
+    if (len == 0 && n_lines > 0) { /* as from `docker exec` without -i */
+        (void)err_add(
+            &faults, "to remove all lines, load a file with one blank line", "it is empty");
     }
-    append_lines(changes, c->options.verb, text);
-    return true;
+    for (size_t i = n_lines; i > 0; i--) {
+        append_change(changes, c->options.verb, (long)i, NULL);
+    }
+    char *rest = text;
+
+    for (size_t number = 1, n_taken; *rest != 0; number += n_taken) {
+        char *line = rest;
+
+        n_taken = take_line(&rest);
+        line = tidy_line(line);
+        if (line[0] == 0 || line[0] == '#') {
+            continue;
+        }
+        append_change(changes, c->options.verb, 0, line);
+        (void)json_array_append_new(numbers, json_integer((json_int_t)number));
+        if (json_is_null(json_array_get(changes, json_array_size(changes) - 1))) {
+            (void)err_add(&faults, "it is not UTF-8", "line %zu", number);
+        } else if (strlen(line) >= DOCUMENT_VALUE_MAX) {
+            (void)err_add(&faults, "a rule has at most 2047 bytes", "line %zu", number);
+        }
+    }
+    free(text);
+    if (faults.code != HA_OK) {
+        (void)fprintf(c->err, "hactl: %s: %s\n", path, faults.text);
+    }
+    return faults.code == HA_OK;
+}
+
+/* The agent counts rules, and the user the lines of the file. */
+static enum exit_status
+refuse_file(struct change *ch, const char *text, const json_t *numbers)
+{
+    char *said = NULL;
+    size_t len = 0;
+    FILE *to = open_memstream(&said, &len);
+
+    REQUIRE(to != NULL, "there is memory");
+    (void)fprintf(to, "%s: ", ch->context->options.words[1]);
+    for (const char *at; (at = strstr(text, "line ")) != NULL;) {
+        char *end;
+        const json_t *number = json_array_get(numbers, strtoul(at + 5, &end, 10) - 1);
+
+        (void)fprintf(to, "%.*s", (int)(at + 5 - text), text);
+        text = number != NULL ? end : at + 5;
+        if (number != NULL) {
+            (void)fprintf(to, "%lld", json_integer_value(number));
+        }
+    }
+    (void)fputs(text, to);
+    REQUIRE(fclose(to) == 0, "there is memory");
+    const enum exit_status status = document_refuse(ch, said);
+
+    free(said);
+    return status;
 }
 
 static bool
@@ -154,7 +208,7 @@ is_command(const struct options *o, const char *name, int n_words)
 
 /* False, with a message, when the command line says no change. */
 static bool
-read_command(const struct context *c, size_t n_lines, json_t *changes)
+read_command(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
 {
     const struct options *o = &c->options;
     char *end = NULL;
@@ -162,7 +216,7 @@ read_command(const struct context *c, size_t n_lines, json_t *changes)
     const bool has_number = number > 0 && *end == 0;
 
     if (is_command(o, "load", 2)) {
-        return load(c, n_lines, changes);
+        return load(c, n_lines, changes, numbers);
     }
     if (is_command(o, "add", 2)) {
         append_change(changes, o->verb, 0, o->words[1]);
@@ -180,16 +234,27 @@ read_command(const struct context *c, size_t n_lines, json_t *changes)
     return true;
 }
 
-/* Numbers of lines mean something in one version only, so the change is for that one. */
+/* Numbers of lines mean something in one version only, so a change that has some is for that. */
 static enum exit_status
 change_lines(struct change *ch, int64_t version, size_t n_lines)
 {
     json_t *body = json_pack("{s:[]}", "changes");
+    json_t *numbers = json_array();
     json_t *answer = NULL;
-    enum exit_status status = read_command(ch->context, n_lines, json_object_get(body, "changes"))
-                                  ? document_post(ch, version, body, &answer)
-                                  : EXIT_USAGE;
+    enum exit_status status = EXIT_USAGE;
 
+    if (read_command(ch->context, n_lines, json_object_get(body, "changes"), numbers)) {
+        const bool is_add = is_command(&ch->context->options, "add", 2);
+
+        status = document_ask(ch, is_add ? DOCUMENT_ANY_VERSION : version, body, &answer);
+    }
+    if (status == EXIT_REFUSED && answer != NULL) {
+        const char *text = picture_text(answer, "text");
+
+        status = json_array_size(numbers) > 0 ? refuse_file(ch, text, numbers)
+                                              : document_refuse(ch, text);
+    }
+    json_decref(numbers);
     if (status == EXIT_YES) {
         document_report(ch->context, answer, true);
     }

@@ -101,6 +101,9 @@ print_verifier(const char *path, FILE *to, struct err *err)
     struct secret_text text;
     int rc = secret_text_read("VERIFIER", NULL, path, &text, err);
 
+    if (rc == HA_OK) {
+        (void)secret_text_unmark(&text);
+    }
     if (rc == HA_OK && strncmp(text.bytes, "SCRAM-SHA-256$", 14) != 0) {
         rc = err_set(err, HA_EINVAL, "%s: allowed: a SCRAM-SHA-256 verifier, not a password", path);
     }

@@ -132,16 +132,47 @@ read_yaml(const char *path, FILE *err_out)
     return value;
 }
 
+/* Every `patronictl show-config` has these, and nothing is lost without them. */
+static json_t *
+read_patronis(const char *path, FILE *err_out)
+{
+    static const char *const TIMERS[] = {"loop_wait", "retry_timeout"};
+    static const char *const ALWAYS_ON[] = {"hot_standby", "wal_log_hints"};
+    json_t *config = read_yaml(path, err_out);
+    json_t *parameters = json_object_get(json_object_get(config, "postgresql"), "parameters");
+
+    for (size_t i = 0; i < HA_COUNT_OF(TIMERS); i++) {
+        if (json_object_del(config, TIMERS[i]) == 0) {
+            (void)fprintf(err_out,
+                          "hactl: warning: %s: %s is left out: agents derive their intervals from "
+                          "ttl\n",
+                          path,
+                          TIMERS[i]);
+        }
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(ALWAYS_ON); i++) {
+        if (picture_bool(parameters, ALWAYS_ON[i]) ||
+            strcmp(picture_text(parameters, ALWAYS_ON[i]), "on") == 0) {
+            (void)json_object_del(parameters, ALWAYS_ON[i]);
+            (void)fprintf(err_out,
+                          "hactl: warning: %s: %s is left out: it is always on\n",
+                          path,
+                          ALWAYS_ON[i]);
+        }
+    }
+    return config;
+}
+
 /* In patronictl's order: --replace, --apply, then --set and --pg. NULL after a message. */
 static json_t *
 wanted_by_options(const struct context *c, const json_t *page)
 {
     const struct options *o = &c->options;
     json_t *wanted =
-        o->replace_file != NULL ? read_yaml(o->replace_file, c->err) : json_deep_copy(page);
+        o->replace_file != NULL ? read_patronis(o->replace_file, c->err) : json_deep_copy(page);
 
     for (int i = o->apply_file != NULL ? -1 : 0; wanted != NULL && i < o->n_edits; i++) {
-        json_t *patch = i < 0 ? read_yaml(o->apply_file, c->err) : patch_of(&o->edits[i]);
+        json_t *patch = i < 0 ? read_patronis(o->apply_file, c->err) : patch_of(&o->edits[i]);
 
         if (patch == NULL) {
             (void)fputs(i < 0 ? "" : "hactl: a name or a value is not UTF-8\n", c->err);
@@ -212,7 +243,7 @@ print_diff(const json_t *page, const json_t *wanted, FILE *to)
 
 /* The page names its version, so it takes effect at most once. A witness cannot judge it. */
 static enum exit_status
-put(struct change *ch, const json_t *body)
+put(struct change *ch, const json_t *body, json_t **refusal)
 {
     const struct agents *agents = &ch->context->agents;
     enum exit_status status = EXIT_UNREACHABLE;
@@ -223,13 +254,41 @@ put(struct change *ch, const json_t *body)
         client_send(agents, i, "PUT", PATH, body, &a);
         change_note(ch, "%s", a.json != NULL ? picture_text(a.json, "text") : a.error);
         status = a.status == 200 ? EXIT_YES : a.status / 100 == 4 ? EXIT_REFUSED : status;
+        if (status == EXIT_REFUSED && a.json != NULL) {
+            *refusal = json_incref(a.json);
+        }
         if (status == EXIT_YES && picture_text(a.json, "hawser.warning")[0] != 0) {
             (void)fprintf(
                 ch->context->err, "hactl: warning: %s\n", picture_text(a.json, "hawser.warning"));
         }
         answer_free(&a);
     }
-    return change_report(ch, status, "Configuration changed");
+    return *refusal != NULL ? status : change_report(ch, status, "Configuration changed");
+}
+
+/* A version that the agents have made for a backup or a schedule leaves the page as it was. */
+static enum exit_status
+put_while_same(struct change *ch, const json_t *page, json_t *wanted)
+{
+    for (;;) {
+        json_t *refusal = NULL;
+        json_t *now = NULL;
+        json_t *origin = NULL;
+        enum exit_status status = put(ch, wanted, &refusal);
+        const bool is_again = picture_int(refusal, "code") == HA_EEXIST &&
+                              client_now_ms() < ch->until_ms &&
+                              fetch(ch, &now, &origin) == EXIT_YES && json_equal(now, page);
+
+        if (refusal != NULL && !is_again) {
+            status = document_refuse(ch, picture_text(refusal, "text"));
+        }
+        (void)json_object_set_new(wanted, "hawser", origin);
+        json_decref(now);
+        json_decref(refusal);
+        if (!is_again) {
+            return status;
+        }
+    }
 }
 
 static enum exit_status
@@ -247,7 +306,8 @@ change_to(struct change *ch, const json_t *page, json_t *wanted, json_t *origin)
         return EXIT_NO;
     }
     (void)json_object_set(wanted, "hawser", origin);
-    return put(ch, wanted);
+    change_restart_clock(ch);
+    return put_while_same(ch, page, wanted);
 }
 
 enum exit_status

@@ -169,12 +169,10 @@ request_fault(const json_t *body)
                : NULL;
 }
 
-/* The whole text of a refusal: PostgreSQL's words may be longer than ch->text. */
-static enum exit_status
-report_refusal(struct change *ch, const struct answer *a)
+/* The whole text: PostgreSQL's words may be longer than ch->text. */
+enum exit_status
+document_refuse(struct change *ch, const char *text)
 {
-    const char *text = picture_text(a->json, "text");
-
     if (ch->context->options.is_json) {
         render_json_new(json_pack("{s:b, s:s}", "done", false, "text", text), ch->context->out);
     }
@@ -235,8 +233,61 @@ name_version(struct change *ch, int64_t version, json_t *body)
     return change_fail(ch, EXIT_REFUSED, "%s", request_fault(body));
 }
 
+/* The entries of a page that are in a section of the changes, to be released. */
+static json_t *
+entries_for(const json_t *page, const json_t *changes)
+{
+    const json_t *all = json_object_get(page, "entries");
+    json_t *sections = json_object();
+    json_t *entries = json_array();
+
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        (void)json_object_set(
+            sections, picture_text(json_array_get(changes, i), "section"), json_true());
+    }
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        if (json_object_get(sections, picture_text(json_array_get(all, i), "section")) != NULL) {
+            (void)json_array_append(entries, json_array_get(all, i));
+        }
+    }
+    json_decref(sections);
+    return entries;
+}
+
+/*
+ * Moves `version` on to the newest one if the changes mean the same there: the agents themselves
+ * make versions, for a backup or a schedule. Any agent's answer is enough, because a version
+ * that is not the newest is refused once more.
+ */
+static bool
+moves_on(struct change *ch, int64_t *version, const json_t *changes)
+{
+    struct answers all;
+    struct answers old;
+    char path[64];
+    bool is_same = false;
+
+    (void)snprintf(path, sizeof path, PATH "?version=%lld", (long long)*version);
+    client_ask_all(&ch->context->agents, PATH, &all);
+    client_ask_all(&ch->context->agents, path, &old);
+    for (size_t i = 0; i < all.n && !is_same; i++) {
+        json_t *now = entries_for(all.at[i].json, changes);
+        json_t *then = entries_for(old.at[i].json, changes);
+        const int64_t newest = picture_int(all.at[i].json, "version");
+
+        is_same = all.at[i].status == 200 && old.at[i].status == 200 && newest > *version &&
+                  json_equal(now, then);
+        *version = is_same ? newest : *version;
+        json_decref(now);
+        json_decref(then);
+    }
+    answers_free(&all);
+    answers_free(&old);
+    return is_same;
+}
+
 enum exit_status
-document_post(struct change *ch, int64_t version, json_t *body, json_t **answer)
+document_ask(struct change *ch, int64_t version, json_t *body, json_t **answer)
 {
     enum exit_status status;
     struct answer a;
@@ -253,18 +304,29 @@ document_post(struct change *ch, int64_t version, json_t *body, json_t **answer)
         if (!post_until_decided(ch, body, &a)) {
             return change_report(ch, EXIT_UNREACHABLE, "");
         }
-        if (version != DOCUMENT_ANY_VERSION || picture_int(a.json, "code") != HA_EEXIST ||
-            client_now_ms() >= ch->until_ms) {
+        if (picture_int(a.json, "code") != HA_EEXIST || client_now_ms() >= ch->until_ms ||
+            (version != DOCUMENT_ANY_VERSION &&
+             !moves_on(ch, &version, json_object_get(body, "changes")))) {
             break;
         }
         answer_free(&a);
     }
-    if (a.status == 200) {
-        *answer = json_incref(a.json);
-    } else {
-        status = report_refusal(ch, &a);
-    }
+    *answer = json_incref(a.json);
+    status = a.status == 200 ? EXIT_YES : EXIT_REFUSED;
     answer_free(&a);
+    return status;
+}
+
+enum exit_status
+document_post(struct change *ch, int64_t version, json_t *body, json_t **answer)
+{
+    const enum exit_status status = document_ask(ch, version, body, answer);
+
+    if (status != EXIT_YES && *answer != NULL) {
+        (void)document_refuse(ch, picture_text(*answer, "text"));
+        json_decref(*answer);
+        *answer = NULL;
+    }
     return status;
 }
 

@@ -38,12 +38,16 @@ json_t *document_change(
 /*
  * Makes all of the changes or none, and prints the differences and the outcome; it follows
  * --dry-run and --json. `version` is the one that the changes were made for, and they are refused
- * if it has been replaced; with DOCUMENT_ANY_VERSION they are made to whichever is the newest.
+ * if their sections have changed since; with DOCUMENT_ANY_VERSION they are made to the newest.
  */
 enum exit_status document_send(struct change *ch, int64_t version, json_t *changes);
 
 /* The same for a whole request, and it prints only a failure. The answer is to be released. */
 enum exit_status document_post(struct change *ch, int64_t version, json_t *body, json_t **answer);
+
+/* The same, but an agent's refusal is in `answer`, for the caller to give to document_refuse(). */
+enum exit_status document_ask(struct change *ch, int64_t version, json_t *body, json_t **answer);
+enum exit_status document_refuse(struct change *ch, const char *text);
 
 /* Prints the answer of document_post(). */
 void document_report(const struct context *c, const json_t *answer, bool has_diff);

@@ -158,6 +158,15 @@ trim(char *text)
     return text + strspn(text, BLANKS);
 }
 
+static char *
+fold(char *text)
+{
+    for (char *c = text; *c != 0; c++) {
+        *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
+    }
+    return text;
+}
+
 struct reader {
     json_t *page;
     json_t *seen;        /* an object with a key for each entry that has a name */
@@ -168,7 +177,8 @@ struct reader {
 static const char *
 read_head(struct reader *r, char *line)
 {
-    const size_t len = strlen(line);
+    line[strcspn(line, "#")] = 0;
+    const size_t len = strlen(trim(line));
 
     if (line[len - 1] != ']') {
         return "the name of a section ends with ']'";
@@ -177,7 +187,7 @@ read_head(struct reader *r, char *line)
     line = trim(line + 1);
     char *gap = line + strcspn(line, BLANKS);
 
-    r->section = line;
+    r->section = fold(line);
     r->scope = *gap == 0 ? "all" : trim(gap + 1);
     *gap = 0;
     return NULL;
@@ -221,9 +231,7 @@ read_entry(struct reader *r, char *line)
         if (fault != NULL) {
             return fault;
         }
-        for (char *c = line; strcmp(r->section, "postgres") == 0 && *c != 0; c++) {
-            *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
-        }
+        name = strcmp(r->section, "postgres") == 0 ? fold(line) : name;
     }
     json_t *key = json_sprintf("%s %s %s", r->section, r->scope, name);
     const bool is_twice =
@@ -263,23 +271,34 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
 {
     struct reader r = {.page = json_pack("{s:[]}", "entries"), .seen = json_object()};
     char *const copy = strndup(text, len);
-    const char *fault = NULL;
+    struct err faults = {0};
+    bool has_text = false;
     size_t number = 0;
 
     REQUIRE(copy != NULL, "there is memory");
     const bool has_nul = strlen(copy) < len;
 
-    for (char *rest = copy; rest != NULL && fault == NULL;) {
+    for (char *rest = copy; rest != NULL;) {
+        char *line = trim(strsep(&rest, "\n"));
+        const bool is_first = !has_text;
+
+        has_text = has_text || line[0] != 0;
+        const char *fault = read_line(&r, line, is_first);
+
         number++;
-        fault = read_line(&r, trim(strsep(&rest, "\n")), number == 1);
+        if (fault != NULL) {
+            (void)err_add(&faults, fault, "line %zu", number);
+        }
     }
-    fault = fault == NULL && has_nul ? "it has a NUL byte" : fault;
+    if (has_nul) {
+        (void)err_add(&faults, "it has a NUL byte", "line %zu", number);
+    }
     free(copy);
     json_decref(r.seen);
-    *page = fault == NULL ? r.page : NULL;
-    if (fault == NULL) {
+    *page = faults.code == HA_OK ? r.page : NULL;
+    if (faults.code == HA_OK) {
         return HA_OK;
     }
     json_decref(r.page);
-    return err_set(err, HA_EINVAL, "line %zu: %s", number, fault);
+    return err_set(err, HA_EINVAL, "%s", faults.text);
 }

@@ -75,7 +75,9 @@ read_value(struct setting *s, struct err *err)
             return err_set(
                 err,
                 HA_EINVAL,
-                "PGPOOL_CONF: %s has a single quote or ends in a backslash; allowed: \\' and \\\\",
+                "PGPOOL_CONF: %s has a single quote or ends in a backslash; allowed: \\' and \\\\ "
+                "in "
+                "a regular expression only, because Pgpool keeps the backslash in the value",
                 s->name);
         }
     }

@@ -4,11 +4,15 @@
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/envfile.h"
+#include "base/system/small_file.h"
 #include "tools/hapool/agents/page.h"
 #include "tools/hapool/env.h"
 
+#define FILE_BYTES_MAX (1024 * 1024)
 #define AGAIN_MS 1000
 #define REFUSED_AGAIN_MS 10000 /* an agent of an earlier version has no such route */
 
@@ -102,7 +106,7 @@ add_line(struct users *users, char *line, char role[HAPOOL_NAME_MAX + 16])
     const char *fault;
     char *colon;
 
-    line[strcspn(line, "\r\n")] = 0;
+    line += strspn(line, " \t");
     if (line[0] == 0 || line[0] == '#') {
         return NULL;
     }
@@ -110,7 +114,12 @@ add_line(struct users *users, char *line, char role[HAPOOL_NAME_MAX + 16])
     if (colon == NULL) {
         return "ROLE:PASSWORD";
     }
-    *colon = 0;
+    size_t len = (size_t)(colon - line);
+
+    while (len > 0 && isblank((unsigned char)line[len - 1])) {
+        len--;
+    }
+    line[len] = 0;
     fault = add_user(users, line, colon + 1);
     if (fault != NULL && is_name(line)) {
         (void)snprintf(role, HAPOOL_NAME_MAX + 16, " (role %.63s)", line);
@@ -119,32 +128,38 @@ add_line(struct users *users, char *line, char role[HAPOOL_NAME_MAX + 16])
 }
 
 static int
+add_lines(struct users *users, char *text, struct err *err)
+{
+    struct err faults = {0};
+
+    for (unsigned n = 1; text != NULL; n++) {
+        char role[HAPOOL_NAME_MAX + 16] = "";
+        char allowed[96];
+        const char *fault = add_line(users, strsep(&text, "\n"), role);
+
+        if (fault != NULL) {
+            (void)snprintf(allowed, sizeof allowed, "allowed: %s", fault);
+            (void)err_add(&faults, allowed, "line %u%s", n, role);
+        }
+    }
+    return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
+}
+
+static int
 add_file(struct users *users, const char *path, struct err *err)
 {
-    FILE *f = fopen(path, "re");
-    const char *fault = NULL;
-    char line[1024];
-    char role[HAPOOL_NAME_MAX + 16] = "";
-    unsigned n = 0;
-    int rc = HA_OK;
+    char *const text = malloc(FILE_BYTES_MAX + 1);
 
-    if (f == NULL) {
-        return err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
-    }
-    for (; fault == NULL && fgets(line, sizeof line, f) != NULL; n++) {
-        const size_t mark = n == 0 && strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    REQUIRE(text != NULL, "there is memory");
+    const ssize_t len = small_file_read(text, FILE_BYTES_MAX + 1, "%s", path);
+    int rc = len < 0                 ? err_set(err, HA_EINVAL, "%s", strerror(errno))
+             : len == FILE_BYTES_MAX ? err_set(err, HA_EINVAL, "too long; allowed: less than 1 MB")
+                                     : envfile_clean(text, (size_t)len, err);
 
-        fault =
-            strlen(line) + 1 == sizeof line ? "shorter lines" : add_line(users, line + mark, role);
-    }
-    if (fault != NULL) {
-        rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE: line %u%s; allowed: %s", n, role, fault);
-    } else if (ferror(f)) {
-        rc = err_set(err, HA_EINVAL, "PGPOOL_USERS_FILE=%s: %s", path, strerror(errno));
-    }
-    OPENSSL_cleanse(line, sizeof line);
-    (void)fclose(f);
-    return rc;
+    rc = rc == HA_OK ? add_lines(users, text, err) : rc;
+    OPENSSL_cleanse(text, len < 0 ? 0 : (size_t)len);
+    free(text);
+    return rc == HA_OK ? HA_OK : err_prefix(err, "PGPOOL_USERS_FILE=%s", path);
 }
 
 static int
@@ -162,6 +177,7 @@ add_secret(struct users *users, const char *role, const char *file, struct err *
     if (secret_text_read("password", NULL, path, &password, err) != HA_OK) {
         return HA_EINVAL;
     }
+    (void)secret_text_unmark(&password);
     fault = add_user(users, role, password.bytes);
     OPENSSL_cleanse(&password, sizeof password);
     return fault == NULL ? HA_OK : err_set(err, HA_EINVAL, "pool_passwd takes only %s", fault);
