@@ -70,7 +70,7 @@ on_controldata(struct postgres *pg, int status)
 
 /* A restore and a copy of another site are asked for by name, and make no empty database. */
 static void
-look_around(const struct postgres *pg, struct pg_facts *f)
+look_around(struct postgres *pg, struct pg_facts *f)
 {
     const size_t most = sizeof f->data_beside - 1;
     struct pg_neighbours found = {0};

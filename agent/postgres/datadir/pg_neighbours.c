@@ -21,10 +21,10 @@ struct search {
 static bool
 has(const char *dir, const char *name)
 {
-    char path[PG_PATH_MAX + 32];
+    char path[PG_PATH_MAX + 64];
 
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
-    return access(path, F_OK) == 0;
+    return snprintf(path, sizeof path, "%s/%s", dir, name) < (int)sizeof path &&
+           access(path, F_OK) == 0;
 }
 
 static bool
