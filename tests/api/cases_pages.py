@@ -5,7 +5,6 @@ import shutil
 import time
 
 import asking
-import nagios
 from asking import SCOPE, configure, metrics, page, roles, wait_metrics, wait_page
 from clusters import labs
 from harness import Skip, check, only_full, scenario
@@ -29,10 +28,6 @@ def epoch(node, function):
 
 def is_moment(text, seconds):
     return abs(datetime.datetime.fromisoformat(text).timestamp() - seconds) < 1e-5
-
-
-def wait_nagios(what, look, **wanted):
-    labs.wait_for(f"{what} to give {wanted}", lambda: wanted.items() <= look().items(), saw=look)
 
 
 def check_server(node):
@@ -111,14 +106,7 @@ def pages_and_metrics_agree_with_sql(run):
     check(page(b, "/cluster")["scope"] == b.status()["scope"] == SCOPE, "the cluster's name")
     check_paused_replay(a)
     check_format(run, a)
-
-    wait_nagios("the cluster's checks", lambda: nagios.cluster(b), members=3, healthy_members=3,
-                has_leader=True, healthy_replica=2, sync_replica=2, is_in_maintenance=False,
-                has_scheduled_action=False)
-    for node, kind in ((primary, None), (a, "quorum")):
-        wait_nagios(f"the checks of {node.name}", lambda n=node: nagios.member(n), is_replica=kind,
-                    is_primary=not kind, is_leader=not kind, is_standby_leader=False, is_alive=True,
-                    is_pending_restart=False, timeline=timeline, version="4.1.0")
+    wait_page(b, "/cluster", lambda p: [m["timeline"] for m in p["members"]] == [timeline] * 3)
 
 
 @scenario
@@ -130,14 +118,15 @@ def roles_and_filters_follow_the_tags(run):
     wait_page(primary, "/cluster", lambda p: {m["name"]: m["role"] for m in p["members"]} == wanted)
     wait_metrics(a, sync_standby=0, quorum_standby=0, failover_priority=0)
     wait_metrics(b, sync_standby=1, quorum_standby=0, failover_priority=7)
-    wait_nagios("node_is_replica", lambda: nagios.member(a), is_replica="async")
-    wait_nagios("node_is_replica", lambda: nagios.member(b), is_replica="sync")
+    wait_page(a, "/replica?lag=1GB", lambda p: not {"sync_standby", "quorum_standby"} & set(p))
+    wait_page(b, "/replica?lag=1GB", lambda p: p.get("sync_standby"))
     for path, passing in (("/replica?tag_dc=berlin", [a]), ("/read-only?tag_dc=berlin", [a]),
                           ("/health?tag_dc=berlin", [a]), ("/primary?tag_dc=berlin", [primary]),
                           ("/async?tag_nosync=true", [a]), ("/sync?tag_priority=7", [b]),
                           ("/read-only-sync", [primary, b]), ("/read-only-sync?tag_dc=rome", [])):
         labs.wait_for(f"{path} to pass on {[n.name for n in passing]} alone", lambda p=path,
-                      nodes=passing: [n for n in (primary, a, b) if nagios.is_ok(n, p)] == nodes)
+                      nodes=passing: [n for n in (primary, a, b) if n.http(p, 10)[0] == 200]
+                      == nodes)
     asking.change(b, "POST", "/switchover", {"leader": primary.name, "candidate": a.name}, 412,
                   "nofailover")
     run.hactl("tags", "unset", a.name, "nosync", "nofailover", "dc")
@@ -157,8 +146,8 @@ def a_standby_that_is_cut_off_says_so(run):
     labs.wait_for("dcs_last_seen to stay behind",
                   lambda: 2 < time.time() - metrics(a)["dcs_last_seen"] < 600)
     asking.change(a, "POST", "/failover", {"candidate": a.name}, 503, "no majority")
-    wait_nagios("the cluster's checks", lambda: nagios.cluster(b), members=3, healthy_members=2,
-                healthy_replica=1)
+    wait_page(b, "/cluster", lambda p: sorted(m["state"] for m in p["members"]) == [
+        "running", "streaming", "unreachable"])
     lab.heal()
     configure(primary, {"postgresql": {"parameters": {"restore_command": None}}})
 

@@ -3,7 +3,6 @@ import datetime
 import time
 
 import clusters
-import nagios
 from asking import change, expect, page, roles, send, wait_metrics, wait_page
 from clusters import labs
 from harness import check, only_full, scenario
@@ -89,7 +88,7 @@ def schedules_are_shown_survive_a_revert_and_can_be_flushed(run):
     cluster = page(a, "/cluster")
     check(cluster["scheduled_switchover"] == {"at": FAR, "from": primary.name, "to": a.name}
           and [m.get("scheduled_restart") for m in cluster["members"] if m["name"] == a.name]
-          == [restart] and nagios.cluster(a)["has_scheduled_action"], str(cluster))
+          == [restart], str(cluster))
     said = run.lab.hactl("status").stdout
     far = FAR.replace("+00:00", "Z")
     check(f"Scheduled: switchover from {primary.name} to {a.name} at {far}\n" in said and

@@ -2,7 +2,6 @@
 import json
 
 import clusters
-import nagios
 from asking import audit, change, configure, expect, page, roles, send, wait_metrics, wait_page
 from clusters import labs
 from harness import check, only_full, scenario
@@ -84,7 +83,7 @@ def config_is_a_view_of_the_document(run):
     line = f"host all ldap_user all ldap ldapserver=x ldapbasedn=y ldapbindpasswd={SECRET}"
     run.hactl("settings", "set", "jit=off", "--on", b.name)
     wait_page(a, "/config", lambda p: p == page(primary, "/config") == page(b, "/config"))
-    empty, hashed = complete_config(a), nagios.config_hash(b)
+    empty, shown = complete_config(a), page(b, "/config")
     answer = configure(a, {"ttl": 3, "maximum_lag_on_failover": 32 << 20, "loop_wait": None,
                            "synchronous_mode_strict": True,
                            "postgresql": {"use_slots": True, "pg_hba": [line], "parameters": {
@@ -97,7 +96,7 @@ def config_is_a_view_of_the_document(run):
         p["declaration"]["lease_ms"], p["declaration"]["max_lag"], p["sync"]["mode"]) == (
             3000, 32 << 20, "strict"))
     check(answer == complete_config(b) and answer["ttl"] == 3, f"the answer is the page: {answer}")
-    check(nagios.config_hash(b) != hashed, "cluster_config_has_changed notices nothing")
+    check(page(b, "/config") != shown, "the open page shows no change")
     check("9MB" not in json.dumps(page(b, "/config")), "the open page has the settings")
     check(configure(b, answer, "PUT") == answer, "a page that is put back changes something")
 
@@ -127,7 +126,7 @@ def a_restart_happens_where_its_conditions_hold(run):
     started = a.sql(STARTED)
     run.hactl("settings", "set", "shared_buffers=33MB", "--on", a.name)
     wait_metrics(a, pending_restart=1)
-    check(nagios.member(a)["is_pending_restart"], "node_is_pending_restart")
+    check(page(a, "/patroni")["pending_restart"], "/patroni shows no pending restart")
     wanted = {"restart_pending": True, "role": "replica", "postgres_version": "99.0"}
     change(primary, "POST", "/restart", wanted, 503, "not satisfied")
     change(a, "POST", "/restart", wanted, 200, "restarted successfully")
@@ -150,7 +149,7 @@ def a_switchover_is_answered_when_the_candidate_takes_writes(run):
     move = {"leader": primary.name, "candidate": a.name}
     check(configure(b, {"pause": True})["pause"], "the answer says that it is paused")
     wait_metrics(a, is_paused=1)
-    check(nagios.cluster(a)["is_in_maintenance"], "cluster_is_in_maintenance")
+    check(page(a, "/cluster")["pause"], "/cluster shows no pause")
     change(b, "POST", "/switchover", move, 412, "paused")
     configure(b, {"pause": None})
     a.sql("SELECT pg_wal_replay_pause()")

@@ -38,9 +38,9 @@ def command_in(root, *command):
     return ["unshare", "--mount", "bash", "-ec", ENTER, "bash", root, ROOT, *command]
 
 
-def make_root():
+def make_root(install=INSTALL):
     """Once for each list of packages."""
-    wanted = INSTALL + pathlib.Path(ROOT, "packages.txt").read_text()
+    wanted = install + pathlib.Path(ROOT, "packages.txt").read_text()
     root = f"{engines.CACHE}/trixie-{hashlib.sha256(wanted.encode()).hexdigest()[:12]}"
     base, part = f"{engines.CACHE}/base-trixie.tar", f"{root}.part"
     os.makedirs(engines.CACHE, exist_ok=True)
@@ -51,6 +51,6 @@ def make_root():
             shutil.rmtree(part, ignore_errors=True)
             os.mkdir(part, 0o755)
             labs.run("tar", "-C", part, "--numeric-owner", "-xf", base)
-            labs.run(*command_in(part, "bash", "-ec", INSTALL), timeout=900)
+            labs.run(*command_in(part, "bash", "-ec", install), timeout=900)
             os.rename(part, root)
     return root

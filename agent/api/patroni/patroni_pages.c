@@ -216,8 +216,10 @@ cluster_member_json(const struct picture *p, const struct picture_member *m)
     put_text(object, "api_url", url);
     put_text(object, "host", m->address);
     put_int(object, "port", p->view->port_database);
+    /* Patroni drops a lost member, and check_patroni reads the timeline of each one that is listed:
+     * the last known one, or 0. */
+    put_int(object, "timeline", pg->run == PG_RUN_UP ? pg->timeline : pg->control_timeline);
     if (m->is_fresh && pg->run == PG_RUN_UP) {
-        put_int(object, "timeline", pg->timeline);
         api_settings_put_pending(object, &pg->settings);
     }
     schedule_put_restart(object, p, m->address);

@@ -76,6 +76,16 @@ role_cell(const json_t *member, const char *key)
     return json_string(text);
 }
 
+/* As in patronictl, only of a server that runs. */
+static json_t *
+timeline_cell(const json_t *member, const char *key)
+{
+    const char *state = picture_text(member, "state");
+    const bool is_up = strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0;
+
+    return is_up ? value_or_empty(member, key) : json_string("");
+}
+
 static json_t *
 lag_cell(const json_t *member, const char *key)
 {
@@ -114,7 +124,7 @@ static const struct column {
     {"Host", "host", host_cell, false},
     {"Role", "role", role_cell, false},
     {"State", "state", value_or_empty, false},
-    {"TL", "timeline", value_or_empty, false},
+    {"TL", "timeline", timeline_cell, false},
     {"Receive LSN", "receive_lsn", value_or_empty, false},
     {"Receive Lag", "receive_lag", lag_cell, false},
     {"Replay LSN", "replay_lsn", value_or_empty, false},
