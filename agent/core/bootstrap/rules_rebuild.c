@@ -89,11 +89,13 @@ rebuild_note_stream(struct core *core, struct effect_list *fx, bool is_cut_off)
 }
 
 /* One that shows "streaming" just now is looked at again a second later. A standby leader
- * is not copied over a long line on a guess: only if the WAL is gone, or if an operator says so. */
+ * is not copied over a long line on a guess: only if the WAL is gone, or if an operator says so.
+ * One that is refused keeps its data: a base backup would be refused too, or cure nothing. */
 static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
-    if (from == REBUILD_CUT_OFF && (core->pg.is_streaming || core_is_standby_leader(core))) {
+    if (from == REBUILD_CUT_OFF && (core->pg.is_streaming || core_is_standby_leader(core) ||
+                                    core->pg.stream_refusal[0] != 0)) {
         move(core, fx, REBUILD_CUT_OFF);
         machine_excuse(&core->rebuild.machine, AGAIN_MS - CUT_OFF_MS);
     } else if (from == REBUILD_CUT_OFF) {

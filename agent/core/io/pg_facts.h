@@ -80,6 +80,7 @@ struct pg_unarchived {
 };
 
 #define PG_PENDING_MAX 64
+#define PG_REFUSAL_MAX 69 /* what the text of its rule has room for */
 
 /* What is wrong with the settings of a server; of several, the first one here. */
 enum pg_settings_fault {
@@ -156,6 +157,9 @@ struct pg_facts {
     uint64_t lingers_lsn;  /* its shutdown checkpoint, while it does not end after it; else 0 */
     char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */
+
+    /* PostgreSQL's words for why its upstream has lately let no WAL receiver in. Not sent. */
+    char stream_refusal[PG_REFUSAL_MAX];
 
     bool has_archive_hole; /* of a primary: WAL that nobody has archived is lost. Not sent. */
 

@@ -321,6 +321,20 @@ explain_streaming(struct core *core, struct effect_list *fx, bool follows_primar
     }
 }
 
+/* A primary that was promoted just now refuses the first tries, which is no news. */
+static void
+explain_unstreamed(struct core *core, struct effect_list *fx)
+{
+    const struct machine *rebuild = &core->rebuild.machine;
+
+    if (core->pg.stream_refusal[0] != 0 && rebuild->state == REBUILD_CUT_OFF &&
+        mono_sub(core->now, rebuild->since) > MISSING_MS) {
+        core_explain(core, fx, RULE_STREAM_REFUSED, core->pg.stream_refusal);
+    } else {
+        core_explain(core, fx, RULE_NOT_STREAMING);
+    }
+}
+
 /* After a start or a failover a delayed standby streams only when it has replayed what it has. */
 static void
 explain_following(struct core *core, struct effect_list *fx, bool follows_primary)
@@ -336,7 +350,7 @@ explain_following(struct core *core, struct effect_list *fx, bool follows_primar
     } else if (core->pg.replay == PG_REPLAY_BLOCKED) {
         core_explain(core, fx, RULE_REPLAY_BLOCKED);
     } else if (!core->pg.is_streaming && !is_waiting_out && !core_is_standby_leader(core)) {
-        core_explain(core, fx, RULE_NOT_STREAMING);
+        explain_unstreamed(core, fx);
     } else if (core->pg.lacks_snapshot) {
         core_explain(core, fx, RULE_STANDBY_LACKS_SNAPSHOT);
     } else if (core->pg.reads == PG_READS_REFUSED) {

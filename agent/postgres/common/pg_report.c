@@ -89,6 +89,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.exit_status = 0;
     pg->facts.is_fresh_copy = false;
     pg->facts.misses_wal = false;
+    pg->facts.stream_refusal[0] = '\0';
     pg->facts.lingers_lsn = 0;
     pg->facts.recovery[0] = '\0';
     pg->facts.waits_for_wal = false;
@@ -115,6 +116,7 @@ pg_report_upstream(struct postgres *pg, const char upstream[HA_ADDRESS_MAX])
     memcpy(pg->facts.upstream, upstream, sizeof pg->facts.upstream);
     pg->facts.is_streaming = false; /* of the new one, until a look says so */
     pg->facts.misses_wal = false;   /* what one server has removed, another may have */
+    pg->facts.stream_refusal[0] = '\0';
     pg_report_tell(pg);
 }
 
@@ -157,6 +159,28 @@ pg_report_misses_wal(struct postgres *pg)
 {
     pg->facts.misses_wal = true;
     pg_report_tell(pg);
+}
+
+/* A long reason ends with a whole word. */
+void
+pg_report_stream_refusal(struct postgres *pg, const char *reason)
+{
+    char text[PG_REFUSAL_MAX] = "";
+    size_t len = strnlen(reason, sizeof text);
+
+    if (len == sizeof text) {
+        const char *blank = memrchr(reason, ' ', sizeof text);
+
+        len = blank != NULL ? (size_t)(blank - reason) : sizeof text - 1;
+    }
+    for (size_t i = 0; i < len; i++) {
+        text[i] = (char)(reason[i] >= ' ' && reason[i] <= '~' ? reason[i] : '?');
+    }
+    pg->report.refused_ms = uv_now(pg->config.loop);
+    if (strcmp(text, pg->facts.stream_refusal) != 0) {
+        memcpy(pg->facts.stream_refusal, text, sizeof text);
+        pg_report_tell(pg);
+    }
 }
 
 void

@@ -19,6 +19,7 @@ struct pg_report {
     uv_timer_t timer;
     struct pg_facts told; /* as handed over last */
     bool is_changed;
+    uint64_t refused_ms; /* when facts.stream_refusal was last said */
     void (*then)(struct postgres *pg);
 };
 
@@ -45,6 +46,7 @@ void
 pg_report_progress(struct postgres *pg, uint64_t done_bytes, uint64_t total_bytes, uint64_t rate);
 void pg_report_work(struct postgres *pg, uint64_t work);
 void pg_report_misses_wal(struct postgres *pg);
+void pg_report_stream_refusal(struct postgres *pg, const char *reason);
 void pg_report_detours(struct postgres *pg, uint8_t detours);
 
 /* Whether the gateways' roles and lookup have resisted several repairs in a row, and whether

@@ -36,6 +36,7 @@
 #define SILENT_MS 2000 /* without a beat: then it is asked */
 #define KNOCK_MS 1000  /* between two questions to a server that should beat */
 #define FOLLOWS_MS 1500
+#define REFUSAL_MS 10000 /* a WAL receiver that is refused tries again much sooner */
 #define STEADY_MS 2000
 #define STILL_MS 1000    /* replay waits for less than this all the time */
 #define SNAPSHOT_MS 2000 /* a standby that has replayed all WAL usually opens at once */
@@ -110,6 +111,9 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
         pg->look.streams_since_ms = uv_now(pg->config.loop);
     } else if (uv_now(pg->config.loop) - pg->look.streams_since_ms > STEADY_MS) {
         f->misses_wal = false; /* not the moment of each try */
+    }
+    if (f->is_streaming || uv_now(pg->config.loop) - pg->report.refused_ms > REFUSAL_MS) {
+        f->stream_refusal[0] = '\0';
     }
     f->has_receiver = p->receiver_pid != 0;
     f->replay = replay_of(pg, p);

@@ -67,6 +67,40 @@ pg_record_severity(const char *line, bool has_own_prefix)
     return found;
 }
 
+static const char *
+skip(const char *text, const char *beginning)
+{
+    return strncmp(text, beginning, strlen(beginning)) == 0 ? text + strlen(beginning) : NULL;
+}
+
+/* The message must begin with PostgreSQL's words: a client can only have its own quoted. */
+const char *
+pg_record_stream_refusal(const char *line)
+{
+    const char *mark = strstr(line, MARK);
+
+    if (line[0] == '\t' || mark == NULL || severity_before(line, mark) != PG_SEVERITY_FATAL) {
+        return NULL;
+    }
+    const char *message = mark + strlen(MARK);
+    const char *slot = skip(message, "could not start WAL streaming: ERROR" MARK);
+    const char *name = skip(message, "streaming replication receiver \""); /* from 18 on */
+
+    if (slot != NULL) {
+        return skip(slot, "replication slot ") != NULL ? slot : NULL;
+    }
+    if (name != NULL && strstr(name, "\" ") != NULL) {
+        message = strstr(name, "\" ") + 2;
+    }
+    const char *reason = skip(message, "could not connect to the primary server: ");
+
+    if (reason != NULL && strstr(reason, " failed: ") != NULL) {
+        reason = strstr(reason, " failed: ") + strlen(" failed: ");
+    }
+    return reason != NULL && skip(reason, "FATAL" MARK) != NULL ? skip(reason, "FATAL" MARK)
+                                                                : reason;
+}
+
 /* ---- csvlog and jsonlog ---- */
 
 static const char *

@@ -14,6 +14,7 @@
 #include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/common/pg_parts.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/log/pg_record.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_proc.h"
 #include "agent/postgres/process/pg_tool.h"
@@ -98,6 +99,11 @@ pg_postmaster_read_line(struct postgres *pg, const char *line)
     if (pg->postmaster.child != NULL && !pg->facts.misses_wal && pg->facts.is_in_recovery &&
         says_wal_is_gone(line)) {
         pg_report_misses_wal(pg);
+    }
+    const char *refusal = pg->facts.is_in_recovery ? pg_record_stream_refusal(line) : NULL;
+
+    if (pg->postmaster.child != NULL && refusal != NULL) {
+        pg_report_stream_refusal(pg, refusal);
     }
     pg->hooks.on_server_line(pg, line);
 }

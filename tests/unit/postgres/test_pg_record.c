@@ -74,11 +74,40 @@ a_structured_record_is_summed_up_as_a_plain_line(void **state)
     }
 }
 
+static void
+a_refused_wal_receiver_is_told_from_other_failures(void **state)
+{
+#define CONNECT "could not connect to the primary server: "
+#define AT "connection to server at \"10.0.0.1\", port 5432 failed: "
+#define START "FATAL:  could not start WAL streaming: ERROR:  "
+    static const char *const ROWS[][2] = {
+        {USUAL "FATAL:  " CONNECT AT "FATAL:  too many", "too many"},
+        {USUAL "FATAL:  " CONNECT AT "Connection refused", "Connection refused"},
+        {USUAL "FATAL:  " CONNECT "FATAL:  as 13 says it", "as 13 says it"},
+        {USUAL "FATAL:  streaming replication receiver \"n2\" " CONNECT AT "as 18", "as 18"},
+        {USUAL START "replication slot \"x\" is active", "replication slot \"x\" is active"},
+        {USUAL START "requested starting point 0/0 is not in this server's history", NULL},
+        {USUAL "FATAL:  role \"" CONNECT "x\" does not exist", NULL},
+        {USUAL "ERROR:  " CONNECT "FATAL:  " CONNECT "x", NULL},
+        {"\tFATAL:  " CONNECT "x", NULL},
+        {"", NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        const char *reason = pg_record_stream_refusal(ROWS[i][0]);
+
+        assert_string_equal(reason == NULL ? "none" : reason,
+                            ROWS[i][1] == NULL ? "none" : ROWS[i][1]);
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_client_makes_a_line_less_grave),
+        cmocka_unit_test(a_refused_wal_receiver_is_told_from_other_failures),
         cmocka_unit_test(a_structured_record_is_summed_up_as_a_plain_line),
     };
 

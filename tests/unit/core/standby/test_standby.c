@@ -86,6 +86,19 @@ one_that_does_not_gets_a_copy_after_30_s(void **unused)
 }
 
 static void
+one_that_is_refused_keeps_its_data_and_says_why(void **unused)
+{
+    (void)unused;
+    (void)snprintf(core.pg.stream_refusal, sizeof core.pg.stream_refusal, "Connection refused");
+    assert_false(run(2000, 1000, 0));
+    assert_int_equal(core.rule, RULE_NOT_STREAMING);
+    assert_false(run(120000, 1000, 0));
+    assert_string_equal(core.why, "no stream: Connection refused");
+    core.pg.stream_refusal[0] = 0; /* it is let in, and still cannot stream */
+    assert_true(run(2000, 1000, 0));
+}
+
+static void
 one_whose_replay_is_held_up_keeps_its_data_and_says_why(void **unused)
 {
     static const uint16_t RULES[] = {[PG_REPLAY_PAUSED] = RULE_REPLAY_PAUSED,
@@ -236,6 +249,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(one_that_streams_gets_no_copy, set_up),
         cmocka_unit_test_setup(one_that_does_not_gets_a_copy_after_30_s, set_up),
+        cmocka_unit_test_setup(one_that_is_refused_keeps_its_data_and_says_why, set_up),
         cmocka_unit_test_setup(one_whose_replay_is_held_up_keeps_its_data_and_says_why, set_up),
         cmocka_unit_test_setup(one_that_still_replays_keeps_its_data, set_up),
         cmocka_unit_test_setup(one_without_its_data_directory_is_ended, set_up),
