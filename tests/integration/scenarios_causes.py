@@ -3,8 +3,9 @@ import os
 import re
 import signal
 
-from clusters import labs
-from harness import scenario, wait_for
+from clusters import labs, wait_commits
+from harness import check, scenario, wait_for
+from scenarios_seen import waiting_commit
 
 
 def wait_status(lab, pattern):
@@ -32,3 +33,28 @@ def a_standby_without_a_wal_sender_says_so(run):
     os.killpg(clients[0].pid, signal.SIGTERM)
     wait_for("it to stream", standby.is_streaming)
     wait_for("the warning to end", lambda: not primary.status()["drift"])
+
+
+@scenario
+def commits_that_wait_are_the_first_line_and_its_command_ends_them(run):
+    """HA_SYNC=quorum. The standby does not replay for remote_apply, and then it is off."""
+    lab = run.cluster(nodes=2, witnesses=1, env={"HA_SYNC": "quorum"})
+    primary, standby = lab.databases
+    wait_commits(lab, "held")
+    standby.sql("SELECT pg_wal_replay_pause()")
+    psql, _ = waiting_commit(lab, primary, "SET synchronous_commit = remote_apply",
+                             "CREATE TABLE a ()")
+    said = wait_status(lab, rf"^Commits wait: .*{standby.name}: replay is paused: (.*)\nAt risk")
+    run.note(said.string)
+    standby.sql(said[1])
+    check(psql.wait(timeout=60) == 0, "the commit failed")
+    wait_status(lab, "^(?!Commits wait).*for a failover")
+
+    standby.power_off()
+    psql, _ = waiting_commit(lab, primary, "CREATE TABLE b ()")
+    said = wait_status(lab, rf"^Commits wait: .*no answer from {standby.name}\nAt risk.*\n"
+                            rf"Start {standby.name} .*type: hactl (.*)")
+    run.note(said.string)
+    lab.hactl(*said[1].split(), check=True)
+    check(psql.wait(timeout=60) == 0, "the commit failed")
+    wait_status(lab, "asynchronous until a standby is back")

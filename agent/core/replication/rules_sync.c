@@ -443,6 +443,24 @@ phase_of(const struct core *core)
     return told.count < wanted ? SYNC_PHASE_LESS : SYNC_PHASE_HELD;
 }
 
+/* Of those that stream and are waited for: the ones that a commit under remote_apply waits for in
+ * vain just now. */
+static uint32_t
+n_holding_up(const struct core *core)
+{
+    const struct pg_sync *seen = &core->sync.seen;
+    const uint64_t told = sync_told(core, &core->sync.told).set;
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; core->pg.awaits_replay && i < seen->n; i++) {
+        const struct member *m = state_member_at(&core->state, seen->standbys[i].address);
+
+        n += m != NULL && (sync_bit(&core->state, m->id) & told) != 0 &&
+             core->sync.replays[m - core->state.members].holds_commits_up;
+    }
+    return n;
+}
+
 static void
 say_phase(struct core *core, struct effect_list *fx)
 {
@@ -455,7 +473,7 @@ say_phase(struct core *core, struct effect_list *fx)
         [SYNC_PHASE_LESS] = {LOG_LEVEL_WARN,
                              "fewer standbys than configured are here; commits wait for those"},
         [SYNC_PHASE_CHANGING] = {LOG_LEVEL_INFO, "the synchronous standbys are changing"},
-        [SYNC_PHASE_WAITING] = {LOG_LEVEL_WARN, "too few standbys stream: commits wait"},
+        [SYNC_PHASE_WAITING] = {LOG_LEVEL_WARN, "too few standbys stream or replay: commits wait"},
         [SYNC_PHASE_ALONE] = {LOG_LEVEL_ERROR,
                               "no standby is left: commits are ASYNCHRONOUS, a failover would lose "
                               "them (HA_SYNC=on)"},
@@ -469,7 +487,7 @@ say_phase(struct core *core, struct effect_list *fx)
     };
     uint8_t phase;
 
-    core->sync.n_streaming = (uint8_t)n_beyond(core, 0);
+    core->sync.n_streaming = (uint8_t)(n_beyond(core, 0) - n_holding_up(core));
     phase = phase_of(core);
     if (phase != core->sync.phase) {
         core->sync.phase = phase;
