@@ -97,6 +97,7 @@ static const struct pg_part PARTS[] = {
     {.init = pg_adopt_init},
     {.init = pg_owned_init},
     {.init = pg_least_init},
+    {.on_look = pg_settings_on_look, .yields_to_clients = true},
     {.open = pg_work_open, .close = pg_work_close},
     {.open = pg_watch_open, .start = pg_watch_start, .stop = pg_watch_stop, .close = pg_watch_close},
     {.open = pg_canary_open, .start = pg_canary_start, .stop = pg_canary_stop, .close = pg_canary_close},

@@ -58,3 +58,24 @@ def commits_that_wait_are_the_first_line_and_its_command_ends_them(run):
     lab.hactl(*said[1].split(), check=True)
     check(psql.wait(timeout=60) == 0, "the commit failed")
     wait_status(lab, "asynchronous until a standby is back")
+
+
+@scenario
+def only_standbys_have_the_short_times_of_a_wal_receiver(run):
+    """On a primary they would govern subscriptions. Asynchronous, so nothing else reloads."""
+    lab = run.cluster(env={"HA_SYNC": "off", "HA_STANDBY_READS": "any"})
+    old = lab.wait_primary()
+    new = next(n for n in lab.nodes if n is not old)
+
+    def wait_times(node, wanted):
+        def times():
+            return node.sql("SHOW wal_receiver_timeout", "SHOW wal_retrieve_retry_interval").split()
+        wait_for(f"{node.name} to have {wanted}", lambda: times() == wanted, saw=times)
+
+    wait_times(old, ["1min", "5s"])
+    wait_times(new, ["5s", "200ms"])
+    lab.hactl("switchover", new.name, check=True)
+    wait_times(new, ["1min", "5s"])
+    wait_times(old, ["5s", "200ms"])
+    lab.hactl("settings", "set", "wal_receiver_timeout=10min", "--role", "primary", check=True)
+    wait_times(new, ["10min", "5s"])

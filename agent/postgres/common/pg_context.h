@@ -56,6 +56,7 @@ struct pg_settings {
     unsigned slot_keep_mb;       /* default of max_slot_wal_keep_size; 0 = not looked */
     uint32_t delay_ms;           /* of the tag `delay`; 0 = none */
     bool is_aside;               /* it is tagged `delay` or `upstream` */
+    bool is_for_standby;         /* the file has the settings of a standby */
     struct pg_reads_wish reads;
 };
 

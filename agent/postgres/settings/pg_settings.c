@@ -9,7 +9,9 @@
 #include "agent/postgres/access/pg_passfile.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_parts.h"
+#include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_conninfo.h"
 #include "agent/postgres/settings/pg_fallback.h"
@@ -145,6 +147,15 @@ add_reads(const struct postgres *pg, struct pg_text *text)
     }
 }
 
+/* The WAL receiver's times also govern the workers of subscriptions, which run on a primary. A
+ * publisher that decodes a large transaction is silent for longer than a primary may be. */
+static bool
+is_standby(const struct postgres *pg)
+{
+    return pg->op.type == PG_OP_START_STANDBY ||
+           (pg->op.type != PG_OP_START_PRIMARY && pg->facts.is_in_recovery);
+}
+
 /* Defaults of ours that an operator may override, then the operator's, then what we own. */
 int
 pg_settings_write(struct postgres *pg, struct err *err)
@@ -160,6 +171,10 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "wal_sender_timeout = 10s\n",
                 pg->adopted->is_logical ? "logical" : "replica",
                 slot_keep_mb(pg));
+    pg->settings.is_for_standby = is_standby(pg);
+    if (pg->settings.is_for_standby) {
+        pg_text_add(&text, "wal_receiver_timeout = 5s\n");
+    }
     add_connection_defaults(pg, &text);
     if (pg->settings.reads.wait_ms != 0) {
         /* While replay waits for one query, all fresh reads wait. */
@@ -179,9 +194,10 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "recovery_target_time = ''\n"
                 "recovery_target_xid = ''\n"
                 "recovery_target_timeline = 'latest'\n"
-                "wal_retrieve_retry_interval = 200ms\n"
-                "wal_receiver_timeout = 5s\n"
                 "wal_receiver_status_interval = 1s\n");
+    if (pg->settings.is_for_standby) {
+        pg_text_add(&text, "wal_retrieve_retry_interval = 200ms\n");
+    }
     add_owned_names(pg, &text);
     add_replication_role(pg, &text);
     pg_parts_add_settings(pg, &text);
@@ -200,4 +216,19 @@ pg_settings_write(struct postgres *pg, struct err *err)
         pg_conninfo_add(pg, pg_settings_has_failover_slots(pg), &text);
     }
     return pg_file_put(pg, pg->paths.settings, &text, err);
+}
+
+void
+pg_settings_on_look(struct postgres *pg)
+{
+    struct err err = {0};
+
+    if (!pg_postmaster_is_real(pg) || pg->settings.is_for_standby == is_standby(pg)) {
+        return;
+    }
+    if (pg_settings_write(pg, &err) != HA_OK) {
+        pg_log(pg, LOG_LEVEL_ERROR, "settings", "%s", err.text);
+        return;
+    }
+    pg_postmaster_reload(pg);
 }

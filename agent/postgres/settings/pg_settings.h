@@ -24,6 +24,9 @@ void pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish);
 /* Defaults, then pg->user_conf, then what the agent owns; and the passfile for the upstream. */
 int pg_settings_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
+/* After a promotion, takes the settings of a standby out of force. */
+void pg_settings_on_look(struct postgres *pg);
+
 /* PostgreSQL keeps failover slots here: its version can, and wal_level is logical. */
 bool pg_settings_has_failover_slots(const struct postgres *pg);
 

@@ -39,7 +39,6 @@ static const char *const OWNED[] = {
     "unix_socket_permissions",
     "wal_log_hints",
     "wal_receiver_status_interval",
-    "wal_receiver_timeout",
     "wal_retrieve_retry_interval",
 };
 
