@@ -66,6 +66,7 @@ sync_wait_was_cancelled(XLogRecPtr end, bool is_commit)
 {
     int mode = SYNC_REP_WAIT_FLUSH;
     XLogRecPtr confirmed;
+    bool is_defined;
 
     if (!SyncRepRequested() || !(standbys_are_defined() || standbys_are_promised())) {
         return false;
@@ -77,8 +78,10 @@ sync_wait_was_cancelled(XLogRecPtr end, bool is_commit)
     }
     LWLockAcquire(SyncRepLock, LW_SHARED);
     confirmed = WalSndCtl->lsn[mode];
+    /* The checkpointer wakes those who wait before it clears the flag, both under this lock. */
+    is_defined = standbys_are_defined();
     LWLockRelease(SyncRepLock);
-    return confirmed < end;
+    return confirmed < end && (is_defined || standbys_are_promised());
 }
 
 /* A session that asks for less than a standby's disk is promised nothing. */
