@@ -1,7 +1,9 @@
 """The status names the cause, and what it says to type works."""
+import contextlib
 import os
 import re
 import signal
+from unittest import mock
 
 from clusters import labs, wait_commits
 from harness import check, scenario, wait_for
@@ -24,13 +26,23 @@ def a_standby_without_a_wal_sender_says_so(run):
     others = "SELECT count(*) FROM pg_stat_replication"
     wait_for("its sender to end", lambda: primary.sql(others) == "1")
     most = primary.sql("SHOW max_wal_senders")
-    clients = [lab.client_popen(
-        "sh", "-c", f"sleep 600 | {labs.PSQL} -X 'host={primary.ip} user=postgres dbname=postgres "
-        "replication=database'") for _ in range(int(most) - 1)]
-    wait_for("all senders to be taken", lambda: primary.sql(others) == most)
-    standby.start()
-    run.note(wait_status(lab, rf"Warning: {standby.name}: no stream: .*max_wal_senders").string)
-    os.killpg(clients[0].pid, signal.SIGTERM)
+    clients = []
+
+    def take_one():
+        if primary.sql(others) == most:
+            return True
+        clients.append(lab.client_popen(
+            "sh", "-c", f"sleep 600 | {labs.PSQL} -X 'host={primary.ip} user=postgres "
+            "dbname=postgres replication=database'"))
+        return False
+    try:
+        wait_for("all senders to be taken", take_one, every=0.2)
+        standby.start()
+        run.note(wait_status(lab, rf"Warning: {standby.name}: no stream: .*max_wal_senders").string)
+    finally:
+        for client in clients:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(client.pid, signal.SIGTERM)
     wait_for("it to stream", standby.is_streaming)
     wait_for("the warning to end", lambda: not primary.status()["drift"])
 
@@ -58,6 +70,11 @@ def commits_that_wait_are_the_first_line_and_its_command_ends_them(run):
     lab.hactl(*said[1].split(), check=True)
     check(psql.wait(timeout=60) == 0, "the commit failed")
     wait_status(lab, "asynchronous until a standby is back")
+    primary.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    wait_for("its slot to be idle", lambda: primary.sql(
+        "SELECT bool_and(NOT active) FROM pg_replication_slots") == "t")
+    with mock.patch.dict(os.environ, lab.secrets_env("superuser")):
+        check(re.search(r"ok +Slots", lab.hactl("doctor").stdout), "the member's slot is to go")
 
 
 @scenario

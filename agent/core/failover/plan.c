@@ -177,11 +177,7 @@ note_switchover(const struct core *copy, const struct command *c, struct plan *p
     add(plan, 0, "%s makes a checkpoint; clients are served", plan->from);
     add(plan, 0, "%s stops cleanly; writes stop here", plan->from);
     add(plan, 0, "%s shows that it has the last record", to->address);
-    add(plan,
-        0,
-        "%s opens reign %llu on a new timeline; writes go on",
-        to->address,
-        (unsigned long long)s->reign + 1);
+    add(plan, 0, "%s is promoted, on a new timeline; writes go on", to->address);
     for (size_t i = 0; i < n; i++) {
         if (list[i].member != to && list[i].is_fresh && list[i].member->kind == MEMBER_DATABASE) {
             add(plan, 0, "%s follows it", list[i].member->address);
@@ -201,10 +197,9 @@ note_failover(const struct core *copy, const struct command *c, struct plan *pla
     plan->successor = c->appoint.holder;
     add(plan,
         0,
-        s->sysid == 0 ? "%s founds the data and opens reign %llu"
-                      : "%s opens reign %llu on a new timeline; writes go on",
-        to == NULL ? "" : to->address,
-        (unsigned long long)s->reign + 1);
+        s->sysid == 0 ? "%s becomes the first primary"
+                      : "%s is promoted, on a new timeline; writes go on",
+        to == NULL ? "" : to->address);
     plan->outage = "writes stand still already; they go on within seconds";
     note_risk(copy, to, plan);
 }

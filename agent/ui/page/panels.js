@@ -38,8 +38,8 @@ function settings(status, entries) {
 }
 
 function lastGood(result, never) {
-    const when = result?.last_good?.slice(0, 16).replace("T", " ");
-    return [when ? `${when} UTC` : never, result?.is_good === false &&
+    const when = result?.last_good?.slice(0, 19);
+    return [when ? `${when}Z` : never, result?.is_good === false &&
         h("p.note", `${result.is_skipped ? "No room for a drill" : "Failed"}: ${result.text}`)];
 }
 

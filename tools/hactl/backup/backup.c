@@ -5,6 +5,7 @@
 
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/output/json.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/progress.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/verbs.h"
@@ -171,7 +172,7 @@ static void
 print_list(const json_t *rows, FILE *to)
 {
     static const char *const HEADS[] = {
-        "Backup", "Type", "Ended (UTC)", "Seconds", "Major", "TL", "LSN", "Data MB", "Stored MB"};
+        "Backup", "Type", "Ended", "Seconds", "Major", "TL", "LSN", "Data MB", "Stored MB"};
     struct table t;
 
     table_init(&t, "Backups");
@@ -180,6 +181,7 @@ print_list(const json_t *rows, FILE *to)
     }
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
+        char when[PLAIN_TIME_MAX];
 
         table_row(&t, NULL);
         if (picture_int(row, "repository") > 1) {
@@ -196,7 +198,7 @@ print_list(const json_t *rows, FILE *to)
                    "%s%s",
                    picture_word(row, "type"),
                    picture_bool(row, "has_bad_pages") ? ", damaged pages" : "");
-        table_cell(&t, 2, "%.19s", picture_word(row, "ended"));
+        table_cell(&t, 2, "%s", plain_time(picture_word(row, "ended"), when));
         table_cell(&t, 3, "%s", picture_number(row, "seconds"));
         table_cell(&t, 4, "%s", picture_number(row, "major"));
         table_cell(&t, 5, "%s", picture_number(row, "timeline"));

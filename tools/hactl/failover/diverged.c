@@ -5,6 +5,7 @@
 
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/output/json.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/verbs.h"
 
@@ -109,7 +110,7 @@ static void
 print_cases(const json_t *cases, FILE *to)
 {
     static const char *const HEADS[] = {
-        "Case", "Member", "TL", "Fork", "Commits", "First (UTC)", "Last (UTC)", "Kept", "MB"};
+        "Case", "Member", "TL", "Fork", "Commits", "First", "Last", "Kept", "MB"};
     struct table t;
 
     table_init(&t, "Commits that are not in the cluster's history");
@@ -119,6 +120,7 @@ print_cases(const json_t *cases, FILE *to)
     for (size_t i = 0; i < json_array_size(cases); i++) {
         const json_t *c = json_array_get(cases, i);
         const int64_t bytes = picture_int(c, "wal_bytes") + picture_int(c, "data_bytes");
+        char when[PLAIN_TIME_MAX];
 
         table_row(&t, NULL);
         table_cell(&t, 0, "%s", picture_word(c, "id"));
@@ -130,8 +132,8 @@ print_cases(const json_t *cases, FILE *to)
                    "%s%s",
                    picture_number(c, "commits"),
                    picture_bool(c, "has_gaps") ? " or more" : "");
-        table_cell(&t, 5, "%.19s", picture_word(c, "first_time"));
-        table_cell(&t, 6, "%.19s", picture_word(c, "last_time"));
+        table_cell(&t, 5, "%s", plain_time(picture_word(c, "first_time"), when));
+        table_cell(&t, 6, "%s", plain_time(picture_word(c, "last_time"), when));
         table_cell(&t, 7, "%s", kept_text(c));
         table_cell(&t, 8, "%.1f", (double)bytes / (1 << 20));
     }

@@ -488,16 +488,17 @@ static const char DOCTOR_SQL[] =
 
     " UNION ALL SELECT CASE WHEN idle IS NULL THEN 'ok' ELSE 'warning' END, 'Slots',"
     " coalesce('not in use: ' || idle || '; drop those that nobody needs',"
-    " format('%s, and none is inactive', n))"
+    " format('%s, and none that a user made is inactive', n))"
     " FROM (SELECT count(*) AS n, string_agg(format('%s (keeps %s of WAL)', slot_name,"
     "  pg_size_pretty(coalesce(pg_current_wal_lsn() - restart_lsn, 0))), ', ')"
-    "  FILTER (WHERE NOT active) AS idle FROM pg_replication_slots) s"
+    "  FILTER (WHERE NOT active AND slot_name !~ '^hawser_') AS idle FROM pg_replication_slots) s"
 
     " UNION ALL SELECT CASE WHEN is_off THEN 'note' WHEN fails THEN 'problem' ELSE 'ok' END,"
     " 'WAL archive', CASE WHEN is_off THEN 'archive_mode is off; standbys do not replace a backup'"
     " WHEN fails THEN 'archiving fails since ' || last_failed_wal || ': see the log of the primary'"
     " ELSE format('%s files were archived, the last one at %s', archived_count,"
-    " coalesce(date_trunc('second', last_archived_time)::text, 'no time')) END"
+    " coalesce(to_char(last_archived_time AT TIME ZONE 'UTC',"
+    "  'YYYY-MM-DD\"T\"HH24:MI:SS\"Z\"'), 'no time')) END"
     " FROM (SELECT *, current_setting('archive_mode') = 'off' AS is_off,"
     "  last_failed_time > coalesce(last_archived_time, '-infinity') AS fails"
     "  FROM pg_stat_archiver) s";
@@ -582,12 +583,13 @@ print_page(const struct doctor *d)
             v++;
         }
         (void)fprintf(c->out,
-                      "%s%-7s%s  %-12s  %s\n",
+                      "%s%-7s%s  %-12s  ",
                       c->has_color ? VERDICTS[v].color : "",
                       VERDICTS[v].label,
                       c->has_color ? "\x1b[0m" : "",
-                      picture_text(f, "topic"),
-                      picture_text(f, "text"));
+                      picture_text(f, "topic"));
+        plain_print(NULL, picture_text(f, "text"), c->out);
+        (void)fputc('\n', c->out);
     }
     (void)fprintf(c->out, "Problems: %u, warnings: %u\n", d->n[PROBLEM], d->n[WARNING]);
 }

@@ -93,7 +93,7 @@ static const struct row ROWS[] = {
     {"lost, the lost one", lost_under_declared, N1, PLAN_WAITS, 230, "writes wait for 10.0.0.1"},
     {"lost, another", lost_under_declared, N3, PLAN_FAILOVER, 232, "10.0.0.3 fetches the newest WAL"},
     {"lost, another that is away", lost_and_n3_is_declared_and_away, N3, PLAN_WAITS, 231, "it does not answer"},
-    {"lost, one still streams", lost_and_one_holds_on, N2, PLAN_FAILOVER, 234, "10.0.0.2 opens reign 3"},
+    {"lost, one still streams", lost_and_one_holds_on, N2, PLAN_FAILOVER, 234, "10.0.0.2 is promoted"},
     {"lost, all of the set are here", lost_and_both_of_the_set_are_here, N2, PLAN_FAILOVER, 250, "nothing that was acknowledged"},
     {"lost, one of the set is away", lost_and_one_of_the_set_is_away, N2, PLAN_WAITS, 235, "synchronous standbys"},
     {"lost, and the rule was set aside", lost_while_commits_waited_for_nobody, N2, PLAN_FAILOVER, 250, "what only 10.0.0.1 has"},
