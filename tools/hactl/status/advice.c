@@ -115,6 +115,14 @@ explain(const struct view *v, const struct answers *answers, struct advice *out)
                        picture_text(v->holder, "address"),
                        picture_text(v->holder, "name"),
                        RULE_PRIMARY_LOST);
+    } else if (v->rule == RULE_PAUSED && v->holder != NULL &&
+               !picture_bool(v->holder, "is_fresh")) {
+        (void)snprintf(out->why,
+                       sizeof out->why,
+                       "%s (%s), the primary, does not answer, and the cluster is paused (rule %d)",
+                       picture_text(v->holder, "address"),
+                       picture_text(v->holder, "name"),
+                       RULE_PAUSED);
     } else if (is_holder_here(v) &&
                (v->rule == RULE_DECLARED_IS_PRIMARY || v->rule == RULE_OTHER_IS_PRIMARY ||
                 v->rule == RULE_NO_RETURN || v->rule == RULE_SWITCHOVER_WAITS ||
