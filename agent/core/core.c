@@ -149,6 +149,7 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
                    (unsigned)state->final_lsn);
     }
     upgrade_on_state(core, fx, state);
+    vacate_on_state(core, fx, state);
     core->state = *state;
     core->state_index = index;
     if (state->reign != reign && state->n_history > 0) {

@@ -71,6 +71,21 @@ vacate_begin(struct core *core, struct effect_list *fx, uint64_t final_lsn, cons
     lease_revoke(core, fx);
 }
 
+/* The lease of a reign that follows has never opened the fence (INV-13), so the standby may go on
+ * running. Without a release the first primary would wait for a whole lease. */
+void
+vacate_on_state(struct core *core, struct effect_list *fx, const struct state *next)
+{
+    const struct state *s = &core->state;
+
+    if (core_is_holder(core) && state_is_following(s) && !state_is_following(next) &&
+        (next->reign > s->reign || next->is_vacant)) {
+        core->vacate.followed_reign = s->reign;
+        durable_release(core, s->reign);
+        lease_revoke(core, fx);
+    }
+}
+
 void
 vacate_end(struct core *core, struct effect_list *fx)
 {
@@ -82,12 +97,12 @@ vacate_end(struct core *core, struct effect_list *fx)
 
 /* To the other members, whose promises end with it. */
 static void
-send_release(struct core *core, struct effect_list *fx)
+send_release(struct core *core, struct effect_list *fx, uint64_t reign)
 {
     struct message m = {.type = MESSAGE_RELEASE};
 
     REQUIRE(core->lease.deadline.ms == 0, "S1: the lease is over before its promises are");
-    m.release.reign = core->state.reign;
+    m.release.reign = reign;
     m.release.holder = core->durable.id;
     m.release.seq = core->seq;
     m.release.level = state_level(&core->state);
@@ -100,7 +115,22 @@ static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
     if (from == VACATE_LOG && core->vacate.reign == core->state.reign) {
-        send_release(core, fx);
+        send_release(core, fx, core->state.reign);
+    }
+}
+
+/* Once only: where it is lost, or the next reign is under way, the promises have run out. */
+static void
+release_followed(struct core *core, struct effect_list *fx)
+{
+    const uint64_t reign = core->vacate.followed_reign;
+
+    if (reign == 0 || core->durable_saved.released_reign < reign) {
+        return;
+    }
+    core->vacate.followed_reign = 0;
+    if (core->lease.deadline.ms == 0 && core->pg.data == PG_DATA_STANDBY) {
+        send_release(core, fx, reign);
     }
 }
 
@@ -109,6 +139,7 @@ rules_vacate(struct core *core, struct effect_list *fx)
 {
     const struct state *s = &core->state;
 
+    release_followed(core, fx);
     if (core->durable.id == 0 || s->reign == 0 || s->holder != core->durable.id || s->is_vacant ||
         core->durable_saved.released_reign < s->reign) {
         return;
@@ -118,7 +149,7 @@ rules_vacate(struct core *core, struct effect_list *fx)
         move(core, fx, VACATE_DISK);
     }
     if (core->vacate.machine.state != VACATE_LOG) {
-        send_release(core, fx);
+        send_release(core, fx, s->reign);
         move(core, fx, VACATE_LOG);
     }
     struct command c = {.type = COMMAND_VACATE};

@@ -119,6 +119,7 @@ struct vacate {
     uint64_t final_lsn;
     struct mono begun_at; /* when a reign was last given back; 0 = never */
     char why[HA_WHY_MAX];
+    uint64_t followed_reign; /* ended by a promotion; its release waits for the disk. 0 = none */
 };
 
 /* An operator's force: this member goes on without the majority. */

@@ -331,7 +331,7 @@ a_planned_promotion_waits_for_the_last_record(void **unused)
     run(2000);
     lab.sim->may_write = true;
     assert_int_equal(type(REQUEST_PROMOTE, false, last), HA_OK);
-    run(10000);
+    run(500); /* with that of type(), less than is left of any promise to the standby leader */
     assert_true(lab_primary(&lab) >= 0);
 }
 
