@@ -21,6 +21,8 @@ services:
       READER_IPS: ${READER_IPS:-}
       STANDBY_OF: ${STANDBY_OF:-}
       HA_OTHER_SITE: ${HA_OTHER_SITE:-}
+      HA_SOURCE_SSLMODE: ${HA_SOURCE_SSLMODE:-}
+      HA_SOURCE_PORT: ${HA_SOURCE_PORT:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
       POSTGRES_USER: ${POSTGRES_USER:-postgres}

@@ -116,6 +116,8 @@ struct config {
     unsigned keep_old;                               /* data directories that were replaced */
     char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* STANDBY_OF or HA_OTHER_SITE */
     size_t n_other_site;
+    uint16_t source_port;   /* 0 = port_database */
+    uint8_t source_sslmode; /* see config_source_sslmode() */
     struct config_backup backup;
 
     /* For peer_open() and the HTTP API. */

@@ -39,8 +39,20 @@ config_read_site(struct config *out, struct err *err)
                        "STANDBY_OF and HA_OTHER_SITE both name the other site; allowed: one of "
                        "them, or HA_OTHER_SITE with STANDBY_OF=archive");
     }
+    if (!has_addresses) { /* left over from an import, they must not weaken a second site */
+        out->source_port = 0;
+        out->source_sslmode = 0;
+    }
     if (!has_addresses && !has_other) {
         return HA_OK;
     }
     return read_addresses(out, has_addresses ? "STANDBY_OF" : "HA_OTHER_SITE", err);
+}
+
+const char *
+config_source_sslmode(const struct config *config)
+{
+    static const char *const MODES[] = {NULL, "require", "disable"};
+
+    return MODES[config->source_sslmode];
 }

@@ -117,7 +117,7 @@ static const struct pg_part PARTS[] = {
     {.init = pg_running_init, .start = pg_running_start, .on_look = pg_running_on_look, .stop = pg_running_start, .free = pg_running_free},
     {.open = pg_passfile_open, .close = pg_passfile_close},
     {.open = pg_mile_open, .close = pg_mile_close},
-    {.open = pg_site_open, .close = pg_site_close},
+    {.open = pg_site_open, .on_look = pg_site_on_look, .close = pg_site_close},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.init = pg_pooler_init, .start = pg_pooler_start, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
     {.open = pg_upgrade_open, .close = pg_upgrade_close},

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/config/config_live.h"
+#include "agent/config/config_site.h"
 #include "agent/log/log.h"
 #include "agent/net/http/liveness.h"
 #include "agent/postgres/datadir/pg_place.h"
@@ -300,6 +301,8 @@ postgres_config_of(const struct config *c)
         .restore_cluster = c->backup.restore_cluster,
         .restore_timeline = c->backup.restore_timeline,
         .clone_rate = c->clone_rate,
+        .source_port = c->source_port,
+        .source_sslmode = config_source_sslmode(c),
         .n_other_site = c->n_other_site};
 
     memcpy(config.other_site, c->other_site, sizeof config.other_site);

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "agent/postgres/access/pg_reach.h"
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
@@ -40,11 +41,12 @@ pg_passfile_session(const struct postgres *pg, const char *host, unsigned connec
     return (struct pg_session_config){
         .loop = pg->config.loop,
         .host = host,
-        .port = pg->config.port,
+        .port = pg_reach_port(pg, host),
         .user = pg->config.replication_user,
         .database = PG_ANY_DATABASE,
         .passfile = pg->paths.follow_passfile,
         .ca_file = pg_tls_ca_file(pg),
+        .sslmode = pg_reach_sslmode(pg, host),
         .spare = &pg->passfile->spare,
         .major = pg->facts.version,
         .connect_ms = connect_ms,

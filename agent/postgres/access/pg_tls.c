@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/access/pg_reach.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
@@ -128,9 +129,13 @@ pg_tls_args(const struct postgres *pg, const char *argv[PG_TLS_ARGS])
 /* With channel binding libpq answers no request for a password but SCRAM's, and accepts no server
  * that asks for none: a stolen certificate is not enough. pg_query.c does the same. */
 void
-pg_tls_add_conninfo(const struct postgres *pg, struct pg_text *info)
+pg_tls_add_conninfo(const struct postgres *pg, const char *host, struct pg_text *info)
 {
-    if (pg->tls->verify_with[0] == '\0') {
+    const char *sslmode = pg_reach_sslmode(pg, host);
+
+    if (sslmode != NULL) { /* both of its words are values of channel_binding too */
+        pg_text_add(info, " sslmode=%s channel_binding=%s", sslmode, sslmode);
+    } else if (pg->tls->verify_with[0] == '\0') {
         pg_text_add(info, " sslmode=prefer");
     } else {
         pg_text_add(info, " sslmode=verify-full channel_binding=require sslrootcert=");

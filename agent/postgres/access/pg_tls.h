@@ -33,8 +33,8 @@ const char *pg_tls_ca_file(const struct postgres *pg);
 /* Options of the server's command line, which ALTER SYSTEM cannot override. Returns how many. */
 size_t pg_tls_args(const struct postgres *pg, const char *argv[PG_TLS_ARGS]);
 
-/* Adds to a conninfo for PostgreSQL's programs how they protect a connection to a member. */
-void pg_tls_add_conninfo(const struct postgres *pg, struct pg_text *info);
+/* Adds to a conninfo for PostgreSQL's programs how they protect a connection to `host`. */
+void pg_tls_add_conninfo(const struct postgres *pg, const char *host, struct pg_text *info);
 
 /* A line of the server's log, which alone tells that a reload left TLS as it was. */
 void pg_tls_on_line(struct postgres *pg, const char *line);

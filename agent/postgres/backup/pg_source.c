@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/postgres/access/pg_passfile.h"
+#include "agent/postgres/access/pg_reach.h"
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/backup/pg_progress.h"
 #include "agent/postgres/common/pg_context.h"
@@ -84,7 +85,7 @@ pg_source_conninfo(const struct postgres *pg, const char *database, struct pg_te
 
     pg_text_add(info, "host=");
     pg_text_add_conninfo(info, pg->op.from);
-    pg_text_add(info, " port=%u user=", (unsigned)pg->config.port);
+    pg_text_add(info, " port=%u user=", (unsigned)pg_reach_port(pg, pg->op.from));
     pg_text_add_conninfo(info, pg->config.replication_user);
     pg_text_add(info, " passfile=");
     pg_text_add_conninfo(info, pg->paths.clone_passfile);
@@ -102,7 +103,7 @@ pg_source_conninfo(const struct postgres *pg, const char *database, struct pg_te
     pg_text_add(info,
                 " application_name=hawser_copy connect_timeout=5 keepalives=1 keepalives_idle=2"
                 " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=10000");
-    pg_tls_add_conninfo(pg, info);
+    pg_tls_add_conninfo(pg, pg->op.from, info);
 }
 
 void

@@ -90,8 +90,10 @@ struct postgres_config {
      * restored, not made. */
     const char *backup_program, *backup_repository;
     const char *restore_from, *restore_to, *restore_cluster, *restore_timeline;
-    char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* its database members, on the same port */
+    char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* its database members */
     size_t n_other_site;
+    uint16_t source_port;       /* theirs; 0 = `port` */
+    const char *source_sslmode; /* "require" or "disable"; NULL = they are verified */
     struct postgres_callbacks callbacks;
 };
 

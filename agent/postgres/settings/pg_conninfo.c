@@ -1,7 +1,6 @@
 #include "agent/postgres/settings/pg_conninfo.h"
 
-#include <string.h>
-
+#include "agent/postgres/access/pg_reach.h"
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_slot_name.h"
@@ -10,12 +9,7 @@
 bool
 pg_conninfo_is_of_other_site(const struct postgres *pg)
 {
-    for (size_t i = 0; i < pg->config.n_other_site; i++) {
-        if (strcmp(pg->config.other_site[i], pg->settings.follow) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return pg_reach_is_other_site(pg, pg->settings.follow);
 }
 
 void
@@ -27,7 +21,7 @@ pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_te
     pg_slot_name(pg->config.self, name);
     pg_text_add(&info, "host=");
     pg_text_add_conninfo(&info, pg->settings.follow);
-    pg_text_add(&info, " port=%u user=", (unsigned)pg->config.port);
+    pg_text_add(&info, " port=%u user=", (unsigned)pg_reach_port(pg, pg->settings.follow));
     pg_text_add_conninfo(&info, pg->config.replication_user);
     pg_text_add(&info, " passfile=");
     pg_text_add_conninfo(&info, pg->paths.follow_passfile);
@@ -37,7 +31,7 @@ pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_te
                 name,
                 /* For the worker that copies failover slots; the WAL receiver needs none. */
                 has_failover_slots ? " dbname=postgres" : "");
-    pg_tls_add_conninfo(pg, &info);
+    pg_tls_add_conninfo(pg, pg->settings.follow, &info);
     text->has_failed |= info.has_failed;
     pg_text_add(text, "primary_conninfo = ");
     pg_text_add_conf(text, info.data == NULL ? "" : info.data);

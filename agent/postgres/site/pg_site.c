@@ -34,6 +34,7 @@ struct pg_site {
     uv_timer_t timer;
     bool is_asking;
     bool had_primary;       /* in the last round */
+    bool was_fed;           /* by that primary, at the last look */
     uint64_t ended_ms;      /* the last round */
     struct site_facts best; /* of the round under way, or of the last one */
     char logged[SITE_PROBLEM_MAX];
@@ -293,13 +294,38 @@ begin_round(struct postgres *pg, const char *only)
     }
 }
 
+static bool
+streams_from_primary(const struct postgres *pg)
+{
+    const struct site_facts *best = &pg->site->best;
+
+    return best->is_primary && pg->facts.run == PG_RUN_UP && pg->facts.is_streaming &&
+           strcmp(pg->facts.upstream, best->address) == 0;
+}
+
+/* A promotion is refused while the last round has seen a primary, and clients wait for it. */
+void
+pg_site_on_look(struct postgres *pg)
+{
+    struct pg_site *s = pg->site;
+
+    if (s->is_asking || !s->wish.is_asked || pg->closing.is_begun) {
+        return;
+    }
+    const bool was_fed = s->was_fed;
+
+    s->was_fed = streams_from_primary(pg);
+    if (was_fed && !s->was_fed) {
+        begin_round(pg, NULL);
+    }
+}
+
 static void
 on_timer(uv_timer_t *timer)
 {
     struct postgres *pg = timer->data;
     const struct pg_site *s = pg->site;
-    const bool is_fed = s->best.is_primary && pg->facts.run == PG_RUN_UP &&
-                        pg->facts.is_streaming && strcmp(pg->facts.upstream, s->best.address) == 0;
+    const bool is_fed = streams_from_primary(pg);
     const uint64_t pause_ms = !s->wish.is_following ? WRITING_MS
                               : is_fed              ? STREAMING_MS
                                                     : SEEKING_MS;
@@ -332,6 +358,7 @@ pg_site_set(struct postgres *pg, const struct site_wish *wish)
     s->wish = *wish;
     s->ended_ms = 0;
     s->had_primary = false;
+    s->was_fed = false;
     s->logged[0] = '\0';
     s->best = (struct site_facts){0};
     (void)uv_timer_stop(&s->timer);

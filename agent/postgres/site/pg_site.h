@@ -22,6 +22,7 @@ bool pg_site_has_only_archive(const struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
 int pg_site_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_site_on_look(struct postgres *pg);
 void pg_site_close(struct postgres *pg);
 
 #endif

@@ -359,7 +359,8 @@ connect_begin(struct pg_session *s)
 {
     const struct pg_session_config *c = &s->config;
     const bool is_socket = c->host[0] == '/';
-    const bool is_verified = c->ca_file != NULL && c->ca_file[0] != '\0';
+    const bool is_verified = c->sslmode == NULL && c->ca_file != NULL && c->ca_file[0] != '\0';
+    const char *const unverified = c->sslmode != NULL ? c->sslmode : "prefer";
     char port[8];
     char pins[PG_PINS_MAX];
     const char *const keys[] = {"host",
@@ -393,10 +394,10 @@ connect_begin(struct pg_session *s)
                                   "hawser",
                                   pins,
                                   c->is_replication ? "true" : "false",
-                                  is_verified ? "verify-full" : "prefer",
+                                  is_verified ? "verify-full" : unverified,
                                   is_verified ? c->ca_file : "",
                                   "disable",
-                                  is_verified ? "require" : "prefer",
+                                  is_verified ? "require" : unverified,
                                   "",
                                   "any",
                                   "UTF8",

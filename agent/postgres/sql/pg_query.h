@@ -40,6 +40,8 @@ struct pg_session_config {
     const char *passfile; /* "" = none */
     /* Borrowed, and read for each connection; NULL or "" = the server is not verified. */
     const char *ca_file;
+    /* A constant, "require" or "disable", for sslmode and channel_binding instead; or NULL. */
+    const char *sslmode;
     bool is_replication; /* a walsender that takes replication commands */
     bool is_superuser;   /* the user is one: more settings are pinned, see pg_pins.h */
     unsigned major;      /* that the server is expected to have; 0 = not known */
