@@ -7,6 +7,8 @@ import re
 
 import pytest
 
+import clusters
+import collect
 import debian13
 import lab as labs
 import programs
@@ -20,6 +22,14 @@ TARGETS = ("agent/shell/haagent", "fence/haguard", "fence/ha_fence/ha_fence_17.s
 @pytest.fixture(scope="module")
 def root():
     return debian13.make_root()
+
+
+@pytest.fixture(scope="module")
+def place_type():
+    return clusters.Run
+
+
+test = collect.test_of(collect.scenarios(__file__, "cases_*.py"))
 
 
 def test_it_has_the_versions_of_the_default_image(root):
