@@ -233,9 +233,41 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		the member that takes over
 
 	*--after* TIMELINE:LSN
-		the other site's last record, as its demote-cluster has printed it: nothing is lost
+		the other site's last record, as its demote-cluster has printed it; it must have been
+		replayed here
 
 	Example: hactl promote-cluster *--after* 2:0/3000148
+
+*import* sql|check|status|cutover
+	Take over from the servers that STANDBY\_OF names. Run it on a database member. It changes
+	nothing at the source.
+
+	import sql: Print the statements and the lines of pg\_hba.conf that let this cluster in.
+
+	import check: List all that must change, and what is not copied; with *--user* as another
+	role than the replication role. Exit 1 if the source cannot be imported as it is.
+
+	import status: Show the source's servers and the lag. Exit 1 unless this cluster streams.
+
+	import cutover: Make this cluster take writes, if the source's primary was restarted as a
+	standby and all its WAL is here; else exit with 4. With *--wait*, check everything first
+	and then wait for that restart, by default for ten minutes.
+
+	*-w*, *--watch* [SECONDS]
+		repeat, by default every second
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	*--password*
+		ask for the role's password
+
+	*-U*, *--user* ROLE
+		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+
+	Example: hactl import cutover *--wait*
 
 ## After a loss
 

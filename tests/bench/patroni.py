@@ -1,7 +1,7 @@
 """The peer to compare with: three nodes of Debian's Patroni, each with an etcd.
 
 start() runs them on loopback. PatroniLab runs them on the nodes of a lab, which can fail.
-The packages are not in packages.txt, for no suite needs them.
+The packages are in the last group of packages.txt.
 """
 import json
 import os

@@ -48,6 +48,7 @@ TESTS = {
         "backup a_drill_leaves_a_younger_tablespace_and_the_paths_of_settings_alone"],
     "major upgrade": ["upgrade three_members_are_upgraded_under_a_writer"],
     "second site": ["site sites_change_roles"],
+    "import": ["site a_server_without_tls_is_imported_under_writers"],
     "API": ["api patronis_steps_for_a_primary_and_a_replica",
             "api pages_and_metrics_agree_with_sql",
             "api passwords_and_certificates_give_their_role_and_no_more"],

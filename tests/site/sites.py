@@ -133,5 +133,6 @@ def switch(old, new, said=None):
     after = re.search(r"hactl promote-cluster --after (\S+)", said or hactl(old, "demote-cluster"))
     check(after, "demote-cluster names no last record")
     takes_no_writes(old)
-    check("nothing is lost" in hactl(new, "promote-cluster", "--after", after[1]), "a loss")
+    said = hactl(new, "promote-cluster", "--after", after[1])
+    check(f"replayed the record {after[1]}, so nothing is lost if" in said, said)
     return new.wait_primary()

@@ -115,6 +115,12 @@ environment_wants_color(uint8_t choice, FILE *to)
            (term == NULL || strcmp(term, "dumb") != 0);
 }
 
+const char *
+environment_or(const char *name, const char *otherwise)
+{
+    return get(name) != NULL ? get(name) : otherwise;
+}
+
 void
 environment_login(struct uri_options *options)
 {

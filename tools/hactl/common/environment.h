@@ -14,6 +14,9 @@ struct secrets;
 int environment_agents(const char *url, struct agents *out, struct err *err) HA_MUST_CHECK;
 bool environment_wants_color(uint8_t choice, FILE *to);
 
+/* A variable of the member that hactl runs on. */
+const char *environment_or(const char *name, const char *otherwise);
+
 /* Fills in the user and the database where they are not given. */
 void environment_login(struct uri_options *options);
 

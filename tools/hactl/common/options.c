@@ -195,7 +195,7 @@ static const struct option_row ROWS[] = {
     {"postgres", 0, NULL, SOME, IN(with_postgres), "with the last 500 lines of each PostgreSQL; they quote statements and data, so this needs the operator's secret"},
 
     {"candidate", 0, "NODE", SOME, IN(candidate), "the member that takes over"},
-    {"after", 0, "TIMELINE:LSN", SOME, IN(after), "the other site's last record, as its demote-cluster has printed it: nothing is lost"},
+    {"after", 0, "TIMELINE:LSN", SOME, IN(after), "the other site's last record, as its demote-cluster has printed it; it must have been replayed here"},
     {"leader", 0, "NODE", SOME, IN(leader), "only if this member is the primary; also --primary and --master"},
     {"primary", 0, "NODE", SOME, IN(leader), NULL},
     {"master", 0, "NODE", SOME, IN(leader), NULL},

@@ -16,6 +16,8 @@
 #include "tools/hactl/verbs.h"
 #include "trust/secrets/secrets.h"
 
+#define KEYWORDS_MAX 24
+
 /* Of pg_type; they are the same in every version. */
 enum { OID_BOOL = 16, OID_INT8 = 20, OID_INT2 = 21, OID_INT4 = 23 };
 
@@ -74,8 +76,43 @@ password_for(struct context *c, const char *user, struct secret_text *buffer)
     return environment_password(user, buffer) ? buffer->bytes : NULL;
 }
 
-static PGconn *
-log_in(struct context *c, const char *address, int64_t port, int ca_fd)
+int
+query_log_in(const char *const pairs[][2], size_t n, PGconn **conn, struct err *err)
+{
+    const char *keys[KEYWORDS_MAX + 1] = {0};
+    const char *values[KEYWORDS_MAX + 1] = {0};
+
+    REQUIRE(n <= KEYWORDS_MAX, "all keywords fit");
+    for (size_t i = 0; i < n; i++) {
+        keys[i] = pairs[i][0];
+        values[i] = pairs[i][1];
+    }
+    *conn = PQconnectdbParams(keys, values, 0);
+    return PQstatus(*conn) == CONNECTION_OK ? HA_OK
+                                            : fail(err, HA_EUNREACHABLE, PQerrorMessage(*conn));
+}
+
+bool
+query_used_password(const PGconn *conn)
+{
+    return PQconnectionUsedPassword(conn) != 0;
+}
+
+char *
+query_verifier(const char *user, const char *password)
+{
+    /* With the algorithm named, libpq asks no server. It wants a connection object, and one with
+     * an unknown keyword goes nowhere. */
+    PGconn *conn = PQconnectStart("nowhere=1");
+    char *verifier = PQencryptPasswordConn(conn, password, user, "scram-sha-256");
+
+    PQfinish(conn);
+    return verifier;
+}
+
+static int
+log_in(
+    struct context *c, const char *address, int64_t port, int ca_fd, PGconn **conn, struct err *err)
 {
     struct uri_options login = c->options.uri;
     struct secret_text password = {0};
@@ -97,17 +134,10 @@ log_in(struct context *c, const char *address, int64_t port, int ca_fd)
                                     {"connect_timeout", "10"},
                                     {"client_encoding", "UTF8"},
                                     {"fallback_application_name", "hactl"}};
-    const char *keys[HA_COUNT_OF(pairs) + 1] = {0};
-    const char *values[HA_COUNT_OF(pairs) + 1] = {0};
-
-    for (size_t i = 0; i < HA_COUNT_OF(pairs); i++) {
-        keys[i] = pairs[i][0];
-        values[i] = pairs[i][1];
-    }
-    PGconn *conn = PQconnectdbParams(keys, values, 0);
+    const int rc = query_log_in(pairs, HA_COUNT_OF(pairs), conn, err);
 
     key_wipe(&password, sizeof password);
-    return conn;
+    return rc;
 }
 
 static json_t *
@@ -169,10 +199,10 @@ query_connect(
     if (ca_fd < 0) {
         return HA_EUNREACHABLE;
     }
-    *conn = log_in(c, address, picture_int(picture, "port_database"), ca_fd);
+    const int rc = log_in(c, address, picture_int(picture, "port_database"), ca_fd, conn, err);
+
     (void)close(ca_fd);
-    return PQstatus(*conn) == CONNECTION_OK ? HA_OK
-                                            : fail(err, HA_EUNREACHABLE, PQerrorMessage(*conn));
+    return rc;
 }
 
 int

@@ -1,5 +1,5 @@
 /*
- * query.h - SQL on a member's server, for hactl query, doctor and reindex.
+ * query.h - SQL on a server, for hactl query, doctor, reindex and import.
  */
 #ifndef HA_TOOLS_HACTL_QUERY_H
 #define HA_TOOLS_HACTL_QUERY_H
@@ -30,5 +30,13 @@ int query_connect(struct context *c,
 int
 query_ask(struct pg_conn *conn, const char *sql, json_t **result, struct err *err) HA_MUST_CHECK;
 void query_close(struct pg_conn *conn);
+
+/* A session with any server, by libpq's keywords and values. Close it after a failure, too. */
+int query_log_in(const char *const pairs[][2], size_t n, struct pg_conn **conn, struct err *err)
+    HA_MUST_CHECK;
+bool query_used_password(const struct pg_conn *conn);
+
+/* What a server stores of that password for SCRAM; to be freed. */
+char *query_verifier(const char *user, const char *password);
 
 #endif

@@ -3,11 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/hactl/common/change.h"
 #include "tools/hactl/verbs.h"
 
 #define AGAIN_MS 100
-#define DONE_MAX 400
 
 /* What the holder has found at the other site, or NULL. Without data it is no standby leader. */
 static const json_t *
@@ -67,7 +65,7 @@ waits_on(const struct change *ch)
 
 /* No reign that could write has a lease once a standby leader has one. */
 static bool
-is_demoted(const json_t *best, int64_t changes, char done[DONE_MAX])
+is_demoted(const json_t *best, int64_t changes, char done[SITE_DONE_MAX])
 {
     if (picture_int(best, "site.changes") <= changes ||
         picture_text(best, "site.standby_leader")[0] == 0) {
@@ -75,19 +73,19 @@ is_demoted(const json_t *best, int64_t changes, char done[DONE_MAX])
     }
     if (picture_text(best, "site.last_lsn")[0] != 0) {
         (void)snprintf(done,
-                       DONE_MAX,
+                       SITE_DONE_MAX,
                        "demoted: this cluster takes no writes. To go on at the other site without "
                        "a loss, type there:\nhactl promote-cluster --after %s:%s",
                        picture_number(best, "site.timeline"),
                        picture_text(best, "site.last_lsn"));
     } else if (picture_bool(best, "site.wrote_last")) {
         (void)snprintf(done,
-                       DONE_MAX,
+                       SITE_DONE_MAX,
                        "demoted: this cluster takes no writes. Its primary did not stop cleanly, "
                        "so its archive and the other site may lack some. That site needs hactl "
                        "promote-cluster --force");
     } else {
-        (void)snprintf(done, DONE_MAX, "demoted: this cluster follows the other site");
+        (void)snprintf(done, SITE_DONE_MAX, "demoted: this cluster follows the other site");
     }
     return true;
 }
@@ -111,7 +109,7 @@ warn_of_archive(const struct answers *answers, FILE *to)
 
 /* What was forced is no switchover: the other site is the primary already. */
 static enum exit_status
-wait_demoted(struct change *ch, int64_t changes, char done[DONE_MAX])
+wait_demoted(struct change *ch, int64_t changes, char done[SITE_DONE_MAX])
 {
     bool is_done = false;
 
@@ -130,7 +128,7 @@ wait_demoted(struct change *ch, int64_t changes, char done[DONE_MAX])
     } while (!is_done && waits_on(ch));
     if (is_done && ch->context->options.is_forced) {
         (void)snprintf(done,
-                       DONE_MAX,
+                       SITE_DONE_MAX,
                        "demoted: this cluster takes no writes, and gives up those that the other "
                        "site's primary lacks");
     }
@@ -142,7 +140,7 @@ verb_demote_cluster(struct context *c)
 {
     struct change ch;
     struct answers answers;
-    char done[DONE_MAX] = "";
+    char done[SITE_DONE_MAX] = "";
     enum exit_status status = change_init(&ch, c);
 
     if (status != EXIT_YES) {
@@ -205,8 +203,8 @@ member_to_ask(const struct options *o, const json_t *best)
     return m;
 }
 
-static enum exit_status
-post_promotion(struct change *ch, const json_t *body)
+enum exit_status
+site_post_promotion(struct change *ch, const json_t *body)
 {
     struct context *c = ch->context;
     const struct agents all = c->agents;
@@ -239,14 +237,14 @@ ask_to_promote(struct change *ch, json_t *take_body)
     enum exit_status status;
 
     do {
-        status = post_promotion(ch, take_body);
+        status = site_post_promotion(ch, take_body);
     } while (ch->http_status == 503 && waits_on(ch));
     json_decref(take_body);
     return status;
 }
 
-static enum exit_status
-wait_promoted(struct change *ch, const char *loss, char done[DONE_MAX])
+enum exit_status
+site_wait_promoted(struct change *ch, const char *loss, char done[SITE_DONE_MAX])
 {
     do {
         struct answers answers;
@@ -254,7 +252,7 @@ wait_promoted(struct change *ch, const char *loss, char done[DONE_MAX])
 
         if (best != NULL && picture_leader(best)[0] != 0 && picture_bool(best, "reign.is_opened")) {
             (void)snprintf(done,
-                           DONE_MAX,
+                           SITE_DONE_MAX,
                            "promoted: %.60s is the primary; %.300s",
                            picture_leader(best),
                            loss);
@@ -274,8 +272,8 @@ verb_promote_cluster(struct context *c)
     const struct options *o = &c->options;
     json_t *after = o->after == NULL ? NULL : after_json(o->after);
     struct change ch;
-    char loss[sizeof ch.text] = "nothing is lost";
-    char done[DONE_MAX] = "";
+    char loss[sizeof ch.text] = "";
+    char done[SITE_DONE_MAX] = "";
     enum exit_status status = change_init(&ch, c);
 
     if (status == EXIT_YES && o->after != NULL && (after == NULL || o->is_forced)) {
@@ -288,10 +286,18 @@ verb_promote_cluster(struct context *c)
         json_decref(after);
         return status;
     }
+    if (after != NULL) { /* that it is the last one is the operator's word, and no agent's */
+        (void)snprintf(loss,
+                       sizeof loss,
+                       "it has replayed the record %s, so nothing is lost if the other site wrote "
+                       "none after it",
+                       o->after);
+    }
     status = ask_to_promote(&ch, after != NULL ? after : json_pack("{s:b}", "force", false));
     if (status == EXIT_REFUSED && o->is_forced && strstr(ch.text, OFFER) != NULL) {
         (void)snprintf(loss, sizeof loss, "%s", strstr(ch.text, OFFER) + strlen(OFFER));
         status = ask_to_promote(&ch, json_pack("{s:b}", "force", true));
     }
-    return change_report(&ch, status == EXIT_YES ? wait_promoted(&ch, loss, done) : status, done);
+    return change_report(
+        &ch, status == EXIT_YES ? site_wait_promoted(&ch, loss, done) : status, done);
 }

@@ -4,9 +4,17 @@
 #ifndef HA_TOOLS_HACTL_SITE_H
 #define HA_TOOLS_HACTL_SITE_H
 
-#include "tools/hactl/common/client.h"
+#include "tools/hactl/common/change.h"
+
+#define SITE_DONE_MAX 400
 
 /* One line, and none for a cluster that takes writes. */
 void site_print(const struct answers *answers, const json_t *best, FILE *to);
+
+/* One request to the member whose data count. */
+enum exit_status site_post_promotion(struct change *ch, const json_t *body);
+
+/* Until there is a primary; `done` names it, and ends with `loss`. */
+enum exit_status site_wait_promoted(struct change *ch, const char *loss, char done[SITE_DONE_MAX]);
 
 #endif
