@@ -61,12 +61,12 @@ class AutoFailoverNode(labs.Node):
 
 
 class AutoFailoverLab(gateways.GatewayLab):
-    def __init__(self, directory, timing, **more):
+    def __init__(self, directory, timing, is_sync=False, **more):
         super().__init__(directory, gateways=0, witnesses=1, **more)
         self.nodes = [AutoFailoverNode(self, n.number) for n in self.nodes]
         self.monitor = self.nodes[-1]
         self.monitor.is_witness = True
-        self.divisor = DIVISORS[timing]
+        self.divisor, self.is_sync = DIVISORS[timing], is_sync
 
     def start(self):
         self.monitor.create("monitor")
@@ -76,7 +76,8 @@ class AutoFailoverLab(gateways.GatewayLab):
         self.monitor.start()
         labs.wait_for("the monitor", lambda: self.states() == {}, 60, every=0.5)
         for n in self.databases:
-            n.create("postgres", "--name", n.name, "--replication-quorum", "false", "--monitor",
+            n.create("postgres", "--name", n.name,
+                     "--replication-quorum", str(self.is_sync).lower(), "--monitor",
                      f"postgres://autoctl_node@{self.monitor.ip}:5432/pg_auto_failover")
             for name, seconds in KEEPER_S.items():
                 n.autoctl("config", "set", f"timeout.{name}", str(seconds // self.divisor))
@@ -110,7 +111,16 @@ class AutoFailoverLab(gateways.GatewayLab):
             if list(states.values()).count("secondary") < 2 or None in states.values():
                 raise labs.NoAnswer(str(states))
             return self.wait_healthy(90)
-        return labs.wait_for("pg_auto_failover to be ready for a failover", is_ready, 180, every=1)
+        what = "pg_auto_failover to be ready for a failover"
+        try:
+            return labs.wait_for(what, is_ready, 45, every=1)
+        except labs.LabError:
+            # Between faults a node that follows can stay unhealthy for the monitor.
+            print(f"its monitor is restarted: {self.monitor.autoctl('show', 'state')}",
+                  file=sys.stderr)
+            self.monitor.power_off()
+            self.monitor.start()
+            return labs.wait_for(what, is_ready, 180, every=1)
 
     def switch_over(self, _old, new):
         self.monitor.autoctl("perform", "promotion", "--name", new.name)

@@ -48,7 +48,7 @@ def etcd_command(place, host, hosts):
             "--advertise-client-urls", f"http://{host}:2379"]
 
 
-def patroni_command(place, host, hosts, timing, password=None):
+def patroni_command(place, host, hosts, timing, password=None, is_sync=False):
     """Writes its file. With a password, PostgreSQL has its usual port and asks for it."""
     address = f"{host}:{5432 if password else 5440}"
     login = {"password": password} if password else {}
@@ -56,7 +56,8 @@ def patroni_command(place, host, hosts, timing, password=None):
         "scope": "bench", "name": host,
         "restapi": {"listen": f"{host}:8008", "connect_address": f"{host}:8008"},
         "etcd3": {"hosts": [f"{h}:2379" for h in hosts]},
-        "bootstrap": {"dcs": {**TIMINGS[timing], "postgresql": {"use_pg_rewind": True}},
+        "bootstrap": {"dcs": {**TIMINGS[timing], "synchronous_mode": is_sync,
+                              "postgresql": {"use_pg_rewind": True}},
                       "initdb": ["no-sync"]},
         "postgresql": {"listen": address, "connect_address": address,
                        "data_dir": f"{place}/{host}", "bin_dir": labs.BIN,
@@ -105,7 +106,8 @@ class PatroniNode(labs.Node):
 
     def program(self):
         return [*AS_POSTGRES, *patroni_command(f"{self.dir}/data", self.ip, self.lab.hosts,
-                                               self.lab.timing, self.lab.secret("superuser"))]
+                                               self.lab.timing, self.lab.secret("superuser"),
+                                               self.lab.is_sync)]
 
     def start(self, **_changes):
         self.power_on()
@@ -119,11 +121,11 @@ class PatroniNode(labs.Node):
 
 
 class PatroniLab(gateways.GatewayLab):
-    def __init__(self, directory, timing, **more):
+    def __init__(self, directory, timing, is_sync=False, **more):
         super().__init__(directory, gateways=0, **more)
         self.nodes = [PatroniNode(self, n.number) for n in self.nodes]
         self.hosts = [n.ip for n in self.nodes]
-        self.timing = timing
+        self.timing, self.is_sync = timing, is_sync
 
     def up(self):
         super().up()
@@ -138,9 +140,12 @@ class PatroniLab(gateways.GatewayLab):
             known = [m for m in members if m["state"] in ("running", "streaming")
                      and (m["role"] == "leader") == (m["host"] == primary.ip)]
             return (len(known) == len(self.nodes) and len({m.get("timeline") for m in known}) == 1
-                    and primary)
+                    and self.is_sync == any(m["role"] == "sync_standby" for m in known) and primary)
         return labs.wait_for("Patroni to be ready for a failover", is_ready, 90, every=0.5)
 
     def switch_over(self, old, new):
+        if self.is_sync:  # only that standby may take over
+            new = next(self.node(m["host"]) for m in json.loads(old.http("/cluster")[1])["members"]
+                       if m["role"] == "sync_standby")
         self.client("curl", "-sS", "--fail-with-body", f"http://{old.ip}:8008/switchover", "-d",
                     json.dumps({"leader": old.ip, "candidate": new.ip}))
