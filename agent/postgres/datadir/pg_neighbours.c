@@ -35,6 +35,15 @@ is_being_made(const char *dir)
     return mark == MARK_MAKING || mark == MARK_WHOLE || mark == MARK_MOVING;
 }
 
+/* The server that judges access rules has its data in the state directory (pg_access.c). */
+static bool
+is_own_scratch(const char *dir)
+{
+    const char *name = strrchr(dir, '/');
+
+    return name != NULL && strcmp(name, "/access-check") == 0;
+}
+
 /* Installing Debian's server makes one, which stays a cluster of its own. */
 static bool
 is_debians(const char *dir)
@@ -54,7 +63,7 @@ search_in(struct search *s, const char *dir, unsigned depth) /* NOLINT(misc-no-r
     const struct dirent *entry;
     DIR *entries;
 
-    if (strcmp(dir, s->pgdata) == 0 || is_being_made(dir)) {
+    if (strcmp(dir, s->pgdata) == 0 || is_being_made(dir) || is_own_scratch(dir)) {
         return;
     }
     if (has(dir, "PG_VERSION") && has(dir, "global/pg_control")) {
