@@ -32,6 +32,8 @@ names_addresses(const struct command *c)
         return lists_addresses(&c->found.declaration);
     case COMMAND_DECLARE:
         return lists_addresses(&c->declare.declaration);
+    case COMMAND_LIST:
+        return lists_addresses(&c->list.declaration);
     case COMMAND_MEMBER_ADD:
         return is_address(c->members.spec.address);
     default:

@@ -212,7 +212,8 @@ struct agent {
 
     char members[2 * HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* whom the link and PostgreSQL know */
     size_t n_members;
-    size_t n_shunned; /* expelled addresses that are left out of them */
+    uint64_t members_published; /* digest of those in the run directory's file */
+    size_t n_shunned;           /* expelled addresses that are left out of them */
 
     bool is_ending;
     bool is_closed;     /* the link and the servers are gone: the core gets no more events */

@@ -71,10 +71,20 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: hactl leader
 
-*members*
+*members* [add|remove|replace ...]
 	List the members of the cluster, and whether they answer.
 
-	Example: hactl members
+	members add ADDRESS [voter|reader|witness], members remove NODE, members replace NODE
+	ADDRESS: Declare other members; no server restarts. add also turns a reader into a voter,
+	or the reverse. From then on the agents' environments change neither the members nor the
+	primary. With *--wait*, wait until the node has joined or left.
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	Example: hactl members add 10.0.0.14
 
 *topology* [CLUSTER]
 	Show which server each standby streams from. Without a primary as status.

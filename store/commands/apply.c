@@ -12,6 +12,7 @@
 #include "store/commands/apply_upgrade.h"
 #include "store/document/document.h"
 #include "store/state/admission.h"
+#include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/position.h"
 #include "store/state/state_check.h"
@@ -82,7 +83,11 @@ apply_declare(struct state *s, const struct command *c)
         digest = declaration_digest(&d);
         d = whole;
     } else {
-        digest = declaration_digest(&d);
+        digest = listing_digest(s, &d);
+        if (s->is_listed) {
+            listing_copy(&d, &s->declaration);
+            memcpy(d.primary, s->declaration.primary, sizeof d.primary);
+        }
     }
     if (declaration_fault(&d) != NULL || !declaration_fits_level(&d, s->level)) {
         return HA_EREFUSED;
@@ -110,15 +115,53 @@ apply_declare(struct state *s, const struct command *c)
 }
 
 static void
-take_settings(struct state *s, const struct declaration *d)
+take_settings(struct state *s, const struct declaration *d, const char *who)
 {
     if (!declaration_equals(d, &s->declaration)) {
         /* A setting is no word about the primary: what was acted upon stays acted upon. */
-        s->acted_generation += s->acted_generation == s->generation;
+        s->acted_generation +=
+            s->acted_generation == s->generation && strcmp(d->primary, s->declaration.primary) == 0;
         s->generation++;
-        note_declarer(s, "hactl settings");
+        note_declarer(s, who);
     }
     s->declaration = *d;
+}
+
+/* The job runs again on each node that comes or returns, so only another list than its last one is
+ * news. A person changes the declaration that they have seen. */
+static int
+apply_list(struct state *s, const struct command *c)
+{
+    const bool is_job = c->list.generation == 0;
+    struct declaration d = listing_result(s, &c->list.declaration);
+    const uint64_t digest = members_digest(&d);
+
+    if (s->level < LEVEL_POSITION || declaration_fault(&d) != NULL) {
+        return HA_EREFUSED;
+    }
+    const bool is_in_force = digest == members_digest(&s->declaration);
+
+    if (is_job) {
+        const uint64_t before = s->job_listed;
+
+        if (before == digest || is_old_news(s, &c->list.declaration, false)) {
+            return HA_OK;
+        }
+        s->job_listed = digest;
+        if (before == 0 && is_in_force) {
+            return HA_OK;
+        }
+    } else if (is_in_force || c->list.generation != s->generation) {
+        return is_in_force ? HA_OK : HA_EREFUSED;
+    }
+    /* Their digests get another form. What each says next are its first words, and no news. */
+    for (size_t i = 0; !s->is_listed && i < state_slots(s); i++) {
+        s->members[i].declared = 0;
+    }
+    s->is_listed = true;
+    pins_hold(s, &d);
+    take_settings(s, &d, is_job ? "hactl declare" : "hactl members");
+    return HA_OK;
 }
 
 /* No program proposes it any more, but stored logs have it. */
@@ -139,7 +182,7 @@ apply_settings(struct state *s, const struct command *c)
     if (s->cluster_id == 0 || declaration_fault(&d) != NULL) {
         return HA_EREFUSED;
     }
-    take_settings(s, &d);
+    take_settings(s, &d, "hactl settings");
     return HA_OK;
 }
 
@@ -154,7 +197,7 @@ apply_pins(struct state *s, const struct command *c)
     }
     s->pins = c->pins;
     pins_hold(s, &d);
-    take_settings(s, &d);
+    take_settings(s, &d, "hactl settings");
     return HA_OK;
 }
 
@@ -554,6 +597,8 @@ apply_one(struct state *s, const struct command *c)
         return apply_register(s, c);
     case COMMAND_DECLARE:
         return apply_declare(s, c);
+    case COMMAND_LIST:
+        return apply_list(s, c);
     case COMMAND_MEMBER_ADD:
         return apply_member_add(s, c);
     case COMMAND_MEMBER_REMOVE:

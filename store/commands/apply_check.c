@@ -9,7 +9,7 @@
 #include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
-#define BIT(type) (1U << (type))
+#define BIT(type) (1ULL << (type))
 #define OF_MEMBERS                                                                                 \
     (BIT(COMMAND_MEMBER_ADD) | BIT(COMMAND_MEMBER_REMOVE) | BIT(COMMAND_MEMBER_REPLACE) |          \
      BIT(COMMAND_MEMBER_TURN))
@@ -26,10 +26,10 @@ is_same_wish(const struct declaration *a, const struct declaration *b)
 
 /* `a` is the state before, `b` the one after; `type` is the bit of the command. */
 static void
-check_wish_is_untouched(const struct state *a, uint32_t type, const struct state *b)
+check_wish_is_untouched(const struct state *a, uint64_t type, const struct state *b)
 {
-    const uint32_t of_settings = BIT(COMMAND_SETTINGS) | BIT(COMMAND_PINS);
-    const uint32_t of_wish = BIT(COMMAND_DECLARE) | of_settings | OF_FORCE;
+    const uint64_t of_settings = BIT(COMMAND_SETTINGS) | BIT(COMMAND_PINS) | BIT(COMMAND_LIST);
+    const uint64_t of_wish = BIT(COMMAND_DECLARE) | of_settings | OF_FORCE;
 
     ENSURE((type & of_wish) != 0 || b->generation == a->generation,
            "only a declaration, a setting or a force counts as a declaration");
@@ -46,9 +46,9 @@ check_wish_is_untouched(const struct state *a, uint32_t type, const struct state
 }
 
 static void
-check_reign_is_untouched(const struct state *a, uint32_t type, const struct state *b)
+check_reign_is_untouched(const struct state *a, uint64_t type, const struct state *b)
 {
-    const uint32_t of_reign = BIT(COMMAND_APPOINT) | OF_FORCE;
+    const uint64_t of_reign = BIT(COMMAND_APPOINT) | OF_FORCE;
 
     ENSURE((type & of_reign) != 0 || (b->reign == a->reign && b->holder == a->holder),
            "INV-2: only an appointment or a force changes the holder");
@@ -69,9 +69,9 @@ check_reign_is_untouched(const struct state *a, uint32_t type, const struct stat
 }
 
 static void
-check_sync_is_untouched(const struct state *a, uint32_t type, const struct state *b)
+check_sync_is_untouched(const struct state *a, uint64_t type, const struct state *b)
 {
-    const uint32_t of_sync = BIT(COMMAND_SYNC) | OF_FORCE;
+    const uint64_t of_sync = BIT(COMMAND_SYNC) | OF_FORCE;
 
     ENSURE((type & of_sync) != 0 || b->sync_count == a->sync_count,
            "INV-9: only the holder says how many have each write");
@@ -84,7 +84,7 @@ check_sync_is_untouched(const struct state *a, uint32_t type, const struct state
 
 /* One entry of the members; it may be free, before or after. */
 static void
-check_member_is_untouched(const struct member *a, uint32_t type, const struct member *b)
+check_member_is_untouched(const struct member *a, uint64_t type, const struct member *b)
 {
     if (a->id != b->id || a->id == 0) {
         ENSURE((type & (OF_MEMBERS | BIT(COMMAND_SETTLE) | BIT(COMMAND_RECOVER))) != 0 ||
@@ -98,7 +98,8 @@ check_member_is_untouched(const struct member *a, uint32_t type, const struct me
                (type == BIT(COMMAND_MEMBER_TURN) && b->is_turning),
            "INV-6: a vote is given or taken through two sets of members");
     ENSURE(a->nonce == 0 || b->nonce == a->nonce, "a member that lost its disk is another member");
-    ENSURE((type & BIT(COMMAND_DECLARE)) != 0 || b->declared == a->declared,
+    ENSURE((type & BIT(COMMAND_DECLARE)) != 0 || b->declared == a->declared ||
+               (type == BIT(COMMAND_LIST) && b->declared == 0),
            "only a member itself says what it declared last");
     ENSURE((type & (BIT(COMMAND_REBUILD) | BIT(COMMAND_APPOINT))) != 0 || b->rebuild == a->rebuild,
            "INV-7: only a record of its own allows to replace a member's data");
@@ -142,7 +143,7 @@ check_rebuilds(const struct state *a, uint8_t kind, const struct state *b)
 }
 
 static void
-check_members_changed(const struct state *a, uint32_t type, const struct state *b)
+check_members_changed(const struct state *a, uint64_t type, const struct state *b)
 {
     const size_t n_before = state_count_members(a);
     const size_t n = state_count_members(b);
@@ -319,7 +320,7 @@ check_ledger(const struct state *before, const struct state *after)
 }
 
 static void
-check_generations(const struct state *before, uint32_t type, const struct state *after)
+check_generations(const struct state *before, uint64_t type, const struct state *after)
 {
     const bool is_of_members = (type & (OF_MEMBERS | BIT(COMMAND_RECOVER))) != 0;
 

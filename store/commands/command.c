@@ -35,6 +35,13 @@ declare_fields(struct codec io, struct command *c)
 }
 
 static void
+list_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->list.generation);
+    declaration_fields(io, &c->list.declaration);
+}
+
+static void
 members_fields(struct codec io, struct command *c)
 {
     codec_u64(io, &c->members.generation);
@@ -295,6 +302,7 @@ static const struct {
     [COMMAND_SITE] = {"site", LEVEL_LIFE, site_fields},
     [COMMAND_FOLLOWED] = {"followed", LEVEL_LIFE, followed_fields},
     [COMMAND_POSITION] = {"position", LEVEL_POSITION, position_fields},
+    [COMMAND_LIST] = {"list", LEVEL_POSITION, list_fields},
 #ifdef HA_TEST_NEXT_LEVEL
     [COMMAND_NEXT] = {"next", LEVEL_HIGHEST, next_fields},
 #endif

@@ -49,6 +49,7 @@ enum command_type {
     COMMAND_SITE,        /* level 4: the cluster is to follow another one, or is promoted */
     COMMAND_FOLLOWED,    /* level 4: the standby leader records the other site's timelines */
     COMMAND_POSITION,    /* level 6: how far the WAL of the newest timeline reaches */
+    COMMAND_LIST,        /* level 6: other members are declared, and no environment changes */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -78,6 +79,10 @@ struct command {
             struct declaration declaration;
             bool is_anew; /* of the job alone: a person means it, said before or not */
         } declare;
+        struct {
+            uint64_t generation; /* of the declaration that a person changes; 0 = the deploy job */
+            struct declaration declaration; /* its members, primary and number */
+        } list;
         struct {
             uint64_t generation; /* = members_generation, and settled */
             struct member_spec spec;

@@ -172,6 +172,8 @@ later_level_fields(struct codec io,
     }
     if (s->level >= LEVEL_POSITION) {
         position_fields(io, &s->position);
+        codec_u64(io, &s->job_listed);
+        codec_bool(io, &s->is_listed);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {

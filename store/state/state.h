@@ -179,6 +179,8 @@ struct state {
     char declared_by[HA_ADDRESS_MAX];
     uint64_t acted_generation; /* of the declaration when the newest reign was appointed */
     uint64_t job_declared;     /* digest of the last word of `hactl declare` */
+    uint64_t job_listed;       /* level 6: and of the members that it listed last */
+    bool is_listed;            /* level 6: environments no longer say who they are: listing.h */
 
     uint64_t members_generation;
     uint64_t settled_generation;

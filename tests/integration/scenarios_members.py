@@ -3,7 +3,7 @@ import json
 
 from members import redeploy, wait_members, without
 from clusters import labs, no_two_primaries_and_none_lost, raft_leader, wait_settled
-from harness import check, only_full
+from harness import ROOT, check, only_full, scenario
 
 
 @only_full
@@ -74,3 +74,80 @@ def a_dead_member_and_the_raft_leader_are_removed(run):
     n = lab.hactl("members", "--json")
     check(n.returncode == 0 and len(json.loads(n.stdout)) >= 2, f"hactl members: {n.stderr}")
     no_two_primaries_and_none_lost(w, lab)
+
+
+def started(*nodes):
+    return [n.sql("SELECT pg_postmaster_start_time()") for n in nodes]
+
+
+def members_by_hactl(lab, *words, status=0):
+    done = lab.hactl("members", *words)
+    check(done.returncode == status, f"members {words}: {done.stdout}{done.stderr}")
+    return done.stdout + done.stderr
+
+
+@scenario
+def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
+    """Two become three, the third is replaced by a fourth, and that one ends as a reader."""
+    lab = run.cluster(nodes=4, start=False)
+    n1, n2, n3, n4 = lab.nodes
+    redeploy(lab, [n1, n2])
+    wait_members(lab, [n1, n2])
+    before = started(n1, n2)
+    for words, wanted in ((["add", n2.ip], "is listed already"), (["add", "db9"], "not an IP"),
+                          (["add", n2.ip, "witness"], "cannot change between witness and"),
+                          (["remove", n1.name], "is the primary"),
+                          (["remove", n4.ip], "not a member"),
+                          (["replace", n2.ip, n1.ip], "is listed already")):
+        check(wanted in members_by_hactl(lab, *words, status=4), f"{words} does not say {wanted}")
+
+    def start_as_told(node, said):
+        node.start(**dict(line.split("=") for line in said.splitlines() if "=" in line))
+    start_as_told(n3, members_by_hactl(lab, "add", n3.ip))
+    wait_members(lab, [n1, n2, n3])
+    n3.power_off()
+    start_as_told(n4, members_by_hactl(lab, "replace", n3.name, n4.ip))
+    wait_members(lab, [n1, n2, n4])
+    members_by_hactl(lab, "add", n4.name, "reader", "--wait")
+    check(started(n1, n2) == before, "a server has restarted")
+    check(n1.sql("SHOW max_wal_senders") == "80", "more readers would need a restart")
+    asked = n1.exec("env", f"PRIMARY_IP={n1.ip}", f"{ROOT}/build/tools/hactl/hactl", "version")
+    check(n4.name in asked.stdout or n4.ip in asked.stdout, f"hactl misses it: {asked.stdout}")
+
+    n2.stop_agent()
+    n2.start(HA_MAX_LAG="32MB")  # news, beside a list of two
+    labs.wait_for("the setting", lambda: n1.status()["declaration"]["max_lag"] == 32 << 20)
+    check(len(n1.status()["declaration"]["members"]) == 3, "an older environment undid the change")
+    wait_members(lab, [n1, n2, n4])
+    members_by_hactl(lab, "add", n4.name, "--wait")
+    members_by_hactl(lab, "remove", n2.name, "--wait")
+    labs.wait_for("its slot and its lines to go, though the primary's environment has it", lambda: (
+        n1.sql("SELECT count(*) FROM pg_replication_slots",
+               f"SELECT count(*) FROM pg_hba_file_rules WHERE address = '{n2.ip}'") == "1\n0"))
+    check(started(n1) == before[:1], "the primary has restarted")
+
+
+@scenario
+def new_nodes_that_are_a_majority_found_no_cluster(run):
+    """One member gets two more, which start before it knows of them. A deployment lists them."""
+    lab = run.cluster(nodes=3, start=False)
+    n1, *new = lab.nodes
+    redeploy(lab, [n1])
+    wait_members(lab, [n1])
+    before = started(n1)
+    for n in new:
+        n.start(HA_JOIN="on")
+    for n in new:
+        n.wait_logged("rule=119")
+
+    def job(members):
+        return n1.exec("env", f"HA_MEMBERS={members}", f"PRIMARY_IP={n1.ip}",
+                       *(f"{k}={v}" for k, v in lab.secrets_env("operator").items()),
+                       f"{ROOT}/build/tools/hactl/hactl", "declare", n1.ip, "--wait", check=False)
+    done = job(f"{n1.ip} {new[0].ip} reader {new[0].ip}")
+    check(done.returncode == 4 and "is listed twice" in done.stderr, done.stderr)
+    done = job(f"{n1.ip} {new[0].ip},{new[1].ip} witness reader")
+    check(done.returncode == 0 and not done.stderr, done.stderr)
+    wait_members(lab, lab.nodes)
+    check(started(n1) == before, "the primary has restarted")
+    labs.wait_for("no drift", lambda: not n1.status()["drift"], saw=lambda: n1.status()["drift"])

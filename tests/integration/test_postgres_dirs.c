@@ -291,7 +291,7 @@ settings_from_before_the_agent_are_kept(void **state)
     node_run_ok(&a, PG_OP_STOP_FAST, NULL);
     in_volume(&a,
               "cd data && echo \"include_dir 'conf.d'\" >>postgresql.conf && mkdir conf.d && "
-              "printf 'WAL_LEVEL logical # why\\nmax_wal_senders=20\\nmax_replication_slots=4\\n"
+              "printf 'WAL_LEVEL logical # why\\nmax_wal_senders=90\\nmax_replication_slots=4\\n"
               "wal_keep_size=9GB\\nshared_preload_libraries=nosuch' >conf.d/1.conf && "
               "echo \"shared_preload_libraries = 'auto_explain, /x/ha_fence'\" >conf.d/2.conf && "
               "echo \"data_directory = '/nowhere'\" >>conf.d/2.conf");
@@ -301,8 +301,8 @@ settings_from_before_the_agent_are_kept(void **state)
     node_run_ok(&a, PG_OP_START_PRIMARY, NULL);
     shows(&a, "SHOW shared_preload_libraries", "pg_stat_statements,auto_explain");
     shows(&a, "SHOW wal_level", "logical");
-    shows(&a, "SHOW max_wal_senders", "20");
-    shows(&a, "SHOW max_replication_slots", "16");
+    shows(&a, "SHOW max_wal_senders", "90");
+    shows(&a, "SHOW max_replication_slots", "80");
     assert_true(node_log_has(&a, "setting_ignored wal_keep_size"));
     node_sql(&a, "SELECT pg_create_logical_replication_slot('sub', 'pgoutput')", NULL, 0);
     node_sql(&a, "ALTER SYSTEM SET shared_preload_libraries = auth_delay", NULL, 0);

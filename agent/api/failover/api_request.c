@@ -6,6 +6,7 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
 #include "agent/api/failover/api_conditions.h"
+#include "agent/api/membership/api_members.h"
 #include "agent/api/site/api_site.h"
 #include "agent/api/upgrade/api_upgrade.h"
 #include "base/system/address.h"
@@ -188,6 +189,8 @@ api_parse_request(const struct api_view *view,
     }
     if (out->request.type == REQUEST_DECLARE) {
         is_good = parse_declare(view, body, out, refusal);
+    } else if (out->request.type == REQUEST_LIST) {
+        is_good = api_members_parse(&view->core->state, body, out, refusal);
     } else if (out->request.type == REQUEST_RECOVER) {
         is_good = parse_recover(body, out, refusal);
     } else if (out->request.type == REQUEST_ACCEPT) {

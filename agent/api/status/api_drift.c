@@ -7,6 +7,7 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/settings/api_settings.h"
 #include "agent/core/membership/rules_double.h"
+#include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/voters.h"
 
@@ -113,7 +114,7 @@ is_amiss(uint16_t rule)
  * says only the digest is known, so those of all other primaries are compared.
  */
 static bool
-names_another_primary(const struct declaration *in_force, uint64_t said)
+names_another_primary(const struct state *s, const struct declaration *in_force, uint64_t said)
 {
     const uint64_t numbers[] = {in_force->number, 0}; /* the job may count, and they may not */
     struct declaration d = *in_force;
@@ -121,7 +122,7 @@ names_another_primary(const struct declaration *in_force, uint64_t said)
     for (size_t i = 0; i < in_force->n_members * HA_COUNT_OF(numbers); i++) {
         memcpy(d.primary, in_force->members[i / HA_COUNT_OF(numbers)].address, sizeof d.primary);
         d.number = numbers[i % HA_COUNT_OF(numbers)];
-        if (declaration_digest(&d) == said) {
+        if (listing_digest(s, &d) == said) {
             return true;
         }
     }
@@ -230,8 +231,8 @@ add_member(json_t *list,
             m,
             "its READER_IPS are not declared: they need level 4 (rule 795)",
             rule_to_do(RULE_READERS_NEED_LEVEL));
-    } else if (st->declared != declaration_digest(&deployed) &&
-               !names_another_primary(&deployed, st->declared)) {
+    } else if (st->declared != listing_digest(s, &deployed) &&
+               !names_another_primary(s, &deployed, st->declared)) {
         add(list,
             m,
             "its environment (HA_*, members) differs from the declaration",

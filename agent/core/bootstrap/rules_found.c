@@ -179,6 +179,21 @@ explain_apart(struct core *core, struct effect_list *fx, const struct peer_view 
     }
 }
 
+static bool
+may_found(struct core *core, struct effect_list *fx)
+{
+    if (core->durable.cluster_id != 0) { /* its data are a cluster's that lives elsewhere */
+        core_explain(core, fx, RULE_AWAITS_DECLARATION);
+    } else if (core->config.is_joining) {
+        core_explain(core, fx, RULE_ONLY_JOINS);
+    } else if (core_is_reader(core)) {
+        core_explain(core, fx, RULE_READER_WAITS);
+    } else {
+        return true;
+    }
+    return false;
+}
+
 /* Founds when a majority of the declared voters is empty and declares the same. */
 static void
 found_if_majority(struct core *core, struct effect_list *fx)
@@ -193,14 +208,6 @@ found_if_majority(struct core *core, struct effect_list *fx)
     const struct peer_view *apart = NULL;
     bool is_counted = false;
 
-    if (core->durable.cluster_id != 0) { /* its data are a cluster's that lives elsewhere */
-        core_explain(core, fx, RULE_AWAITS_DECLARATION);
-        return;
-    }
-    if (core_is_reader(core)) {
-        core_explain(core, fx, RULE_READER_WAITS);
-        return;
-    }
     founded.n_founders = 0;
     for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
@@ -288,7 +295,7 @@ rules_found(struct core *core, struct effect_list *fx)
         if (mono_sub(core->now, core->status_at) >= STATUS_EVERY_MS || core->status_at.ms == 0) {
             found_ask(core, fx, "");
         }
-        if (!is_too_old(core, fx) && !join_if_registered(core, fx)) {
+        if (!is_too_old(core, fx) && !join_if_registered(core, fx) && may_found(core, fx)) {
             found_if_majority(core, fx);
         }
     }

@@ -63,6 +63,7 @@ enum request_type {
     REQUEST_ACCEPT, /* this member's data are to be the cluster's */
     REQUEST_EXPEL,
     REQUEST_READMIT,
+    REQUEST_LIST,
     REQUEST_UPGRADE,  /* to begin, switch, undo or finish one */
     REQUEST_DOCUMENT, /* the next version of the document, judged already */
     REQUEST_DEMOTE,   /* this cluster is to follow the other site */
@@ -119,6 +120,7 @@ struct event {
             bool is_failover;             /* RECOVER: the one that is asked shall be the primary */
             uint32_t n_dead;              /* RECOVER: whom the operator names */
             char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
+            struct declaration list;        /* LIST; `number` is the generation that it changes */
             struct upgrade_command upgrade; /* its step and plan */
             const struct command *command;  /* DOCUMENT: borrowed until EFFECT_REPLY */
         } request;

@@ -10,6 +10,7 @@
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "base/level.h"
+#include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/voters.h"
 
@@ -41,9 +42,11 @@ declare_digest(struct core *core)
     const size_t used = offsetof(struct declaration, members) + d->n_members * sizeof d->members[0];
 
     /* Padding that differs costs one more digest. NOLINTNEXTLINE(*-memory-comparison) */
-    if (memcmp(&core->environment.of, d, used) != 0) {
+    if (memcmp(&core->environment.of, d, used) != 0 ||
+        core->environment.is_listed != core->state.is_listed) {
         memcpy(&core->environment.of, d, sizeof *d);
-        core->environment.digest = declaration_digest(d);
+        core->environment.is_listed = core->state.is_listed;
+        core->environment.digest = listing_digest(&core->state, d);
     }
     return core->environment.digest;
 }
@@ -67,7 +70,7 @@ propose_declaration(struct core *core, struct effect_list *fx, const struct memb
 
     memcpy(c.declare.declarer, core->config.address, sizeof c.declare.declarer);
     c.declare.declaration = core->config.declaration;
-    if (effect_propose(core, fx, &c)) {
+    if (effect_propose(core, fx, &c) && !(core->state.is_listed && self->declared == 0)) {
         effect_log_rule(fx, "declare", RULE_ENVIRONMENT_CHANGED, c.declare.declaration.primary);
     }
 }

@@ -4,6 +4,7 @@
 
 #include "agent/core/view/readers.h"
 #include "agent/core/view/tags.h"
+#include "store/state/listing.h"
 #include "store/state/voters.h"
 
 /* What an agent knows of itself, at this very moment; its last message may be 100 ms old. */
@@ -24,7 +25,7 @@ own_status(const struct picture *p)
     st.raft_leader = core->raft.leader;
     st.raft_role = core->raft.role;
     st.raft_applied = core->state_index;
-    st.declared = declaration_digest(&core->config.declaration);
+    st.declared = listing_digest(&core->state, &core->config.declaration);
     tags_say(core, &st);
     st.sync = core->sync.phase;
     st.n_sync = core->sync.n_streaming;

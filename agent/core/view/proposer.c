@@ -187,6 +187,10 @@ proposer_command(const struct event *event, struct command *out)
         out->declare.declaration.number = event->request.number;
         out->declare.is_anew = event->request.is_anew;
         memcpy(out->declare.declaration.primary, event->request.primary, HA_ADDRESS_MAX);
+    } else if (event->request.type == REQUEST_LIST) {
+        out->type = COMMAND_LIST;
+        out->list.generation = event->request.number;
+        out->list.declaration = event->request.list;
     } else if (event->request.type == REQUEST_LEVEL_HOLD ||
                event->request.type == REQUEST_LEVEL_RELEASE) {
         out->type = COMMAND_LEVEL_WISH;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "store/state/listing.h"
 #include "store/state/voters.h"
 
 #define ADRIFT_MS 2000 /* without a leader: longer than an election */
@@ -20,7 +21,7 @@ core_is_reader_at(const struct core *core, const char *address)
             return false; /* a voter on its way out */
         }
     }
-    return declaration_lists_reader(&core->config.declaration, address);
+    return declaration_lists_reader(listing_in_force(s, &core->config.declaration), address);
 }
 
 bool

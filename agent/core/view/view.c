@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/require.h"
+#include "store/state/listing.h"
 #include "store/state/voters.h"
 
 const struct member *
@@ -110,7 +111,7 @@ core_is_stopping(const struct core *core)
 bool
 core_is_witness(const struct core *core, const char *address)
 {
-    const struct declaration *d = &core->config.declaration;
+    const struct declaration *d = listing_in_force(&core->state, &core->config.declaration);
     const struct member *m = state_member_at(&core->state, address);
 
     for (size_t i = 0; m == NULL && i < d->n_members; i++) {

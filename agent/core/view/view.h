@@ -69,6 +69,7 @@ struct core_config {
     uint32_t mile_ms;      /* HA_LAST_MILE_MS */
     uint64_t majors;       /* bit N: it can start again with the programs of PostgreSQL N */
     struct member_key key; /* own */
+    bool is_joining;       /* HA_JOIN: it founds no cluster */
     bool is_standby_of;    /* STANDBY_OF: a cluster without data begins by following */
     bool has_other_site;   /* that, or HA_OTHER_SITE, has addresses */
     bool is_nofailover;
@@ -144,6 +145,7 @@ struct core {
     struct {
         struct declaration of;
         uint64_t digest;
+        bool is_listed;    /* the state's, when the digest was made */
         bool is_held_back; /* it needs a later level, and that was said */
     } environment;
 

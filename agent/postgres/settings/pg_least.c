@@ -28,10 +28,11 @@
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/sql/pg_text.h"
 
-#define SENDERS_MIN 16UL /* and as many slots */
-/* A base backup takes two of each, and all readers may need one at once. One figure for any number
- * of readers: a change of it restarts the servers. */
-#define SENDERS_FOR_READERS (2UL * HA_MEMBERS_MAX)
+/* And as many slots. A base backup takes two of each, and all members may need one at once. One
+ * figure for any number of members, because a change of it restarts the servers. */
+#define SENDERS (SENDERS_OF_VOTERS + 2UL * HA_MEMBERS_MAX)
+/* What 0.1.0 gave a cluster without readers. It keeps that: an update restarts no standby twice. */
+#define SENDERS_OF_VOTERS 16UL
 
 #define LOOK_AGAIN_MS 5000
 
@@ -335,7 +336,8 @@ static unsigned long
 enough(const struct postgres *pg, unsigned long n)
 {
     const bool has_readers = pg->config.has_readers || has_slots_of_readers(pg);
-    const unsigned long least = SENDERS_MIN + (has_readers ? SENDERS_FOR_READERS : 0);
+    const bool has_few = pg->least->control[pg_least_index("max_wal_senders")] == SENDERS_OF_VOTERS;
+    const unsigned long least = has_few && !has_readers ? SENDERS_OF_VOTERS : SENDERS;
 
     return n > least ? n : least;
 }

@@ -1,6 +1,8 @@
 /* Whom the link and PostgreSQL know: all that the environment and the cluster list. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/core/membership/rules_admission.h"
 #include "agent/core/view/readers.h"
@@ -22,6 +24,32 @@ add_member(struct agent *agent, const char *address)
     (void)snprintf(agent->members[agent->n_members++], HA_ADDRESS_MAX, "%s", address);
 }
 
+/* For hactl on this node, whose environment has the members of the agent's start. The run
+ * directory is in memory. Without the file hactl asks fewer agents, and nothing else is lost. */
+static void
+publish_members(struct agent *agent)
+{
+    const struct declaration *d = &agent->core.state.declaration;
+    char path[CONFIG_PATH_MAX + 16];
+    char next[sizeof path + 8];
+
+    if (!agent->core.state.is_listed || agent->members_published == members_digest(d)) {
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s/members", agent->config.run_dir);
+    (void)snprintf(next, sizeof next, "%s.new", path);
+    (void)unlink(next);
+    const int fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    bool is_whole = fd >= 0;
+
+    for (size_t i = 0; is_whole && i < d->n_members; i++) {
+        is_whole = dprintf(fd, "%s\n", d->members[i].address) > 0;
+    }
+    if (fd >= 0 && close(fd) == 0 && is_whole && rename(next, path) == 0) {
+        agent->members_published = members_digest(d);
+    }
+}
+
 void
 agent_follow_members(struct agent *agent)
 {
@@ -38,6 +66,10 @@ agent_follow_members(struct agent *agent)
     for (size_t i = 0; i < agent->core.state.declaration.n_members; i++) {
         add_member(agent, agent->core.state.declaration.members[i].address);
     }
+    /* An environment that no longer counts may still help to find the cluster. But whom only it
+     * lists gets neither a slot nor a line in pg_hba.conf. */
+    const size_t n_of_cluster = agent->core.state.is_listed ? agent->n_members : SIZE_MAX;
+
     for (size_t i = 0; i < d->n_members; i++) {
         add_member(agent, d->members[i].address);
     }
@@ -53,10 +85,11 @@ agent_follow_members(struct agent *agent)
                          core_is_reader(&agent->core) &&
                              core_is_reader_at(&agent->core, agent->members[i]));
         /* A witness has no PostgreSQL: a slot for it would hold back WAL without end. */
-        if (!core_is_witness(&agent->core, agent->members[i])) {
+        if (i < n_of_cluster && !core_is_witness(&agent->core, agent->members[i])) {
             addresses[n_databases++] = agent->members[i];
         }
     }
+    publish_members(agent);
     if (agent->postgres != NULL) {
         postgres_set_members(agent->postgres, addresses, n_databases);
     }

@@ -148,6 +148,9 @@ sample(enum command_type type)
         c.pins = (struct pins){43, 44, 45, 46, 47, PIN_BIT(PIN_COUNT) - 1};
     } else if (type == COMMAND_SITE || type == COMMAND_FOLLOWED) {
         sample_site(&c);
+    } else if (type == COMMAND_LIST) {
+        c.list.generation = 60;
+        c.list.declaration = wish(IP_B);
     } else if (type == COMMAND_POSITION) {
         c.position = (__typeof__(c.position)){56, 57, 58, 59, true};
     } else if (type == COMMAND_SETTINGS) {
@@ -432,9 +435,9 @@ static void
 the_commands_of_each_level_are_read_for_ever(void **unused)
 {
     (void)unused;
-    for (int type = 1; type <= COMMAND_POSITION; type++) {
+    for (int type = 1; type <= COMMAND_LIST; type++) {
         const uint8_t level = (uint8_t)(1 + (type >= COMMAND_KEY) + (type >= COMMAND_DOCUMENT) +
-                                        (type > COMMAND_PINS) + 2 * (type == COMMAND_POSITION));
+                                        (type > COMMAND_PINS) + 2 * (type >= COMMAND_POSITION));
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX];
         const size_t len = command_encode(&c, level, bytes, sizeof bytes);

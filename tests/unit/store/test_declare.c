@@ -441,6 +441,77 @@ a_digest_does_not_depend_on_the_order_of_words_or_on_bytes_behind_a_text(void **
     assert_false(declaration_digest(&a) == declaration_digest(&b));
 }
 
+static struct command
+listed(struct declaration d, uint64_t generation)
+{
+    struct command c = command_of(COMMAND_LIST);
+
+    c.list.generation = generation;
+    c.list.declaration = d;
+    return c;
+}
+
+static struct declaration
+with_fourth(const char *primary)
+{
+    struct declaration d = wish(primary);
+
+    declaration_add(&d, IP_W, MEMBER_DATABASE);
+    return d;
+}
+
+static void
+takes(struct state *s, struct command c)
+{
+    assert_int_equal(apply_command(s, &c), HA_OK);
+}
+
+static void
+no_environment_undoes_a_list(void **unused)
+{
+    struct declaration later = wish(IP_B);
+    struct state s;
+
+    (void)unused;
+    cluster_reigned(&s);
+    s.level = LEVEL_POSITION;
+    takes(&s, listed(with_fourth(IP_B), s.generation));
+    IS_DECLARED(&s, IP_A, 2);
+    assert_int_equal(s.acted_generation, 2); /* it is no word about the primary */
+    takes(&s, declare(IP_A, wish(IP_A)));
+    CHANGES_NOTHING(&s, declare(IP_A, with_fourth(IP_C)));
+    later.lease_ms = 4000;
+    takes(&s, declare(IP_A, later));
+    IS_DECLARED(&s, IP_A, 3);
+    assert_int_equal(s.declaration.lease_ms, 4000);
+    assert_true(declaration_lists(&s.declaration, IP_W));
+}
+
+static void
+a_list_is_news_once_and_never_from_an_older_view(void **unused)
+{
+    struct command stale = listed(wish(IP_A), 1);
+    struct declaration two = with_fourth(IP_B);
+    struct state s;
+
+    (void)unused;
+    cluster_reigned(&s);
+    s.level = LEVEL_POSITION;
+    takes(&s, listed(wish(IP_A), 0));
+    assert_false(s.is_listed); /* the job of the first deployment */
+    takes(&s, listed(with_fourth(IP_A), s.generation));
+    CHANGES_NOTHING(&s, listed(wish(IP_A), 0));
+    assert_int_equal(apply_command(&s, &stale), HA_EREFUSED);
+    takes(&s, declare_by_job(IP_A, 7));
+    two.members[0] = two.members[1];
+    two.members[1] = two.members[2];
+    two.n_members = 2;
+    CHANGES_NOTHING(&s, listed(numbered(two, 6), 0));
+    takes(&s, listed(numbered(two, 7), 0));
+    IS_DECLARED(&s, IP_B, 3);
+    assert_int_not_equal(s.acted_generation, 3);
+}
+
 int
 main(void)
 {
@@ -453,6 +524,8 @@ main(void)
         cmocka_unit_test(the_deploy_job_speaks_for_itself_and_of_the_primary_alone),
         cmocka_unit_test(what_a_person_says_is_no_word_of_the_job),
         cmocka_unit_test(a_lower_number_never_wins),
+        cmocka_unit_test(no_environment_undoes_a_list),
+        cmocka_unit_test(a_list_is_news_once_and_never_from_an_older_view),
         cmocka_unit_test(a_person_takes_a_leap_back_from_level_three_on),
         cmocka_unit_test(who_gives_no_number_leaves_the_one_on_record),
         cmocka_unit_test(a_new_member_with_a_higher_number_is_heard_at_once),

@@ -81,6 +81,37 @@ add_list(struct agents *out, const char *list, const char *port, struct err *err
     return rc;
 }
 
+/* The agent of this node keeps the declared members in a file, once they have changed without a
+ * restart. They replace those of the environment, unless that names another cluster. */
+static void
+follow_own_agent(struct agents *out, const char *port)
+{
+    static struct agents now;
+    char text[HACTL_AGENTS_MAX * 64];
+    const char *dir = get("HA_RUN_DIR");
+    bool is_ours = false;
+
+    (void)snprintf(text, sizeof text, "%s/members", dir != NULL ? dir : "/run/hawser");
+    FILE *file = fopen(text, "re");
+
+    if (file == NULL) {
+        return;
+    }
+    text[fread(text, 1, sizeof text - 1, file)] = 0;
+    (void)fclose(file);
+    now.n = 0;
+    if (add_list(&now, text, port, NULL) != HA_OK) {
+        return;
+    }
+    for (size_t i = 0; i < now.n * out->n; i++) {
+        is_ours = is_ours || strcmp(now.urls[i / out->n], out->urls[i % out->n]) == 0;
+    }
+    if (is_ours) {
+        memcpy(out->urls, now.urls, sizeof out->urls);
+        out->n = now.n;
+    }
+}
+
 int
 environment_agents(const char *url, struct agents *out, struct err *err)
 {
@@ -96,6 +127,9 @@ environment_agents(const char *url, struct agents *out, struct err *err)
          rc == HA_OK && url == NULL && get("HA_URL") == NULL && i < HA_COUNT_OF(lists);
          i++) {
         rc = add_list(out, get(lists[i]), port, err);
+    }
+    if (rc == HA_OK && url == NULL && get("HA_URL") == NULL) {
+        follow_own_agent(out, port);
     }
     if (rc == HA_OK && out->n == 0) {
         rc = add_agent(out, "127.0.0.1", port, err);

@@ -6,6 +6,7 @@
 
 #include "base/label.h"
 #include "tools/hactl/common/picture.h"
+#include "tools/hactl/membership/members.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/settings/document.h"
@@ -310,5 +311,10 @@ declare_labels(struct change *ch)
 enum exit_status
 verb_declare(struct context *c)
 {
-    return change_declare(c, declare_labels);
+    /* A list that is refused must not keep the primary from being declared. */
+    const enum exit_status listed = members_declare(c);
+    const enum exit_status status =
+        listed == EXIT_YES || listed == EXIT_REFUSED ? change_declare(c, declare_labels) : listed;
+
+    return status == EXIT_YES ? listed : status;
 }

@@ -9,6 +9,7 @@
 #include "tools/hactl/common/stranger.h"
 #include "tools/hactl/gateway/uri.h"
 #include "tools/hactl/log/story.h"
+#include "tools/hactl/membership/members.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/site/site.h"
@@ -306,7 +307,7 @@ verb_guarantee(struct context *c)
 enum exit_status
 verb_members(struct context *c)
 {
-    return show(c, render_members);
+    return c->options.n_words > 0 ? members_change(c) : show(c, render_members);
 }
 
 enum exit_status

@@ -1,0 +1,364 @@
+#include "tools/hactl/membership/members.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/level.h"
+#include "base/system/address.h"
+
+#define PATH "/hawser/members"
+#define LOOK_AGAIN_MS 300
+
+enum { VOTER, WITNESS, READER, N_KINDS };
+
+static const struct {
+    const char *word, *key, *variable;
+} KINDS[N_KINDS] = {{"voter", "databases", "REPLICAS_IP"},
+                    {"witness", "witnesses", "WITNESS_IPS"},
+                    {"reader", "readers", "READER_IPS"}};
+
+/* N_KINDS for any other word. */
+static size_t
+kind_named(const char *word)
+{
+    size_t kind = 0;
+
+    while (kind < N_KINDS && strcmp(KINDS[kind].word, word) != 0) {
+        kind++;
+    }
+    return kind;
+}
+
+static json_t *
+new_list(const char *primary)
+{
+    return json_pack(
+        "{s:s, s:[], s:[], s:[]}", "primary", primary, "databases", "witnesses", "readers");
+}
+
+static void
+put(json_t *list, size_t kind, const char *address)
+{
+    (void)json_array_append_new(json_object_get(list, KINDS[kind].key), json_string(address));
+}
+
+static const json_t *
+declared(const json_t *picture)
+{
+    return json_object_get(json_object_get(picture, "declaration"), "members");
+}
+
+/* N_KINDS if the address is not declared. */
+static size_t
+declared_kind(const json_t *picture, const char *address)
+{
+    for (size_t i = 0; i < json_array_size(declared(picture)); i++) {
+        const json_t *m = json_array_get(declared(picture), i);
+
+        if (strcmp(picture_text(m, "address"), address) == 0) {
+            return picture_bool(m, "is_reader")                      ? READER
+                   : strcmp(picture_text(m, "kind"), "witness") == 0 ? WITNESS
+                                                                     : VOTER;
+        }
+    }
+    return N_KINDS;
+}
+
+/* Until `comes` is a member of its declared kind, and `goes` is none; either may be "". */
+static enum exit_status
+wait_for_members(struct change *ch, const char *comes, const char *goes)
+{
+    for (;;) {
+        struct answers answers;
+
+        client_ask_majority(&ch->context->agents, &answers);
+        const json_t *best = picture_best(&answers);
+        const json_t *m = best == NULL || comes[0] == 0 ? NULL : picture_member(best, comes);
+        const size_t kind = declared_kind(best, comes);
+        const bool has_come =
+            comes[0] == 0 || (m != NULL && picture_bool(m, "is_reader") == (kind == READER));
+        const bool has_gone = best != NULL && (goes[0] == 0 || picture_member(best, goes) == NULL);
+
+        answers_free(&answers);
+        if (has_come && has_gone) {
+            return EXIT_YES;
+        }
+        if (client_now_ms() >= ch->until_ms) {
+            change_note(ch,
+                        has_come ? "%s is still a member: it stays while the cluster is paused, "
+                                   "has no primary, or needs its vote"
+                                 : "%s is declared, and has not joined: start its agent, read its "
+                                   "log, and end any pause",
+                        has_come ? goes : comes);
+            return EXIT_NO;
+        }
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+}
+
+/* ---- an operator's change ---- */
+
+struct wish {
+    char comes[64]; /* addresses; "" = nobody */
+    char goes[64];
+    size_t kind; /* of the one that comes; N_KINDS = that of the one that goes */
+};
+
+static bool
+read_wish(const struct options *o, struct wish *w, const char **leaver, const char **comer)
+{
+    const char *verb = o->words[0];
+
+    if (strcmp(verb, "add") == 0 && o->n_words >= 2) {
+        *comer = o->words[1];
+        w->kind = o->n_words == 3 ? kind_named(o->words[2]) : VOTER;
+        return w->kind < N_KINDS;
+    }
+    w->kind = N_KINDS;
+    *leaver = o->n_words >= 2 ? o->words[1] : NULL;
+    *comer = o->n_words == 3 ? o->words[2] : NULL;
+    return o->n_words >= 2 && strcmp(verb, o->n_words == 2 ? "remove" : "replace") == 0;
+}
+
+/* The address of a name or an address; "" if it is neither. */
+static void
+resolve(const json_t *picture, const char *who, char out[64])
+{
+    char found[64];
+
+    change_resolve(picture, who, found);
+    if (!address_normalise(found, out)) {
+        out[0] = 0;
+    }
+}
+
+static bool
+judge(struct change *ch, const json_t *best, struct wish *w, const char *leaver, const char *comer)
+{
+    if (leaver != NULL) {
+        resolve(best, leaver, w->goes);
+        w->kind = declared_kind(best, w->goes);
+        if (w->kind == N_KINDS) {
+            change_note(ch, "%s is not a member%s", leaver, picture_member_hint(best, leaver));
+            return false;
+        }
+    }
+    if (comer != NULL) {
+        resolve(best, comer, w->comes);
+        const size_t kind = declared_kind(best, w->comes);
+
+        if (w->comes[0] == 0 || kind == w->kind || (leaver != NULL && kind != N_KINDS)) {
+            change_note(
+                ch, w->comes[0] == 0 ? "%s is not an IP address" : "%s is listed already", comer);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* NULL if the primary would have to move for it: that is an act of its own. */
+static json_t *
+changed_list(struct change *ch, const json_t *best, const struct wish *w)
+{
+    const char *loser = w->goes[0] != 0 ? w->goes : w->kind != VOTER ? w->comes : "";
+    const char *head = picture_head(best);
+    const char *primary = picture_text(best, "declaration.primary");
+
+    primary = strcmp(primary, loser) != 0 ? primary : head;
+    if (loser[0] != 0 && (strcmp(head, loser) == 0 || primary[0] == 0)) {
+        change_note(ch, "%s is the primary: move that first (hactl switchover)", loser);
+        return NULL;
+    }
+    json_t *list = new_list(primary);
+
+    for (size_t i = 0; i < json_array_size(declared(best)); i++) {
+        const char *address = picture_text(json_array_get(declared(best), i), "address");
+
+        if (strcmp(address, w->goes) != 0 && strcmp(address, w->comes) != 0) {
+            put(list, declared_kind(best, address), address);
+        }
+    }
+    if (w->comes[0] != 0) {
+        put(list, w->kind, w->comes);
+    }
+    (void)json_object_set_new(
+        list, "generation", json_integer(picture_int(best, "declaration.generation")));
+    return list;
+}
+
+/* A member that loses its disk knows only its environment. With an older and shorter list there,
+ * and without HA_JOIN, it could found a cluster of its own. */
+static void
+tell_environment(const json_t *list, FILE *out)
+{
+    const char *primary = picture_text(list, "primary");
+
+    (void)fprintf(out,
+                  "Put these lines into the environment of every member, a new one too. They "
+                  "need no restart:\nHA_JOIN=on\nPRIMARY_IP=%s\n",
+                  primary);
+    for (size_t kind = 0; kind < N_KINDS; kind++) {
+        const json_t *addresses = json_object_get(list, KINDS[kind].key);
+        const char *separator = "";
+
+        (void)fprintf(out, "%s=", KINDS[kind].variable);
+        for (size_t i = 0; i < json_array_size(addresses); i++) {
+            const char *address = json_string_value(json_array_get(addresses, i));
+
+            if (strcmp(address, primary) != 0) {
+                (void)fprintf(out, "%s%s", separator, address);
+                separator = ",";
+            }
+        }
+        (void)fputc('\n', out);
+    }
+    (void)fflush(out);
+}
+
+static enum exit_status
+post_wish(struct change *ch, const json_t *list, const struct wish *w)
+{
+    const struct options *o = &ch->context->options;
+    char done[192];
+    enum exit_status status = change_post(ch, PATH, list);
+
+    if (status == EXIT_YES && !o->is_json) {
+        tell_environment(list, ch->context->out);
+    }
+    if (status == EXIT_YES && o->is_waiting) {
+        status = wait_for_members(ch, w->comes, w->goes);
+    }
+    (void)snprintf(done,
+                   sizeof done,
+                   "%s%s%s%s%s",
+                   w->goes,
+                   w->goes[0] == 0 ? ""
+                   : o->is_waiting ? " is removed"
+                                   : " is no longer declared",
+                   w->goes[0] != 0 && w->comes[0] != 0 ? "; " : "",
+                   w->comes,
+                   w->comes[0] == 0 ? ""
+                   : o->is_waiting  ? " has joined"
+                                    : " is declared, and joins when its agent runs");
+    return change_report(ch, status, done);
+}
+
+enum exit_status
+members_change(struct context *c)
+{
+    struct change ch;
+    struct answers answers;
+    struct wish w = {.kind = VOTER};
+    const char *leaver = NULL;
+    const char *comer = NULL;
+
+    if (!read_wish(&c->options, &w, &leaver, &comer)) {
+        (void)fputs("hactl: members: allowed: add ADDRESS [voter|reader|witness], remove NODE, "
+                    "replace NODE ADDRESS\n",
+                    c->err);
+        return EXIT_USAGE;
+    }
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    const json_t *best = change_look(&ch, &answers, false);
+
+    if (best == NULL) {
+        return change_report(&ch, EXIT_UNREACHABLE, "");
+    }
+    json_t *list = judge(&ch, best, &w, leaver, comer) ? changed_list(&ch, best, &w) : NULL;
+
+    answers_free(&answers);
+    if (list == NULL) {
+        return change_report(&ch, EXIT_REFUSED, "");
+    }
+    status = change_confirm(&ch, "Really %s %s?", c->options.words[0], c->options.words[1])
+                 ? post_wish(&ch, list, &w)
+                 : EXIT_NO;
+    json_decref(list);
+    return status;
+}
+
+/* ---- a deployment's list ---- */
+
+/* Addresses; the words "witness" and "reader" give their kind to those after them. The first one
+ * is the primary. */
+static json_t *
+read_list(const char *text)
+{
+    json_t *list = NULL;
+    size_t kind = VOTER;
+
+    for (text += strspn(text, ", "); *text != 0; text += strspn(text, ", ")) {
+        const size_t len = strcspn(text, ", ");
+        char word[80];
+
+        (void)snprintf(word, sizeof word, "%.*s", (int)len, text);
+        text += len;
+        list = list != NULL ? list : new_list(word);
+        if (kind_named(word) < N_KINDS) {
+            kind = kind_named(word);
+        } else {
+            put(list, kind, word);
+        }
+    }
+    return list;
+}
+
+/* Below level 6 the members come from the agents' environments alone. */
+static enum exit_status
+post_list(struct change *ch, const json_t *list)
+{
+    const struct options *o = &ch->context->options;
+    struct answers answers;
+    char primary[64];
+    enum exit_status status = EXIT_UNREACHABLE;
+
+    client_ask_majority(&ch->context->agents, &answers);
+    const json_t *best = picture_best(&answers);
+
+    if (best == NULL || picture_int(best, "declaration.generation") == 0) {
+        answers_free(&answers);
+        best = change_look(ch, &answers, o->is_waiting);
+    }
+    if (best == NULL) {
+        return status;
+    }
+    const bool is_able = picture_int(best, "level.in_force") >= LEVEL_POSITION;
+
+    resolve(best, o->words[0], primary);
+    const bool is_new = declared_kind(best, primary) != VOTER || !picture_member(best, primary);
+
+    answers_free(&answers);
+    while (is_able && (status = change_post(ch, PATH, list)) == EXIT_UNREACHABLE && o->is_waiting &&
+           client_now_ms() < ch->until_ms) {
+        client_sleep_ms(LOOK_AGAIN_MS);
+    }
+    /* Only a member can be declared the primary. */
+    if (status == EXIT_YES && o->is_waiting && is_new &&
+        strcmp(primary, picture_text(list, "primary")) == 0) {
+        return wait_for_members(ch, primary, "");
+    }
+    return is_able ? status : EXIT_YES;
+}
+
+enum exit_status
+members_declare(struct context *c)
+{
+    const char *text = getenv("HA_MEMBERS");
+    json_t *list = text == NULL ? NULL : read_list(text);
+    struct change ch;
+    enum exit_status status = list == NULL ? EXIT_YES : change_init(&ch, c);
+
+    if (list != NULL && status == EXIT_YES) {
+        (void)json_object_set_new(list, "number", json_integer((json_int_t)c->options.number));
+        status = post_list(&ch, list);
+        if (status != EXIT_YES) {
+            (void)fprintf(c->err, "hactl: the members of HA_MEMBERS: %s\n", ch.text);
+        }
+    }
+    json_decref(list);
+    return status;
+}

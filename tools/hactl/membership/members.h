@@ -1,0 +1,15 @@
+/*
+ * members.h - declaring who the members are, without a restart of any of them.
+ */
+#ifndef HA_TOOLS_HACTL_MEMBERS_H
+#define HA_TOOLS_HACTL_MEMBERS_H
+
+#include "tools/hactl/common/change.h"
+
+/* hactl members add, remove and replace. */
+enum exit_status members_change(struct context *c);
+
+/* For hactl declare: the members of HA_MEMBERS, if that is set. It reports its own failure. */
+enum exit_status members_declare(struct context *c);
+
+#endif
