@@ -7,11 +7,12 @@
 needs_certificate() { [ "${HA_HTTP_CLIENT_CERT:-}" = required ]; }
 
 agents_url() {
-    local address url='' all="$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-} ${READER_IPS:-}"
+    local address url='' all
     local scheme=http # which agents of level 1 speak, too
     [ "${HA_HTTP_TLS:-}" != required ] || scheme=https
     # A witness as well: who leads the agents knows why there is no primary, and that may be it.
-    for address in ${all//,/ }; do
+    all=$(sorted "$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-} $READER_IPS $(running_members)")
+    for address in $(tr ' ' '\n' <<<"$all" | uniq); do
         [[ $address != *:* ]] || address="[$address]"
         url+="${url:+,}$scheme://$address:${HA_HTTP_PORT:-8008}"
     done
@@ -20,17 +21,17 @@ agents_url() {
 
 # What hactl tells to type works on each node that runs a database.
 ask_agents() {
-    local id as="HACTL_AS=docker exec \$(docker ps -qf name=/${STACK}_database.) hactl"
+    local id as="HACTL_AS=docker exec \$(docker ps -qf name='/${STACK}_database\\.') hactl"
     if ! needs_certificate; then
         docker run --rm -e HA_URL="$(agents_url)" -e "$as" "$HAWSER_DATABASE_IMAGE" "$@"
         return
     fi
-    id=$(docker ps -q -f "name=/${STACK}_database\\." -f "name=/${STACK}_witness\\.")
+    id=$(member_here)
     if [ -z "$id" ]; then
         say "HA_HTTP_CLIENT_CERT=required: no member runs on this node now; allowed: a manager that runs one" >&2
         return 3
     fi
-    docker exec -e "$as" ${HA_NODE_LABELS:+-e HA_NODE_LABELS} "${id%%$'\n'*}" "$@"
+    docker exec -e "$as" ${HA_NODE_LABELS:+-e HA_NODE_LABELS -e HA_MEMBERS} "$id" "$@"
 }
 
 # In the place of the job. The container may not have started yet, or be replaced meanwhile.
@@ -43,7 +44,7 @@ declare_from_member() {
         if [ "$status" -eq 2 ] || [ "$SECONDS" -ge "$until" ]; then
             die "the primary $PRIMARY_IP is not declared, or does not accept writes yet: $(me status)"
         fi
-        sleep 5
+        meanwhile 5
     done
 }
 
@@ -53,7 +54,7 @@ with_drift_of_file() {
     seen=()
     [ -z "$reader" ] || see_status || true
     declared=${seen[declaration.primary]:-}
-    if [[ -z $declared || $declared = "$PRIMARY_IP" || -n ${seen[is_undeployed]:-} ]]; then
+    if [[ -z $declared || -z $PRIMARY_IP || $declared = "$PRIMARY_IP" || -n ${seen[is_undeployed]:-} ]]; then
         printf '%s\n' "$1"
         return
     fi
@@ -75,11 +76,11 @@ upgrade() {
     local typed="hactl upgrade${*:+ $*}"
     # A task that is replaced meanwhile would undo it.
     [ $# -eq 0 ] || contains --undo "$@" || wait_updated "${STACK}_database"
-    id=$(docker ps -q -f "name=/${STACK}_database\\." -f "name=/${STACK}_witness\\.")
+    id=$(member_here)
     [ -n "$id" ] || die "no member runs on this node; on one that runs a database, type:" \
-        "docker exec -it \$(docker ps -qf name=/${STACK}_database.) $typed"
+        "docker exec -it \$(docker ps -qf name='/${STACK}_database\\.') $typed"
     if [ -t 0 ] && [ -t 1 ]; then terminal=(-it); fi
-    docker exec "${terminal[@]}" "${id%%$'\n'*}" hactl upgrade "$@" || exit
+    docker exec "${terminal[@]}" "$id" hactl upgrade "$@" || exit
     ! contains --finish "$@" ||
         say "next, set HAWSER_DATABASE_IMAGE to the image with the new version alone: $(me deploy)"
 }

@@ -31,7 +31,7 @@ file_of_backups() {
 
 # Whether the stack was deployed by `restore`, and is not known to have data.
 is_restoring() {
-    [ -n "$(service_env "${STACK}_database" HA_RESTORE_FROM || true)" ] || return 1
+    [ -n "${running[HA_RESTORE_FROM]:-}" ] || return 1
     see_status || true
     [ -z "${seen[restored]}${seen[is_restore_ignored]:-}" ]
 }
@@ -41,7 +41,7 @@ keep_restore() {
     local name
     if [ -z "$restore_to${HA_RESTORE_FROM:-}" ] && is_restoring; then
         for name in HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE; do
-            export "$name=$(service_env "${STACK}_database" "$name")"
+            export "$name=${running[$name]:-}"
         done
         say "note: the restore from $HA_RESTORE_FROM has not ended, and goes on" >&2
     fi
@@ -59,7 +59,7 @@ wait_restored() {
             return 0
         elif [ -n "${seen[is_restore_ignored]:-}" ]; then
             die "nothing was restored: the volumes of $STACK have data already, and these are in service now;" \
-                "allowed: another STACK, or remove the stack and the volume ${STACK}_database of each node"
+                "allowed: another STACK, or remove the stack and the volume ${HAWSER_VOLUME:-${STACK}_database} of each node"
         elif [ -n "${failure:=${seen[initdb_failure]:-}}" ]; then
             echo "$failure" >&2
             die "the restore fails, and is tried again every 30 s. The whole reason: $(me logs)." \
@@ -71,7 +71,7 @@ wait_restored() {
             tell_tasks
             die "the agents have founded no cluster: $(me status)"
         fi
-        sleep 2
+        meanwhile 2
     done
 }
 

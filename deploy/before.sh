@@ -45,13 +45,13 @@ services_known() {
 
 # Data that are in another volume would be gone for the new tasks.
 check_volume_there() {
-    local used
+    local used volume=${HAWSER_VOLUME:-${STACK}_database}
     used=$(ask_service "${STACK}_database" \
         '{{range .Spec.TaskTemplate.ContainerSpec.Mounts}}{{if eq .Type "volume"}}{{println .Source .Target}}{{end}}{{end}}' |
         awk '$2 ~ "^/var/lib/postgresql" && !n++ {print $1}') || no_answer
-    [ -z "$used" ] || [ "$used" = "${STACK}_database" ] ||
-        fault "the stack $STACK keeps its data in the volume $used, these files in ${STACK}_database: the" \
-            "databases would start empty. Deploy with another STACK, or copy the volume on each node first"
+    [ -z "$used" ] || [ "$used" = "$volume" ] ||
+        fault "the stack $STACK keeps its data in the volume $used, these files in $volume: the databases" \
+            "would start empty. Set HAWSER_VOLUME=$used, or deploy with another STACK"
 }
 
 tell_settings_there() {
@@ -61,23 +61,47 @@ tell_settings_there() {
         sed -n 's/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p') || no_answer
     for name in $names; do
         # shellcheck disable=SC2086 # one word each
-        contains "$name" $known "${!extra[@]}" || is_config_variable "$name" || gone+=" $name"
+        contains "$name" $known HA_JOIN PGPOOL_USERS_FILE "${!extra[@]}" || is_config_variable "$name" || gone+=" $name"
     done
     [ -z "$gone" ] || say "note: $1 has settings that these files do not know, and a deployment ends them:$gone"
+}
+
+# Before services had the label, all but HAProxy's had a variable of Hawser's.
+is_ours() {
+    local level names
+    level=$(level_of "$1") || no_answer
+    names=$(ask_service "${1/%_haproxy/_database}" \
+        '{{range .Spec.TaskTemplate.ContainerSpec.Env}}{{println .}}{{end}}') || no_answer
+    [ -n "$level" ] || grep -q '^HA_' <<<"$names"
+}
+
+# Such a service may be somebody's database, and its successor would be empty.
+refuse_foreign_services() {
+    local service foreign=''
+    for service in database declare ${witness:+witness} $(gateways) $([ "$gateway" != haproxy ] || echo pgpool); do
+        # shellcheck disable=SC2086 # one word each
+        ! contains "${STACK}_$service" $services || is_ours "${STACK}_$service" || foreign+=" ${STACK}_$service"
+    done
+    [ -z "$foreign" ] || [ -n "$replace" ] ||
+        die "STACK=$STACK: these services are not Hawser's:$foreign; nothing was changed. Choose another" \
+            "STACK, or save their data and add --replace (docs/install/migrating.md)"
+    [ -z "$foreign" ] || say "note: a deployment replaces$foreign"
 }
 
 # What a deployment does to a stack that these files did not make.
 check_before() {
     local service level known is_old=''
     known=$(services_known)
+    refuse_foreign_services
     check_secrets_there
-    check_volume_there
+    ! is_ours "${STACK}_database" || check_volume_there
     for service in $services; do
         # shellcheck disable=SC2086 # one word each
         if ! contains "${service#"${STACK}"_}" $known; then
             say "note: $service is not known to these files and stays as it is"
             continue
         fi
+        is_ours "$service" || continue
         level=$(level_of "$service") || no_answer
         [ "$level" = "$STACK_LEVEL" ] || is_old+=" $service"
         tell_settings_there "$service"
@@ -99,7 +123,7 @@ check_image_fits() {
     local id major old new image="HAWSER_DATABASE_IMAGE=$HAWSER_DATABASE_IMAGE"
     id=$(docker ps -q -f "name=/${STACK}_database\\.") || no_answer
     id=${id%%$'\n'*}
-    [ -n "$id" ] || return 0
+    [ -n "$id" ] && is_ours "${STACK}_database" || return 0
     [ "$(docker inspect --format '{{.Image}}' "$id")" != \
         "$(docker image inspect --format '{{.Id}}' "$HAWSER_DATABASE_IMAGE")" ] || return 0
     # A task that is ending, or has no data yet, says nothing; a deployment may be its repair.

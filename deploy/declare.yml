@@ -1,4 +1,4 @@
-# Declares the primary and the tags of labels. Part of the stack, with stack.yml. Swarm runs a job at each
+# Declares members, primary and the labels' tags. Part of the stack, with stack.yml. Swarm runs a job at each
 # deployment that contains it, changed or not; deploy/hawser omits it if the declaration is unchanged.
 # It runs on every node of the cluster, because Swarm regards a node that lost power as alive for a
 # while, and a single task might be waiting there; repeating a declaration changes nothing. If `docker`
@@ -16,6 +16,7 @@ services:
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       HA_NODE_LABELS: ${HA_NODE_LABELS:-}
+      HA_MEMBERS: ${HA_MEMBERS:-}
       HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:

@@ -37,7 +37,7 @@ count_gateways() {
 
 # For files(). A global service refuses `replicas`, and a compose file cannot leave a port out.
 files_of_gateways() {
-    local service=pgpool port
+    local service=pgpool port network
     [ "$gateway" != haproxy ] || service=haproxy
     if [ "$n_gateways" -gt 1 ] && has_gateway "$service" && [ "$service ${PGPOOL_DEPLOY_MODE:-}" != "pgpool global" ]; then
         printf '  %s:\n    deploy: {replicas: %s, placement: {max_replicas_per_node: 1}}\n' "$service" "$n_gateways" |
@@ -62,6 +62,12 @@ secrets:
     file: "$scratch/users"
 END
     fi
+    for network in $(sorted "${HAWSER_NETWORKS:-}"); do
+        {
+            for service in $(gateways); do echo "  $service: {networks: [default, \"other_$network\"]}"; done
+            echo "networks: {\"other_$network\": {external: true, name: \"$network\"}}"
+        } | overlay "network-$network"
+    done
     port=${PGBOUNCER_SESSION_PORT:-6434}
     if has_gateway pgbouncer && [ "$port" != 0 ]; then
         printf '  pgbouncer:\n    ports: [{target: %s, published: %s, mode: %s}]\n' "$port" "$port" \
@@ -102,6 +108,10 @@ check_room() {
 check_gateways() {
     local name
     check_room
+    for name in $(sorted "${HAWSER_NETWORKS:-}"); do
+        [ "$(docker network inspect --format '{{.Scope}}' "$name" 2>/dev/null)" = swarm ] ||
+            fault "HAWSER_NETWORKS: $name: no network of this Swarm; allowed: those of docker network ls -f scope=swarm"
+    done
     for name in pgpool pgbouncer; do
         # shellcheck disable=SC2086 # one word each
         if contains "${STACK}_$name" $services && ! has_gateway "$name" &&
@@ -127,7 +137,7 @@ wait_for_gateways() {
                 say "note: not all gateways run yet: docker service ps --no-trunc ${STACK}_$name"
                 return
             fi
-            sleep 0.5
+            meanwhile 0.5
         done
     done
 }
@@ -184,7 +194,7 @@ give_haproxy_the_ca() {
         until ca=$(ask_for_ca); do
             [ "$SECONDS" -lt "$until" ] ||
                 die "no agent tells its CA certificate, and HAProxy was not deployed: $(me status)"
-            sleep 1
+            meanwhile 1
         done
     fi
     render_haproxy "$ca"

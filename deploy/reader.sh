@@ -27,7 +27,9 @@ ask_reader() {
         label) tags+=("$text") ;;
         gateway) gateway=$text ;;
         note) say "note: $text" >&2 ;;
-        say | fault | die) "$kind" "$text" ;;
+        # Only a deployment asks for `labels`. No other verb is held up by members that are outdated.
+        die) if [ "$1" = members ]; then say "note: $(with_line "$text")" >&2; else die "$text"; fi ;;
+        say | fault) "$kind" "$text" ;;
         esac
     done <"$scratch/answer"
 }
@@ -46,7 +48,7 @@ peek() {
 # stack before, or the newest one on this manager.
 images() {
     echo "$1"
-    docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}
+    [ -n "$lost" ] || docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}
         {{with .PreviousSpec}}{{.TaskTemplate.ContainerSpec.Image}}{{end}}' "${2:-hawser}_database" || true
     docker image ls -q --filter label=hawser.hadeploy || true
 } 2>/dev/null
@@ -59,7 +61,9 @@ read_files() {
     cat "${env_py:-/dev/null}" >"$scratch/env.py"
     image=$(peek HAWSER_DATABASE_IMAGE) image=${image:-hawser-database}
     ! contains "${words[0]}" deploy check rotate secrets || pull "$image" || true
-    services=$(docker service ls --format '{{.Name}}' 2>/dev/null) || true # prepare says why
+    lost=$(no_manager) services=''
+    [ -n "$lost" ] || services=$(docker service ls --format '{{.Name}}' 2>/dev/null) || true # prepare says why
+    export PRIMARY_IP=${PRIMARY_IP:-} READER_IPS=${READER_IPS:-}
     for reader in $(images "$image" "$(peek STACK)"); do
         docker image inspect "$reader" >/dev/null 2>&1 || continue
         ! ask_reader files "env_file=$env_file" "env_py=$env_py" "env_size=$(wc -c <"$scratch/env")" "gateway=$gateway" \
@@ -78,17 +82,12 @@ read_files() {
         HA_HTTP_{PORT,TLS,CLIENT_CERT}; do
         export "$name=$(peek "$name")"
     done
-    if [ -z "$PRIMARY_IP" ]; then # the file names a node
-        PRIMARY_IP=$(service_env "${STACK:-hawser}_database" PRIMARY_IP || true)
-        REPLICAS_IP=$(service_env "${STACK:-hawser}_database" REPLICAS_IP || true)
-    fi
 }
 
 # PRIMARY_IP and REPLICAS_IP, from one another and from the names of nodes. For a deployment also
 # HA_NODE_LABELS, which only the job `declare` gets: a label that changes restarts no database.
 find_members() {
     local known labels='' verb=members
-    export READER_IPS=${READER_IPS:-}
     [ -n "$reader" ] || return 0
     ! deploys || verb=labels
     known=$(nodes) || die "Swarm does not tell its nodes"

@@ -26,7 +26,7 @@ wait_settled() {
     until contains "$(cluster_health)" 0 "$1"; do
         [ "$SECONDS" -lt "$until" ] ||
             die "the cluster has not recovered from this step: $(me status); then repeat this command"
-        sleep 1
+        meanwhile 1
     done
 }
 

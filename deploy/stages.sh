@@ -5,15 +5,19 @@
 
 UPDATE_SECONDS=1800
 
-# Whether each task of the service $1 runs, with the image and the secrets that the service has now.
+# Whether each task of the service $1 is as the service says now. It must run too, unless $2 is `any`:
+# a gateway may wait for a node that is off.
 is_updated() {
-    local spec='ContainerSpec}}{{.Image}} {{range .Secrets}}{{.SecretName}}={{.File.Name}} {{end}}{{end}}'
-    local wanted tasks task state is_done=1
-    wanted=$(docker service inspect --format "running {{with .Spec.TaskTemplate.$spec" "$1") &&
+    local spec='{{.ForceUpdate}} {{len .Networks}} {{with .ContainerSpec}}{{.Image}} {{.Env}}
+        {{- range .Secrets}} {{.SecretName}}={{.File.Name}}{{end}}{{range .Configs}} {{.ConfigName}}{{end}}
+        {{- range .Mounts}} {{.Source}}{{end}}{{end}}{{end}}'
+    local wanted tasks task state='{{.Status.State}}' is_done=1
+    [ -z "${2:-}" ] || state=running
+    wanted=$(docker service inspect --format "running {{with .Spec.TaskTemplate}}$spec" "$1") &&
         tasks=$(docker service ps -q --no-trunc --filter desired-state=running \
             --filter desired-state=ready "$1") || return 1
     for task in $tasks; do
-        [ "$(docker inspect --type task --format "{{.Status.State}} {{with .Spec.$spec" "$task")" = \
+        [ "$(docker inspect --type task --format "$state {{with .Spec}}$spec" "$task" 2>/dev/null)" = \
             "$wanted" ] || is_done=''
     done
     state=$(docker service inspect --format '{{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}' "$1") ||
@@ -25,12 +29,12 @@ is_updated() {
 
 wait_updated() {
     local until=$((SECONDS + UPDATE_SECONDS))
-    ! is_updated "$1" || return 0
+    ! is_updated "$@" || return 0
     say "waiting until all tasks of $1 are replaced"
-    until is_updated "$1"; do
+    until is_updated "$@"; do
         [ "$SECONDS" -lt "$until" ] ||
             die "the update of $1 has not ended: docker service ps $1; repeat this command to go on waiting"
-        sleep 1
+        meanwhile 1
     done
 }
 
@@ -50,7 +54,7 @@ deploy_service() {
         with_services "$file" "$1" 1 >"$copy"
         options+=(-c "$copy")
     done < <(files)
-    docker stack deploy --resolve-image "$resolve" "${options[@]}" "$STACK"
+    stack_deploy "${options[@]}"
     wait_updated "${STACK}_$1"
 }
 

@@ -81,7 +81,7 @@ begin_trials_of_certificates() {
 check_in_tasks() {
     [ -z "$has_new_secret" ] || begin_trial_of_secrets
     if [ -n "${HA_TLS_DIR:-}" ] &&
-        [[ ${words[0]} = check || -z $(service_env "${STACK}_database" HA_TLS_CA_FILE) ]]; then
+        [[ ${words[0]} = check || -z ${running[HA_TLS_CA_FILE]:-} ]]; then
         begin_trials_of_certificates
     fi
     wait_for_trials

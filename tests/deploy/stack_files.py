@@ -37,6 +37,7 @@ case "$1 $2" in
     *hawser.stack*) echo "${LEVEL:-}" ;;
     *.SecretName*.File*) ;;
     *.File.Name*) printf '%s' "${SECRETS:-}" ;;
+    *JobIteration*) echo "${RUN:-0}" ;;
     *.Mounts*) echo "${VOLUME:-}" ;;
     *.Env*) printf '%s' "${SETTINGS:-}" ;;
     *) exit 1 ;;
@@ -47,8 +48,15 @@ case "$1 $2" in
 "stack --help") echo "  config " ;;
 "stack config") echo "# the tasks name $MEMBERS_PRIMARY_IP"
     for word in "$@"; do [ ! -f "$word" ] || cat "$word"; done ;;
-"service logs") echo "$*" ;;
-"ps -q") echo "${MEMBER:-}" ;;
+"service logs") echo "${LOG:-$*}" ;;
+"ps -q" | "ps -a") echo "${MEMBER:-}" ;;
+"inspect --format") printf '%s' "${SETTINGS:-}" ;;
+"inspect --type") [[ $* != *JobIteration* ]] || echo "1 complete" ;;
+"logs --tail") echo "$*" ;;
+"network inspect") [[ $* = *absent ]] || echo swarm ;;
+"service update") echo "$*" >&2 ;;
+"stack deploy") printf '%s' "${DEPLOYED:-}" >&2 ;;
+"stack ps") printf '%s' "${TASKS:-}" ;;
 "run --rm" | "exec -e" | "exec c1") [[ $* != *--json ]] || { echo "${JSON:-}"; exit; }
     echo "$*"; printf '%s' "${STATUS:-}"
     [ -z "${LABELS:-}" ] || echo "labels: $HA_NODE_LABELS."
@@ -271,12 +279,14 @@ def an_env_py_is_read_and_not_run():
             ("POSTGRES_PRIMARY_NODE='n1'\nHA_SYNC='on'\n", "line 2: HA_SYNC: not read there"),
             ("POSTGRES_PRIMARY_NODE=node()\n", "_PRIMARY_NODE: the file is parsed, not executed"),
             ("POSTGRES_PRIMARY_NODE='n1'\nSTACK: str = 'a'\n", "line 2: STACK: the file is parsed"),
+            ("POSTGRES_PRIMARY_NODE='n1'\nPORT_DATABASE='5434'\n",
+             "line 2: PORT_DATABASE is 5434 here, and 5433 in line 2 of /"),
             ("STACK='a'\n", "no POSTGRES_PRIMARY_NODE = '...' in it"))
     for text, wanted in rows:
         with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8") as f:
             f.write(text)
             f.flush()
-            said = hawser(RIGHT, "check", "--env-py", f.name)[1]
+            said = hawser(RIGHT + "PORT_DATABASE=5433\n", "check", "--env-py", f.name)[1]
         if wanted not in said or (wanted != PASSED and PASSED in said):
             yield f"{text!r}: {said}"
 
@@ -396,7 +406,10 @@ OF_ANOTHER_VERSION = (
      "everything is valid"),
     ({"SILENT": "ls"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
     ({"SILENT": "inspect"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
-    ({"LEVEL": ""}, 0, "an older deploy/hawser deployed hawser_database hawser_pgpool;", "newer"),
+    ({"LEVEL": "", "SETTINGS": "HA_HTTP_PORT=8008\n"}, 0,
+     "an older deploy/hawser deployed hawser_database hawser_pgpool;", "newer"),
+    ({"LEVEL": "", "SETTINGS": "PRIMARY_IP=192.0.2.11\n"}, 1,
+     "these services are not Hawser's: hawser_database hawser_pgpool; nothing was", "older"),
     ({"SERVICES": "hawser_database\nhawser_backup\n"}, 0,
      "hawser_backup is not known to these files and stays as it is", "hawser_database is not"),
     ({"SETTINGS": "HA_SYNC=on\nHA_OF_OLD=1\nHA_HBA_FILE=/x\nTZ=UTC\n"}, 0,
@@ -415,6 +428,9 @@ def a_stack_of_another_version_is_refused_or_told_about():
         got, said = hawser_on_a_swarm(RIGHT, **THERE | changes)
         if got != status or wanted not in said or unwanted in said:
             yield f"{changes}: {got}: {said}"
+    got, said = hawser_on_a_swarm(RIGHT, "check", "--replace", **THERE | {"LEVEL": ""})
+    if got != 0 or "a deployment replaces hawser_database hawser_pgpool" not in said:
+        yield f"--replace: {got}: {said}"
     for words in (["deploy"], ["declare", "node2"], ["secrets"]):
         got, said = hawser_on_a_swarm(RIGHT, *words, **THERE | {"LEVEL": "3"})
         if got != 1 or "newer deploy/hawser" not in said:
@@ -454,7 +470,8 @@ def the_stack_has_the_poolers_that_were_chosen():
             (["--gateway", "both"], "", {"pgpool", "pgbouncer"}),
             ([], "hawser_pgbouncer", {"pgbouncer"}),
             ([], "hawser_pgbouncer\nhawser_pgpool", {"pgpool", "pgbouncer"})):
-        got, said = hawser_on_a_swarm(RIGHT, "check", "--print", *options, SERVICES=running)
+        got, said = hawser_on_a_swarm(RIGHT, "check", "--print", *options, SERVICES=running,
+                                      LEVEL="2")
         if (got != 0 or names(said, r"^  (pg\w+):$") != wanted
                 or names(said, r"hawser-(\w+) /usr/sbin/hapool --check") != wanted
                 or ("PGPOOL_HOSTS:" in said) != ("pgpool" in wanted)):

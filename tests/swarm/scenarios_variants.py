@@ -5,7 +5,8 @@ import shutil
 
 from harness import Missing, check, only_full
 import stack as stacks
-from shared import check_deploy_after_service_update, load_images, other, wait_gateways, wait_update
+from shared import (check_deploy_after_service_update, load_images, other, task_ids, wait_gateways,
+                    wait_replaced)
 from stack import NAME, labs
 
 
@@ -48,8 +49,10 @@ def haproxy_leads_to_the_primary(stack, note, _is_full):
 
 @only_full
 def three_nodes_become_four_and_three_again(stack, _note, _is_full):
-    """A node is added to the Swarm and to REPLICAS_IP, then taken out of both."""
-    primary = stack.wait_healthy()
+    """A node is added to the Swarm and to REPLICAS_IP, then taken out of both. No other task is
+    replaced, and one that restarts later changes nothing."""
+    stack.primary = primary = stack.wait_ready()
+    stack.deploy()
     node = stack.lab.add_node()
     load_images(stack, node)
     stack.lab.join(node)
@@ -57,18 +60,41 @@ def three_nodes_become_four_and_three_again(stack, _note, _is_full):
     labs.wait_for("the new task to say why it waits", lambda: [
         line for lines in stack.container_logs("database", nodes=[node]).values() for line in lines
         if "no listed address" in line], 90)
+
+    def others():
+        return task_ids(stack, "pgpool"), [
+            stack.sql(n.ip, "SELECT pg_postmaster_start_time()", check_status=True)
+            for n in stack.members if n is not node]
+
+    def members():
+        return [m["address"] for m in stack.status(primary)["members"]]
+    before = others()
     stack.members.append(node)
-    stack.primary = primary
-    stack.deploy(wait=False)
-    wait_update(stack, "completed", seconds=400)
-    stack.wait_healthy(seconds=300)
+    done = stack.deploy()
+    check(node.ip in members(), f"--wait has ended early: {done.stdout}")
+    said = done.stdout + done.stderr
+    check(not [w for w in ("hactl:", "Error", "constraints", "note:") if w in said], said)
+    stack.wait_ready(primary, seconds=300)
+    wait_gateways(stack, primary)
+    check(others() == before, "a database or a gateway has restarted")
+    check(node.ip in stack.hactl(primary, "version").stdout, "hactl there does not ask it")
+
+    standby = other(stack, primary, node)
+    old = task_ids(stack)[standby.name]
+    standby.docker("stop", stack.container(standby), seconds=150)
+    wait_replaced(stack, "database", 3, [i for n, i in task_ids(stack).items()
+                                         if n == node.name] + [old])
+    stack.wait_ready(primary)
+    given = stack.in_container(standby, "env").stdout
+    check("HA_JOIN=on" in given and node.ip in given, f"a new task has the old list: {given}")
+
+    before = others()
     stack.members.remove(node)
+    stack.deploy()
+    check(node.ip not in members(), f"the members are {members()}")
     stack.manager().docker("node", "update", "--label-add", "database=false", node.name)
-    stack.deploy(wait=False)
-    wait_update(stack, "completed", seconds=400)
-    primary = stack.wait_healthy(seconds=300)
-    members = [m["address"] for m in stack.status(primary)["members"]]
-    check(node.ip not in members, f"the members are {members}")
+    stack.wait_ready(primary, seconds=300)
+    check(others() == before, "a database or a gateway has restarted")
 
 
 @only_full

@@ -167,9 +167,28 @@ read_env(const char *path, struct envfile f, json_t *lines)
     }
 }
 
+/* Either value may be the one that is meant, and a wrong STACK aims at somebody's services. */
+static void
+compare_files(const char *path, const struct envfile *f, const json_t *env_lines)
+{
+    const json_int_t line = json_integer_value(json_object_get(env_lines, f->name));
+    const char *other = get(f->name);
+
+    if (*other == '\0' || strcmp(other, f->value) == 0) {
+        return;
+    }
+    FAULT(path,
+          f->line,
+          "%s is %s here, and %s in %s; allowed: one value",
+          f->name,
+          f->value,
+          other,
+          line != 0 ? format("line %lld of %s", line, get("env_file")) : "the environment");
+}
+
 /* Other programs' settings are left alone, unless their names look like ours. */
 static void
-read_env_py(const char *path, struct envfile f)
+read_env_py(const char *path, struct envfile f, const json_t *env_lines)
 {
     json_t *lines = json_object();
     struct err err;
@@ -200,6 +219,7 @@ read_env_py(const char *path, struct envfile f)
             f.value += is_quoted;
             f.value[strcspn(f.value, is_quoted ? quote : " \t#")] = '\0';
             if (f.value[0] != '\0') {
+                compare_files(path, &f, env_lines);
                 take(path, &f);
             }
         }
@@ -236,6 +256,7 @@ read_files(char *text, size_t size)
         }
     }
     if (*get("env_py") != '\0') {
-        read_env_py(get("env_py"), (struct envfile){.at = text + env_size + 1, .end = text + size});
+        read_env_py(
+            get("env_py"), (struct envfile){.at = text + env_size + 1, .end = text + size}, lines);
     }
 }

@@ -5,15 +5,36 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "base/level.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/progress.h"
 #include "tools/hadeploy/hadeploy.h"
+
+/* The addresses of one list of members that the other lacks. */
+static const char *
+lacking(const json_t *list, const json_t *other)
+{
+    const char *found = "";
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *address = picture_text(json_array_get(list, i), "address");
+        bool is_there = false;
+
+        for (size_t k = 0; k < json_array_size(other); k++) {
+            is_there |= strcmp(picture_text(json_array_get(other, k), "address"), address) == 0;
+        }
+        found = is_there ? found : format("%s %s", found, address);
+    }
+    return found;
+}
 
 /* What the script goes by in the answer of `hactl status --json`. */
 static void
 pick(const json_t *status)
 {
     const json_t *holder = picture_member(status, picture_text(status, "holder"));
+    const json_t *members = json_object_get(status, "members");
+    const json_t *declared = json_object_get(json_object_get(status, "declaration"), "members");
     char progress[PROGRESS_TEXT_MAX];
     const json_t *item;
     size_t i;
@@ -23,12 +44,16 @@ pick(const json_t *status)
          path++) {
         TELL("seen %s=%s", *path, picture_text(status, *path));
     }
+    TELL("seen changing=%s%s", lacking(declared, members), lacking(members, declared));
+    if (picture_int(status, "level.in_force") >= LEVEL_POSITION) {
+        TELL("seen takes_list=1");
+    }
     if (json_object_get(status, "restore") != NULL) {
         TELL("seen progress=%s%s",
              progress_text(holder, "clone_", progress) ? progress : "a backup is chosen",
              picture_int(holder, "clone_percent") < 100 ? "" : "; its WAL is replayed");
     }
-    json_array_foreach(json_object_get(status, "members"), i, item)
+    json_array_foreach(members, i, item)
     {
         if (picture_bool(item, "is_fresh") && picture_int(item, "rule") == RULE_INITDB_FAILS) {
             TELL("seen initdb_failure=%s", picture_text(item, "why"));

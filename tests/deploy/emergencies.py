@@ -1,0 +1,68 @@
+"""deploy/hawser on a stack that runs: emergencies, waiting, and other members."""
+import json
+
+from stack_files import RIGHT, THERE, hawser_on_a_swarm
+
+TWO = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12\n"
+THREE = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12,192.0.2.13\n"
+CLUSTER = {"cluster_id": "c1", "declaration": {"primary": "192.0.2.11"}, "level": {"in_force": 6}}
+
+
+def emergency_commands_run_with_an_outdated_file():
+    for text in (RIGHT + "REPLICAS_IP=192.0.2.19\n", "POSTGRES_PRIMARY_NODE=removed\n",
+                 RIGHT + "READER_IPS=192.0.2.12,192.0.2.11\n"):
+        for words, wanted in (("status", "http://192.0.2.12:8008"), ("logs", "hawser_database"),
+                              ("declare node2", "declare 192.0.2.12 --wait")):
+            got, said = hawser_on_a_swarm(text, *words.split(), **THERE, SETTINGS=TWO, RUN="1")
+            if got != 0 or wanted not in said or "hawser: note: " not in said:
+                yield f"{text}{words}: {got}: {said}"
+
+
+def emergency_commands_run_without_a_leader_of_the_swarm():
+    for words, member, status, wanted in (
+            ("status", "c1", 0, "HA_URL=http://192.0.2.11:8008,http://192.0.2.12:8008 "),
+            ("logs", "c1", 0, "logs --tail 200 c1"), ("logs", "", 1, "is on this node"),
+            ("declare node2", "c1", 0, "exec c1 hactl declare node2 --force --wait"),
+            ("declare node2", "", 1, "hactl switchover node2")):
+        got, said = hawser_on_a_swarm("POSTGRES_PRIMARY_NODE=node1\n", *words.split(), LOST="1",
+                                      MEMBER=member, SETTINGS=TWO)
+        if got != status or wanted not in said:
+            yield f"{words}, {member}: {got}: {said}"
+
+
+def a_success_prints_no_errors():
+    warning = ("image {0} could not be accessed on a registry to record\nits digest. Each node "
+               "will access {0} independently,\npossibly leading to different nodes running "
+               "different\nversions of the image.\n\n")
+    got, said = hawser_on_a_swarm(
+        TWO, "deploy", DEPLOYED=warning.format("hawser-database") + warning.format("far/away"))
+    if got != 0 or "image hawser-database could" in said or warning.format("far/away") not in said:
+        yield f"{got}: {said}"
+    got, said = hawser_on_a_swarm(
+        TWO, "declare", "node2", **THERE, RUN="1",
+        LOG="hactl: 192.0.2.13: no listed address\ndeclaration 2: primary 192.0.2.12, as before")
+    if got != 0 or "no listed" in said or "declaration 2: primary 192.0.2.12\n" not in said:
+        yield f"{got}: {said}"
+
+
+def other_members_restart_tasks_only_where_the_agents_cannot_take_a_list():
+    for status, restarts, joins in ((CLUSTER, False, "on"), ({}, True, ""),
+                                    (CLUSTER | {"level": {"in_force": 5}}, True, "on")):
+        there = THERE | {"SETTINGS": TWO, "JSON": json.dumps(status)}
+        got, said = hawser_on_a_swarm(THREE, "deploy", **there)
+        if got != 0 or ("--force hawser_database" in said) != restarts:
+            yield f"{status}: {got}: {said[-600:]}"
+        said = hawser_on_a_swarm(THREE, "check", "--print", **there)[1]
+        yield from (f"{status}: there is no {wanted}" for wanted in (
+            f"hawser.HA_JOIN: '{joins}'", "hawser.REPLICAS_IP: '192.0.2.12,192.0.2.13'")
+            if wanted not in said)
+    labels = "".join(f"hawser.{line}\n" for line in [*THREE.split(), "HA_JOIN=on"])
+    said = hawser_on_a_swarm(THREE, "check", "--print", **THERE, SETTINGS=(
+        'PRIMARY_IP={{index .Service.Labels "hawser.PRIMARY_IP"}}\n' + labels))[1]
+    if "hawser.HA_JOIN: 'on'" not in said:
+        yield "a later deployment lets the nodes found a cluster again"
+
+
+CHECKS = (emergency_commands_run_with_an_outdated_file,
+          emergency_commands_run_without_a_leader_of_the_swarm, a_success_prints_no_errors,
+          other_members_restart_tasks_only_where_the_agents_cannot_take_a_list)
