@@ -75,7 +75,7 @@ class Reader:
     def shell(self, command, machine=None, seconds=400):
         done = self.lab.client(
             "bash", "-c", f"set -ae -o pipefail; . ./shell; {self.functions}{command}\n"
-            "declare -p password PGPASSWORD >shell 2>/dev/null || true",
+            "declare -p password PGPASSWORD DB >shell 2>/dev/null || true",
             check=False, timeout=seconds, cwd=self.dir,
             env={"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "HOME": self.dir,
                  "DOCKER_HOST": f"unix://{(machine or self.machines[0]).dir}/docker.sock"})
@@ -86,7 +86,7 @@ class Reader:
     def edit(self, variables):
         """The next block goes into the shipped hawser.env, over `variables`. -> its lines"""
         lines = self.next_block("ini").splitlines()
-        self.write_file(variables | dict(line.split("=") for line in lines))
+        self.write_file(variables | dict(line.split("=", 1) for line in lines))
         return lines
 
     def write_file(self, variables):

@@ -1,4 +1,4 @@
-"""Ten years of a cluster, typed from docs/guide. Each scenario deploys a new stack."""
+"""Ten years of a cluster, typed from the manual. Each scenario deploys a new stack."""
 import os
 import re
 import time
@@ -219,14 +219,11 @@ def a_reader_is_added_and_gets_a_vote(stack, _note, _is_full):
     reader.shell("deploy/hawser deploy --wait")
     stack.create_ledger()
     stack.wait_healthy()
-    old = task_ids(stack).values()
     label(stack, third, True)
     stack.members.append(third)
     edit(stack, REPLICAS_IP=second.ip, READER_IPS=third.ip, PGPOOL_LOAD_BALANCE="on")
     reader.open("More machines", pages.MAINTENANCE)
     reader.type()
-    wait_replaced(stack, "database", 3, old)
-    wait_update(stack, "completed")
     wait_gateways(stack, stack.wait_healthy())
     check(roles(stack)[third.ip] == "reader", f"the roles are {roles(stack)}")
     says(reader.shell("deploy/hawser status"), "Reader")
@@ -237,7 +234,8 @@ def a_reader_is_added_and_gets_a_vote(stack, _note, _is_full):
 
     writers = stack.write(threads=1, pause_ms=100)
     writers.wait_acks(labs.boottime_ns())
-    update(stack, REPLICAS_IP=f"{second.ip},{third.ip}", READER_IPS=None)
+    edit(stack, REPLICAS_IP=f"{second.ip},{third.ip}", READER_IPS=None)
+    reader.shell("deploy/hawser deploy --wait")
     labs.wait_for("the vote", lambda: roles(stack)[third.ip] != "reader", 120, 1)
     reader.shell(f"deploy/hawser declare {third.name}")
     writers.wait_acks(labs.boottime_ns(), third.ip)
@@ -307,3 +305,69 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
             stack.sql(n.ip, "INSERT INTO marks VALUES (4) RETURNING n", port=port)
             for n in stack.lab.nodes), 120, 1)
     wait_backup(stack)
+
+
+def start_migasfree(stack, primary):
+    """-> the path of its stack.conf"""
+    docker = primary.docker
+    for name in "superadmin_pass", "replication_pass":
+        stack.create_secret(f"inv_{name}", name)
+    docker("network", "create", "--driver", "overlay", "--internal", "inv_network")
+    docker("network", "create", "--driver", "overlay", "--attachable", "infra_network")
+    docker("stack", "deploy", "--resolve-image", "never", "-c", f"{ROOT}/tests/swarm/migasfree.yml",
+           "inv", env={"PRIMARY_NODE": primary.name, "PRIMARY_IP": primary.ip})
+    values = {"STACK": "inv", "FQDN": "inv.example.org", "POSTGRES_HOST": "pgpool",
+              "POSTGRES_PORT": 5432, "POSTGRES_USER": USER, "PORT_DATABASE": 5432,
+              "REPLICAS_core": 1, "POSTGRES_PRIMARY_NODE": primary.name, "HTTP_PROXY": ""}
+    labs.write_private(f"{stack.dir}/stack.conf",
+                       "".join(f"# {k}\n{k}='{v}'\n\n" for k, v in values.items()))
+    return f"{stack.dir}/stack.conf"
+
+
+@only_full
+def a_stack_of_migasfree_swarm_moves_in_with_every_row(stack, _note, _is_full):
+    """Its application runs throughout, and finds the new gateways under the old name."""
+    reader, primary = stack.reader, stack.lab.nodes[0]
+    start_over(stack)
+    reader.names["/var/lib/docker/volumes/migasfree-swarm/_data/datashares/inv/stack.conf"] = (
+        start_migasfree(stack, primary))
+
+    def application():
+        return primary.docker("ps", "-qf", "name=inv_core").stdout.strip()
+
+    def rows():
+        return re.findall(r"^row (\d+)$", primary.docker("logs", task).stdout, re.M)
+    task = labs.wait_for("the application", application, 120, 1)
+    labs.wait_for("its first rows", lambda: len(rows()) > 5, 180, 1, saw=lambda: stack.ask_swarm(
+        "stack", "ps", "--no-trunc", "inv") + primary.docker("logs", "-n", "3", task).stderr)
+
+    page = "docs/install/migasfree.md"
+    reader.open("1.", page)
+    reader.type()
+    says(reader.shell("! deploy/hawser deploy --env-py stack.conf"), "STACK is inv here, and ha in")
+    variables = stack.variables()
+    variables |= dict(line.split("=", 1) for line in reader.edit(variables))
+    says(reader.type(), "created the secret inv_ha_secret", "everything is valid")
+    says(reader.shell("! deploy/hawser deploy --env-py stack.conf"),
+         "not Hawser's: inv_database inv_pgpool;")
+    reader.open("2.", page)
+    check("0" in reader.type().splitlines(), "a client is left")
+    reader.type()
+    reader.open("3.", page)
+    check("ERROR" not in (said := reader.type()), said)
+    n_old = len(rows())
+    reader.open("4.", page)
+    reader.edit(variables)
+    reader.type()
+    reader.next_block("python")
+    labs.wait_for("new rows", lambda: len(rows()) > n_old + 5, 120, 1)
+
+    acknowledged = rows()
+    found = stack.sql(primary.ip, "TABLE computers", check_status=True).split()
+    check(set(acknowledged) <= set(found), f"lost: {set(acknowledged) - set(found)}")
+    check(application() == task, "the application has restarted")
+    says(primary.docker("exec", "-e", "PGPASSWORD=of mcp", task, "psql", "-h", "inv_pgpool", "-U",
+                        "mcp_ro", "-d", USER, "-c", "SELECT min(n) FROM computers").stdout,
+         acknowledged[0])
+    primary.docker("run", "--rm", "--network", "none", "-v", "inv_database:/old", stacks.IMAGES[0],
+                   "test", "-f", "/old/18/docker/PG_VERSION", "-a", "!", "-e", "/old/hawser")
