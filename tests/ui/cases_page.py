@@ -174,14 +174,20 @@ def a_switchover_is_made_by_keyboard_and_shown_live(run):
     run.ask(f"Switch over to {to.name}")
     run.confirm(f"Switch over to {to.name}")
     run.lab.wait_primary(to)
-    page.wait_text("#verdict", f"{to.name} accepts writes, and 2 standbys stream")
+    page.wait_text("#verdict", f"{to.name} is the primary")
+    page.wait_text("#drift", "the next deployment can move the primary back")
     page.wait_text(f".linked:has({member(primary)}) .link", f"streams from {to.name}")
     page.wait_text("#topology > .member", to.ip)
-    run.picture("healthy")
     show_all_events(page)
     page.wait_text("#timeline", f"The switchover from {primary.name} to {to.name} begins")
     page.wait_text("#timeline", f"{to.name} took over from {primary.name}")
     check("/hawser/declare" in run.hactl("audit"), "the audit lacks the switchover")
+    labs.wait_for("the way back", lambda: run.lab.hactl("switchover", primary.name).returncode == 0,
+                  every=0.5)
+    page.wait_text("#verdict", f"{primary.name} accepts writes, and 2 standbys stream")
+    run.open(leader)
+    run.wait_verdict("Healthy")
+    run.picture("healthy")
     run.hactl("tags", "unset", primary.name, "dc")
 
 
