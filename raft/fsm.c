@@ -6,7 +6,12 @@
 #include "store/commands/apply.h"
 #include "store/commands/snapshot.h"
 #include "store/disk/form.h"
+#include "store/disk/log.h"
 #include "store/state/state_check.h"
+
+_Static_assert(COMMAND_BYTES_MAX + DOCUMENT_BYTES_MAX <= LOG_ENTRY_BYTES_MAX &&
+                   SNAPSHOT_BYTES_MAX + DOCUMENT_STORE_BYTES_MAX <= LOG_SNAPSHOT_BYTES_MAX,
+               "the log takes every command and every snapshot");
 
 /* Its bytes passed their CRC: a program that knows more wrote them. */
 static void
@@ -43,7 +48,7 @@ take_document(struct fsm *fsm, const struct raft_buffer *buf)
     const int rc = command_decode(&command, buf->base, buf->len);
 
     REQUIRE(rc == HA_OK, "what was applied can be read");
-    document_store_advance(&fsm->document, &command.document);
+    document_store_advance(&fsm->document, &command.document, fsm->state.level);
 }
 
 /* A proposal whose answer was lost is made again, and is refused if the first one has replaced that
@@ -89,6 +94,7 @@ fsm_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
         fsm->answer = HA_OK;
     }
     fsm->is_changed = true;
+    fsm->applied_bytes += buf->len;
     if (fsm->on_apply != NULL) {
         fsm->on_apply(fsm->data, buf->base, buf->len, fsm->answer);
     }
@@ -116,6 +122,7 @@ fsm_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned *n_bufs
     }
     buf->len = snapshot_encode_whole(&fsm->state, &fsm->document, buf->base, size);
     ENSURE(buf->len > 0, "SNAPSHOT_BYTES_MAX is always enough for all but the document");
+    fsm->applied_bytes = 0;
     *bufs = buf;
     *n_bufs = 1;
     return 0;
@@ -161,7 +168,10 @@ fsm_restore(struct raft_fsm *raft, struct raft_buffer *buf)
 void
 fsm_init(struct fsm *fsm)
 {
-    memset(fsm, 0, sizeof *fsm);
+    memset(fsm, 0, offsetof(struct fsm, document));
+    fsm->document.current.version = 0;
+    fsm->document.current.len = 0;
+    fsm->document.history_len = 0;
     state_init(&fsm->state);
     fsm->raft.version = 1;
     fsm->raft.data = fsm;

@@ -20,14 +20,16 @@
 struct fsm {
     struct raft_fsm raft; /* what raft_init() gets */
     struct state state;
-    struct document_store document; /* of state.document_version */
-    int answer;                     /* of the last command; raft_apply's result points here */
-    bool is_changed;                /* since the owner last cleared it */
-    struct err err;                 /* a command or a snapshot could not be read */
-    uint64_t n_unread;              /* commands from that one on, which libraft counts as applied */
+    int answer;        /* of the last command; raft_apply's result points here */
+    bool is_changed;   /* since the owner last cleared it */
+    struct err err;    /* a command or a snapshot could not be read */
+    uint64_t n_unread; /* commands from that one on, which libraft counts as applied */
     void *data;
     /* May be NULL. */
     void (*on_apply)(void *data, const void *bytes, size_t len, int rc);
+    size_t applied_bytes; /* of the commands since the last snapshot */
+    /* Of state.document_version. It stands last, so that its unused pages are never touched. */
+    struct document_store document;
 };
 
 void fsm_init(struct fsm *fsm);

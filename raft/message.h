@@ -25,7 +25,7 @@
  * biggest entry, and well below PEER_MESSAGE_MAX. */
 #define MESSAGE_ENTRIES_BYTES_MAX (512 * 1024)
 #define MESSAGE_ENTRIES_MAX 4096
-#define MESSAGE_BYTES_MAX (1024 * 1024)
+#define MESSAGE_BYTES_MAX (2048 * 1024)
 
 /*
  * Bytes of a message, or 0 when it does not fit `size` or is of an unknown type. Entries that do

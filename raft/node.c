@@ -14,12 +14,26 @@
 #include "raft/io_disk.h"
 #include "raft/node_internal.h"
 
+/* Each change of the document carries all of it, and libraft has its whole log in memory. */
+static void
+plan_snapshot(struct raft_node *node)
+{
+    const bool is_large = node->fsm.document.current.len > DOCUMENT_SMALL_BYTES_MAX;
+    const bool is_due = is_large && node->fsm.applied_bytes > SNAPSHOT_LARGE_BYTES;
+    const bool keeps_few = is_large && node->snapshot_trailing > SNAPSHOT_LARGE_TRAILING;
+
+    raft_set_snapshot_threshold(&node->raft, is_due ? 1 : node->snapshot_threshold);
+    raft_set_snapshot_trailing(&node->raft,
+                               keeps_few ? SNAPSHOT_LARGE_TRAILING : node->snapshot_trailing);
+}
+
 static void
 on_apply(void *data, const void *bytes, size_t len, int rc)
 {
     struct raft_node *node = data;
 
     log_set_level(node->log, state_level(&node->fsm.state));
+    plan_snapshot(node);
     if (node->on_apply != NULL) {
         node->on_apply(node->callbacks.data, node->raft.last_applied + 1, bytes, len, rc);
     }
@@ -32,11 +46,12 @@ set_up_raft(struct raft_node *node, const struct raft_node_config *config)
 
     raft_set_election_timeout(r, config->election_ms);
     raft_set_heartbeat_timeout(r, config->heartbeat_ms);
-    raft_set_snapshot_threshold(
-        r, config->snapshot_threshold != 0 ? config->snapshot_threshold : SNAPSHOT_THRESHOLD);
+    node->snapshot_threshold =
+        config->snapshot_threshold != 0 ? config->snapshot_threshold : SNAPSHOT_THRESHOLD;
     /* A trailing of 0 is how libraft asks to install a leader's snapshot. */
-    raft_set_snapshot_trailing(
-        r, config->snapshot_trailing != 0 ? config->snapshot_trailing : SNAPSHOT_TRAILING);
+    node->snapshot_trailing =
+        config->snapshot_trailing != 0 ? config->snapshot_trailing : SNAPSHOT_TRAILING;
+    plan_snapshot(node);
     raft_set_install_snapshot_timeout(r, INSTALL_TIMEOUT_MS);
     raft_set_max_catch_up_rounds(r, CATCH_UP_ROUNDS);
     raft_set_max_catch_up_round_duration(r, CATCH_UP_ROUND_MS);

@@ -32,8 +32,10 @@
 #include "raft/node.h"
 #include "store/disk/log.h"
 
-#define SNAPSHOT_THRESHOLD 512 /* entries between two snapshots; the state is small */
-#define SNAPSHOT_TRAILING 1024 /* entries kept behind one: a snapshot is rarely sent */
+#define SNAPSHOT_THRESHOLD 512          /* entries between two snapshots; the state is small */
+#define SNAPSHOT_TRAILING 1024          /* entries kept behind one: a snapshot is rarely sent */
+#define SNAPSHOT_LARGE_BYTES (4U << 20) /* the same two while the document is large */
+#define SNAPSHOT_LARGE_TRAILING 8
 #define INSTALL_TIMEOUT_MS 2000
 #define CATCH_UP_ROUNDS 100
 #define CATCH_UP_ROUND_MS 10000
@@ -238,6 +240,8 @@ struct raft_node {
         uint64_t from_term;
     } rise;       /* of the term in the current second */
     uint8_t *out; /* MESSAGE_BYTES_MAX */
+    unsigned snapshot_threshold;
+    unsigned snapshot_trailing;
 
     /* Role. */
     struct raft_guard guard;

@@ -109,6 +109,12 @@ raft_node_propose(struct raft_node *node,
     if (!node->is_started || node->is_failed || node->is_closing) {
         return HA_EFAILED;
     }
+    /* An agent of an earlier version would end at such a command. */
+    if (command->type == COMMAND_DOCUMENT &&
+        document_check_size(
+            command->document.bytes, command->document.len, node->fsm.state.level, NULL) != HA_OK) {
+        return HA_ETOOBIG;
+    }
     free(local->bytes);
     local->bytes = malloc(size);
     if (local->bytes == NULL) {

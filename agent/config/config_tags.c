@@ -344,12 +344,12 @@ config_tags_judge(const struct document *before,
 int
 config_tags_judge_labels(const char *labels, const struct core_config *core, struct err *err)
 {
-    static const struct document EMPTY;
+    static struct document empty; /* a constant would take its whole size in the program */
     static struct document doc;
     struct label label;
     int rc;
 
-    doc = EMPTY;
+    doc.len = 0;
     while ((rc = label_next(&labels, &label, err)) == HA_OK) {
         const struct document_entry entry = {DOCUMENT_TAG, label.address, label.name, label.value};
 
@@ -366,5 +366,5 @@ config_tags_judge_labels(const char *labels, const struct core_config *core, str
     }
     return rc != HA_ENOTFOUND
                ? rc
-               : config_tags_judge(&EMPTY, &doc, &core->declaration, core->slot_ttl_ms, err);
+               : config_tags_judge(&empty, &doc, &core->declaration, core->slot_ttl_ms, err);
 }

@@ -180,9 +180,11 @@ take_step(struct agent *agent, const struct api_view *view)
     } else if (s->step.kind != SCHEDULE_STEP_NONE) {
         struct err err = {0};
 
-        s->candidate = *view->document;
+        document_copy(&s->candidate, view->document);
         if (s->step.kind == SCHEDULE_STEP_RECORD &&
-            schedule_store(&s->candidate, schedule, &err) != HA_OK) {
+            (schedule_store(&s->candidate, schedule, &err) != HA_OK ||
+             document_check_size(
+                 s->candidate.bytes, s->candidate.len, agent->core.state.level, &err) != HA_OK)) {
             /* The document is full. Only the log can say so. */
             s->step.kind = SCHEDULE_STEP_REMOVE;
             s->step.schedule.phase = SCHEDULE_MISSED;
@@ -218,7 +220,7 @@ serve(struct agent *agent, const struct api_view *view)
     } else if (r->version != 0 || s->is_proposing) {
         return;
     } else {
-        s->candidate = *view->document;
+        document_copy(&s->candidate, view->document);
         if (schedule_change_make(view, &r->change, r->was_proposed, &s->candidate, &answer)) {
             r->was_proposed = true;
             s->step.kind = SCHEDULE_STEP_NONE;
@@ -247,7 +249,7 @@ agent_schedule_on_request(struct agent *agent,
         struct document *trial = malloc(sizeof *trial);
 
         REQUIRE(trial != NULL, "there is memory");
-        *trial = *view.document;
+        document_copy(trial, view.document);
         if (schedule_change_make(&view, change, false, trial, &answer)) {
             audit_received(agent, &agent->asked);
             s->request = (struct waiting){.change = *change,

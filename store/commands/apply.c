@@ -568,6 +568,7 @@ apply_document(struct state *s, const struct command *c)
 {
     if (s->level < LEVEL_DOCUMENT || c->document.replaces != s->document_version ||
         !document_bytes_are_valid(c->document.bytes, c->document.len) ||
+        document_check_size(c->document.bytes, c->document.len, s->level, NULL) != HA_OK ||
         !document_text_is_printable(c->document.who) ||
         !document_text_is_printable(c->document.note)) {
         return HA_EREFUSED;

@@ -304,7 +304,9 @@ snapshot_decode_whole(struct state *state,
         return HA_ECORRUPT;
     }
     if (document != NULL && document_store_get(part, document) == 0) {
-        memset(document, 0, sizeof *document);
+        document->current.version = 0;
+        document->current.len = 0;
+        document->history_len = 0;
     }
     *state = s;
     return HA_OK;

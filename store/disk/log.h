@@ -27,8 +27,8 @@
 #include "base/err.h"
 #include "store/disk/fs.h"
 
-#define LOG_ENTRY_BYTES_MAX (256 * 1024)
-#define LOG_SNAPSHOT_BYTES_MAX (1024 * 1024)
+#define LOG_ENTRY_BYTES_MAX (496 * 1024)
+#define LOG_SNAPSHOT_BYTES_MAX (1920 * 1024)
 #define LOG_INDEX_MAX (UINT64_MAX / 2) /* no log has as many entries */
 
 struct log_entry {

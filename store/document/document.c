@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/level.h"
 #include "store/state/state.h"
 
 static const char *const SECTION_NAMES[DOCUMENT_SECTION_COUNT] = {
@@ -295,22 +296,6 @@ struct span {
     size_t end;
 };
 
-/* The entries that compare equal to `key`; if there is none, the place where one belongs. */
-static struct span
-span_of(const struct document *doc, const struct document_entry *key)
-{
-    struct span span = {0, 0};
-    struct document_entry e;
-
-    for (size_t at = 0; document_next(doc, &at, &e);) {
-        const int order = document_entry_compare(&e, key);
-
-        span.begin = order < 0 ? at : span.begin;
-        span.end = order <= 0 ? at : span.end;
-    }
-    return span;
-}
-
 static struct span
 span_of_section(const struct document *doc, uint8_t section)
 {
@@ -337,118 +322,167 @@ document_section_differs(const struct document *a, const struct document *b, uin
 
 /* ---- changing ---- */
 
-static size_t
-count_entries(const struct document *doc)
+void
+document_copy(struct document *to, const struct document *from)
+{
+    to->version = from->version;
+    to->len = from->len;
+    memmove(to->bytes, from->bytes, from->len);
+}
+
+int
+document_check_size(const char *bytes, size_t len, uint8_t level, struct err *err)
 {
     struct document_entry e;
-    size_t n = 0;
+    size_t n_entries = 0;
 
-    for (size_t at = 0; document_next(doc, &at, &e);) {
-        n++;
+    if (level >= LEVEL_LARGE) {
+        return HA_OK;
     }
-    return n;
+    for (size_t at = 0, n; at < len && (n = document_entry_read(bytes + at, len - at, &e)) > 0;
+         at += n) {
+        n_entries++;
+    }
+    if (len <= DOCUMENT_SMALL_BYTES_MAX && n_entries <= DOCUMENT_SMALL_ENTRIES_MAX) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_ETOOBIG,
+                   "the declared settings are full: they hold %d entries and %d bytes until all "
+                   "members are updated; then type: hactl level release",
+                   DOCUMENT_SMALL_ENTRIES_MAX,
+                   DOCUMENT_SMALL_BYTES_MAX);
 }
 
-/* Makes the span `len` bytes long. */
+void
+document_draft_open(struct document_draft *draft, struct document *doc)
+{
+    struct document_entry e;
+
+    draft->doc = doc;
+    draft->n_entries = 0;
+    draft->begins[0] = 0;
+    for (size_t at = 0; document_next(doc, &at, &e);) {
+        REQUIRE(draft->n_entries < DOCUMENT_ENTRIES_MAX, "a document is valid");
+        draft->begins[++draft->n_entries] = (uint32_t)at;
+    }
+}
+
+/* How many entries come before `key`; with `has_equal`, those that compare equal count too. */
+static size_t
+count_before(const struct document_draft *draft, const struct document_entry *key, bool has_equal)
+{
+    size_t low = 0;
+
+    for (size_t high = draft->n_entries; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        size_t at = draft->begins[middle];
+        struct document_entry e;
+        const bool is_read = document_next(draft->doc, &at, &e);
+
+        REQUIRE(is_read, "an entry begins there");
+        if (document_entry_compare(&e, key) < (has_equal ? 1 : 0)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* Puts `len` bytes in the place of the `n` entries, 0 or 1, from the `i`th on. 0 bytes are none. */
 static void
-resize(struct document *doc, struct span span, size_t len)
+resize(struct document_draft *draft, size_t i, size_t n, size_t len)
 {
-    memmove(doc->bytes + span.begin + len, doc->bytes + span.end, doc->len - span.end);
-    doc->len = doc->len - (span.end - span.begin) + len;
+    struct document *const doc = draft->doc;
+    const uint32_t begin = draft->begins[i];
+    const uint32_t end = draft->begins[i + n];
+    const size_t behind = i + (len > 0);
+
+    memmove(doc->bytes + begin + len, doc->bytes + end, doc->len - end);
+    doc->len = doc->len - (end - begin) + len;
+    memmove(&draft->begins[behind],
+            &draft->begins[i + n],
+            (draft->n_entries + 1 - i - n) * sizeof *draft->begins);
+    draft->n_entries = draft->n_entries - n + (len > 0);
+    for (size_t k = behind; k <= draft->n_entries; k++) {
+        draft->begins[k] = draft->begins[k] - (end - begin) + (uint32_t)len;
+    }
 }
 
-/* Puts the entry in the place of the span, which is empty or one entry. */
-static int
-replace(struct document *doc, struct span span, const struct document_entry *e, struct err *err)
+int
+document_draft_put(struct document_draft *draft,
+                   const struct document_entry *entry,
+                   size_t number,
+                   struct err *err)
 {
-    const char *const texts[] = {e->scope, e->name, e->value};
-    const size_t len = 4 + strlen(e->scope) + strlen(e->name) + strlen(e->value);
-    char *to = doc->bytes + span.begin;
+    if (document_entry_check(entry, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    const char *const texts[] = {entry->scope, entry->name, entry->value};
+    const size_t len = 4 + strlen(entry->scope) + strlen(entry->name) + strlen(entry->value);
+    size_t i = count_before(draft, entry, false);
+    size_t n = count_before(draft, entry, true) - i;
 
-    if (doc->len - (span.end - span.begin) + len > DOCUMENT_BYTES_MAX ||
-        (span.begin == span.end && count_entries(doc) == DOCUMENT_ENTRIES_MAX)) {
+    if (document_section_is_ordered(entry->section)) {
+        if (number > n + 1) {
+            return err_set(err, HA_EINVAL, "there is no line %zu for it to follow", number - 1);
+        }
+        i += number == 0 ? n : number - 1;
+        n = 0;
+    }
+    if (draft->doc->len - (draft->begins[i + n] - draft->begins[i]) + len > DOCUMENT_BYTES_MAX ||
+        (n == 0 && draft->n_entries == DOCUMENT_ENTRIES_MAX)) {
         return err_set(err,
                        HA_ETOOBIG,
                        "the declared settings are full: they hold at most %d entries and %d bytes",
                        DOCUMENT_ENTRIES_MAX,
                        DOCUMENT_BYTES_MAX);
     }
-    resize(doc, span, len);
-    *to++ = (char)e->section;
-    for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
-        const size_t n = strlen(texts[i]) + 1;
+    char *to = draft->doc->bytes + draft->begins[i];
 
-        memcpy(to, texts[i], n);
-        to += n;
+    resize(draft, i, n, len);
+    *to++ = (char)entry->section;
+    for (size_t k = 0; k < HA_COUNT_OF(texts); k++) {
+        const size_t size = strlen(texts[k]) + 1;
+
+        memcpy(to, texts[k], size);
+        to += size;
     }
     return HA_OK;
+}
+
+bool
+document_draft_remove(struct document_draft *draft,
+                      const struct document_entry *entry,
+                      size_t number)
+{
+    const size_t first = count_before(draft, entry, false);
+    const size_t nth = document_section_is_ordered(entry->section) ? number : 1;
+
+    if (nth == 0 || nth > count_before(draft, entry, true) - first) {
+        return false;
+    }
+    resize(draft, first + nth - 1, 1, 0);
+    return true;
 }
 
 int
 document_set(struct document *doc, const struct document_entry *entry, struct err *err)
 {
-    const int rc = document_entry_check(entry, err);
+    struct document_draft draft;
 
     REQUIRE(!document_section_is_ordered(entry->section), "lines have no name to be set by");
-    return rc == HA_OK ? replace(doc, span_of(doc, entry), entry, err) : rc;
+    document_draft_open(&draft, doc);
+    return document_draft_put(&draft, entry, 0, err);
 }
 
 bool
 document_unset(struct document *doc, const struct document_entry *entry)
 {
-    const struct span span = span_of(doc, entry);
+    struct document_draft draft;
 
     REQUIRE(!document_section_is_ordered(entry->section), "lines have no name to be unset by");
-    resize(doc, span, 0);
-    return span.begin < span.end;
-}
-
-/* The `number`th line of a section; an empty span for the one after the last. False beyond it. */
-static bool
-find_line(const struct document *doc, uint8_t section, size_t number, struct span *out)
-{
-    const struct span lines = span_of_section(doc, section);
-    struct document_entry e;
-
-    out->begin = lines.begin;
-    out->end = lines.begin;
-    for (size_t i = 1; i <= number; i++) {
-        out->begin = out->end;
-        if (out->end == lines.end || !document_next(doc, &out->end, &e)) {
-            return i == number;
-        }
-    }
-    return number > 0;
-}
-
-int
-document_add_line(struct document *doc,
-                  const struct document_entry *entry,
-                  size_t number,
-                  struct err *err)
-{
-    struct span line = {.begin = span_of_section(doc, entry->section).end};
-    const int rc = document_entry_check(entry, err);
-
-    REQUIRE(document_section_is_ordered(entry->section), "only some sections have lines");
-    if (rc != HA_OK) {
-        return rc;
-    }
-    if (number != 0 && !find_line(doc, entry->section, number, &line)) {
-        return err_set(err, HA_EINVAL, "there is no line %zu for it to follow", number - 1);
-    }
-    line.end = line.begin;
-    return replace(doc, line, entry, err);
-}
-
-bool
-document_remove_line(struct document *doc, uint8_t section, size_t number)
-{
-    struct span line;
-
-    if (!find_line(doc, section, number, &line)) {
-        return false;
-    }
-    resize(doc, line, 0);
-    return line.begin < line.end;
+    document_draft_open(&draft, doc);
+    return document_draft_remove(&draft, entry, 0);
 }

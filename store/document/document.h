@@ -8,8 +8,9 @@
  * The sections hba and ident are lists of lines: their names are empty, and their order is the
  * operator's. Every text is UTF-8 without control characters. Values are stored without quoting.
  *
- * Memory: plain data of some 48 kB, so keep it off the stack. A zeroed struct is the empty
- *         document. Entries point into the document and are valid until it changes.
+ * Memory: plain data of 480 kB, so keep it off the stack, and copy it with document_copy(), which
+ *         touches only what is in use. A zeroed struct is the empty document. Entries point into
+ *         the document and are valid until it changes.
  */
 #ifndef HA_STORE_DOCUMENT_H
 #define HA_STORE_DOCUMENT_H
@@ -20,8 +21,10 @@
 
 #include "base/err.h"
 
-#define DOCUMENT_BYTES_MAX 49152 /* an entry takes its three texts and four bytes */
-#define DOCUMENT_ENTRIES_MAX 512
+#define DOCUMENT_BYTES_MAX 491520 /* an entry takes its three texts and four bytes */
+#define DOCUMENT_ENTRIES_MAX 4096
+#define DOCUMENT_SMALL_BYTES_MAX 49152 /* the same below LEVEL_LARGE */
+#define DOCUMENT_SMALL_ENTRIES_MAX 512
 #define DOCUMENT_NAME_MAX 128   /* with its NUL */
 #define DOCUMENT_VALUE_MAX 2048 /* with its NUL */
 
@@ -103,6 +106,8 @@ bool document_section_differs(const struct document *a, const struct document *b
 
 /* ---- changing a candidate; the version stays, and after an error everything does ---- */
 
+void document_copy(struct document *to, const struct document *from);
+
 /*
  * Adds the entry or replaces its value; not for lines. HA_EINVAL or HA_ETOOBIG with a text that
  * never shows the value. The entry must not point into `doc`.
@@ -114,14 +119,29 @@ int document_set(struct document *doc,
 /* Removes the entry with that section, scope and name. False when there is none. */
 bool document_unset(struct document *doc, const struct document_entry *entry);
 
-/* Adds a line as the `number`th of its section, from 1; 0 = the last. Errors as above. */
-int document_add_line(struct document *doc,
-                      const struct document_entry *entry,
-                      size_t number,
-                      struct err *err) HA_MUST_CHECK;
+/* For many changes: it knows where each entry begins, while nothing else changes the document. */
+struct document_draft {
+    struct document *doc;
+    size_t n_entries;
+    uint32_t begins[DOCUMENT_ENTRIES_MAX + 1]; /* the last one is the document's end */
+};
 
-/* False when the section has no such line. */
-bool document_remove_line(struct document *doc, uint8_t section, size_t number);
+void document_draft_open(struct document_draft *draft, struct document *doc);
+
+/* As document_set(), or adds a line as the `number`th of its section, from 1; 0 = the last. */
+int document_draft_put(struct document_draft *draft,
+                       const struct document_entry *entry,
+                       size_t number,
+                       struct err *err) HA_MUST_CHECK;
+
+/* As document_unset(), or removes the `number`th line of the entry's section. */
+bool document_draft_remove(struct document_draft *draft,
+                           const struct document_entry *entry,
+                           size_t number);
+
+/* HA_ETOOBIG for valid bytes of a document that not every member at that level could read. */
+int
+document_check_size(const char *bytes, size_t len, uint8_t level, struct err *err) HA_MUST_CHECK;
 
 /* ---- bytes from elsewhere ---- */
 

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "base/level.h"
+
 #define EDIT_HEAD_BYTES 3
 
 _Static_assert(2 * (DOCUMENT_BYTES_MAX + EDIT_HEAD_BYTES * DOCUMENT_ENTRIES_MAX) +
@@ -39,15 +41,37 @@ is_same_entry(const struct document_entry *a, const struct document_entry *b)
 
 /* ---- differences ---- */
 
-/* How many lines stand before the same one in `lines`; SIZE_MAX when it does not come. */
-static size_t
-distance_to(struct codec_reader lines, const struct document_entry *line)
+static void
+open_side(struct document_diff_side *side, const char *bytes, size_t len)
 {
     struct document_entry e;
 
-    for (size_t n = 0; take_entry(&lines, &e) && e.section == line->section; n++) {
-        if (is_same_entry(&e, line)) {
-            return n;
+    codec_reader_init(&side->rest, bytes, len);
+    side->n_taken = 0;
+    side->n_entries = 0;
+    for (struct codec_reader r = side->rest; take_entry(&r, &e); side->n_entries++) {
+        const size_t n = document_section_is_ordered(e.section) ? entry_length(&e) : 0;
+        const char *const begin = e.scope - 1;
+        uint64_t hash = 0xcbf29ce484222325U; /* FNV-1a */
+
+        REQUIRE(side->n_entries < DOCUMENT_ENTRIES_MAX, "a document is valid");
+        for (size_t i = 0; i < n; i++) {
+            hash = (hash ^ (uint8_t)begin[i]) * 0x100000001b3U;
+        }
+        side->hashes[side->n_entries] = hash;
+    }
+}
+
+/* How many lines of `side` stand before the next one of `other`; SIZE_MAX when it does not come.
+ * Two lines with one hash would only make the differences longer than they need be. */
+static size_t
+distance_to(const struct document_diff_side *side, const struct document_diff_side *other)
+{
+    const uint64_t hash = other->hashes[other->n_taken];
+
+    for (size_t i = side->n_taken; i < side->n_entries; i++) {
+        if (side->hashes[i] == hash) {
+            return i - side->n_taken;
         }
     }
     return SIZE_MAX;
@@ -64,36 +88,45 @@ is_addition(const struct document_diff *diff,
     if (order != 0 || !document_section_is_ordered(before->section)) {
         return order > 0;
     }
-    const size_t n_to_add = distance_to(diff->after, before);
+    const size_t n_to_add = distance_to(&diff->after, &diff->before);
 
-    return n_to_add != SIZE_MAX && n_to_add <= distance_to(diff->before, after);
+    return n_to_add != SIZE_MAX && n_to_add <= distance_to(&diff->before, &diff->after);
 }
 
-struct document_diff
-document_diff_of(const struct document *before, const struct document *after)
+void
+document_diff_open(struct document_diff *diff,
+                   const struct document *before,
+                   const struct document *after)
 {
-    struct document_diff diff;
+    open_side(&diff->before, before->bytes, before->len);
+    open_side(&diff->after, after->bytes, after->len);
+}
 
-    codec_reader_init(&diff.before, before->bytes, before->len);
-    codec_reader_init(&diff.after, after->bytes, after->len);
-    return diff;
+static bool
+take_from(struct document_diff_side *side, struct document_entry *out)
+{
+    const bool is_taken = take_entry(&side->rest, out);
+
+    side->n_taken += is_taken;
+    return is_taken;
 }
 
 bool
 document_diff_next(struct document_diff *diff, struct document_edit *out)
 {
     for (out->n_kept = 0;; out->n_kept++) {
-        struct document_diff ahead = *diff;
+        struct codec_reader ahead[] = {diff->before.rest, diff->after.rest};
         struct document_entry before;
         struct document_entry after;
-        const bool has_before = take_entry(&ahead.before, &before);
-        const bool has_after = take_entry(&ahead.after, &after);
+        const bool has_before = take_entry(&ahead[0], &before);
+        const bool has_after = take_entry(&ahead[1], &after);
 
         if (!has_before || !has_after || !is_same_entry(&before, &after)) {
             out->is_added = has_after && (!has_before || is_addition(diff, &before, &after));
-            return take_entry(out->is_added ? &diff->after : &diff->before, &out->entry);
+            return take_from(out->is_added ? &diff->after : &diff->before, &out->entry);
         }
-        *diff = ahead;
+        (void)take_from(&diff->before, &before);
+        (void)take_from(&diff->after, &after);
     }
 }
 
@@ -203,7 +236,7 @@ document_store_at(const struct document_store *store, uint64_t version, struct d
 {
     struct document_revision revision;
 
-    for (*out = store->current; out->version > version; out->version--) {
+    for (document_copy(out, &store->current); out->version > version; out->version--) {
         if (!document_store_revision(store, out->version, &revision) ||
             !undo_half(out, revision, false) || !undo_half(out, revision, true)) {
             return false;
@@ -215,12 +248,14 @@ document_store_at(const struct document_store *store, uint64_t version, struct d
 /* ---- writing it ---- */
 
 static void
-make_room(struct document_store *store, size_t len)
+make_room(struct document_store *store, size_t len, uint8_t level)
 {
+    const size_t room =
+        level >= LEVEL_LARGE ? DOCUMENT_HISTORY_BYTES_MAX : DOCUMENT_SMALL_HISTORY_BYTES_MAX;
     struct codec_reader rest = history_of(store);
 
-    for (size_t n = count_revisions(rest);
-         n >= DOCUMENT_REVISIONS_MAX || rest.left + len > DOCUMENT_HISTORY_BYTES_MAX;
+    REQUIRE(len <= room, "the document is not too big for its level");
+    for (size_t n = count_revisions(rest); n >= DOCUMENT_REVISIONS_MAX || rest.left + len > room;
          n--) {
         (void)codec_get_span(&rest, codec_get_u32(&rest));
     }
@@ -229,7 +264,17 @@ make_room(struct document_store *store, size_t len)
 }
 
 void
-document_store_advance(struct document_store *store, const struct document_change *change)
+document_store_copy(struct document_store *to, const struct document_store *from)
+{
+    document_copy(&to->current, &from->current);
+    to->history_len = from->history_len;
+    memmove(to->history, from->history, from->history_len);
+}
+
+void
+document_store_advance(struct document_store *store,
+                       const struct document_change *change,
+                       uint8_t level)
 {
     struct document *const doc = &store->current;
     size_t len = 8 + 2 + strlen(change->who) + 2 + strlen(change->note);
@@ -238,12 +283,12 @@ document_store_advance(struct document_store *store, const struct document_chang
     struct codec_writer w;
 
     REQUIRE(change->replaces == doc->version, "a document replaces the one before it");
-    codec_reader_init(&diff.before, doc->bytes, doc->len);
-    codec_reader_init(&diff.after, change->bytes, change->len);
+    open_side(&diff.before, doc->bytes, doc->len);
+    open_side(&diff.after, change->bytes, change->len);
     for (struct document_diff measured = diff; document_diff_next(&measured, &edit);) {
         len += EDIT_HEAD_BYTES + entry_length(&edit.entry);
     }
-    make_room(store, 4 + len);
+    make_room(store, 4 + len, level);
     codec_writer_init(&w, store->history + store->history_len, 4 + len);
     codec_put_u32(&w, (uint32_t)len);
     codec_put_u64(&w, change->wall_ms);

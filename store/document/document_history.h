@@ -4,7 +4,7 @@
  * A change is kept as the entries that it removed and added, so an earlier version is computed from
  * the current one. Every member computes the same history from the same log.
  *
- * Memory: plain data of some 176 kB; zeroed, it is the empty document without a history. What is
+ * Memory: plain data of some 1.7 MB; zeroed, it is the empty document without a history. What is
  *         read from a store points into it.
  */
 #ifndef HA_STORE_DOCUMENT_HISTORY_H
@@ -15,7 +15,8 @@
 #include "store/document/document_change.h"
 
 #define DOCUMENT_REVISIONS_MAX 100
-#define DOCUMENT_HISTORY_BYTES_MAX 131072 /* the change of a whole document into another fits */
+#define DOCUMENT_HISTORY_BYTES_MAX 1310720 /* the change of a whole document into another fits */
+#define DOCUMENT_SMALL_HISTORY_BYTES_MAX 131072 /* the same below LEVEL_LARGE */
 #define DOCUMENT_STORE_BYTES_MAX (16 + DOCUMENT_BYTES_MAX + DOCUMENT_HISTORY_BYTES_MAX)
 
 struct document_store {
@@ -41,15 +42,26 @@ struct document_revision {
 
 /* Walks over the differences of two documents. */
 struct document_diff {
-    struct codec_reader before;
-    struct codec_reader after;
+    struct document_diff_side {
+        struct codec_reader rest;
+        size_t n_taken;
+        size_t n_entries;
+        uint64_t hashes[DOCUMENT_ENTRIES_MAX]; /* by which a line is looked for */
+    } before, after;
 };
 
-struct document_diff document_diff_of(const struct document *before, const struct document *after);
+void document_diff_open(struct document_diff *diff,
+                        const struct document *before,
+                        const struct document *after);
 bool document_diff_next(struct document_diff *diff, struct document_edit *out);
 
 /* Takes the document of a COMMAND_DOCUMENT that was applied. The oldest changes make room. */
-void document_store_advance(struct document_store *store, const struct document_change *change);
+void document_store_advance(struct document_store *store,
+                            const struct document_change *change,
+                            uint8_t level);
+
+/* Touches only what is in use. */
+void document_store_copy(struct document_store *to, const struct document_store *from);
 
 /* The oldest version that document_store_at() has. */
 uint64_t document_store_oldest(const struct document_store *store);

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "base/level.h"
 #include "store/commands/command.h"
 #include "store/document/document_history.h"
 #include "store/document/document_mask.h"
@@ -22,7 +23,7 @@ advance(const struct document *next)
     c.document.bytes = next->bytes;
     c.document.len = next->len;
     memcpy(c.document.who, "somebody", sizeof "somebody");
-    document_store_advance(&store, &c.document);
+    document_store_advance(&store, &c.document, LEVEL_LARGE);
 }
 
 int
@@ -70,9 +71,10 @@ fuzz_seed(unsigned n, uint8_t *out, size_t size)
     memset(&store, 0, sizeof store);
     doc.len = 0;
     for (unsigned i = 0; i <= 2 * n && i < HA_COUNT_OF(ENTRIES); i++) {
-        const int rc = ENTRIES[i].section == DOCUMENT_HBA
-                           ? document_add_line(&doc, &ENTRIES[i], 1, NULL)
-                           : document_set(&doc, &ENTRIES[i], NULL);
+        struct document_draft draft;
+
+        document_draft_open(&draft, &doc);
+        const int rc = document_draft_put(&draft, &ENTRIES[i], 1, NULL);
 
         REQUIRE(rc == HA_OK, "the entries are valid");
         advance(&doc);

@@ -26,7 +26,7 @@ digest(uint32_t crc, const struct http_request *request)
     char value[16];
 
     REQUIRE(request->path[0] == '/' || strcmp(request->path, "*") == 0, "a path is one of ours");
-    REQUIRE(request->body_len <= HTTP_BODY_MAX && request->body[request->body_len] == '\0',
+    REQUIRE(request->body_len <= HTTP_LARGE_BODY_MAX && request->body[request->body_len] == '\0',
             "a body is bounded and ends");
     REQUIRE(request->n_headers <= HTTP_HEADERS_MAX, "headers are bounded");
     (void)http_query_get(request->query, "lag", value, sizeof value);

@@ -114,3 +114,26 @@ def test_a_cluster_of_the_release_is_updated_and_rolled_back(place):
     furnished.check_whole(lab, labels)
     clusters.no_two_primaries_and_none_lost(writers, lab)
     lab.hactl("backups", "drill", check=True, seconds=240)
+
+
+def test_marked_secrets_and_the_size_of_the_document_outlast_an_update(place):
+    """The release derives its keys with the byte order marks, and reads no large document."""
+    lab = place.cluster(failover="auto", env={"HA_SYNC": "on"}, start=False)
+    new = lab.haagent
+    for name in clusters.labs.SECRETS:
+        lab.write_secret(name, "\ufeff" + lab.secret(name))
+    release.use(lab, release.tree())
+    lab.start()
+    clusters.wait_settled(lab)
+    mixed.hactl_does(lab, "level", "hold")
+    mixed.update(lab, lab.nodes[:2], new)
+    mixed.switch_over(lab, lab.nodes[2])
+    mixed.switch_over(lab, lab.nodes[1])
+    release.use(lab, ROOT)
+    rules = "".join(f"host shop_{i} all 192.0.2.0/24 reject\n" for i in range(513))
+    done = lab.hactl("--url", lab.nodes[0].ip, "hba", "load", "-", input=rules)
+    assert done.returncode == 4 and "hactl level release" in done.stderr, done.stderr
+    mixed.update(lab, lab.nodes[2:], new)
+    mixed.hactl_does(lab, "level", "release")
+    mixed.wait_level(lab, mixed.LEVEL)
+    lab.hactl("hba", "load", "-", input=rules, check=True)

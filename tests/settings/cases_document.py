@@ -4,6 +4,7 @@ The settings here are placeholders (`doc.*`), which PostgreSQL takes whatever th
 """
 import concurrent.futures
 import contextlib
+import glob
 import itertools
 import json
 import os
@@ -151,11 +152,11 @@ def a_secret_is_in_no_answer_log_or_audit(run):
 
 @scenario
 def a_full_document_is_edited_as_a_whole(run):
-    """47 kB in one change, every value replaced in the next, and no room for more, nor history."""
+    """470 kB in one change, every value replaced in the next, and no room for more, nor history."""
     lab = run.shared()
 
     def text(letter):
-        return "[postgres]\n" + "".join(f"doc.n{i:03} = {letter * 195}\n" for i in range(230))
+        return "[postgres]\n" + "".join(f"doc.n{i:03} = {letter * 2000}\n" for i in range(243))
     first = declared(run)[0]
     before = run.hactl("settings", "show").partition("\n")[2]
     apply(run, text("a"))
@@ -163,10 +164,45 @@ def a_full_document_is_edited_as_a_whole(run):
     said = run.hactl("settings", "set", "doc.more=" + "x" * 2000, status=4)
     check("the declared settings are full" in said, said)
     wait_everywhere(lab, first + 2)
-    check(set(declared(run)[1].values()) == {"b" * 195}, "not all were replaced")
+    check(set(declared(run)[1].values()) == {"b" * 2000}, "not all were replaced")
     said = run.hactl("settings", "revert", str(first), status=4)
     check(f"the history has versions {first + 1} to {first + 2}" in said, said)
     apply(run, before)
+
+
+@only_full
+def a_thousand_rules_roles_and_databases_reach_a_member_that_was_away(run):
+    """It gets them in a snapshot, because the log does not keep many such changes. The databases
+    have no owner, which saves the 8 GB of making them."""
+    lab = run.cluster(failover="auto")
+    away = next(n for n in lab.nodes if n is not lab.primary())
+    verifier = f"SCRAM-SHA-256$4096:{'A' * 22}==${'B' * 42}A=:{'C' * 42}A="
+
+    def rules(round_, n=1000):
+        return "".join(f"hostssl shop_{i} customer_{i} 10.{round_}.{i % 250}.0/24 scram-sha-256\n"
+                       for i in range(n))
+    away.power_off()
+    apply(run, f"[hba]\n{rules(0)}[role]\n"
+          + "".join(f"customer_{i} = login verifier={verifier}\n" for i in range(1000))
+          + "[database]\n" + "".join(f"shop_{i} = owner=nobody_{i}\n" for i in range(1000)))
+    for round_ in range(1, 6):
+        run.hactl("hba", "load", "-", input=rules(round_))
+    run.hactl("settings", "revert", "0", "--dry-run")
+    check(len(json.loads(run.hactl("settings", "history", "--json"))) == 6, "versions are missing")
+    for n in (3000, 9000):
+        said = run.hactl("hba", "load", "-", input=rules(9, n), status=4)
+        check("at most 4096 entries" in said, said)
+    for i in range(16):
+        run.hactl("tags", "set", lab.primary().name, f"count={i}")
+    wait_for("the roles", lambda: lab.primary().sql(
+        "SELECT count(*) FROM pg_authid WHERE rolname ~ '^customer_' AND rolpassword <> ''")
+        == "1000", 180)
+    away.start()
+    wait_everywhere(lab, 22)
+    check(os.path.getsize(glob.glob(f"{away.full_env()['HA_STATE_DIR']}/**/snapshot",
+                                    recursive=True)[0]) > 1 << 20, "its snapshot is small")
+    wait_for("its rules", lambda: away.sql(
+        "SELECT count(*) FROM pg_hba_file_rules WHERE address LIKE '10.5.%'") == "1000", 60)
 
 
 @scenario

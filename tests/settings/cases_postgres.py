@@ -189,9 +189,14 @@ def restarts_are_pending_and_done_in_order(run):
     """Up: each standby, streaming before the next, then a switchover. Down: the primary first."""
     lab = run.shared()
     primary, names = lab.primary(), [n.name for n in standbys(lab)]
-    run.hactl("settings", "set", "max_files_per_process=500")
+    said = run.hactl("settings", "set", "max_files_per_process=500")
+    check(said.endswith("\nmax_files_per_process will change only when PostgreSQL is restarted; "
+                        "type: hactl restart --pending\n"), said)
+    listed = run.hactl("settings", "list")
+    check("primary_conninfo" in listed and max(map(len, listed.splitlines())) <= 110, listed)
+    check("sslmode" in run.hactl("settings", "list", "primary_conninfo"), "the value is cut")
     check(set(wait_read(lab).values()) == {"max_files_per_process"}, "it is not pending everywhere")
-    run.hactl("settings", "unset", "max_files_per_process")
+    check("restart" not in run.hactl("settings", "unset", "max_files_per_process"), "no restart")
     check(restart_pending(run) == [], "what was taken back stays pending")
 
     run.hactl("settings", "set", "max_connections=120")

@@ -68,7 +68,7 @@ backups_on_reply(struct sim_node *n)
 static void
 propose(struct sim_node *n, struct backup_agent *a, const struct backup_record *record)
 {
-    a->proposal.candidate = n->document.known;
+    document_copy(&a->proposal.candidate, &n->document.known);
     const int rc = backup_record_store(&a->proposal.candidate, record, NULL);
 
     REQUIRE(rc == HA_OK, "the document has room");

@@ -197,7 +197,7 @@ ask(struct sim_node *n, struct scheduler *a)
 {
     sim_trace(n->sim, n, "a person makes schedules");
     a->step.kind = SCHEDULE_STEP_NONE;
-    a->proposal.candidate = n->document.known;
+    document_copy(&a->proposal.candidate, &n->document.known);
     for (size_t i = 0; i < HA_COUNT_OF(batch.wishes); i++) {
         if (batch.wishes[i].at_s != 0) {
             store(a, &batch.wishes[i]);
@@ -244,7 +244,7 @@ schedules_look(struct sim_node *n, const struct picture *p)
     } else if (a->step.kind == SCHEDULE_STEP_DECLARE) {
         declare(n, a);
     } else {
-        a->proposal.candidate = n->document.known;
+        document_copy(&a->proposal.candidate, &n->document.known);
         if (a->step.kind == SCHEDULE_STEP_RECORD) {
             store(a, s);
         } else {

@@ -266,7 +266,8 @@ schedule_change_make(const struct api_view *view,
     }
     if (change->kind == SCHEDULE_FLUSH) {
         schedule_remove(doc, s);
-    } else if (schedule_store(doc, s, &why) != HA_OK) {
+    } else if (schedule_store(doc, s, &why) != HA_OK ||
+               document_check_size(doc->bytes, doc->len, view->core->state.level, &why) != HA_OK) {
         schedule_change_refuse(change, 409, why.text, out);
         return false;
     }

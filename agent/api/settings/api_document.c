@@ -16,6 +16,8 @@
 
 #define CHANGES_MAX (2 * (size_t)DOCUMENT_ENTRIES_MAX)
 #define MESSAGE_MAX 1024
+#define EDIT_JSON_BYTES 80
+#define HISTORY_JSON_BYTES_MAX ((size_t)HTTP_ANSWER_MAX / 4 * 3)
 
 /* ---- what is shown ---- */
 
@@ -56,9 +58,30 @@ document_json(const struct document *doc)
     return json_pack("{s:I, s:o}", "version", (json_int_t)doc->version, "entries", entries);
 }
 
+/* The first version from which on all differences fit an answer; those of the newest always do. */
+static uint64_t
+first_with_diff(const struct document_store *store)
+{
+    struct document_revision revision;
+    struct document_edit edit;
+    uint64_t version = store->current.version;
+
+    for (size_t size = 0; document_store_revision(store, version, &revision); version--) {
+        size += 2 * revision.edits.left; /* a mask or an escape doubles a byte at most */
+        while (document_revision_next(&revision, &edit)) {
+            size += EDIT_JSON_BYTES;
+        }
+        if (size > HISTORY_JSON_BYTES_MAX) {
+            break;
+        }
+    }
+    return version + 1;
+}
+
 static json_t *
 history_json(const struct document_store *store)
 {
+    const uint64_t first = first_with_diff(store);
     json_t *list = json_array();
     struct document_revision revision;
     struct document_edit edit;
@@ -72,8 +95,11 @@ history_json(const struct document_store *store)
         json_t *o = json_object();
         json_t *diff = json_array();
 
-        while (document_revision_next(&revision, &edit)) {
+        while (v >= first && document_revision_next(&revision, &edit)) {
             add_edit(diff, &edit);
+        }
+        if (v < first) {
+            put_bool(o, "is_diff_left_out", true);
         }
         put_u64(o, "version", v);
         put_u64(o, "wall_ms", revision.wall_ms);
@@ -162,12 +188,13 @@ api_edit_refuse(int rc, const char *text, struct api_answer *out)
 void
 api_edit_done(const struct api_edit *edit, const char *warning, struct api_answer *out)
 {
-    struct document_diff walk = document_diff_of(&edit->before, &edit->candidate);
+    struct document_diff walk;
     struct document_edit e;
     json_t *o = json_object();
     json_t *diff = json_array();
     char text[64];
 
+    document_diff_open(&walk, &edit->before, &edit->candidate);
     while (document_diff_next(&walk, &e)) {
         add_edit(diff, &e);
     }
@@ -188,10 +215,11 @@ api_edit_done(const struct api_edit *edit, const char *warning, struct api_answe
 void
 api_edit_summarize(const struct api_edit *edit, const char *asked, char *out, size_t size)
 {
-    struct document_diff walk = document_diff_of(&edit->before, &edit->candidate);
+    struct document_diff walk;
     struct document_edit e;
     size_t len = (size_t)snprintf(out, size, "%s%s", asked, edit->is_dry_run ? " (dry run)" : "");
 
+    document_diff_open(&walk, &edit->before, &edit->candidate);
     while (len < size && document_diff_next(&walk, &e)) {
         const bool is_for_all = strcmp(e.entry.scope, DOCUMENT_SCOPE_ALL) == 0;
         char shown[DOCUMENT_SHOWN_MAX];
@@ -307,7 +335,7 @@ check_new_entry(const struct state *state, const struct document_entry *e, struc
 static int
 make_change(const struct state *state,
             const struct change *c,
-            struct document *doc,
+            struct document_draft *draft,
             struct err *err)
 {
     const bool is_ordered = document_section_is_ordered(c->entry.section);
@@ -316,16 +344,15 @@ make_change(const struct state *state,
         if (check_new_entry(state, &c->entry, err) != HA_OK) {
             return HA_EINVAL;
         }
-        return is_ordered ? document_add_line(doc, &c->entry, (size_t)c->line, err)
-                          : document_set(doc, &c->entry, err);
+        return document_draft_put(draft, &c->entry, (size_t)c->line, err);
     }
     if (is_ordered && strcmp(c->op, "remove") == 0) {
-        return document_remove_line(doc, c->entry.section, (size_t)c->line)
+        return document_draft_remove(draft, &c->entry, (size_t)c->line)
                    ? HA_OK
                    : err_set(err, HA_EINVAL, "there is no line %lld", (long long)c->line);
     }
     if (!is_ordered && strcmp(c->op, "unset") == 0) {
-        (void)document_unset(doc, &c->entry);
+        (void)document_draft_remove(draft, &c->entry, 0);
         return document_entry_check(&c->entry, err);
     }
     return err_set(
@@ -335,19 +362,30 @@ make_change(const struct state *state,
 static int
 make_changes(const struct state *state, json_t *changes, struct document *doc, struct err *err)
 {
+    struct document_draft draft;
+    struct err faults = {0};
     struct change c;
 
+    document_draft_open(&draft, doc);
     for (size_t i = 0; i < json_array_size(changes); i++) {
         if (read_change(json_array_get(changes, i), &c, err) != HA_OK) {
             return err_prefix(err, "change %zu", i + 1);
         }
-        if (make_change(state, &c, doc, err) != HA_OK) {
-            err->code = HA_EINVAL; /* a full document is the client's to mend, too */
-            return err_prefix(
-                err, "%.64s", c.name[0] != 0 ? c.name : document_section_name(c.entry.section));
+        const int rc = make_change(state, &c, &draft, err);
+
+        if (rc != HA_OK) {
+            (void)err_add(&faults,
+                          err->text,
+                          "%.64s",
+                          c.name[0] != 0 ? c.name : document_section_name(c.entry.section));
+        }
+        /* The numbers of the next lines would be wrong. */
+        if (rc == HA_ETOOBIG || (rc != HA_OK && c.name[0] == 0)) {
+            break;
         }
     }
-    return HA_OK;
+    *err = faults;
+    return faults.code;
 }
 
 /* ---- a request ---- */
@@ -443,7 +481,7 @@ keep_labels(const struct document *now, struct document *reverted, struct err *e
     int rc = HA_OK;
 
     REQUIRE(old != NULL, "there is memory");
-    *old = *reverted;
+    document_copy(old, reverted);
     for (size_t at = 0; document_next(old, &at, &e);) {
         if (is_label(&e)) {
             (void)document_unset(reverted, &e);
@@ -472,7 +510,7 @@ make_candidate(const struct state *state,
         return conflict(store, a, err);
     }
     edit->is_dry_run = a->is_dry_run != 0;
-    edit->candidate = edit->before;
+    document_copy(&edit->candidate, &edit->before);
     if (a->changes != NULL) {
         rc = make_changes(state, a->changes, &edit->candidate, err);
     } else {
@@ -481,6 +519,11 @@ make_candidate(const struct state *state,
         rc = recall(store, (uint64_t)a->revert, &edit->candidate, err);
         rc = rc == HA_OK ? keep_labels(&edit->before, &edit->candidate, err) : rc;
         rc = rc == HA_OK ? schedule_carry_over(&edit->before, &edit->candidate, err) : rc;
+    }
+    if (rc == HA_OK &&
+        document_check_size(edit->candidate.bytes, edit->candidate.len, state->level, err) !=
+            HA_OK) {
+        rc = HA_EINVAL; /* a full document is the client's to mend, too */
     }
     edit->candidate.version = edit->before.version + 1;
     if (rc == HA_OK && edit->before.version != store->current.version &&
@@ -502,12 +545,16 @@ api_edit_parse(const struct state *state,
     struct err err = {0};
     int rc = read_request(body, &asked, &err);
 
+    edit->before.version = 0;
+    edit->before.len = 0;
+    edit->is_dry_run = false;
+    memset(edit->note, 0, sizeof edit->note);
     if (rc == HA_OK) {
         rc = make_candidate(state, store, &asked, edit, &err);
     }
     json_decref(body);
     if (rc != HA_OK) {
-        edit->candidate = edit->before;
+        document_copy(&edit->candidate, &edit->before);
         api_edit_refuse(rc, err.text, out);
         return false;
     }

@@ -15,7 +15,7 @@
 #define API_DOCUMENT_PATH "/hawser/document"
 #define API_DOCUMENT_HISTORY_PATH "/hawser/document/history"
 
-/* A change as a request asks for it. Some 100 kB. */
+/* A change as a request asks for it. Some 1 MB. */
 struct api_edit {
     struct document before;
     struct document candidate; /* has the version that it would get */
@@ -29,7 +29,7 @@ void api_document_page(const struct document_store *store,
                        struct api_answer *out);
 
 /*
- * Reads a POST into *edit, which must be zeroed. True: the candidate is to be judged. False: `out`
+ * Reads a POST into *edit. True: the candidate is to be judged. False: `out`
  * is the answer, either a refusal or that there is nothing left to do.
  */
 bool api_edit_parse(const struct state *state,

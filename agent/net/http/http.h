@@ -23,6 +23,8 @@
 #define HTTP_TARGET_MAX 2048
 #define HTTP_HEADERS_MAX 64
 #define HTTP_BODY_MAX 65536
+#define HTTP_LARGE_BODY_MAX (2 * 1024 * 1024) /* of a change of the document */
+#define HTTP_LARGE_BODIES_MAX 4 /* at once: a body is read before its signature is checked */
 #define HTTP_ANSWER_MAX (4 * 1024 * 1024)
 #define HTTP_CONNECTIONS_MAX 256 /* of strangers */
 #define HTTP_RESERVED_MAX 64     /* each: of this host, of members, of regular clients */

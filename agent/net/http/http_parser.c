@@ -39,6 +39,8 @@ struct found {
     bool is_crowded; /* more headers than there is room for */
 };
 
+static unsigned n_large_bodies; /* of all parsers, which are on one thread */
+
 void
 http_parser_init(struct http_parser *parser)
 {
@@ -48,6 +50,8 @@ http_parser_init(struct http_parser *parser)
 void
 http_parser_fini(struct http_parser *parser)
 {
+    n_large_bodies -= parser->has_large_body;
+    parser->has_large_body = false;
     free(parser->body);
     parser->body = NULL;
 }
@@ -224,8 +228,18 @@ prepare_body(struct http_parser *parser, const llhttp_t *state)
         return 411;
     }
     const uint64_t len = request->has_length ? state->content_length : 0;
-    if (len > HTTP_BODY_MAX) {
+    const bool may_be_large =
+        strcmp(request->path, "/hawser/document") == 0 || strcmp(request->path, "/config") == 0;
+
+    if (len > (may_be_large ? HTTP_LARGE_BODY_MAX : HTTP_BODY_MAX)) {
         return 413;
+    }
+    if (len > HTTP_BODY_MAX) {
+        if (n_large_bodies == HTTP_LARGE_BODIES_MAX) {
+            return 503;
+        }
+        n_large_bodies++;
+        parser->has_large_body = true;
     }
     request->body_len = (size_t)len;
     parser->n_body = 0;

@@ -25,6 +25,7 @@ struct http_parser {
     struct http_request request;
     char *body;
     size_t n_body;
+    bool has_large_body;
     bool is_done;
     int failed; /* status that every later call answers, or 0 */
 };

@@ -24,7 +24,7 @@
 #include "base/err.h"
 #include "store/state/state.h"
 
-#define PEER_MESSAGE_MAX (1024 * 1024) /* bytes of one message's body */
+#define PEER_MESSAGE_MAX (2048 * 1024) /* bytes of one message's body */
 
 /* First byte range of the types says who reads them; see agent/core/io/message.h and raft/. */
 enum peer_type {

@@ -13,7 +13,7 @@
 #include "agent/postgres/sql/pg_text.h"
 #include "base/err.h"
 
-#define ACCESS_TEXT_MAX 65536 /* bytes of one file */
+#define ACCESS_TEXT_MAX 524288 /* bytes of one file */
 #define ACCESS_TRUST_COMMENT "without password"
 #define ACCESS_IDENT_VIEW_SINCE 15 /* major version that has pg_ident_file_mappings */
 

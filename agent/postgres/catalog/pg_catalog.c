@@ -16,6 +16,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "store/document/document_history.h"
 
 #define PROBLEM_MAX 320
 
@@ -129,16 +130,15 @@ note_step(struct pg_catalog *c, const char *why)
 static void
 show_problems(struct pg_catalog *c)
 {
-    struct document_entry e;
+    struct document_diff diff;
+    struct document_edit edit;
 
-    for (size_t at = 0; document_next(&c->found, &at, &e);) {
-        const char *before = document_value(&c->problems, e.section, EVERYWHERE, e.name);
-
-        if (before == NULL || strcmp(before, e.value) != 0) {
-            c->on_problem(&e);
+    for (document_diff_open(&diff, &c->problems, &c->found); document_diff_next(&diff, &edit);) {
+        if (edit.is_added) {
+            c->on_problem(&edit.entry);
         }
     }
-    c->problems = c->found;
+    document_copy(&c->problems, &c->found);
     c->is_settled = !c->is_found_full;
 }
 
@@ -377,7 +377,7 @@ pg_catalog_follow(struct postgres *pg,
     struct document_entry e;
 
     c->on_problem = on_problem;
-    c->declared = *doc;
+    document_copy(&c->declared, doc);
     c->has_entries = false;
     for (size_t at = 0; document_next(doc, &at, &e);) {
         c->has_entries |= is_ours(&e);

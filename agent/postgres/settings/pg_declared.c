@@ -334,12 +334,12 @@ struct change_job {
     uv_work_t work;
     struct postgres *pg;
     struct pg_user_conf deployed;
-    struct document before;
-    struct document after;
     int rc;
     struct err err;
     void (*done)(void *data, int rc, const char *text);
     void *data;
+    struct document before; /* these are last, so that their unused pages are never touched */
+    struct document after;
 };
 
 static void
@@ -370,13 +370,14 @@ pg_declared_judge(struct postgres *pg,
                   void (*done)(void *data, int rc, const char *text),
                   void *data)
 {
-    struct change_job *job = calloc(1, sizeof *job);
+    struct change_job *job = malloc(sizeof *job);
 
     REQUIRE(job != NULL && !pg->declared->is_closed, "there is memory, and a PostgreSQL");
+    memset(job, 0, offsetof(struct change_job, before));
     job->work.data = job;
     job->pg = pg;
-    job->before = *before;
-    job->after = *after;
+    document_copy(&job->before, before);
+    document_copy(&job->after, after);
     job->done = done;
     job->data = data;
     pg_user_conf_copy(&job->deployed, &pg->declared->judged.deployed);

@@ -78,8 +78,10 @@ propose(struct agent *agent, const struct backup_record *record, bool is_of_requ
         .request = {.type = REQUEST_DOCUMENT, .token = AGENT_TOKEN_BACKUP, .command = &b->command}};
     struct err err = {0};
 
-    b->candidate = *agent_document(agent);
-    if (backup_record_store(&b->candidate, record, &err) != HA_OK) {
+    document_copy(&b->candidate, agent_document(agent));
+    if (backup_record_store(&b->candidate, record, &err) != HA_OK ||
+        document_check_size(b->candidate.bytes, b->candidate.len, agent->core.state.level, &err) !=
+            HA_OK) {
         if (!b->is_full_logged) {
             log_write(LOG_LEVEL_ERROR, "backup", "no backup can be recorded: %s", err.text);
         }

@@ -8,6 +8,7 @@
 #include "agent/postgres/access/pg_access.h"
 #include "agent/postgres/catalog/catalog_entry.h"
 #include "agent/postgres/catalog/pg_catalog.h"
+#include "store/document/document_history.h"
 
 /* Roles and databases are the same on all servers. Lines that came with a promotion would be judged
  * after the first clients are in. */
@@ -76,20 +77,22 @@ agent_catalog_judge(struct agent *agent,
                     const struct document *candidate,
                     document_verdict verdict)
 {
-    const struct document_place everywhere = {.address = ""};
-    struct document_entry e;
+    struct document_diff diff;
+    struct document_edit edit;
     struct err err = {0};
 
-    for (size_t at = 0; err.code == HA_OK && document_next(candidate, &at, &e);) {
-        if ((e.section != DOCUMENT_ROLE && e.section != DOCUMENT_DATABASE) ||
-            check_scope(&e, &err) != HA_OK) {
-            continue;
-        }
-        /* An entry that has become wrong must not stand in the way of other changes. */
-        const char *old = document_value(before, e.section, everywhere, e.name);
+    /* An entry that has become wrong must not stand in the way of other changes. */
+    for (document_diff_open(&diff, before, candidate); document_diff_next(&diff, &edit);) {
+        const struct document_entry *e = &edit.entry;
+        struct err fault = {0};
 
-        if (old == NULL || strcmp(old, e.value) != 0) {
-            err.code = pg_catalog_judge(agent->postgres, &e, &err);
+        if (edit.is_added && (e->section == DOCUMENT_ROLE || e->section == DOCUMENT_DATABASE) &&
+            (check_scope(e, &fault) != HA_OK ||
+             pg_catalog_judge(agent->postgres, e, &fault) != HA_OK)) {
+            const char *cause = strstr(fault.text, ": ");
+
+            REQUIRE(cause != NULL, "a fault begins with its entry");
+            (void)err_add(&err, cause + 2, "%.*s", (int)(cause - fault.text), fault.text);
         }
     }
     verdict(agent, err.code, err.text);

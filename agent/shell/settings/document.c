@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "store/disk/document_file.h"
 
@@ -53,7 +54,7 @@ agent_document_open(struct agent *agent, const struct document_consumer *consume
         return HA_EVERSION;
     }
     if (d->memory.cluster_id != agent->core.durable.cluster_id && d->memory.cluster_id != 0) {
-        d->memory = (struct document_memory){0};
+        memset(&d->memory, 0, sizeof d->memory);
     }
     return HA_OK;
 }
@@ -117,7 +118,10 @@ save(struct agent *agent)
         return;
     }
     d->is_saving = true;
-    d->saved = d->memory;
+    d->saved.cluster_id = d->memory.cluster_id;
+    d->saved.era = d->memory.era;
+    d->saved.level = d->memory.level;
+    document_store_copy(&d->saved.store, &d->memory.store);
     d->save_work.data = agent;
     REQUIRE(uv_queue_work(&agent->loop, &d->save_work, save_in_pool, saved) == 0,
             "the pool takes work");
@@ -153,7 +157,7 @@ agent_document_take(void *data, const struct state *state, const struct document
     d->memory.cluster_id = state->cluster_id;
     d->memory.era = state->era;
     d->memory.level = state_level(state);
-    d->memory.store = *store;
+    document_store_copy(&d->memory.store, store);
     log_write(LOG_LEVEL_INFO,
               "document",
               "version %" PRIu64 " of the declared settings is in force",

@@ -12,13 +12,13 @@
 #include "agent/shell/settings/document.h"
 
 struct agent_edit {
-    struct api_edit change;
     struct agent_asked asked;
     struct http_ticket ticket;
     bool is_config;                       /* it came as Patroni's /config, and is answered so */
     const struct document_consumer *next; /* to judge it */
     char warning[2 * HA_ERR_TEXT_MAX];
     struct command command;
+    struct api_edit change; /* last, so that its unused pages are never touched */
 };
 
 static void
@@ -153,9 +153,10 @@ begin_edit(struct agent *agent,
            struct http_exchange *exchange,
            struct api_answer *answer)
 {
-    struct agent_edit *edit = calloc(1, sizeof *edit);
+    struct agent_edit *edit = malloc(sizeof *edit);
 
     REQUIRE(edit != NULL, "there is memory");
+    memset(edit, 0, offsetof(struct agent_edit, change));
     const bool is_new = api_edit_parse(
         &agent->core.state, agent_document_store(agent), request, &edit->change, answer);
     struct audit_record *record = &agent->asked.record;

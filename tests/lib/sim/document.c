@@ -102,7 +102,7 @@ document_change(struct sim_node *n, const struct sim_node *only, size_t setting,
     }
     (void)snprintf(text, sizeof text, "%u", value);
     sim_trace(sim, n, "hactl settings set %s=%s, for %s", entry.name, text, entry.scope);
-    d->candidate = d->known;
+    document_copy(&d->candidate, &d->known);
     const int rc = document_set(&d->candidate, &entry, &err);
 
     REQUIRE(rc == HA_OK && sim->n_changes < SIM_PLAN_MAX, "the change is small, and planned");

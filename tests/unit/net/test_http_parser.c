@@ -236,6 +236,29 @@ heads_and_bodies_are_bounded(void **state)
 }
 
 static void
+only_a_few_changes_of_the_document_are_large(void **state)
+{
+    static const char HEAD[] = "PUT /config HTTP/1.1\r\nHost: x\r\nContent-Length: 2097152\r\n\r\n";
+    static struct http_parser others[HTTP_LARGE_BODIES_MAX];
+
+    (void)state;
+    assert_int_equal(
+        answer_to("PUT /config HTTP/1.1\r\nHost: x\r\nContent-Length: 2097153\r\n\r\n"), 413);
+    for (size_t i = 0; i < HTTP_LARGE_BODIES_MAX; i++) {
+        const char *data = HEAD;
+        size_t len = strlen(HEAD);
+
+        assert_int_equal(http_parser_feed(&others[i], &data, &len), 0);
+    }
+    assert_int_equal(answer_to(HEAD), 503);
+    assert_int_equal(answer_to(POST), 1);
+    for (size_t i = 0; i < HTTP_LARGE_BODIES_MAX; i++) {
+        http_parser_fini(&others[i]);
+    }
+    assert_int_equal(answer_to(HEAD), 0);
+}
+
+static void
 an_offer_to_upgrade_is_passed_over(void **state)
 {
     (void)state;
@@ -309,6 +332,8 @@ main(void)
             what_could_be_read_in_two_ways_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_nul_in_the_head_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(heads_and_bodies_are_bounded, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            only_a_few_changes_of_the_document_are_large, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_offer_to_upgrade_is_passed_over, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             only_a_get_or_a_post_is_kept_alive_and_only_when_asked, set_up, tear_down),

@@ -55,7 +55,19 @@ set(const char *scope, const char *name, const char *value)
 static int
 add(size_t number, const char *line)
 {
-    return document_add_line(&doc, ENTRY(DOCUMENT_HBA, "all", "", line), number, NULL);
+    struct document_draft draft;
+
+    document_draft_open(&draft, &doc);
+    return document_draft_put(&draft, ENTRY(DOCUMENT_HBA, "all", "", line), number, NULL);
+}
+
+static bool
+remove_line(uint8_t section, size_t number)
+{
+    struct document_draft draft;
+
+    document_draft_open(&draft, &doc);
+    return document_draft_remove(&draft, ENTRY(section, "all", "", ""), number);
 }
 
 static struct command
@@ -75,12 +87,15 @@ next_version(void)
 static int
 submit(struct command c)
 {
-    const size_t len = command_encode(&c, LEVEL_DOCUMENT, bytes, command_bytes_max(&c));
+    const size_t len = command_encode(&c,
+                                      state.level > LEVEL_DOCUMENT ? state.level : LEVEL_DOCUMENT,
+                                      bytes,
+                                      command_bytes_max(&c));
     const int rc = apply_bytes(&state, bytes, len);
 
     if (rc == HA_OK) {
         assert_int_equal(command_decode(&c, bytes, len), HA_OK);
-        document_store_advance(&store, &c.document);
+        document_store_advance(&store, &c.document, state.level);
     }
     return rc;
 }
@@ -141,10 +156,10 @@ lines_keep_their_order(void **unused)
     assert_int_equal(add(1, "a"), HA_OK);
     assert_int_equal(add(4, "m"), HA_OK);
     assert_string_equal(values_at(DOCUMENT_HBA, IP_A, true), "a z a m ");
-    assert_false(document_remove_line(&doc, DOCUMENT_HBA, 0));
-    assert_false(document_remove_line(&doc, DOCUMENT_HBA, 5));
-    assert_false(document_remove_line(&doc, DOCUMENT_IDENT, 1));
-    assert_true(document_remove_line(&doc, DOCUMENT_HBA, 3));
+    assert_false(remove_line(DOCUMENT_HBA, 0));
+    assert_false(remove_line(DOCUMENT_HBA, 5));
+    assert_false(remove_line(DOCUMENT_IDENT, 1));
+    assert_true(remove_line(DOCUMENT_HBA, 3));
     assert_string_equal(values_at(DOCUMENT_HBA, IP_A, true), "a z m ");
     assert_true(document_bytes_are_valid(doc.bytes, doc.len));
     assert_true(document_section_differs(&doc, &store.current, DOCUMENT_HBA));
@@ -187,38 +202,76 @@ what_no_line_of_a_file_could_say_is_refused(void **unused)
 }
 
 static void
-a_realistic_configuration_takes_half_of_the_room(void **unused)
+a_thousand_rules_roles_and_databases_leave_room(void **unused)
 {
     static struct document full;
+    struct document_draft draft;
     char name[32];
     int rc = HA_OK;
 
     (void)unused;
-    for (int i = 0; i < 150; i++) {
-        (void)snprintf(name, sizeof name, "autovacuum_setting_%d", i);
-        set("all", name, "a value of some length");
-        if (i < 50) {
-            assert_int_equal(add(0, "hostssl application_db +app 10.100.200.0/24 cert map=x"), 0);
-            rc = document_set(&doc, ENTRY(DOCUMENT_ROLE, "all", name, "login " VERIFIER), NULL);
+    state.level = LEVEL_LARGE;
+    document_draft_open(&draft, &doc);
+    for (unsigned i = 0; i < 1000; i++) {
+        const struct document_entry entries[] = {
+            {DOCUMENT_HBA,
+             "all",
+             "",
+             "hostssl  application_db  +app  10.100.200.0/24  scram-sha-256"},
+            {DOCUMENT_ROLE, "all", name, "login connection_limit=50 verifier=" VERIFIER},
+            {DOCUMENT_DATABASE, "all", name, "owner=customer_number_0000 extension=citext"}};
+
+        (void)snprintf(name, sizeof name, "customer_number_%u", i * 7919 % 1000);
+        for (size_t k = 0; k < HA_COUNT_OF(entries); k++) {
+            assert_int_equal(document_draft_put(&draft, &entries[k], 1 + i / 2, NULL), HA_OK);
         }
-        assert_int_equal(rc, HA_OK);
     }
-    assert_in_range(doc.len, 1, DOCUMENT_BYTES_MAX / 2);
+    assert_int_equal(draft.n_entries, 3000);
+    assert_in_range(doc.len, 1, DOCUMENT_BYTES_MAX / 4 * 3);
     while (rc == HA_OK) {
-        full = doc;
-        rc = add(0, VERIFIER);
+        document_copy(&full, &doc);
+        rc = document_draft_put(&draft, ENTRY(DOCUMENT_HBA, "all", "", VERIFIER VERIFIER), 0, NULL);
     }
     assert_int_equal(rc, HA_ETOOBIG);
     assert_same(&doc, &full);
     assert_int_equal(submit(next_version()), HA_OK);
     doc.len = 0;
+    document_draft_open(&draft, &doc);
     for (int i = 0; i < DOCUMENT_ENTRIES_MAX; i++) {
-        assert_int_equal(add(0, "x"), HA_OK);
+        assert_int_equal(document_draft_put(&draft, ENTRY(DOCUMENT_HBA, "all", "", "x"), 0, NULL),
+                         0);
     }
     assert_int_equal(add(0, "x"), HA_ETOOBIG);
     assert_int_equal(submit(next_version()), HA_OK);
     assert_true(document_store_at(&store, 1, &doc));
     assert_same(&doc, &full);
+}
+
+static void
+an_earlier_level_keeps_its_limits(void **unused)
+{
+    char line[DOCUMENT_VALUE_MAX] = "";
+
+    (void)unused;
+    state.level = LEVEL_LARGE - 1;
+    for (int i = 0; i < 512; i++) {
+        assert_int_equal(add(0, "x"), HA_OK);
+    }
+    assert_int_equal(submit(next_version()), HA_OK);
+    assert_int_equal(add(0, "x"), HA_OK);
+    assert_int_equal(submit(next_version()), HA_EREFUSED);
+    for (int letter = 'a'; letter < 'f'; letter++) {
+        memset(line, letter, 2041);
+        for (doc.len = 0; doc.len < 49152;) {
+            assert_int_equal(add(0, line), HA_OK);
+        }
+        assert_int_equal(submit(next_version()), HA_OK);
+        assert_in_range(store.history_len, 1, 131072);
+    }
+    assert_int_equal(add(0, "x"), HA_OK);
+    assert_int_equal(submit(next_version()), HA_EREFUSED);
+    state.level = LEVEL_LARGE;
+    assert_int_equal(submit(next_version()), HA_OK);
 }
 
 static void
@@ -270,6 +323,9 @@ change_at_random(size_t value_len)
     char value[DOCUMENT_VALUE_MAX] = "";
 
     memset(value, 'a' + (int)draw(4), value_len);
+    if (what % 2 == 0 && doc.len + value_len + 32 > DOCUMENT_SMALL_BYTES_MAX) {
+        return;
+    }
     if (what == 0) {
         (void)!document_set(&doc, ENTRY(DOCUMENT_POSTGRES, scope, name, value), NULL);
     } else if (what == 1) {
@@ -277,7 +333,7 @@ change_at_random(size_t value_len)
     } else if (what == 2) {
         (void)add(draw(8), value);
     } else {
-        (void)document_remove_line(&doc, DOCUMENT_HBA, 1 + draw(8));
+        (void)remove_line(DOCUMENT_HBA, 1 + draw(8));
     }
 }
 
@@ -295,7 +351,7 @@ every_remembered_version_comes_back(void **unused)
             change_at_random(v <= N / 2 ? 1 : 2000);
         }
         assert_int_equal(submit(next_version()), HA_OK);
-        versions[v] = doc;
+        document_copy(&versions[v], &doc);
         if (v % (N / 2) != 0) {
             continue;
         }
@@ -322,7 +378,7 @@ make_three_versions(void)
     set("all", "work_mem", "16MB");
     set(IP_B, "jit", "off");
     assert_int_equal(submit(next_version()), HA_OK);
-    assert_true(document_remove_line(&doc, DOCUMENT_HBA, 1));
+    assert_true(remove_line(DOCUMENT_HBA, 1));
     assert_int_equal(add(0, "first"), HA_OK);
     assert_int_equal(submit(next_version()), HA_OK);
 }
@@ -388,7 +444,10 @@ the_file_is_read_for_ever_and_goes_with_a_removed_member(void **unused)
 
     (void)unused;
     make_three_versions();
-    memory = (struct document_memory){CLUSTER_ID, 7, LEVEL_DOCUMENT, store};
+    memory.cluster_id = CLUSTER_ID;
+    memory.era = 7;
+    memory.level = LEVEL_DOCUMENT;
+    document_store_copy(&memory.store, &store);
     assert_int_equal(document_file_save(fs, DIR, &memory, NULL), HA_OK);
     const uint8_t *written = fs_mem_bytes(disk, DIR "/document", &len);
 
@@ -499,7 +558,8 @@ main(int argc, char **argv)
         cmocka_unit_test_setup(the_most_specific_entry_holds, begin),
         cmocka_unit_test_setup(lines_keep_their_order, begin),
         cmocka_unit_test_setup(what_no_line_of_a_file_could_say_is_refused, begin),
-        cmocka_unit_test_setup(a_realistic_configuration_takes_half_of_the_room, begin),
+        cmocka_unit_test_setup(a_thousand_rules_roles_and_databases_leave_room, begin),
+        cmocka_unit_test_setup(an_earlier_level_keeps_its_limits, begin),
         cmocka_unit_test_setup(a_version_is_replaced_once_and_only_by_a_valid_one, begin),
         cmocka_unit_test_setup(every_remembered_version_comes_back, begin),
         cmocka_unit_test_setup(a_moved_line_is_one_removal_and_one_addition, begin),

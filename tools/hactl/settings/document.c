@@ -4,13 +4,18 @@
 #include <string.h>
 
 #include "base/system/address.h"
+#include "store/document/document.h"
 #include "tools/hactl/common/stranger.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document_text.h"
+#include "tools/hactl/settings/settings_restart.h"
 
 #define PATH "/hawser/document"
 #define AGAIN_MS 100
-#define REQUEST_BYTES_MAX 65536 /* what an agent takes */
+#define REQUEST_BYTES_MAX ((size_t)2 * 1024 * 1024) /* what an agent takes */
+#define TOO_BIG "the declared settings would be full: they hold at most 4096 entries and 480 kB"
+
+_Static_assert(DOCUMENT_ENTRIES_MAX == 4096 && DOCUMENT_BYTES_MAX == 480 * 1024, "TOO_BIG is true");
 
 /* Nobody had the page. One that refuses says more than one that is silent. */
 static enum exit_status
@@ -157,15 +162,17 @@ static const char *
 request_fault(const json_t *body)
 {
     const json_t *changes = json_object_get(body, "changes");
+    size_t n_put = 0;
 
     for (size_t i = 0; i < json_array_size(changes); i++) {
         if (json_is_null(json_array_get(changes, i))) {
             return "a name or a value is not UTF-8";
         }
+        n_put += json_object_get(json_array_get(changes, i), "value") != NULL;
     }
-    return json_dumpb(body, NULL, 0, JSON_COMPACT) > REQUEST_BYTES_MAX
-               ? "this change is bigger than the 64 kB that an agent takes at once: make it in "
-                 "parts"
+    return n_put > DOCUMENT_ENTRIES_MAX ||
+                   json_dumpb(body, NULL, 0, JSON_COMPACT) > REQUEST_BYTES_MAX
+               ? TOO_BIG
                : NULL;
 }
 
@@ -227,10 +234,9 @@ name_version(struct change *ch, int64_t version, json_t *body)
         json_decref(newest);
     }
     (void)json_object_set_new(body, "version", json_integer(version));
-    if (request_fault(body) == NULL) {
-        return EXIT_YES;
-    }
-    return change_fail(ch, EXIT_REFUSED, "%s", request_fault(body));
+    const char *fault = request_fault(body);
+
+    return fault == NULL ? EXIT_YES : change_fail(ch, EXIT_REFUSED, "%s", fault);
 }
 
 /* The entries of a page that are in a section of the changes, to be released. */
@@ -364,6 +370,7 @@ document_send(struct change *ch, int64_t version, json_t *changes)
 
     if (status == EXIT_YES) {
         document_report(ch->context, answer, true);
+        settings_restart_tell(ch, answer);
     }
     json_decref(answer);
     json_decref(body);

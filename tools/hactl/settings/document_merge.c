@@ -6,25 +6,40 @@
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_text.h"
 
-static bool
-has_same(const json_t *a, const json_t *b, const char *key)
+/* Section, scope and name or line as one text, to be released. */
+static json_t *
+key_of(const json_t *entry)
 {
-    return strcmp(picture_text(a, key), picture_text(b, key)) == 0;
+    const char *section = picture_text(entry, "section");
+
+    return json_sprintf("%s\n%s\n%s",
+                        section,
+                        picture_text(entry, "scope"),
+                        picture_text(entry, document_is_of_lines(section) ? "value" : "name"));
 }
 
-/* The value of the entry with the same section, scope and name; NULL when there is none. */
-static const char *
-value_in(const json_t *entries, const json_t *entry)
+/* An object with the value of each entry by its key, to be released. */
+static json_t *
+index_of(const json_t *entries)
 {
-    for (size_t i = 0; i < json_array_size(entries); i++) {
-        const json_t *e = json_array_get(entries, i);
+    json_t *index = json_object();
 
-        if (has_same(e, entry, "name") && has_same(e, entry, "scope") &&
-            has_same(e, entry, "section")) {
-            return picture_text(e, "value");
-        }
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        const json_t *entry = json_array_get(entries, i);
+        json_t *key = key_of(entry);
+
+        (void)json_object_set_new(
+            index, json_string_value(key), json_string(picture_text(entry, "value")));
+        json_decref(key);
     }
-    return NULL;
+    return index;
+}
+
+/* NULL when the index has no entry with that key. */
+static const char *
+value_in(const json_t *index, const json_t *key)
+{
+    return json_string_value(json_object_get(index, json_string_value(key)));
 }
 
 static bool
@@ -64,23 +79,34 @@ is_label(const json_t *entry)
 static int
 merge_named(const struct versions *v, const json_t *list, json_t *changes, struct err *err)
 {
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *e = json_array_get(list, i);
-        const char *before = value_in(v->base, e);
-        const char *wanted = value_in(v->wanted, e);
-        const char *now = value_in(v->newest, e);
+    json_t *of_base = index_of(v->base);
+    json_t *of_wanted = index_of(v->wanted);
+    json_t *of_newest = index_of(v->newest);
+    int rc = HA_OK;
 
+    for (size_t i = 0; rc == HA_OK && i < json_array_size(list); i++) {
+        const json_t *e = json_array_get(list, i);
+        json_t *key = key_of(e);
+        const char *before = value_in(of_base, key);
+        const char *wanted = value_in(of_wanted, key);
+        const char *now = value_in(of_newest, key);
+
+        json_decref(key);
         if (document_is_of_lines(picture_text(e, "section")) || is_same_value(before, wanted) ||
             is_label(e) || (wanted == NULL) != (list == v->base)) {
             continue;
         }
         if (!is_same_value(now, before) && !is_same_value(now, wanted)) {
-            return err_set(err, HA_EEXIST, "%s", picture_text(e, "name"));
+            rc = err_set(err, HA_EEXIST, "%s", picture_text(e, "name"));
+        } else {
+            (void)json_array_append_new(changes,
+                                        change_to(wanted == NULL ? "unset" : "set", e, wanted));
         }
-        (void)json_array_append_new(changes,
-                                    change_to(wanted == NULL ? "unset" : "set", e, wanted));
     }
-    return HA_OK;
+    json_decref(of_base);
+    json_decref(of_wanted);
+    json_decref(of_newest);
+    return rc;
 }
 
 static json_t *
@@ -96,14 +122,41 @@ lines_of(const json_t *entries, const char *section)
     return lines;
 }
 
-/* How many lines from `from` on stand before that one; SIZE_MAX when it does not come. */
-static size_t
-distance_to(const json_t *lines, size_t from, const json_t *line)
+/* An object with the places of each line by its key, the last one first; to be released. */
+static json_t *
+places_of(const json_t *lines)
 {
-    for (size_t i = from; i < json_array_size(lines); i++) {
-        if (json_equal(json_array_get(lines, i), line)) {
-            return i - from;
+    json_t *places = json_object();
+
+    for (size_t i = json_array_size(lines); i-- > 0;) {
+        json_t *key = key_of(json_array_get(lines, i));
+        const char *text = json_string_value(key);
+
+        if (json_object_get(places, text) == NULL) {
+            (void)json_object_set_new(places, text, json_array());
         }
+        (void)json_array_append_new(json_object_get(places, text), json_integer((json_int_t)i));
+        json_decref(key);
+    }
+    return places;
+}
+
+/* How many lines from `from` on stand before that one; SIZE_MAX when it does not come. Places
+ * before `from` are forgotten. */
+static size_t
+distance_to(const json_t *places, size_t from, const json_t *line)
+{
+    json_t *key = key_of(line);
+    json_t *all = json_object_get(places, json_string_value(key));
+
+    json_decref(key);
+    for (size_t n = json_array_size(all); n > 0; n--) {
+        const size_t place = (size_t)json_integer_value(json_array_get(all, n - 1));
+
+        if (place >= from) {
+            return place - from;
+        }
+        (void)json_array_remove(all, n - 1);
     }
     return SIZE_MAX;
 }
@@ -118,16 +171,18 @@ is_masked(const json_t *line)
 static void
 change_lines(const json_t *before, const json_t *after, json_t *changes)
 {
+    json_t *in_before = places_of(before);
+    json_t *in_after = places_of(after);
     size_t i = 0;
     size_t k = 0; /* so many lines are as wanted */
 
     while (i < json_array_size(before) || k < json_array_size(after)) {
         const json_t *had = json_array_get(before, i);
         const json_t *next = json_array_get(after, k);
-        const size_t n_to_add = distance_to(after, k, had);
+        const size_t n_to_add = distance_to(in_after, k, had);
         const bool is_added =
             had == NULL || (n_to_add != SIZE_MAX && !is_masked(next) &&
-                            (is_masked(had) || n_to_add <= distance_to(before, i, next)));
+                            (is_masked(had) || n_to_add <= distance_to(in_before, i, next)));
 
         if (n_to_add != 0) {
             json_t *change = is_added ? change_to("add", next, picture_text(next, "value"))
@@ -139,6 +194,8 @@ change_lines(const json_t *before, const json_t *after, json_t *changes)
         i += n_to_add == 0 || !is_added;
         k += n_to_add == 0 || is_added;
     }
+    json_decref(in_before);
+    json_decref(in_after);
 }
 
 static int

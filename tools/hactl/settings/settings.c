@@ -12,6 +12,7 @@
 #include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/settings/settings_edit.h"
 #include "tools/hactl/settings/settings_list.h"
+#include "tools/hactl/settings/settings_restart.h"
 #include "tools/hactl/verbs.h"
 
 static enum exit_status
@@ -105,7 +106,7 @@ print_revision(const json_t *revision, FILE *to)
     struct tm utc;
 
     if (gmtime_r(&seconds, &utc) != NULL) {
-        (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &utc);
+        (void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
     }
     (void)fprintf(to,
                   "version %s, %s, by %s%s%s\n",
@@ -115,6 +116,11 @@ print_revision(const json_t *revision, FILE *to)
                   note[0] == 0 ? "" : ": ",
                   note);
     document_print_diff(json_object_get(revision, "diff"), "  ", to);
+    if (picture_bool(revision, "is_diff_left_out")) {
+        (void)fprintf(to,
+                      "    (too much to list; see: hactl settings show %s)\n",
+                      picture_number(revision, "version"));
+    }
 }
 
 static enum exit_status
@@ -154,6 +160,7 @@ revert(struct change *ch)
 
     if (status == EXIT_YES) {
         document_report(ch->context, answer, true);
+        settings_restart_tell(ch, answer);
     }
     json_decref(answer);
     json_decref(body);

@@ -8,6 +8,7 @@
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_merge.h"
 #include "tools/hactl/settings/document_text.h"
+#include "tools/hactl/settings/settings_restart.h"
 
 #define PAGE "/hawser/document"
 
@@ -112,6 +113,7 @@ apply_file(struct change *ch, const char *path, bool *is_settled)
     }
     if (status == EXIT_YES) {
         document_report(c, answer, c->options.is_dry_run);
+        settings_restart_tell(ch, answer);
     }
     *is_settled = status == EXIT_YES && !(differs && c->options.is_dry_run);
     json_decref(answer);

@@ -9,7 +9,8 @@
 #include "tools/hactl/settings/document.h"
 
 #define N_COLUMNS 5
-#define WIDTH_MAX 40 /* a longer cell is printed whole, and pushes the rest of its row aside */
+#define WIDTH_MAX 40 /* a longer cell pushes the rest of its row aside */
+#define VALUE_MAX 28 /* characters of a value, unless the setting is asked for by its name */
 
 static bool
 is_chosen(const struct options *o, const char *name)
@@ -136,17 +137,36 @@ members_text(const json_t *row, size_t n_members)
     return text;
 }
 
+/* `n_cut` counts the values that end in "..."; where it is NULL, all stay whole. */
 static json_t *
-cells_of(const json_t *row, size_t n_members)
+value_cell(const char *value, size_t *n_cut)
 {
+    size_t n_characters = 0;
+    int len = 0;
+
+    for (int i = 0; value[i] != 0; i++) {
+        n_characters += ((unsigned char)value[i] & 0xc0) != 0x80;
+        len += n_characters <= VALUE_MAX - 3;
+    }
+    if (n_cut == NULL || n_characters <= VALUE_MAX) {
+        return json_string(value);
+    }
+    ++*n_cut;
+    return json_sprintf("%.*s...", len, value);
+}
+
+static json_t *
+cells_of(const json_t *row, size_t n_members, size_t *n_cut)
+{
+    const bool has_value = json_is_string(json_object_get(row, "value"));
     const bool has_next = json_is_string(json_object_get(row, "configured"));
 
     /* clang-format off */
-    return json_pack("[s, s, s, o, o]", picture_text(row, "name"),
-        json_is_string(json_object_get(row, "value")) ? picture_text(row, "value") : "-",
+    return json_pack("[s, o, s, o, o]", picture_text(row, "name"),
+        value_cell(has_value ? picture_text(row, "value") : "-", n_cut),
         picture_text(row, "source"), members_text(row, n_members),
         !picture_bool(row, "pending_restart") ? json_string("")
-            : json_string(has_next ? picture_text(row, "configured") : "the default"));
+            : value_cell(has_next ? picture_text(row, "configured") : "the default", n_cut));
     /* clang-format on */
 }
 
@@ -159,13 +179,15 @@ width_of(const json_t *cell)
 }
 
 static void
-print_rows(const json_t *rows, size_t n_members, FILE *to)
+print_rows(const json_t *rows, size_t n_members, bool is_cut, FILE *to)
 {
     json_t *lines = json_pack("[[sssss]]", "Name", "Value", "Source", "On", "Pending restart");
     int widths[N_COLUMNS] = {0};
+    size_t n_cut = 0;
 
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        (void)json_array_append_new(lines, cells_of(json_array_get(rows, i), n_members));
+        (void)json_array_append_new(
+            lines, cells_of(json_array_get(rows, i), n_members, is_cut ? &n_cut : NULL));
     }
     for (size_t i = 0; i < json_array_size(lines) * N_COLUMNS; i++) {
         const int width =
@@ -188,6 +210,9 @@ print_rows(const json_t *rows, size_t n_members, FILE *to)
             gap += 2 + (width < widths[k] ? widths[k] - width : 0);
         }
         (void)fputc('\n', to);
+    }
+    if (n_cut > 0) {
+        (void)fputs("For the whole of a value that ends in ...: hactl settings list NAME\n", to);
     }
     json_decref(lines);
 }
@@ -277,7 +302,7 @@ settings_list(struct change *ch)
     if (c->options.is_json) {
         render_json(all, c->out);
     } else {
-        print_rows(rows, n_databases, c->out);
+        print_rows(rows, n_databases, c->options.n_words <= 1, c->out);
         (void)fprintf(c->out, "Declared: version %s\n", picture_number(doc, "version"));
     }
     for (size_t i = 0; i < json_array_size(notes) && !c->options.is_json; i++) {
