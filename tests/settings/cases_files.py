@@ -185,7 +185,7 @@ def hactl_reads_files_as_people_save_them(run):
 @scenario
 def a_version_that_changes_other_sections_refuses_no_rule(run):
     """As a backup's record does. hactl has read the version when it opens the file."""
-    lab = run.shared()
+    run.shared()
     fifo = f"{run.dir}/rules"
     os.mkfifo(fifo)
     for between, status in ((("settings", "set", "work_mem=7MB"), 0),
@@ -197,9 +197,6 @@ def a_version_that_changes_other_sections_refuses_no_rule(run):
                 f.write(f"local a{status} b peer\n")
             load.result()
     has_all(run.hactl("hba"), "1  local a0 b peer", "2  local c d peer")
-    for body, code in (("garbage", 400), ('{"name": "a"}', 400), ("{}", 200)):
-        got = signing.request(lab.primary(), "operator", "POST", "/hawser/settings/adopted", body)
-        check(got[0] == code, f"{body} gets {got}")
     run.hactl("hba", "load", put(run, "none", "\n"))
     run.hactl("settings", "unset", "work_mem")
 

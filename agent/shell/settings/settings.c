@@ -119,19 +119,11 @@ settings_on_adopted(struct agent *agent,
 {
     struct api_answer answer = {0};
     struct err err = {0};
-    json_t *body = api_request_object(request);
-    const bool is_empty = body != NULL && json_object_size(body) == 0;
-
-    json_decref(body);
-    if (!is_empty) {
-        api_answer_error(&answer, 400, "allowed: no body, or {}");
-        audit_and_send(agent, exchange, &answer);
-        return;
-    }
     const int rc = agent->postgres == NULL
                        ? err_set(&err, HA_EREFUSED, "a witness has no PostgreSQL")
                        : pg_running_drop_adopted(agent->postgres, &err);
 
+    (void)request;
     api_reply(rc, err.text, &answer);
     audit_and_send(agent, exchange, &answer);
 }
