@@ -30,19 +30,21 @@ view_role(const struct raft_node *node)
     }
 }
 
-/* A follower forgets its leader when it stands for election, which a reader never does. */
+/* A follower forgets its leader when it stands for election, which only a voter does. The others
+ * must lose it too, or they would never ask whether they are still members. */
 static bool
 has_lost_leader(const struct raft_node *node)
 {
     const struct raft *r = &node->raft;
 
-    for (unsigned i = 0; r->state == RAFT_FOLLOWER && i < r->configuration.n; i++) {
-        if (r->configuration.servers[i].id == r->id) {
-            return r->configuration.servers[i].role == RAFT_STANDBY &&
-                   node->env->now_ms(node->env) >= node->led_until_ms + r->election_timeout;
+    for (unsigned i = 0; i < r->configuration.n; i++) {
+        if (r->configuration.servers[i].id == r->id &&
+            r->configuration.servers[i].role == RAFT_VOTER) {
+            return false;
         }
     }
-    return false;
+    return r->state == RAFT_FOLLOWER && r->configuration.n != 0 &&
+           node->env->now_ms(node->env) >= node->led_until_ms + r->election_timeout;
 }
 
 void
