@@ -124,7 +124,10 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 *events*
 	List what has happened: failovers, switchovers, lost members, changes of role and so on,
-	each once, with the number of its rule. Exit 1 if an agent does not answer.
+	each once. Exit 1 if an agent does not answer.
+
+	*-v*, *--verbose*
+		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
 
 	*--node* NODE
 		ask the agent of this member only

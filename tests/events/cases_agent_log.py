@@ -40,7 +40,9 @@ def check_story(run, old, new, reign):
     check(times == sorted(times), "the events are not in order")
     failovers = [e for e in story if e["event"] == "failover" and e["reign"] == reign]
     check(len(failovers) == 1 and len(failovers[0]["seen_by"]) == 2, failovers)
-    said = run.hactl("events", "--tail", "10", status=1)
+    said = run.hactl("events", status=1)
+    check(" failover " in said and "  reign " not in said and "(rule 250)" not in said, said)
+    said = run.hactl("events", "--tail", "10", "--verbose", status=1)
     for sentence in (rf"node_lost +{old.name} \({old.ip}\) does not answer",
                      rf"failover +{new.name} took over from {old.name}.* \(rule 250\)",
                      rf"reign {reign} +role_change +{new.name} changed from replica to primary"):

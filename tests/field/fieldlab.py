@@ -165,7 +165,7 @@ def type_command(case):
     """Exactly what the head of `hactl status` says, until it is accepted."""
     def command():
         lines = case.lab.hactl("status").stdout.split("\n")
-        line = lines[2 if lines[0].startswith("No primary") else 0]
+        line = lines[2 if lines[0].startswith(("No primary", "Writes fail")) else 0]
         found = re.search(r"\btype: (hactl (?!explain).+?)([,;] |$)", line, re.IGNORECASE)
         return found and found[1]
 

@@ -2,7 +2,8 @@
 import os
 import signal
 
-from clusters import labs, no_two_primaries_and_none_lost, raft_leader, wait_settled
+from clusters import (labs, no_two_primaries_and_none_lost, raft_leader, type_what_status_says,
+                      wait_settled)
 from harness import check, only_full, scenario
 
 
@@ -213,22 +214,6 @@ def declared_policy_promotes_nobody_by_itself(run):
     check(lab.wait_primary() is n2, "the old primary took the role back")
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
-
-
-def type_what_status_says(lab, wanted):
-    """The first three lines of `hactl status` without a primary; its last command is typed."""
-    def look():
-        done = lab.hactl("status")
-        first = "\n".join(done.stdout.split("\n")[:3])
-        return (done, first) if all(w in first for w in wanted) else None
-    done, first = labs.wait_for(f"the status to begin with {wanted}", look, 60)
-    check(done.returncode == 1, f"exit status {done.returncode} without a primary")
-    check(first.split("\n")[1].startswith("At risk"), f"no cost in: {first}")
-    _, found, command = first.rpartition(": hactl ")
-    check(found, f"no command in: {first}")
-    done = lab.hactl(*command.split())
-    check(done.returncode == 0, f"hactl {command}: {done.stdout}{done.stderr}")
-    return first
 
 
 @scenario

@@ -2,7 +2,8 @@
 import json
 
 from members import redeploy, wait_members, without
-from clusters import labs, no_two_primaries_and_none_lost, raft_leader, wait_settled
+from clusters import (labs, no_two_primaries_and_none_lost, raft_leader, type_what_status_says,
+                      wait_settled)
 from harness import ROOT, check, only_full, scenario
 
 
@@ -125,6 +126,24 @@ def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
         n1.sql("SELECT count(*) FROM pg_replication_slots",
                f"SELECT count(*) FROM pg_hba_file_rules WHERE address = '{n2.ip}'") == "1\n0"))
     check(started(n1) == before[:1], "the primary has restarted")
+
+
+@scenario
+def the_status_says_how_a_reader_that_hactl_added_takes_over(run):
+    """No file counts for the members any more, so the advice must not be to change one."""
+    lab = run.cluster(nodes=2, witnesses=2, start=False)
+    n1, reader, *witnesses = lab.nodes
+    for n in n1, *witnesses:
+        n.start(REPLICAS_IP="")
+    lab.wait_primary(n1)
+    said = members_by_hactl(lab, "add", reader.ip, "reader")
+    reader.start(**dict(line.split("=") for line in said.splitlines() if "=" in line))
+    n1.sql("CREATE TABLE kept AS SELECT 7 AS n")
+    labs.wait_for("the reader to have it", lambda: reader.sql("TABLE kept", check=False) == "7", 60)
+    n1.power_off()
+    run.note(type_what_status_says(lab, ["At risk with the reader", "members add", "switchover"]))
+    lab.wait_primary(reader)
+    check(reader.sql("UPDATE kept SET n = n + 1 RETURNING n").startswith("8"), "a row is lost")
 
 
 @scenario

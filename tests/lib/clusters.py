@@ -141,3 +141,20 @@ def no_two_primaries_and_none_lost(writers, lab, may_lose=False):
     if not may_lose:
         check(not gone, f"{len(gone)} acknowledged writes are lost: {gone[:3]}")
     return acks, gone
+
+
+def type_what_status_says(lab, wanted):
+    """The first three lines of `hactl status` without a primary; its last command is typed."""
+    def look():
+        done = lab.hactl("status")
+        first = "\n".join(done.stdout.split("\n")[:3])
+        return (done, first) if all(w in first for w in wanted) else None
+    done, first = labs.wait_for(f"the status to begin with {wanted}", look, 60)
+    check(done.returncode == 1, f"exit status {done.returncode} without a primary")
+    check(first.split("\n")[1].startswith("At risk"), f"no cost in: {first}")
+    _, found, commands = first.rpartition(": hactl ")
+    check(found, f"no command in: {first}")
+    for command in commands.split("&& hactl "):
+        done = lab.hactl(*command.split())
+        check(done.returncode == 0, f"hactl {command}: {done.stdout}{done.stderr}")
+    return first

@@ -66,13 +66,15 @@ parse_declare(const struct api_view *view,
     }
     m = state_member_at(&view->core->state, out->request.primary);
     if (m == NULL || m->kind != MEMBER_DATABASE) {
-        api_answer_error(refusal,
-                         422,
-                         m == NULL ? "%s is not a member of this cluster"
-                         : m->kind == MEMBER_READER
-                             ? "%s is a reader: move it from READER_IPS to REPLICAS_IP first"
-                             : "%s is a witness: it has no database",
-                         out->request.primary);
+        api_answer_error(
+            refusal,
+            422,
+            m == NULL ? "%s is not a member of this cluster"
+            : m->kind == MEMBER_READER
+                ? "%s is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
+                  "hactl members add"
+                : "%s is a witness: it has no database",
+            out->request.primary);
         return false;
     }
     out->request.is_anew = json_is_true(anew);

@@ -125,6 +125,9 @@ declaration_json(const struct picture *p)
         (void)json_object_set(o, "pinned", pinned);
     }
     json_decref(pinned);
+    if (s->is_listed && s->job_listed == 0) { /* no deployment can change them */
+        put_bool(o, "are_members_by_command", true);
+    }
     for (size_t i = 0; i < d->n_members && i < HA_MEMBERS_MAX; i++) {
         json_t *m = json_object();
 

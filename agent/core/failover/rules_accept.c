@@ -56,7 +56,8 @@ refusal(const struct core *core, uint32_t timeline)
         return "there is no majority: start the other members, or use hactl failover --force first";
     }
     if (core_self(core)->kind == MEMBER_READER) {
-        return "it is a reader: move it from READER_IPS to REPLICAS_IP first";
+        return "it is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
+               "hactl members add";
     }
     if (core->state.is_paused) {
         return "the cluster is paused: hactl resume";

@@ -105,9 +105,12 @@ why_member_hinders(const struct core *core, const struct event *event, const str
                                            : NULL;
     }
     if (is_named(event, m->address)) {
-        return is_it && mono_sub(core->now, p->heard_at) < silent_ms(core)
-                   ? "is named dead, but is alive"
-                   : NULL;
+        if (!is_it || mono_sub(core->now, p->heard_at) >= silent_ms(core)) {
+            return NULL;
+        }
+        return peer_is_fresh(core, p) ? "is named dead, but is alive"
+                                      : "spoke a moment ago: if it is dead, try again in a few "
+                                        "seconds";
     }
     if (!is_it || !peer_is_fresh(core, p)) {
         return member_votes(m) ? "does not answer and is not named dead" : NULL;

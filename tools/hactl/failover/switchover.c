@@ -59,7 +59,10 @@ choose(struct change *ch, const json_t *picture, struct move *move)
     (void)snprintf(move->to, sizeof move->to, "%s", picture_text(m, "address"));
     (void)snprintf(move->to_name, sizeof move->to_name, "%s", picture_word(m, "name"));
     if (picture_bool(m, "is_reader")) {
-        return refuse(ch, move->to, " is a reader: move it from READER_IPS to REPLICAS_IP first");
+        return refuse(ch,
+                      move->to,
+                      " is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
+                      "hactl members add");
     }
     return strcmp(picture_text(m, "kind"), "database") == 0 ||
            refuse(ch, move->to, " is a witness");

@@ -68,7 +68,7 @@ verb_events(struct context *c)
         render_json(story, c->out);
     }
     for (size_t i = 0; !c->options.is_json && i < json_array_size(story); i++) {
-        story_print_event(json_array_get(story, i), c->out);
+        story_print_event(json_array_get(story, i), c->options.is_verbose, c->out);
     }
     json_decref(story);
     (void)fflush(c->out);

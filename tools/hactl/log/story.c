@@ -108,15 +108,14 @@ story_of_events(const struct answers *answers)
 }
 
 void
-story_print_event(const json_t *event, FILE *to)
+story_print_event(const json_t *event, bool is_verbose, FILE *to)
 {
-    (void)fprintf(to,
-                  "%s  reign %-3s %-19s %s",
-                  picture_word(event, "time"),
-                  picture_number(event, "reign"),
-                  picture_word(event, "event"),
-                  picture_word(event, "text"));
-    if (picture_int(event, "rule") != 0) {
+    (void)fprintf(to, "%s  ", picture_word(event, "time"));
+    if (is_verbose) {
+        (void)fprintf(to, "reign %-3s ", picture_number(event, "reign"));
+    }
+    (void)fprintf(to, "%-19s %s", picture_word(event, "event"), picture_word(event, "text"));
+    if (is_verbose && picture_int(event, "rule") != 0) {
         (void)fprintf(to, " (rule %s)", picture_number(event, "rule"));
     }
     (void)fputc('\n', to);

@@ -11,7 +11,7 @@
 json_t *story_of_events(const struct answers *answers);
 
 /* One line for an event, and one for a record of /hawser/log. */
-void story_print_event(const json_t *event, FILE *to);
+void story_print_event(const json_t *event, bool is_verbose, FILE *to);
 void story_print_log_line(const json_t *line, FILE *to);
 
 /* Of answers to /hawser/status: a line for each agent that has a problem with a hook. */

@@ -181,25 +181,33 @@ advise_majority(const struct view *v, struct advice *out)
 static void
 advise_move(const struct view *v, struct advice *out)
 {
-    const char *to = picture_text(v->to, "address");
+    const bool is_reader = v->to == NULL;
+    const char *to = picture_text(is_reader ? v->reader : v->to, "address");
+    const char *hactl = v->words->hactl;
 
     add_start(v, out);
-    if (v->to == NULL && v->reader != NULL) {
-        add(out,
-            "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
-            out->act[0] == 0 ? "Set" : "; only if that is impossible, set",
-            picture_text(v->reader, "address"));
-    }
-    if (v->to == NULL) {
+    const bool is_first = out->act[0] == 0;
+
+    if (to[0] == 0) {
         return;
     }
-    if (picture_is_listed(v->picture, v->to)) {
-        add(out, "%s", out->act[0] == 0 ? "Type" : ", or type");
-    } else {
-        add(out, "%s", out->act[0] == 0 ? "Put" : ", or put");
-        add(out, " %s back into REPLICAS_IP, deploy, and type", to);
+    if (!is_first) {
+        add(out, is_reader ? "; only if that is impossible, " : ", or ");
     }
-    add(out, ": %s switchover %s", v->words->hactl, to);
+    if (!is_reader && picture_is_listed(v->picture, v->to)) {
+        add(out, "%s: ", is_first ? "Type" : "type");
+    } else if (picture_bool(v->picture, "declaration.are_members_by_command")) {
+        add(out, "%s: %s members add %s --wait && ", is_first ? "Type" : "type", hactl, to);
+    } else if (!is_reader) {
+        add(out, "%s %s back into REPLICAS_IP, deploy, and type: ", is_first ? "Put" : "put", to);
+    } else {
+        add(out,
+            "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
+            is_first ? "Set" : "set",
+            to);
+        return;
+    }
+    add(out, "%s switchover %s", hactl, to);
 }
 
 /* Where no standby is fit, the governor names the member with the best data. */
@@ -411,7 +419,10 @@ weigh(const struct view *v, struct advice *out)
     const char *risk = picture_text(v->picture, "at_risk");
     const char *cost = "At risk: nothing while writes wait";
 
-    if (strstr(out->act, " switchover ") != NULL) {
+    if (v->to == NULL &&
+        (strstr(out->act, "READER_IPS") != NULL || strstr(out->act, " members add ") != NULL)) {
+        cost = "At risk with the reader as the primary: commits that it has not received";
+    } else if (strstr(out->act, " switchover ") != NULL) {
         /* Agents of earlier versions do not say what is at risk. */
         const bool is_known = picture_int(v->picture, "level.common") >= LEVEL_POSITION;
 
@@ -422,14 +433,11 @@ weigh(const struct view *v, struct advice *out)
                        : is_known   ? "no acknowledged commit"
                                     : "what only the last primary has");
         return;
-    }
-    if (strstr(out->act, " --force ") != NULL) {
+    } else if (strstr(out->act, " --force ") != NULL) {
         cost = COST_OF_FORCE;
     } else if (strstr(out->act, " accept ") != NULL) {
         cost = "At risk with accept: commits that this member lacks; it says which, and acts only "
                "with --force";
-    } else if (strstr(out->act, "READER_IPS") != NULL) {
-        cost = "At risk with the reader as the primary: commits that it has not received";
     }
     (void)snprintf(out->cost, sizeof out->cost, "%s", cost);
 }
@@ -529,6 +537,43 @@ advice_for_commits(const json_t *best, const struct advice_words *words, struct 
                    can_change ? "At risk with HA_SYNC=on: new commits are on fewer servers, or on "
                                 "the primary alone, until the standbys are back"
                               : COST_OF_FORCE);
+    return true;
+}
+
+bool
+advice_for_sick_primary(const json_t *best, const struct advice_words *words, struct advice *out)
+{
+    static const char SICK[] = "the primary is sick";
+    const char *verdict = picture_text(best, "readiness.text");
+    const char *primary = picture_head(best);
+    const char *to = picture_text(picture_successor(best), "address");
+    const bool is_hung = strstr(verdict, "hactl restart") != NULL;
+
+    memset(out, 0, sizeof *out);
+    if (strncmp(verdict, SICK, sizeof SICK - 1) != 0) {
+        return false;
+    }
+    (void)snprintf(out->why,
+                   sizeof out->why,
+                   "%s, the primary, is sick%.*s",
+                   primary,
+                   (int)strcspn(verdict + sizeof SICK - 1, ";"),
+                   verdict + sizeof SICK - 1);
+    (void)snprintf(out->cost, sizeof out->cost, "At risk: what only that server has");
+    if (is_hung) {
+        add(out, "Type: %s restart %s", words->hactl, primary);
+    } else {
+        add(out, "Fix that on %s", primary);
+    }
+    if (to[0] != 0 && strstr(verdict, "hactl switchover") != NULL) {
+        (void)snprintf(
+            out->cost,
+            sizeof out->cost,
+            "At risk: what only that server has; %s plan %s shows the cost of a switchover",
+            words->hactl,
+            to);
+        add(out, "; to replace it, type: %s switchover %s", words->hactl, to);
+    }
     return true;
 }
 

@@ -24,6 +24,10 @@ bool advice_make(const struct answers *answers,
 /* False unless there is a primary whose commits wait for standbys. */
 bool advice_for_commits(const json_t *best, const struct advice_words *words, struct advice *out);
 
+/* False unless there is a primary that is too sick for writes. */
+bool
+advice_for_sick_primary(const json_t *best, const struct advice_words *words, struct advice *out);
+
 /* Only `act`: how to start the members that do not answer. False if all answer. */
 bool advice_for_absent(const json_t *best, const struct advice_words *words, struct advice *out);
 

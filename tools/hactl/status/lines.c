@@ -161,8 +161,8 @@ render_restart_waits(const struct answers *answers, FILE *to)
 
         if (why[0] != 0) {
             (void)fprintf(to,
-                          "Restart waits: %s: %s. To restart at once, type there: systemctl "
-                          "restart hawser-agent\n",
+                          "Restart waits: %s: %s. To wait a minute at most, type there: "
+                          "systemctl restart hawser-agent\n",
                           picture_word(page, "agent.node"),
                           why);
         }

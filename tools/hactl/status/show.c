@@ -171,6 +171,10 @@ print_readiness(const struct context *c, const json_t *best)
     struct draft d;
 
     environment_words(&words);
+    if (advice_for_sick_primary(best, &words, &advice)) {
+        print_outage(c, best, "Writes fail", &advice, c->out);
+        return;
+    }
     const bool is_waiting = advice_for_commits(best, &words, &advice);
 
     if (is_waiting) {

@@ -106,6 +106,9 @@ it_is_refused_while_anything_says_that_it_is_wrong(void **state)
     assert_refused("a majority is here");
     begin();
     scene_peer(&core, N1)->heard_at = mono_ms(core.now.ms - 4999);
+    assert_refused("10.0.0.1 spoke a moment ago");
+    begin();
+    scene_peer(&core, N1)->heard_at = core.now;
     assert_refused("10.0.0.1 is named dead, but is alive");
     begin();
     force.request.n_dead = 2; /* nobody said anything of w */
@@ -127,7 +130,7 @@ it_is_refused_while_anything_says_that_it_is_wrong(void **state)
     assert_refused("started a moment ago");
     begin();
     core.state.declaration.lease_ms = 10000; /* a grant of the dead may still count */
-    assert_refused("is named dead, but is alive");
+    assert_refused("spoke a moment ago");
     begin();
     force.request.n_dead = 0;
     scene_peer(&core, N1)->heard_at = scene_peer(&core, N2)->heard_at =
