@@ -160,6 +160,11 @@ faults_redeploy(struct sim *sim, const struct sim_fault *f)
     sim->is_redeploying = true;
     if (f->kind == FAULT_MEMBERS) {
         change_members(sim, f);
+        listing_repeat(sim);
+        if (sim->has_commands && f->number % 13 > 2) { /* nothing else changes, nobody restarts */
+            sim->is_redeploying = false;
+            return;
+        }
     }
     if (f->number % 4 == 0) {
         d->lease_ms = d->lease_ms == 2000 ? 1000 : 2000;
@@ -207,6 +212,18 @@ faults_list_again(struct sim *sim, struct sim_node *n)
         turn(sim, n);
     }
     faults_restart_all(sim, &(struct sim_fault){.number = 1000});
+}
+
+void
+faults_take_forced_voter(struct sim *sim, struct sim_node *n)
+{
+    if (sim->has_commands && n->is_reader) {
+        if (declaration_count_voters(&sim->declaration) == HA_VOTERS_MAX) {
+            turn(sim, sim_node_at(sim, sim->declaration.primary));
+        }
+        turn(sim, n);
+        memcpy(sim->declaration.primary, n->address, HA_ADDRESS_MAX);
+    }
 }
 
 void

@@ -178,7 +178,7 @@ faults_is_whole(struct sim *sim)
 {
     char why[160];
 
-    if (oracle_healthy(sim, why) < 0) {
+    if (oracle_healthy(sim, why) < 0 || listing_is_pending(sim)) {
         return false;
     }
     for (unsigned i = 0; i < sim->n; i++) {
@@ -400,6 +400,7 @@ faults_on_event(struct sim *sim, const struct sim_event *e)
     const struct sim_fault *f = &sim->plan[e->type];
     struct sim_event over = {.kind = SIM_FAULT_END, .type = e->type};
 
+    listing_repeat(sim);
     if (e->kind == SIM_REDEPLOY) {
         if (sim->is_member[e->node]) { /* the others keep the environment that they had */
             faults_stop_softly(&sim->nodes[e->node]);

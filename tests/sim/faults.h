@@ -40,8 +40,17 @@ void faults_redeploy(struct sim *sim, const struct sim_fault *f);
 void faults_restart_all(struct sim *sim, const struct sim_fault *f);
 /* A deploy that has this member in its lists again. */
 void faults_list_again(struct sim *sim, struct sim_node *n);
+/* A force gives this reader a vote; whoever lists the members by command leaves it that. */
+void faults_take_forced_voter(struct sim *sim, struct sim_node *n);
 /* A deploy that makes this reader the declared primary. */
 void faults_declare_reader(struct sim *sim, struct sim_node *n);
+
+/* ---- listing.c: members that change by a command ---- */
+
+void listing_plan(struct sim *sim);
+/* In a world with commands: asks again for the wanted members, unless they are in force. */
+void listing_repeat(struct sim *sim);
+bool listing_is_pending(const struct sim *sim);
 
 /* ---- lasting.c: faults of PostgreSQL and of whole machines, some of which stay ---- */
 

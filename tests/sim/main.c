@@ -6,6 +6,7 @@
  *   sim --seeds A..B [--faults-ms MS]         many, each in a process of its own
  *   sim --mixed ...                           of two versions side by side (-Dtest_next_level=true)
  *   sim --readers ...                         with readers; 32 members where the seed ends in 00
+ *   sim --members ...                         members change by command; readers in odd tens
  *   sim --sites ...                           of a cluster that follows another, and changes roles
  *   sim --duties ...                          with scheduled switchovers, restarts and backups
  */
@@ -41,6 +42,7 @@ struct options {
     bool is_quiet;
     bool is_mixed;
     bool has_readers;
+    bool has_commands;
     bool has_site;
     bool has_duties;
     unsigned stop_after;
@@ -85,7 +87,8 @@ may_need_person(const struct sim *sim, uint16_t rule)
     return sim->has_lasting_fault || rule == RULE_PAUSED || rule == RULE_LAGS_TOO_MUCH ||
            rule == RULE_LAG_UNKNOWN || rule == RULE_LAST_RECORD_MISSING ||
            rule == RULE_COMMITTED_ALONE || rule == RULE_CONFIRMED_WAL_LOST ||
-           rule == RULE_DATA_ELSEWHERE || rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
+           rule == RULE_AWAITS_REGISTRATION || rule == RULE_DATA_ELSEWHERE ||
+           rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
 }
 
 /* Calm for one second is what counts: a moment of health may be chance. */
@@ -107,6 +110,7 @@ settle(struct sim *sim, struct result *r)
            sim_run(sim, sim->now + 100 * SIM_MS)) {
         const uint16_t rule = operator_look(sim, &person, is_helped);
 
+        listing_repeat(sim);
         if (rule != 0 && !is_helped && may_need_person(sim, rule)) {
             r->is_waiting = true;
             return;
@@ -137,9 +141,13 @@ settle(struct sim *sim, struct result *r)
 static void
 run_one(const struct options *o, uint64_t seed, struct result *r)
 {
-    struct sim *sim = sim_new(seed, o->faults_ms, o->is_mixed, o->has_readers, o->has_site);
+    const bool has_readers = o->has_readers || (o->has_commands && seed / 10 % 2 != 0);
+    struct sim *sim = sim_new(seed, o->faults_ms, o->is_mixed, has_readers, o->has_site);
     int64_t end = 0;
 
+    if (o->has_commands) {
+        listing_plan(sim);
+    }
     sim->is_trace = o->is_trace;
     for (unsigned i = 0; i < sim->n_plan; i++) {
         sim->plan[i].is_left_out = o->without[i];
@@ -292,11 +300,12 @@ run_many(const struct options *o, struct result *r)
                    r->broken,
                    seed,
                    o->faults_ms,
-                   o->is_mixed      ? " --mixed"
-                   : o->has_readers ? " --readers"
-                   : o->has_site    ? " --sites"
-                   : o->has_duties  ? " --duties"
-                                    : "");
+                   o->is_mixed       ? " --mixed"
+                   : o->has_readers  ? " --readers"
+                   : o->has_commands ? " --members"
+                   : o->has_site     ? " --sites"
+                   : o->has_duties   ? " --duties"
+                                     : "");
             (void)fflush(stdout);
         }
         if (o->stop_after != 0 && n_failed >= o->stop_after) {
@@ -381,6 +390,8 @@ parse(struct options *o, int argc, char **argv)
             o->is_mixed = true;
         } else if (strcmp(argv[i], "--readers") == 0) {
             o->has_readers = true;
+        } else if (strcmp(argv[i], "--members") == 0) {
+            o->has_commands = true;
         } else if (strcmp(argv[i], "--sites") == 0) {
             o->has_site = true;
         } else if (strcmp(argv[i], "--duties") == 0) {

@@ -19,7 +19,7 @@ is_due(const struct sim *sim, struct standing *s, uint16_t rule)
     if (s->rule != rule || has_stood) {
         *s = (struct standing){.rule = rule, .since = sim->now};
     }
-    return has_stood && rule_waits_for_operator(rule);
+    return has_stood && (rule_waits_for_operator(rule) || rule == RULE_AWAITS_REGISTRATION);
 }
 
 static void
@@ -118,6 +118,9 @@ force(struct sim *sim)
     }
     e.request.is_failover =
         find_best(at, true) == at && declaration_lists(&at->core.state.declaration, at->address);
+    if (e.request.is_failover) {
+        faults_take_forced_voter(sim, at);
+    }
     type(at, e.request.is_failover ? "failover --force" : "recover", &e, REQUEST_RECOVER);
 }
 
@@ -201,6 +204,17 @@ help_member(struct sim_node *n, uint16_t rule, bool may_act)
         if (may_act && versions_refuse(n)) {
             faults_stop_softly(n);
         }
+        return true;
+    }
+    /* Of two deployments that overlap, the older one was declared last. */
+    if (rule == RULE_AWAITS_REGISTRATION && advises(rule, "`hactl members add ADDRESS`")) {
+        struct sim_node *governor = find_governor(n->sim);
+
+        if (governor == NULL || !n->sim->is_member[n->self] ||
+            declaration_lists(&governor->core.state.declaration, n->address)) {
+            return false;
+        }
+        n->sim->has_commands |= may_act; /* listing_repeat() types it */
         return true;
     }
     if (rule == RULE_PRIMARY_DOES_NOT_START || rule == RULE_STANDBY_DOES_NOT_START ||
