@@ -361,8 +361,12 @@ def an_environment_that_changes_restarts_each_task_and_ends_the_same(stack, note
     check(not set(tasks.values()) & set(task_ids(stack).values()), "each task is a new one")
     # The stack says the same as what is in force. Its tasks are restarted all the same:
     # --env-add stirs the order of the variables, and Docker takes that for a change.
+    tasks = task_ids(stack)
     done = stack.deploy()
-    wait_update(stack, "completed")
+    check(not set(tasks.values()) & set(task_ids(stack).values()) and
+          stack.service("database", "{{.UpdateStatus.State}}") == "completed",
+          f"deploy --wait has ended before its update: {done.stdout}{done.stderr}")
+    check("waiting until all tasks of" in done.stdout + done.stderr, "it waited in silence")
     check(stack.wait_ready(new) is new, done.stdout)
     wait_gateways(stack, new)
 
