@@ -374,9 +374,11 @@ sender_is_plausible(struct raft_node *node, struct raft_message *m, const char *
     if (!bound_term(node, m, from)) {
         return false;
     }
-    if (m->type == RAFT_IO_APPEND_ENTRIES && message_term(m) >= r->current_term &&
-        find_server(node, m->server_id) != NULL) {
-        node->led_until_ms = node->env->now_ms(node->env) + r->election_timeout;
+    if (m->type == RAFT_IO_APPEND_ENTRIES && message_term(m) >= r->current_term) {
+        node->appended_at_ms = node->env->now_ms(node->env);
+        if (find_server(node, m->server_id) != NULL) {
+            node->led_until_ms = node->appended_at_ms + r->election_timeout;
+        }
     }
     return true;
 }

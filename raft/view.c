@@ -43,8 +43,8 @@ has_lost_leader(const struct raft_node *node)
             return false;
         }
     }
-    return r->state == RAFT_FOLLOWER && r->configuration.n != 0 &&
-           node->env->now_ms(node->env) >= node->led_until_ms + r->election_timeout;
+    return r->state == RAFT_FOLLOWER &&
+           node->env->now_ms(node->env) >= node->appended_at_ms + 2 * (int64_t)r->election_timeout;
 }
 
 void
