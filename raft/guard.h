@@ -1,7 +1,7 @@
 /*
  * guard.h - what libraft 0.15 must not be told, or must not say.
  *
- * Seven rules of Raft that its core leaves out. The arithmetic is here; raft/io.c asks
+ * Rules of Raft that its core leaves out. The arithmetic is here; raft/io.c asks
  * at the one place where the message passes.
  *
  * G1 (leader)   An entry of an older term counts as committed only below one of the own term
@@ -30,6 +30,9 @@
  * G8 (candidate) After three elections without a result it holds a pre-vote again. The core never
  *               does: one with a short log and a short time-out begins term after term, each of
  *               which sets back the timers of those who could win. See io_end_lost_elections().
+ * G9 (follower) It begins no election while a configuration is on its way to the disk. The core
+ *               takes one up when it is written, and only as a follower; a candidate would miss it
+ *               for good, and lead with the voters before it.
  *
  * The other guard of docs/internals/architecture.md, decision 1 - propose a barrier when elected
  * and decide nothing before it commits - is raft/node.c, node_poll().

@@ -169,6 +169,8 @@ guard_incoming(struct raft_node *node, struct raft_message *m)
         return args->pre_vote || args->term != r->current_term || r->transfer == NULL ||
                guard_may_ask(node->vote, args->candidate_id);
     }
+    case RAFT_IO_TIMEOUT_NOW:
+        return !io_disk_awaits_configuration(node);
     case RAFT_IO_INSTALL_SNAPSHOT:
         node->matching.is_set = true;
         node->matching.term = m->install_snapshot.term;

@@ -194,6 +194,22 @@ io_disk_next(struct raft_node *node)
     }
 }
 
+bool
+io_disk_awaits_configuration(const struct raft_node *node)
+{
+    if (node->raft.state != RAFT_FOLLOWER) {
+        return false;
+    }
+    for (const struct disk_op *op = node->disk_head; op != NULL; op = op->next) {
+        for (size_t i = 0; op->kind == DISK_APPEND && i < op->n; i++) {
+            if (op->entries[i].type == RAFT_CHANGE) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static struct disk_op *
 disk_pop(struct raft_node *node)
 {

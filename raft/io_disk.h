@@ -4,6 +4,8 @@
 #ifndef HA_RAFT_IO_DISK_H
 #define HA_RAFT_IO_DISK_H
 
+#include <stdbool.h>
+
 struct log_snapshot;
 struct raft_node;
 struct raft_snapshot;
@@ -15,6 +17,8 @@ void io_disk_vote(struct raft_node *node);
 void io_disk_next(struct raft_node *node);
 /* Closing: everything that waits is canceled. Nothing is with the env any more. */
 void io_disk_cancel(struct raft_node *node);
+/* G9: this follower is writing a configuration. */
+bool io_disk_awaits_configuration(const struct raft_node *node);
 /* In libraft's shape and memory. NULL: damaged, or out of memory. */
 struct raft_snapshot *io_snapshot_to_raft(const struct log_snapshot *from);
 void io_snapshot_free(struct raft_snapshot *snapshot);

@@ -209,7 +209,7 @@ raft_node_tick(struct raft_node *node)
         io_begin_own_term(node);
     }
     /* Until the term is on disk no election begins, and a single voter does not lead in it. */
-    if (!node->is_installing && node->n_votes_queued == 0) {
+    if (!node->is_installing && node->n_votes_queued == 0 && !io_disk_awaits_configuration(node)) {
         io_end_lost_elections(node);
         node->tick_cb(&node->io);
     }

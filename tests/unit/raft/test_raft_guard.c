@@ -391,6 +391,47 @@ candidate_that_loses_stops_beginning_terms(void **unused)
     alone_free(a);
 }
 
+/* G9: its time runs out, or the leader hands over, while a fourth server is on its way to disk. */
+static void
+configuration_that_is_being_written_is_not_missed(void **unused)
+{
+    const struct raft_message hand_over = {
+        .type = RAFT_IO_TIMEOUT_NOW,
+        .timeout_now = {.term = 2, .last_log_index = 2, .last_log_term = 2}};
+    const char *const addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"};
+    struct raft_configuration conf;
+    struct raft_message m;
+
+    (void)unused;
+    raft_configuration_init(&conf);
+    for (raft_id i = 0; i < 4; i++) {
+        assert_int_equal(raft_configuration_add(&conf, ALONE_ID + i, addresses[i], RAFT_VOTER), 0);
+    }
+    for (int is_handed_over = 0; is_handed_over < 2; is_handed_over++) {
+        struct alone *a = alone_new(0);
+
+        a->is_disk_slow = true;
+        alone_hear_entries(a,
+                           2,
+                           (struct raft_append_entries){
+                               .term = 2, .prev_log_index = 1, .prev_log_term = 1, .n_entries = 1},
+                           &conf);
+        if (is_handed_over) {
+            alone_hear(a, 2, &hand_over);
+        } else {
+            alone_wait(a, 5000);
+        }
+        a->is_disk_slow = false;
+        alone_disk(a);
+        assert_int_equal(view_of(a).n_servers, 4);
+        alone_forget_sent(a);
+        alone_wait(a, 5000);
+        assert_true(alone_last_sent(a, 3, RAFT_IO_REQUEST_VOTE, &m));
+        alone_free(a);
+    }
+    raft_configuration_close(&conf);
+}
+
 /* What is not written is not said: the vote stays at home and the node stops. */
 static void
 vote_that_cannot_be_written_is_not_sent(void **unused)
@@ -595,6 +636,7 @@ main(void)
         cmocka_unit_test(forced_configuration_brings_a_lone_member_back),
         cmocka_unit_test(refused_pre_vote_tells_the_term),
         cmocka_unit_test(candidate_that_loses_stops_beginning_terms),
+        cmocka_unit_test(configuration_that_is_being_written_is_not_missed),
         cmocka_unit_test(vote_that_cannot_be_written_is_not_sent),
         cmocka_unit_test(failed_append_stops_the_node_and_a_restart_recovers),
         cmocka_unit_test(message_of_a_wrong_identity_is_dropped),
