@@ -15,6 +15,7 @@ import gateways
 from gateways import labs
 import pooler_login
 import rest
+import stale
 
 SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
@@ -324,8 +325,10 @@ def pgpool_is_small_and_quiet_and_speaks_only_tls(_run, lab):
 
 @sharing
 def a_session_reads_its_own_writes_through_pgpool(run, lab):
-    """The standby replays nothing, so every read from it would miss."""
+    """The standby replays nothing, so every read from it would miss. With fresh reads it would be
+    detached instead, so this is Pgpool's own rule for those who have `any`."""
     primary, standby = lab.nodes
+    stale.set_mode(lab, "any")
     primary.sql("CREATE TABLE own (n int PRIMARY KEY)",
                 "CREATE FUNCTION put(int) RETURNS void LANGUAGE sql AS"
                 " 'INSERT INTO own VALUES ($1)'")
@@ -342,9 +345,11 @@ def a_session_reads_its_own_writes_through_pgpool(run, lab):
             said = ask(g, "SET synchronous_commit = off;" + "".join(
                 f"{write}; SELECT 'seen' FROM own WHERE n = {{0}};\n".format(n)
                 for n in range(first + k, first + 1000, len(writes))))
-            check(said.split() == ["seen"] * 200, f"{env}: {write}: {said[:300]}")
+            check(said.split() == ["seen"] * 200, f"{env}: {write}: {said.count('seen')} seen; "
+                  f"{said.replace('seen', '').strip()[:300]}")
         standby.sql("SELECT pg_wal_replay_resume()")
         run.note(f"0 of 1,000 reads missed the write before, with {env or 'the defaults'}")
+    stale.set_mode(lab, "fresh")
 
 
 @sharing

@@ -15,8 +15,7 @@ def the_packages_build_and_lintian_finds_nothing(run):
     names = [re.search(r"([^/]*)_\w+\.deb", path)[1] for path in debs.files(place)]
     check(names == [f"hawser-{name}_{version}" for name in
                     ("agent", f"fence-{labs.PG_MAJOR}", "gateway", "tools")], f"built: {names}")
-    # The source package has the tests' corpora, and takes lintian longer than all the others.
-    judged = debs.files(place) if run.is_quick else glob.glob(f"{place}/*.changes")
+    judged = glob.glob(f"{place}/*.changes")
     done = labs.run("lintian", "--allow-root", "--no-override", "--fail-on", "error,warning",
                     *judged, check=False, timeout=600)
     check(done.returncode == 0, f"lintian: {done.stdout}{done.stderr}")
