@@ -33,6 +33,9 @@
  * G9 (follower) It begins no election while a configuration is on its way to the disk. The core
  *               takes one up when it is written, and only as a follower; a candidate would miss it
  *               for good, and lead with the voters before it.
+ * G10 (no vote) A server without a vote answers a candidate like any other, once it has lost its
+ *               leader. It may have missed the entry that gave it a vote; the core refuses, and
+ *               then no majority of that entry's voters may ever come together.
  *
  * The other guard of docs/internals/architecture.md, decision 1 - propose a barrier when elected
  * and decide nothing before it commits - is raft/node.c, node_poll().

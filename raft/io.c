@@ -182,6 +182,28 @@ guard_incoming(struct raft_node *node, struct raft_message *m)
     }
 }
 
+/* G10: for the time of one question the core takes this server for a voter without a leader. */
+static void
+answer_as_voter(struct raft_node *node, struct raft_message *m)
+{
+    struct raft_configuration *c = &node->raft.configuration;
+    unsigned i = 0;
+
+    while (i < c->n && c->servers[i].id != node->raft.id) {
+        i++;
+    }
+    if (i == c->n) {
+        node->recv_cb(&node->io, m);
+        return;
+    }
+    const int role = c->servers[i].role;
+
+    c->servers[i].role = RAFT_VOTER;
+    m->request_vote.disrupt_leader = true;
+    node->recv_cb(&node->io, m);
+    c->servers[i].role = role;
+}
+
 void
 io_receive(struct raft_node *node, const char *from, const void *body, size_t len)
 {
@@ -203,6 +225,8 @@ io_receive(struct raft_node *node, const char *from, const void *body, size_t le
     if (node->recv_cb == NULL || node->is_installing || to != (node->raft.id ^ node->era) ||
         !sender_is_plausible(node, &m, from) || !guard_incoming(node, &m)) {
         message_free(&m);
+    } else if (m.type == RAFT_IO_REQUEST_VOTE && node_has_lost_leader(node)) {
+        answer_as_voter(node, &m);
     } else {
         node->recv_cb(&node->io, &m);
     }

@@ -266,6 +266,8 @@ void node_log(const struct raft_node *node, int level, const char *event, const 
 
 /* view.c */
 bool node_is_leader(const struct raft_node *node);
+/* It has no vote, and no leader has spoken to it for two election time-outs. */
+bool node_has_lost_leader(const struct raft_node *node);
 bool change_is_pending(const struct raft_node *node);
 
 /* poll.c */

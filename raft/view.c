@@ -32,8 +32,8 @@ view_role(const struct raft_node *node)
 
 /* A follower forgets its leader when it stands for election, which only a voter does. The others
  * must lose it too, or they would never ask whether they are still members. */
-static bool
-has_lost_leader(const struct raft_node *node)
+bool
+node_has_lost_leader(const struct raft_node *node)
 {
     const struct raft *r = &node->raft;
 
@@ -65,7 +65,7 @@ raft_node_get_view(const struct raft_node *node, struct raft_view *view)
     view->is_uncommitted = r->configuration_uncommitted_index != 0;
     view->term = r->current_term;
     raft_leader(r, &leader, &address);
-    if (leader != 0 && address != NULL && !has_lost_leader(node)) {
+    if (leader != 0 && address != NULL && !node_has_lost_leader(node)) {
         view->leader = leader;
         (void)strncpy(view->leader_address, address, sizeof view->leader_address - 1);
     }

@@ -432,6 +432,40 @@ configuration_that_is_being_written_is_not_missed(void **unused)
     raft_configuration_close(&conf);
 }
 
+/* G10: the leader gave it a vote in an entry that it never got, and now needs that vote. */
+static void
+server_that_missed_its_promotion_votes(void **unused)
+{
+    struct alone *a = alone_new(0);
+    const struct raft_message asked = {
+        .type = RAFT_IO_REQUEST_VOTE,
+        .request_vote = {
+            .term = 3, .candidate_id = ALONE_ID + 1, .last_log_index = 3, .last_log_term = 2}};
+    struct raft_configuration conf;
+    struct raft_message m;
+
+    (void)unused;
+    raft_configuration_init(&conf);
+    assert_int_equal(raft_configuration_add(&conf, ALONE_ID, "10.0.0.1", RAFT_STANDBY), 0);
+    assert_int_equal(raft_configuration_add(&conf, ALONE_ID + 1, "10.0.0.2", RAFT_VOTER), 0);
+    alone_hear_entries(
+        a,
+        2,
+        (struct raft_append_entries){
+            .term = 2, .prev_log_index = 1, .prev_log_term = 1, .leader_commit = 2, .n_entries = 1},
+        &conf);
+    raft_configuration_close(&conf);
+    for (int is_late = 0; is_late < 2; is_late++) { /* not while its leader speaks */
+        alone_hear(a, 2, &asked);
+        assert_true(alone_last_sent(a, 2, RAFT_IO_REQUEST_VOTE_RESULT, &m));
+        assert_int_equal(m.request_vote_result.vote_granted, is_late);
+        alone_wait(a, 5000);
+    }
+    assert_true(view_of(a).servers[0].is_reader);
+    assert_false(alone_last_sent(a, 2, RAFT_IO_REQUEST_VOTE, &m));
+    alone_free(a);
+}
+
 /* What is not written is not said: the vote stays at home and the node stops. */
 static void
 vote_that_cannot_be_written_is_not_sent(void **unused)
@@ -636,6 +670,7 @@ main(void)
         cmocka_unit_test(forced_configuration_brings_a_lone_member_back),
         cmocka_unit_test(refused_pre_vote_tells_the_term),
         cmocka_unit_test(candidate_that_loses_stops_beginning_terms),
+        cmocka_unit_test(server_that_missed_its_promotion_votes),
         cmocka_unit_test(configuration_that_is_being_written_is_not_missed),
         cmocka_unit_test(vote_that_cannot_be_written_is_not_sent),
         cmocka_unit_test(failed_append_stops_the_node_and_a_restart_recovers),
