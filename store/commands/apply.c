@@ -32,6 +32,19 @@ note_declarer(struct state *s, const char *who)
     memcpy(s->declared_by, who, len);
 }
 
+/* Who names a primary after an orderly stop accepts that it lacks the last record. Who changes a
+ * setting or the members has accepted nothing. */
+static void
+next_generation(struct state *s, bool names_primary, const char *who)
+{
+    if (!names_primary && s->position.required_lsn != 0 &&
+        s->position.generation == s->generation) {
+        s->position.generation++;
+    }
+    s->generation++;
+    note_declarer(s, who);
+}
+
 /* The digest of what that member declared last, or NULL. */
 static uint64_t *
 said_by(struct state *s, const char *address)
@@ -107,8 +120,9 @@ apply_declare(struct state *s, const struct command *c)
     pins_hold(s, &d);
     /* Declared again by a person it counts as new: a failover may have moved the primary away. */
     if (!declaration_equals(&d, &s->declaration) || is_anew) {
-        s->generation++;
-        note_declarer(s, is_job ? "hactl declare" : c->declare.declarer);
+        next_generation(s,
+                        is_anew || strcmp(d.primary, s->declaration.primary) != 0,
+                        is_job ? "hactl declare" : c->declare.declarer);
     }
     s->declaration = d;
     return HA_OK;
@@ -119,10 +133,10 @@ take_settings(struct state *s, const struct declaration *d, const char *who)
 {
     if (!declaration_equals(d, &s->declaration)) {
         /* A setting is no word about the primary: what was acted upon stays acted upon. */
-        s->acted_generation +=
-            s->acted_generation == s->generation && strcmp(d->primary, s->declaration.primary) == 0;
-        s->generation++;
-        note_declarer(s, who);
+        const bool names_primary = strcmp(d->primary, s->declaration.primary) != 0;
+
+        s->acted_generation += s->acted_generation == s->generation && !names_primary;
+        next_generation(s, names_primary, who);
     }
     s->declaration = *d;
 }

@@ -161,7 +161,9 @@ faults_redeploy(struct sim *sim, const struct sim_fault *f)
     if (f->kind == FAULT_MEMBERS) {
         change_members(sim, f);
         listing_repeat(sim);
-        if (sim->has_commands && f->number % 13 > 2) { /* nothing else changes, nobody restarts */
+        /* Mostly nothing else changes, and nobody restarts. */
+        if (sim->has_commands && f->number % 13 > 2 &&
+            sim->nodes[f->other].config.is_nosync == sim->nodes[f->other].core.config.is_nosync) {
             sim->is_redeploying = false;
             return;
         }

@@ -153,6 +153,9 @@ duties_finish(struct sim *sim)
     if (sim->nodes[sim->live_node].core.state.is_paused) { /* a fault has swallowed the resume */
         faults_request(&sim->nodes[sim->live_node], REQUEST_RESUME, NULL);
     }
+    for (unsigned i = 0; i < sim->n; i++) {
+        sim->nodes[i].is_start_broken = false; /* nobody would mend what a restart reveals */
+    }
     leaps_s += LEAP_S;
     await(sim, duties_wall_s(sim));
     if (!sim->is_broken) {

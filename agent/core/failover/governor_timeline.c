@@ -112,6 +112,22 @@ is_newest_gone(const struct core *core,
            !has_reader_on_newest(core);
 }
 
+/* A successor that never opened its reign may have met damaged WAL, and lack what it had confirmed.
+ * Then only all the WAL up to the next fork is known to have those commits. */
+static bool
+may_lack_confirmed_wal(const struct state *s, const struct candidate *to)
+{
+    bool has_one_failed = false;
+
+    for (const struct reign_row *row = s->history; row < s->history + s->n_history; row++) {
+        if (row->timeline > to->status->pg.timeline) {
+            return has_one_failed && to->status->pg.lsn < row->fork_lsn;
+        }
+        has_one_failed = row->timeline == 0 && (has_one_failed || row->holder != 0);
+    }
+    return false;
+}
+
 static bool
 may_go_back(struct core *core,
             struct effect_list *fx,
@@ -128,6 +144,10 @@ may_go_back(struct core *core,
                            (!is_auto || s->generation > core->governor.freeze_generation);
     const struct candidate *most;
 
+    if (s->sync_count != 0 && may_lack_confirmed_wal(s, to)) {
+        governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, to->member->address);
+        return false;
+    }
     if ((is_auto || has_declared) && s->sync_count != 0) {
         /* A commit on a later timeline would be on one of those that were heard (INV-9). */
         return governor_is_sure(core, fx, list, n, &most);

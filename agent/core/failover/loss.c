@@ -7,11 +7,10 @@
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/wal/governor_mile.h"
 
-/* The last word of the member that wrote the newest timeline, however old; or NULL. */
+/* The last word of that member, however old; or NULL. */
 static const struct status *
-writer_status(const struct core *core)
+last_status(const struct core *core, uint64_t id)
 {
-    const uint64_t id = state_timeline_writer(&core->state);
     const struct peer_view *p = core_peer(core, id);
 
     if (id != 0 && id == core->durable.id) {
@@ -31,15 +30,30 @@ is_guaranteed(const struct core *core, const struct status *writer)
             phase == SYNC_PHASE_CHANGING || phase == SYNC_PHASE_WAITING);
 }
 
+/* It is a standby again, with less WAL than it was appointed with. A crash may have kept it from
+ * saying so in its vacancy. */
+static bool
+has_holder_shrunk(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct status *holder = last_status(core, s->holder);
+
+    return !s->is_opened && holder != NULL && holder->frozen_reign == s->reign &&
+           holder->pg.run == PG_RUN_UP && holder->pg.is_in_recovery &&
+           holder->pg.lsn < s->position.appointed_lsn;
+}
+
 bool
 loss_lacks_confirmed_wal(const struct core *core, const struct candidate *to)
 {
     const struct state *s = &core->state;
     const bool has_ended_short = s->is_vacant && !s->is_opened && s->final_lsn != 0 &&
                                  s->position.required_lsn > s->final_lsn;
+    const uint64_t least = has_ended_short           ? s->position.required_lsn
+                           : has_holder_shrunk(core) ? s->position.appointed_lsn
+                                                     : 0;
 
-    return s->sync_count != 0 && has_ended_short &&
-           (to == NULL || governor_mile_lsn(core, to) < s->position.required_lsn);
+    return s->sync_count != 0 && least != 0 && (to == NULL || governor_mile_lsn(core, to) < least);
 }
 
 /* A holder that keeps its reign may have gone on since it said where its WAL ends. One whose
@@ -87,7 +101,7 @@ loss_judge(const struct core *core,
            bool is_switchover,
            struct loss *out)
 {
-    const struct status *writer = writer_status(core);
+    const struct status *writer = last_status(core, state_timeline_writer(&core->state));
 
     memset(out, 0, sizeof *out);
     if (core->state.sysid == 0) {

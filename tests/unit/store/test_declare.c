@@ -488,6 +488,27 @@ no_environment_undoes_a_list(void **unused)
 }
 
 static void
+only_naming_a_primary_gives_up_the_last_record(void **unused)
+{
+    struct declaration slower = wish(IP_A);
+    struct command anew = declare_by_job(IP_A, 0);
+    struct state s;
+
+    (void)unused;
+    cluster_reigned(&s);
+    s.level = LEVEL_POSITION;
+    takes(&s, vacate(s.reign, s.holder));
+    slower.lease_ms = 4000;
+    takes(&s, declare(IP_B, slower));
+    takes(&s, listed(with_fourth(IP_A), s.generation));
+    assert_int_equal(s.generation, 3);
+    assert_int_equal(s.position.generation, 3);
+    anew.declare.is_anew = true;
+    takes(&s, anew);
+    assert_true(s.generation > s.position.generation);
+}
+
+static void
 a_list_is_news_once_and_never_from_an_older_view(void **unused)
 {
     struct command stale = listed(wish(IP_A), 1);
@@ -525,6 +546,7 @@ main(void)
         cmocka_unit_test(what_a_person_says_is_no_word_of_the_job),
         cmocka_unit_test(a_lower_number_never_wins),
         cmocka_unit_test(no_environment_undoes_a_list),
+        cmocka_unit_test(only_naming_a_primary_gives_up_the_last_record),
         cmocka_unit_test(a_list_is_news_once_and_never_from_an_older_view),
         cmocka_unit_test(a_person_takes_a_leap_back_from_level_three_on),
         cmocka_unit_test(who_gives_no_number_leaves_the_one_on_record),
