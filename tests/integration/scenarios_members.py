@@ -107,7 +107,14 @@ def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
     start_as_told(n3, members_by_hactl(lab, "add", n3.ip))
     wait_members(lab, [n1, n2, n3])
     n3.power_off()
-    start_as_told(n4, members_by_hactl(lab, "replace", n3.name, n4.ip))
+    labs.wait_for("n3 to be missed", lambda: all(
+        not m["is_fresh"] for n in (n1, n2) for m in n.status()["members"]
+        if m["address"] == n3.ip))
+    check("is needed" in members_by_hactl(lab, "remove", n2.name, status=4), "the wrong one goes")
+    said = members_by_hactl(lab, "replace", n3.name, n4.ip)
+    labs.wait_for("the status to miss n4", lambda: (
+        f"Warning: {n4.ip}: it is declared, and has not joined" in lab.hactl("status").stdout))
+    start_as_told(n4, said)
     wait_members(lab, [n1, n2, n4])
     members_by_hactl(lab, "add", n4.name, "reader", "--wait")
     check(started(n1, n2) == before, "a server has restarted")
@@ -169,4 +176,12 @@ def new_nodes_that_are_a_majority_found_no_cluster(run):
     check(done.returncode == 0 and not done.stderr, done.stderr)
     wait_members(lab, lab.nodes)
     check(started(n1) == before, "the primary has restarted")
+    new[1].power_off()
+    labs.wait_for("it to be missed", lambda: "does not answer" in lab.hactl("status").stdout)
+    job(f"{n1.ip} {new[1].ip}")
+    labs.wait_for("the status to say that a needed one is to leave", lambda: (
+        f"Warning: {new[0].name}: it is no longer declared" in lab.hactl("status").stdout))
+    members_by_hactl(lab, "add", new[0].name)
+    new[1].start()
+    wait_members(lab, lab.nodes)
     labs.wait_for("no drift", lambda: not n1.status()["drift"], saw=lambda: n1.status()["drift"])

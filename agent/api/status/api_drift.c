@@ -7,6 +7,7 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/settings/api_settings.h"
 #include "agent/core/membership/rules_double.h"
+#include "store/state/admission.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/voters.h"
@@ -136,8 +137,11 @@ was_deployed_as_primary(const struct state *s, const struct picture_member *m)
 {
     const bool has_job = s->job_declared != 0;
     const uint64_t digest = has_job ? s->job_declared : m->status.declared;
-    struct declaration said = has_job ? (struct declaration){0} : pins_deployed(s);
+    struct declaration said = {0};
 
+    if (!has_job) {
+        said = pins_deployed(s);
+    }
     memset(said.primary, 0, sizeof said.primary);
     (void)snprintf(said.primary, sizeof said.primary, "%s", m->address);
     said.number = 0;
@@ -276,6 +280,39 @@ add_backups(json_t *list, const struct picture *p)
     }
 }
 
+static void
+add_leaving(json_t *list, const struct state *s, const struct picture_member *m)
+{
+    char to_do[TEXT_MAX];
+
+    if (m->id != 0 && !declaration_lists(&s->declaration, m->address)) {
+        (void)snprintf(to_do,
+                       sizeof to_do,
+                       "It leaves when there is a primary and the others have a majority. To keep "
+                       "it, list it again: hactl members add %s",
+                       m->address);
+        add(list, m, "it is no longer declared, so no commit counts on it", to_do);
+    }
+}
+
+/* Such a node is in no table of members, so a mistyped address would never show. */
+static void
+add_awaited(json_t *list, const struct state *s)
+{
+    for (size_t i = 0; s->cluster_id != 0 && i < s->declaration.n_members; i++) {
+        const char *address = s->declaration.members[i].address;
+        const struct picture_member m = {.address = address, .name = address};
+
+        if (state_member_at(s, address) == NULL && admission_wants(s, address)) {
+            add(list,
+                &m,
+                "it is declared, and has not joined",
+                "Start its agent, and read that log. If it is not to come, take it out of the "
+                "list, or use `hactl members remove ADDRESS`.");
+        }
+    }
+}
+
 json_t *
 api_drift_json(const struct picture *picture)
 {
@@ -295,12 +332,14 @@ api_drift_json(const struct picture *picture)
 
         add_double(list, picture->view->core, m);
         add_undeployed_move(list, picture, m);
+        add_leaving(list, s, m);
         add_diverged(list, m);
         add_lost_slots(list, m);
         if (m->is_fresh) {
             add_member(list, picture->view->core, m, generation);
         }
     }
+    add_awaited(list, s);
     add_backups(list, picture);
     return list;
 }

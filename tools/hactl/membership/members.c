@@ -156,6 +156,38 @@ judge(struct change *ch, const json_t *best, struct wish *w, const char *leaver,
     return true;
 }
 
+/* A voter that answers is dropped from the synchronous standbys at once. If the others have no
+ * majority without it, it cannot leave either, and commits wait. Most likely it is the wrong one. */
+static bool
+is_needed(struct change *ch, const json_t *best, const char *address)
+{
+    size_t n_left = 0;
+    size_t n_here = 0;
+
+    if (declared_kind(best, address) >= READER ||
+        !picture_bool(picture_member(best, address), "is_fresh")) {
+        return false;
+    }
+    for (size_t i = 0; i < json_array_size(declared(best)); i++) {
+        const char *other = picture_text(json_array_get(declared(best), i), "address");
+        const json_t *m = picture_member(best, other);
+
+        if (m != NULL && strcmp(other, address) != 0 && declared_kind(best, other) != READER) {
+            n_left++;
+            n_here += picture_bool(m, "is_fresh");
+        }
+    }
+    if (n_here <= n_left / 2) {
+        change_note(ch,
+                    "%s is needed: only %zu of the %zu other voters answer; start or remove the "
+                    "silent ones first",
+                    address,
+                    n_here,
+                    n_left);
+    }
+    return n_here <= n_left / 2;
+}
+
 /* NULL if the primary would have to move for it: that is an act of its own. */
 static json_t *
 changed_list(struct change *ch, const json_t *best, const struct wish *w)
@@ -167,6 +199,9 @@ changed_list(struct change *ch, const json_t *best, const struct wish *w)
     primary = strcmp(primary, loser) != 0 ? primary : head;
     if (loser[0] != 0 && (strcmp(head, loser) == 0 || primary[0] == 0)) {
         change_note(ch, "%s is the primary: move that first (hactl switchover)", loser);
+        return NULL;
+    }
+    if (is_needed(ch, best, loser)) {
         return NULL;
     }
     json_t *list = new_list(primary);
