@@ -312,7 +312,7 @@ derive_unmarked(struct secrets *s, unsigned p)
     if (s->of[p].is_given || from->len == 0) {
         return HA_OK;
     }
-    if (p > SECRET_CLUSTER) {
+    if (p != SECRET_CLUSTER) {
         return secret_derive_purpose(from, PURPOSES[p].name, out);
     }
     return s->legacy == SECRETS_LEGACY_USE ? secret_derive_legacy(from, out)
