@@ -94,11 +94,21 @@ find_login(struct checker *k, const struct source_server *v, const char *said)
         {"database \"postgres\"", "the role needs a database postgres that it may connect to"},
     };
     const char *advice = "start it, or correct STANDBY_OF, HA_SOURCE_PORT or its listen_addresses";
+    bool has_answered = strstr(said, "FATAL") != NULL;
 
     for (size_t i = HA_COUNT_OF(ADVICE); i > 0; i--) {
-        advice = strstr(said, ADVICE[i - 1][0]) != NULL ? ADVICE[i - 1][1] : advice;
+        if (strstr(said, ADVICE[i - 1][0]) != NULL) {
+            advice = ADVICE[i - 1][1];
+            has_answered = true;
+        }
     }
-    find(k, "change", "%s refuses the login: %s (%s)", v->address, advice, said);
+    find(k,
+         "change",
+         "%s %s: %s (%s)",
+         v->address,
+         has_answered ? "refuses the login" : "cannot be reached",
+         advice,
+         said);
 }
 
 /* Channel binding keeps the password from an impostor, so the rest can be checked all the same. */
