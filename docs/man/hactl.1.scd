@@ -79,6 +79,9 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	or the reverse. From then on the agents' environments change neither the members nor the
 	primary. With *--wait*, wait until the node has joined or left.
 
+	*-v*, *--verbose*
+		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
+
 	*--wait*
 		wait until it has taken effect: the declared primary accepts writes, all agents that
 		answer know of a pause, or the new data stream (for as long as that takes, unless

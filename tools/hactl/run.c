@@ -5,6 +5,7 @@
 
 #include "tools/hactl/args.h"
 #include "tools/hactl/common/environment.h"
+#include "tools/hactl/common/nearest.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/verbs.h"
 
@@ -79,6 +80,28 @@ ask_agents(struct context *c, const struct verb *verb)
     return status;
 }
 
+/* After a verb has refused its words: those that it knows are in lower case in its usage. */
+static void
+offer_word(const struct context *c, const struct verb *verb)
+{
+    struct nearest nearest = {.typed = c->options.words[0]};
+    char usage[96];
+    char *rest = NULL;
+
+    (void)snprintf(usage, sizeof usage, "%s", verb->args);
+    for (const char *word = strtok_r(usage, "[|] ", &rest); word != NULL;
+         word = strtok_r(NULL, "[|] ", &rest)) {
+        if (word[0] >= 'a' && word[0] <= 'z') {
+            nearest_offer(&nearest, word);
+        }
+    }
+    const char *hint = nearest_hint(&nearest, "");
+
+    if (hint[0] != 0) {
+        (void)fprintf(c->err, "hactl: %s %s: unknown word%s\n", verb->name, nearest.typed, hint);
+    }
+}
+
 enum exit_status
 hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
 {
@@ -94,6 +117,11 @@ hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
     }
     const struct verb *verb = args_verb(c.options.verb);
     const bool asks_nobody = verb->run == verb_help || verb->run == verb_completion;
+    const enum exit_status status = asks_nobody ? verb->run(&c) : ask_agents(&c, verb);
 
-    return asks_nobody ? verb->run(&c) : ask_agents(&c, verb);
+    if (status == EXIT_USAGE && c.options.n_words > 0) {
+        offer_word(&c, verb);
+    }
+    json_decref(c.last_seen);
+    return status;
 }

@@ -12,7 +12,9 @@
 #include "tests/unit/golden.h"
 #include "tools/hactl/status/advice.h"
 
-#define START_N1 "Start 10.0.0.1 again (on that machine: systemctl start docker)"
+#define START_N1                                                                                   \
+    "Start 10.0.0.1 again (if it runs, check its network; else on that machine: systemctl start "  \
+    "docker)"
 #define N1_IS_GONE "10.0.0.1 (n1), the primary, does not answer (rule 230)"
 #define MEND_N1 "Fix that, or type: hactl switchover "
 #define EXPLAIN "Type: hactl explain, which shows what each agent waits for"
@@ -78,14 +80,16 @@ static const struct row ROWS[] = {
      332,
      false,
      N1_WAITS "(rule 332)",
-     "Start 10.0.0.2 again (on that machine: systemctl start docker)"},
+     "Start 10.0.0.2 again (if it runs, check its network; else on that machine: systemctl start "
+     "docker)"},
     {" n1 n2 n3 w ", 235, 340, false, "its words (rule 235)", "Type: hactl accept 10.0.0.2"},
     {" n2 ",
      0,
      340,
      false,
      "only 1 of 4 members answer, which is no majority; no answer from 10.0.0.1,10.0.0.3,10.0.0.9",
-     "Start 10.0.0.1,10.0.0.3,10.0.0.9 again (on that machine: systemctl start docker); only if "
+     "Start 10.0.0.1,10.0.0.3,10.0.0.9 again (if they run, check their network; else on that "
+     "machine: systemctl start docker); only if "
      "they are permanently lost, type: hactl failover 10.0.0.2 --force --dead "
      "10.0.0.1,10.0.0.3,10.0.0.9"},
 };
@@ -232,7 +236,8 @@ a_primary_that_lets_nobody_in_is_none(void **state)
     assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
     assert_string_equal(advice.why, N1_WAITS "(rule 332)");
     assert_string_equal(advice.act,
-                        "Start 10.0.0.2 again (on that machine: systemctl start docker)");
+                        "Start 10.0.0.2 again (if it runs, check its network; else on that "
+                        "machine: systemctl start docker)");
     json_decref(status);
 }
 

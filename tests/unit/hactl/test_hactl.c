@@ -85,12 +85,13 @@ the_commands_are_those_of_whoever_calls_hactl(void **state)
     ASK(&said, "status");
     (void)unsetenv("HACTL_AS");
     (void)unsetenv("HACTL_START");
-    assert_non_null(
-        strstr(said.out, "\nType: ./demo poweron n1, or type: ./demo hactl switchover n2\n"));
+    assert_non_null(strstr(said.out,
+                           "\nIf n1 runs, check its network; else type: ./demo poweron n1, or "
+                           "type: ./demo hactl switchover n2\n"));
     /* Without a name it goes to the same one: no standby streams while there is no primary. */
     ASK(&said, "switchover");
     check_status(&said, EXIT_YES);
-    assert_memory_equal(said.out, "10.0.0.2 is the primary, after ", 31);
+    assert_memory_equal(said.out, "n2 at 10.0.0.2 is the primary, after ", 37);
 }
 
 static void
@@ -235,7 +236,7 @@ a_restart_goes_to_the_agent_of_that_node(void **state)
     show(&agents[1], "status_healthy_n2.json");
     ASK(&said, "restart", "n2");
     check_status(&said, EXIT_YES);
-    assert_memory_equal(said.out, "10.0.0.2: PostgreSQL was restarted, after ", 42);
+    assert_memory_equal(said.out, "n2 at 10.0.0.2: PostgreSQL was restarted, after ", 48);
     assert_int_equal(agents[0].n_posts, 0);
     assert_string_equal(agents[1].posted[0], "/hawser/restart {}");
     ASK(&said, "reload", "10.0.0.1");
@@ -295,6 +296,9 @@ a_plan_is_what_the_raft_leader_says(void **state)
     agents[1].post_status = 422;
     ASK(&said, "plan", "w");
     check_status(&said, EXIT_REFUSED);
+    ASK(&said, "plan", "n7");
+    check_status(&said, EXIT_REFUSED);
+    assert_string_equal(said.err, "hactl: refused: n7 is not a member of the cluster hawser\n");
     agents[1].post_status = 503;
     ASK(&said, "plan", "n2");
     check_status(&said, EXIT_UNREACHABLE);
@@ -310,17 +314,27 @@ switchover_goes_to_the_standby_with_the_most_wal(void **state)
     show(&agents[1], "status_healthy_n2.json");
     ASK(&said, "switchover");
     check_status(&said, EXIT_YES);
-    assert_memory_equal(said.out, "10.0.0.2 is the primary, after ", 31);
+    assert_memory_equal(said.out, "n2 at 10.0.0.2 is the primary, after ", 37);
     assert_string_equal(agents[0].posted[0],
                         "/hawser/declare {\"primary\":\"10.0.0.2\",\"anew\":true}");
     assert_int_equal(agents[0].n_posts, 1);
     ASK(&said, "switchover", "n2");
     check_status(&said, EXIT_YES);
-    assert_string_equal(said.out, "10.0.0.2 is the primary already\n");
+    assert_string_equal(said.out, "n2 at 10.0.0.2 is the primary already\n");
     ASK(&said, "switchover", "w");
     check_status(&said, EXIT_REFUSED);
+    assert_string_equal(said.err, "hactl: refused: w is a witness\n");
     ASK(&said, "switchover", "n7");
     check_status(&said, EXIT_REFUSED);
+    (void)pthread_mutex_lock(&mutex);
+    for (size_t i = 0; i < AGENTS; i++) {
+        agents[i].post_status = 503;
+        (void)json_object_set_new(json_object_get(agents[i].status, "raft"), "leader", json_null());
+    }
+    (void)pthread_mutex_unlock(&mutex);
+    ASK(&said, "switchover", "n3");
+    check_status(&said, EXIT_UNREACHABLE);
+    assert_non_null(strstr(said.err, "hactl: not done: the agents have no majority"));
 }
 
 static void
@@ -606,6 +620,24 @@ no_standby_is_shown_ahead_of_its_primary(void **state)
 }
 
 static void
+the_lag_includes_what_waits_for_replay(void **state)
+{
+    struct said said;
+
+    (void)state;
+    show(&agents[0], "status_healthy.json");
+    show(&agents[1], NULL);
+    (void)pthread_mutex_lock(&mutex);
+    (void)json_object_set_new(json_array_get(json_object_get(agents[0].status, "members"), 1),
+                              "replay_lag",
+                              json_integer(25 << 20));
+    (void)pthread_mutex_unlock(&mutex);
+    ASK(&said, "status", "--verbose");
+    assert_non_null(strstr(said.out, "| 25.0 MB |"));
+    assert_null(strstr(said.out, "+00:00"));
+}
+
+static void
 tables_look_like_the_golden_ones(void **state)
 {
     (void)state;
@@ -675,6 +707,7 @@ main(int argc, char **argv)
         cmocka_unit_test(a_copy_that_cannot_be_made_is_in_the_status),
         cmocka_unit_test(sentences_have_names_and_one_format_for_times),
         cmocka_unit_test(no_standby_is_shown_ahead_of_its_primary),
+        cmocka_unit_test(the_lag_includes_what_waits_for_replay),
         cmocka_unit_test(tables_look_like_the_golden_ones),
         cmocka_unit_test(a_server_that_does_not_end_is_told),
         cmocka_unit_test(an_lsn_is_a_number),

@@ -137,7 +137,9 @@ the_doctor_says_what_to_type_when_the_primary_is_lost(void **state)
     ASK(&said, "doctor");
     check_status(&said, EXIT_NO);
     assert_non_null(strstr(said.out, "\nPROBLEM  Primary       there is none, and writes wait: "));
-    assert_non_null(strstr(said.out, "hactl resume && hactl switchover 10.0.0.2\n"));
+    assert_non_null(strstr(said.out, "hactl resume && hactl switchover n2\n"));
+    assert_null(strstr(said.out, "Drift"));
+    assert_null(strstr(said.out, "Raft"));
     assert_non_null(strstr(said.out, "\nPROBLEM  Members       n1 does not answer the others\n"));
     assert_non_null(strstr(said.out, "\nPROBLEM  Standbys      n2 does not stream: "));
 }
@@ -221,6 +223,19 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         {{"restart", "nn2"}, EXIT_REFUSED, "did you mean n2?"},
         {{"switchover", "nn2"}, EXIT_REFUSED, "did you mean n2?"},
         {{"explain", "nn2"}, EXIT_UNREACHABLE, "did you mean n2?"},
+        {{"explain", "n4"}, EXIT_UNREACHABLE, "n4 is not a member of the cluster hawser\n"},
+        {{"explain", "n3"}, EXIT_UNREACHABLE, "the agent of n3 does not answer\n"},
+        {{"explain", "9999"}, EXIT_UNREACHABLE, "9999: no such rule\n"},
+        {{"explain", "rule230"}, EXIT_UNREACHABLE, "no such rule; type its number alone\n"},
+        {{"explain", "230"}, EXIT_YES, "writes wait for a member to return"},
+        {{"STATUS"}, EXIT_USAGE, "did you mean status?"},
+        {{"settings", "aply", "file"}, EXIT_USAGE, "did you mean apply?"},
+        {{"level", "hld"}, EXIT_USAGE, "did you mean hold?"},
+        {{"members", "remve", "n3"}, EXIT_USAGE, "did you mean remove?"},
+        {{"import", "chek"}, EXIT_USAGE, "did you mean check?"},
+        {{"backups", "verfy"}, EXIT_USAGE, "did you mean verify?"},
+        {{"help", "settings", "set"}, EXIT_YES, "usage: hactl settings"},
+        {{"members", "--verbose"}, EXIT_YES, "| follower |"},
         {{"restart", "n9"}, EXIT_REFUSED, "of the cluster hawser\n"},
         {{"explain", "111"}, EXIT_YES, "... of ... members are here and empty\nWhat to do: Start"},
         {{"explain", "111", "--json"}, EXIT_YES, "\"rule\": 111"},

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "tools/hactl/common/stranger.h"
+#include "tools/hactl/output/plain.h"
 
 #define TIMEOUT_MS 60000
 #define LOOK_AGAIN_MS 50
@@ -172,6 +173,8 @@ look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all
         answers_free(answers);
         client_sleep_ms(10 * LOOK_AGAIN_MS);
     }
+    json_decref(ch->context->last_seen);
+    ch->context->last_seen = json_deep_copy(best);
     if (best != NULL && picture_text(best, "cluster_id")[0] != 0) {
         return best;
     }
@@ -268,6 +271,58 @@ change_wait_open(struct change *ch, const char *primary, bool or_any)
     }
 }
 
+/* "n2 at 10.0.0.2 is the primary": a script that looks for the address and what follows it still
+ * finds them. */
+static void
+print_done(const struct context *c, const char *done)
+{
+    char first[64];
+    const size_t len = strcspn(done, " ");
+
+    (void)snprintf(first, sizeof first, "%.*s", (int)len - (len > 0 && done[len - 1] == ':'), done);
+    const char *name = plain_name(c->last_seen, first);
+
+    if (strcmp(name, first) != 0) {
+        (void)fprintf(c->out, "%s at ", name);
+    }
+    (void)fprintf(c->out, "%s\n", done);
+}
+
+/* Their failures are about members. Those of other verbs may quote addresses that users wrote. */
+static bool
+is_about_members(const char *verb)
+{
+    static const char *const VERBS[] = {
+        "switchover", "failover", "recover", "accept", "plan", "reinit"};
+
+    for (size_t i = 0; i < HA_COUNT_OF(VERBS); i++) {
+        if (strcmp(verb, VERBS[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void
+print_failure(const struct change *ch, enum exit_status status)
+{
+    const struct context *c = ch->context;
+
+    (void)fprintf(c->err,
+                  "hactl: %s: ",
+                  status == EXIT_REFUSED       ? "refused"
+                  : status == EXIT_UNREACHABLE ? "not done"
+                                               : "not yet");
+    if (c->last_seen == NULL || !is_about_members(c->options.verb)) {
+        (void)fprintf(c->err, "%s\n", ch->text);
+        return;
+    }
+    if (status == EXIT_UNREACHABLE && picture_text(c->last_seen, "raft.leader")[0] == 0) {
+        (void)fputs("the agents have no majority (hactl status says what to do); ", c->err);
+    }
+    plain_printf(c->last_seen, c->err, "%s\n", ch->text);
+}
+
 enum exit_status
 change_report(struct change *ch, enum exit_status status, const char *done)
 {
@@ -286,15 +341,10 @@ change_report(struct change *ch, enum exit_status status, const char *done)
         (void)fputc('\n', c->out);
         json_decref(o);
     } else if (status == EXIT_YES) {
-        (void)fprintf(c->out, "%s\n", done);
+        print_done(c, done);
     }
     if (status != EXIT_YES) {
-        (void)fprintf(c->err,
-                      "hactl: %s: %s\n",
-                      status == EXIT_REFUSED       ? "refused"
-                      : status == EXIT_UNREACHABLE ? "not done"
-                                                   : "not yet",
-                      ch->text);
+        print_failure(ch, status);
     }
     return status;
 }

@@ -128,6 +128,7 @@ struct context {
     struct agents agents;
     bool has_color;
     const char *password; /* that the operator has typed, or NULL */
+    json_t *last_seen;    /* the picture at a change's last look, or NULL; it has the names */
     FILE *out;
     FILE *err;
 };

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/text.h"
 
@@ -11,7 +12,9 @@ void
 nearest_offer(struct nearest *nearest, const char *name)
 {
     const size_t len = strlen(nearest->typed);
-    const size_t distance = text_distance(nearest->typed, len, name);
+    const size_t distance = strcasecmp(nearest->typed, name) == 0
+                                ? (size_t)(strcmp(nearest->typed, name) != 0)
+                                : text_distance(nearest->typed, len, name);
 
     if (distance > DISTANCE_MAX || distance >= len) {
         return;

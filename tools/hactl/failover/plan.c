@@ -3,32 +3,36 @@
  */
 #include <string.h>
 
-#include "tools/hactl/common/change.h"
+#include "tools/hactl/common/selection.h"
 #include "tools/hactl/output/json.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/verbs.h"
 
 static void
-print(const json_t *plan, FILE *to)
+print(const json_t *picture, const json_t *plan, FILE *to)
 {
     const json_t *steps = json_object_get(plan, "steps");
     const char *from = picture_word(plan, "from");
     const char *waits = picture_word(plan, "waits");
 
-    (void)fprintf(to, "Now: %s is the primary\n", from[0] != 0 ? from : "nobody");
+    plain_printf(picture, to, "Now: %s is the primary\n", from[0] != 0 ? from : "nobody");
     for (size_t i = 0; i < json_array_size(steps); i++) {
-        (void)fprintf(to, "%zu. %s\n", i + 1, json_string_value(json_array_get(steps, i)));
+        plain_printf(picture, to, "%zu. %s\n", i + 1, json_string_value(json_array_get(steps, i)));
     }
     if (strcmp(picture_text(plan, "kind"), "nothing") == 0) {
-        (void)fprintf(
-            to, "%s is the declared primary: nothing to do\n", picture_text(plan, "primary"));
+        plain_printf(picture,
+                     to,
+                     "%s is the declared primary: nothing to do\n",
+                     picture_text(plan, "primary"));
         return;
     }
-    (void)fprintf(to,
-                  "Outage of writes: %s\nAt risk: %s\n",
-                  picture_word(plan, "outage"),
-                  picture_word(plan, "risk"));
+    plain_printf(picture,
+                 to,
+                 "Outage of writes: %s\nAt risk: %s\n",
+                 picture_word(plan, "outage"),
+                 picture_word(plan, "risk"));
     if (waits[0] != 0) {
-        (void)fprintf(to, "It would wait: %s (rule %s)\n", waits, picture_number(plan, "rule"));
+        plain_printf(picture, to, "It would wait: %s\n", waits);
     }
 }
 
@@ -69,6 +73,12 @@ verb_plan(struct context *c)
     body = body_of(c->options.words[0], picture);
     answers_free(&answers);
     status = change_ask(&ch, "/hawser/plan", body, &plan);
+    const char *who = picture_text(body, "primary");
+
+    if (status == EXIT_REFUSED && !c->options.is_json && who[0] != 0 &&
+        picture_member(c->last_seen, who) == NULL) {
+        selection_refuse(&ch, c->last_seen, who);
+    }
     json_decref(body);
     if (status != EXIT_YES) {
         return change_report(&ch, status, "");
@@ -76,7 +86,7 @@ verb_plan(struct context *c)
     if (c->options.is_json) {
         render_json(plan, c->out);
     } else {
-        print(plan, c->out);
+        print(c->last_seen, plan, c->out);
     }
     status = picture_word(plan, "waits")[0] == 0 ? EXIT_YES : EXIT_NO;
     json_decref(plan);

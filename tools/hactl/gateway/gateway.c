@@ -5,19 +5,26 @@
 
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
+#include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/table.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 static void
-put_node(struct table *t, const json_t *gateway, const json_t *node, bool is_first)
+put_node(struct table *t, const json_t *picture, const json_t *gateway, size_t k)
 {
+    const json_t *node = json_array_get(json_object_get(gateway, "nodes"), k);
+
     table_row(t, NULL);
-    if (is_first) {
+    if (k == 0) {
         table_cell(t, 0, "%s", picture_text(gateway, "address"));
     }
     table_cell(t, 1, "%s", picture_number(node, "node"));
-    table_cell(t, 2, "%s:%s", picture_word(node, "address"), picture_number(node, "port"));
+    table_cell(t,
+               2,
+               "%s:%s",
+               plain_name(picture, picture_word(node, "address")),
+               picture_number(node, "port"));
     table_cell(t,
                3,
                "%s%s%s",
@@ -34,7 +41,7 @@ put_node(struct table *t, const json_t *gateway, const json_t *node, bool is_fir
 }
 
 static void
-render_gateways(const json_t *gateways, FILE *to)
+render_gateways(const json_t *picture, const json_t *gateways, FILE *to)
 {
     struct table t;
 
@@ -45,7 +52,7 @@ render_gateways(const json_t *gateways, FILE *to)
         const json_t *nodes = json_object_get(g, "nodes");
 
         for (size_t k = 0; k < json_array_size(nodes); k++) {
-            put_node(&t, g, json_array_get(nodes, k), k == 0);
+            put_node(&t, picture, g, k);
         }
         if (json_array_size(nodes) == 0) {
             table_row(&t, NULL);
@@ -59,11 +66,8 @@ render_gateways(const json_t *gateways, FILE *to)
         const json_t *g = json_array_get(gateways, i);
         const char *why = picture_word(g, "why");
 
-        (void)fprintf(to,
-                      "%s: %s (rule %s)\n",
-                      picture_word(g, "address"),
-                      why[0] == 0 ? "not asked yet" : why,
-                      picture_number(g, "rule"));
+        (void)fprintf(to, "%s: ", picture_word(g, "address"));
+        plain_printf(picture, to, "%s\n", why[0] == 0 ? "not asked yet" : why);
     }
 }
 
@@ -190,7 +194,7 @@ verb_gateway(struct context *c)
     if (c->options.is_json) {
         render_json(gateways, c->out);
     } else if (json_array_size(gateways) > 0 && is_asked) {
-        render_gateways(gateways, c->out);
+        render_gateways(picture_best(&answers), gateways, c->out);
     }
     poolers = find_poolers(&answers);
     is_well = render_poolers(c, poolers);

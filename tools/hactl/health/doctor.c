@@ -107,6 +107,7 @@ check_primary(struct doctor *d)
     struct advice_words words;
     struct advice advice;
     char when[PLAIN_TIME_MAX];
+    const char *why = picture_word(d->picture, "reign.why");
 
     environment_words(&words);
     if (advice_make(&d->statuses, d->picture, &words, &advice)) {
@@ -128,7 +129,7 @@ check_primary(struct doctor *d)
          picture_word(picture_member(d->picture, picture_head(d->picture)), "name"),
          picture_head(d->picture),
          plain_time(picture_word(d->picture, "reign.since"), when),
-         picture_word(d->picture, "reign.why"));
+         d->context->options.is_json ? why : render_word(why));
 }
 
 static void
@@ -167,6 +168,7 @@ static void
 check_members(struct doctor *d)
 {
     const char *leader = picture_text(d->picture, "raft.leader");
+    const bool is_json = d->context->options.is_json; /* it keeps the agents' own terms */
     size_t n = 0; /* voters */
     size_t n_fresh = 0;
 
@@ -189,15 +191,19 @@ check_members(struct doctor *d)
         }
     }
     if (leader[0] == 0) {
-        find(d, PROBLEM, "Raft has no leader: start the members that are missing");
+        find(d,
+             PROBLEM,
+             "%s: start the members that are missing",
+             is_json ? "Raft has no leader" : "the agents have no majority");
     } else {
         find(d,
              n_fresh > n / 2 + 1 ? OK : WARNING,
-             "%zu of %zu answer, and the majority %s the loss of one more; Raft's leader is %s",
+             "%zu of %zu answer, and the majority %s the loss of one more%s%s",
              n_fresh,
              n,
              n_fresh > n / 2 + 1 ? "survives" : "would not survive",
-             picture_word(picture_member(d->picture, leader), "name"));
+             is_json ? "; Raft's leader is " : "",
+             is_json ? picture_word(picture_member(d->picture, leader), "name") : "");
     }
 }
 
@@ -381,9 +387,10 @@ check_versions(struct doctor *d)
     if (newest > 0) {
         find(d,
              oldest == newest ? OK : WARNING,
-             "agent %s at level %s, PostgreSQL %d.%d%s",
+             "agent %s%s%s, PostgreSQL %d.%d%s",
              picture_word(d->picture, "agent.version"),
-             picture_number(d->picture, "level.in_force"),
+             d->context->options.is_json ? " at level " : "",
+             d->context->options.is_json ? picture_number(d->picture, "level.in_force") : "",
              (int)(newest / 10000),
              (int)(newest % 10000),
              oldest == newest ? "" : ", but some servers are older: finish the update");
@@ -577,6 +584,10 @@ print_page(const struct doctor *d)
                   HAWSER_VERSION);
     for (size_t i = 0; i < json_array_size(d->findings); i++) {
         const json_t *f = json_array_get(d->findings, i);
+        const char *topic = picture_text(f, "topic");
+        /* These quote what users wrote, in which an address stays an address. */
+        const bool quotes = strcmp(topic, "Settings") == 0 || strcmp(topic, "Security") == 0 ||
+                            strcmp(topic, "Logs, hooks") == 0;
         size_t v = 0;
 
         while (v < PROBLEM && strcmp(VERDICTS[v].name, picture_text(f, "verdict")) != 0) {
@@ -587,9 +598,8 @@ print_page(const struct doctor *d)
                       c->has_color ? VERDICTS[v].color : "",
                       VERDICTS[v].label,
                       c->has_color ? "\x1b[0m" : "",
-                      picture_text(f, "topic"));
-        plain_print(NULL, picture_text(f, "text"), c->out);
-        (void)fputc('\n', c->out);
+                      strcmp(topic, "Drift") == 0 ? "Warnings" : topic);
+        plain_printf(quotes ? NULL : d->picture, c->out, "%s\n", picture_text(f, "text"));
     }
     (void)fprintf(c->out, "Problems: %u, warnings: %u\n", d->n[PROBLEM], d->n[WARNING]);
 }

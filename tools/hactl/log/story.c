@@ -5,6 +5,7 @@
 
 #include "base/require.h"
 #include "tools/hactl/common/picture.h"
+#include "tools/hactl/output/plain.h"
 
 #define SAME_WITHIN_MS 15000 /* agents notice the same thing at different moments */
 #define EVENTS_MAX 1000      /* of one agent; it keeps fewer */
@@ -110,7 +111,9 @@ story_of_events(const struct answers *answers)
 void
 story_print_event(const json_t *event, bool is_verbose, FILE *to)
 {
-    (void)fprintf(to, "%s  ", picture_word(event, "time"));
+    char when[PLAIN_TIME_MAX];
+
+    (void)fprintf(to, "%s  ", plain_time(picture_word(event, "time"), when));
     if (is_verbose) {
         (void)fprintf(to, "reign %-3s ", picture_number(event, "reign"));
     }

@@ -1,8 +1,11 @@
 #include "tools/hactl/output/plain.h"
 
 #include <ctype.h>
+#include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/require.h"
 #include "tools/hactl/common/picture.h"
 
 #define DIGITS "0123456789"
@@ -120,6 +123,32 @@ plain_print(const json_t *picture, const char *text, FILE *to)
                                text,
                                text == begin || text[-1] == ' ' || text[-1] == ',',
                                to);
+        }
+    }
+}
+
+void
+plain_printf(const json_t *picture, FILE *to, const char *fmt, ...)
+{
+    char *text = NULL;
+    va_list args;
+
+    va_start(args, fmt);
+    const int len = vasprintf(&text, fmt, args);
+    va_end(args);
+    REQUIRE(len >= 0, "there is memory");
+    plain_print(picture, text, to);
+    free(text);
+}
+
+void
+plain_print_times(const char *text, FILE *to)
+{
+    while (*text != 0) {
+        if (time_length(text) != 0) {
+            text += print_part(NULL, text, true, to);
+        } else {
+            (void)fputc(*text++, to);
         }
     }
 }

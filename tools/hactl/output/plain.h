@@ -8,6 +8,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "base/err.h"
+
 #define PLAIN_TIME_MAX 21
 
 /* "2027-01-31T02:00:00Z", as in the logs and as --at takes it, for a time in UTC that an agent
@@ -20,5 +22,11 @@ const char *plain_name(const json_t *picture, const char *address);
 /* Prints lines of text. With a `picture` of NULL, and in a line that is about a variable of
  * addresses such as PRIMARY_IP, addresses stay. */
 void plain_print(const json_t *picture, const char *text, FILE *to);
+
+/* The same for a format. */
+void plain_printf(const json_t *picture, FILE *to, const char *fmt, ...) HA_PRINTF(3, 4);
+
+/* Only the times are made plain: for --verbose. */
+void plain_print_times(const char *text, FILE *to);
 
 #endif

@@ -139,7 +139,8 @@ explain(const struct view *v, const struct answers *answers, struct advice *out)
     }
 }
 
-/* "Start 10.0.0.1 again (...)"; nothing when nobody is away. */
+/* "Start 10.0.0.1 again (...)"; nothing when nobody is away. From here a machine that is off
+ * looks like one that is cut off. */
 static void
 add_start(const struct view *v, struct advice *out)
 {
@@ -147,11 +148,20 @@ add_start(const struct view *v, struct advice *out)
         return;
     }
     if (v->words->start != NULL) {
-        add(out, "Type: %s %.*s", v->words->start, (int)strcspn(v->away, ","), v->away);
+        const int len = (int)strcspn(v->away, ",");
+
+        add(out,
+            "If %.*s runs, check its network; else type: %s %.*s",
+            len,
+            v->away,
+            v->words->start,
+            len,
+            v->away);
     } else {
         add(out,
-            "Start %s again (on that machine: systemctl start %s)",
+            "Start %s again (if %s network; else on that machine: systemctl start %s)",
             v->away,
+            v->n_away == 1 ? "it runs, check its" : "they run, check their",
             v->words->service != NULL ? v->words->service : "docker");
     }
 }

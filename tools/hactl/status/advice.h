@@ -12,7 +12,7 @@
 struct advice {
     char why[640];
     char cost[480]; /* "At risk ...": of the command that `act` names last */
-    char act[480];  /* whole sentences, with commands that work as they stand */
+    char act[560];  /* whole sentences, with commands that work as they stand */
 };
 
 /* False while somebody takes writes. `best` is the picture_best() of the answers. */

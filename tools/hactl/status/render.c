@@ -19,9 +19,8 @@ list_of(const json_t *json, const char *key)
     return json_object_get(json, key);
 }
 
-/* PostgreSQL's words for those of the agents, which are Patroni's or their own. */
-static const char *
-translate(const char *word)
+const char *
+render_word(const char *word)
 {
     static const char *const WORDS[][2] = {
         {"replica", "standby"},
@@ -52,7 +51,7 @@ role_of(const json_t *picture, const json_t *m)
     if (is_holder(m)) {
         return picture_bool(picture, "reign.is_opened") ? "last primary" : "next primary";
     }
-    return translate(picture_word(m, "role"));
+    return render_word(picture_word(m, "role"));
 }
 
 static const char *
@@ -60,7 +59,7 @@ state_of(const json_t *m)
 {
     const char *state = picture_word(m, "state");
 
-    return is_holder(m) && strcmp(state, "running") == 0 ? "takes no writes" : translate(state);
+    return is_holder(m) && strcmp(state, "running") == 0 ? "takes no writes" : render_word(state);
 }
 
 /* "1.5 MB"; small figures exactly. */
@@ -165,7 +164,10 @@ status_row(struct table *t, const json_t *picture, const json_t *m, bool is_verb
 
     state_text(m, state, sizeof state);
     if (json_is_integer(json_object_get(m, "lag"))) {
-        human_bytes(picture_int(m, "lag"), lag);
+        const int64_t to_receive = picture_int(m, "lag");
+        const int64_t to_replay = picture_int(m, "replay_lag");
+
+        human_bytes(to_replay > to_receive ? to_replay : to_receive, lag);
     }
     table_cell(t, 0, "%s", picture_word(m, "name"));
     table_cell(t, 1, "%s", picture_word(m, "address"));
@@ -219,7 +221,7 @@ print_primary(const json_t *p, FILE *to)
                       picture_leader(p)[0] != 0 ? "Primary" : "Standby leader",
                       picture_head(p),
                       picture_word(p, "reign.since"),
-                      translate(picture_word(p, "reign.why")));
+                      render_word(picture_word(p, "reign.why")));
     }
     if (picture_text(p, "reign.handover")[0] != 0) {
         (void)fprintf(to, "Switchover to %s is under way\n", picture_text(p, "reign.handover"));
@@ -458,8 +460,8 @@ render_certificates(const struct answers *answers, FILE *to)
     }
 }
 
-void
-render_members(const json_t *picture, FILE *to)
+static void
+print_members(const json_t *picture, bool has_raft, FILE *to)
 {
     struct table t;
     const json_t *members = list_of(picture, "members");
@@ -467,7 +469,10 @@ render_members(const json_t *picture, FILE *to)
 
     title_of(picture, title, sizeof title);
     table_init(&t, title);
-    table_columns(&t, "Member|Host|Kind|Id|Raft|>Heard");
+    table_columns(&t, "Member|Host|Kind|Id|>Heard");
+    if (has_raft) {
+        table_columns(&t, "Raft");
+    }
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
 
@@ -476,18 +481,32 @@ render_members(const json_t *picture, FILE *to)
         table_cell(&t, 1, "%s", picture_word(m, "address"));
         table_cell(&t, 2, "%s", picture_bool(m, "is_reader") ? "reader" : picture_word(m, "kind"));
         table_cell(&t, 3, "%s", picture_word(m, "id"));
-        table_cell(&t, 4, "%s", picture_text(m, "raft_role"));
+        if (has_raft) {
+            table_cell(&t, 5, "%s", picture_text(m, "raft_role"));
+        }
         if (picture_bool(m, "is_self")) {
-            table_cell(&t, 5, "asked");
+            table_cell(&t, 4, "asked");
         } else if (picture_is_unwatched(m)) {
-            table_cell(&t, 5, "elsewhere");
+            table_cell(&t, 4, "elsewhere");
         } else if (json_object_get(m, "age_ms") == NULL) {
-            table_cell(&t, 5, "never");
+            table_cell(&t, 4, "never");
         } else {
-            table_cell(&t, 5, "%lld ms ago", (long long)picture_int(m, "age_ms"));
+            table_cell(&t, 4, "%lld ms ago", (long long)picture_int(m, "age_ms"));
         }
     }
     table_print(&t, to);
+}
+
+void
+render_members(const json_t *picture, FILE *to)
+{
+    print_members(picture, false, to);
+}
+
+void
+render_members_with_raft(const json_t *picture, FILE *to)
+{
+    print_members(picture, true, to);
 }
 
 /* ---- topology ---- */
@@ -550,7 +569,7 @@ render_history(const json_t *page, FILE *to)
     for (size_t i = 0; i < json_array_size(reigns); i++) {
         const json_t *r = json_array_get(reigns, i);
         const char *name = picture_text(r, "holder_name");
-        const char *why = translate(picture_text(r, "why"));
+        const char *why = render_word(picture_text(r, "why"));
         char when[PLAIN_TIME_MAX];
 
         table_row(&t, NULL);

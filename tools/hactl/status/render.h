@@ -36,9 +36,13 @@ void render_settings_problems(const struct answers *answers, FILE *to); /* each 
 /* One line; unless `is_whole`, only while something is left to do. */
 void render_upgrade(const json_t *picture, bool is_whole, FILE *to);
 void render_members(const json_t *picture, FILE *to);
+void render_members_with_raft(const json_t *picture, FILE *to);
 void render_topology(const json_t *picture, FILE *to);
 void render_history(const json_t *page, FILE *to);
 void render_explain(const json_t *page, FILE *to);        /* one agent's /hawser/explain */
 void render_explain_all(const json_t *picture, FILE *to); /* everybody's rule and why */
+
+/* PostgreSQL's word for one of the agents, which is Patroni's or their own. */
+const char *render_word(const char *word);
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/selection.h"
@@ -63,7 +64,7 @@ draft_print(struct draft *d, const struct context *c, const json_t *picture, FIL
 {
     (void)fclose(d->file);
     if (c->options.is_verbose) {
-        (void)fputs(d->text, to);
+        plain_print_times(d->text, to);
     } else {
         plain_print(picture, d->text, to);
     }
@@ -311,7 +312,10 @@ verb_guarantee(struct context *c)
 enum exit_status
 verb_members(struct context *c)
 {
-    return c->options.n_words > 0 ? members_change(c) : show(c, render_members);
+    if (c->options.n_words > 0) {
+        return members_change(c);
+    }
+    return show(c, c->options.is_verbose ? render_members_with_raft : render_members);
 }
 
 enum exit_status
@@ -354,6 +358,30 @@ verb_history(struct context *c)
     return status;
 }
 
+/* No agent has answered to that name. */
+static void
+tell_unexplained(const struct context *c, const json_t *picture, const char *who)
+{
+    const char *number = who + (strncasecmp(who, "rule", 4) == 0 ? 4 : 0);
+    const bool is_number = number[0] != 0 && number[strspn(number, "0123456789")] == 0;
+    const bool is_member = picture_member(picture, who) != NULL;
+
+    if (!is_member && is_number) {
+        (void)fprintf(c->err,
+                      "hactl: %s: no such rule%s\n",
+                      who,
+                      number == who ? "" : "; type its number alone");
+    } else if (!is_member && picture_text(picture, "cluster_id")[0] != 0) {
+        (void)fprintf(c->err,
+                      "hactl: %s is not a member of the cluster %s%s\n",
+                      who,
+                      picture_word(picture, "scope"),
+                      picture_member_hint(picture, who));
+    } else {
+        (void)fprintf(c->err, "hactl: the agent of %s does not answer\n", who);
+    }
+}
+
 /* The very agent is asked: what others know of it may be old. */
 static enum exit_status
 explain_node(struct context *c, const char *who)
@@ -384,16 +412,28 @@ explain_node(struct context *c, const char *who)
     if (status == EXIT_UNREACHABLE) {
         answers_free(&answers);
         client_ask_majority(&c->agents, &answers);
-        (void)fprintf(c->err,
-                      "hactl: the agent of %s does not answer%s\n",
-                      who,
-                      picture_member_hint(picture_best(&answers), who));
+        tell_unexplained(c, picture_best(&answers), who);
     }
     answers_free(&answers);
     return status;
 }
 
-/* As the agent says it, with "..." for names and values. */
+/* In the rules' sentences a member is the subject, or stands behind one of these words. */
+static bool
+is_member_at(const char *format, const char *at)
+{
+    static const char *const BEFORE[] = {" for ", " to ", " from "};
+    bool is_member = at == format && strncmp(at, "%s ", 3) == 0;
+
+    for (size_t i = 0; i < HA_COUNT_OF(BEFORE) && at[1] == 's'; i++) {
+        const size_t len = strlen(BEFORE[i]);
+
+        is_member |= (size_t)(at - format) >= len && strncmp(at - len, BEFORE[i], len) == 0;
+    }
+    return is_member;
+}
+
+/* As the agent says it, with "..." for values. */
 static void
 print_rule(const struct context *c, int number, const char *format, const char *to_do)
 {
@@ -402,9 +442,15 @@ print_rule(const struct context *c, int number, const char *format, const char *
     for (const char *at = format; *at != 0; at++) {
         const size_t len = strlen(text);
 
-        (void)snprintf(
-            text + len, sizeof text - len, "%.*s", *at == '%' ? 3 : 1, *at == '%' ? "..." : at);
-        at += *at == '%' ? 1 + strspn(at + 1, ".0123456789lz") : 0;
+        if (*at != '%') {
+            (void)snprintf(text + len, sizeof text - len, "%c", *at);
+            continue;
+        }
+        (void)snprintf(text + len,
+                       sizeof text - len,
+                       "%s",
+                       !c->options.is_json && is_member_at(format, at) ? "a member" : "...");
+        at += 1 + strspn(at + 1, ".0123456789lz");
     }
     if (c->options.is_json) {
         render_json_new(json_pack("{s:i, s:s, s:s}", "rule", number, "why", text, "do", to_do),
