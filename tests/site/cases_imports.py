@@ -81,6 +81,7 @@ def a_check_says_all_that_a_server_like_debians_must_change(run):
         "refuses the login", "table public.cache in shop", "SET primary_conninfo = ''", status=1,
         PGPASSWORD=i.lab.secret("superuser"))
     check("library pg_stat_statements" not in said, said)
+    i.at_member(CHECK, "cannot be reached: start it", status=1, HA_SOURCE_PORT="5499")
 
     i.source.sql("ALTER SYSTEM RESET ALL", "ALTER SYSTEM SET wal_level = replica",
                  "ALTER SYSTEM SET max_wal_senders = 3")
