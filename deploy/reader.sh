@@ -57,6 +57,8 @@ read_files() {
     local image name services
     [ -r "$env_file" ] || die "--env $env_file: not readable"
     [ -r "${env_py:-/dev/null}" ] || die "--env-py $env_py: not readable"
+    [ ! -d "$env_file" ] || die "--env $env_file: a directory; allowed: a file such as hawser.env"
+    [ ! -d "$env_py" ] || die "--env-py $env_py: a directory; allowed: a file such as env.py"
     cat "$env_file" >"$scratch/env"
     cat "${env_py:-/dev/null}" >"$scratch/env.py"
     image=$(peek HAWSER_DATABASE_IMAGE) image=${image:-hawser-database}

@@ -282,6 +282,16 @@ def an_env_py_is_read_and_not_run():
             ("POSTGRES_PRIMARY_NODE='n1'\nPORT_DATABASE='5434'\n",
              "line 2: PORT_DATABASE is 5434 here, and 5433 in line 2 of /"),
             ("STACK='a'\n", "no POSTGRES_PRIMARY_NODE = '...' in it"))
+    rows += tuple(("POSTGRES_PRIMARY_NODE='n1'\n" + text, wanted) for text, wanted in (
+        ('"""\nPORT_DATABASE=1\n"""\nA = dict(\n  PORT_DATABASE=1)  # it\'s\nB="#;\\""\n'
+         "if STACK_X == 1:\n  C = STACK\n\nPORT_DATABASE = \\\n '5433';\n", PASSED),
+        ("'''\n'''\nFQDN='x'; PORT_DATABASE=1\n", "line 4: PORT_DATABASE is 1 here"),
+        ("if False:\n    A=1\n# c\n    STACK='old'\n", "line 5: STACK: the file is parsed"),
+        ("if False: STACK='old'\n", "line 2: STACK: the file is parsed"),
+        ("A = STACK = 'a'\n", "line 2: STACK: the file is parsed"),
+        ("A = 'a'\nSTACK = A\n", "line 3: STACK: the file is parsed"),
+        ("\xa0STACK='inv'\n", "line 2: Python takes no typographic"),
+        ('"""\nSTACK="a"\n', "line 2: the quotes are not closed")))
     for text, wanted in rows:
         with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8") as f:
             f.write(text)
@@ -297,6 +307,12 @@ def files_are_read_as_people_save_them():
     got, said = hawser_on_a_swarm(text, "check", "--print")
     if got != 0 or "\"AWS_KEY\": 'a # b'" not in said or " mine sh -c" not in said:
         yield f"{got}: {said[:900]}"
+    for value, is_told in (("${STACK}_db", True), ("'${STACK}_db'", False), ("a # $B", False)):
+        said = hawser(f"{RIGHT}POSTGRES_DB={value}\n")[1]
+        if ("line 2: POSTGRES_DB: nothing is expanded" in said) != is_told or PASSED not in said:
+            yield f"{value}: {said}"
+    if "deploy: a directory" not in (said := hawser(RIGHT, "check", "--env-py", "deploy")[1]):
+        yield said
     if "line 1: UTF-16" not in (said := hawser(RIGHT.encode("utf-16"))[1]) or PASSED in said:
         yield said
     with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8-sig") as f:

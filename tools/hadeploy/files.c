@@ -126,6 +126,14 @@ read_env(const char *path, struct envfile f, json_t *lines)
         const bool is_verbatim =
             rc == HA_OK && envfile_is_verbatim(f.name) && !(is_ours && envfile_is_secret(f.name));
 
+        /* No fault: 0.1.0 took it as it stands, and it may be meant for a command's shell. */
+        if (rc == HA_OK && !is_verbatim && matches(f.value, "^([^'\"#][^#]*)?\\$[{A-Z]")) {
+            TELL("note %s line %u: %s: nothing is expanded, so the $ is part of the value; if "
+                 "that is meant, put the value in single quotes",
+                 path,
+                 f.line,
+                 f.name);
+        }
         if (rc != HA_OK) {
             FAULT(path, f.line, "%s", err.text);
         } else if (!is_first(lines, path, &f)) {
@@ -186,38 +194,73 @@ compare_files(const char *path, const struct envfile *f, const json_t *env_lines
           line != 0 ? format("line %lld of %s", line, get("env_file")) : "the environment");
 }
 
+/* The name of ours that the statement may give a value, or NULL. */
+static const char *
+target_of(const char *code)
+{
+    for (char **name = items(OF_ENV_PY); *name != NULL; name++) {
+        if (matches(code,
+                    format("(^|[:;,=])[ \t]*%s[ \t]*(,[A-Za-z0-9_, ]*)?[-+]?=[^=]|"
+                           "\\b(del|import|as|for) ([A-Za-z0-9_, ]*[, ])?%s\\b",
+                           *name,
+                           *name))) {
+            return *name;
+        }
+    }
+    return NULL;
+}
+
 /* Other programs' settings are left alone, unless their names look like ours. */
 static void
-read_env_py(const char *path, struct envfile f, const json_t *env_lines)
+check_other(const char *path, const struct envfile *f)
+{
+    const char *like = nearest(f->name, strlen(f->name) > 8 ? 2 : 1, OF_ENV_PY);
+
+    if (matches(f->name, "^(HA|HAWSER|PGPOOL|PGBOUNCER)_")) {
+        FAULT(path, f->line, "%s: not read there; allowed: in hawser.env", f->name);
+    } else if (like != NULL && !matches(f->name, "^[a-z_]*$")) {
+        FAULT(path, f->line, "%s: is %s meant? allowed: " OF_ENV_PY, f->name, like);
+    }
+}
+
+static void
+read_env_py(const char *path, char *text, size_t size, const json_t *env_lines)
 {
     json_t *lines = json_object();
+    const char *variables = "None True False"; /* words that do not stand for themselves */
+    struct python p = {.at = text};
     struct err err;
 
-    for (int rc; (rc = envfile_next(&f, &err)) != HA_ENOTFOUND;) {
-        const char *like;
+    if (envfile_clean(text, size, &err) != HA_OK) {
+        TELL("fault %s %s", path, err.text);
+        return;
+    }
+    while (python_next(&p)) {
+        struct envfile f = {.at = p.text, .end = p.text + p.len, .line = p.line - 1};
+        const int rc = envfile_next(&f, &err);
+        const bool is_ours = rc != HA_ENOTFOUND && names_contain(OF_ENV_PY, f.name);
+        const char *name = is_ours ? f.name : target_of(p.code);
 
-        if (rc == HA_ECORRUPT) {
-            FAULT(path, f.line, "%s", err.text);
-        } else if (!names_contain(OF_ENV_PY, f.name)) {
-            like = nearest(f.name, strlen(f.name) > 8 ? 2 : 1, OF_ENV_PY);
-            if (rc == HA_OK && matches(f.name, "^(HA|HAWSER|PGPOOL|PGBOUNCER)_")) {
-                FAULT(path, f.line, "%s: not read there; allowed: in hawser.env", f.name);
-            } else if (rc == HA_OK && like != NULL && !matches(f.name, "^[a-z_]*$")) {
-                FAULT(path, f.line, "%s: is %s meant? allowed: " OF_ENV_PY, f.name, like);
+        if (p.fault != NULL) {
+            FAULT(path, p.line, "%s", p.fault);
+        } else if (name == NULL) {
+            if (rc == HA_OK) {
+                check_other(path, &f);
+                variables = format("%s %s", variables, f.name);
             }
-        } else if (rc != HA_OK ||
-                   !matches(f.value, "^('[^']*'|\"[^\"]*\"|[A-Za-z0-9_.-]+)[ \t]*(#.*)?$")) {
+        } else if (!is_ours || rc != HA_OK || p.is_in_block || names_contain(variables, f.value) ||
+                   !matches(f.value, "^('[^'\\]*'|\"[^\"\\]*\"|[A-Za-z0-9_.-]+)$")) {
             FAULT(path,
-                  f.line,
-                  "%s: the file is parsed, not executed; allowed: %s = 'value'",
-                  f.name,
-                  f.name);
+                  p.line,
+                  "%s: the file is parsed, not executed; allowed: %s = 'value'%s",
+                  name,
+                  name,
+                  p.is_in_block ? ", outside of any block" : "");
         } else if (is_first(lines, path, &f)) {
-            const char quote[] = {f.value[0], '\0'};
-            const bool is_quoted = matches(quote, "['\"]");
-
-            f.value += is_quoted;
-            f.value[strcspn(f.value, is_quoted ? quote : " \t#")] = '\0';
+            if (matches(f.value, "^['\"]")) {
+                f.value[strlen(f.value) - 1] = '\0';
+                f.value++;
+            }
             if (f.value[0] != '\0') {
                 compare_files(path, &f, env_lines);
                 take(path, &f);
@@ -256,7 +299,6 @@ read_files(char *text, size_t size)
         }
     }
     if (*get("env_py") != '\0') {
-        read_env_py(
-            get("env_py"), (struct envfile){.at = text + env_size + 1, .end = text + size}, lines);
+        read_env_py(get("env_py"), text + env_size + 1, size - env_size - 1, lines);
     }
 }

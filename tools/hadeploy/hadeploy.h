@@ -31,6 +31,21 @@ char **items(const char *list);
 /* `pattern` is an extended regular expression. */
 bool matches(const char *text, const char *pattern);
 
+/* A statement of a Python file. The caller sets `at` to a text whose lines end with LF. */
+struct python {
+    const char *at;
+    char *text; /* in one line, without comments */
+    char *code; /* the same, with quotes in the place of strings and of what stands in brackets */
+    size_t len;
+    unsigned line;
+    unsigned n_ends;   /* of lines, before `at` */
+    const char *fault; /* why Python would refuse it, or NULL */
+    bool is_in_block;  /* of `if`, `def` and the like, so it may never run */
+    size_t block_indent;
+};
+
+bool python_next(struct python *p);
+
 /* hawser.env, of `env_size` bytes, and behind it an env.py. */
 void read_files(char *text, size_t size);
 void check_values(void);
