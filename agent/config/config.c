@@ -16,6 +16,7 @@
 
 #define SCOPE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 #define COMMON_NAME_MAX 64
+#define CAUSES_MAX 360 /* of an error's text; further wrong variables are only named */
 
 /* ---- what a type cannot say ---- */
 
@@ -308,13 +309,26 @@ run_functions(enum config_rows which, bool is_by, struct config *out, struct err
 int
 config_read_rows(enum config_rows which, struct config *out, struct err *err)
 {
+    struct err faults = {0};
+    struct err fault;
+
     for (const struct config_variable *v = CONFIG_VARIABLES; v->name != NULL; v++) {
-        if (v->type != VARIABLE_UNTYPED && is_among(v, which) &&
-            config_read_value(v->name, out, err) != HA_OK) {
-            return HA_EINVAL;
+        if (v->type == VARIABLE_UNTYPED || !is_among(v, which) ||
+            config_read_value(v->name, out, &fault) == HA_OK) {
+            continue;
         }
+        const size_t len = strlen(faults.text);
+        const bool fits = len == 0 || len + strlen(fault.text) < CAUSES_MAX;
+
+        faults.code = HA_EINVAL;
+        (void)snprintf(faults.text + len,
+                       sizeof faults.text - len,
+                       "%s%s",
+                       len == 0 ? "" : "; also ",
+                       fits ? fault.text : v->name);
     }
-    return run_functions(which, false, out, err);
+    return faults.code == HA_OK ? run_functions(which, false, out, err)
+                                : err_set(err, HA_EINVAL, "%s", faults.text);
 }
 
 /* The members are known last of all. */
