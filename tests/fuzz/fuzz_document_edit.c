@@ -59,8 +59,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         free(text);
         json_decref(none);
         json_decref(body);
-        json_decref(page);
     }
+    json_decref(page);
     return 0;
 }
 

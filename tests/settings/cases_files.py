@@ -3,6 +3,7 @@ import concurrent.futures
 import glob
 import json
 import os
+import re
 import subprocess
 
 import signing
@@ -17,6 +18,8 @@ maximum_lag_on_failover: 1048576
 postgresql:
   parameters:
     hot_standby: 'on'
+    log_checkpoints: off
+    log_temp_files: 1000
     wal_keep_size: 128MB
     wal_log_hints: 'on'
   pg_hba:
@@ -131,6 +134,31 @@ def all_faults_of_a_file_are_named_in_one_answer(run):
             ("HA_HBA_FILE", "host a b all trust\r\nhots a b all md5\r\n\r\nhost a b all md6\r\n",
              ("line 1: trust", "line 2: invalid connection type", "line 4: invalid auth"))):
         has_all(agent(run, status=1, **{name: put(run, "wrong", text)}), *wanted)
+    has_all(agent(run, status=1, HA_SYNC="yess", HA_LEASE_MS="2", HA_LOG_LEVEL="verbose"),
+            "HA_SYNC=yess", "HA_LEASE_MS=2", "HA_LOG_LEVEL=verbose")
+
+
+@scenario
+def apply_names_every_fault_with_its_line_and_takes_any_case(run):
+    lab = run.shared()
+    before = json.loads(run.hactl("settings", "show", "--json"))["version"]
+    wrong = ("[postgres]\nwork_mm=16MB\nwork_mem=8mb\nmax_connections=x\nport=1\n[hba]\n# c\n"
+             "host all all all md5\nhost all all 10.0.0.0/88 reject\n[roles]\na=login\nb=login\n"
+             "[role]\na=login  superusr\nb=login hunter2\nlogin=login\n[agent]\nHA_SYNC=yess\n"
+             "HA_LEASE_MS=2\n[postgres n9]\nwork_mem=1MB\n[postgres n2]\nwork_mem=1MB\n"
+             f"[postgres {lab.nodes[1].ip}]\nwork_mem=2MB\n")
+    for more, status in (("", 4), ("what\n", 2)):
+        path = put(run, "wrong", wrong + more)
+        said = run.hactl("settings", "apply", path, status=status)
+        lines = [int(n) for n in re.findall(re.escape(path) + r": line (\d+): ", said)]
+        check(lines == [26] * bool(more) + [2, 3, 4, 5, 9, 10, 14, 15, 18, 19, 20, 25], said)
+        check("option 2 (superusr) is unknown" in said and "hunter2" not in said, said)
+    run.hactl("settings", "apply", "--force", put(run, "right", "[postgres n2]\nwork_mem=9MB\n"))
+    run.hactl("settings", "set", "HA_LOG_LEVEL=INFO")
+    has_all(run.hactl("settings", "show"), f"[postgres {lab.nodes[1].ip}]", "HA_LOG_LEVEL = info")
+    has_all(run.hactl("roles", "set", "X", "LOGIN", "--dry-run"), "+ X = login")
+    has_all(run.hactl("settings", "list", "work_mm"), "work_mm: there is no such setting")
+    run.hactl("settings", "revert", str(before))
 
 
 @scenario

@@ -203,6 +203,67 @@ a_text_is_read_as_postgresql_would_and_a_fault_has_its_line(void **unused)
     assert_int_equal(apply_text(page(), "[postgress]\na=1"), 422);
 }
 
+static void
+quotes_and_keywords_give_the_clean_result_or_a_cause(void **unused)
+{
+    static const char *const REFUSED[][2] = {
+        {"[database]\na = extension=b,c", "line 2: a comma"},
+        {"[database]\na = owner='b'", "line 2: a comma or single quotes"},
+        {"[role]\n\"a = login", "line 2: a quoted name"},
+        {"[role]\n\302\240a = login", "line 2: a typographic"},
+        {"[postgres]\na = \"%m [%p] \"", "line 2: the double quotes"},
+        {"[postgres]\na = \"%m # \"", "line 2: the double quotes"},
+        {"[postgres]\na = \342\200\230b\342\200\231", "line 2: a typographic"},
+        {"# a\n\n", "it is empty"},
+        {"#\na = 1\nb = 2\n", "line 2: a section such as [postgres] must come first. This looks"},
+        {"ttl: 30\n", "edit-config --apply"},
+        {"local all all peer\n", "hba load"},
+    };
+
+    (void)unused;
+    assert_int_equal(apply_text(page(),
+                                "[role]\n\"Bob\" = LOGIN\tMember_Of=\"A, B\"\n'carl' = login\n"
+                                "export dora = login\n[postgres Standby]\nsearch_path = \"$user\"\n"
+                                "[agent]\nHA_FAILOVER = AUTO\nHA_HTTP_OPERATORS = Kim"),
+                     200);
+    assert_shown("[postgres standby]\nsearch_path = \"$user\"\n\n"
+                 "[role]\nBob = login member_of=\"A, B\"\ncarl = login\ndora = login\n\n"
+                 "[agent]\nHA_FAILOVER = auto\nHA_HTTP_OPERATORS = Kim\n");
+    for (size_t i = 0; i < HA_COUNT_OF(REFUSED); i++) {
+        assert_int_equal(apply_text(page(), REFUSED[i][0]), HA_EINVAL);
+        assert_non_null(strstr(said, REFUSED[i][1]));
+    }
+}
+
+/* An earlier version took these as they stood. */
+static void
+what_is_shown_is_read_back_unchanged(void **unused)
+{
+    static const char *const ODD[] = {
+        "\"a\"", "'a'", "'a", "\"a", "export a", "a,b", "a\302\240", "\342\200\230a", "a'#"};
+
+    (void)unused;
+    for (size_t i = 0; i < 2 * HA_COUNT_OF(ODD); i++) {
+        char text[512] = "";
+        FILE *to = fmemopen(text, sizeof text, "w");
+        json_t *back = NULL;
+        /* clang-format off */
+        json_t *stored = json_pack("{s:i, s:[{s:s, s:s, s:s, s:s}]}", "version", 1, "entries",
+            "section", i % 2 == 0 ? "role" : "tag", "scope", "all",
+            "name", ODD[i / 2], "value", ODD[i / 2]);
+        /* clang-format on */
+
+        assert_non_null(to);
+        document_print(stored, to);
+        assert_int_equal(fclose(to), 0);
+        assert_int_equal(document_parse(text, strlen(text), &back, NULL), HA_OK);
+        assert_true(
+            json_equal(json_object_get(back, "entries"), json_object_get(stored, "entries")));
+        json_decref(back);
+        json_decref(stored);
+    }
+}
+
 /* Every list of four lines out of three, from the one before. */
 static void
 lines_end_up_in_the_order_of_the_text(void **unused)
@@ -262,6 +323,8 @@ main(void)
         cmocka_unit_test_setup(a_repeated_request_takes_effect_once, begin),
         cmocka_unit_test_setup(a_request_that_is_wrong_anywhere_changes_nothing, begin),
         cmocka_unit_test_setup(a_text_is_read_as_postgresql_would_and_a_fault_has_its_line, begin),
+        cmocka_unit_test_setup(quotes_and_keywords_give_the_clean_result_or_a_cause, begin),
+        cmocka_unit_test(what_is_shown_is_read_back_unchanged),
         cmocka_unit_test_setup(lines_end_up_in_the_order_of_the_text, begin),
         cmocka_unit_test_setup(two_editors_are_merged_unless_they_changed_the_same, begin),
         cmocka_unit_test_setup(rafts_snapshot_replaces_the_document_of_who_gets_it, begin),

@@ -8,6 +8,7 @@
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/document_faults.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
@@ -172,7 +173,6 @@ load(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
     return faults.code == HA_OK;
 }
 
-/* The agent counts rules, and the user the lines of the file. */
 static enum exit_status
 refuse_file(struct change *ch, const char *text, const json_t *numbers)
 {
@@ -182,17 +182,7 @@ refuse_file(struct change *ch, const char *text, const json_t *numbers)
 
     REQUIRE(to != NULL, "there is memory");
     (void)fprintf(to, "%s: ", ch->context->options.words[1]);
-    for (const char *at; (at = strstr(text, "line ")) != NULL;) {
-        char *end;
-        const json_t *number = json_array_get(numbers, strtoul(at + 5, &end, 10) - 1);
-
-        (void)fprintf(to, "%.*s", (int)(at + 5 - text), text);
-        text = number != NULL ? end : at + 5;
-        if (number != NULL) {
-            (void)fprintf(to, "%lld", json_integer_value(number));
-        }
-    }
-    (void)fputs(text, to);
+    document_faults_renumber(text, numbers, to);
     REQUIRE(fclose(to) == 0, "there is memory");
     const enum exit_status status = document_refuse(ch, said);
 

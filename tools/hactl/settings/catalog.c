@@ -3,10 +3,12 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/verbs.h"
 #include "trust/secrets/secrets.h"
 
@@ -116,7 +118,7 @@ print_verifier(const char *path, FILE *to, struct err *err)
 
 /* The options of `set` as the value of an entry, to be freed; NULL, with a message, on a fault. */
 static char *
-join_options(const struct context *c)
+join_options(const struct context *c, const char *section)
 {
     const struct options *o = &c->options;
     struct err err = {0};
@@ -127,7 +129,7 @@ join_options(const struct context *c)
     REQUIRE(to != NULL, "there is memory");
     for (int i = 2; i < o->n_words && err.code == HA_OK; i++) {
         (void)fputs(i > 2 ? " " : "", to);
-        if (strncmp(o->words[i], VERIFIER_FILE, strlen(VERIFIER_FILE)) == 0) {
+        if (strncasecmp(o->words[i], VERIFIER_FILE, strlen(VERIFIER_FILE)) == 0) {
             err.code = print_verifier(o->words[i] + strlen(VERIFIER_FILE), to, &err);
         } else {
             print_option(o->words[i], to);
@@ -139,6 +141,7 @@ join_options(const struct context *c)
         free(value);
         return NULL;
     }
+    document_fold_keywords(section, "", value);
     return value;
 }
 
@@ -198,7 +201,7 @@ run(struct context *c, const char *section)
             c->err, "hactl: usage: hactl %s [set NAME OPTION... | unset NAME]\n", o->verb);
         return EXIT_USAGE;
     }
-    char *value = join_options(c);
+    char *value = join_options(c, section);
     enum exit_status status =
         value == NULL ? EXIT_USAGE : document_section(&ch, c, section, &entries, &version);
 

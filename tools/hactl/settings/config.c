@@ -291,11 +291,35 @@ put_while_same(struct change *ch, const json_t *page, json_t *wanted)
     }
 }
 
+/* The page has every setting as a text, and YAML reads `off` and `100` as other types. */
+static void
+keep_spellings(const json_t *page, json_t *wanted)
+{
+    const json_t *old = json_object_get(json_object_get(page, "postgresql"), "parameters");
+    json_t *new = json_object_get(json_object_get(wanted, "postgresql"), "parameters");
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(new, name, value)
+    {
+        json_t *text = json_is_boolean(value)   ? json_string(json_is_true(value) ? "on" : "off")
+                       : json_is_integer(value) ? json_sprintf("%lld", json_integer_value(value))
+                       : json_is_real(value)    ? json_sprintf("%.15g", json_real_value(value))
+                                                : NULL;
+
+        if (json_equal(text, json_object_get(old, name))) {
+            (void)json_object_set(new, name, text);
+        }
+        json_decref(text);
+    }
+}
+
 static enum exit_status
 change_to(struct change *ch, const json_t *page, json_t *wanted, json_t *origin)
 {
     const struct context *c = ch->context;
 
+    keep_spellings(page, wanted);
     if (json_equal(page, wanted)) {
         return change_report(ch, EXIT_YES, "Not changed");
     }

@@ -2,16 +2,99 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "base/names.h"
 #include "tools/hactl/common/picture.h"
 
 #define VERSION_LINE "# version "
 #define BLANKS " \t\r"
+#define CAPITALS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define LETTERS CAPITALS "abcdefghijklmnopqrstuvwxyz"
+/* In these settings PostgreSQL itself reads double quotes. */
+#define LISTS                                                                                      \
+    "search_path temp_tablespaces shared_preload_libraries session_preload_libraries "             \
+    "local_preload_libraries unix_socket_directories synchronous_standby_names"
 
 bool
 document_is_of_lines(const char *section)
 {
     return strcmp(section, "hba") == 0 || strcmp(section, "ident") == 0;
+}
+
+static bool
+is_of_options(const char *section)
+{
+    return strcmp(section, "role") == 0 || strcmp(section, "database") == 0;
+}
+
+/* ---- what would be misread without single quotes around it ---- */
+
+/* As a word processor or a web page leaves them. */
+static bool
+is_typographic(const char *at)
+{
+    return strncmp(at, "\xc2\xa0", 2) == 0 ||
+           (strncmp(at, "\xe2\x80", 2) == 0 && ((unsigned char)at[2] & 0xf8) == 0x98);
+}
+
+static bool
+is_exported(const char *name)
+{
+    return strncasecmp(name, "export", 6) == 0 && strspn(name + 6, BLANKS) > 0;
+}
+
+#define TYPOGRAPHIC                                                                                \
+    "a typographic quote or a no-break space would be part of the text; allowed: plain single "    \
+    "quotes around it"
+
+static const char *
+doubt_of_name(const char *name)
+{
+    for (const char *at = name; *at != 0; at++) {
+        if (is_typographic(at)) {
+            return TYPOGRAPHIC;
+        }
+    }
+    return name[0] == '\'' || name[0] == '"'
+               ? "a quoted name ends with its closing quote; a quote inside it is written twice"
+               : NULL;
+}
+
+static const char *
+doubt_of_options(const char *at)
+{
+    for (bool is_in_quotes = false; *at != 0; at++) {
+        is_in_quotes ^= *at == '"';
+        if (!is_in_quotes && is_typographic(at)) {
+            return TYPOGRAPHIC;
+        }
+        if (!is_in_quotes && (*at == ',' || strncmp(at, "='", 2) == 0)) {
+            return "a comma or single quotes would be part of a name; allowed: options such as "
+                   "extension=a extension=b owner=\"c, d\"";
+        }
+    }
+    return NULL;
+}
+
+static const char *
+doubt_of_value(const char *section, const char *name, const char *value)
+{
+    const size_t len = strlen(value);
+    size_t n = 1;
+
+    if (is_of_options(section)) {
+        return doubt_of_options(value);
+    }
+    if (is_typographic(value) || (len > 2 && is_typographic(value + len - 2))) {
+        return TYPOGRAPHIC;
+    }
+    while (n < len && (value[n] != '"' || value[n - 1] == '\\')) {
+        n++;
+    }
+    return value[0] == '"' && (n == len || (n + 1 == len && !names_contain(LISTS, name)))
+               ? "the double quotes would be part of the value; allowed: single quotes around it"
+               : NULL;
 }
 
 /* ---- printing ---- */
@@ -24,20 +107,26 @@ needs_quotes(const char *value)
 }
 
 static void
+print_text(const char *text, bool is_quoted, FILE *to)
+{
+    (void)fputs(is_quoted ? "'" : "", to);
+    for (; *text != 0; text++) {
+        (void)fprintf(to, "%s%c", is_quoted && *text == '\'' ? "'" : "", *text);
+    }
+    (void)fputs(is_quoted ? "'" : "", to);
+}
+
+static void
 print_entry(const json_t *entry, FILE *to)
 {
     const char *name = picture_text(entry, "name");
     const char *value = picture_text(entry, "value");
+    const char *doubt = doubt_of_value(picture_text(entry, "section"), name, value);
 
-    if (name[0] == 0 || !needs_quotes(value)) {
-        (void)fprintf(to, "%s%s%s\n", name, name[0] == 0 ? "" : " = ", value);
-        return;
-    }
-    (void)fprintf(to, "%s = '", name);
-    for (; *value != 0; value++) {
-        (void)fprintf(to, "%s%c", *value == '\'' ? "'" : "", *value);
-    }
-    (void)fputs("'\n", to);
+    print_text(name, is_exported(name) || doubt_of_name(name) != NULL, to);
+    (void)fputs(name[0] == 0 ? "" : " = ", to);
+    print_text(value, name[0] != 0 && (needs_quotes(value) || doubt != NULL), to);
+    (void)fputc('\n', to);
 }
 
 static void
@@ -122,29 +211,36 @@ document_print_diff(const json_t *diff, const char *indent, FILE *to)
 
 /* Of the quoted string at the beginning of `text`, with its quotes; 0 when there is none. */
 static size_t
-quoted_length(const char *text)
+quoted_length(const char *text, char quote)
 {
-    for (size_t n = 1; text[0] == '\'' && text[n] != 0; n++) {
-        if (text[n] == '\'' && text[++n] != '\'') {
+    for (size_t n = 1; text[0] == quote && text[n] != 0; n++) {
+        if (text[n] == quote && text[++n] != quote) {
             return n;
         }
     }
     return 0;
 }
 
+static bool
+unquote(char *text, char quote)
+{
+    const size_t n = quoted_length(text, quote);
+    size_t len = 0;
+
+    if (n == 0 || text[n] != 0) {
+        return false;
+    }
+    for (size_t i = 1; i + 1 < n; i += text[i] == quote ? 2 : 1) {
+        text[len++] = text[i];
+    }
+    text[len] = 0;
+    return true;
+}
+
 void
 document_unquote(char *value)
 {
-    const size_t n = quoted_length(value);
-    size_t len = 0;
-
-    if (n == 0 || value[n] != 0) {
-        return;
-    }
-    for (size_t i = 1; i + 1 < n; i += value[i] == '\'' ? 2 : 1) {
-        value[len++] = value[i];
-    }
-    value[len] = 0;
+    (void)unquote(value, '\'');
 }
 
 static char *
@@ -158,13 +254,43 @@ trim(char *text)
     return text + strspn(text, BLANKS);
 }
 
+static char
+lower(char c)
+{
+    return (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
+}
+
 static char *
 fold(char *text)
 {
     for (char *c = text; *c != 0; c++) {
-        *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
+        *c = lower(*c);
     }
     return text;
+}
+
+void
+document_fold_keywords(const char *section, const char *name, char *value)
+{
+    bool is_in_quotes = false;
+    bool is_keyword = true;
+
+    /* The agent's other words are the names of certificates. */
+    if (strcmp(section, "agent") == 0 && strncmp(name, "HA_HTTP_", 8) != 0 &&
+        value[strspn(value, LETTERS "-")] == 0) {
+        (void)fold(value);
+    }
+    for (char *c = value; is_of_options(section) && *c != 0; c++) {
+        is_in_quotes ^= *c == '"';
+        if (!is_in_quotes && (*c == ' ' || *c == '\t')) {
+            *c = ' ';
+            is_keyword = true;
+        } else if (*c == '=') {
+            is_keyword = false;
+        } else if (is_keyword) {
+            *c = lower(*c);
+        }
+    }
 }
 
 struct reader {
@@ -172,6 +298,9 @@ struct reader {
     json_t *seen;        /* an object with a key for each entry that has a name */
     const char *section; /* NULL before the first */
     const char *scope;
+    json_int_t line;
+    json_int_t head;  /* the line of the section */
+    bool is_headless; /* it has been said that a section must come first */
 };
 
 static const char *
@@ -187,18 +316,39 @@ read_head(struct reader *r, char *line)
     line = trim(line + 1);
     char *gap = line + strcspn(line, BLANKS);
 
-    r->section = fold(line);
     r->scope = *gap == 0 ? "all" : trim(gap + 1);
     *gap = 0;
+    r->section = fold(line);
+    r->head = r->line;
+    for (const char *const *word = (const char *const[]){"all", "primary", "standby", NULL};
+         *word != NULL;
+         word++) {
+        r->scope = strcasecmp(r->scope, *word) == 0 ? *word : r->scope;
+    }
     return NULL;
+}
+
+static const char *
+read_name(const char *section, char **name)
+{
+    char *text = trim(*name);
+
+    text = is_exported(text) ? trim(text + 6) : text;
+    *name = text;
+    const char *doubt = unquote(text, '\'') || unquote(text, '"') ? NULL : doubt_of_name(text);
+
+    if (strcmp(section, "postgres") == 0) {
+        (void)fold(text);
+    }
+    return doubt == NULL && text[0] == 0 ? "expected NAME = VALUE" : doubt;
 }
 
 /* A '#' begins a comment as in postgresql.conf: anywhere outside a quoted value. */
 static const char *
-read_value(char **value)
+read_value(const char *section, const char *name, char **value)
 {
     char *text = trim(*value);
-    const size_t n = quoted_length(text);
+    const size_t n = quoted_length(text, '\'');
     char *rest = text + n + strcspn(text + n, "#");
 
     *rest = 0;
@@ -206,8 +356,34 @@ read_value(char **value)
     if (text[0] == '\'' && (n == 0 || text[n] != 0)) {
         return "a quoted value ends with its closing quote; a quote inside it is written twice";
     }
-    document_unquote(text);
-    return NULL;
+    const char *doubt = unquote(text, '\'') ? NULL : doubt_of_value(section, name, text);
+
+    document_fold_keywords(section, name, text);
+    return doubt;
+}
+
+#define HEADLESS "a section such as [postgres] must come first"
+
+/* By the first line of a file that has no section before it. */
+static const char *
+guess_kind(const char *line)
+{
+    const size_t n = strspn(line, LETTERS "0123456789_.");
+    const bool is_assigned = line[n + strspn(line + n, BLANKS)] == '=';
+
+    if (line[n] == ':' || line[0] == '{' || strncmp(line, "---", 3) == 0) {
+        return HEADLESS ". This looks like Patroni's YAML; for the output of patronictl "
+                        "show-config, type: hactl edit-config --apply FILE";
+    }
+    if (!is_assigned && (strncmp(line, "host", 4) == 0 || strncmp(line, "local", 5) == 0)) {
+        return HEADLESS ". This looks like a pg_hba.conf; type: hactl hba load FILE";
+    }
+    if (is_exported(line) || (is_assigned && strspn(line, CAPITALS "_") == n)) {
+        return HEADLESS ". This looks like a hawser.env; type: deploy/hawser deploy --env FILE";
+    }
+    return is_assigned ? HEADLESS ". This looks like a postgresql.conf; the variable "
+                                  "POSTGRESQL_CONF_FILE takes that as it is"
+                       : HEADLESS;
 }
 
 static const char *
@@ -217,21 +393,24 @@ read_entry(struct reader *r, char *line)
     char *value = line;
 
     if (r->section == NULL) {
-        return "a section such as [postgres] must come first";
+        const bool is_said = r->is_headless;
+
+        r->is_headless = true;
+        return is_said ? NULL : guess_kind(line);
     }
     if (!document_is_of_lines(r->section)) {
         value = strchr(line, '=');
-        if (value == NULL || value == line) {
+        if (value == NULL) {
             return "expected NAME = VALUE";
         }
         *value++ = 0;
-        name = trim(line);
-        const char *fault = read_value(&value);
+        const char *fault = read_name(r->section, &line);
 
+        name = line;
+        fault = fault != NULL ? fault : read_value(r->section, name, &value);
         if (fault != NULL) {
             return fault;
         }
-        name = strcmp(r->section, "postgres") == 0 ? fold(line) : name;
     }
     json_t *key = json_sprintf("%s %s %s", r->section, r->scope, name);
     const bool is_twice =
@@ -239,6 +418,9 @@ read_entry(struct reader *r, char *line)
 
     (void)json_object_set_new(r->seen, json_string_value(key), json_true());
     json_decref(key);
+    if (is_twice) {
+        return DOCUMENT_TWICE;
+    }
     /* clang-format off */
     if (json_array_append_new(json_object_get(r->page, "entries"),
                               json_pack("{s:s, s:s, s:s, s:s}", "section", r->section,
@@ -246,7 +428,9 @@ read_entry(struct reader *r, char *line)
         /* clang-format on */
         return "it is not UTF-8";
     }
-    return is_twice ? "this name stands in its section already" : NULL;
+    (void)json_array_append_new(json_object_get(r->page, "places"),
+                                json_pack("{s:I, s:I}", "line", r->line, "head", r->head));
+    return NULL;
 }
 
 static const char *
@@ -269,11 +453,11 @@ read_line(struct reader *r, char *line, bool is_first)
 int
 document_parse(const char *text, size_t len, json_t **page, struct err *err)
 {
-    struct reader r = {.page = json_pack("{s:[]}", "entries"), .seen = json_object()};
+    struct reader r = {.page = json_pack("{s:[], s:[]}", "entries", "places"),
+                       .seen = json_object()};
     char *const copy = strndup(text, len);
     struct err faults = {0};
     bool has_text = false;
-    size_t number = 0;
 
     REQUIRE(copy != NULL, "there is memory");
     const bool has_nul = strlen(copy) < len;
@@ -283,22 +467,25 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
         const bool is_first = !has_text;
 
         has_text = has_text || line[0] != 0;
+        r.line++;
         const char *fault = read_line(&r, line, is_first);
 
-        number++;
         if (fault != NULL) {
-            (void)err_add(&faults, fault, "line %zu", number);
+            (void)err_add(&faults, fault, "line %lld", r.line);
         }
     }
     if (has_nul) {
-        (void)err_add(&faults, "it has a NUL byte", "line %zu", number);
+        (void)err_add(&faults, "it has a NUL byte", "line %lld", r.line);
+    }
+    /* As an empty file, it is more often an accident than the wish to remove everything. */
+    if (faults.code == HA_OK && r.section == NULL) {
+        (void)err_set(&faults,
+                      HA_EINVAL,
+                      "it is empty but for comments; to remove all that is declared, apply a file "
+                      "with only the line [postgres]");
     }
     free(copy);
     json_decref(r.seen);
-    *page = faults.code == HA_OK ? r.page : NULL;
-    if (faults.code == HA_OK) {
-        return HA_OK;
-    }
-    json_decref(r.page);
-    return err_set(err, HA_EINVAL, "%s", faults.text);
+    *page = r.page;
+    return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
 }

@@ -19,6 +19,8 @@
 
 #include "base/err.h"
 
+#define DOCUMENT_TWICE "this name stands in its section already"
+
 /* True for hba and ident, whose entries are lines without names. */
 bool document_is_of_lines(const char *section);
 
@@ -30,11 +32,15 @@ void document_print_diff(const json_t *diff, const char *indent, FILE *to);
 
 /*
  * Reads what document_print() wrote and a person changed, as a page that is to be released. It has
- * no "version" if the text names none. HA_EINVAL names the line, and never quotes it.
+ * no "version" if the text names none. Its "places" have the "line" of each entry, and that of its
+ * "head". HA_EINVAL names the wrong lines, and never quotes them; the page then has the others.
  */
 int document_parse(const char *text, size_t len, json_t **page, struct err *err) HA_MUST_CHECK;
 
 /* Takes the quotes off a value that is one quoted string, in place. Others stay as they are. */
 void document_unquote(char *value);
+
+/* Spells the keywords of a value, and the blanks between them, as every agent takes them. */
+void document_fold_keywords(const char *section, const char *name, char *value);
 
 #endif

@@ -37,14 +37,15 @@ change_of(const char *op, const char *scope, const char *word)
 
     REQUIRE(name != NULL, "there is memory");
     char *value = strchr(name, '=');
-    const bool is_of_agent = strncmp(name, "HA_", 3) == 0;
+    const char *section = strncmp(name, "HA_", 3) == 0 ? "agent" : "postgres";
 
     if (value != NULL) {
         *value++ = 0;
         document_unquote(value);
+        document_fold_keywords(section, name, value);
     }
     if (name[0] != 0 && (value != NULL) == (strcmp(op, "set") == 0)) {
-        change = document_change(op, is_of_agent ? "agent" : "postgres", scope, name, value);
+        change = document_change(op, section, scope, name, value);
     }
     free(name);
     return change;

@@ -6,6 +6,7 @@
 
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/document_faults.h"
 #include "tools/hactl/settings/document_merge.h"
 #include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/settings/settings_restart.h"
@@ -84,6 +85,30 @@ is_confirmed(struct change *ch, const json_t *checked)
     return line[0] == 'y' || line[0] == 'Y';
 }
 
+/* The dry run, which says all that is wrong with the file. The answer is to be released. */
+static enum exit_status
+check(struct change *ch, const char *path, json_t *wanted, json_t *body, json_t **answer)
+{
+    json_t *changes = json_object_get(body, "changes");
+    json_t *faults = json_array();
+    int64_t version = 0;
+
+    document_faults_of_heads(ch, wanted, faults);
+    enum exit_status status = find_changes(ch, wanted, changes, &version);
+
+    status = status == EXIT_YES ? document_ask(ch, version, body, answer) : status;
+    if (picture_int(*answer, "code") == HA_EINVAL) {
+        document_faults_of_changes(ch, version, wanted, changes, faults);
+    }
+    if (json_array_size(faults) > 0 && *answer != NULL) {
+        status = document_faults_refuse(ch, path, faults);
+    } else if (status != EXIT_YES && *answer != NULL) {
+        status = document_refuse(ch, picture_text(*answer, "text"));
+    }
+    json_decref(faults);
+    return status;
+}
+
 /* `is_settled`: the cluster has what the file says. */
 static enum exit_status
 apply_file(struct change *ch, const char *path, bool *is_settled)
@@ -92,16 +117,17 @@ apply_file(struct change *ch, const char *path, bool *is_settled)
     json_t *body = json_pack("{s:[], s:b}", "changes", "dry_run", true);
     json_t *wanted = NULL;
     json_t *answer = NULL;
-    int64_t version = 0;
     enum exit_status status = read_file(c, path, &wanted);
 
     if (status == EXIT_YES) {
-        status = find_changes(ch, wanted, json_object_get(body, "changes"), &version);
+        status = check(ch, path, wanted, body, &answer);
+    } else if (json_array_size(json_object_get(wanted, "entries")) > 0 && !c->options.is_json) {
+        /* The lines that can be read may have faults, too. It is no conflict that some are gone. */
+        (void)json_object_del(wanted, "version");
+        (void)check(ch, path, wanted, body, &answer);
     }
-    if (status == EXIT_YES) {
-        status = document_post(ch, version, body, &answer);
-    }
-    const bool differs = json_array_size(json_object_get(answer, "diff")) > 0;
+    const int64_t version = picture_int(body, "version");
+    const bool differs = status == EXIT_YES && json_array_size(json_object_get(answer, "diff")) > 0;
 
     if (differs && !c->options.is_dry_run) {
         const bool is_wanted = is_confirmed(ch, answer);

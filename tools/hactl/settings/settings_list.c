@@ -270,6 +270,26 @@ rows_of(const struct options *o, const json_t *doc, const struct answers *pages)
     return rows;
 }
 
+/* Servers tell only what is set somewhere, so hactl cannot know which of the two it is. */
+static void
+tell_missing(const struct context *c, const json_t *rows)
+{
+    for (int i = 1; i < c->options.n_words; i++) {
+        size_t k = 0;
+
+        while (k < json_array_size(rows) &&
+               strcasecmp(picture_text(json_array_get(rows, k), "name"), c->options.words[i]) !=
+                   0) {
+            k++;
+        }
+        if (k == json_array_size(rows)) {
+            (void)fprintf(c->err,
+                          "hactl: %s: there is no such setting, or it has its default\n",
+                          c->options.words[i]);
+        }
+    }
+}
+
 enum exit_status
 settings_list(struct change *ch)
 {
@@ -302,7 +322,10 @@ settings_list(struct change *ch)
     if (c->options.is_json) {
         render_json(all, c->out);
     } else {
-        print_rows(rows, n_databases, c->options.n_words <= 1, c->out);
+        tell_missing(c, rows);
+        if (json_array_size(rows) > 0) {
+            print_rows(rows, n_databases, c->options.n_words <= 1, c->out);
+        }
         (void)fprintf(c->out, "Declared: version %s\n", picture_number(doc, "version"));
     }
     for (size_t i = 0; i < json_array_size(notes) && !c->options.is_json; i++) {
