@@ -157,7 +157,7 @@ judge(struct change *ch, const json_t *best, struct wish *w, const char *leaver,
 }
 
 /* A voter that answers is dropped from the synchronous standbys at once. If the others have no
- * majority without it, it cannot leave either, and commits wait. Most likely it is the wrong one. */
+ * majority without it, it cannot leave either, and commits wait. It is probably a slip. */
 static bool
 is_needed(struct change *ch, const json_t *best, const char *address)
 {

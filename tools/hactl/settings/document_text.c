@@ -477,8 +477,9 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
     if (has_nul) {
         (void)err_add(&faults, "it has a NUL byte", "line %lld", r.line);
     }
-    /* As an empty file, it is more often an accident than the wish to remove everything. */
-    if (faults.code == HA_OK && r.section == NULL) {
+    /* As an empty file, it is more often an accident than the wish to remove everything. With a
+     * version it is what `settings show` prints where nothing is declared. */
+    if (faults.code == HA_OK && r.section == NULL && json_object_get(r.page, "version") == NULL) {
         (void)err_set(&faults,
                       HA_EINVAL,
                       "it is empty but for comments; to remove all that is declared, apply a file "
