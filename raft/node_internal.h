@@ -231,11 +231,11 @@ struct raft_node {
     struct {
         uint64_t n;
         int64_t told_ms;
-        unsigned n_told;  /* since then */
-        uint32_t digest;  /* of the last one, which is not repeated */
-    } complaints;         /* of messages that were refused */
+        unsigned n_told;    /* since then */
+        uint32_t digest;    /* of the last one, which is not repeated */
+    } complaints;           /* of messages that were refused */
     int64_t appended_at_ms; /* by any leader of the term, also one that it does not know yet */
-    int64_t led_until_ms; /* so long the last word of a leader of the configuration counts */
+    int64_t led_until_ms;   /* so long the last word of a leader of the configuration counts */
     struct {
         int64_t since_ms;
         uint64_t from_term;

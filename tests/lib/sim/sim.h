@@ -427,7 +427,7 @@ struct sim {
     struct sim_node nodes[SIM_NODES_MAX];
     struct declaration declaration; /* that the next start of each agent finds */
     bool is_member[SIM_NODES_MAX];
-    bool has_readers; /* and members turn from voters to readers and back */
+    bool has_readers;  /* and members turn from voters to readers and back */
     bool has_commands; /* members are changed by hactl members, or by the job's list */
     bool has_guardian;
     bool has_hidden_pauses; /* of which no clock tells: only synchronous commits are safe then */

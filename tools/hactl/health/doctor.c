@@ -169,7 +169,7 @@ check_members(struct doctor *d)
 {
     const char *leader = picture_text(d->picture, "raft.leader");
     const bool is_json = d->context->options.is_json; /* it keeps the agents' own terms */
-    size_t n = 0; /* voters */
+    size_t n = 0;                                     /* voters */
     size_t n_fresh = 0;
 
     for (size_t i = 0; i < json_array_size(d->members); i++) {
