@@ -26,7 +26,8 @@
 #define LEVEL_MILE 5     /* what a dead server left of its WAL is on record */
 #define LEVEL_POSITION 6 /* how much WAL there was is on record: store/state/position.h */
 #define LEVEL_LARGE 6    /* the document holds 4,096 entries instead of 512 */
-#define LEVEL_CURRENT 6  /* the highest that is not made up */
+#define LEVEL_CONSENT 7  /* who agreed to a loss is on record: store/state/consent.h */
+#define LEVEL_CURRENT 7  /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
 #define LEVEL_HIGHEST (LEVEL_CURRENT + 1)
