@@ -25,6 +25,7 @@ services:
       PGBOUNCER_PEERS: ${PGBOUNCER_PEERS:-pgbouncer-1,pgbouncer-2,pgbouncer-3,pgbouncer-4,pgbouncer-5,pgbouncer-6,pgbouncer-7,pgbouncer-8}
       PGBOUNCER_CONF: ${PGBOUNCER_CONF:-}
       PGBOUNCER_DRAIN_MS: ${PGBOUNCER_DRAIN_MS:-}
+      HAPOOL_PRELOAD: ${HAPOOL_PRELOAD:-}
     secrets:
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
     # hapool makes its directory and becomes postgres; tini signals it. Docker's seccomp profile

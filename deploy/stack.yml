@@ -182,11 +182,13 @@ services:
       HA_WAIT_MS: ${HA_WAIT_MS:-}
       PGPOOL_PORT: ${PGPOOL_PORT:-9999}
       PGPOOL_NUM_INIT_CHILDREN: ${PGPOOL_NUM_INIT_CHILDREN:-40}
+      PGPOOL_QUEUE_MS: ${PGPOOL_QUEUE_MS:-}
       PGPOOL_MAX_POOL: ${PGPOOL_MAX_POOL:-4}
       PGPOOL_LOAD_BALANCE: ${PGPOOL_LOAD_BALANCE:-}
       PGPOOL_CONF: ${PGPOOL_CONF:-}
       PGPOOL_HBA: ${PGPOOL_HBA:-}
       PGPOOL_DRAIN_MS: ${PGPOOL_DRAIN_MS:-}
+      HAPOOL_PRELOAD: ${HAPOOL_PRELOAD:-}
     secrets:
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
       - {source: pcp_pass, target: pcp_pass, mode: 0400}

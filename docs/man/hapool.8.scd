@@ -29,6 +29,19 @@ is one, and otherwise as postgres.
 *--health*
 	Exit 0 if the pooler answers, and print where it leads.
 
+# THE PRELOADED LIBRARY
+
+*hapool* preloads a library into the pooler, which replaces some of the pooler's calls.
+It refuses to start a series after Pgpool-II 4.7 or PgBouncer 1.24, and a build that does
+not import each of those calls. With *HAPOOL_PRELOAD=off* it starts such a pooler without
+the library, at this price:
+
+- Pgpool-II does not verify the servers, and sends passwords also to one that declines
+  TLS. Use it only on a network that you trust.
+- Pgpool-II reuses no connection, refuses a client too many at once, and needs a restart
+  for a new certificate. Its errors at a login name no cause.
+- PgBouncer may send a cancel request at its read port to the wrong standby.
+
 # SIGNALS
 
 *SIGTERM*, *SIGINT*, *SIGQUIT*

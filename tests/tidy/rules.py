@@ -90,7 +90,7 @@ SLEEPS = ["sleep", "usleep", "nanosleep", "clock_nanosleep"]
 EXCEPTIONS = {
     ("sleep", "store/disk/lock.c"): "waits for a lock before there is a loop",
     ("sleep", "tools/habackup/recovery.c"): "PostgreSQL says only in a file that it is ready",
-    ("sleep", "tools/hapool/pgpool/cache_preload.c"): "lets another process win the race",
+    ("sleep", "tools/hapool/pgpool/client_preload.c"): "lets another process win the race",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/changes.c"): "the same hook",
     ("parameters", "fence/ha_fence/fresh.c"): "the same hook",

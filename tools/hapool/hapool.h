@@ -48,6 +48,7 @@ struct hapool_config {
     /* Pgpool-II */
     uint16_t port_pcp;
     unsigned n_children;
+    unsigned queue_ms; /* so long a client waits for one of them */
     unsigned max_pool;
     char superuser[HAPOOL_NAME_MAX]; /* the default of the next two */
     char database[HAPOOL_NAME_MAX];
@@ -57,7 +58,8 @@ struct hapool_config {
     char replication_user[HAPOOL_NAME_MAX];
     char hba[4096]; /* the user's lines of pool_hba.conf */
     /* Both */
-    unsigned drain_ms; /* so long clients have to leave a gateway that stops */
+    bool is_preloading; /* library.h */
+    unsigned drain_ms;  /* so long clients have to leave a gateway that stops */
     char run_dir[HAPOOL_PATH_MAX];
     char program[HAPOOL_PATH_MAX]; /* the pooler */
     unsigned version;              /* 403 = 4.3 */

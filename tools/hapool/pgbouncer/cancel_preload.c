@@ -8,6 +8,7 @@
  * the request. That host is therefore served last, or a late copy could cancel a stranger's query.
  */
 #include <fcntl.h>
+#include <linux/tcp.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
@@ -209,10 +210,21 @@ send_to_all(int fd, const void *bytes)
     return false;
 }
 
+/* In a session the same bytes are a client's data. Before one, a server has at most declined TLS. */
+static bool
+is_before_login(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t len = sizeof info;
+
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 && info.tcpi_bytes_received <= 1;
+}
+
 EXPORTED ssize_t
 send(int fd, const void *buf, size_t n, int flags)
 {
-    if (n == REQUEST_BYTES && memcmp(buf, HEAD, sizeof HEAD) == 0 && send_to_all(fd, buf)) {
+    if (n == REQUEST_BYTES && memcmp(buf, HEAD, sizeof HEAD) == 0 && is_before_login(fd) &&
+        send_to_all(fd, buf)) {
         return REQUEST_BYTES;
     }
     return sendto(fd, buf, n, flags, NULL, 0);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "tools/hapool/env.h"
+#include "tools/hapool/library.h"
 #include "tools/hapool/pgbouncer/peers.h"
 
 #define USUAL_SESSION_PORT 6434
@@ -119,7 +120,7 @@ pgbouncer_config_check(struct hapool_config *config, struct err *err)
     char text[256];
     unsigned major;
     unsigned minor;
-    int rc = HA_OK;
+    int rc;
 
     if (hapool_capture(argv, NULL, text, sizeof text) != HA_OK ||
         sscanf(text, "PgBouncer %u.%u", &major, &minor) != 2) {
@@ -129,6 +130,7 @@ pgbouncer_config_check(struct hapool_config *config, struct err *err)
     if (config->version < 118) {
         return err_set(err, HA_EVERSION, "PgBouncer %u.%u; allowed: 1.18 or later", major, minor);
     }
+    rc = library_check(LIBRARY_PGBOUNCER, config, err);
     for (unsigned i = 0; rc == HA_OK && i < config->settings.n; i++) {
         rc = check_setting(config, &config->settings.of[i], err);
     }

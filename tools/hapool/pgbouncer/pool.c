@@ -3,13 +3,12 @@
  */
 #include "tools/hapool/pgbouncer/pool.h"
 
-#include <libgen.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/hapool/library.h"
 #include "tools/hapool/pgbouncer/drop.h"
 #include "tools/hapool/pgbouncer/ini.h"
 
@@ -17,22 +16,6 @@
 #define SETTLE_LOOK_MS 2
 #define RETRY_MS 50
 #define LOOK_MS 1000
-#define LIBRARY "pgbouncer_cancel.so"
-#define PRELOAD "LD_PRELOAD="
-#define PRELOAD_MAX (PATH_MAX + 48)
-
-/* Beside hapool, as in a build, or installed. Without it the loader complains, and goes on. */
-static void
-find_preload(char out[PRELOAD_MAX])
-{
-    char self[PATH_MAX] = "";
-
-    (void)!readlink("/proc/self/exe", self, sizeof self - 1);
-    (void)snprintf(out, PRELOAD_MAX, PRELOAD "%s/" LIBRARY, dirname(self));
-    if (self[0] != '/' || access(out + strlen(PRELOAD), R_OK) != 0) {
-        (void)snprintf(out, PRELOAD_MAX, PRELOAD HAWSER_LIB_DIR "/" LIBRARY);
-    }
-}
 
 int
 pool_start(struct pool *pool,
@@ -43,7 +26,7 @@ pool_start(struct pool *pool,
 {
     const struct console console = {.dir = config->run_dir, .port = port};
     char path[HAPOOL_PATH_MAX + 32];
-    char preload[PRELOAD_MAX];
+    char preload[LIBRARY_VARIABLE_MAX];
     const char *const argv[] = {"env", preload, config->program, path, NULL};
 
     console_close(&pool->console);
@@ -57,7 +40,7 @@ pool_start(struct pool *pool,
         return err->code;
     }
     (void)snprintf(path, sizeof path, "%s/" INI_NAME, config->run_dir, port);
-    find_preload(preload);
+    library_variable(LIBRARY_PGBOUNCER, config, preload);
     /* Without hapool nobody would end a pause. */
     pool->pid = hapool_spawn(argv, SIGKILL, err);
     return pool->pid > 0 ? HA_OK : err->code;

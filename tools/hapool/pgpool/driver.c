@@ -4,8 +4,6 @@
 #include "tools/hapool/pgpool/pgpool.h"
 
 #include <errno.h>
-#include <libgen.h>
-#include <limits.h>
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,12 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/hapool/library.h"
 #include "tools/hapool/pgpool/preload.h"
 #include "tools/hapool/pgpool/users.h"
 
-#define LIBRARY "pgpool_tls.so"
-#define PRELOAD "LD_PRELOAD="
-#define PRELOAD_MAX (PATH_MAX + 32)
 #define DRAIN_LOOK_MS 100
 
 /* Between the signal to stop and Pgpool's end. */
@@ -72,6 +68,9 @@ check(struct hapool_config *config, struct err *err)
         return err_set(
             err, HA_EVERSION, "Pgpool-II %u.%u; 4.3 is the oldest that will do", major, minor);
     }
+    if (library_check(LIBRARY_PGPOOL, config, err) != HA_OK) {
+        return err->code;
+    }
     config->may_cache = checks_cached_logins(config, patch);
     if (!config->may_cache) {
         hapool_say("cache",
@@ -108,24 +107,22 @@ link_passfile(const struct hapool_config *config)
     }
 }
 
-/* The library is beside hapool in the tree that it was built in. The loader only complains of one
- * that it cannot load, so it is tried. */
-static int
-find_preload(const struct hapool_config *config, char out[PRELOAD_MAX], struct err *err)
+/* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is 0,
+ * and otherwise not at all. */
+static void
+describe_queue(const struct hapool_config *config, char *out, size_t size)
 {
-    const char *const argv[] = {"env", out, config->program, "--version", NULL};
-    char self[PATH_MAX] = "";
-    char said[256];
+    const char *own = settings_get(&config->settings, "reserved_connections", NULL);
+    const unsigned all = config->n_children + GATEWAY_SPARE_CHILDREN;
+    const unsigned reserved =
+        own == NULL ? GATEWAY_SPARE_CHILDREN : (unsigned)strtoul(own, NULL, 10);
 
-    (void)!readlink("/proc/self/exe", self, sizeof self - 1);
-    (void)snprintf(out, PRELOAD_MAX, PRELOAD "%s/" LIBRARY, dirname(self));
-    if (self[0] != '/' || access(out + strlen(PRELOAD), R_OK) != 0) {
-        (void)snprintf(out, PRELOAD_MAX, PRELOAD HAWSER_LIB_DIR "/" LIBRARY);
-    }
-    if (hapool_capture(argv, NULL, said, sizeof said) != HA_OK || strstr(said, LIBRARY) != NULL) {
-        return err_set(err, HA_EFAILED, "Pgpool-II would not verify the servers: %s", said);
-    }
-    return HA_OK;
+    (void)snprintf(out,
+                   size,
+                   QUEUE_VARIABLE "=" QUEUE_FORMAT,
+                   config->port,
+                   reserved > 0 && reserved < all ? all - reserved : 0,
+                   own == NULL ? config->queue_ms : 0);
 }
 
 static pid_t
@@ -134,12 +131,14 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     static const char *const names[] = {"pgpool.conf", "pcp.conf", "pool_hba.conf"};
     char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
     char pem[HAPOOL_PATH_MAX + 32];
-    char preload[PRELOAD_MAX];
+    char preload[LIBRARY_VARIABLE_MAX];
+    char queue[64];
     /* A reload would end Pgpool before it has a handler. It unblocks the signal then. */
     const char *const argv[] = {"env",
                                 "--block-signal=HUP",
                                 preload,
                                 pem,
+                                queue,
                                 config->program,
                                 "-n",
                                 "-f",
@@ -155,7 +154,9 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     }
     (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
     (void)hapool_render_note_role(config, fact);
-    if (find_preload(config, preload, err) != HA_OK || hapool_render(config, fact, err) != HA_OK) {
+    library_variable(LIBRARY_PGPOOL, config, preload);
+    describe_queue(config, queue, sizeof queue);
+    if (hapool_render(config, fact, err) != HA_OK) {
         return -1;
     }
     started = hapool_spawn(argv, SIGINT, err);

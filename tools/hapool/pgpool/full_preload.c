@@ -1,23 +1,186 @@
 /*
- * Pgpool refuses a client too many before it has read a byte. libpq and others do not show an error
- * that comes in the place of the answer to their request for TLS, so it is held back until the
- * client has sent its startup packet.
+ * The queue of a full gateway. By itself Pgpool either refuses a client too many at once, or lets
+ * it wait without end, and the health check with it.
+ *
+ * Pgpool has two children more than sessions. One of the two accepts the first client too many, and
+ * waits for a session to end; later clients wait behind it, in the kernel's backlog. The other
+ * child stays free for the health check, which comes by the Unix socket. Both limits are System V
+ * semaphores, because the kernel gives back the share of a child that dies.
+ *
+ * Clients also wait while the file HAPOOL_CLOSED exists, whose text says why no server is there.
  */
 #include "tools/hapool/pgpool/preload.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <openssl/ssl.h>
+#include <poll.h>
+#include <pthread.h>
 #include <signal.h>
-#include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sem.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#define CANCEL_REQUEST 80877102
 #define SSL_REQUEST 80877103
 #define GSS_REQUEST 80877104
 #define PATIENCE_S 3
+#define TICK_MS 50
+#define CLOSED_TICK_MS 5
+#define FIRST_BYTES_MS 1000
+#define REASON_MAX 400
+
+enum limit { LIMIT_SESSIONS = 0, LIMIT_TCP_CLIENTS, LIMIT_COUNT };
+
+static struct {
+    unsigned port;
+    unsigned n_sessions; /* 0 = Pgpool is left to itself */
+    unsigned wait_ms;
+    int semaphores;
+    pid_t creator; /* 0 = there are none */
+    bool is_held[LIMIT_COUNT];
+} queue;
+
+/* At the first fork, and not at the start: a script that becomes Pgpool would leave a set behind. */
+static void
+create_semaphores(void)
+{
+    unsigned short values[] = {(unsigned short)queue.n_sessions,
+                               (unsigned short)(queue.n_sessions + 1)};
+
+    if (queue.creator != 0) {
+        return;
+    }
+    queue.semaphores = semget(IPC_PRIVATE, LIMIT_COUNT, 0600);
+    if (queue.semaphores < 0 || semctl(queue.semaphores, 0, SETALL, values) != 0) {
+        perror("hapool: queue: cannot create semaphores");
+        _exit(EXIT_FAILURE);
+    }
+    queue.creator = getpid();
+}
+
+__attribute__((constructor)) static void
+begin(void)
+{
+    const char *text = getenv(QUEUE_VARIABLE);
+
+    if (text != NULL &&
+        sscanf(text, QUEUE_FORMAT, &queue.port, &queue.n_sessions, &queue.wait_ms) == 3 &&
+        queue.n_sessions > 0) {
+        (void)pthread_atfork(create_semaphores, NULL, NULL);
+    }
+}
+
+__attribute__((destructor)) static void
+end(void)
+{
+    if (queue.creator == getpid()) {
+        (void)semctl(queue.semaphores, 0, IPC_RMID);
+    }
+}
+
+/* Waits for one tick at most. Semaphores that somebody has removed keep no client out. */
+static bool
+take(enum limit limit, bool may_wait)
+{
+    struct sembuf down = {.sem_num = (unsigned short)limit, .sem_op = -1, .sem_flg = SEM_UNDO};
+    const struct timespec tick = {.tv_nsec = may_wait ? TICK_MS * 1000000L : 0};
+
+    if (queue.creator == 0 || queue.is_held[limit]) {
+        return true;
+    }
+    queue.is_held[limit] = semtimedop(queue.semaphores, &down, 1, &tick) == 0;
+    return queue.is_held[limit] || (errno != EAGAIN && errno != EINTR);
+}
+
+void
+full_leave(void)
+{
+    for (unsigned limit = 0; limit < LIMIT_COUNT; limit++) {
+        struct sembuf up = {.sem_num = (unsigned short)limit, .sem_op = 1, .sem_flg = SEM_UNDO};
+
+        if (queue.is_held[limit]) {
+            (void)semop(queue.semaphores, &up, 1);
+            queue.is_held[limit] = false;
+        }
+    }
+}
+
+enum listener
+full_listener_kind(int fd)
+{
+    union {
+        struct sockaddr_storage room;
+        struct sockaddr any;
+        struct sockaddr_in inet; /* IPv6 has its port in the same place */
+        struct sockaddr_un local;
+    } own = {.room = {0}};
+    socklen_t len = sizeof own;
+
+    (void)getsockname(fd, &own.any, &len);
+    if (own.any.sa_family == AF_UNIX) {
+        const char *dot = strrchr(own.local.sun_path, '.'); /* .s.PGSQL.9999 */
+
+        return dot != NULL && strtoul(dot + 1, NULL, 10) == queue.port ? LISTENER_LOCAL
+                                                                       : LISTENER_OTHER;
+    }
+    return ntohs(own.inet.sin_port) == queue.port ? LISTENER_TCP : LISTENER_OTHER;
+}
+
+static bool
+is_closed(char reason[REASON_MAX])
+{
+    const char *path = getenv("HAPOOL_CLOSED");
+    const int fd = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) {
+        return false;
+    }
+    const ssize_t len = read(fd, reason, REASON_MAX - 1);
+
+    reason[len > 0 ? len : 0] = 0;
+    reason[strcspn(reason, "\n")] = 0;
+    (void)close(fd);
+    return true;
+}
+
+static int64_t
+closed_wait_ms(void)
+{
+    const char *text = getenv("HAPOOL_WAIT_MS");
+
+    return text == NULL ? 0 : strtol(text, NULL, 10);
+}
+
+/* Pgpool ends its children when the primary changes, so clients are safe only in the backlog. */
+static bool
+is_left_in_backlog(int listener)
+{
+    static int64_t since; /* this child has seen a client there without a break; 0 = it has not */
+    struct pollfd backlog = {.fd = listener, .events = POLLIN};
+    char reason[REASON_MAX];
+
+    since = since != 0 ? since : preload_now_ms();
+    if (!is_closed(reason) || preload_now_ms() - since >= closed_wait_ms()) {
+        since = 0;
+        return false;
+    }
+    (void)poll(NULL, 0, CLOSED_TICK_MS);
+    since = poll(&backlog, 1, 0) > 0 ? since : 0;
+    return true;
+}
+
+bool
+full_may_accept(int listener, enum listener kind)
+{
+    return kind != LISTENER_TCP || (!is_left_in_backlog(listener) && take(LIMIT_TCP_CLIENTS, true));
+}
 
 /* The protocol's version, or the code of a request. */
 static uint32_t
@@ -28,6 +191,8 @@ read_packet(int fd)
     return recv(fd, words, sizeof words, 0) >= 8 ? ntohl(words[1]) : 0;
 }
 
+/* libpq and others do not show an error that comes in the place of the answer to their request for
+ * TLS, so the error is held back until the client has sent its startup packet. */
 static void
 refuse(int fd, const void *error, size_t n)
 {
@@ -57,19 +222,93 @@ give_up(int number)
     _exit(EXIT_AND_RESTART);
 }
 
-void
-full_on_write(int fd, const void *buf, size_t n)
+static _Noreturn void
+refuse_and_exit(int fd, const char *sqlstate, const char *message)
 {
-    static const char FIELDS[] = "SFATAL\0C53300\0M" PGPOOL_FULL;
-    const char *bytes = buf;
+    char error[REASON_MAX + 64];
+    const int len = snprintf(
+        error, sizeof error, "E....SFATAL%cVFATAL%cC%s%cM%s%c", 0, 0, sqlstate, 0, message, 0);
+    const uint32_t size = htonl((uint32_t)len); /* without the type, but with the last NUL */
 
-    if (n < 5 + sizeof FIELDS || bytes[0] != 'E' || (uint8_t)bytes[4] != n - 1 ||
-        memcmp(bytes + 5, FIELDS, sizeof FIELDS) != 0) {
-        return;
-    }
+    memcpy(error + 1, &size, sizeof size);
     (void)signal(SIGALRM, give_up);
     (void)alarm(PATIENCE_S);
-    (void)fcntl(fd, F_SETFL, 0); /* blocking */
-    refuse(fd, buf, n);
-    exit(EXIT_AND_RESTART); /* Pgpool would never close the socket */
+    refuse(fd, error, (size_t)len + 1);
+    exit(EXIT_AND_RESTART);
+}
+
+/* Nothing was sent on the socket yet, so the kernel counts from the handshake. */
+static unsigned
+waited_ms(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t len = sizeof info;
+
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_last_data_sent : 0;
+}
+
+static bool
+is_cancel_request(int fd)
+{
+    uint32_t words[2];
+
+    return recv(fd, words, sizeof words, MSG_PEEK | MSG_DONTWAIT) == sizeof words &&
+           ntohl(words[1]) == CANCEL_REQUEST;
+}
+
+/* Pgpool knows the keys of its own sessions only. hapool passes a request to the servers, so it
+ * works through any gateway, and closes the socket when they have it. */
+static bool
+pass_on_cancel(int fd)
+{
+    const char *path = getenv("HAPOOL_CANCEL");
+    struct pollfd readable = {.fd = fd, .events = POLLIN};
+    struct sockaddr_un hapool = {.sun_family = AF_UNIX};
+    uint32_t words[67]; /* a key has at most 256 bytes */
+
+    if (path == NULL || poll(&readable, 1, FIRST_BYTES_MS) != 1 || !is_cancel_request(fd)) {
+        return false;
+    }
+    const ssize_t n = recv(fd, words, sizeof words, MSG_PEEK);
+
+    if (n < 8 || (size_t)n != ntohl(words[0]) ||
+        (readable.fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) < 0) {
+        return false;
+    }
+    (void)snprintf(hapool.sun_path, sizeof hapool.sun_path, "%s", path);
+    const bool is_sent = connect(readable.fd, (struct sockaddr *)&hapool, sizeof hapool) == 0 &&
+                         send(readable.fd, words, (size_t)n, MSG_NOSIGNAL) == n;
+
+    if (is_sent) {
+        (void)poll(&readable, 1, PATIENCE_S * 1000);
+        (void)recv(fd, words, sizeof words, 0); /* unread bytes would turn the close into a reset */
+    }
+    (void)close(readable.fd);
+    return is_sent;
+}
+
+bool
+full_admit(int fd, enum listener kind)
+{
+    const int64_t came_at = preload_now_ms() - waited_ms(fd);
+    const int64_t until = came_at + (kind == LISTENER_TCP ? queue.wait_ms : 0);
+    char reason[REASON_MAX];
+
+    while (!pass_on_cancel(fd)) {
+        /* A client that is overdue gets no further tick, or a long queue would add them up. */
+        const bool may_wait = preload_now_ms() < until + TICK_MS;
+
+        if (kind == LISTENER_TCP && is_closed(reason)) {
+            if (preload_now_ms() >= came_at + closed_wait_ms()) {
+                refuse_and_exit(fd, "57P03", reason);
+            }
+            (void)poll(NULL, 0, CLOSED_TICK_MS);
+        } else if (take(LIMIT_SESSIONS, may_wait) || is_cancel_request(fd)) {
+            return true;
+        } else if (preload_now_ms() >= until) {
+            refuse_and_exit(fd, "53300", PGPOOL_FULL);
+        }
+        cache_close_if_expired();
+    }
+    return false;
 }

@@ -12,6 +12,7 @@
  */
 #include "tools/hapool/pgpool/preload.h"
 
+#include <errno.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 #include <stdbool.h>
@@ -56,22 +57,16 @@ login_begin(SSL *ssl)
     login.step = STEP_BEGUN;
 }
 
-static size_t
-number_at(const uint8_t *at)
-{
-    return (size_t)at[0] << 24 | (size_t)at[1] << 16 | (size_t)at[2] << 8 | at[3];
-}
-
 static int
 request_of(const uint8_t *bytes, int n)
 {
-    return n >= HEAD + 4 && bytes[0] == 'R' ? (int)number_at(bytes + HEAD) : REQUEST_NONE;
+    return n >= HEAD + 4 && bytes[0] == 'R' ? (int)preload_number_at(bytes + HEAD) : REQUEST_NONE;
 }
 
 static bool
 is_error(const uint8_t *bytes, int n)
 {
-    return n > HEAD && bytes[0] == 'E' && 1 + number_at(bytes + 1) == (size_t)n;
+    return n > HEAD && bytes[0] == 'E' && 1 + preload_number_at(bytes + 1) == (size_t)n;
 }
 
 /* False when these bytes cannot be part of a password with its NUL. */
@@ -83,7 +78,7 @@ hear(const uint8_t *bytes, size_t n)
 
     memcpy(login.heard + login.n_heard, bytes, n < room ? n : room);
     login.n_heard += n < room ? n : room;
-    size = login.n_heard < HEAD ? sizeof login.heard : 1 + number_at(login.heard + 1);
+    size = login.n_heard < HEAD ? sizeof login.heard : 1 + preload_number_at(login.heard + 1);
     if (login.n_heard < size) {
         return size <= sizeof login.heard;
     }
@@ -95,6 +90,7 @@ hear(const uint8_t *bytes, size_t n)
         cache_expire(); /* it may be the role's new one: the servers shall judge */
         memcpy(password, login.heard + HEAD, size - HEAD);
     }
+    cache_close_if_expired();
     return true;
 }
 
@@ -179,7 +175,13 @@ take_challenge(const uint8_t *bytes, int n)
         return n;
     }
     login.step = STEP_DONE;
-    return request == REQUEST_SASL_FINAL ? 1 + (int)number_at(bytes + 1) : 0;
+    return request == REQUEST_SASL_FINAL ? 1 + (int)preload_number_at(bytes + 1) : 0;
+}
+
+static bool
+leads_to_server(const SSL *ssl)
+{
+    return SSL_is_server(ssl) == 0;
 }
 
 EXPORTED int
@@ -205,11 +207,14 @@ SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming):
         memmove(login.answer, login.answer + n, login.n_answer);
         return n;
     }
-    n = call(ssl, buf, num);
-    if (n > 0 && ssl != login.ssl) {
-        cache_on_read(buf, (size_t)n);
+    do {
+        errno = 0;
+        n = call(ssl, buf, num);
+    } while (leads_to_server(ssl) && client_should_retry(n));
+    if (n > 0) {
+        cache_on_read(ssl, buf, (size_t)n);
     }
-    if (login.ssl != NULL && ssl != login.ssl && !login.is_over && is_error(buf, n)) {
+    if (login.ssl != NULL && leads_to_server(ssl) && !login.is_over && is_error(buf, n)) {
         (void)SSL_write(login.ssl, buf, n);
         exit(EXIT_AND_RESTART);
     }
@@ -225,9 +230,19 @@ SSL_write(SSL *ssl, const void *buf, int num) /* NOLINT(readability-identifier-n
     static int (*call)(SSL *, const void *, int);
 
     preload_find("SSL_write", (void *)&call);
-    if (ssl != login.ssl) {
-        cache_on_write(buf, (size_t)num);
-    } else if (request_of(buf, num) <= 0) {
+    if (leads_to_server(ssl)) {
+        int n;
+
+        do {
+            errno = 0;
+            n = call(ssl, buf, num);
+        } while (client_should_retry(n));
+        if (n > 0) {
+            cache_on_write(ssl, buf, (size_t)n);
+        }
+        return n;
+    }
+    if (ssl == login.ssl && request_of(buf, num) <= 0) {
         login.is_over = true;
     }
     if (ssl != login.ssl || login.step == STEP_DONE) {

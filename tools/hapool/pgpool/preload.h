@@ -7,12 +7,37 @@
 #define HA_HAPOOL_PGPOOL_PRELOAD_H
 
 #include <openssl/ssl.h>
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+#include <sys/select.h>
+#include <time.h>
 
 #define EXPORTED __attribute__((visibility("default")))
 
 #define EXIT_AND_RESTART 1 /* Pgpool starts another child in the place of this one */
 #define PGPOOL_FULL "Sorry, too many clients already" /* PostgreSQL's begins in lower case */
+
+/* From hapool: the clients' port, the number of sessions, and the longest wait for one in ms. */
+#define QUEUE_VARIABLE "HAPOOL_QUEUE"
+#define QUEUE_FORMAT "%u,%u,%u"
+
+enum listener { LISTENER_OTHER = 0 /* PCP's */, LISTENER_LOCAL, LISTENER_TCP };
+
+static inline int64_t
+preload_now_ms(void)
+{
+    struct timespec t;
+
+    (void)clock_gettime(CLOCK_BOOTTIME, &t);
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
+
+static inline size_t
+preload_number_at(const uint8_t *at)
+{
+    return (size_t)at[0] << 24 | (size_t)at[1] << 16 | (size_t)at[2] << 8 | at[3];
+}
 
 /* tls_preload.c: stores in `*call`, once, the function of that name that the library hides. */
 void preload_find(const char *name, void *call);
@@ -22,13 +47,34 @@ void preload_find(const char *name, void *call);
 void cache_add(SSL *ssl);
 void cache_forget(const SSL *ssl);
 void cache_expire(void);
-void cache_on_write(const char *bytes, size_t n); /* to a server */
-void cache_on_read(const char *bytes, size_t n);
+void cache_on_write(const SSL *ssl, const char *bytes, size_t n);
+void cache_on_read(const SSL *ssl, const char *bytes, size_t n);
+bool cache_is_empty(void);
+bool cache_has(int fd);
+bool cache_has_any(const fd_set *set);
+bool cache_is_reset_early(void); /* the client has sent Terminate where a Sync was due */
+int64_t cache_ms_left(void);     /* for reuse */
+void cache_shut(int how);
+void cache_offer(void);            /* a client has come */
+void cache_close_if_expired(void); /* unless Pgpool has given the connections to that client */
+void cache_on_select(void);
+
+/* client_preload.c: this process has accepted the socket, so no server is at its other end. */
+bool client_is_accepted(int fd);
+
+/* client_preload.c: makes reads and writes on a server's socket time out. The second function takes
+ * the result of each, and does not return if the client has left. */
+void client_bound_waits(int server);
+bool client_should_retry(int result);
 
 /* login_preload.c: a client has finished its handshake. */
 void login_begin(SSL *ssl);
 
-/* full_preload.c: before each write(); it does not return from the refusal of a client too many. */
-void full_on_write(int fd, const void *buf, size_t n);
+/* full_preload.c, in this order. full_admit() waits for a session, and does not return from a
+ * refusal; false if it has dealt with the client. full_leave() gives back what the others have taken. */
+enum listener full_listener_kind(int fd);
+bool full_may_accept(int listener, enum listener kind);
+bool full_admit(int fd, enum listener kind);
+void full_leave(void);
 
 #endif

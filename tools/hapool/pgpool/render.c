@@ -45,6 +45,8 @@ static const char FIXED_SETTINGS[] =
     "ssl_key = '" PGPOOL_PEM "'\n"
     "ssl_ca_cert = 'ca.crt'\n"
     "ssl_ciphers = 'HIGH:!aNULL'\n"
+    "# The clients of a full gateway wait in the backlog.\n"
+    "listen_backlog_multiplier = 100\n"
     "# Whoever connects and says nothing occupies a child for so long (a minute by default).\n"
     "authentication_timeout = 15\n"
     "# Where reads are spread, a session that has written stays with the primary.\n"
@@ -155,10 +157,10 @@ render_conf(const struct hapool_config *c, struct err *err)
     /* A child each is what a change of the primary costs: sized to the need. */
     (void)fprintf(o.f,
                   "num_init_children = %u\n"
-                  "# Without spare children, a client too many and the health check would hang.\n"
+                  "# pgpool_tls.so keeps children spare, for its queue and the health check.\n"
                   "reserved_connections = %u\n",
                   c->n_children + GATEWAY_SPARE_CHILDREN,
-                  (unsigned)GATEWAY_SPARE_CHILDREN);
+                  c->is_preloading ? 0 : (unsigned)GATEWAY_SPARE_CHILDREN);
     put_quoted(o.f, c->version >= 404 ? "unix_socket_directories" : "socket_dir", c->run_dir);
     put_quoted(o.f, "pcp_socket_dir", c->run_dir);
     put_quoted(o.f, c->version >= 407 ? "work_dir" : "logdir", c->run_dir);
@@ -183,8 +185,8 @@ render_conf(const struct hapool_config *c, struct err *err)
                 "# those that read there at that moment.\n"
                 "statement_level_load_balance = off\n",
                 o.f);
-    if (!c->may_cache) {
-        (void)fputs("# CVE-2025-46801\nconnection_cache = off\n", o.f);
+    if (!c->may_cache || !c->is_preloading) {
+        (void)fputs("# CVE-2025-46801, or no pgpool_tls.so\nconnection_cache = off\n", o.f);
     }
     return out_close(&o, err);
 }

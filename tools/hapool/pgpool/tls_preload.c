@@ -9,6 +9,7 @@
  */
 #include <dlfcn.h>
 #include <errno.h>
+#include <limits.h>
 #include <netdb.h>
 #include <openssl/ssl.h>
 #include <stdbool.h>
@@ -40,24 +41,46 @@ begins_startup_packet(const uint8_t *bytes, size_t n)
     return n >= 8 && bytes[4] == 0 && (bytes[5] == 2 || bytes[5] == 3);
 }
 
-/* False for all but TCP connections. */
+/* Behind the read port, hapool relays from a Unix socket, and names the server in a link. */
+static void
+get_relayed(const char *directory, char address[NI_MAXHOST])
+{
+    char link[PATH_MAX];
+
+    (void)snprintf(link, sizeof link, "%s/server.%d", directory, (int)getpid());
+    const ssize_t len = readlink(link, address, NI_MAXHOST - 1);
+
+    address[len > 0 ? len : 0] = 0;
+}
+
+/* False for a descriptor that cannot lead to a server. An unknown address is empty. */
 static bool
 get_peer(int fd, char address[NI_MAXHOST])
 {
+    const char *relayed = getenv("HAPOOL_RELAYED");
     struct sockaddr_storage peer = {0};
     socklen_t len = sizeof peer;
 
-    return getpeername(fd, (struct sockaddr *)&peer, &len) == 0 && peer.ss_family != AF_UNIX &&
+    if (getpeername(fd, (struct sockaddr *)&peer, &len) != 0) {
+        return false;
+    }
+    if (peer.ss_family == AF_UNIX && relayed != NULL) {
+        get_relayed(relayed, address);
+        return true;
+    }
+    return peer.ss_family != AF_UNIX &&
            getnameinfo(
                (struct sockaddr *)&peer, len, address, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0;
 }
 
+/* Rows can look like a startup packet, so only a socket to a server without TLS is judged. */
 EXPORTED ssize_t
 write(int fd, const void *buf, size_t n)
 {
     char address[NI_MAXHOST];
 
-    if (begins_startup_packet(buf, n) && get_peer(fd, address)) {
+    if (begins_startup_packet(buf, n) && !client_is_accepted(fd) && !cache_has(fd) &&
+        get_peer(fd, address)) {
         (void)fprintf(stderr,
                       "hapool: tls: refused the server %s: it has no TLS, or no valid certificate "
                       "for that address\n",
@@ -66,7 +89,6 @@ write(int fd, const void *buf, size_t n)
         errno = EPIPE;
         return -1;
     }
-    full_on_write(fd, buf, n);
     return syscall(SYS_write, fd, buf, n);
 }
 
@@ -105,6 +127,7 @@ SSL_connect(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name *
         return -1;
     }
     cache_add(ssl);
+    client_bound_waits(SSL_get_fd(ssl));
     return 1;
 }
 

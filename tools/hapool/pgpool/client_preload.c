@@ -1,0 +1,203 @@
+/*
+ * The client of this process, from accept() until the process waits for the next one.
+ *
+ * Pgpool does not look at its client while it waits for a server. If the client leaves between an
+ * Execute and its Sync, Pgpool waits for ever for an answer that is not owed, and the session keeps
+ * its locks. So every wait for a server is cut into short ones. When the client has left and the
+ * servers stay silent, the process ends, and a server sees what it would see of a direct client.
+ */
+#include "tools/hapool/pgpool/preload.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#define HEAD_START_US 2000
+#define TICK_MS 100
+
+static const struct timeval TICK = {.tv_usec = TICK_MS * 1000L};
+
+static struct {
+    int listener;     /* -1 = this process is no child that serves clients */
+    int fd;           /* -1 = it has no client now */
+    ino_t accepted;   /* the last socket, also of PCP; a descriptor's number may be used again */
+    unsigned n_waits; /* since bytes last went to a server, or came from one */
+    int64_t left_at;  /* when one of those waits found the client gone; 0 = none did */
+} client = {.listener = -1, .fd = -1};
+
+static ino_t
+inode_of(int fd)
+{
+    struct stat status;
+
+    return fstat(fd, &status) == 0 ? status.st_ino : 0;
+}
+
+bool
+client_is_accepted(int fd)
+{
+    return client.accepted != 0 && inode_of(fd) == client.accepted;
+}
+
+void
+client_bound_waits(int server)
+{
+    if (client.fd >= 0) {
+        (void)setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &TICK, sizeof TICK);
+        (void)setsockopt(server, SOL_SOCKET, SO_SNDTIMEO, &TICK, sizeof TICK);
+    }
+}
+
+static void
+note_progress(void)
+{
+    client.n_waits = 0;
+    client.left_at = 0;
+}
+
+/* A session that makes progress never gets as far as the system call. */
+static void
+end_if_left(bool is_listening)
+{
+    struct pollfd hangup = {.fd = client.fd, .events = POLLRDHUP};
+
+    if (client.fd < 0 || client.n_waits++ == 0) {
+        return;
+    }
+    if (client.left_at == 0) {
+        const bool has_terminated = !is_listening && cache_is_reset_early();
+
+        client.left_at = has_terminated || poll(&hangup, 1, 0) > 0 ? preload_now_ms() : 0;
+    } else if (preload_now_ms() - client.left_at >= TICK_MS) {
+        client.fd = -1;
+        cache_shut(SHUT_RDWR); /* Pgpool's exit handler writes to the servers, and must not wait */
+        exit(EXIT_AND_RESTART);
+    }
+}
+
+bool
+client_should_retry(int result)
+{
+    if (result >= 0 || client.fd < 0 || (errno != EAGAIN && errno != EINTR)) {
+        note_progress();
+        return false;
+    }
+    end_if_left(false);
+    return true;
+}
+
+static int
+call_select(int nfds, fd_set *const sets[3], struct timeval *timeout)
+{
+    static int (*call)(int, fd_set *, fd_set *, fd_set *, struct timeval *);
+
+    preload_find("select", (void *)&call);
+    return call(nfds, sets[0], sets[1], sets[2], timeout);
+}
+
+/* A child that waits for a client ends with its cache, as it does after child_life_time. */
+static int
+wait_for_client(int nfds, fd_set *const sets[3], struct timeval *timeout)
+{
+    const int64_t left = cache_is_empty() ? -1 : cache_ms_left();
+    struct timeval rest = {.tv_sec = left / 1000, .tv_usec = left % 1000 * 1000};
+
+    client.fd = -1;
+    full_leave();
+    if (left == 0) {
+        exit(EXIT_AND_RESTART);
+    }
+    const bool is_sooner = left > 0 && (timeout == NULL || timeout->tv_sec > rest.tv_sec);
+
+    return call_select(nfds, sets, is_sooner ? &rest : timeout);
+}
+
+static int
+wait_for_servers(int nfds, fd_set *const sets[3], struct timeval *timeout)
+{
+    fd_set asked[3];
+
+    for (unsigned i = 0; i < 3; i++) {
+        asked[i] = *(sets[i] != NULL ? sets[i] : sets[0]);
+    }
+    while (timeout == NULL || timercmp(timeout, &TICK, >)) {
+        struct timeval tick = TICK;
+        const int n = call_select(nfds, sets, &tick);
+
+        if (n != 0) {
+            return n;
+        }
+        end_if_left(false);
+        for (unsigned i = 0; i < 3; i++) {
+            if (sets[i] != NULL) {
+                *sets[i] = asked[i];
+            }
+        }
+        if (timeout != NULL) {
+            timersub(timeout, &TICK, timeout);
+        }
+    }
+    return call_select(nfds, sets, timeout);
+}
+
+EXPORTED int
+select(int nfds,
+       fd_set *restrict readfds,
+       fd_set *restrict writefds,
+       fd_set *restrict exceptfds,
+       struct timeval *restrict timeout)
+{
+    fd_set *const sets[] = {readfds, writefds, exceptfds};
+
+    if (readfds != NULL && client.listener >= 0 && FD_ISSET(client.listener, readfds)) {
+        return wait_for_client(nfds, sets, timeout);
+    }
+    if (readfds != NULL && client.fd >= 0 && cache_has_any(readfds)) {
+        cache_on_select();
+        if (!FD_ISSET(client.fd, readfds)) {
+            return wait_for_servers(nfds, sets, timeout);
+        }
+        end_if_left(true); /* after a Sync, Pgpool comes here again and again without reading */
+    }
+    return call_select(nfds, sets, timeout);
+}
+
+/* All idle children race for each client. Those with a cache get a head start, or a client would
+ * rarely meet one, and every child would come to hold connections. */
+EXPORTED int
+accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
+{
+    const enum listener kind = full_listener_kind(fd);
+    int accepted;
+
+    if (kind == LISTENER_OTHER) {
+        accepted = accept4(fd, addr, addr_len, 0);
+        client.accepted = accepted < 0 ? 0 : inode_of(accepted);
+        return accepted;
+    }
+    client.listener = fd;
+    if (cache_is_empty()) {
+        (void)usleep(HEAD_START_US);
+    }
+    if (!full_may_accept(fd, kind)) {
+        errno = EAGAIN;
+        return -1;
+    }
+    accepted = accept4(fd, addr, addr_len, 0);
+    if (accepted >= 0) {
+        client.accepted = inode_of(accepted);
+        cache_offer();
+        if (!full_admit(accepted, kind)) {
+            (void)close(accepted);
+            errno = EAGAIN;
+            return -1;
+        }
+        client.fd = accepted;
+        note_progress();
+    }
+    return accepted;
+}
