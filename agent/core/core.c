@@ -8,6 +8,7 @@
 #include "agent/core/check.h"
 #include "agent/core/failover/governor.h"
 #include "agent/core/failover/rules_accept.h"
+#include "agent/core/failover/rules_consent.h"
 #include "agent/core/gateway/rules_gateway.h"
 #include "agent/core/health/rules_sick.h"
 #include "agent/core/health/rules_state_disk.h"
@@ -452,6 +453,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         admission_step(core, fx);
         copies_watch(core);
         governor_step(core, fx);
+        rules_consent(core, fx);
         rules_sync(core, fx);
         rules_postgres(core, fx);
         rules_mile(core, fx);

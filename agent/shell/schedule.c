@@ -173,7 +173,8 @@ take_step(struct agent *agent, const struct api_view *view)
     if (s->step.kind == SCHEDULE_STEP_RESTART) {
         restart(agent, schedule->at_s);
     } else if (s->step.kind == SCHEDULE_STEP_DECLARE) {
-        struct event event = {.request = {.type = REQUEST_DECLARE, .is_anew = true}};
+        struct event event = {
+            .request = {.type = REQUEST_DECLARE, .is_anew = true, .is_planned = true}};
 
         memcpy(event.request.primary, schedule->candidate, HA_ADDRESS_MAX);
         propose(agent, &event);

@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "base/require.h"
 #include "store/commands/apply_check.h"
+#include "store/commands/apply_consent.h"
 #include "store/commands/apply_history.h"
 #include "store/commands/apply_members.h"
 #include "store/commands/apply_recover.h"
@@ -76,6 +77,7 @@ apply_declare(struct state *s, const struct command *c)
 {
     const bool is_job = c->declare.declarer[0] == 0;
     const bool is_anew = is_job && c->declare.is_anew;
+    const bool is_first_job = is_job && s->job_declared == 0;
     struct declaration d = c->declare.declaration;
     uint64_t *said = is_job ? &s->job_declared : said_by(s, c->declare.declarer);
     uint64_t digest;
@@ -118,6 +120,7 @@ apply_declare(struct state *s, const struct command *c)
         d.number = s->declaration.number;
     }
     pins_hold(s, &d);
+    consent_on_declaration(s, c, is_first_job);
     /* Declared again by a person it counts as new: a failover may have moved the primary away. */
     if (!declaration_equals(&d, &s->declaration) || is_anew) {
         next_generation(s,
@@ -396,6 +399,9 @@ apply_appoint(struct state *s, const struct command *c)
     if (c->appoint.epoch != s->sync_epoch) {
         return HA_EREFUSED; /* who had let go for this choice may follow the old holder again */
     }
+    if (!consent_covers(s, c)) {
+        return HA_EREFUSED;
+    }
     s->sync_epoch++;
     s->reign = c->appoint.reign;
     s->holder = c->appoint.holder;
@@ -407,6 +413,7 @@ apply_appoint(struct state *s, const struct command *c)
     m->rebuild = 0;
     m->rebuild_rung = REBUILD_NONE;
     history_add(s, c, m);
+    consent_on_appointment(s, c);
     if (s->level >= LEVEL_POSITION) {
         s->position.appointed_lsn = c->appoint.lsn;
         position_raise(s, c->appoint.lsn, false);
@@ -493,6 +500,7 @@ apply_opened(struct state *s, const struct command *c)
     s->fork_lsn = c->opened.fork_lsn;
     s->lineage = c->opened.lineage;
     position_begin(s, s->fork_lsn);
+    consent_on_opened(s);
     for (uint32_t i = 0; i < s->n_history; i++) {
         if (s->history[i].reign == s->reign) {
             s->history[i].timeline = c->opened.timeline;
@@ -660,6 +668,9 @@ apply_one(struct state *s, const struct command *c)
         return apply_site(s, c);
     case COMMAND_POSITION:
         return apply_position(s, c);
+    case COMMAND_LOSS:
+    case COMMAND_SERVING:
+        return apply_consent(s, c);
     case COMMAND_LEVEL:
         return apply_level(s, c);
     case COMMAND_LEVEL_WISH:
@@ -695,6 +706,9 @@ apply_command(struct state *state, const struct command *command)
         return command->counter == origin->last_counter ? origin->last_result : HA_EREFUSED;
     }
     rc = apply_one(state, command);
+    if (rc == HA_OK) {
+        consent_note_settings(state);
+    }
     apply_trim_slots(state);
     check_applied(&before, command, state, rc);
     check_state(state);

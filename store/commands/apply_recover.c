@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/require.h"
+#include "store/commands/apply_consent.h"
 #include "store/commands/apply_history.h"
 #include "store/state/admission.h"
 #include "store/state/position.h"
@@ -123,6 +124,8 @@ apply_recover(struct state *s, const struct command *c)
         declare_voter(&s->declaration, survivor->address);
         declare_survivor(s, survivor, "hactl failover");
     }
+    consent_give(
+        s, CONSENT_FORCE, is_failover ? "hactl failover" : "hactl recover", survivor->address);
     history_note(s, c, survivor);
     return HA_OK;
 }
@@ -235,6 +238,7 @@ apply_accept(struct state *s, const struct command *c)
     s->handover = 0;
     s->sync_epoch++;
     position_begin(s, 0);
+    consent_on_accept(s, c);
     if (c->accept.is_forced) {
         forget_sync(s);
     }

@@ -5,6 +5,7 @@
 
 #include "base/level.h"
 #include "base/require.h"
+#include "store/commands/apply_consent.h"
 #include "store/commands/apply_history.h"
 #include "store/commands/apply_recover.h"
 #include "store/state/position.h"
@@ -44,6 +45,7 @@ promote_after(struct state *s, const struct command *c)
     }
     s->is_vacant = true;
     s->final_lsn = c->site.after_lsn;
+    consent_end(s);
     s->handover = 0;
     return HA_OK;
 }
@@ -54,7 +56,7 @@ static int
 promote_by_force(struct state *s, const struct command *c)
 {
     const uint64_t gap = site_wrote_last(s) ? 2 * SITE_TIMELINE_GAP : SITE_TIMELINE_GAP;
-    struct command accept = {.type = COMMAND_ACCEPT};
+    struct command accept = {.type = COMMAND_ACCEPT, .accept.who = "hactl promote-cluster"};
     struct reign_row *row;
 
     accept.accept.reign = s->reign;
@@ -97,6 +99,9 @@ change_role(struct state *s, const struct command *c)
         s->site.last_lsn = 0;
         s->site.is_forced = false;
         position_begin(s, s->final_lsn);
+        if (s->level >= LEVEL_CONSENT) { /* whoever becomes the primary needs that last record */
+            position_on_vacancy(s);
+        }
     }
     s->site.changes += rc == HA_OK;
     return rc;

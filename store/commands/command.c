@@ -32,6 +32,10 @@ declare_fields(struct codec io, struct command *c)
     codec_text(io, c->declare.declarer, sizeof c->declare.declarer);
     declaration_fields(io, &c->declare.declaration);
     codec_bool(io, &c->declare.is_anew);
+    if (c->level >= LEVEL_CONSENT) {
+        codec_bool(io, &c->declare.is_planned);
+        codec_text(io, c->declare.who, sizeof c->declare.who);
+    }
 }
 
 static void
@@ -71,6 +75,10 @@ appoint_fields(struct codec io, struct command *c)
     }
     if (c->level >= LEVEL_POSITION) {
         codec_u64(io, &c->appoint.lsn);
+    }
+    if (c->level >= LEVEL_CONSENT) {
+        codec_u8(io, &c->appoint.consent);
+        codec_u64(io, &c->appoint.lost_bytes);
     }
 }
 
@@ -156,6 +164,10 @@ accept_fields(struct codec io, struct command *c)
     codec_u64(io, &c->accept.fork_lsn);
     codec_u32(io, &c->accept.timeline);
     codec_bool(io, &c->accept.is_forced);
+    if (c->level >= LEVEL_CONSENT) {
+        codec_u64(io, &c->accept.lost_bytes);
+        codec_text(io, c->accept.who, sizeof c->accept.who);
+    }
 }
 
 static void
@@ -236,6 +248,16 @@ position_fields(struct codec io, struct command *c)
 }
 
 static void
+consent_fields(struct codec io, struct command *c)
+{
+    codec_u64(io, &c->consent.reign);
+    codec_u64(io, &c->consent.generation);
+    codec_u64(io, &c->consent.changes);
+    codec_u64(io, &c->consent.lsn);
+    codec_u64(io, &c->consent.bytes);
+}
+
+static void
 level_fields(struct codec io, struct command *c)
 {
     codec_u8(io, c->type == COMMAND_LEVEL ? &c->to_level : &c->level_wish);
@@ -303,6 +325,8 @@ static const struct {
     [COMMAND_FOLLOWED] = {"followed", LEVEL_LIFE, followed_fields},
     [COMMAND_POSITION] = {"position", LEVEL_POSITION, position_fields},
     [COMMAND_LIST] = {"list", LEVEL_POSITION, list_fields},
+    [COMMAND_LOSS] = {"loss", LEVEL_CONSENT, consent_fields},
+    [COMMAND_SERVING] = {"serving", LEVEL_CONSENT, consent_fields},
 #ifdef HA_TEST_NEXT_LEVEL
     [COMMAND_NEXT] = {"next", LEVEL_HIGHEST, next_fields},
 #endif

@@ -50,6 +50,8 @@ enum command_type {
     COMMAND_FOLLOWED,    /* level 4: the standby leader records the other site's timelines */
     COMMAND_POSITION,    /* level 6: how far the WAL of the newest timeline reaches */
     COMMAND_LIST,        /* level 6: other members are declared, and no environment changes */
+    COMMAND_LOSS,        /* level 7: the loss that the governor shows while writes wait */
+    COMMAND_SERVING,     /* level 7: the primary serves, so nobody has agreed to its loss */
 #ifdef HA_TEST_NEXT_LEVEL
     COMMAND_NEXT, /* of the made-up level */
 #endif
@@ -77,7 +79,9 @@ struct command {
              * primary alone: everything but declaration.primary and .number is then ignored. */
             char declarer[HA_ADDRESS_MAX];
             struct declaration declaration;
-            bool is_anew; /* of the job alone: a person means it, said before or not */
+            bool is_anew;    /* of the job alone: a person means it, said before or not */
+            bool is_planned; /* level 7: meant for a primary that hands over, so no consent */
+            char who[CONSENT_WHO_MAX]; /* level 7: the sender of the request */
         } declare;
         struct {
             uint64_t generation; /* of the declaration that a person changes; 0 = the deploy job */
@@ -99,7 +103,9 @@ struct command {
             uint64_t wall_ms;
             char why[HA_WHY_MAX];
             struct reign_mile mile;
-            uint64_t lsn; /* level 6: the holder has whole records up to here */
+            uint64_t lsn;    /* level 6: the holder has whole records up to here */
+            uint8_t consent; /* level 7: these two as in struct reign_row */
+            uint64_t lost_bytes;
         } appoint;
         struct {
             uint64_t reign;
@@ -154,7 +160,9 @@ struct command {
             uint64_t lineage;  /* of that member's timeline, */
             uint64_t fork_lsn; /* and where it branched off */
             uint32_t timeline;
-            bool is_forced; /* by an operator, who also gives up synchronous commits */
+            bool is_forced;            /* by an operator, who also gives up synchronous commits */
+            uint64_t lost_bytes;       /* level 7: the WAL that the member is known to lack */
+            char who[CONSENT_WHO_MAX]; /* level 7: the sender of the request */
         } accept;
         struct document_change document;
         struct {
@@ -181,6 +189,13 @@ struct command {
             uint32_t timeline;
             bool is_required;
         } position;
+        struct {
+            uint64_t reign; /* these three as in the state that the proposer saw */
+            uint64_t generation;
+            uint64_t changes;
+            uint64_t lsn;   /* how far the primary's WAL is known to reach */
+            uint64_t bytes; /* LOSS: what the best standby lacks of that */
+        } consent;
         struct pins pins;
         struct upgrade_command upgrade;
         struct member_key key;

@@ -133,6 +133,44 @@ position_fields(struct codec io, struct position *p)
     codec_u64(io, &p->appointed_lsn);
 }
 
+static void
+figure_fields(struct codec io, struct loss_figure *figure)
+{
+    codec_u64(io, &figure->bytes);
+    codec_bool(io, &figure->is_set);
+}
+
+static void
+limits_fields(struct codec io, struct loss_limits *limits)
+{
+    codec_u64(io, &limits->max_lag);
+    codec_bool(io, &limits->needs_person);
+    codec_bool(io, &limits->needs_force);
+}
+
+static void
+consent_fields(struct codec io, struct state *s)
+{
+    struct consent_record *r = &s->consent;
+
+    codec_u8(io, &r->given.source);
+    (void)codec_check(io, r->given.source < CONSENT_SOURCE_COUNT);
+    codec_text(io, r->given.who, sizeof r->given.who);
+    codec_text(io, r->given.member, sizeof r->given.member);
+    figure_fields(io, &r->given.up_to);
+    figure_fields(io, &r->shown);
+    codec_u64(io, &r->changes);
+    limits_fields(io, &r->limits);
+    limits_fields(io, &r->earlier);
+    codec_u64(io, &r->since_lsn);
+    codec_text(io, r->deployed_primary, sizeof r->deployed_primary);
+    codec_text(io, r->used_by, sizeof r->used_by);
+    for (size_t i = 0; i < s->n_history; i++) {
+        codec_u8(io, &s->history[i].consent);
+        codec_u64(io, &s->history[i].lost_bytes);
+    }
+}
+
 /* What later levels brought, in their order. */
 static void
 later_level_fields(struct codec io,
@@ -174,6 +212,9 @@ later_level_fields(struct codec io,
         position_fields(io, &s->position);
         codec_u64(io, &s->job_listed);
         codec_bool(io, &s->is_listed);
+    }
+    if (s->level >= LEVEL_CONSENT) {
+        consent_fields(io, s);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "base/address_max.h"
+#include "store/state/consent.h"
 #include "store/state/upgrade_record.h"
 
 #define HA_MEMBERS_MAX 32 /* members of one cluster, witnesses and readers included */
@@ -149,6 +150,8 @@ struct reign_row {
     uint32_t timeline; /* 0 until opened */
     char why[HA_WHY_MAX];
     struct reign_mile mile;
+    uint8_t consent;     /* level 7: enum consent_source, on which the appointment rested, */
+    uint64_t lost_bytes; /* and the WAL that its holder was known to lack */
 };
 
 /* On the newest recorded timeline: see position.h. */
@@ -210,7 +213,8 @@ struct state {
     uint32_t timeline;
     uint64_t fork_lsn;
     uint64_t lineage;
-    struct position position; /* from level 6 on */
+    struct position position;      /* from level 6 on */
+    struct consent_record consent; /* from level 7 on */
 
     uint32_t n_history;
     struct reign_row history[HA_HISTORY_MAX]; /* oldest first, see apply_history.h */

@@ -140,3 +140,28 @@ def a_plan_names_the_logical_slots_that_are_lost(run):
     check("At risk: the rows of unlogged tables" in plan, f"the plan says: {plan}")
     n1.sql("DROP DATABASE other", "CREATE UNLOGGED TABLE empty (i text PRIMARY KEY)")
     wait_status(lab, "nothing lost")
+
+
+@scenario
+def only_a_command_after_the_loss_promotes_a_standby_that_lacks_commits(run):
+    """Neither a switchover that was waiting nor HA_FAILOVER=auto, set in the outage, agrees."""
+    lab = run.cluster(nodes=2, witnesses=1, failover="declared", env={"HA_BOOT_GRACE_MS": "0"})
+    n1, n2 = lab.databases
+    make_table(lab)
+    n2.power_off()
+    insert(n1, 20)
+    labs.wait_for("n2 to be declared", lambda: lab.hactl("declare", n2.ip).returncode == 0, 60)
+    labs.let_pass(2)
+    n1.power_off()
+    n2.start()
+    said = wait_status(lab, f"hactl switchover {n2.name}")
+    check(f"what only {n1.name} has" in said, f"the loss is not shown: {said}")
+    done = lab.hactl("settings", "set", "HA_FAILOVER=auto")
+    labs.wait_for(f"the new policy ({done.stderr})",
+                  lambda: n2.status()["declaration"]["failover"] == "auto", 60)
+    labs.let_pass(3)
+    check(n2.status()["reign"]["holder"] == n1.ip, "the standby took over without a consent")
+    check(lab.hactl("switchover", n2.name).returncode == 0, "the named command fails")
+    reign = n2.status()["reign"]
+    check(reign["consent"] == "command" and " at " in reign["consent_by"], f"no record: {reign}")
+    check_rows(n2, 0)

@@ -85,10 +85,10 @@ static bool
 may_need_person(const struct sim *sim, uint16_t rule)
 {
     return sim->has_lasting_fault || rule == RULE_PAUSED || rule == RULE_LAGS_TOO_MUCH ||
-           rule == RULE_LAG_UNKNOWN || rule == RULE_LAST_RECORD_MISSING ||
-           rule == RULE_COMMITTED_ALONE || rule == RULE_CONFIRMED_WAL_LOST ||
-           rule == RULE_AWAITS_REGISTRATION || rule == RULE_DATA_ELSEWHERE ||
-           rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
+           rule == RULE_LAG_UNKNOWN || rule == RULE_NEEDS_CONSENT || rule == RULE_LOSS_HAS_GROWN ||
+           rule == RULE_LAST_RECORD_MISSING || rule == RULE_COMMITTED_ALONE ||
+           rule == RULE_CONFIRMED_WAL_LOST || rule == RULE_AWAITS_REGISTRATION ||
+           rule == RULE_DATA_ELSEWHERE || rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
 }
 
 /* Calm for one second is what counts: a moment of health may be chance. */

@@ -141,6 +141,7 @@ find_named(struct sim_node *governor, uint16_t rule)
         return sim_node_at(governor->sim, strrchr(why, ' ') + 1);
     }
     if (rule == RULE_LAGS_TOO_MUCH || rule == RULE_SOURCE_CLOSED || rule == RULE_LAG_UNKNOWN ||
+        rule == RULE_NEEDS_CONSENT || rule == RULE_LOSS_HAS_GROWN ||
         rule == RULE_LAST_RECORD_MISSING) {
         (void)snprintf(address, sizeof address, "%.*s", (int)strcspn(why, " "), why);
         return sim_node_at(governor->sim, address);

@@ -29,6 +29,7 @@ unit_tests = {
   'core/bootstrap/rebuild': [core_dep],
   'core/failover/core_accept': [corelab_dep],
   'core/failover/core_commits': [corelab_dep],
+  'core/failover/core_consent': [corelab_dep],
   'core/failover/core_freeze': [corelab_dep],
   'core/failover/core_promote': [corelab_dep],
   'core/failover/governor': [core_dep],

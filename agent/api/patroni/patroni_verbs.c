@@ -124,6 +124,7 @@ read_move(const struct reading *r)
     }
     (void)snprintf(r->event->request.primary, HA_ADDRESS_MAX, "%s", to->address);
     r->event->request.is_anew = true;
+    r->event->request.is_planned = leader != NULL;
     memcpy(r->asked->candidate, r->event->request.primary, HA_ADDRESS_MAX);
     r->asked->holder = core->state.holder;
     r->asked->reign = core->state.reign;

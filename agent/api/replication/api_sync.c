@@ -208,6 +208,9 @@ api_sync_put_risk(json_t *o, const struct picture *p)
     loss_judge(core, candidate_best(core, list, n), p->leader != NULL, &loss);
     if (loss.text[0] != 0 && !state_is_following(&core->state)) {
         put_text(o, "at_risk", loss.text);
+        if (loss.commits == LOSS_NEWEST) {
+            put_u64(o, "at_risk_bytes", loss.bytes);
+        }
     }
 }
 

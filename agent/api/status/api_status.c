@@ -163,6 +163,13 @@ reign_row_json(const struct picture *p, const struct reign_row *row)
         put_u64(o, "carried_bytes", row->mile.carried_bytes);
         put_u64(o, "left_bytes", reign_left_bytes(row));
     }
+    if (row->consent != CONSENT_NONE) {
+        const struct state *s = &p->view->core->state;
+
+        put_text(o, "consent", consent_source_text(row->consent));
+        put_text_or_null(o, "consent_by", row->reign == s->reign ? s->consent.used_by : NULL);
+        put_u64(o, "lost_bytes", row->lost_bytes);
+    }
     return o;
 }
 

@@ -12,10 +12,11 @@
 
 #include "agent/core/bootstrap/governor_first.h"
 #include "agent/core/bootstrap/rules_rebuild.h"
-#include "agent/core/failover/governor_position.h"
+#include "agent/core/failover/gate.h"
 #include "agent/core/failover/governor_sync.h"
 #include "agent/core/failover/governor_timeline.h"
 #include "agent/core/failover/loss.h"
+#include "agent/core/failover/rules_consent.h"
 #include "agent/core/membership/governor_members.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/copies.h"
@@ -66,9 +67,17 @@ static void
 appoint(struct core *core, struct effect_list *fx, const struct candidate *c, const char *why)
 {
     struct command cmd = {.type = COMMAND_APPOINT};
+    const struct gate_verdict verdict = gate_check(core, c);
 
     REQUIRE(c->is_fresh && member_is_current(c->member), "a member that is here is appointed");
     REQUIRE(!core->state.is_paused, "while a cluster is paused nobody is appointed");
+    if (verdict.rule != RULE_NONE) {
+        gate_explain(core, fx, c, &verdict);
+        governor_mile_insists(core, c); /* its limits end no last mile that writes wait for */
+        return;
+    }
+    cmd.appoint.consent = verdict.consent;
+    cmd.appoint.lost_bytes = verdict.bytes;
     cmd.appoint.reign = core->state.reign + 1;
     cmd.appoint.holder = c->member->id;
     cmd.appoint.epoch = core->state.sync_epoch;
@@ -132,7 +141,12 @@ choice(const struct core *core, const struct candidate *list, size_t n)
 {
     const struct candidate *listed = candidate_best_listed(core, list, n);
     const bool is_patient = mono_sub(core->now, core->governor.freeze_at) < FETCH_PATIENCE_MS;
+    const struct candidate *d = candidate_declared(core, list, n);
 
+    /* A consent counts for the member that it names, which fetches what the others have more. */
+    if (d != NULL && d->unfit == NULL && gate_consent_for(core, d) > CONSENT_POLICY) {
+        return d;
+    }
     return listed != NULL && is_patient ? listed : candidate_best(core, list, n);
 }
 
@@ -167,7 +181,7 @@ fetches(struct core *core,
         }
         return false;
     }
-    if (governor_is_accepted(core, to) &&
+    if (gate_consent_for(core, to) == CONSENT_FORCE &&
         (most->status->pg.lacks_snapshot || still_ms >= FREEZE_PATIENCE_MS)) {
         return false;
     }
@@ -188,20 +202,6 @@ fetches(struct core *core,
     return true;
 }
 
-/* The limits end no last mile without which nobody could be appointed. */
-static void
-appoint_unless_short(struct core *core,
-                     struct effect_list *fx,
-                     const struct candidate *to,
-                     const char *why)
-{
-    if (governor_is_short(core, fx, to)) {
-        governor_mile_insists(core, to);
-    } else {
-        appoint(core, fx, to, why);
-    }
-}
-
 /* The successor first gets what any member that answers has more (S2). */
 static void
 complete(struct core *core, struct effect_list *fx, const struct candidate *to, const char *why)
@@ -215,8 +215,8 @@ complete(struct core *core, struct effect_list *fx, const struct candidate *to, 
         governor_mile_waits(core, fx, to)) {
         return;
     }
-    if (governor_is_accepted(core, to) || !copies_are_awaited(core, fx, to)) {
-        appoint_unless_short(core, fx, to, why);
+    if (gate_consent_for(core, to) == CONSENT_FORCE || !copies_are_awaited(core, fx, to)) {
+        appoint(core, fx, to, why);
     }
 }
 
@@ -266,7 +266,6 @@ choose_synchronous(struct core *core,
     const struct candidate *to = is_auto ? choice(core, list, n) : d;
     const struct candidate *most;
     struct candidate all[HA_MEMBER_SLOTS];
-    struct loss loss;
 
     REQUIRE(core->governor.freeze_reign == core->state.reign,
             "INV-9: the standbys are asked to freeze before one is chosen");
@@ -292,12 +291,10 @@ choose_synchronous(struct core *core,
     if (governor_mile_waits(core, fx, to)) {
         return;
     }
-    loss_judge(core, to, false, &loss);
-    if (loss.commits != LOSS_NEWEST) {
-        appoint_unless_short(
-            core, fx, to, "the primary is gone; this one has every acknowledged write");
-    } else if (governor_is_accepted(core, to) || !copies_are_awaited(core, fx, to)) {
-        appoint_unless_short(core, fx, to, MOST_WAL); /* the guarantee had been set aside */
+    if (loss_of_commits(core, to) != LOSS_NEWEST) {
+        appoint(core, fx, to, "the primary is gone; this one has every acknowledged write");
+    } else if (gate_consent_for(core, to) == CONSENT_FORCE || !copies_are_awaited(core, fx, to)) {
+        appoint(core, fx, to, MOST_WAL); /* the guarantee had been set aside */
     }
 }
 
@@ -384,6 +381,26 @@ misses_last_primary(const struct core *core, const struct candidate *list, size_
     return !core->state.is_vacant || (holder != NULL && !holder->is_fresh);
 }
 
+/* A deployment that starts the whole cluster must not overtake a primary that is only slower to
+ * boot. Whoever types a command has seen that the primary is missing. */
+static bool
+grants_boot_grace(const struct state *s)
+{
+    return s->declaration.failover == FAILOVER_AUTO ||
+           (s->consent.given.source == CONSENT_DEPLOYMENT && !s->consent.given.up_to.is_set);
+}
+
+/* What naming another primary would lose, once that one has the WAL of the best standby. */
+static void
+show_loss(struct core *core, const struct candidate *list, size_t n)
+{
+    const struct candidate *best = candidate_best(core, list, n);
+
+    if (best != NULL) {
+        consent_show(core, loss_bytes(core, best));
+    }
+}
+
 /* Before one is chosen the standbys disconnect from the old primary: what they have does not change
  * any more then, and that primary can finish no synchronous commit behind the choice. */
 void
@@ -416,16 +433,20 @@ governor_fail_over(struct core *core, struct effect_list *fx)
     if (s->declaration.failover == FAILOVER_DECLARED && !s->is_vacant && d != NULL &&
         d->member->id == s->holder) {
         thaw(core);
+        show_loss(core, list, n);
         governor_explain(core, fx, RULE_PRIMARY_LOST, d->member->address);
         return;
     }
-    if (s->declaration.failover == FAILOVER_AUTO && misses_last_primary(core, list, n) &&
+    if (grants_boot_grace(s) && misses_last_primary(core, list, n) &&
         candidates_are_in_boot_grace(core, list, n)) {
         governor_explain(core, fx, RULE_BOOT_GRACE);
         return;
     }
     freeze(core);
     choose(core, fx, list, n);
+    if (core->governor_rule == RULE_DECLARED_UNFIT) {
+        show_loss(core, list, n);
+    }
 }
 
 /* A primary of the first release is silent for this version although it runs, and has acknowledged

@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "agent/core/failover/gate.h"
 #include "agent/core/failover/governor_sync.h"
+#include "agent/core/failover/loss.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/view/effects.h"
@@ -140,21 +142,21 @@ may_go_back(struct core *core,
     const bool is_auto = s->declaration.failover == FAILOVER_AUTO;
     const bool has_declared =
         d != NULL && d->is_behind && d->status->pg.timeline == to->status->pg.timeline;
-    const bool is_wanted = has_declared && s->generation != s->acted_generation &&
-                           (!is_auto || s->generation > core->governor.freeze_generation);
     const struct candidate *most;
 
-    if (s->sync_count != 0 && may_lack_confirmed_wal(s, to)) {
+    if ((!is_auto && !has_declared) || (s->sync_count != 0 && may_lack_confirmed_wal(s, to))) {
         governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, to->member->address);
         return false;
     }
-    if ((is_auto || has_declared) && s->sync_count != 0) {
-        /* A commit on a later timeline would be on one of those that were heard (INV-9). */
-        return governor_is_sure(core, fx, list, n, &most);
+    /* A commit on a later timeline would be on one of those that were heard (INV-9). */
+    if (s->sync_count != 0 && !governor_is_sure(core, fx, list, n, &most)) {
+        return false;
     }
-    /* What HA_SYNC=on has committed without a standby, only `hactl accept` gives up. */
-    if (s->declaration.sync != SYNC_ON &&
-        (is_wanted || ((is_auto || has_declared) && is_newest_gone(core, list, n, to)))) {
+    const bool is_named = has_declared && gate_consent_for(core, d) != CONSENT_NONE;
+    const struct gate_verdict verdict = gate_check(core, is_named ? d : to);
+
+    if (verdict.rule == RULE_NONE &&
+        (verdict.consent != CONSENT_POLICY || is_newest_gone(core, list, n, to))) {
         return true;
     }
     governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, to->member->address);
@@ -173,6 +175,7 @@ go_back(struct core *core, struct effect_list *fx, const struct candidate *to)
     c.accept.wall_ms = core->wall_ms;
     c.accept.timeline = to->status->pg.timeline;
     c.accept.lineage = to->status->pg.lineage;
+    c.accept.lost_bytes = loss_bytes(core, to);
     if (effect_propose(core, fx, &c)) {
         governor_explain(core,
                          fx,

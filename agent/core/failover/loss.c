@@ -5,6 +5,7 @@
 
 #include "agent/core/replication/copies.h"
 #include "agent/core/replication/max_lag.h"
+#include "agent/core/replication/rejoin.h"
 #include "agent/core/wal/governor_mile.h"
 
 /* The last word of that member, however old; or NULL. */
@@ -56,12 +57,76 @@ loss_lacks_confirmed_wal(const struct core *core, const struct candidate *to)
     return s->sync_count != 0 && least != 0 && (to == NULL || governor_mile_lsn(core, to) < least);
 }
 
-/* A holder that keeps its reign may have gone on since it said where its WAL ends. One whose
- * timeline is not on record may have acknowledged commits there. */
+uint64_t
+loss_own_lsn(const struct core *core, const struct candidate *to)
+{
+    return to->is_behind ? rejoin_shared_lsn(&core->state, &to->status->pg)
+                         : governor_mile_lsn(core, to);
+}
+
+uint64_t
+loss_bytes(const struct core *core, const struct candidate *to)
+{
+    const uint64_t written = max_lag_written_lsn(core);
+    const uint64_t own = loss_own_lsn(core, to);
+
+    return written > own ? written - own : 0;
+}
+
+/* A successor acknowledges commits before its timeline is on record. One that is still a standby on
+ * the recorded timeline after its reign has not. */
+static bool
+may_successor_have_served(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    for (uint32_t i = s->n_history; i > 0 && s->history[i - 1].reign > s->opened_reign; i--) {
+        const struct reign_row *row = &s->history[i - 1];
+        const struct status *st = last_status(core, row->holder);
+
+        if (st == NULL || st->frozen_reign < row->reign || st->pg.run != PG_RUN_UP ||
+            !st->pg.is_in_recovery || st->pg.timeline != s->timeline) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The last primary has lost its state directory, and is back with its data as a new member. */
+static bool
+is_last_primary_anew(const struct state *s, const struct candidate *to)
+{
+    const struct reign_row *row = state_timeline(s, s->timeline);
+
+    return row != NULL && row->holder != 0 && row->holder == s->holder &&
+           row->holder != to->member->id && strcmp(row->holder_address, to->member->address) == 0;
+}
+
+/* A holder that keeps its reign may have gone on since it said where its WAL ends. The last
+ * primary itself proves nothing with less WAL than it is known to have had. */
 static bool
 has_last_record(const struct core *core, const struct candidate *to)
 {
-    return core->state.is_vacant && core->state.is_opened && copies_is_complete(core, to);
+    const struct state *s = &core->state;
+    const bool is_end_known =
+        (s->is_opened && s->final_lsn != 0) || governor_mile_is_complete(core, to);
+    const bool has_all =
+        (s->is_vacant && copies_is_complete(core, to)) || is_last_primary_anew(s, to);
+
+    return has_all && !to->is_behind && (is_end_known || loss_bytes(core, to) == 0) &&
+           !may_successor_have_served(core);
+}
+
+enum loss_commits
+loss_of_commits(const struct core *core, const struct candidate *to)
+{
+    const struct status *writer = last_status(core, state_timeline_writer(&core->state));
+
+    if (to != NULL && has_last_record(core, to)) {
+        return LOSS_NONE;
+    }
+    return is_guaranteed(core, writer) && !loss_lacks_confirmed_wal(core, to) ? LOSS_UNACKNOWLEDGED
+                                                                              : LOSS_NEWEST;
 }
 
 static void
@@ -107,16 +172,9 @@ loss_judge(const struct core *core,
     if (core->state.sysid == 0) {
         return;
     }
-    if (is_switchover || (to != NULL && has_last_record(core, to))) {
-        out->commits = LOSS_NONE;
-    } else if (is_guaranteed(core, writer) && !loss_lacks_confirmed_wal(core, to)) {
-        out->commits = LOSS_UNACKNOWLEDGED;
-    } else {
-        const uint64_t written = max_lag_written_lsn(core);
-        const uint64_t own = to == NULL ? written : governor_mile_lsn(core, to);
-
-        out->commits = LOSS_NEWEST;
-        out->bytes = written > own ? written - own : 0;
+    out->commits = (uint8_t)(is_switchover ? LOSS_NONE : loss_of_commits(core, to));
+    if (out->commits == LOSS_NEWEST && to != NULL) {
+        out->bytes = loss_bytes(core, to);
     }
     if (writer != NULL) {
         memcpy(out->slots, writer->pg.logical_slots, sizeof out->slots);

@@ -29,6 +29,13 @@ struct loss {
     char text[LOSS_WORDS_MAX]; /* all that is lost; "" = nothing */
 };
 
+/* How far `to` has the WAL of the cluster's history, and how much of it `to` is known to lack. */
+uint64_t loss_own_lsn(const struct core *core, const struct candidate *to);
+uint64_t loss_bytes(const struct core *core, const struct candidate *to);
+
+/* Which commits a failover to `to` would lose; NULL: to whoever is chosen. */
+enum loss_commits loss_of_commits(const struct core *core, const struct candidate *to);
+
 /* If `to` took over; NULL: whoever does. `is_switchover`: from a primary that hands over. */
 void loss_judge(const struct core *core,
                 const struct candidate *to,

@@ -337,7 +337,12 @@ core_plan_loss(const struct core *core, uint8_t failover, struct plan *out)
 
     REQUIRE(core->state.is_opened && !core->state.is_vacant, "only a primary can be lost");
     memset(out, 0, sizeof *out);
-    copy.state.declaration.failover = failover;
+    memset(&copy.state.consent.given, 0, sizeof copy.state.consent.given);
+    if (failover != copy.state.declaration.failover) {
+        copy.state.declaration.failover = failover;
+        copy.state.consent.limits.needs_person = false;
+        copy.state.consent.earlier.needs_person = false;
+    }
     silence_holder(&copy);
     do {
         d = decide(&copy, &fx, governor_fail_over);

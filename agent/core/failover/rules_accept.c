@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/replication/candidate.h"
+#include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
@@ -84,22 +85,32 @@ refusal(const struct core *core, uint32_t timeline)
     return NULL;
 }
 
+/* The WAL that this member's data, running or not, are known to lack. */
+static uint64_t
+lost_bytes(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *p = core_peer(core, state_timeline_writer(s));
+    const uint64_t seen = p != NULL && rejoin_timeline(s, &p->status.pg) == s->timeline
+                              ? rejoin_lsn(&p->status.pg)
+                              : 0;
+    const uint64_t written = seen > max_lag_written_lsn(core) ? seen : max_lag_written_lsn(core);
+    const uint64_t from = rejoin_shared_lsn(s, &core->pg);
+
+    return written > from ? written - from : 0;
+}
+
 static void
 describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MAX])
 {
     const struct state *s = &core->state;
     const struct reign_row *last = state_timeline(s, s->timeline);
-    const struct peer_view *p = last == NULL ? NULL : core_peer(core, last->holder);
-    const uint64_t seen = p != NULL && rejoin_timeline(s, &p->status.pg) == s->timeline
-                              ? rejoin_lsn(&p->status.pg)
-                              : 0;
     const uint64_t own = rejoin_lsn(&core->pg);
-    const uint64_t from = rejoin_shared_lsn(s, &core->pg);
+    const unsigned long long bytes = lost_bytes(core);
     char amount[48] = "an unknown amount";
 
-    if (seen > from) {
-        (void)snprintf(
-            amount, sizeof amount, "at least %llu bytes", (unsigned long long)(seen - from));
+    if (bytes != 0) {
+        (void)snprintf(amount, sizeof amount, "at least %llu bytes", bytes);
     }
     (void)snprintf(
         text,
@@ -116,7 +127,7 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
 }
 
 static bool
-propose(struct core *core, struct effect_list *fx, uint32_t timeline, uint64_t token)
+propose(struct core *core, struct effect_list *fx, uint32_t timeline, const struct event *event)
 {
     struct command c = {.type = COMMAND_ACCEPT};
 
@@ -131,7 +142,29 @@ propose(struct core *core, struct effect_list *fx, uint32_t timeline, uint64_t t
     c.accept.lineage = core->pg.lineage;
     c.accept.fork_lsn = core->pg.fork_lsn;
     c.accept.is_forced = true;
-    return proposer_send_now(core, fx, &c, token);
+    c.accept.lost_bytes = lost_bytes(core);
+    memcpy(c.accept.who, event->request.who, sizeof c.accept.who);
+    return proposer_send_now(core, fx, &c, event->request.token);
+}
+
+/* --force answers the figure that was shown before. A refusal shows the new figure in its turn. */
+static bool
+has_loss_grown(struct core *core, bool is_forced, char text[LOSS_TEXT_MAX])
+{
+    const struct accept_part before = core->accept;
+    const uint64_t bytes = lost_bytes(core);
+
+    core->accept = (struct accept_part){.shown_reign = core->state.reign, .shown_bytes = bytes};
+    if (!is_forced || before.shown_reign != core->state.reign || bytes <= before.shown_bytes) {
+        return false;
+    }
+    (void)snprintf(text,
+                   LOSS_TEXT_MAX,
+                   "the loss has grown from %llu to at least %llu bytes of WAL since it was shown; "
+                   "to agree to that, repeat the command",
+                   (unsigned long long)before.shown_bytes,
+                   (unsigned long long)bytes);
+    return true;
 }
 
 void
@@ -143,8 +176,11 @@ accept_on_request(struct core *core, struct effect_list *fx, const struct event 
     struct effect *e;
 
     describe_loss(core, timeline, loss);
+    if (why == NULL && has_loss_grown(core, event->request.is_forced, loss)) {
+        why = loss;
+    }
     if (why == NULL && event->request.is_forced) {
-        if (propose(core, fx, timeline, event->request.token)) {
+        if (propose(core, fx, timeline, event)) {
             effect_log_rule(fx, "accept", RULE_ACCEPTED, loss);
             return;
         }
@@ -156,6 +192,6 @@ accept_on_request(struct core *core, struct effect_list *fx, const struct event 
     (void)snprintf(e->reply.text,
                    sizeof e->reply.text,
                    "%s%s",
-                   why != NULL ? why : "add --force, and ",
-                   why != NULL ? "" : loss);
+                   why != NULL ? "" : "add --force, and ",
+                   why != NULL ? why : loss);
 }

@@ -114,6 +114,8 @@ struct event {
             uint64_t number;   /* PROMOTE: the other site's last record, */
             uint32_t timeline; /* and its timeline; 0 = it was not demoted */
             bool is_anew; /* REQUEST_DECLARE: by a person, who means it though it was said before */
+            bool is_planned; /* REQUEST_DECLARE: a switchover that must not become a failover */
+            char who[CONSENT_WHO_MAX]; /* the sender's role and address */
             char primary[HA_ADDRESS_MAX];
             char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
             bool is_forced;               /* ACCEPT, PROMOTE, DEMOTE: whatever is lost by it */

@@ -64,6 +64,8 @@ rule_waits_for_operator(uint16_t rule)
         RULE_COMMITS_UNACCOUNTED,
         RULE_LAGS_TOO_MUCH,
         RULE_LAG_UNKNOWN,
+        RULE_NEEDS_CONSENT,
+        RULE_LOSS_HAS_GROWN,
         RULE_LAST_RECORD_MISSING,
         RULE_BEST_COPY_STUCK,
         RULE_COMMITTED_ALONE,

@@ -376,7 +376,20 @@ struct proposer {
         bool is_set;
         uint64_t token;
         struct command command;
+        struct mono asked_at;
     } request;
+};
+
+struct consent_part {
+    struct loss_figure loss; /* that the governor has shown in this step */
+    uint64_t seen;           /* the changes of the record and of the declaration, added up */
+    struct mono changed_at;
+};
+
+/* The loss that `hactl accept` without --force has shown last, and under which reign. */
+struct accept_part {
+    uint64_t shown_reign;
+    uint64_t shown_bytes;
 };
 
 /* What the Raft leader decides for the cluster. */

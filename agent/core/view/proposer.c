@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/require.h"
 
+#define CONSENT_KEEPS_MS 10000
 #define REFUSED_PAUSE_MS 100
 #define REFUSED_PAUSE_MAX_MS 10000
 
@@ -186,6 +187,8 @@ proposer_command(const struct event *event, struct command *out)
         out->type = COMMAND_DECLARE;
         out->declare.declaration.number = event->request.number;
         out->declare.is_anew = event->request.is_anew;
+        out->declare.is_planned = event->request.is_planned;
+        memcpy(out->declare.who, event->request.who, sizeof out->declare.who);
         memcpy(out->declare.declaration.primary, event->request.primary, HA_ADDRESS_MAX);
     } else if (event->request.type == REQUEST_LIST) {
         out->type = COMMAND_LIST;
@@ -229,6 +232,7 @@ proposer_on_request(struct core *core, struct effect_list *fx, const struct even
     proposer_command(event, &core->proposer.request.command);
     core->proposer.request.is_set = true;
     core->proposer.request.token = event->request.token;
+    core->proposer.request.asked_at = core->now;
 }
 
 bool
@@ -240,6 +244,11 @@ proposer_send_request(struct core *core, struct effect_list *fx)
         return false;
     }
     c = core->proposer.request.command;
+    /* The request has waited for a majority, and its sender has not seen what is at risk now. */
+    if (c.type == COMMAND_DECLARE && c.declare.is_anew &&
+        mono_sub(core->now, core->proposer.request.asked_at) > CONSENT_KEEPS_MS) {
+        c.declare.is_planned = true;
+    }
     core->proposer.refused[c.type].digest = 0; /* a person is not kept waiting */
     if (!effect_propose(core, fx, &c)) {
         return false;

@@ -161,6 +161,8 @@ struct core {
     struct mile_wait mile_wait; /* governor_mile.c */
     struct copy copies[HA_MEMBER_SLOTS];
     struct position_part position; /* rules_position.c */
+    struct consent_part consent;   /* rules_consent.c */
+    struct accept_part accept;     /* rules_accept.c */
     struct gateways_view gateways; /* rules_gateway.c */
 
     struct pg_facts pg; /* rules_postgres.c */

@@ -186,6 +186,11 @@ ask_core(struct agent *agent,
                                                  .ticket = http_defer(exchange),
                                                  .patroni = *patroni};
     event->request.token = (uint64_t)place + 1;
+    (void)snprintf(event->request.who,
+                   sizeof event->request.who,
+                   "%.10s at %.47s",
+                   agent->asked.record.who,
+                   agent->asked.record.address);
     agent_event(agent, event);
 }
 

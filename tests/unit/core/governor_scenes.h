@@ -30,6 +30,15 @@ declare(struct core *core, unsigned i)
     core->state.generation++; /* newer than what was acted upon */
 }
 
+/* As `hactl switchover` after the loss of the primary. */
+static inline void
+declare_with_consent(struct core *core, unsigned i)
+{
+    declare(core, i);
+    core->state.consent.given.source = CONSENT_COMMAND;
+    SCENE_TEXT(core->state.consent.given.member, SCENE_IPS[i]);
+}
+
 static inline void
 policy(struct core *core, uint8_t failover)
 {
@@ -482,7 +491,7 @@ static inline void
 lost_and_n3_is_declared(struct core *core)
 {
     lost_under_declared(core);
-    declare(core, N3);
+    declare_with_consent(core, N3);
 }
 
 static inline void
@@ -648,9 +657,7 @@ lost_and_best_lags_and_is_declared(struct core *core)
     lost_and_best_lags(core);
     core->governor.freeze_reign = core->state.reign;
     core->governor.freeze_at = core->now;
-    core->governor.freeze_generation = core->state.generation;
-    SCENE_TEXT(core->state.declaration.primary, "10.0.0.2");
-    core->state.generation++;
+    declare_with_consent(core, N2);
 }
 
 static inline void
@@ -811,14 +818,14 @@ stopped_and_the_declared_has_it_all(struct core *core)
     stopped_by_plan(core);
     declare(core, N3);
     policy(core, FAILOVER_DECLARED);
-    status_of(core, N3)->pg.replay_lsn = 0x5000101;
+    status_of(core, N3)->pg.lsn = status_of(core, N3)->pg.replay_lsn = 0x5000101;
 }
 
 static inline void
 stopped_and_somebody_has_it_all(struct core *core)
 {
     stopped_by_plan(core);
-    status_of(core, N3)->pg.replay_lsn = 0x5000101;
+    status_of(core, N3)->pg.lsn = status_of(core, N3)->pg.replay_lsn = 0x5000101;
 }
 
 static inline void

@@ -22,6 +22,34 @@ stopped_and_the_last_record_is_required(struct core *core)
 }
 
 static inline void
+lost_and_n3_was_declared_before(struct core *core)
+{
+    lost_and_n3_has_as_much(core);
+    core->state.consent.given.source = CONSENT_NONE;
+}
+
+static inline void
+lost_and_n3_is_declared_at_level_6(struct core *core)
+{
+    lost_and_n3_was_declared_before(core);
+    core->state.level = LEVEL_POSITION;
+}
+
+static inline void
+lost_and_n3_was_declared_before_at_level_6(struct core *core)
+{
+    lost_and_n3_is_declared_at_level_6(core);
+    core->state.acted_generation = core->state.generation;
+}
+
+static inline void
+lost_and_less_was_agreed_to(struct core *core)
+{
+    lost_and_best_lags_and_is_declared(core);
+    core->state.consent.given.up_to = (struct loss_figure){.bytes = 100, .is_set = true};
+}
+
+static inline void
 lost_without_a_position(struct core *core)
 {
     lost_and_best_lags(core);

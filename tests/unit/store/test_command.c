@@ -131,7 +131,7 @@ sample(enum command_type type)
         c.rebuild.sysid = 31;
         c.rebuild.rung = 32;
     } else if (type == COMMAND_ACCEPT) {
-        c.accept = (__typeof__(c.accept)){33, 34, 35, 36, 37, 38, 39, true};
+        c.accept = (__typeof__(c.accept)){33, 34, 35, 36, 37, 38, 39, true, 0, ""};
     } else if (type == COMMAND_KEY) {
         memset(c.key.bytes, 40, sizeof c.key.bytes);
     } else if (type == COMMAND_EXPEL || type == COMMAND_READMIT) {
@@ -153,6 +153,8 @@ sample(enum command_type type)
         c.list.declaration = wish(IP_B);
     } else if (type == COMMAND_POSITION) {
         c.position = (__typeof__(c.position)){56, 57, 58, 59, true};
+    } else if (type == COMMAND_LOSS || type == COMMAND_SERVING) {
+        c.consent = (__typeof__(c.consent)){61, 62, 63, 64, 65};
     } else if (type == COMMAND_SETTINGS) {
         c.settings.lease_ms = 25;
         c.settings.max_lag = 26;
@@ -435,9 +437,10 @@ static void
 the_commands_of_each_level_are_read_for_ever(void **unused)
 {
     (void)unused;
-    for (int type = 1; type <= COMMAND_LIST; type++) {
+    for (int type = 1; type <= COMMAND_SERVING; type++) {
         const uint8_t level = (uint8_t)(1 + (type >= COMMAND_KEY) + (type >= COMMAND_DOCUMENT) +
-                                        (type > COMMAND_PINS) + 2 * (type >= COMMAND_POSITION));
+                                        (type > COMMAND_PINS) + 2 * (type >= COMMAND_POSITION) +
+                                        (type > COMMAND_LIST));
         const struct command c = sample((enum command_type)type);
         uint8_t bytes[COMMAND_BYTES_MAX];
         const size_t len = command_encode(&c, level, bytes, sizeof bytes);

@@ -113,6 +113,24 @@ put_position(struct codec_writer *w, struct state *s, unsigned n)
     put_step(w, s, &c, false);
 }
 
+/* A figure, a late repeat of it, and a primary that serves. */
+static void
+put_consent(struct codec_writer *w, struct state *s, unsigned n)
+{
+    struct command c = {.type = COMMAND_LOSS};
+
+    c.consent.reign = s->reign;
+    c.consent.generation = s->generation;
+    c.consent.changes = s->consent.changes;
+    c.consent.lsn = s->fork_lsn + 100 * n;
+    c.consent.bytes = n;
+    put_step(w, s, &c, true);
+    put_step(w, s, &c, false);
+    c.type = COMMAND_SERVING;
+    c.consent.changes = s->consent.changes;
+    put_step(w, s, &c, n % 3 == 0);
+}
+
 /* In each state of the story, every command of it is tried. */
 static void
 write_history(FILE *file)
@@ -143,6 +161,9 @@ write_history(FILE *file)
         }
         if (s.level >= LEVEL_POSITION) {
             put_position(&w, &s, n);
+        }
+        if (s.level >= LEVEL_CONSENT) {
+            put_consent(&w, &s, n);
         }
     }
     assert_int_equal(fwrite(history, 1, w.len, file), w.len);

@@ -14,6 +14,8 @@ struct move {
     char risk[400]; /* a line for the question; "" = nothing would be lost */
     bool is_named;  /* the candidate is the operator's choice */
     bool is_there;  /* it is the primary, and declared */
+    bool loses_commits;
+    int64_t lost_bytes; /* of WAL, at least */
     int64_t reign;
 };
 
@@ -110,11 +112,38 @@ look(struct change *ch, struct move *move)
     const char *risk = picture_text(best, "at_risk");
 
     (void)snprintf(move->risk, sizeof move->risk, risk[0] == 0 ? "%s" : "At risk: %s\n", risk);
+    move->loses_commits = json_object_get(best, "at_risk_bytes") != NULL;
+    move->lost_bytes = picture_int(best, "at_risk_bytes");
     move->reign = picture_int(best, "reign.reign");
     move->is_there = strcmp(move->from, move->to) == 0 &&
                      strcmp(picture_text(best, "declaration.primary"), move->to) == 0;
     answers_free(&answers);
     return is_good ? EXIT_YES : change_report(ch, EXIT_REFUSED, "");
+}
+
+/* The cluster may have changed while the operator was thinking. */
+static enum exit_status
+confirm(struct change *ch, struct move *move)
+{
+    const struct move shown = *move;
+
+    if (!change_confirm(
+            ch, "%sMake %s (%s) the %s?", move->risk, move->to_name, move->to, move->role)) {
+        return EXIT_NO;
+    }
+    const enum exit_status status = look(ch, move);
+
+    if (status == EXIT_YES && move->loses_commits &&
+        (!shown.loses_commits || move->lost_bytes > shown.lost_bytes)) {
+        return change_fail(
+            ch,
+            EXIT_REFUSED,
+            "more is at risk than when you were asked: the newest commits, at least "
+            "%lld bytes of WAL instead of %lld; to agree to that, repeat the command",
+            (long long)move->lost_bytes,
+            (long long)shown.lost_bytes);
+    }
+    return status;
 }
 
 enum exit_status
@@ -132,11 +161,7 @@ verb_switchover(struct context *c)
         return schedule_switchover(&ch, is_guarded ? move.from : "", move.to);
     }
     if (status == EXIT_YES && !move.is_there && change_asks(c)) {
-        /* The cluster may have changed while the operator was thinking. */
-        status = change_confirm(
-                     &ch, "%sMake %s (%s) the %s?", move.risk, move.to_name, move.to, move.role)
-                     ? look(&ch, &move)
-                     : EXIT_NO;
+        status = confirm(&ch, &move);
     }
     if (status != EXIT_YES) {
         return status;

@@ -190,7 +190,7 @@ confirm(struct cutover *o, char done[SITE_DONE_MAX])
                    o->end.lsn_text,
                    o->check.needs_reindex ? ". Run hactl reindex before clients write" : "");
     ch->until_ms = client_now_ms() + PROMOTION_MS;
-    if (site_wait_promoted(ch, evidence, done) != EXIT_YES) {
+    if (site_wait_promoted(ch, o->end.lsn - 1, evidence, done) != EXIT_YES) {
         return EXIT_NO;
     }
     const struct source_server *end = prove(o);

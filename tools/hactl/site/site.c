@@ -244,13 +244,24 @@ ask_to_promote(struct change *ch, json_t *take_body)
 }
 
 enum exit_status
-site_wait_promoted(struct change *ch, const char *loss, char done[SITE_DONE_MAX])
+site_wait_promoted(struct change *ch, uint64_t last_lsn, const char *loss, char done[SITE_DONE_MAX])
 {
     do {
         struct answers answers;
         const json_t *best = change_look(ch, &answers, false);
 
         if (best != NULL && picture_leader(best)[0] != 0 && picture_bool(best, "reign.is_opened")) {
+            const uint64_t fork_lsn = picture_lsn_bytes(picture_text(best, "reign.fork_lsn"));
+
+            if (last_lsn != 0 && fork_lsn <= last_lsn) {
+                change_note(ch,
+                            "%.60s is the primary, but lacks the last %llu bytes of the source's "
+                            "WAL; keep the source, which has those commits",
+                            picture_leader(best),
+                            (unsigned long long)(last_lsn + 1 - fork_lsn));
+                answers_free(&answers);
+                return EXIT_NO;
+            }
             (void)snprintf(done,
                            SITE_DONE_MAX,
                            "promoted: %.60s is the primary; %.300s",
@@ -271,6 +282,7 @@ verb_promote_cluster(struct context *c)
     static const char OFFER[] = "with --force ";
     const struct options *o = &c->options;
     json_t *after = o->after == NULL ? NULL : after_json(o->after);
+    const uint64_t last_lsn = (uint64_t)picture_int(after, "after");
     struct change ch;
     char loss[sizeof ch.text] = "";
     char done[SITE_DONE_MAX] = "";
@@ -299,5 +311,5 @@ verb_promote_cluster(struct context *c)
         status = ask_to_promote(&ch, json_pack("{s:b}", "force", true));
     }
     return change_report(
-        &ch, status == EXIT_YES ? site_wait_promoted(&ch, loss, done) : status, done);
+        &ch, status == EXIT_YES ? site_wait_promoted(&ch, last_lsn, loss, done) : status, done);
 }

@@ -14,7 +14,11 @@ void site_print(const struct answers *answers, const json_t *best, FILE *to);
 /* One request to the member whose data count. */
 enum exit_status site_post_promotion(struct change *ch, const json_t *body);
 
-/* Until there is a primary; `done` names it, and ends with `loss`. */
-enum exit_status site_wait_promoted(struct change *ch, const char *loss, char done[SITE_DONE_MAX]);
+/* Until there is a primary; `done` names it, and ends with `loss`. Fails if that primary lacks the
+ * source's record at `last_lsn`, which is 0 after a promotion by force. */
+enum exit_status site_wait_promoted(struct change *ch,
+                                    uint64_t last_lsn,
+                                    const char *loss,
+                                    char done[SITE_DONE_MAX]);
 
 #endif

@@ -407,6 +407,8 @@ advise(const struct view *v, struct advice *out)
     case RULE_ONLY_READER_FIT:
     case RULE_LAGS_TOO_MUCH:
     case RULE_LAG_UNKNOWN:
+    case RULE_NEEDS_CONSENT:
+    case RULE_LOSS_HAS_GROWN:
     case RULE_LAST_RECORD_MISSING:
     case RULE_SOURCE_CLOSED:
         advise_move(v, out);
