@@ -48,6 +48,7 @@ sim_world_lib = static_library('sim_world',
   'sim/ailments.c',
   'sim/death.c',
   'sim/document.c',
+  'sim/link.c',
   'sim/mile.c',
   'sim/network.c',
   'sim/oracle.c',
@@ -65,6 +66,9 @@ sim_world_lib = static_library('sim_world',
   'sim_events.c',
   dependencies: sim_world_deps)
 sim_world_dep = declare_dependency(link_with: sim_world_lib, dependencies: sim_world_deps)
+
+# The judge of consent depends on nothing of Hawser.
+ledger_lib = static_library('ledger', 'ledger.c', include_directories: root_inc)
 
 corelab_lib = static_library('corelab', 'corelab.c', dependencies: sim_world_dep)
 corelab_dep = declare_dependency(link_with: corelab_lib, dependencies: sim_world_dep)

@@ -7,8 +7,8 @@
 /* One that goes stays on for a while, or is taken away at once; the last of two stays on, else what
  * is left of Raft had no majority to remove it with. One that never started has no environment to
  * start with, until it is declared again. */
-static void
-remove_member(struct sim *sim, struct sim_node *n, bool is_taken_away)
+void
+faults_remove_member(struct sim *sim, struct sim_node *n, bool is_taken_away)
 {
     struct declaration *d = &sim->declaration;
     const bool may_go =
@@ -29,8 +29,8 @@ remove_member(struct sim *sim, struct sim_node *n, bool is_taken_away)
     }
 }
 
-static void
-add_member(struct sim *sim, struct sim_node *n)
+void
+faults_add_member(struct sim *sim, struct sim_node *n)
 {
     struct declaration *d = &sim->declaration;
     struct member_spec *m = &d->members[d->n_members++];
@@ -134,7 +134,7 @@ change_members(struct sim *sim, const struct sim_fault *f)
         n->is_reader |= declaration_count_voters(&sim->declaration) == HA_VOTERS_MAX &&
                         n->config.kind == MEMBER_DATABASE;
         if (n->is_reader || declaration_count_voters(&sim->declaration) < HA_VOTERS_MAX) {
-            add_member(sim, n);
+            faults_add_member(sim, n);
         }
     } else if (sim->has_readers && f->number / 11 % 4 != 0) {
         if (may_turn(sim, n, least)) {
@@ -144,7 +144,7 @@ change_members(struct sim *sim, const struct sim_fault *f)
                (n->config.kind == MEMBER_WITNESS || n->is_reader ||
                 count_databases(&sim->declaration) > least) &&
                strcmp(sim->declaration.primary, n->address) != 0) {
-        remove_member(sim, n, f->number % 2 == 0);
+        faults_remove_member(sim, n, f->number % 2 == 0);
     }
 }
 
@@ -208,7 +208,7 @@ faults_list_again(struct sim *sim, struct sim_node *n)
         return;
     }
     if (!sim->is_member[n->self]) {
-        add_member(sim, n);
+        faults_add_member(sim, n);
     }
     if (n->is_reader && declaration_count_voters(&sim->declaration) < HA_VOTERS_MAX) {
         turn(sim, n);
@@ -237,7 +237,7 @@ faults_declare_reader(struct sim *sim, struct sim_node *n)
         return;
     }
     if (!sim->is_member[n->self]) {
-        add_member(sim, n);
+        faults_add_member(sim, n);
     }
     if (n->is_reader && declaration_count_voters(d) == HA_VOTERS_MAX) {
         turn(sim, sim_node_at(sim, d->primary));

@@ -35,6 +35,10 @@ const char *faults_text(uint8_t kind);
 
 /* ---- deploys.c ---- */
 
+/* In the lists of the next start or command. A new member starts soon; an old one stays on, unless
+ * it `is_taken_away`. */
+void faults_add_member(struct sim *sim, struct sim_node *n);
+void faults_remove_member(struct sim *sim, struct sim_node *n, bool is_taken_away);
 void faults_redeploy(struct sim *sim, const struct sim_fault *f);
 /* A deploy: the agents are stopped and started one after the other, whether or not all are well. */
 void faults_restart_all(struct sim *sim, const struct sim_fault *f);
@@ -96,6 +100,26 @@ bool settings_put_in_force(struct sim *sim, char why[160]);
  * again. True if the cluster is promoted instead: then it is to become whole like any other. */
 bool site_run(struct sim *sim, int64_t faults_end_at);
 
+/* ---- drills.c ---- */
+
+struct sim *drills_new(uint64_t seed);
+/* False when something broke. Else all machines are on their way back. */
+bool drills_run(struct sim *sim);
+
+/* ---- meddler.c ---- */
+
+/* One verb, setting, tag or deployment that is no consent. No agent may be frozen. */
+void meddler_type(struct sim *sim);
+/* `pin` is an enum pin. */
+void meddler_set(struct sim *sim, unsigned pin, unsigned value);
+/* Takes back the pause and the tags that keep a cluster from becoming whole. */
+void meddler_tidy_up(struct sim *sim);
+
+/* ---- outsider.c ---- */
+
+/* From now on the ledger judges every change of the primary. */
+void outsider_start(struct sim *sim);
+
 /* ---- operator.c ---- */
 
 struct standing {
@@ -104,6 +128,7 @@ struct standing {
 };
 
 struct person {
+    bool has_only_hactl; /* brings no machine back, and calls none dead */
     struct standing of_cluster;
     struct standing of_node[SIM_NODES_MAX];
 };

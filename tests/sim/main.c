@@ -9,6 +9,8 @@
  *   sim --members ...                         members change by command; readers in odd tens
  *   sim --sites ...                           of a cluster that follows another, and changes roles
  *   sim --duties ...                          with scheduled switchovers, restarts and backups
+ *   sim --drills ...                          of three machines, where commits are at stake
+ *   sim --ledger ...                          with the judge of consent, which drills always have
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -45,6 +47,8 @@ struct options {
     bool has_commands;
     bool has_site;
     bool has_duties;
+    bool is_drill;
+    bool has_ledger;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
 };
@@ -142,11 +146,16 @@ static void
 run_one(const struct options *o, uint64_t seed, struct result *r)
 {
     const bool has_readers = o->has_readers || (o->has_commands && seed / 10 % 2 != 0);
-    struct sim *sim = sim_new(seed, o->faults_ms, o->is_mixed, has_readers, o->has_site);
+    struct sim *sim = o->is_drill
+                          ? drills_new(seed)
+                          : sim_new(seed, o->faults_ms, o->is_mixed, has_readers, o->has_site);
     int64_t end = 0;
 
     if (o->has_commands) {
         listing_plan(sim);
+    }
+    if (o->is_drill || (o->has_ledger && !o->has_site)) {
+        outsider_start(sim);
     }
     sim->is_trace = o->is_trace;
     for (unsigned i = 0; i < sim->n_plan; i++) {
@@ -157,18 +166,21 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
     }
     sim_trace(sim,
               NULL,
-              "seed %" PRIu64 ": %u nodes, %u declared members, failover %s, lease %u ms, %s",
+              "seed %" PRIu64 ": %u nodes, %u declared members, failover %s, sync %u, lag %" PRIu64
+              ", lease %u ms, %s",
               seed,
               sim->n,
               sim->declaration.n_members,
               sim->declaration.failover == FAILOVER_AUTO ? "auto" : "declared",
+              sim->declaration.sync,
+              sim->declaration.max_lag,
               sim->declaration.lease_ms,
               sim->has_guardian ? "with guardian" : "without guardian");
     end = end > sim->faults_end ? end : sim->faults_end;
     if (o->has_duties) {
         duties_start(sim);
     }
-    if (o->has_site ? site_run(sim, end) : sim_run(sim, end)) {
+    if (o->is_drill ? drills_run(sim) : o->has_site ? site_run(sim, end) : sim_run(sim, end)) {
         faults_end(sim);
         settle(sim, r);
         if (o->has_duties && !sim->is_broken && !r->is_waiting) {
@@ -305,6 +317,7 @@ run_many(const struct options *o, struct result *r)
                    : o->has_commands ? " --members"
                    : o->has_site     ? " --sites"
                    : o->has_duties   ? " --duties"
+                   : o->is_drill     ? " --drills"
                                      : "");
             (void)fflush(stdout);
         }
@@ -396,6 +409,10 @@ parse(struct options *o, int argc, char **argv)
             o->has_site = true;
         } else if (strcmp(argv[i], "--duties") == 0) {
             o->has_duties = true;
+        } else if (strcmp(argv[i], "--drills") == 0) {
+            o->is_drill = true;
+        } else if (strcmp(argv[i], "--ledger") == 0) {
+            o->has_ledger = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {
             o->is_quiet = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value) {

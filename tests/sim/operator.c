@@ -163,7 +163,7 @@ remove_tags(struct sim *sim)
 /* The command is read from the rule's advice: one that names a wrong command, or none, does not
  * help. */
 static void
-help_cluster(struct sim_node *governor, uint16_t rule)
+help_cluster(const struct person *person, struct sim_node *governor, uint16_t rule)
 {
     struct sim_node *named = find_named(governor, rule);
     struct sim_node *best = named != NULL ? named : find_best(governor, false);
@@ -178,7 +178,7 @@ help_cluster(struct sim_node *governor, uint16_t rule)
         }
     } else if (best == NULL ||
                !declaration_may_lead(&governor->core.state.declaration, best->address)) {
-        if (lasting_bring_back(governor->sim)) {
+        if (!person->has_only_hactl && lasting_bring_back(governor->sim)) {
             return;
         }
         if (best != NULL && advises(rule, "put it back into `REPLICAS_IP`")) {
@@ -189,6 +189,7 @@ help_cluster(struct sim_node *governor, uint16_t rule)
             remove_tags(governor->sim);
         }
     } else if (advises(rule, "`hactl accept NODE`")) {
+        type(best, "accept", &e, REQUEST_ACCEPT);
         e.request.is_forced = true; /* as it says after it has shown what is lost */
         type(best, "accept --force", &e, REQUEST_ACCEPT);
     } else if (advises(rule, "declare ") || advises(rule, "`hactl switchover NODE`")) {
@@ -260,10 +261,10 @@ operator_look(struct sim *sim, struct person *person, bool may_act)
     if (!is_due(sim, &person->of_cluster, rule)) {
         return 0;
     }
-    if (may_act && advises(rule, "--dead A,B`")) {
+    if (may_act && !person->has_only_hactl && advises(rule, "--dead A,B`")) {
         force(sim);
     } else if (may_act && governor != NULL) {
-        help_cluster(governor, rule);
+        help_cluster(person, governor, rule);
     }
     return rule;
 }

@@ -199,7 +199,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         if (n->sim->on_reply != NULL) {
             n->sim->on_reply(n, e);
         }
-        (void)snprintf(n->answer, sizeof n->answer, "%.159s", e->reply.text);
+        (void)snprintf(n->answer, sizeof n->answer, "%.399s", e->reply.text);
         n->n_replies++;
         n->last_reply_rc = e->reply.rc;
         break;
@@ -230,6 +230,9 @@ agent_give(struct sim_node *n, struct event *event)
 
     if (!n->is_on || n->is_ending) {
         return;
+    }
+    if (sim->observer != NULL) {
+        sim->observer->on_event(n, event);
     }
     versions_enter(n);
     event->now = mono_ms(sim_local_ms(n));
@@ -459,6 +462,9 @@ agent_die(struct sim_node *n, bool with_power)
     if (!n->is_on) {
         return;
     }
+    if (sim->observer != NULL) {
+        sim->observer->on_end(n);
+    }
     versions_enter(n);
     sim_trace(sim, n, with_power ? "the power goes" : "the agent ends");
     if (with_power && !fs_mem_is_off(n->disk)) {
@@ -605,6 +611,9 @@ agent_boot(struct sim_node *n)
               (unsigned long long)durable.boots,
               (unsigned long long)n->core.state.reign,
               n->config.declaration.primary);
+    if (n->sim->observer != NULL) {
+        n->sim->observer->on_boot(n);
+    }
     upgrade_on_boot(n);
     on_look(n);
 }

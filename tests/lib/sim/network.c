@@ -49,6 +49,9 @@ network_send(
         sim_below(sim, 100) < sim->lose_percent) {
         return;
     }
+    if (sim->has_link_lists && !link_admits(peer, from)) {
+        return;
+    }
     if (from->level >= LEVEL_VERIFIED) {
         memcpy(&e.key, from->config.key.bytes, sizeof e.key);
     }

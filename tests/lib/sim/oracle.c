@@ -352,6 +352,9 @@ oracle_on_ack(struct sim_node *n, uint64_t lsn)
     sim->acked_node = n->self;
     sim->last_ack[reign].branch = n->pg.branch;
     sim->last_ack[reign].lsn = lsn;
+    if (sim->observer != NULL) {
+        sim->observer->on_ack(n, lsn);
+    }
     commits_on_ack(n, lsn);
     if (sim->record.sync_count != 0) {
         sim->sync_ack.branch = n->pg.branch;
@@ -386,6 +389,9 @@ oracle_on_promoted(struct sim_node *n)
     const struct reign_row *row = state_reign(s, s->reign);
     const uint64_t before = s->reign - 1;
 
+    if (sim->observer != NULL) {
+        sim->observer->on_promoted(n);
+    }
     if (!n->is_on || is_left_out(n) || row == NULL || s->reign == 0 ||
         s->holder != n->core.durable.id) {
         return;

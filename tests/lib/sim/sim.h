@@ -258,7 +258,7 @@ struct sim_node {
     int64_t timer_at; /* 0 = none */
     int exit_status;  /* of the agent's last end, -1 = it runs */
     uint64_t n_replies;
-    char answer[160]; /* the newest of them */
+    char answer[400]; /* the newest of them */
     int last_reply_rc;
     uint64_t max_reign;
     bool is_facts_due;
@@ -412,6 +412,15 @@ struct sim_commits {
     bool has_lost_wal;       /* a standby has lost WAL that it had confirmed */
 };
 
+/* Is told of each of these just before the agent acts on it. */
+struct sim_observer {
+    void (*on_boot)(struct sim_node *n);
+    void (*on_event)(struct sim_node *n, const struct event *e);
+    void (*on_end)(struct sim_node *n);
+    void (*on_promoted)(struct sim_node *n);
+    void (*on_ack)(struct sim_node *n, uint64_t lsn);
+};
+
 struct sim {
     uint64_t seed;
     uint64_t chance;
@@ -430,6 +439,7 @@ struct sim {
     bool has_readers;  /* and members turn from voters to readers and back */
     bool has_commands; /* members are changed by hactl members, or by the job's list */
     bool has_guardian;
+    bool has_link_lists;    /* an agent hears only those whom link_admits() */
     bool has_hidden_pauses; /* of which no clock tells: only synchronous commits are safe then */
     bool is_calm;           /* the faults are over */
     bool is_mixed;          /* each start is with one of two versions of the program, */
@@ -442,6 +452,7 @@ struct sim {
 
     void (*on_fault)(struct sim *sim, const struct sim_event *e);
     void (*on_reply)(struct sim_node *n, const struct effect *e); /* may be NULL */
+    const struct sim_observer *observer;                          /* may be NULL */
     struct sim_fault plan[SIM_PLAN_MAX];
     unsigned n_plan;
     int64_t faults_end;
@@ -552,6 +563,10 @@ void network_init(struct sim_node *n);
 bool network_raft_start(struct sim_node *n, const struct effect *e);
 void network_raft_end(struct sim_node *n, bool with_power);
 void network_on_event(struct sim_node *n, const struct sim_event *e);
+
+/* ---- link.c ---- */
+
+bool link_admits(const struct sim_node *to, const struct sim_node *from);
 
 /* ---- death.c: the death certificate ---- */
 
