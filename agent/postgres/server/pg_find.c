@@ -12,6 +12,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_dirs.h"
 #include "agent/postgres/datadir/pg_side.h"
@@ -239,6 +240,57 @@ check_tools(const struct postgres *pg, struct err *err)
     return HA_OK;
 }
 
+static bool
+has_tool(const struct postgres *pg, const char *name)
+{
+    char path[PG_PATH_MAX + 32];
+
+    (void)snprintf(path, sizeof path, "%s/%s", pg->paths.bin_dir, name);
+    return access(path, X_OK) == 0;
+}
+
+/* These programs first run after a failover or in a drill. The server works without them until
+ * then, so their absence must not keep it from starting. */
+static void
+warn_of_missing_programs(struct postgres *pg)
+{
+    static const char NO_REJOIN[] =
+        "a former primary cannot rejoin after a failover, unless HA_DIVERGED=off";
+    const bool keeps_diverged = pg->config.diverged != PG_DIVERGED_OFF;
+    const bool has_backups = pg->config.backup_repository[0] != '\0';
+    const char *const bin_dir = pg->paths.bin_dir;
+    const struct {
+        bool is_missing;
+        const char *name, *place, *effect;
+    } programs[] = {
+        {keeps_diverged && pg->config.backup_program[0] == '\0',
+         "habackup",
+         "the directory of haguard (HA_LIB_DIR), and restart the agent",
+         NO_REJOIN},
+        {keeps_diverged && !has_tool(pg, "pg_waldump"), "pg_waldump", bin_dir, NO_REJOIN},
+        {!has_tool(pg, "pg_rewind"),
+         "pg_rewind",
+         bin_dir,
+         "a former primary cannot be rewound after a failover"},
+        {has_backups && !has_tool(pg, "pg_amcheck") && !has_tool(pg, "pg_dumpall"),
+         "pg_dumpall",
+         bin_dir,
+         "a restore drill cannot check the backups of HA_BACKUP"},
+    };
+
+    for (size_t i = 0; i < HA_COUNT_OF(programs); i++) {
+        if (programs[i].is_missing) {
+            pg_log(pg,
+                   LOG_LEVEL_WARN,
+                   "config",
+                   "%s is missing, so %s; install it in %s",
+                   programs[i].name,
+                   programs[i].effect,
+                   programs[i].place);
+        }
+    }
+}
+
 static int
 check_version(struct postgres *pg, struct err *err)
 {
@@ -339,6 +391,9 @@ pg_find_all(struct postgres *pg, struct err *err)
     }
     if (rc == HA_OK) {
         rc = check_version(pg, err);
+    }
+    if (rc == HA_OK) {
+        warn_of_missing_programs(pg);
     }
     pg->paths.major = pg->facts.version;
     /* With data no script will run, and none must keep them from being served. */
