@@ -30,6 +30,7 @@ x-database: &database
     POSTGRESQL_CONF: ${POSTGRESQL_CONF:-}
     HA_FAILOVER: ${HA_FAILOVER:-auto}
     HA_SYNC: ${HA_SYNC:-on}
+    HA_STANDBY_READS: ${HA_STANDBY_READS:-fresh}
     HA_LEASE_MS: ${HA_LEASE_MS:-2000}
     PGPOOL_HOSTS: 10.74.20.20
     POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
@@ -98,11 +99,12 @@ services:
     environment:
       <<: *members
       HA_GATEWAY_NAMES: pgpool,localhost
+      PGPOOL_READ_PORT: 9998
     cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID]
     networks: {members: {ipv4_address: 10.74.20.20}}
     volumes: ["gateway-secrets:/run/secrets:ro"]
     tmpfs: ["/run/hapool:size=16m"]
-    ports: ["127.0.0.1:${PGPOOL_PORT:-9999}:9999"]
+    ports: ["127.0.0.1:${PGPOOL_PORT:-9999}:9999", "127.0.0.1:${PGPOOL_READ_PORT:-9998}:9998"]
     sysctls:
       net.ipv4.tcp_syn_retries: 1
       net.ipv4.tcp_keepalive_time: 5

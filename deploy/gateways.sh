@@ -51,6 +51,11 @@ files_of_gateways() {
     ports: [{target: $PGPOOL_NETWORK_PORT, published: ${PGPOOL_PORT:-9999}, mode: ${PGPOOL_PUBLISH_MODE:-ingress}}]
 END
     fi
+    port=${PGPOOL_READ_PORT:-0}
+    if has_gateway pgpool && [ "$port" != 0 ]; then
+        printf '  pgpool:\n    ports: [{target: %s, published: %s, mode: %s}]\n' "$port" "$port" \
+            "${PGPOOL_PUBLISH_MODE:-ingress}" | overlay read-port
+    fi
     if has_gateway pgpool && [ -n "${PGPOOL_USERS_FILE:-}" ]; then
         overlay users <<END
   pgpool:
@@ -102,6 +107,8 @@ check_room() {
     had=$(ask_service "${STACK}_pgpool" "{{with .Spec.Mode.Replicated}}{{.Replicas}}{{else}}$n{{end}}") || had=0
     [ -f "$conf" ] || conf=/dev/null
     ask_reader room "gateway=$gateway" "ports=$ports" "control=$control" "n_pgpools=$n" "had_pgpools=$had" \
+        "had_read_port=$(service_env "${STACK}_pgpool" PGPOOL_READ_PORT || true)" \
+        "had_read_sessions=$(service_env "${STACK}_pgpool" PGPOOL_READ_SESSIONS || true)" \
         "had_children=$(service_env "${STACK}_pgpool" PGPOOL_NUM_INIT_CHILDREN || true)" <"$conf" || no_reading
 }
 
@@ -140,6 +147,9 @@ wait_for_gateways() {
             meanwhile 0.5
         done
     done
+    if has_gateway pgpool && [ "${PGPOOL_READ_PORT:-0}" != 0 ]; then
+        say "Pgpool-II leads to the primary on port ${PGPOOL_PORT:-9999}, and to the standbys on port $PGPOOL_READ_PORT"
+    fi
 }
 
 # HAProxy's configuration, and the CA with which it verifies the agents.

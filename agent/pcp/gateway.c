@@ -327,6 +327,9 @@ gateways_run(struct gateways *g, const char *address, const struct gateway_op *o
         pcp_ops(ops, n_ops, run->ops);
         run->n_ops = n_ops;
         if (n_ops == 1 && ops[0].verb == GATEWAY_LOOK) {
+            /* The settings come first: without them the nodes would be misjudged. */
+            run->ops[0].verb = PCP_SETTINGS;
+            run->ops[run->n_ops++] = (struct pcp_op){.verb = PCP_NODE_INFO};
             run->ops[run->n_ops++] = (struct pcp_op){.verb = PCP_CHILDREN};
         }
         run->owner = g;

@@ -29,6 +29,7 @@ static const struct {
     [PCP_PROMOTE] = {'J', 'd'},
     [PCP_RELOAD] = {'Z', 'z'},
     [PCP_CHILDREN] = {'P', 'p'},
+    [PCP_SETTINGS] = {'B', 'b'},
 };
 
 /* ---- out ---- */
@@ -77,6 +78,7 @@ put_op(struct pcp_session *s, const struct pcp_op *op)
         len = 1;
         break;
     case PCP_NODE_COUNT:
+    case PCP_SETTINGS:
     case PCP_VERB_COUNT:
     default:
         break;
@@ -199,6 +201,23 @@ take_child(struct pcp_session *s, const struct fields *f)
     }
 }
 
+/* "ProcessConfig" name value description */
+static void
+take_setting(struct pcp_session *s, const struct fields *f)
+{
+    uint64_t port;
+
+    s->n_messages--; /* as for children */
+    if (f->n >= 3 && strcmp(f->at[1], "load_balance_mode") == 0) {
+        s->is_balancing = strcmp(f->at[2], "0") != 0;
+    } else if (f->n >= 3 && strcmp(f->at[1], PCP_MARK_SETTING) == 0 &&
+               strncmp(f->at[2], PCP_MARK, strlen(PCP_MARK)) == 0 &&
+               number_parse(f->at[2] + strlen(PCP_MARK), UINT16_MAX, &port)) {
+        s->is_marked = true;
+        s->read_port = (uint16_t)port;
+    }
+}
+
 /* An answer to the operation that is under way. */
 static int
 take_answer(struct pcp_session *s, const struct fields *f)
@@ -219,6 +238,10 @@ take_answer(struct pcp_session *s, const struct fields *f)
     }
     if (verb == PCP_CHILDREN && strcmp(word, "CommandComplete") != 0) {
         take_child(s, f);
+        return HA_OK;
+    }
+    if (verb == PCP_SETTINGS && strcmp(word, "CommandComplete") != 0) {
+        take_setting(s, f);
         return HA_OK;
     }
     if (verb == PCP_NODE_COUNT && f->n >= 2 && number_parse(f->at[1], 1024, &count)) {

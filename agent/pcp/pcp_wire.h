@@ -38,6 +38,7 @@ enum pcp_verb {
     PCP_PROMOTE,  /* Pgpool takes it as the primary and every other node as down; no search */
     PCP_RELOAD,   /* the configuration file */
     PCP_CHILDREN, /* what each of its processes for clients does */
+    PCP_SETTINGS, /* those of pgpool.conf */
     PCP_VERB_COUNT,
 };
 
@@ -48,6 +49,11 @@ enum pcp_verb {
 #define PCP_STATUS_DOWN 3
 #define PCP_ROLE_PRIMARY 2
 #define PCP_ROLE_STANDBY 3
+
+/* hapool describes its gateway in a setting that Pgpool only shows: this text, then the read port
+ * or 0. A hapool before 0.3.0 leaves no mark, and attaches every standby by itself. */
+#define PCP_MARK_SETTING "backend_data_directory0"
+#define PCP_MARK "hawser read_port="
 
 struct pcp_op {
     uint8_t verb; /* enum pcp_verb */
@@ -94,7 +100,10 @@ struct pcp_session {
     int32_t node_count;
     uint32_t n_children;
     uint32_t n_busy; /* children that have a client */
-    struct err err;  /* the first refusal; the operations behind it are sent all the same */
+    bool is_balancing;
+    bool is_marked;
+    uint16_t read_port;
+    struct err err; /* the first refusal; the operations behind it are sent all the same */
 };
 
 /* Begins: `out` holds the first bytes to send. REQUIREs that user, password and operations fit. */

@@ -585,7 +585,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	Print one URI with all members, which always leads to the primary; with *--read-only* to a
 	standby. For clients without a gateway: libpq tries the servers in turn until one accepts
 	writes. With *--gateway* the URI leads there, and the port decides where its statements
-	go. Node's pg knows only one host, so *--format* node needs *--gateway*.
+	go; with *--read-only*, give only the host, and Pgpool-II's read port is added. Node's pg
+	knows only one host, so *--format* node needs *--gateway*.
 
 	*--read-only*
 		prefer a standby

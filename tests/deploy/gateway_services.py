@@ -35,8 +35,8 @@ def the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack():
         check(pgpool["deploy"]["replicas"] == 2
               and pgpool["deploy"]["placement"] == {"max_replicas_per_node": 1}, pgpool)
         check(pgpool["deploy"]["update_config"]["order"] == "stop-first", "no third node is free")
-        check(ports(pgpool) == [(9999, 5432)] and pgpool["environment"]["PGPOOL_PORT"] == "5432",
-              pgpool)
+        check(ports(pgpool) == [(9998, 9998), (9999, 5432)]
+              and pgpool["environment"]["PGPOOL_PORT"] == "5432", pgpool)
         pgpool = deploy(swarm, f"{SHIPPED}PGPOOL_DEPLOY_MODE=global\n")[0]["services"]["pgpool"]
         check("replicas" not in pgpool["deploy"], pgpool)
         deploy(swarm, "PGPOOL_PORT=5432\n", refusal="PGPOOL_NETWORK_PORT gives it that port")
@@ -67,6 +67,12 @@ def more_sessions_than_the_servers_allow_are_refused():
         check("max_connections" not in deploy(swarm, SHIPPED)[1], "the shipped sessions do not fit")
         deploy(swarm, many, refusal="line 5: PGPOOL_NUM_INIT_CHILDREN=45: the gateways can open "
                                     "2 times 47 connections")
+        deploy(swarm, f"{SHIPPED}PGPOOL_READ_SESSIONS=13\n",
+               refusal="PGPOOL_READ_SESSIONS=13 the gateways can open 2 times 47 connections, 94 ")
+        said = deploy(swarm, "PGPOOL_NUM_INIT_CHILDREN=100\nPGPOOL_LOAD_BALANCE=on\n")[1]
+        check("note: PGPOOL_NUM_INIT_CHILDREN=100" in said and "lost updates" in said, said)
+        said = swarm.hawser("check --gateway both", None)
+        check("182 connections to the primary, 80 of them from PgBouncer" in said, said)
         deploy(swarm, f"{many}POSTGRESQL_CONF=work_mem=8MB|max_connections=102\n")
         for conf, refusal in (("max_connections = '102'\r\n", None),
                               ("#max_connections = 102\n", "has max_connections=100"),
@@ -85,6 +91,10 @@ def a_port_of_another_service_is_refused():
     with rotations.deployed() as swarm:
         for text, taken, refusal in (
                 ("", "shop_db 5432 tcp host", "PORT_DATABASE=5432: the service shop_db publishes"),
+                ("PGPOOL_READ_PORT=9998\n", "web 9998 tcp ingress",
+                 "PGPOOL_READ_PORT=9998: the service web publishes"),
+                ("PGPOOL_READ_PORT=9999\n", "", "PGPOOL_READ_PORT=9999: PGPOOL_PORT is the same"),
+                ("", "web 9998 tcp ingress", None),
                 ("", "dns 5432 udp ingress\nweb 54321 tcp ingress", None),
                 ("", "pinned 5432 tcp host node.hostname==x", None),
                 ("", "shop_db 5432 tcp host\nhawser_database 5432 tcp host", None),

@@ -39,6 +39,7 @@ TESTS = {
     "Pgpool-II and HAProxy": ["gateway logins_reads_and_writes_go_where_they_belong",
                               "gateway writes_follow_the_primary_wherever_it_goes",
                               "gateway every_role_logs_in_through_pgpool_until_it_is_locked"],
+    "the read port": ["gateway the_read_port_spreads_whole_sessions_behind_the_same_door"],
     "PgBouncer": ["gateway pgbouncer_lets_in_the_roles_that_postgresql_would",
                   "gateway pgbouncer_lets_writers_wait_through_a_failover",
                   "gateway switchovers_cost_no_error"],

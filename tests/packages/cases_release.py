@@ -124,6 +124,7 @@ def follow_swarm(lab, reader):
         reader.shell(load, node)
     reader.open("3.")
     edit("PGPOOL_DEPLOY_MODE=global",  # without a routing mesh, each machine needs a gateway
+         "PGPOOL_NUM_INIT_CHILDREN=16",
          *(f"{name}={value}" for name, value in stacks.WITHOUT_IPVS.items()))
     reader.open("4.")
     reader.next_block("")  # a random password will do

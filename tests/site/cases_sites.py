@@ -307,7 +307,8 @@ def backups_gateways_and_a_reader_go_through_a_demotion(run):
     everybody = {n.ip for n in s.a.nodes}
 
     def serve_reads():
-        wait_for("Pgpool to have three standbys", lambda: all(map(pgpool.is_attached, s.a.nodes))
+        wait_for("Pgpool to read from all", lambda: pgpool.readers() == everybody
+                 and sum(map(pgpool.is_attached, s.a.nodes)) == 1
                  and s.a.views()[0] == 0, 90, every=0.5, saw=pgpool.nodes)
         wait_for("a read through Pgpool", lambda: "fourth" in marks(pgpool), every=0.3)
         wait_for("PgBouncer to read from all", lambda: bouncer.hosts(READ_PORT) == everybody)

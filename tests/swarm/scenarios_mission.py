@@ -74,17 +74,20 @@ def memory(node):
 
 @scenario
 def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_full):
-    """The shipped gateways: two, pooled, with SCRAM; reads of all servers; PCP commands by hand."""
+    """The shipped gateways: two, pooled, with SCRAM; reads of standbys; PCP commands by hand."""
     node, _ = stack.gateway_nodes()
     ask = stack.gateway(node)
-    # Its address tells no server from another: each task has one of its own node's bridge. And what
-    # Pgpool shall spread must be stable.
-    servers = {ask("SELECT pg_postmaster_start_time()") for _ in range(24)}
-    check(len(servers - {None}) > 1, f"reads were spread over {servers} only")
+    # Its address tells no server from another: each task has one of its own node's bridge.
+    which = "SELECT pg_postmaster_start_time()"
+    stack.wait_gateway(node, stack.primary)
+    primary = {stack.sql(stack.primary.ip, which)}
+    check({ask(which) for _ in range(6)} == primary, "the usual port leads to a standby")
+    servers = {stack.sql(node.ip, which, port=stacks.READ_PORT) for _ in range(6)}
+    check(len(servers - primary - {None}) == 2, f"reads were spread over {servers}")
     check(ask("INSERT INTO first VALUES (1)") is not None, "it takes writes")
     pids = []
     labs.wait_for("a server process to serve a second client", lambda: pids.append(ask(
-        "/*NO LOAD BALANCE*/ SELECT pg_backend_pid()", check_status=True)) or pids[-1] in pids[:-1])
+        "SELECT pg_backend_pid()", check_status=True)) or pids[-1] in pids[:-1])
     refused = stack.log_in(node.ip, USER, "wrong", GATEWAY_PORT)
     check(refused.returncode != 0 and "password authentication failed" in refused.stderr,
           f"a wrong password: {refused.stderr}")
@@ -99,7 +102,7 @@ def the_gateway_pools_spreads_reads_and_asks_for_passwords(stack, _note, _is_ful
     check(scram == "t", "the verifier is SCRAM's")
     ids = {ip: i for i, ip in enumerate(sorted(n.ip for n in stack.members))}
     standby = other(stack, stack.primary)
-    for verb in ("pcp_detach_node", "pcp_attach_node"):
+    for verb in ("pcp_node_info", "pcp_attach_node"):
         # Pgpool restarts its PCP process a moment after each change, which ends the sessions there.
         labs.wait_for(verb, lambda verb=verb: stack.in_container(
             node, verb, "-h", "localhost", "-U", USER, "-w", str(ids[standby.ip]),

@@ -221,7 +221,7 @@ def a_reader_is_added_and_gets_a_vote(stack, _note, _is_full):
     stack.wait_healthy()
     label(stack, third, True)
     stack.members.append(third)
-    edit(stack, REPLICAS_IP=second.ip, READER_IPS=third.ip, PGPOOL_LOAD_BALANCE="on")
+    edit(stack, REPLICAS_IP=second.ip, READER_IPS=third.ip)
     reader.open("More machines", pages.MAINTENANCE)
     reader.type()
     wait_gateways(stack, stack.wait_healthy())
@@ -229,8 +229,9 @@ def a_reader_is_added_and_gets_a_vote(stack, _note, _is_full):
     says(reader.shell("deploy/hawser status"), "Reader")
     says(reader.shell(f"! deploy/hawser declare {third.name}"), "is a reader")
     started = stack.sql(third.ip, "SELECT pg_postmaster_start_time()", check_status=True)
-    labs.wait_for("a read of the reader through Pgpool", lambda: stack.gateway(first)(
-        "SELECT pg_postmaster_start_time()") == started, 120)
+    labs.wait_for("a read of the reader through Pgpool", lambda: stack.sql(
+        stack.with_gateway(first).ip, "SELECT pg_postmaster_start_time()",
+        port=stacks.READ_PORT) == started, 120)
 
     writers = stack.write(threads=1, pause_ms=100)
     writers.wait_acks(labs.boottime_ns())
@@ -291,7 +292,8 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
         wait_reads(stack, "3")
         labs.wait_for("both members in each Pgpool", lambda: all(
             [role for status, role in stack.pool_nodes(n).values() if status != "down"] ==
-            ["standby"] * 2 for n in stack.on()), 120, 1, saw=lambda: stack.pool_nodes(first))
+            ["standby"] and len(stack.pool_readers(n)) == 2 for n in stack.on()), 120, 1,
+            saw=lambda: stack.pool_nodes(first))
     finally:
         far.docker("kill", "other_site", check=False)
     labs.wait_for("the loss to be seen", lambda: not stack.status(

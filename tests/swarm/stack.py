@@ -24,6 +24,7 @@ APP, APP_PASSWORD = "app", "an 'app': p\u00e4ss 3"  # a role of an application
 SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret", "operator_secret",
            "breakglass_secret", "pooler_secret", "pcp_pass")
 GATEWAY_PORT = 9999
+READ_PORT = 9998
 # All that differs from the shipped stack. A kernel without IPVS has no routing mesh and no virtual
 # addresses, so a client of the gateways tries each node in turn (Stack.mesh()).
 WITHOUT_IPVS = {"PGPOOL_PUBLISH_MODE": "host", "PGPOOL_ENDPOINT_MODE": "dnsrr"}
@@ -251,14 +252,25 @@ class Stack:
                            check=False, seconds=90).stdout
         return {w[0]: (w[4], w[6]) for w in (x.split() for x in text.splitlines()) if len(w) > 7}
 
+    def pool_readers(self, node, without_port=()):
+        """The addresses that the read port of with_gateway() leads to."""
+        node = self.with_gateway(node)
+        container = self.container(node, "pgpool")
+        if container is None:
+            return set()
+        done = node.docker("exec", container, "cat", "/run/hapool/read/servers", check=False,
+                           seconds=90)
+        return set(without_port if "No such file" in done.stderr else done.stdout.split(","))
+
     def wait_gateway(self, node, primary, up=None, seconds=90):
-        """Until that gateway has this primary, and just these members attached."""
+        """Until that gateway has this primary, and reads from just these members."""
         want = {n.ip for n in (up or self.on())}
 
         def condition():
             seen = self.pool_nodes(node)
             attached = {ip for ip, (status, _) in seen.items() if status in ("up", "waiting")}
-            return seen.get(primary.ip, ("", ""))[1] == "primary" and attached == want
+            return (seen.get(primary.ip, ("", ""))[1] == "primary"
+                    and want in (attached, attached | self.pool_readers(node, want)))
         labs.wait_for(f"the gateway of {node.name} to have {primary.ip} as the primary of "
                       f"{sorted(want)}", condition, seconds, every=0.5,
                       saw=lambda: self.pool_nodes(node))

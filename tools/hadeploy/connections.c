@@ -1,27 +1,31 @@
 /*
- * Whether the servers have room for all sessions of all Pgpool-II gateways. Each session has a
- * connection to each server.
+ * Whether the servers have room for all sessions of all gateways. The primary needs the most: it
+ * serves Pgpool's read port too when there is no standby.
  */
 #include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/core/io/gateway_facts.h"
+#include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
 
 #define MAX_CONNECTIONS_DEFAULT 100
 #define CHILDREN_DEFAULT 40
+#define READ_SESSIONS_DEFAULT 12
+#define PGBOUNCERS_DEFAULT 2
+#define POOL_SIZE_DEFAULT 20
 #define RESERVED 8 /* superuser_reserved_connections, as the agent sets it */
 
-/* The last value in postgresql.conf, in POSTGRESQL_CONF, or in the words of pg_controldata. */
+/* The last value in postgresql.conf, in a *_CONF variable, or in the words of pg_controldata. */
 static unsigned long
-max_connections(const char *text, unsigned long otherwise)
+setting(const char *name, const char *text, unsigned long otherwise)
 {
     regmatch_t found[4];
     regex_t pattern;
 
     REQUIRE(regcomp(&pattern,
-                    "(^|\\||\xbf)[ \t]*max_connections( setting:)?[ \t=']+([0-9]+)",
+                    format("(^|\\||\xbf)[ \t]*%s( setting:)?[ \t=']+([0-9]+)", name),
                     REG_EXTENDED | REG_NEWLINE | REG_ICASE) == 0,
             "the pattern is right");
     for (; regexec(&pattern, text, 4, found, 0) == 0; text += found[0].rm_eo) {
@@ -36,34 +40,74 @@ number(const char *name, unsigned long otherwise)
     return *get(name) != '\0' ? strtoul(get(name), NULL, 10) : otherwise;
 }
 
+static unsigned long
+max_connections(const char *conf_file)
+{
+    static const char NAME[] = "max_connections";
+    const unsigned long deployed =
+        setting(NAME, get("POSTGRESQL_CONF"), setting(NAME, conf_file, MAX_CONNECTIONS_DEFAULT));
+    /* `hactl settings` may have raised it. */
+    const unsigned long running = setting(NAME, get("control"), 0);
+
+    return running > deployed ? running : deployed;
+}
+
+/* The read port caches no connection, so its spare processes have none. */
+static unsigned long
+read_sessions(const char *port, const char *sessions)
+{
+    return number(port, 0) == 0 ? 0 : number(sessions, READ_SESSIONS_DEFAULT);
+}
+
+/* How many pools PgBouncer fills depends on its clients, so too many are never a fault. */
+static void
+check_pgbouncers(unsigned long of_pgpools, unsigned long most)
+{
+    const unsigned long n_ports = number("PGBOUNCER_SESSION_PORT", 1) == 0 ? 1 : 2;
+    const unsigned long n = number("PGBOUNCER_REPLICAS", PGBOUNCERS_DEFAULT) * n_ports *
+                            setting("default_pool_size", get("PGBOUNCER_CONF"), POOL_SIZE_DEFAULT);
+
+    if (names_contain("pgbouncer both", get("gateway")) && of_pgpools + n + RESERVED > most) {
+        TELL("note the gateways can open %lu connections to the primary, %lu of them from "
+             "PgBouncer for one role and database, but it has max_connections=%lu and reserves %d; "
+             "raise that, or lower default_pool_size in PGBOUNCER_CONF",
+             of_pgpools + n,
+             n,
+             most,
+             RESERVED);
+    }
+}
+
 void
 check_connections(const char *conf_file)
 {
-    const unsigned long deployed = max_connections(
-        get("POSTGRESQL_CONF"), max_connections(conf_file, MAX_CONNECTIONS_DEFAULT));
-    /* `hactl settings` may have raised it. */
-    const unsigned long running = max_connections(get("control"), 0);
-    const unsigned long most = running > deployed ? running : deployed;
+    const unsigned long most = max_connections(conf_file);
     const unsigned long n = number("n_pgpools", 0);
-    const unsigned long each =
-        number("PGPOOL_NUM_INIT_CHILDREN", CHILDREN_DEFAULT) + GATEWAY_SPARE_CHILDREN;
+    const unsigned long children = number("PGPOOL_NUM_INIT_CHILDREN", CHILDREN_DEFAULT);
+    const unsigned long reads = read_sessions("PGPOOL_READ_PORT", "PGPOOL_READ_SESSIONS");
+    const unsigned long each = children + GATEWAY_SPARE_CHILDREN + reads;
     const unsigned long before =
-        number("had_pgpools", 0) * (number("had_children", 0) + GATEWAY_SPARE_CHILDREN);
-    /* What ran before, or would have with a file of 0.1.0, is no reason to refuse a deployment. */
-    const bool is_asked_for =
-        *get("PGPOOL_NUM_INIT_CHILDREN") != '\0' ||
-        (*get("PGPOOL_REPLICAS") != '\0' && n == number("PGPOOL_REPLICAS", 0));
+        number("had_pgpools", 0) * (number("had_children", 0) + GATEWAY_SPARE_CHILDREN +
+                                    read_sessions("had_read_port", "had_read_sessions"));
+    /* A file that a release has accepted, and what runs already, get a warning only. 0.1.0 accepted every size, and had neither a read port nor PGPOOL_REPLICAS. */
+    const bool is_new_file = reads > 0 || n == number("PGPOOL_REPLICAS", 0);
 
     if (n > 0 && n * each + RESERVED > most) {
-        TELL("%s PGPOOL_NUM_INIT_CHILDREN=%lu: the gateways can open %lu times %lu connections to "
-             "each server, which has max_connections=%lu and reserves %d; allowed: fewer sessions "
-             "or gateways, or max_connections=%lu in POSTGRESQL_CONF",
-             is_asked_for && n * each > before ? "fault" : "note",
-             each - GATEWAY_SPARE_CHILDREN,
+        TELL("%s PGPOOL_NUM_INIT_CHILDREN=%lu: %sthe gateways can open %lu times %lu connections, "
+             "%lu in all, to a server that has max_connections=%lu and reserves %d; allowed: fewer "
+             "sessions or gateways, or max_connections=%lu in POSTGRESQL_CONF",
+             is_new_file && n * each > before ? "fault" : "note",
+             children,
+             reads > 0 ? format("with PGPOOL_READ_SESSIONS=%lu ", reads) : "",
              n,
              each,
+             n * each,
              most,
              RESERVED,
              n * each + RESERVED);
+    }
+    check_pgbouncers(n * each, most);
+    if (n > 0 && strcmp(get("PGPOOL_LOAD_BALANCE"), "on") == 0) {
+        TELL("note %s", GATEWAY_BALANCE_WARNING);
     }
 }

@@ -24,6 +24,9 @@ published(const char *gateway)
     if (strcmp(gateway, "pgbouncer") != 0) {
         all = format("%s PGPOOL_PORT 9999", all);
     }
+    if (names_contain("pgpool both", gateway) && !matches(get("PGPOOL_READ_PORT"), "^0?$")) {
+        all = format("%s PGPOOL_READ_PORT 0", all);
+    }
     if (strcmp(gateway, "haproxy") == 0) {
         all = format("%s HAPROXY_WRITE_PORT 5000 HAPROXY_READ_PORT 5001", all);
     } else if (strcmp(gateway, "pgpool") != 0) {

@@ -41,14 +41,15 @@ struct hapool_config {
     bool is_tls_required;      /* of clients */
     bool can_hold;             /* clients can be made to wait during a planned stop */
     uint16_t port;
+    uint16_t port_read; /* 0 = none */
     /* PgBouncer */
-    uint16_t port_read;
     uint16_t port_session; /* 0 = none */
     char peers[1024];      /* the gateways behind the same address */
     /* Pgpool-II */
     uint16_t port_pcp;
     unsigned n_children;
     unsigned queue_ms; /* so long a client waits for one of them */
+    unsigned n_read_sessions;
     unsigned max_pool;
     char superuser[HAPOOL_NAME_MAX]; /* the default of the next two */
     char database[HAPOOL_NAME_MAX];
@@ -95,6 +96,7 @@ struct hapool_fact {
     uint64_t drain_id[HAPOOL_NODES_MAX]; /* its agent asks for its readers to leave; 0 = no */
     uint64_t led_term;                   /* of who leads Raft and said so; 0 = nobody did */
     uint8_t reach;                       /* enum hapool_reach, by its word */
+    uint64_t level;                      /* in force */
     uint64_t authorities;                /* changes with the agents' CAs */
     uint64_t document_version;           /* changes with the declared roles */
     unsigned n_new;                      /* database members that the configuration lacks */

@@ -1,6 +1,6 @@
 # The entry point of the gateway container.
 hapool_deps = [system_dep, client_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, trust_dep,
-  variable_dep, jansson, libpq, openssl]
+  variable_dep, jansson, libpq, openssl, dependency('threads')]
 hapool_lib = static_library('hapool_parts',
   'child.c',
   'config.c',
@@ -28,7 +28,10 @@ hapool_lib = static_library('hapool_parts',
   'pgpool/follow.c',
   'pgpool/hba.c',
   'pgpool/pcp.c',
+  'pgpool/read_port.c',
+  'pgpool/relay.c',
   'pgpool/render.c',
+  'pgpool/spawn.c',
   'pgpool/users.c',
   include_directories: root_inc,
   dependencies: hapool_deps)

@@ -34,3 +34,39 @@ out_close(struct out *o, struct err *err)
     }
     return HA_OK;
 }
+
+void
+out_note(const char *dir, const char *name, const char *text)
+{
+    struct err err = {0};
+    struct out o;
+
+    if (text == NULL) {
+        (void)snprintf(o.path, sizeof o.path, "%s/%s", dir, name);
+        (void)unlink(o.path);
+        return;
+    }
+    if (out_open(&o, dir, name, &err) == HA_OK) {
+        (void)fputs(text, o.f);
+        if (out_close(&o, &err) == HA_OK) {
+            return;
+        }
+    }
+    hapool_say("files", "%s", err.text);
+}
+
+bool
+out_read_note(const char *dir, const char *name, char *text, size_t size)
+{
+    struct out o;
+
+    (void)snprintf(o.path, sizeof o.path, "%s/%s", dir, name);
+    text[0] = 0;
+    o.f = fopen(o.path, "re");
+    if (o.f == NULL) {
+        return false;
+    }
+    text[fread(text, 1, size - 1, o.f)] = 0;
+    (void)fclose(o.f);
+    return true;
+}

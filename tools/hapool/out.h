@@ -20,4 +20,8 @@ int out_open(struct out *o, const char *dir, const char *name, struct err *err) 
 /* Puts the file in place, unless a write has failed. */
 int out_close(struct out *o, struct err *err) HA_MUST_CHECK;
 
+/* A short text for another process; NULL removes the file. A failure is only logged. */
+void out_note(const char *dir, const char *name, const char *text);
+bool out_read_note(const char *dir, const char *name, char *text, size_t size);
+
 #endif

@@ -1,7 +1,9 @@
 """A cluster with gateways, for ./demo, the tests and the benchmarks: nodes of lab.py, on which
 hapool or HAProxy runs instead of an agent; and clients that know a gateway's address alone."""
+import collections
 import json
 import os
+import re
 import subprocess
 import sys
 
@@ -12,13 +14,13 @@ import shipped
 ROOT = labs.ROOT
 
 PCP_USER = "migasfree"
-PORT, PCP_PORT = 9999, 9898
+PORT, READ_PORT, PCP_PORT = 9999, 9998, 9898
 # Another Pgpool-II than the machine's, and the folder of its pcp_* tools: their wire differs.
 PGPOOL = os.environ.get("HAWSER_PGPOOL", "/usr/sbin/pgpool")
 PGPOOL_CONF = os.environ.get("HAWSER_PGPOOL_CONF", "/etc/pgpool2/pgpool.conf"
                              if PGPOOL == "/usr/sbin/pgpool" else "")
 PCP_TOOLS = os.environ.get("HAWSER_PCP_TOOLS", "/usr/sbin")
-BALANCED = {"PGPOOL_LOAD_BALANCE": "on"}  # for tests of reads on standbys
+BALANCED = {"PGPOOL_LOAD_BALANCE": "on"}  # one port for writes and for reads on standbys
 SUPER = "it's a \"$ecret\" p\u00e4ss"
 APP = "app's \"$ecret\" p\u00e4ss:word"
 PCP = "p:c\\p 'it' \"$x\" \u00f1"
@@ -100,19 +102,36 @@ class Gateway(labs.Node):
             return True
         labs.wait_for(f"the health check of {self.name}", is_well, 10, every=0.2)
 
+    def readers(self) -> set[str]:
+        """The addresses of the servers that get new sessions of the read port."""
+        said = self.exec("cat", "/run/hapool/read/servers", check=False).stdout
+        return set(said.split(",")) - {""}
+
+    def count_sessions(self, port: int, n: int) -> collections.Counter[str]:
+        """How many of n new sessions, one after the other, ran on each server."""
+        command, env = self.psql(30)
+        return collections.Counter(labs.run(
+            *command, "-p", str(port), "-c", "SELECT host(inet_server_addr())",
+            env=env).stdout.strip() for _ in range(n))
+
     def is_right(self):
-        """It takes the primary as such, and exactly the streaming standbys are attached."""
+        """It takes the primary as such, and reads on exactly the streaming standbys, if on any."""
         primary = self.lab.primary()
         seen = self.nodes()
-        if any(n.ip not in seen for n in self.lab.databases):
+        if any(n.ip not in seen for n in self.lab.databases) or seen[primary.ip][1] != "primary":
             return False
-        for n in self.lab.databases:
-            is_up = seen[n.ip][0] in ("up", "waiting")
-            if n is primary and (not is_up or seen[n.ip][1] != "primary"):
-                return False
-            if n is not primary and is_up != bool(n.init and n.is_streaming()):
-                return False
-        return True
+        attached = {n.ip for n in self.lab.databases if seen[n.ip][0] in ("up", "waiting")}
+        standbys = {n.ip for n in self.lab.databases
+                    if n is not primary and n.init and n.is_streaming()}
+        conf = self.exec("cat", "/run/hapool/pgpool.conf", check=False).stdout
+        mark = re.search(r"hawser read_port=(\d+)", conf)  # earlier releases leave none
+        if mark and mark[1] != "0" and not (
+                self.readers() == (standbys or {primary.ip})
+                and self.exec("ss", "-Hltn", f"sport = {mark[1]}").stdout):
+            return False
+        is_one_server = (mark and "load_balance_mode = off" in conf
+                         and primary.status()["level"]["in_force"] >= 7)
+        return attached == {primary.ip} | (set() if is_one_server else standbys)
 
     def wait_right(self, seconds=60):
         return labs.wait_for(f"{self.name} to see what is", self.is_right, seconds, every=0.1,

@@ -6,22 +6,28 @@ import os
 import select
 import socket
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
-def socket_in(namespace: str) -> socket.socket:
+@contextlib.contextmanager
+def inside(namespace: str) -> Iterator[None]:
     """A socket stays in the network namespace in which it was made."""
     with open("/proc/thread-self/ns/net", "rb") as own, \
             open(f"/run/netns/{namespace}", "rb") as other:
         if LIBC.setns(other.fileno(), CLONE_NEWNET) != 0:
             raise OSError(ctypes.get_errno(), f"cannot enter {namespace}")
         try:
-            return socket.socket()
+            yield
         finally:
             LIBC.setns(own.fileno(), CLONE_NEWNET)
+
+
+def socket_in(namespace: str) -> socket.socket:
+    with inside(namespace):
+        return socket.socket()
 
 
 def get(namespace: str, host: str, port: int, path: str, seconds: float) -> tuple[int, str]:

@@ -23,10 +23,15 @@ picture_want_text(uint8_t want)
 }
 
 static json_t *
-node_json(const struct gateways_view *all, const struct gateway_node *node, uint32_t number)
+node_json(const struct gateways_view *all, const struct gateway_facts *view, uint32_t number)
 {
-    const uint8_t want = gateways_want(all, node->host);
+    const struct gateway_node *node = &view->nodes[number];
+    struct gateway_wish wish = gateways_wish(all, view);
+    const bool is_fit = wish.nodes[number].want == GATEWAY_WANT_STANDBY;
     json_t *o = json_object();
+
+    gateway_narrow_wish(&wish, view);
+    const uint8_t want = wish.nodes[number].want;
 
     put_int(o, "node", number);
     put_text(o, "address", node->host);
@@ -35,6 +40,9 @@ node_json(const struct gateways_view *all, const struct gateway_node *node, uint
     put_text(o, "role", node->is_primary ? "primary" : "standby");
     put_text(o, "want", picture_want_text(want));
     put_bool(o, "is_right", gateway_node_is_right(node, want));
+    if (is_fit && want == GATEWAY_WANT_AWAY) {
+        put_text(o, "why", view->read_port != 0 ? "serves the read port" : "unused: no read port");
+    }
     return o;
 }
 
@@ -61,10 +69,19 @@ gateway_json(const struct picture *p, const struct gateway_view *g)
         put_int(o, "max_sessions", g->view.max_sessions);
         put_bool(o, "is_full", gateway_is_full(g));
     }
+    if (g->has_view && g->view.read_port != 0) {
+        put_int(o, "read_port", g->view.read_port);
+    }
+    if (g->has_view && g->view.is_balancing) {
+        put_text(o, "warning", GATEWAY_BALANCE_WARNING);
+    }
+    if (g->has_view && g->view.is_one_server) {
+        put_bool(o, "is_one_server", true);
+    }
     if (g->has_view) {
         put_int(o, "age_ms", mono_sub(p->view->now, g->seen_at));
         for (uint32_t i = 0; i < g->view.n_nodes && i < GATEWAY_NODES_MAX; i++) {
-            (void)json_array_append_new(nodes, node_json(all, &g->view.nodes[i], i));
+            (void)json_array_append_new(nodes, node_json(all, &g->view, i));
         }
     }
     (void)json_object_set_new(o, "nodes", nodes);

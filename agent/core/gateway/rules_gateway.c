@@ -4,6 +4,7 @@
  * Wanted: the holder that may write is the primary, verified standbys are attached, all
  * others are detached; the holder of a standby cluster is one more standby. Only differences are
  * told, and what was told is read back: Pgpool acknowledges what it queued, not what it did.
+ * A Pgpool that does not balance gets only one of these servers (gateway_plan.c).
  */
 #include "agent/core/gateway/rules_gateway.h"
 
@@ -88,7 +89,7 @@ judge(const struct core *core,
         is_standby && (c->status->is_noloadbalance || c->status->pg.lacks_snapshot);
     const bool is_good = is_standby && !is_unwanted && holder != NULL &&
                          (c == holder || streams_from(core, c, holder));
-    const bool is_stray = is_standby && holder != NULL && c != holder &&
+    const bool is_stray = is_standby && !is_unwanted && holder != NULL && c != holder &&
                           (!c->status->pg.is_streaming || !is_near(core, c, holder));
 
     note_since(core, &t->good_since, is_good);
@@ -241,18 +242,10 @@ look(struct core *core, struct effect_list *fx, struct gateway_view *g)
 static struct gateway_wish
 wish_for(const struct core *core, const struct gateway_facts *view)
 {
-    const struct gateways_view *all = &core->gateways;
-    struct gateway_wish wish = {.is_expecting = all->is_expecting};
+    struct gateway_wish wish = gateways_wish(&core->gateways, view);
 
-    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
-        wish.has_primary |= all->targets[i].want == GATEWAY_WANT_PRIMARY;
-    }
     for (uint32_t i = 0; i < view->n_nodes; i++) {
-        const char *host = view->nodes[i].host;
-
-        wish.nodes[i].want = gateways_want(all, host);
-        wish.nodes[i].is_suspect = gateways_is_suspect(all, host);
-        wish.has_member |= state_member_at(&core->state, host) != NULL;
+        wish.has_member |= state_member_at(&core->state, view->nodes[i].host) != NULL;
     }
     return wish;
 }
@@ -327,6 +320,7 @@ gateway_on_facts(struct core *core, struct effect_list *fx, const struct gateway
             g->has_view = true;
             g->seen_at = core->now;
             g->view = *facts;
+            g->view.is_one_server &= core->state.level >= GATEWAY_ONE_SERVER_LEVEL;
             if (core->raft.is_ready) {
                 compare(core, fx, g);
             }

@@ -17,6 +17,13 @@
 #define GATEWAY_TEXT_MAX 120
 #define GATEWAY_SPARE_CHILDREN 2 /* processes of Pgpool that only tell clients that it is full */
 
+/* Below this level an agent may lead that attaches every standby, and none may work against it. */
+#define GATEWAY_ONE_SERVER_LEVEL 7
+
+#define GATEWAY_BALANCE_WARNING                                                                    \
+    "PGPOOL_LOAD_BALANCE=on splits a session over several servers, which can cause lost updates "  \
+    "and bypass row security; turn it off, and read from standbys at PGPOOL_READ_PORT"
+
 enum gateway_verb {
     GATEWAY_LOOK = 1, /* only read its view */
     GATEWAY_DETACH,
@@ -53,6 +60,9 @@ struct gateway_facts {
     struct gateway_node nodes[GATEWAY_NODES_MAX]; /* by its own numbers */
     uint32_t n_sessions;
     uint32_t max_sessions; /* 0 = it has not said */
+    bool is_balancing;     /* it splits a session over the servers that are attached */
+    bool is_one_server;    /* it shall have one server attached, and its hapool knows that */
+    uint16_t read_port;    /* 0 = none */
 };
 
 /* The addresses behind PGPOOL_HOSTS, as resolved last. */

@@ -1,6 +1,5 @@
 #include "agent/core/view/gateway_plan.h"
 
-#include "agent/core/view/gateway_view.h"
 #include "base/require.h"
 
 #include <stdarg.h>
@@ -217,6 +216,89 @@ add_promotion(const struct gateway_wish *wish,
     }
 }
 
+/* Without a primary, a server that still serves stays. Otherwise a standby takes its place: in a
+ * standby cluster, and where readers have no port of their own. Returns the node, or -1. */
+static int
+choose_one_server(const struct gateway_wish *wish, const struct gateway_facts *view)
+{
+    const bool takes_any = view->read_port == 0;
+    int standby = -1;
+
+    if (wish->has_primary) {
+        return find_primary(wish, view);
+    }
+    for (uint32_t i = 0; i < view->n_nodes; i++) {
+        const uint8_t want = wish->nodes[i].want;
+        const bool is_usable = want == GATEWAY_WANT_KEEP && !wish->nodes[i].is_suspect;
+
+        if (view->nodes[i].state == GATEWAY_NODE_UP && want != GATEWAY_WANT_AWAY) {
+            return (int)i;
+        }
+        if (standby < 0 && (want == GATEWAY_WANT_STANDBY || (is_usable && takes_any))) {
+            standby = (int)i;
+        }
+    }
+    return standby;
+}
+
+void
+gateway_narrow_wish(struct gateway_wish *wish, const struct gateway_facts *view)
+{
+    const int chosen = choose_one_server(wish, view);
+
+    for (uint32_t i = 0; view->is_one_server && i < view->n_nodes; i++) {
+        if ((int)i != chosen) {
+            wish->nodes[i].want = GATEWAY_WANT_AWAY;
+        } else if (!wish->has_primary && view->nodes[i].is_primary) {
+            wish->nodes[i].want = GATEWAY_WANT_KEEP; /* alone, its label changes nothing */
+        }
+    }
+}
+
+/* The others are detached first, the former primary last, so that no search meets a lost server. */
+static void
+plan_one_server(const struct gateway_wish *wish,
+                const struct gateway_facts *view,
+                struct gateway_tries *tries,
+                struct mono now,
+                struct gateway_plan *plan)
+{
+    const int chosen = choose_one_server(wish, view);
+    const struct gateway_node *node = chosen < 0 ? NULL : &view->nodes[chosen];
+    const bool is_missing = node != NULL && node->state != GATEWAY_NODE_UP;
+
+    if (wish->is_expecting) {
+        return;
+    }
+    if (wish->has_primary && node == NULL) {
+        gateway_explain(plan, RULE_GATEWAY_LACKS_PRIMARY);
+    } else if (wish->has_primary && is_missing) {
+        gateway_explain(plan, RULE_GATEWAY_PRIMARY, node->host);
+    } else if (wish->has_primary && !is_primary_alone(view, (uint32_t)chosen)) {
+        const struct gateway_wish alone = {.is_one_by_one = true};
+
+        add_promotion(&alone, view, tries, now, (uint32_t)chosen, plan);
+        return;
+    } else if (is_missing) {
+        gateway_explain(plan, RULE_GATEWAY_READS_ONLY, node->host);
+    }
+    forget_what_helped(view, tries, now);
+    for (unsigned primaries = 0; primaries < 2; primaries++) {
+        for (uint32_t i = 0; i < view->n_nodes; i++) {
+            const struct gateway_node *other = &view->nodes[i];
+
+            if (other != node && other->state == GATEWAY_NODE_UP &&
+                other->is_primary == (primaries == 1)) {
+                add(plan, GATEWAY_DETACH, i);
+                gateway_explain(plan, RULE_GATEWAY_DETACH, other->host);
+            }
+        }
+    }
+    if (is_missing) {
+        add(plan, GATEWAY_ATTACH, (uint32_t)chosen);
+    }
+}
+
 void
 gateway_make_plan(const struct gateway_wish *wish,
                   const struct gateway_facts *view,
@@ -232,7 +314,9 @@ gateway_make_plan(const struct gateway_wish *wish,
         gateway_explain(plan, RULE_GATEWAY_KNOWS_NOBODY);
         return;
     }
-    if (primary < 0) {
+    if (view->is_one_server) {
+        plan_one_server(wish, view, tries, now, plan);
+    } else if (primary < 0) {
         add_detaches(wish, view, false, plan);
         if (wish->has_primary) {
             gateway_explain(plan, RULE_GATEWAY_LACKS_PRIMARY);

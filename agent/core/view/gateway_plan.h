@@ -65,6 +65,9 @@ struct gateway_plan {
 void gateway_say(struct gateway_plan *plan, uint16_t rule, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* For a gateway that shall have one server, leaves at most one node that is not wanted away. */
+void gateway_narrow_wish(struct gateway_wish *wish, const struct gateway_facts *view);
+
 /* The difference between what a gateway sees and what is wanted. Counts the attaches and
  * promotions that it plans in `tries`, so that one that does not help comes less often. */
 void gateway_make_plan(const struct gateway_wish *wish,

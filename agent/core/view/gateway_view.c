@@ -15,7 +15,7 @@ find_target(const struct gateways_view *all, const char *address)
     return NULL;
 }
 
-uint8_t
+static uint8_t
 gateways_want(const struct gateways_view *all, const char *address)
 {
     const struct gateway_target *t = find_target(all, address);
@@ -23,12 +23,21 @@ gateways_want(const struct gateways_view *all, const char *address)
     return t == NULL ? GATEWAY_WANT_AWAY : t->want; /* no member of this cluster */
 }
 
-bool
-gateways_is_suspect(const struct gateways_view *all, const char *address)
+struct gateway_wish
+gateways_wish(const struct gateways_view *all, const struct gateway_facts *view)
 {
-    const struct gateway_target *t = find_target(all, address);
+    struct gateway_wish wish = {.is_expecting = all->is_expecting};
 
-    return t == NULL || t->bad_since.ms != 0;
+    for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
+        wish.has_primary |= all->targets[i].want == GATEWAY_WANT_PRIMARY;
+    }
+    for (uint32_t i = 0; i < view->n_nodes; i++) {
+        const struct gateway_target *t = find_target(all, view->nodes[i].host);
+
+        wish.nodes[i].want = gateways_want(all, view->nodes[i].host);
+        wish.nodes[i].is_suspect = t == NULL || t->bad_since.ms != 0;
+    }
+    return wish;
 }
 
 uint8_t

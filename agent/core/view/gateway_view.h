@@ -46,13 +46,11 @@ struct gateways_view {
     struct gateway_target targets[HA_MEMBER_SLOTS];
 };
 
-/* enum gateway_want for the server with that address; away when it is no member's. */
-uint8_t gateways_want(const struct gateways_view *all, const char *address);
+/* What is wanted of that gateway's nodes; one that is no member's is away. Without `has_member`. */
+struct gateway_wish gateways_wish(const struct gateways_view *all,
+                                  const struct gateway_facts *view);
 
-/* Clients can do nothing there, if only since a moment. */
-bool gateways_is_suspect(const struct gateways_view *all, const char *address);
-
-/* The same for who acts on it without asking us again, hapool: "as it is" while a primary is about
+/* The wish for one server, for who acts on it without asking us again, hapool: "as it is" while a primary is about
  * to open, and for whom nothing is known of yet. */
 uint8_t gateways_want_now(const struct gateways_view *all, const char *address);
 

@@ -35,7 +35,7 @@ put_node(struct table *t, const json_t *picture, const json_t *gateway, size_t k
     table_cell(t,
                5,
                "%s",
-               picture_bool(node, "is_right")                       ? ""
+               picture_bool(node, "is_right")                       ? picture_text(node, "why")
                : json_is_boolean(json_object_get(node, "is_right")) ? "MISMATCH"
                                                                     : "?");
 }
@@ -68,6 +68,14 @@ render_gateways(const json_t *picture, const json_t *gateways, FILE *to)
 
         (void)fprintf(to, "%s: ", picture_word(g, "address"));
         plain_printf(picture, to, "%s\n", why[0] == 0 ? "not asked yet" : why);
+        if (picture_bool(g, "is_one_server")) {
+            (void)fputs("  One server is attached, so that no other can disturb a session.\n", to);
+        }
+        if (picture_int(g, "read_port") > 0) {
+            (void)fprintf(to,
+                          "  Port %s spreads sessions over the standbys.\n",
+                          picture_number(g, "read_port"));
+        }
     }
 }
 

@@ -206,18 +206,58 @@ is_host_list(const char *at)
     return at[-1] == 0;
 }
 
+char *
+uri_add_port(const char *hosts, int64_t port)
+{
+    char *text = NULL;
+    size_t len = 0;
+    FILE *to = open_memstream(&text, &len);
+
+    REQUIRE(to != NULL, "there is memory");
+    do {
+        const int n = (int)strcspn(hosts, ",");
+
+        (void)fprintf(to, "%.*s:%lld%.1s", n, hosts, (long long)port, hosts + n);
+        hosts += n;
+    } while (*hosts++ == ',');
+    (void)fclose(to);
+    return text;
+}
+
+int64_t
+uri_read_port(const json_t *picture)
+{
+    const json_t *gateways = json_object_get(picture, "gateways");
+    int64_t port = 0;
+
+    for (size_t i = 0; i < json_array_size(gateways) && port <= 0; i++) {
+        port = picture_int(json_array_get(gateways, i), "read_port");
+    }
+    return port > 0 ? port : 0;
+}
+
+static bool
+is_list_without_ports(const char *hosts)
+{
+    char *with_ports = uri_add_port(hosts, 1);
+    const bool is_list = is_host_list(with_ports);
+
+    free(with_ports);
+    return is_list;
+}
+
 static int
 check_gateway(const struct uri_options *o, bool is_read_only, struct err *err)
 {
-    if (o->gateway != NULL && !is_host_list(o->gateway)) {
+    if (o->gateway != NULL && !is_read_only && !is_host_list(o->gateway)) {
         return err_set(
             err, HA_EINVAL, "--gateway %s: allowed: HOST:PORT, such as pgbouncer:6432", o->gateway);
     }
-    if (o->gateway != NULL && is_read_only) {
-        return err_set(
-            err,
-            HA_EINVAL,
-            "--read-only is for the servers; give --gateway the read port, such as 6433");
+    if (o->gateway != NULL && is_read_only && !is_list_without_ports(o->gateway)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "--read-only adds Pgpool-II's read port, so give --gateway only a host, "
+                       "such as pgpool; for PgBouncer, leave it out and give the port 6433");
     }
     if (o->format != NULL && strcmp(o->format, "node") == 0 &&
         (o->gateway == NULL || strchr(o->gateway, ',') != NULL)) {

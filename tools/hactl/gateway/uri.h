@@ -15,4 +15,10 @@ int uri_check(const struct uri_options *options, bool is_read_only, struct err *
  * a database. */
 char *uri_make(const json_t *picture, const struct uri_options *options, bool is_read_only);
 
+/* Pgpool's read port, from the status of Raft's leader; 0 = no gateway has one. */
+int64_t uri_read_port(const json_t *picture);
+
+/* "a,b" becomes "a:PORT,b:PORT". The caller frees it. */
+char *uri_add_port(const char *hosts, int64_t port);
+
 #endif

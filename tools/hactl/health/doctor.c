@@ -330,6 +330,9 @@ check_gateways(struct doctor *d)
              "%s: %s",
              picture_word(g, "address"),
              picture_word(g, "why"));
+        if (picture_text(g, "warning")[0] != 0) {
+            find(d, WARNING, "%s: %s", picture_word(g, "address"), picture_text(g, "warning"));
+        }
     }
     find_lines(d, WARNING, NULL, render_gateway_problems);
     for (size_t i = 0; i < d->statuses.n; i++) { /* only the holder's agent hears them */

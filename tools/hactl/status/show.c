@@ -615,12 +615,26 @@ verb_dsn(struct context *c)
 }
 
 static enum exit_status
-print_uri(const struct context *c, const json_t *best)
+print_uri(const struct context *c, const json_t *best, int64_t read_port)
 {
     struct uri_options options = c->options.uri;
+    char *gateways = NULL;
 
+    if (c->options.is_read_only && options.gateway != NULL) {
+        if (read_port == 0) {
+            (void)fputs("hactl: the agents know no gateway with a PGPOOL_READ_PORT\n", c->err);
+            return EXIT_NO;
+        }
+        options.gateway = gateways = uri_add_port(options.gateway, read_port);
+    } else if (c->options.is_read_only && read_port != 0) {
+        (void)fprintf(c->err,
+                      "hactl: for Pgpool-II's read port %lld, add --gateway HOST\n",
+                      (long long)read_port);
+    }
     environment_login(&options);
     char *uri = uri_make(best, &options, c->options.is_read_only);
+
+    free(gateways);
     if (uri == NULL) {
         (void)fprintf(c->err, "hactl: the agents name no database member\n");
         return EXIT_UNREACHABLE;
@@ -648,7 +662,7 @@ verb_uri(struct context *c)
     enum exit_status status = best == NULL ? EXIT_UNREACHABLE : require_port(c, best);
 
     if (status == EXIT_YES) {
-        status = print_uri(c, best);
+        status = print_uri(c, best, uri_read_port(picture_governor(&answers)));
     }
     answers_free(&answers);
     return status;

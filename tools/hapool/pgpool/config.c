@@ -128,6 +128,13 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
         return err_set(
             err, HA_EINVAL, "PGPOOL_PORT=%u: PCP has that port; allowed: any other", out->port);
     }
+    if (out->port_read == out->port || out->port_read == out->port_pcp) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "PGPOOL_READ_PORT=%u: %s has that port; allowed: any other",
+                       out->port_read,
+                       out->port_read == out->port ? "PGPOOL_PORT" : "PCP");
+    }
     return HA_OK;
 }
 
@@ -175,4 +182,10 @@ pgpool_config_try(const struct hapool_config *config, struct err *err)
         rc = try_setting(config, &config->settings.of[i], err);
     }
     return rc;
+}
+
+bool
+pgpool_is_one_server(const struct hapool_config *config, const struct hapool_fact *fact)
+{
+    return !config->is_balancing && fact->level >= GATEWAY_ONE_SERVER_LEVEL;
 }

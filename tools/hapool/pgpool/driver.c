@@ -12,7 +12,9 @@
 #include <unistd.h>
 
 #include "tools/hapool/library.h"
+#include "tools/hapool/out.h"
 #include "tools/hapool/pgpool/preload.h"
+#include "tools/hapool/pgpool/relay.h"
 #include "tools/hapool/pgpool/users.h"
 
 #define DRAIN_LOOK_MS 100
@@ -84,6 +86,9 @@ check(struct hapool_config *config, struct err *err)
                    "PGPOOL_CONF: statement_level_load_balance is ignored: sessions would go on "
                    "reading from a standby that was detached");
     }
+    if (config->is_balancing) {
+        hapool_say("config", GATEWAY_BALANCE_WARNING);
+    }
     return users_read(&is_new, err) == HA_OK ? pgpool_config_try(config, err) : HA_EINVAL;
 }
 
@@ -107,59 +112,17 @@ link_passfile(const struct hapool_config *config)
     }
 }
 
-/* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is 0,
- * and otherwise not at all. */
-static void
-describe_queue(const struct hapool_config *config, char *out, size_t size)
-{
-    const char *own = settings_get(&config->settings, "reserved_connections", NULL);
-    const unsigned all = config->n_children + GATEWAY_SPARE_CHILDREN;
-    const unsigned reserved =
-        own == NULL ? GATEWAY_SPARE_CHILDREN : (unsigned)strtoul(own, NULL, 10);
-
-    (void)snprintf(out,
-                   size,
-                   QUEUE_VARIABLE "=" QUEUE_FORMAT,
-                   config->port,
-                   reserved > 0 && reserved < all ? all - reserved : 0,
-                   own == NULL ? config->queue_ms : 0);
-}
-
 static pid_t
 start(const struct hapool_config *config, const struct hapool_fact *fact, struct err *err)
 {
-    static const char *const names[] = {"pgpool.conf", "pcp.conf", "pool_hba.conf"};
-    char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
-    char pem[HAPOOL_PATH_MAX + 32];
-    char preload[LIBRARY_VARIABLE_MAX];
-    char queue[64];
-    /* A reload would end Pgpool before it has a handler. It unblocks the signal then. */
-    const char *const argv[] = {"env",
-                                "--block-signal=HUP",
-                                preload,
-                                pem,
-                                queue,
-                                config->program,
-                                "-n",
-                                "-f",
-                                files[0],
-                                "-F",
-                                files[1],
-                                "-a",
-                                files[2],
-                                NULL};
-
-    for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
-        (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
-    }
-    (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
     (void)hapool_render_note_role(config, fact);
-    library_variable(LIBRARY_PGPOOL, config, preload);
-    describe_queue(config, queue, sizeof queue);
-    if (hapool_render(config, fact, err) != HA_OK) {
+    if (hapool_render(config, fact, err) != HA_OK || relay_start(config, err) != HA_OK) {
         return -1;
     }
-    started = hapool_spawn(argv, SIGINT, err);
+    read_port_follow(config, fact);
+    read_port_keep_running(config);
+    started = pgpool_spawn(
+        config, pgpool_is_one_server(config, fact) ? PGPOOL_ONE_SERVER : PGPOOL_ALL_SERVERS, err);
     return started;
 }
 
@@ -170,6 +133,7 @@ reload(const struct hapool_config *config, pid_t pooler, struct err *err)
 
     if (rc == HA_OK) {
         (void)kill(pooler, SIGHUP);
+        read_port_signal(SIGHUP);
     }
     return rc;
 }
@@ -197,18 +161,19 @@ count_in(const char *table, uint16_t port)
 }
 
 static unsigned
-count_clients(const struct hapool_config *config)
+count_clients(uint16_t port)
 {
-    return count_in("/proc/net/tcp", config->port) + count_in("/proc/net/tcp6", config->port);
+    return count_in("/proc/net/tcp", port) + count_in("/proc/net/tcp6", port);
 }
 
 /* Pgpool's own smart shutdown has no limit, and cannot be made a fast one later. */
 static struct hapool_wake
 drain(const struct hapool_config *config)
 {
-    const bool is_used = count_clients(config) > 0;
+    const bool is_used = count_clients(config->port) + count_clients(config->port_read) > 0;
 
     if (draining.pooler != 0 && (!is_used || hapool_now_ms() >= draining.until)) {
+        read_port_signal(SIGINT);
         (void)kill(draining.pooler, SIGINT);
         draining.pooler = 0;
     }
@@ -223,9 +188,11 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
     char text[256];
     int64_t ms;
 
+    read_port_follow(config, fact);
     if (draining.until != 0) {
         return drain(config);
     }
+    read_port_keep_running(config);
     if (hapool_render_note_role(config, fact) && reload(config, started, &err) != HA_OK) {
         hapool_say("reload", "%s", err.text);
     }
@@ -287,7 +254,8 @@ hapool_answers(const struct hapool_config *config, char *text, size_t size)
 static bool
 is_full(const struct hapool_config *config, const char *refusal)
 {
-    return strstr(refusal, PGPOOL_FULL) != NULL && count_clients(config) * 2 >= config->n_children;
+    return strstr(refusal, PGPOOL_FULL) != NULL &&
+           count_clients(config->port) * 2 >= config->n_children;
 }
 
 /* A query through Pgpool, and the role that Pgpool has for the primary that the agents name. */
@@ -298,7 +266,10 @@ health(const struct hapool_config *config)
     const struct pcp_op look = {.verb = PCP_NODE_INFO};
     struct pcp_session session;
     struct hapool_fact fact;
-    const bool is_answered = hapool_answers(config, text, sizeof text);
+    char reads[512];
+    /* A restart would bring no primary, and would end the sessions of the read port. */
+    const bool is_closed = out_read_note(config->run_dir, PGPOOL_CLOSED, text, sizeof text);
+    const bool is_answered = is_closed || hapool_answers(config, text, sizeof text);
 
     if (!is_answered && !is_full(config, text)) {
         (void)printf("a query through Pgpool fails: %s\n", text);
@@ -308,7 +279,15 @@ health(const struct hapool_config *config)
         (void)printf("%s\n", session.err.text);
         return 1;
     }
+    if (!read_port_describe(config, reads, sizeof reads)) {
+        (void)printf("the Pgpool of PGPOOL_READ_PORT=%u does not run\n", config->port_read);
+        return 1;
+    }
     hapool_ask(config, &fact);
+    if (is_closed && fact.is_opened) {
+        (void)printf("Pgpool does not use the primary %s yet\n", fact.primary);
+        return 1;
+    }
     for (uint32_t i = 0; i < session.n_nodes; i++) {
         if (session.nodes[i].role == PCP_ROLE_PRIMARY && fact.primary[0] != 0 &&
             strcmp(session.nodes[i].host, fact.primary) != 0 &&
@@ -319,9 +298,10 @@ health(const struct hapool_config *config)
             return 1;
         }
     }
-    (void)printf("alive%s; the primary is %s\n",
+    (void)printf("alive%s; the primary is %s%s\n",
                  is_answered ? "" : " and full",
-                 fact.primary[0] == 0 ? "unknown" : fact.primary);
+                 fact.primary[0] == 0 ? "unknown" : fact.primary,
+                 reads);
     return 0;
 }
 

@@ -8,9 +8,11 @@
 #include <string.h>
 
 #include "agent/pcp/pcp_facts.h"
+#include "tools/hapool/out.h"
 
 #define LOOK_MS 1000
 #define LOOK_CLOSELY_MS 300 /* when nobody else does, or something is wrong */
+#define LOOK_CLOSED_MS 20   /* clients wait for a primary that Pgpool is about to get */
 
 /* An agent sees a change within 0.1 s, and Pgpool does what it is told within a second or so. Who
  * is told by nobody waits for a second look alone. */
@@ -46,6 +48,8 @@ wish_for(const struct hapool_config *config,
         for (unsigned k = 0; k < config->n_nodes; k++) {
             if (strcmp(config->nodes[k], view->nodes[i].host) == 0) {
                 wish.nodes[i].want = want_of(fact, k, config->nodes[k]);
+                wish.nodes[i].is_suspect =
+                    view->is_one_server && (fact->has_left[k] || fact->is_unheard[k]);
                 wish.has_member = true;
             }
         }
@@ -174,6 +178,36 @@ tell(const struct hapool_config *config,
                    rc == HA_OK ? "" : session.err.text);
 }
 
+/* Pgpool has the primary attached, and has finished its search for it. */
+static bool
+has_primary(const struct gateway_facts *view, const char *primary)
+{
+    for (uint32_t i = 0; i < view->n_nodes; i++) {
+        if (strcmp(view->nodes[i].host, primary) == 0) {
+            return view->nodes[i].state == GATEWAY_NODE_UP && view->nodes[i].is_primary;
+        }
+    }
+    return false;
+}
+
+/* Closes the usual port while it leads to no primary, if readers have a port of their own. In any
+ * doubt the port is open: the fence keeps a wrong server from acknowledging writes. */
+static bool
+close_without_primary(const struct hapool_config *config,
+                      const struct hapool_fact *fact,
+                      const struct gateway_facts *view)
+{
+    const bool is_lacking =
+        fact->primary[0] == 0 || (view->has_nodes && !has_primary(view, fact->primary));
+    const bool is_closed = is_lacking && pgpool_is_one_server(config, fact) &&
+                           config->port_read != 0 && !fact->has_standby_leader;
+
+    out_note(config->run_dir,
+             PGPOOL_CLOSED,
+             is_closed ? "the cluster has no primary now; hactl status says why" : NULL);
+    return is_closed;
+}
+
 int64_t
 hapool_follow(const struct hapool_config *config,
               struct hapool_patience *patience,
@@ -189,12 +223,18 @@ hapool_follow(const struct hapool_config *config,
     text[0] = 0;
     if ((fact->primary[0] == 0 && fact->led_term == 0) ||
         hapool_pcp(config, &look, 1, &session) != HA_OK) {
+        (void)close_without_primary(config, fact, &view);
         patience->since = 0;
         return LOOK_MS;
     }
     pcp_take_nodes(&session, &view);
+    view.is_one_server = pgpool_is_one_server(config, fact);
+    view.read_port = config->port_read;
     if (hapool_next(patience, config, fact, &view, hapool_now_ms(), &plan)) {
         tell(config, fact, &plan, text, size);
+    }
+    if (close_without_primary(config, fact, &view) && fact->primary[0] != 0) {
+        return LOOK_CLOSED_MS;
     }
     return plan.n > 0 || fact->reach == HAPOOL_REACH_NOT ? LOOK_CLOSELY_MS : LOOK_MS;
 }

@@ -14,6 +14,8 @@
 #include "tools/hapool/driver.h"
 
 #define PGPOOL_PEM "pgpool.pem" /* the certificate and its key, in the run directory */
+/* While this file is there, new clients wait for HA_WAIT_MS, and then get its text as an error. */
+#define PGPOOL_CLOSED "closed"
 
 extern const struct hapool_driver pgpool_driver;
 
@@ -36,6 +38,24 @@ int hapool_render(const struct hapool_config *config,
 
 /* render.c: notes whether the cluster follows another one. True if pgpool.conf changes by that. */
 bool hapool_render_note_role(const struct hapool_config *config, const struct hapool_fact *fact);
+
+/* config.c: the usual port shall have one server attached. */
+bool pgpool_is_one_server(const struct hapool_config *config, const struct hapool_fact *fact);
+
+enum pgpool_kind { PGPOOL_ONE_SERVER, PGPOOL_ALL_SERVERS, PGPOOL_READ_PORT };
+
+/* spawn.c: starts a Pgpool in a process group of its own. Its process id, or < 0. */
+pid_t pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct err *err);
+
+/* read_port.c: starts the Pgpool of the read port, if there is such a port and none runs. */
+void read_port_keep_running(const struct hapool_config *config);
+void read_port_signal(int number);
+
+/* read_port.c: chooses the servers of the read port, and ends the sessions on those that are gone. */
+void read_port_follow(const struct hapool_config *config, const struct hapool_fact *fact);
+
+/* read_port.c: for the health check, a clause on where the port leads; false if it is not open. */
+bool read_port_describe(const struct hapool_config *config, char *text, size_t size);
 
 /* When what is wrong is ours to repair. */
 struct hapool_patience {

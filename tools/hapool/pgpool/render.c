@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "tools/hapool/out.h"
+#include "tools/hapool/pgpool/relay.h"
 #include "tools/hapool/pgpool/users.h"
 
 /* 'text' with quotes and backslashes as pgpool.conf wants them. */
@@ -104,11 +105,38 @@ put_backends(FILE *f, const struct hapool_config *c)
                       i,
                       c->nodes[i]);
     }
+    (void)fprintf(f, "# For the agents.\n" PCP_MARK_SETTING " = '" PCP_MARK "%u'\n", c->port_read);
+}
+
+/* What the Pgpool of the read port has otherwise. It shares all files for logins and TLS. */
+static void
+put_read_port(FILE *f, const struct hapool_config *c)
+{
+    char dir[HAPOOL_PATH_MAX + 8];
+
+    (void)snprintf(dir, sizeof dir, "%s/" RELAY_DIR, c->run_dir);
+    (void)fputs("# The read port. Its one server is hapool's relay, so nobody needs its PCP.\n"
+                "load_balance_mode = off\n"
+                "backend_port0 = " RELAY_PORT "\n"
+                "backend_weight0 = 1\n"
+                "# So it gets every statement. Raw mode would split pipelines into transactions.\n"
+                "backend_flag0 = 'ALWAYS_PRIMARY|DISALLOW_TO_FAILOVER'\n"
+                "pcp_listen_addresses = ''\n"
+                "# A cached connection would take one client after another to the same standby.\n"
+                "connection_cache = off\n"
+                "# It sees no write that would invalidate a cached result.\n"
+                "memory_cache_enabled = off\n"
+                "memqcache_method = 'memcached'\n",
+                f);
+    put_quoted(f, "backend_hostname0", dir);
+    put_quoted(f, "pcp_socket_dir", dir);
+    put_quoted(f, c->version >= 407 ? "work_dir" : "logdir", dir);
+    (void)fprintf(f, "pid_file_name = '%s/pgpool.pid'\nport = %u\n", dir, c->port_read);
 }
 
 /* Last, because of two lines for one name Pgpool takes the second. */
 static void
-put_settings(FILE *f, const struct settings *settings)
+put_settings(FILE *f, const struct settings *settings, bool is_read_port)
 {
     if (settings_get(settings, "memory_cache_enabled", NULL) == NULL) {
         (void)fputs(
@@ -119,7 +147,9 @@ put_settings(FILE *f, const struct settings *settings)
     }
     (void)fputs("# PGPOOL_CONF\n", f);
     for (unsigned i = 0; i < settings->n; i++) {
-        (void)fprintf(f, "%s = '%s'\n", settings->of[i].name, settings->of[i].value);
+        if (!is_read_port || strncmp(settings->of[i].name, "backend_", strlen("backend_")) != 0) {
+            (void)fprintf(f, "%s = '%s'\n", settings->of[i].name, settings->of[i].value);
+        }
     }
 }
 
@@ -144,11 +174,11 @@ hapool_render_note_role(const struct hapool_config *config, const struct hapool_
 }
 
 static int
-render_conf(const struct hapool_config *c, struct err *err)
+render_conf(const struct hapool_config *c, bool is_read_port, struct err *err)
 {
     struct out o;
 
-    if (out_open(&o, c->run_dir, "pgpool.conf", err) != HA_OK) {
+    if (out_open(&o, c->run_dir, is_read_port ? "read.conf" : "pgpool.conf", err) != HA_OK) {
         return err->code;
     }
     (void)fprintf(o.f, "# Written by hapool at each start; what is changed here is lost.\n");
@@ -159,7 +189,7 @@ render_conf(const struct hapool_config *c, struct err *err)
                   "num_init_children = %u\n"
                   "# pgpool_tls.so keeps children spare, for its queue and the health check.\n"
                   "reserved_connections = %u\n",
-                  c->n_children + GATEWAY_SPARE_CHILDREN,
+                  (is_read_port ? c->n_read_sessions : c->n_children) + GATEWAY_SPARE_CHILDREN,
                   c->is_preloading ? 0 : (unsigned)GATEWAY_SPARE_CHILDREN);
     put_quoted(o.f, c->version >= 404 ? "unix_socket_directories" : "socket_dir", c->run_dir);
     put_quoted(o.f, "pcp_socket_dir", c->run_dir);
@@ -179,8 +209,13 @@ render_conf(const struct hapool_config *c, struct err *err)
                   "sr_check_database = 'postgres'\n",
                   c->login.user,
                   c->login.password);
-    put_backends(o.f, c);
-    put_settings(o.f, &c->settings);
+    if (!is_read_port) {
+        put_backends(o.f, c);
+    }
+    put_settings(o.f, &c->settings, is_read_port);
+    if (is_read_port) {
+        put_read_port(o.f, c);
+    }
     (void)fputs("# A session keeps the list of servers that it began with, and a detach ends only\n"
                 "# those that read there at that moment.\n"
                 "statement_level_load_balance = off\n",
@@ -329,14 +364,18 @@ render_passfiles(const struct hapool_config *c, struct err *err)
 static int
 render_status(const struct hapool_config *c, const struct hapool_fact *fact, struct err *err)
 {
+    const bool is_one_server = pgpool_is_one_server(c, fact);
+    bool has_server = fact->primary[0] != 0;
     struct out o;
 
     if (out_open(&o, c->run_dir, "pgpool_status", err) != HA_OK) {
         return err->code;
     }
     for (unsigned i = 0; i < c->n_nodes; i++) {
-        const bool is_up = strcmp(c->nodes[i], fact->primary) == 0 || fact->is_standby[i];
+        const bool is_up = strcmp(c->nodes[i], fact->primary) == 0 ||
+                           (fact->is_standby[i] && !(is_one_server && has_server));
 
+        has_server |= is_up;
         (void)fprintf(o.f, "%s\n", is_up ? "up" : "down");
     }
     return out_close(&o, err);
@@ -347,9 +386,10 @@ hapool_render(const struct hapool_config *config, const struct hapool_fact *fact
 {
     int rc;
 
-    if ((rc = render_conf(config, err)) != HA_OK || (rc = render_access(config, err)) != HA_OK ||
-        (rc = render_pem(config, err)) != HA_OK || (rc = render_pcp(config, err)) != HA_OK ||
-        (rc = render_passfiles(config, err)) != HA_OK) {
+    if ((rc = render_conf(config, false, err)) != HA_OK ||
+        (config->port_read != 0 && (rc = render_conf(config, true, err)) != HA_OK) ||
+        (rc = render_access(config, err)) != HA_OK || (rc = render_pem(config, err)) != HA_OK ||
+        (rc = render_pcp(config, err)) != HA_OK || (rc = render_passfiles(config, err)) != HA_OK) {
         return rc;
     }
     return fact == NULL ? HA_OK : render_status(config, fact, err);

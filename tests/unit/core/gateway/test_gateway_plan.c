@@ -170,11 +170,47 @@ what_does_not_help_is_tried_less_and_less(void **state)
     }
 }
 
+static void
+a_gateway_that_does_not_balance_gets_one_server(void **state)
+{
+    static const struct {
+        const char *sees, *wanted, *told;
+        unsigned rule;
+        uint16_t read_port;
+    } rows[] = {
+        {"P--", "PSS", "", RULE_GATEWAY_AGREES, 0},
+        {"PSS", "PSK", "D1 D2 ", RULE_GATEWAY_DETACH, 0},
+        {"P--", "KPS", "D0 A1 ", RULE_GATEWAY_PRIMARY, 0},
+        {"P-S", "aPS", "D2 D0 A1 ", RULE_GATEWAY_PRIMARY, 0},
+        {"-S-", "aPS", "P1 ", RULE_GATEWAY_PRIMARY, 0},
+        {"P--", "kKK", "", RULE_GATEWAY_AGREES, 0},
+        {"P--", "akK", "D0 A2 ", RULE_GATEWAY_READS_ONLY, 0},
+        {"--S", "aKK", "", RULE_GATEWAY_AGREES, 0},
+        {"P--", "aKK", "D0 ", RULE_GATEWAY_DETACH, 9998},
+        {"---", "aKK", "", RULE_GATEWAY_AGREES, 9998},
+        {"S--", "aSS", "D0 A1 ", RULE_GATEWAY_READS_ONLY, 9998},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
+        const struct gateway_wish wish = wanted(rows[i].wanted);
+        struct gateway_facts view = seen(rows[i].sees);
+        struct gateway_tries tries = {0};
+        struct gateway_plan plan;
+
+        view.is_one_server = true;
+        view.read_port = rows[i].read_port;
+        gateway_make_plan(&wish, &view, &tries, mono_ms(1000), &plan);
+        assert_plan(&plan, rows[i].told, rows[i].rule);
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(differences_are_told_in_the_measured_order),
+        cmocka_unit_test(a_gateway_that_does_not_balance_gets_one_server),
         cmocka_unit_test(a_gateway_of_another_cluster_is_left_alone),
         cmocka_unit_test(who_tells_a_promotion_alone_attaches_at_the_next_look),
         cmocka_unit_test(what_does_not_help_is_tried_less_and_less),

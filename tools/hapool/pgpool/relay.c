@@ -1,0 +1,381 @@
+#include "tools/hapool/pgpool/relay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define SSL_REQUEST 80877103
+#define CANCEL_REQUEST 80877102
+#define ANSWER_MS 2000       /* then the next server is tried */
+#define LAST_ANSWER_MS 10000 /* when there is no next server */
+#define CANCEL_MS 1000
+#define ACCEPT_PAUSE_MS 100
+#define NO_NODE (-1)
+
+/* The first packet of a connection, in network byte order. */
+struct request {
+    uint32_t length;
+    uint32_t code;
+    uint8_t key[4 + 256]; /* of a cancel request: a process id and a secret */
+};
+
+struct session {
+    LIST_ENTRY(session) link;
+    int pgpool;
+    int server; /* -1 until a server has answered */
+    int node;
+};
+
+static struct {
+    pthread_mutex_t lock;
+    LIST_HEAD(, session) sessions;
+    struct relay_routes routes;
+    int last_chosen;
+    unsigned n_nodes;
+    /* The rest needs no lock. An address is written once, before a route names its node. */
+    char nodes[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
+    char port[8];
+    char dir[HAPOOL_PATH_MAX + 8];
+    int listener;
+} relay = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+/* hapool's seteuid() interrupts every thread once a second. */
+static bool
+is_ready(int fd, short events, int64_t until)
+{
+    struct pollfd p = {.fd = fd, .events = events};
+
+    for (int64_t left = until - hapool_now_ms(); left > 0; left = until - hapool_now_ms()) {
+        if (poll(&p, 1, (int)left) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool
+send_all(int fd, const void *data, size_t len)
+{
+    for (size_t done = 0; done < len;) {
+        const ssize_t n = send(fd, (const char *)data + done, len - done, MSG_NOSIGNAL);
+
+        if (n < 0 && errno != EINTR) {
+            return false;
+        }
+        done += n > 0 ? (size_t)n : 0;
+    }
+    return true;
+}
+
+/* Returns a blocking socket on which the server has answered the request or has closed, or -1. */
+static int
+ask_server(int node, const struct request *request, int ms)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
+    const int64_t until = hapool_now_ms() + ms;
+    const int on = 1;
+    struct addrinfo *to;
+    int fd;
+
+    if (getaddrinfo(relay.nodes[node], relay.port, &hints, &to) != 0) {
+        return -1;
+    }
+    fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd >= 0) {
+        const bool is_connecting =
+            connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS;
+
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+        if (!is_connecting || !is_ready(fd, POLLOUT, until) || fcntl(fd, F_SETFL, 0) != 0 ||
+            !send_all(fd, request, ntohl(request->length)) || !is_ready(fd, POLLIN, until)) {
+            (void)close(fd);
+            fd = -1;
+        }
+    }
+    freeaddrinfo(to);
+    return fd;
+}
+
+/* ---- cancel requests ---- */
+
+struct cancel {
+    const struct request *request;
+    pthread_t thread;
+    int node;
+};
+
+static void *
+cancel_at(void *data)
+{
+    const struct cancel *cancel = data;
+    const int fd = ask_server(cancel->node, cancel->request, CANCEL_MS);
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return NULL;
+}
+
+/* The key came inside TLS, so its server is unknown. The other servers ignore the request. */
+static void
+cancel_everywhere(const struct request *request)
+{
+    struct cancel cancels[HAPOOL_NODES_MAX];
+    unsigned n = 0;
+
+    (void)pthread_mutex_lock(&relay.lock);
+    const uint32_t nodes = ~relay.routes.gone;
+    const int n_nodes = (int)relay.n_nodes;
+    (void)pthread_mutex_unlock(&relay.lock);
+
+    for (int i = 0; i < n_nodes; i++) {
+        cancels[n] = (struct cancel){.request = request, .node = i};
+        if ((nodes >> i & 1) != 0 &&
+            pthread_create(&cancels[n].thread, NULL, cancel_at, &cancels[n]) == 0) {
+            n++;
+        }
+    }
+    while (n > 0) {
+        (void)pthread_join(cancels[--n].thread, NULL);
+    }
+}
+
+/* ---- sessions ---- */
+
+/* Under the lock. Servers with equally few sessions take turns. */
+static int
+least_used(uint32_t nodes)
+{
+    unsigned n_sessions[HAPOOL_NODES_MAX] = {0};
+    const struct session *s;
+    int best = NO_NODE;
+
+    LIST_FOREACH(s, &relay.sessions, link)
+    {
+        if (s->node != NO_NODE) {
+            n_sessions[s->node]++;
+        }
+    }
+    for (int step = 1; step <= HAPOOL_NODES_MAX; step++) {
+        const int i = (relay.last_chosen + step) % HAPOOL_NODES_MAX;
+
+        if ((nodes >> i & 1) != 0 && (best == NO_NODE || n_sessions[i] < n_sessions[best])) {
+            best = i;
+        }
+    }
+    relay.last_chosen = best;
+    return best;
+}
+
+/* A server may have stopped before the agents know it, so the others are tried too. */
+static int
+find_server(struct session *s, const struct request *request)
+{
+    for (uint32_t tried = 0;; tried |= 1U << s->node) {
+        char answer = 0;
+
+        (void)pthread_mutex_lock(&relay.lock);
+        const uint32_t preferred = relay.routes.preferred & ~tried;
+        const uint32_t left = preferred | (relay.routes.fallback & ~tried);
+        s->node = least_used(preferred != 0 ? preferred : left);
+        (void)pthread_mutex_unlock(&relay.lock);
+
+        if (s->node == NO_NODE) {
+            return -1;
+        }
+        const int fd =
+            ask_server(s->node, request, left == 1U << s->node ? LAST_ANSWER_MS : ANSWER_MS);
+
+        if (fd >= 0 && recv(fd, &answer, 1, MSG_PEEK) == 1 && answer == 'S') {
+            return fd;
+        }
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+    }
+}
+
+static void
+copy(int from, int to)
+{
+    char bytes[65536];
+    ssize_t n;
+
+    do {
+        n = recv(from, bytes, sizeof bytes, 0);
+    } while (n > 0 ? send_all(to, bytes, (size_t)n) : n < 0 && errno == EINTR);
+}
+
+/* The end of this direction leaves the other one open: the server's last error may be under way. */
+static void *
+copy_to_server(void *data)
+{
+    const struct session *s = data;
+
+    copy(s->pgpool, s->server);
+    (void)shutdown(s->server, SHUT_WR);
+    return NULL;
+}
+
+/* pgpool_tls.so reads this link for the address that the server's certificate must name. */
+static bool
+name_server(const struct session *s, char *path, size_t size)
+{
+    struct ucred child;
+    socklen_t len = sizeof child;
+
+    if (getsockopt(s->pgpool, SOL_SOCKET, SO_PEERCRED, &child, &len) != 0) {
+        return false;
+    }
+    (void)snprintf(path, size, "%s/server.%d", relay.dir, (int)child.pid);
+    (void)unlink(path);
+    return symlink(relay.nodes[s->node], path) == 0;
+}
+
+static void
+join(struct session *s, const struct request *request)
+{
+    const int server = find_server(s, request);
+    char path[sizeof relay.dir + 32];
+    pthread_t other;
+    char answer;
+
+    (void)pthread_mutex_lock(&relay.lock);
+    s->server = server;
+    (void)pthread_mutex_unlock(&relay.lock);
+    if (server < 0 || !name_server(s, path, sizeof path)) {
+        return;
+    }
+    /* The child has read the link when it begins the handshake. */
+    const bool has_begun = recv(server, &answer, 1, 0) == 1 && send_all(s->pgpool, &answer, 1) &&
+                           is_ready(s->pgpool, POLLIN, hapool_now_ms() + LAST_ANSWER_MS);
+
+    (void)unlink(path);
+    if (has_begun && pthread_create(&other, NULL, copy_to_server, s) == 0) {
+        copy(server, s->pgpool);
+        (void)shutdown(server, SHUT_RDWR);
+        (void)shutdown(s->pgpool, SHUT_RDWR);
+        (void)pthread_join(other, NULL);
+    }
+}
+
+static bool
+read_request(int fd, struct request *request)
+{
+    const ssize_t head = offsetof(struct request, key);
+
+    if (recv(fd, request, (size_t)head, MSG_WAITALL) != head) {
+        return false;
+    }
+    const ssize_t rest = (ssize_t)ntohl(request->length) - head;
+
+    return rest == 0 || (rest > 0 && (size_t)rest <= sizeof request->key &&
+                         recv(fd, request->key, (size_t)rest, MSG_WAITALL) == rest);
+}
+
+static void *
+serve(void *data)
+{
+    struct session *s = data;
+    struct request request;
+    const uint32_t code = read_request(s->pgpool, &request) ? ntohl(request.code) : 0;
+
+    if (code == CANCEL_REQUEST) {
+        cancel_everywhere(&request);
+    } else if (code == SSL_REQUEST) {
+        (void)pthread_mutex_lock(&relay.lock);
+        LIST_INSERT_HEAD(&relay.sessions, s, link);
+        (void)pthread_mutex_unlock(&relay.lock);
+        join(s, &request);
+        (void)pthread_mutex_lock(&relay.lock);
+        LIST_REMOVE(s, link);
+        (void)pthread_mutex_unlock(&relay.lock);
+    }
+    if (s->server >= 0) {
+        (void)close(s->server);
+    }
+    (void)close(s->pgpool);
+    free(s);
+    return NULL;
+}
+
+static void *
+accept_all(void *data)
+{
+    for (;;) {
+        const int fd = accept4(relay.listener, NULL, NULL, SOCK_CLOEXEC);
+        pthread_t thread;
+
+        if (fd < 0) {
+            (void)poll(NULL, 0, ACCEPT_PAUSE_MS); /* until a descriptor is free */
+            continue;
+        }
+        struct session *s = malloc(sizeof *s);
+
+        REQUIRE(s != NULL, "there is memory");
+        *s = (struct session){.pgpool = fd, .server = -1, .node = NO_NODE};
+        if (pthread_create(&thread, NULL, serve, s) == 0) {
+            (void)pthread_detach(thread);
+        } else {
+            (void)close(fd);
+            free(s);
+        }
+    }
+    return data;
+}
+
+int
+relay_start(const struct hapool_config *config, struct err *err)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    const int len = snprintf(at.sun_path, sizeof at.sun_path, "%s/" RELAY_SOCKET, config->run_dir);
+    pthread_t thread;
+
+    if (len >= (int)sizeof at.sun_path) {
+        return err_set(err, HA_ETOOBIG, "HAPOOL_RUN_DIR: too long for the path of a socket");
+    }
+    (void)snprintf(relay.port, sizeof relay.port, "%u", config->port_database);
+    (void)snprintf(relay.dir, sizeof relay.dir, "%s/" RELAY_DIR, config->run_dir);
+    (void)mkdir(relay.dir, 0700);
+    (void)unlink(at.sun_path);
+    relay.listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (relay.listener < 0 || bind(relay.listener, (struct sockaddr *)&at, sizeof at) != 0 ||
+        listen(relay.listener, SOMAXCONN) != 0 ||
+        (errno = pthread_create(&thread, NULL, accept_all, NULL)) != 0) {
+        return err_set(err, HA_EIO, "HAPOOL_RUN_DIR: %s: %s", at.sun_path, strerror(errno));
+    }
+    return HA_OK;
+}
+
+void
+relay_route(const struct hapool_config *config, struct relay_routes routes)
+{
+    const struct session *s;
+
+    (void)pthread_mutex_lock(&relay.lock);
+    for (; relay.n_nodes < config->n_nodes; relay.n_nodes++) {
+        memcpy(relay.nodes[relay.n_nodes], config->nodes[relay.n_nodes], HAPOOL_ADDRESS_MAX);
+    }
+    relay.routes = routes;
+    LIST_FOREACH(s, &relay.sessions, link)
+    {
+        if (s->server >= 0 && (routes.gone >> s->node & 1) != 0) {
+            (void)shutdown(s->server, SHUT_RDWR);
+            (void)shutdown(s->pgpool, SHUT_RDWR);
+        }
+    }
+    (void)pthread_mutex_unlock(&relay.lock);
+}

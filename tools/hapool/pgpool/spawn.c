@@ -1,0 +1,86 @@
+/*
+ * The command line of a Pgpool, and the variables that pgpool_tls.so reads.
+ */
+#include <signal.h>
+#include <stdlib.h>
+
+#include "tools/hapool/library.h"
+#include "tools/hapool/pgpool/pgpool.h"
+#include "tools/hapool/pgpool/preload.h"
+#include "tools/hapool/pgpool/relay.h"
+
+/* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is 0,
+ * and otherwise not at all. */
+static void
+describe_queue(const struct hapool_config *config, bool is_read_port, char *out, size_t size)
+{
+    const char *own = settings_get(&config->settings, "reserved_connections", NULL);
+    const unsigned all =
+        (is_read_port ? config->n_read_sessions : config->n_children) + GATEWAY_SPARE_CHILDREN;
+    const unsigned reserved =
+        own == NULL ? GATEWAY_SPARE_CHILDREN : (unsigned)strtoul(own, NULL, 10);
+
+    (void)snprintf(out,
+                   size,
+                   QUEUE_VARIABLE "=" QUEUE_FORMAT,
+                   is_read_port ? config->port_read : config->port,
+                   reserved > 0 && reserved < all ? all - reserved : 0,
+                   own == NULL ? config->queue_ms : 0);
+}
+
+pid_t
+pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct err *err)
+{
+    const bool is_read_port = kind == PGPOOL_READ_PORT;
+    const char *const names[] = {
+        is_read_port ? "read.conf" : "pgpool.conf", "pcp.conf", "pool_hba.conf"};
+    char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
+    char pem[HAPOOL_PATH_MAX + 32];
+    char closed[HAPOOL_PATH_MAX + 32];
+    char cancel[HAPOOL_PATH_MAX + 40] = "--unset=HAPOOL_CANCEL";
+    char relayed[HAPOOL_PATH_MAX + 32] = "--unset=HAPOOL_RELAYED";
+    char wait[32];
+    char preload[LIBRARY_VARIABLE_MAX];
+    char queue[64];
+    /* A reload would end Pgpool before it has a handler. It unblocks the signal then. */
+    const char *const argv[] = {"setsid",
+                                "env",
+                                "--block-signal=HUP",
+                                relayed,
+                                cancel,
+                                closed,
+                                wait,
+                                preload,
+                                pem,
+                                queue,
+                                config->program,
+                                "-n",
+                                "-f",
+                                files[0],
+                                "-F",
+                                files[1],
+                                "-a",
+                                files[2],
+                                NULL};
+
+    for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
+        (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
+    }
+    (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
+    (void)snprintf(wait, sizeof wait, "HAPOOL_WAIT_MS=%u", config->wait_ms);
+    if (kind !=
+        PGPOOL_ALL_SERVERS) { /* there only Pgpool knows the keys of all of a session's servers */
+        (void)snprintf(cancel, sizeof cancel, "HAPOOL_CANCEL=%s/" RELAY_SOCKET, config->run_dir);
+    }
+    (void)snprintf(closed,
+                   sizeof closed,
+                   "HAPOOL_CLOSED=%s/%s" PGPOOL_CLOSED,
+                   config->run_dir,
+                   is_read_port ? RELAY_DIR "/" : "");
+    if (is_read_port) {
+        (void)snprintf(relayed, sizeof relayed, "HAPOOL_RELAYED=%s/" RELAY_DIR, config->run_dir);
+    }
+    library_variable(LIBRARY_PGPOOL, config, preload);
+    describe_queue(config, is_read_port, queue, sizeof queue);
+    return hapool_spawn(argv, SIGINT, err);
+}
