@@ -59,6 +59,8 @@ def test_the_last_line_of_the_demo_writes_a_row(demo):
     written = labs.run("sh", "-c", said.splitlines()[-1], cwd="/", env={"PATH": "/usr/bin"},
                        **NOBODY)
     assert "INSERT 0 1" in written.stdout
+    read = next(line for line in said.splitlines() if "inet_server_addr" in line)
+    assert re.search(r"\| +1\n", labs.run("sh", "-c", read).stdout)
     assert demo("status").communicate()[0].splitlines()[-1] == said.splitlines()[-1]
     demo("down").communicate()
     assert not namespaces()

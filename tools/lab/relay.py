@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 
+from gateways import READ_PORT
 from lab import Process
 
 FIRST_PORT = 8011
@@ -42,13 +43,16 @@ def ports(lab):
     process, found = running(lab.dir)
     if process:
         return found
-    doors = {n: listen(FIRST_PORT + i) for i, n in enumerate(lab.nodes)}
-    doors.update({g: listen(g.sql_port) for g in getattr(lab, "gateways", ())})
-    found = {n.name: door.getsockname()[1] for n, door in doors.items()}
+    targets = {n.name: (n.ip, AGENT_PORT) for n in lab.nodes}
+    doors = {n.name: listen(FIRST_PORT + i) for i, n in enumerate(lab.nodes)}
+    for g in getattr(lab, "gateways", ()):
+        for name, port in ((g.name, g.sql_port), (f"{g.name} reads", READ_PORT)):
+            targets[name], doors[name] = (g.ip, port), listen(port)
+    found = {name: door.getsockname()[1] for name, door in doors.items()}
     process = Process(subprocess.Popen(
         ["ip", "netns", "exec", f"{lab.prefix}-sw", sys.executable, os.path.abspath(__file__),
-         *[f"{door.fileno()}={n.ip}={AGENT_PORT if n in lab.nodes else n.sql_port}"
-           for n, door in doors.items()]],
+         *[f"{door.fileno()}={targets[name][0]}={targets[name][1]}"
+           for name, door in doors.items()]],
         pass_fds=[door.fileno() for door in doors.values()], start_new_session=True,
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).pid)
     for door in doors.values():
