@@ -133,6 +133,19 @@ a_reign_that_follows_is_never_opened_for_writes(void **unused)
     assert_true(s.reign >= 2 + SITE_TIMELINE_GAP && !state_is_following(&s));
 }
 
+/* The vacancy is forgotten with the first appointment, whose holder may die before it opens. */
+static void
+a_promotion_requires_the_last_record_of_every_successor(void **unused)
+{
+    struct state s;
+
+    (void)unused;
+    cluster_following(&s);
+    s.level = LEVEL_CONSENT;
+    SAID(&s, role(&s, SITE_PROMOTE, false));
+    assert_int_equal(s.position.required_lsn, 0x9001);
+}
+
 static void
 a_late_command_changes_no_role(void **unused)
 {
@@ -434,6 +447,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_environment_decides_only_for_a_cluster_without_a_past),
         cmocka_unit_test(a_reign_that_follows_is_never_opened_for_writes),
+        cmocka_unit_test(a_promotion_requires_the_last_record_of_every_successor),
         cmocka_unit_test(a_late_command_changes_no_role),
         cmocka_unit_test(a_standby_cluster_follows_forward_only),
         cmocka_unit_test(own_writes_are_given_up_by_force_only),
