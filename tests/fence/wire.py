@@ -14,6 +14,23 @@ import termios
 from waiting import Deadline, stretch
 
 
+def message(kind, body=b""):
+    return kind + struct.pack("!i", len(body) + 4) + body
+
+
+def simple(sql):
+    return message(b"Q", sql.encode() + b"\0")
+
+
+def unsynced(sql):
+    """Parse, Bind and Execute."""
+    return (message(b"P", b"\0" + sql.encode() + bytes(3)) + message(b"B", bytes(8))
+            + message(b"E", bytes(5)))
+
+
+SYNC, FLUSH, TERMINATE = message(b"S"), message(b"H"), message(b"X")
+
+
 class Lost(Exception):
     """The server closed the connection."""
 
@@ -39,10 +56,13 @@ class Answer:
 
 
 class Session:
-    def __init__(self, path, timeout=60, **options):
-        self.sock = socket.socket(socket.AF_UNIX)
+    def __init__(self, path, timeout=60, password=None, **options):
+        """`path` may be a connected socket, whose server asks for `password` in clear text."""
+        self.sock = path if isinstance(path, socket.socket) else socket.socket(socket.AF_UNIX)
         self.sock.settimeout(timeout * stretch())
-        self.sock.connect(path)
+        if self.sock is not path:
+            self.sock.connect(path)
+        self.password = password
         self.buffer = b""
         options.setdefault("user", "postgres")
         options.setdefault("database", "postgres")
@@ -99,6 +119,9 @@ class Session:
             answer.notices += [f[1:].decode() for f in body.split(b"\0") if f[:1] == b"M"]
         elif kind == b"K":
             self.pid = struct.unpack("!i", body[:4])[0]
+            self.key = body
+        elif kind == b"R" and body[3] == 3:
+            self.send(b"p", self.password.encode() + b"\0")
         elif kind == b"E" and answer.error is None:
             for field in body.split(b"\0"):
                 if field[:1] == b"C":

@@ -2,8 +2,12 @@
 
 The scenarios share two databases and one gateway, which has its defaults unless one restarts it.
 """
+import concurrent.futures
 import os
+import pathlib
 import signal
+import ssl
+import struct
 import subprocess
 import sys
 import time
@@ -13,14 +17,18 @@ from harness import check, only_full
 import clusters
 import gateways
 from gateways import labs
+import polling
 import pooler_login
 import rest
 import stale
 
+sys.path.insert(0, f"{labs.ROOT}/tests/fence")
+import wire  # noqa: E402
+
 SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
             "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "", "HA_ROLE_SECRETS_DIR": "",
-            "HAPOOL_PGPOOL": gateways.PGPOOL}
+            "HAPOOL_PGPOOL": gateways.PGPOOL, "HAPOOL_PRELOAD": "", "PGPOOL_QUEUE_MS": ""}
 ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
        ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]
 WHERE = "SELECT host(inet_server_addr())"
@@ -49,6 +57,7 @@ def gateway(lab, **env):
     if g.env != env or not g.agent or not g.agent.alive():
         g.power_off()
         clusters.wait_settled(lab)  # a standby that is attached later disturbs sessions
+        g.env = {}
         g.start(**env)
     g.wait_right()
     labs.wait_for("a session", lambda: g.sql("SELECT 1", check=False), 60)
@@ -107,6 +116,31 @@ def requests(g, login, database="postgres", pause_s="0"):
     It knows only the clear text."""
     return g.lab.client(sys.executable, f"{os.path.dirname(__file__)}/plain_client.py", g.ip,
                         str(g.sql_port), *login, database, pause_s).stdout.strip()
+
+
+def posing_as(lab, program, version):
+    path = pathlib.Path(lab.dir, f"pooler-{version.split()[-1]}")
+    path.write_text(f'#!/bin/sh\n[ "$1" != --version ] || echo {version}\nexec {program} "$@"\n')
+    path.chmod(0o755)
+    return str(path)
+
+
+def connected(g):
+    plain = polling.socket_in(f"{g.lab.prefix}-sw")
+    plain.settimeout(120)
+    plain.connect((g.ip, g.sql_port))
+    return plain
+
+
+def wire_session(g, login=SUPERUSER, plain=None):
+    """In the database of the role's name."""
+    plain = plain or connected(g)
+    plain.sendall(struct.pack("!II", 8, 80877103))
+    check(plain.recv(1) == b"S", "the gateway declines TLS")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return wire.Session(context.wrap_socket(plain), user=login[0], password=login[1],
+                        database=login[0], timeout=15)
 
 
 def wait_replayed(lab):
@@ -240,11 +274,7 @@ def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
     primary.sql("DROP DATABASE kept", "CREATE DATABASE kept")
 
     # As a version without the fix, of which nothing else is known.
-    old = f"{lab.dir}/old-pgpool"
-    with open(old, "w", encoding="ascii") as f:
-        f.write('#!/bin/sh\n[ "$1" != --version ] || exec echo pgpool-II version 4.3.14\n'
-                f'exec {gateways.PGPOOL} "$@"\n')
-    os.chmod(old, 0o755)
+    old = posing_as(lab, gateways.PGPOOL, "pgpool-II version 4.3.14")
     wait_replayed(lab)
     g = gateway(lab, HAPOOL_PGPOOL=old, PGPOOL_CONF="connection_cache=on")
     g.wait_logged("lacks the fix of CVE-2025-46801")
@@ -355,7 +385,7 @@ def a_session_reads_its_own_writes_through_pgpool(run, lab):
 @sharing
 def a_full_pgpool_is_well_and_says_that_it_is_full(_run, lab):
     """Four application instances with pools of ten."""
-    g = gateway(lab)
+    g = gateway(lab, PGPOOL_NUM_INIT_CHILDREN="40", PGPOOL_QUEUE_MS="200")
     labs.wait_for("the agents to count", lambda: any(
         v.get("sessions") == 0 for v in lab.views()[1].values()), 60, 0.5, saw=lab.views)
     sessions = [open_session(g) for _ in range(40)]
@@ -369,6 +399,106 @@ def a_full_pgpool_is_well_and_says_that_it_is_full(_run, lab):
     said = {s.communicate("COMMIT; SELECT 'done';")[0] for s in sessions}
     check(said == {"done\n"}, said)
     g.wait_well("alive;")
+
+
+@sharing
+def clients_of_a_full_pgpool_wait_their_turn(_run, lab):
+    g = gateway(lab, PGPOOL_NUM_INIT_CHILDREN="2", PGPOOL_QUEUE_MS="600000")
+    first, second = wire_session(g), wire_session(g)
+    first.start("SELECT pg_sleep(600)")
+    labs.wait_for("the statement", lambda: lab.nodes[0].sql(
+        "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+    with connected(g) as request:
+        request.sendall(struct.pack("!II", 16, 80877102) + first.key)
+        check(first.collect().kind() == "57014", "a full gateway cancels nothing")
+    served = []
+
+    def visit(number, plain):
+        with wire_session(g, plain=plain) as session:
+            served.append(int(session.value(f"SELECT {number}")))
+    with concurrent.futures.ThreadPoolExecutor(20) as pool, first, second:
+        visits = [pool.submit(visit, number, connected(g)) for number in range(20)]
+        g.wait_well("alive and full")
+        check(not any(v.done() for v in visits), f"these did not wait: {served}")
+        first.close()
+        for v in visits:
+            v.result()
+        check(second.value("SELECT 1") == "1", "the queue has cost a session")
+    check(sorted(served) == list(range(20)) and served[0] == 0, served)
+
+
+@sharing
+def a_client_that_leaves_pgpool_at_any_point_frees_its_locks(_run, lab):
+    """And nothing that it has not finished is committed."""
+    login = kept_role(lab, "leaver")
+    g = gateway(lab)
+    begin, insert = wire.unsynced("BEGIN"), wire.unsynced("INSERT INTO t VALUES (1)")
+    error, copy = wire.unsynced("SELECT 1 / 0"), "COPY t FROM STDIN"
+    points = {  # what it sends, and the kind of message that it then waits for
+        "at rest": (b"", None),
+        "in a transaction": (begin + insert + wire.SYNC, b"Z"),
+        "before a Sync": (insert, None),
+        "before a Sync in a transaction": (begin + insert, None),
+        "after a Flush": (insert + wire.FLUSH, b"C"),
+        "after a Flush in a transaction": (begin + insert + wire.FLUSH, b"C"),
+        "before an error": (begin + error, None),
+        "after an error": (error + wire.FLUSH, b"E"),
+        "in a message": (insert[:12], None),
+        "in a COPY": (wire.simple(copy), b"G"),
+        "in an extended COPY": (wire.unsynced(copy) + wire.SYNC, b"G"),
+        "in a result": (wire.simple("SELECT generate_series(1, 100000)"), b"D")}
+    cases = [(point, last, True) for point in points for last in (b"", wire.TERMINATE)]
+    cases += [(point, wire.TERMINATE, False) for point in points if "a Sync" in point]
+    with wire_session(g, login) as observer:
+        observer.value("CREATE TABLE t (v int)")
+        for point, last, closes in cases:
+            sent, awaited = points[point]
+            with wire_session(g, login) as session:
+                session.value("SELECT pg_advisory_lock(1)")
+                session.sock.sendall(sent)
+                if awaited:
+                    session.collect(awaited)
+                session.sock.sendall(last)
+                if closes:
+                    session.close()
+                labs.wait_for(f"the lock of a client that left {point} ({last}, {closes})", lambda:
+                              observer.value("SELECT pg_try_advisory_xact_lock(1)") == "t", 3)
+            check(observer.value("SELECT count(*) FROM t") == "0", f"a commit {point}")
+        observer.value("SELECT pg_sleep(0.6)")  # silence alone ends no session
+        check(observer.extended("SELECT pg_sleep(0.6)").kind() == "ok", "a slow statement is cut")
+
+
+@sharing
+def rows_that_look_like_a_login_reach_a_client_without_tls(_run, lab):
+    login = kept_role(lab, "plain")
+    lab.secret_file("users", f"plain:{login[1]}\n")
+    g = gateway(lab, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    for columns, n in (("i, repeat('x', abs(hashint4(i)) % 60)", 60000),
+                       ("repeat('y', 7900 + 7 * i)", 300)):
+        said = ask(g, f"SELECT {columns} FROM generate_series(1, {n}) i", login, "plain",
+                   sslmode="disable")
+        check(len(said.splitlines()) == n, said[-200:])
+
+
+@sharing
+def a_pooler_that_the_library_does_not_fit_runs_only_without_it(_run, lab):
+    login = kept_role(lab, "bare")
+    g = gateway(lab, HAPOOL_PRELOAD="off")
+    g.wait_logged("sends passwords to servers that it has not verified")
+    check(len({server_pid(g, login) for _ in range(6)}) == 6, "it reuses connections unbounded")
+    for kind, version, refusal in (
+            ("pgpool", "pgpool-II version 4.8.0", "not tested with Pgpool-II 4.8"),
+            ("pgpool", "pgpool-II version 4.6.1", "does not import SSL_accept()"),
+            ("pgbouncer", "PgBouncer 1.25.0", "not tested with PgBouncer 1.25"),
+            ("pgbouncer", "PgBouncer 1.24.0", "does not import connect()")):
+        env = {"HA_GATEWAY": kind, f"HAPOOL_{kind.upper()}": posing_as(lab, "/bin/true", version)}
+        g.env = env
+        done = g.hapool("--check")
+        check(done.returncode == 1 and refusal in done.stderr
+              and "HAPOOL_PRELOAD=off" in done.stderr, done.stderr)
+        g.env["HAPOOL_PRELOAD"] = "off"
+        done = g.hapool("--check")
+        check(done.returncode == 0, done.stderr)
 
 
 @sharing
