@@ -121,6 +121,7 @@ enum pulse_reads_state {
     PULSE_READS_FRESH,
     PULSE_READS_UNCHECKED, /* there is no primary: an answer with a warning */
     PULSE_READS_REFUSED,   /* one has waited in vain, and the standby has not caught up since */
+    PULSE_READS_UNABLE,    /* sessions cannot be made to wait, so all fresh reads fail */
 };
 
 /* Fresh reads since the server was started. */

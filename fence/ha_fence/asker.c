@@ -285,7 +285,7 @@ ask(struct fence_answer *answer)
     PGresult *result;
 
     answer->ticket = __atomic_load_n(&shared->drawn, __ATOMIC_SEQ_CST);
-    if (pq.PQsendQuery(conn, "SHOW " FENCE_NEWEST_SETTING) == 0) {
+    if (pq.PQsendQuery(conn, FENCE_NEWEST_QUESTION) == 0) {
         return fail(pq.PQerrorMessage(conn));
     }
     do {
@@ -367,7 +367,9 @@ fence_asker_run(void)
             probe();
         }
         if (drawn != served) {
-            served = Max(drawn, serve().ticket);
+            const uint64_t answered = serve().ticket; /* Max() would call it twice */
+
+            served = Max(drawn, answered);
             served_ns = fence_now_ns();
         } else if (fence_now_ns() - served_ns >= IDLE_MS * NS_PER_MS) {
             disconnect();

@@ -25,6 +25,7 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
+#include "utils/timeout.h"
 #if PG_VERSION_NUM >= 140000
 #include "utils/wait_event.h"
 #endif
@@ -38,7 +39,7 @@
 #define SETTING "hawser.standby_reads"
 #define ASK_AGAIN_US 50000 /* the question may have failed, or the primary may be another one */
 #define BEHIND_US 100000   /* after one read has waited in vain, the next ones fail soon */
-#define BLOCKED_US 1000000 /* as deadlock_timeout */
+#define LONG_ARRIVAL 4096  /* more bytes may wait behind so many */
 #define POLL_LEAST_US 50   /* nothing tells when a record is replayed */
 #define POLL_MOST_US 10000
 
@@ -60,6 +61,14 @@ static int standby_reads = READS_ANY;
 static enum verdict verdict = VERDICT_NOT_ASKED;
 static bool is_warned = false; /* of this verdict */
 static bool is_watching = false;
+static bool can_watch = false;   /* as the postmaster found */
+static uint64_t fresh_up_to = 0; /* these bytes of the client had come before a successful wait */
+
+/* In REPEATABLE READ a verdict belongs to the transaction's snapshot: no later wait changes it. */
+static struct {
+    bool is_set;
+    enum verdict verdict;
+} kept;
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
 static ExecutorStart_hook_type prev_executor_start = NULL;
@@ -74,16 +83,22 @@ count(uint64_t *counter, uint64_t n) /* NOLINT(readability-non-const-parameter):
 
 /* ---- the statement ---- */
 
+static enum verdict
+verdict_now(void)
+{
+    return kept.is_set ? kept.verdict : verdict;
+}
+
 static bool
 is_in_doubt(void)
 {
-    return standby_reads == READS_FRESH && verdict != VERDICT_FRESH && RecoveryInProgress();
+    return standby_reads == READS_FRESH && verdict_now() != VERDICT_FRESH && RecoveryInProgress();
 }
 
 static const char *
 why_not_fresh(void)
 {
-    switch (verdict) {
+    switch (verdict_now()) {
     case VERDICT_NO_PRIMARY:
         return "the cluster has no primary";
     case VERDICT_NOT_IN_FORCE:
@@ -95,7 +110,7 @@ why_not_fresh(void)
                    ? "replay is paused on this standby"
                    : "this standby has not replayed the primary's newest commit";
     case VERDICT_BLOCKED:
-        return "replay waits for a transaction on this standby, perhaps for this one";
+        return "replay waits for a transaction on this standby, and it is this one";
     default:
         return is_watching ? SETTING " was not yet fresh when this message or snapshot began"
                            : "this build of PostgreSQL does not let a read wait";
@@ -106,17 +121,17 @@ why_not_fresh(void)
 FENCE_RARE static void
 refuse_or_warn(void)
 {
-    if (verdict == VERDICT_CANCELLED) {
+    if (verdict_now() == VERDICT_CANCELLED) {
         ereport(
             ERROR,
             (errcode(ERRCODE_QUERY_CANCELED), errmsg("canceling statement due to user request")));
     }
-    if (verdict != VERDICT_NO_PRIMARY && verdict != VERDICT_NOT_IN_FORCE) {
+    if (verdict_now() != VERDICT_NO_PRIMARY && verdict_now() != VERDICT_NOT_IN_FORCE) {
         count(&fence_shared->reads.n_refused, 1);
         ereport(ERROR,
                 (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
                  errmsg("this read could be stale: %s", why_not_fresh()),
-                 verdict == VERDICT_NO_ANSWER && fence_asker_fault()[0] != '\0'
+                 verdict_now() == VERDICT_NO_ANSWER && fence_asker_fault()[0] != '\0'
                      ? errdetail("The last question failed: %s", fence_asker_fault())
                      : 0,
                  errhint("Try again, or on another server. SET " SETTING
@@ -213,7 +228,6 @@ struct wait {
     uint64_t began_ns;
     long us;       /* since then */
     long asked_us; /* when it drew its newest ticket */
-    long free_us;  /* when replay was last seen not to wait for a query */
 };
 
 /* PostgreSQL would do both as soon as it has the message. */
@@ -245,9 +259,7 @@ judge_wait(struct wait *w)
     if (QueryCancelPending) {
         return VERDICT_CANCELLED;
     }
-    if (!IsTransactionOrTransactionBlock() || fence_replay_look() != PULSE_REPLAY_BLOCKED) {
-        w->free_us = w->us;
-    } else if (w->us - w->free_us >= BLOCKED_US) {
+    if (w->answer.ticket != 0 && IsTransactionOrTransactionBlock() && fence_replay_waits_for_me()) {
         return VERDICT_BLOCKED;
     }
     if (w->us < limit_us && (w->us < BEHIND_US || !fence_asker_is_behind())) {
@@ -297,12 +309,27 @@ wait_event(void)
 #endif
 }
 
+/* A whole message has come, so the session is not idle. PostgreSQL notices only after the wait. */
+static void
+stop_idle_timeouts(void)
+{
+    if (get_timeout_active(IDLE_IN_TRANSACTION_SESSION_TIMEOUT)) {
+        disable_timeout(IDLE_IN_TRANSACTION_SESSION_TIMEOUT, false);
+    }
+#if PG_VERSION_NUM >= 140000
+    if (get_timeout_active(IDLE_SESSION_TIMEOUT)) {
+        disable_timeout(IDLE_SESSION_TIMEOUT, false);
+    }
+#endif
+}
+
 static enum verdict
 wait_until_fresh(void)
 {
     struct wait w = {.began_ns = fence_now_ns()};
     enum verdict found;
 
+    stop_idle_timeouts();
     QueryCancelPending = false; /* PostgreSQL ignores one that came while the session was idle */
     while ((found = judge_wait(&w)) == VERDICT_NOT_ASKED) {
         pgstat_report_wait_start(wait_event());
@@ -317,31 +344,60 @@ wait_until_fresh(void)
     return found;
 }
 
-/* In REPEATABLE READ the verdict belongs to the transaction's snapshot: no later wait makes that
- * fresh, and none is needed unless the transaction ends among these messages. */
-static bool
-keeps_verdict(unsigned messages)
+/* One wait serves all that the client has sent before it, however many reads bring that in. */
+static enum verdict
+wait_once(size_t len)
 {
-    return FirstSnapshotSet && IsolationUsesXactSnapshot() &&
-           (verdict != VERDICT_FRESH ||
-            (IsTransactionBlock() && (messages & MESSAGES_CONTROL) == 0));
+    if (fence_input_received() <= fresh_up_to) {
+        return VERDICT_FRESH;
+    }
+    const uint64_t sent = fence_input_received() + (len >= LONG_ARRIVAL ? fence_input_queued() : 0);
+    const enum verdict found = wait_until_fresh();
+
+    fresh_up_to = found == VERDICT_FRESH ? sent : 0;
+    return found;
 }
 
 static void
+on_transaction_event(XactEvent event, void *unused)
+{
+    (void)unused;
+    if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT) {
+        kept.is_set = false;
+    }
+}
+
+/* A failed transaction has had its last event, unless a savepoint can revive it. */
+static bool
+has_lasting_snapshot(void)
+{
+    return FirstSnapshotSet && IsolationUsesXactSnapshot() &&
+           (IsTransactionState() || IsSubTransaction());
+}
+
+/* Where no wait seems needed the old verdict is dropped, so that a misjudged read fails. */
+static void
 on_arrival(const char *bytes, size_t len)
 {
-    unsigned messages;
-
-    take_signals();
-    if (standby_reads != READS_FRESH || !RecoveryInProgress()) {
-        verdict = VERDICT_NOT_ASKED;
-        fence_messages_miss();
+    if (!RecoveryInProgress()) {
         return;
     }
-    messages = fence_messages_judge(bytes, len);
-    if ((messages & MESSAGES_READ) != 0) {
-        is_warned = false;
-        verdict = keeps_verdict(messages) ? verdict : wait_until_fresh();
+    take_signals();
+    const unsigned messages = fence_messages_judge(bytes, len);
+
+    if (!kept.is_set && has_lasting_snapshot()) {
+        kept.is_set = true;
+        kept.verdict = verdict;
+    }
+    const bool stays_in_snapshot =
+        kept.is_set && IsTransactionBlock() && (messages & MESSAGES_CONTROL) == 0;
+    const bool may_read = (messages & MESSAGES_READ) != 0;
+
+    is_warned &= !may_read;
+    if (standby_reads == READS_FRESH && may_read && !stays_in_snapshot) {
+        verdict = wait_once(len);
+    } else if (may_read || kept.is_set || !IsTransactionOrTransactionBlock()) {
+        verdict = VERDICT_NOT_ASKED;
     }
 }
 
@@ -356,7 +412,12 @@ fresh_authentication(Port *port, int status)
     if (status != STATUS_OK || am_walsender || fence_is_replicator() || !RecoveryInProgress()) {
         return;
     }
+    fence_messages_begin();
     is_watching = fence_input_watch(on_arrival);
+    if (!is_watching) {
+        __atomic_store_n(&fence_shared->reads.state, PULSE_READS_UNABLE, __ATOMIC_RELAXED);
+    }
+    RegisterXactCallback(on_transaction_event, NULL);
     prev_executor_start = ExecutorStart_hook;
     ExecutorStart_hook = fresh_executor_start;
     prev_process_utility = ProcessUtility_hook;
@@ -369,8 +430,10 @@ struct pulse_reads
 fence_fresh_look(void)
 {
     struct pulse_reads reads = fence_shared->reads;
+    const bool is_unable = !can_watch || reads.state == PULSE_READS_UNABLE;
 
     reads.state = standby_reads != READS_FRESH || fence_reads_wait_ms == 0 ? PULSE_READS_ANY
+                  : is_unable && RecoveryInProgress()                      ? PULSE_READS_UNABLE
                   : !fence_has_primary                                     ? PULSE_READS_UNCHECKED
                   : fence_asker_is_behind() && RecoveryInProgress()        ? PULSE_READS_REFUSED
                                                                            : PULSE_READS_FRESH;
@@ -395,7 +458,7 @@ fence_init_fresh(void)
                              NULL,
                              NULL,
                              NULL);
-    fence_input_find();
+    can_watch = fence_input_find();
     prev_authentication = ClientAuthentication_hook;
     ClientAuthentication_hook = fresh_authentication;
 }

@@ -113,6 +113,7 @@ uint64_t fence_now_ns(void);           /* CLOCK_MONOTONIC */
 /* replay.c: what replay waits for. While a promotion waits for queries, their sessions are
  * ended. */
 enum pulse_replay fence_replay_look(void);
+bool fence_replay_waits_for_me(void); /* for a lock that this session holds */
 void fence_replay_clear_way(void);
 
 /* pulse.c: what the agent sees of this server. Nothing here blocks. */

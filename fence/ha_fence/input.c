@@ -1,11 +1,12 @@
 /*
- * input.c - stands between a session and the two functions with which it reads from its client.
+ * input.c - stands between a session and the functions with which it reads from its client.
  *
  * PostgreSQL has a table of methods for a client's output, and none for its input. Its first hook
  * in a statement runs when the snapshot is taken, the names are resolved and the tables are locked.
  * A wait for replay comes too late there, and would hold what replay waits for. But the server
  * calls recv() and SSL_read() through the table that the dynamic linker has filled, and a session
  * can change its own copy of that. Other processes and other libraries are not affected.
+ * With GSSAPI encryption, the clear text comes from gss_unwrap() in the same way.
  */
 #include "fence/ha_fence/input.h"
 
@@ -13,12 +14,14 @@
 
 #include <dlfcn.h>
 #include <link.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "libpq/libpq.h"
 #include "miscadmin.h"
+#include "postmaster/postmaster.h"
 
 #if SIZEOF_VOID_P == 4
 #define SYMBOL_OF(info) ELF32_R_SYM(info)
@@ -29,7 +32,7 @@
 static struct import {
     const char *name;
     void **slot; /* in the linker's table; NULL = the server does not call it that way */
-} plain = {.name = "recv"}, tls = {.name = "SSL_read"};
+} plain = {.name = "recv"}, tls = {.name = "SSL_read"}, gss = {.name = "gss_unwrap"};
 
 /* The pages that the linker has made read-only. */
 static uintptr_t sealed_from = 0;
@@ -37,14 +40,19 @@ static uintptr_t sealed_to = 0;
 
 static int (*core_ssl_read)(void *ssl, void *bytes, int len) = NULL;
 static fence_input_fn tell = NULL;
+static bool is_encrypted = false;
+static uint64_t n_received = 0;
 
 static ssize_t
 watch_recv(int fd, void *bytes, size_t len, int flags)
 {
     const ssize_t n = recv(fd, bytes, len, flags);
 
-    if (n > 0 && fd == MyProcPort->sock && pq_is_reading_msg()) {
-        tell(bytes, (size_t)n);
+    if (n > 0 && fd == MyProcPort->sock) {
+        n_received += (uint64_t)n;
+        if (!is_encrypted && pq_is_reading_msg()) {
+            tell(bytes, (size_t)n);
+        }
     }
     return n;
 }
@@ -58,6 +66,40 @@ watch_ssl_read(void *ssl, void *bytes, int len)
         tell(bytes, (size_t)n);
     }
     return n;
+}
+
+#ifdef ENABLE_GSS
+static __typeof__(gss_unwrap) *core_unwrap = NULL;
+
+static OM_uint32
+watch_unwrap(OM_uint32 *minor,
+             gss_ctx_id_t context,
+             gss_buffer_t wrapped,
+             gss_buffer_t clear,
+             int *is_confidential,
+             gss_qop_t *quality)
+{
+    const OM_uint32 major = core_unwrap(minor, context, wrapped, clear, is_confidential, quality);
+
+    if (major == GSS_S_COMPLETE && clear->length > 0 && pq_is_reading_msg()) {
+        tell(clear->value, clear->length);
+    }
+    return major;
+}
+#endif
+
+uint64_t
+fence_input_received(void)
+{
+    return n_received;
+}
+
+uint64_t
+fence_input_queued(void)
+{
+    int n = 0;
+
+    return ioctl(MyProcPort->sock, FIONREAD, &n) == 0 ? (uint64_t)n : 0;
 }
 
 static void *
@@ -107,6 +149,8 @@ find_among(const ElfW(Dyn) * dynamic, uintptr_t base, int tag, size_t size)
             plain.slot = address_of(base + entry->r_offset);
         } else if (strcmp(name, tls.name) == 0) {
             tls.slot = address_of(base + entry->r_offset);
+        } else if (strcmp(name, gss.name) == 0) {
+            gss.slot = address_of(base + entry->r_offset);
         }
     }
 }
@@ -136,13 +180,6 @@ find_in_program(struct dl_phdr_info *program, size_t size, void *unused)
     return 1;
 }
 
-void
-fence_input_find(void)
-{
-    (void)dl_iterate_phdr(find_in_program, NULL);
-    core_ssl_read = dlsym(RTLD_DEFAULT, tls.name);
-}
-
 static bool
 replace(const struct import *import, void *function)
 {
@@ -161,9 +198,29 @@ replace(const struct import *import, void *function)
 }
 
 bool
+fence_input_find(void)
+{
+    (void)dl_iterate_phdr(find_in_program, NULL);
+    core_ssl_read = dlsym(RTLD_DEFAULT, tls.name);
+    /* Writing back what is there shows whether the table can be written. */
+    return plain.slot != NULL && replace(&plain, *plain.slot) &&
+           (!EnableSSL || (tls.slot != NULL && core_ssl_read != NULL));
+}
+
+bool
 fence_input_watch(fence_input_fn on_arrival)
 {
     tell = on_arrival;
-    return MyProcPort->ssl_in_use ? core_ssl_read != NULL && replace(&tls, watch_ssl_read)
-                                  : replace(&plain, watch_recv);
+    if (!replace(&plain, watch_recv)) {
+        return false;
+    }
+#ifdef ENABLE_GSS
+    if (MyProcPort->gss != NULL && MyProcPort->gss->enc) {
+        is_encrypted = true;
+        core_unwrap = dlsym(RTLD_DEFAULT, gss.name);
+        return core_unwrap != NULL && replace(&gss, watch_unwrap);
+    }
+#endif
+    is_encrypted = MyProcPort->ssl_in_use;
+    return !is_encrypted || (core_ssl_read != NULL && replace(&tls, watch_ssl_read));
 }

@@ -12,11 +12,15 @@
 
 #include "access/xact.h"
 #include "commands/prepare.h"
+#include "libpq/libpq.h"
+#include "miscadmin.h"
 #include "port/pg_bswap.h"
+#include "utils/portal.h"
 
 #define HEADER_SIZE 5
-#define BLANKS " \t\r\n"
+#define BLANKS " \t\r\n\f\v"
 #define UNKNOWN (MESSAGES_READ | MESSAGES_CONTROL)
+#define PROBE 4U /* shows no data, but takes a snapshot that a later statement might use */
 
 /* PostgreSQL takes no snapshot for these. */
 static const char *const CONTROLS[] = {"abort",
@@ -45,11 +49,43 @@ static const char *const PROBES[] = {"current_setting",
 
 static unsigned unnamed = UNKNOWN; /* of the unnamed prepared statement */
 
+static bool is_opaque = false; /* where messages begin is not known */
+
+/* The message whose end has not arrived yet. */
+static struct {
+    char start[1024];
+    size_t n_arrived;
+} partial;
+
+/* Steps over blanks and comments. Comments nest. */
+static const char *
+skip_blanks(const char *text)
+{
+    unsigned depth = 0;
+
+    while (*text != '\0') {
+        if (text[0] == '/' && text[1] == '*') {
+            depth++;
+            text += 2;
+        } else if (depth > 0 && text[0] == '*' && text[1] == '/') {
+            depth--;
+            text += 2;
+        } else if (depth > 0 || strchr(BLANKS, *text) != NULL) {
+            text++;
+        } else if (text[0] == '-' && text[1] == '-') {
+            text += strcspn(text, "\r\n");
+        } else {
+            break;
+        }
+    }
+    return text;
+}
+
 /* Steps over the next word if it is one of these. */
 static bool
 take_word(const char **text, const char *const words[])
 {
-    const char *word = *text + strspn(*text, BLANKS);
+    const char *word = skip_blanks(*text);
     size_t len = 0;
 
     while (isalnum((unsigned char)word[len]) || word[len] == '_' || IS_HIGHBIT_SET(word[len])) {
@@ -87,7 +123,7 @@ is_probe(const char *text)
     for (;;) {
         text += strspn(text, "0123456789();" BLANKS);
         if (*text != '\'') {
-            return *text == '\0';
+            return *skip_blanks(text) == '\0';
         }
         text += 1 + strcspn(text + 1, "'\\");
         if (*text++ != '\'') {
@@ -102,17 +138,15 @@ judge_text(const char *text)
     if (!is_one_statement(text)) {
         return UNKNOWN;
     }
-    /* SET TRANSACTION SNAPSHOT is where the reads of its transaction begin. */
-    return take_word(&text, CONTROLS) && strcasestr(text, "snapshot") == NULL ? MESSAGES_CONTROL
-                                                                              : MESSAGES_READ;
-}
-
-/* These do take a snapshot, which must end with them. */
-static bool
-is_harmless_alone(const char *text)
-{
-    return !IsTransactionOrTransactionBlock() && is_one_statement(text) &&
-           (is_probe(text) || take_word(&text, CLEANUPS));
+    text = skip_blanks(text);
+    if (*text == '\0' || *text == ';') {
+        return 0; /* the ping of some drivers */
+    }
+    if (take_word(&text, CONTROLS)) {
+        /* SET TRANSACTION SNAPSHOT is where the reads of its transaction begin. */
+        return strcasestr(text, "snapshot") == NULL ? MESSAGES_CONTROL : UNKNOWN;
+    }
+    return is_probe(text) || take_word(&text, CLEANUPS) ? PROBE : MESSAGES_READ;
 }
 
 /* Parse and Bind begin with two texts. */
@@ -133,11 +167,24 @@ judge_prepared(const char *name)
         return unnamed;
     }
     prepared = FetchPreparedStatement(name, false);
-    return prepared == NULL ? UNKNOWN : judge_text(prepared->plansource->query_string);
+    /* A statement that is made among the same bytes is judged there. */
+    return prepared == NULL ? 0 : judge_text(prepared->plansource->query_string);
 }
 
+/* A SELECT has taken its snapshot at Bind. COPY, EXECUTE or COMMIT act only now. */
 static unsigned
-judge_message(char type, const char *body, size_t len, bool is_alone)
+judge_portal(const char *name)
+{
+    const PortalData *portal = GetPortalByName(name);
+    const bool is_due = portal != NULL && portal->status == PORTAL_READY && portal->atStart &&
+                        portal->strategy != PORTAL_ONE_SELECT;
+
+    return is_due ? judge_text(portal->sourceText) : 0;
+}
+
+/* `body` may be only the beginning of a long message. */
+static unsigned
+judge_message(char type, const char *body, size_t len)
 {
     const char *second = type == 'P' || type == 'B' ? second_text(body, len) : NULL;
 
@@ -146,10 +193,10 @@ judge_message(char type, const char *body, size_t len, bool is_alone)
         if (len == 0 || body[len - 1] != '\0') {
             return UNKNOWN;
         }
-        return is_alone && is_harmless_alone(body) ? 0 : judge_text(body);
+        return judge_text(body);
     case 'P':
-        if (second != NULL && body[0] == '\0') {
-            unnamed = judge_text(second);
+        if (len > 0 && body[0] == '\0') {
+            unnamed = second == NULL ? UNKNOWN : judge_text(second);
         }
         return second == NULL ? UNKNOWN : judge_text(second);
     case 'B':
@@ -159,8 +206,9 @@ judge_message(char type, const char *body, size_t len, bool is_alone)
             return UNKNOWN;
         }
         return body[0] == 'S' ? judge_prepared(body + 1) : 0;
-    case 'C': /* Close, Execute, Flush, Sync, Terminate: a read begins before these */
     case 'E':
+        return memchr(body, '\0', len) == NULL ? UNKNOWN : judge_portal(body);
+    case 'C': /* Close, Flush, Sync, Terminate */
     case 'H':
     case 'S':
     case 'X':
@@ -170,31 +218,91 @@ judge_message(char type, const char *body, size_t len, bool is_alone)
     }
 }
 
+/* A client may have sent more behind its password, and PostgreSQL 13 still speaks protocol 2. */
 void
-fence_messages_miss(void)
+fence_messages_begin(void)
 {
-    unnamed = UNKNOWN;
+#if PG_VERSION_NUM >= 170000
+    is_opaque = pq_buffer_remaining_data() > 0;
+#else
+    is_opaque = pq_buffer_has_data() || PG_PROTOCOL_MAJOR(FrontendProtocol) < 3;
+#endif
+}
+
+/* With its type, as far as `n` bytes of it tell. */
+static size_t
+size_of(const char *message, size_t n)
+{
+    uint32 size = 0;
+
+    if (n >= HEADER_SIZE) {
+        memcpy(&size, message + 1, sizeof size);
+        size = pg_ntoh32(size);
+    }
+    return Max(HEADER_SIZE, 1 + (size_t)size);
+}
+
+/* Consumes bytes to the end of a message, and returns that message, of which `*kept` bytes are
+ * there. NULL if the bytes end first. */
+static const char *
+next_message(const char **bytes, const char *end, size_t *kept)
+{
+    *kept = size_of(*bytes, end - *bytes);
+    if (partial.n_arrived == 0 && *kept <= (size_t)(end - *bytes)) {
+        *bytes += *kept;
+        return *bytes - *kept;
+    }
+    while (*bytes < end) {
+        const size_t at = partial.n_arrived;
+        const size_t missing = size_of(partial.start, at) - at;
+        const size_t n = Min(missing, (size_t)(end - *bytes));
+
+        if (at < sizeof partial.start) {
+            memcpy(partial.start + at, *bytes, Min(n, sizeof partial.start - at));
+        }
+        partial.n_arrived += n;
+        *bytes += n;
+        if (partial.n_arrived == size_of(partial.start, partial.n_arrived)) {
+            *kept = Min(partial.n_arrived, sizeof partial.start);
+            partial.n_arrived = 0;
+            return partial.start;
+        }
+    }
+    return NULL;
+}
+
+/* Whether the snapshot of a probe may outlast these messages. */
+static bool
+may_keep_snapshot(unsigned found, char last_type)
+{
+    if ((found & MESSAGES_CONTROL) != 0) {
+        return true;
+    }
+    if (IsTransactionOrTransactionBlock() &&
+        (IsolationUsesXactSnapshot() || IsTransactionBlock())) {
+        return IsolationUsesXactSnapshot();
+    }
+    return DefaultXactIsoLevel >= XACT_REPEATABLE_READ && last_type != 'S' && last_type != 'Q';
 }
 
 unsigned
 fence_messages_judge(const char *bytes, size_t len)
 {
+    const char *const end = bytes + len;
+    const char *message;
     unsigned found = 0;
+    char type = 0;
+    size_t kept;
 
-    for (size_t at = 0; at < len;) {
-        uint32 size = 0; /* with itself, and without the type */
-
-        if (len - at >= HEADER_SIZE) {
-            memcpy(&size, bytes + at + 1, sizeof size);
-            size = pg_ntoh32(size);
-        }
-        if (size < sizeof size || size >= len - at) {
-            fence_messages_miss();
-            return UNKNOWN;
-        }
-        found |=
-            judge_message(bytes[at], bytes + at + HEADER_SIZE, size - sizeof size, size + 1 == len);
-        at += 1 + size;
+    if (is_opaque) {
+        return UNKNOWN;
     }
-    return found;
+    while ((message = next_message(&bytes, end, &kept)) != NULL) {
+        type = message[0];
+        found |= judge_message(type, message + HEADER_SIZE, kept - HEADER_SIZE);
+    }
+    if ((found & PROBE) != 0 && may_keep_snapshot(found, type)) {
+        found |= MESSAGES_READ;
+    }
+    return found & ~PROBE;
 }

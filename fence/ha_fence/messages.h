@@ -11,10 +11,11 @@ enum {
     MESSAGES_CONTROL = 2, /* one may begin or end a transaction, or change a setting */
 };
 
-/* Both bits for whatever is not understood, such as a part of a message. */
-unsigned fence_messages_judge(const char *bytes, size_t len);
+/* At the end of the login. */
+void fence_messages_begin(void);
 
-/* Bytes have arrived that nobody has judged. */
-void fence_messages_miss(void);
+/* Takes all bytes of the client in their order, and judges the messages that end among them. Both
+ * bits for whatever is not understood. */
+unsigned fence_messages_judge(const char *bytes, size_t len);
 
 #endif

@@ -9,6 +9,7 @@
 /* A standby asks with SHOW. The answer is "SYSID TIMELINE LSN" in decimal, or words that say why
  * there is none. */
 #define FENCE_NEWEST_SETTING "ha_fence.newest_commit"
+#define FENCE_NEWEST_QUESTION "SHOW " FENCE_NEWEST_SETTING
 
 /* Before the client hears of the commit that ends there. */
 void fence_newest_raise(uint64_t end_lsn);

@@ -105,6 +105,32 @@ fence_replay_look(void)
     return is_restoring_untold() ? PULSE_REPLAY_RESTORING : PULSE_REPLAY_BUSY;
 }
 
+/* A lock's entry stays in shared memory when it is freed, so it can be read without its partition's
+ * lock. It counts only if the startup process still waits for it afterwards. */
+bool
+fence_replay_waits_for_me(void)
+{
+    for (uint32 i = (uint32)MaxBackends; i < ProcGlobal->allProcCount; i++) {
+        const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+        const LOCK *lock = proc->waitLock;
+
+        /* A standby grants no stronger mode. */
+        for (LOCKMODE mode = AccessShareLock; lock != NULL && mode <= RowExclusiveLock; mode++) {
+            const LOCKTAG tag = lock->tag;
+#if PG_VERSION_NUM >= 170000
+            const bool is_mine = LockHeldByMe(&tag, mode, false);
+#else
+            const bool is_mine = LockHeldByMe(&tag, mode);
+#endif
+
+            if (is_mine && proc->waitLock == lock) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Which of them is in the way shows only under locks. Sessions outside a transaction stay. */
 static void
 end_transactions(void)

@@ -24,6 +24,8 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "fence/ha_fence/newest.h"
+
 /* What pg_rewind, the agent and the worker that copies failover slots call. */
 static const char *const VOLATILE_FUNCTIONS[] = {
     "pg_control_checkpoint",
@@ -51,6 +53,7 @@ static ClientAuthentication_hook_type prev_authentication = NULL;
 static ExecutorStart_hook_type prev_executor_start = NULL;
 static ProcessUtility_hook_type prev_process_utility = NULL;
 static object_access_hook_type prev_object_access = NULL;
+static emit_log_hook_type prev_emit_log = NULL;
 
 /* A superuser could unload this module, and may be the one that the agent works as. In a failed
  * transaction the catalogs cannot be asked, and nothing runs but its end. */
@@ -136,6 +139,24 @@ is_allowed_command(const Node *node)
     return IsA(node, VariableSetStmt) || IsA(node, VariableShowStmt);
 }
 
+/* A standby asks this for each fresh read. It is replication, and shows no data, so it is kept from
+ * the log and from modules such as pgaudit and pg_stat_statements. Only this very text is. */
+static bool
+is_fresh_read_question(void)
+{
+    return debug_query_string != NULL && strcmp(debug_query_string, FENCE_NEWEST_QUESTION) == 0;
+}
+
+static void
+filter_log(ErrorData *report)
+{
+    if (report->elevel == LOG && is_fresh_read_question()) {
+        report->output_to_server = false;
+    } else if (prev_emit_log != NULL) {
+        prev_emit_log(report);
+    }
+}
+
 static void
 confine_process_utility(PlannedStmt *stmt,
                         const char *text,
@@ -148,8 +169,9 @@ confine_process_utility(PlannedStmt *stmt,
                         DestReceiver *dest,
                         QueryCompletion *completion)
 {
-    const ProcessUtility_hook_type next =
-        prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
+    const ProcessUtility_hook_type next = prev_process_utility != NULL && !is_fresh_read_question()
+                                              ? prev_process_utility
+                                              : standard_ProcessUtility;
 
     if (!is_allowed_command(stmt->utilityStmt)) {
         refuse(CreateCommandName(stmt->utilityStmt));
@@ -178,6 +200,8 @@ confine_authentication(Port *port, int status)
     ProcessUtility_hook = confine_process_utility;
     prev_object_access = object_access_hook;
     object_access_hook = confine_object_access;
+    prev_emit_log = emit_log_hook;
+    emit_log_hook = filter_log;
 }
 
 bool

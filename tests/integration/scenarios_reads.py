@@ -1,5 +1,8 @@
 """S3: a read on a standby sees every commit that was acknowledged before it, or fails."""
 import concurrent.futures
+import pathlib
+import random
+import re
 import struct
 import sys
 
@@ -119,6 +122,32 @@ def each_way_is_fresh(writer, standby):
             check(read().rows == [[value]], "stale in the extended protocol")
 
 
+def each_packet_is_fresh(writer, standby):
+    """The end of a snapshot and a read, in one packet or cut at places that a seed chooses."""
+    dice = random.Random(1)
+    ends = ["/* a /* b */ */ COMMIT", "-- c\nEND", ";COMMIT", "\fROLLBACK", "COMMIT /* snapshot */",
+            f"/* {'long ' * 2000} */ COMMIT", "COMMIT AND CHAIN"]
+    for end in ends:
+        for form in (wire.simple, lambda text: wire.unsynced(text) + wire.SYNC):
+            with session(standby) as reader:
+                last_value(reader, [RR, READ])
+                value = writer.value("UPDATE t SET v = v + 1 RETURNING v")
+                packet = form(end) + form(READ)
+                cuts = sorted(dice.sample(range(1, len(packet)), dice.choice((0, 0, 6))))
+                for a, b in zip([0, *cuts], [*cuts, None]):
+                    reader.sock.sendall(packet[a:b])
+                    labs.let_pass(0.002)
+                answer = reader.collect() and reader.collect()
+                check(answer.rows == [[value]], f"stale: {end[-30:]} {cuts} {answer.text}")
+    with session(standby) as reader:
+        bound = wire.unsynced("COPY t TO STDOUT")
+        reader.sock.sendall(bound[:-10] + wire.FLUSH)
+        reader.collect(b"2")
+        value = writer.value("UPDATE t SET v = v + 1 RETURNING v")
+        reader.sock.sendall(bound[-10:])
+        check(reader.sync().rows == [f"{value}\n".encode()], "stale at a late Execute")
+
+
 def each_commit_is_seen(writer, standby):
     with session(standby) as reader:
         for commits, read, seen in [
@@ -146,6 +175,7 @@ def reads_on_a_standby_see_every_acknowledged_commit(run):
         labs.wait_for("a stale read of a session that has chosen any", lambda: writer.value(
             "UPDATE t SET v = v + 1 RETURNING v") != report.value(READ))
         each_way_is_fresh(writer, n3)
+        each_packet_is_fresh(writer, n3)
         each_commit_is_seen(writer, n3)
         with session(n3) as reader:
             reader.value(READ)
@@ -176,7 +206,8 @@ def switch_over_under(lab, to, readers, value):
 @scenario
 def a_standby_that_cannot_be_fresh_refuses_and_comes_back(run):
     """Its replay is paused, late or blocked, or it is cut off."""
-    lab = cluster(run, {**FRESH, "HA_STANDBY_READS_WAIT_MS": "3000"})
+    lab = cluster(run, {**FRESH, "HA_STANDBY_READS_WAIT_MS": "3000",
+                        "POSTGRESQL_CONF": "max_standby_streaming_delay=-1"})
     n1, _, n3 = lab.nodes
 
     def is_back():
@@ -222,6 +253,80 @@ def a_standby_that_cannot_be_fresh_refuses_and_comes_back(run):
         lab.heal()
         is_back()
     check(n3.metric("hawser_fresh_read_refusals_total") >= 8, "refusals are not counted")
+
+
+def only_reads_wait_and_only_once(primary, standby):
+    with session(standby) as reader:
+        for text in ("SELECT 1", "/* ping */ SELECT 1", "-- ping", "/* a */ BEGIN", "SELECT 1",
+                     "COMMIT"):
+            reader.sock.sendall(wire.unsynced(text) + wire.SYNC)
+            check(reader.collect().kind() == "ok", text)
+        reader.value(f"{READ} /* {'x' * 1000000} */")
+        reader.start(*[READ] * 1000)
+        check(all(reader.collect().rows for _ in range(1000)), "a pipeline fails")
+    labs.wait_for("the metric", lambda: standby.metric("hawser_fresh_read_waits_total") >= 2)
+    labs.let_pass(1)
+    n = standby.metric("hawser_fresh_read_waits_total")
+    check(n == 2, f"{n} waits for a long statement and a pipeline")
+    check("newest_commit" not in primary.log_text(), "the primary logs the questions")
+    check(primary.sql("SELECT count(*) FROM pg_stat_statements WHERE query ~ 'newest_[c]'") == "0",
+          "other modules see the questions")
+
+
+def the_blocker_ends_before_the_bystanders(primary, standby):
+    """Their wait is longer than they may be idle."""
+    primary.sql("CREATE TABLE jobs ()")
+    with session(standby) as report, session(standby) as plain, session(standby) as within:
+        report.value("BEGIN; TABLE jobs")
+        last_value(within, ["BEGIN", READ])
+        primary.sql("TRUNCATE jobs")
+        value = write(primary)
+        plain.start(READ)
+        within.value("SET idle_in_transaction_session_timeout = '1500ms'")
+        for answer in (within.query(READ), plain.collect()):
+            check(answer.rows == [[value]], f"a bystander gets {answer.kind()} {answer.text}")
+        check("conflict with recovery" in report.query(READ).text, "the blocker goes on")
+
+
+def server_without_recv(path):
+    """A copy of the server that imports read() in its place, which does the same without flags."""
+    original = pathlib.Path(labs.PSQL).with_name("postgres")
+    said = labs.run("readelf", "-W", "-S", "--dyn-syms", str(original)).stdout
+    table = int(re.search(r"DYNSYM +\w+ (\w+)", said)[1], 16)
+    recv, read = (table + 24 * int(re.search(rf"(\d+):.* UND {name}@", said)[1])
+                  for name in ("recv", "read"))
+    program = bytearray(original.read_bytes())
+    program[recv:recv + 4] = program[read:read + 4]
+    path.write_bytes(program)
+    path.chmod(0o755)
+    return str(path), str(original)
+
+
+@scenario
+def fresh_reads_spare_bystanders_and_the_primary(run):
+    """And a standby that cannot serve them is taken out before a read has failed there."""
+    lab = cluster(run, {**FRESH, "POSTGRESQL_CONF": "log_statement=all|log_min_duration_statement=0"
+                                                    "|shared_preload_libraries=pg_stat_statements"})
+    n1, n2, n3 = lab.nodes
+    n1.sql("CREATE EXTENSION pg_stat_statements")
+    n1.wait_logged("CREATE EXTENSION pg_stat_statements")
+    only_reads_wait_and_only_once(n1, n3)
+    the_blocker_ends_before_the_bystanders(n1, n3)
+
+    lab.cut(n3, [n1])
+    wait_state(n3, "refused")
+    check(state_of(n2) == "fresh", "the other standby is taken out too")
+    lab.heal()
+    wait_state(n3, "fresh")
+
+    n3.stop_agent()
+    n3.exec("mount", "--bind", *server_without_recv(pathlib.Path(lab.dir, "postgres")))
+    n3.start()
+    n3.wait_logged("does not let a read wait")
+    check(state_of(n3) == "refused" and n3.http("/replica")[0] == 503, "gateways keep it")
+    check(n3.metric("hawser_fresh_reads_failing") == 1, "no metric says so")
+    with session(n3) as reader:
+        refuses(reader, READ, "does not let a read wait")
 
 
 @scenario

@@ -173,6 +173,10 @@ def kerberos_tickets_log_in_by_declared_lines(run):
             for node in lab.nodes:
                 for mode in ("require", "disable"):
                     wait_let_in(node, "analyst", **at(node, gssencmode=mode))
+                said = lab.client(  # on a standby this is a fresh read
+                    labs.PSQL, "-XAtw", "-c", "SELECT count(*) > 0 FROM pg_class", f"host=db.lab "
+                    f"hostaddr={node.ip} user=analyst dbname=postgres gssencmode=require")
+                check((said.stdout, said.stderr) == ("t\n", ""), said)
             lab.client("kinit", "eve", input="ticket\n")
             check_refused("GSSAPI authentication failed", primary, "analyst", **at(primary))
         finally:

@@ -166,7 +166,7 @@ put_reads(struct metrics_page *page, const struct api_view *view)
     metrics_gauge(page,
                   "hawser_fresh_reads_failing",
                   "1 while this standby refuses fresh reads.",
-                  view->core->pg.run == PG_RUN_UP && view->core->pg.reads == PG_READS_REFUSED);
+                  view->core->pg.run == PG_RUN_UP && pg_reads_fail(view->core->pg.reads));
     metrics_counter(page,
                     "hawser_fresh_read_waits_total",
                     "Waits for the primary's newest commit, since PostgreSQL's start.",

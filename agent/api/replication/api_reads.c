@@ -13,6 +13,7 @@ api_reads_put_state(json_t *o, const char *key, uint8_t reads)
                                         [PG_READS_FRESH] = "fresh",
                                         [PG_READS_UNCHECKED] = "unchecked",
                                         [PG_READS_REFUSED] = "refused",
+                                        [PG_READS_UNABLE] = "refused",
                                         [PG_READS_UNCLEAR] = "unknown"};
 
     put_text(o, key, WORDS[reads < PG_READS_UNCLEAR ? reads : PG_READS_UNCLEAR]);
@@ -30,6 +31,9 @@ exception_of(const struct picture_member *m)
     }
     if (pg->reads == PG_READS_REFUSED) {
         return "refuses reads now, because it is behind or cut off";
+    }
+    if (pg->reads == PG_READS_UNABLE) {
+        return "refuses reads, because its build of PostgreSQL does not let a read wait";
     }
     if (pg->reads == PG_READS_UNCHECKED) {
         return "answers with a warning now, because there is no primary";

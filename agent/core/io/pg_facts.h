@@ -48,8 +48,15 @@ enum pg_reads {
     PG_READS_FRESH,
     PG_READS_UNCHECKED, /* there is no primary: an answer with a warning */
     PG_READS_REFUSED,   /* it cannot ask the primary, or does not catch up */
+    PG_READS_UNABLE,    /* this build of PostgreSQL does not let a read wait */
     PG_READS_UNCLEAR,   /* what a later version says; never sent */
 };
+
+static inline bool
+pg_reads_fail(uint8_t reads)
+{
+    return reads == PG_READS_REFUSED || reads == PG_READS_UNABLE;
+}
 
 /* What keeps a session of the agent from its usual way into a server; bits. */
 enum pg_detour {

@@ -12,6 +12,7 @@
 struct pg_reads_wish {
     uint32_t wait_ms;             /* of a fresh read; 0 = reads are `any` */
     bool has_no_primary;          /* a majority confirms it */
+    bool is_cut_off;              /* from a primary that others reach */
     char primary[HA_ADDRESS_MAX]; /* whom it asks; "" = its upstream */
 };
 

@@ -355,6 +355,8 @@ explain_following(struct core *core, struct effect_list *fx, bool follows_primar
         core_explain(core, fx, RULE_STANDBY_LACKS_SNAPSHOT);
     } else if (core->pg.reads == PG_READS_REFUSED) {
         core_explain(core, fx, RULE_READS_REFUSED);
+    } else if (core->pg.reads == PG_READS_UNABLE) {
+        core_explain(core, fx, RULE_READS_UNABLE);
     } else if (core->pg.refused[0] != 0) {
         core_explain(core, fx, RULE_SETTING_REFUSED, core->pg.refused);
     } else if (core->pg.stale_collation[0] != 0) {

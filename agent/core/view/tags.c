@@ -18,7 +18,7 @@ tags_say(const struct core *core, struct status *status)
     status->is_nofailover = config->is_nofailover || tags_stand_aside(config) || is_closed;
     status->is_nosync = config->is_nosync || tags_stand_aside(config);
     status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0 || is_closed ||
-                               core->pg.reads == PG_READS_REFUSED;
+                               pg_reads_fail(core->pg.reads);
     status->is_clonefrom = config->is_clonefrom;
     status->is_cascaded = config->upstream[0] != 0;
     status->delay_ms = config->delay_ms;

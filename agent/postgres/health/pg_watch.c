@@ -183,10 +183,12 @@ reads_of(const struct postgres *pg, const struct pg_facts *f)
 {
     static const uint8_t READS[] = {[PULSE_READS_FRESH] = PG_READS_FRESH,
                                     [PULSE_READS_UNCHECKED] = PG_READS_UNCHECKED,
-                                    [PULSE_READS_REFUSED] = PG_READS_REFUSED};
+                                    [PULSE_READS_REFUSED] = PG_READS_REFUSED,
+                                    [PULSE_READS_UNABLE] = PG_READS_UNABLE};
     const uint64_t state = pg->look.reads.state;
 
-    if (state == PULSE_READS_FRESH && f->replay == PG_REPLAY_PAUSED) {
+    if (state == PULSE_READS_FRESH &&
+        (f->replay == PG_REPLAY_PAUSED || pg->settings.reads.is_cut_off)) {
         return PG_READS_REFUSED;
     }
     return state < HA_COUNT_OF(READS) ? READS[state] : 0;

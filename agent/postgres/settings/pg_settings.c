@@ -129,6 +129,24 @@ add_tags(const struct postgres *pg, struct pg_text *text)
     }
 }
 
+/* While replay waits for one query, all fresh reads wait. So such conflicts are made rare, and that
+ * query is cancelled long before the others give up, and no later than by PostgreSQL's default. */
+static void
+add_reads_defaults(const struct postgres *pg, struct pg_text *text)
+{
+    const unsigned quarter_ms = pg->settings.reads.wait_ms / 4;
+    const unsigned delay_ms = quarter_ms < 30000 ? quarter_ms : 30000;
+
+    if (pg->settings.reads.wait_ms != 0) {
+        pg_text_add(text,
+                    "hot_standby_feedback = on\n"
+                    "max_standby_streaming_delay = %ums\n"
+                    "max_standby_archive_delay = %ums\n",
+                    delay_ms,
+                    delay_ms);
+    }
+}
+
 static void
 add_reads(const struct postgres *pg, struct pg_text *text)
 {
@@ -176,10 +194,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
         pg_text_add(&text, "wal_receiver_timeout = 5s\n");
     }
     add_connection_defaults(pg, &text);
-    if (pg->settings.reads.wait_ms != 0) {
-        /* While replay waits for one query, all fresh reads wait. */
-        pg_text_add(&text, "hot_standby_feedback = on\n");
-    }
+    add_reads_defaults(pg, &text);
     pg_least_add_senders(pg, &text);
     pg_parts_add_defaults(pg, &text);
     pg_user_conf_write(pg->user_conf, "shared_preload_libraries", &text);

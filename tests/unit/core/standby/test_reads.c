@@ -102,9 +102,10 @@ only_a_majority_that_is_heard_says_that_there_is_no_primary(void **unused)
     (void)unused;
     core.status.lapsed_reign = REIGN;
     run(5000, 0);
-    run(5000, REIGN - 1);
-    run(500, REIGN);
     assert_int_equal(n_told, 1);
+    run(5000, REIGN - 1);
+    assert_false(told.has_no_primary);
+    run(500, REIGN);
     assert_false(told.has_no_primary);
     run(1000, REIGN);
     assert_true(told.has_no_primary);
@@ -115,6 +116,23 @@ only_a_majority_that_is_heard_says_that_there_is_no_primary(void **unused)
     core.state.reign++;
     run(STEP_MS, REIGN);
     assert_false(told.has_no_primary);
+}
+
+static void
+it_is_cut_off_only_while_another_member_reaches_the_holder(void **unused)
+{
+    (void)unused;
+    run(5000, REIGN - 1);
+    core.status.lapsed_reign = REIGN;
+    assert_false(told.is_cut_off);
+    core.state.declaration.lease_ms = 2000;
+    core_peer_at(&core, core.state.members[HOLDER].address)->heard_at = core.now;
+    run(2500, REIGN - 1);
+    assert_false(told.is_cut_off);
+    run(1000, REIGN - 1);
+    assert_true(told.is_cut_off);
+    run(STEP_MS, REIGN);
+    assert_false(told.is_cut_off);
 }
 
 static void
@@ -149,6 +167,7 @@ main(void)
         cmocka_unit_test_setup(it_is_not_in_force_in_an_update_with_a_delay_or_in_a_standby_cluster,
                                set_up),
         cmocka_unit_test_setup(only_a_majority_that_is_heard_says_that_there_is_no_primary, set_up),
+        cmocka_unit_test_setup(it_is_cut_off_only_while_another_member_reaches_the_holder, set_up),
         cmocka_unit_test_setup(a_cascaded_standby_asks_the_holder, set_up),
         cmocka_unit_test_setup(one_that_refuses_is_kept_from_readers, set_up),
     };
