@@ -65,14 +65,14 @@ expects_lapse(const struct core *core)
             mono_sub(core->now, core->standby.received_at) >= s->declaration.lease_ms * 5 / 8);
 }
 
-/* HA_ON_STOP=stop keeps its reign: nobody is asked to take it. */
+/* HA_ON_STOP=stop keeps its reign: nobody is asked to take it. Nor is anybody when all stop. */
 static bool
 is_leaving(const struct core *core)
 {
-    if (core->sick.is_leaving) {
+    if (core->sick.is_leaving || core->stop.follows_shutdown) {
         return true;
     }
-    return core_is_stopping(core) &&
+    return core_is_stopping(core) && !core->stop.leads_shutdown &&
            (!core_is_holder(core) || core->config.on_stop == ON_STOP_HANDOVER);
 }
 

@@ -1,28 +1,32 @@
-"""Agents that are told to stop at the same time take turns."""
+"""Agents that are told to stop take turns. When all are told to, the primary stops first."""
 import signal
 import threading
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, scenario
 
-AWAY_S = 1  # between a container's end and its successor's start
+AWAY_S = 0.5  # between a container's end and its successor's start
 
 
 def replace_all_at_once(lab):
-    """What Swarm does when the labels of all nodes change during an update. Returns when each
-    agent was away."""
+    """What Swarm does when the labels of all nodes change while an update replaces its first
+    task. Returns when each agent was away."""
+    primary = lab.wait_primary()
+    first = [n for n in lab.nodes if n is not primary][-1]
     away = []
 
     def replace(node):
         agent = node.agent
         labs.wait_for(f"the agent of {node.name} to end", lambda: not agent.alive(), 120)
         ended = labs.boottime_ns()
+        if node is first:
+            for other in set(lab.nodes) - {first}:
+                other.kill_agent(signal.SIGTERM)
         labs.let_pass(AWAY_S)
         away.append((ended, labs.boottime_ns(), node.name))
         node.start()
     threads = [threading.Thread(target=replace, args=(n,)) for n in lab.nodes]
-    for node in lab.nodes:
-        node.kill_agent(signal.SIGTERM)
+    first.kill_agent(signal.SIGTERM)
     for thread in threads:
         thread.start()
     for thread in threads:
@@ -55,18 +59,22 @@ def a_witness_takes_its_turn_too(run):
 
 
 @scenario
-def a_shutdown_of_all_members_ends_without_the_long_wait(run):
-    """Nobody returns, and the agents give up waiting long before their turn would be overdue."""
-    lab = run.cluster(failover="auto")
+def after_a_shutdown_of_all_the_only_standby_has_every_commit(run):
+    """The standby is told first, and the primary boots last."""
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", env={"HA_BOOT_GRACE_MS": "600000"})
+    primary, standby, witness = lab.nodes
     w = run.writers(lab)
-    for node in lab.nodes:
+    for node in standby, primary, witness:
+        labs.let_pass(1)
         node.kill_agent(signal.SIGTERM)
     for node in lab.nodes:
         check(labs.ends(node.agent_popen, 120) and node.agent_popen.returncode == 0,
               f"{node.name} ended with {node.agent_popen.returncode}")
         check("ev=stop_overdue" not in node.log_text(), f"{node.name} waited to the end")
-    for node in lab.nodes:
-        node.start()
+    standby.start()
+    witness.start()
+    lab.wait_primary(standby)
+    primary.start()
     wait_settled(lab)
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab)

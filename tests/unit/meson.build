@@ -60,6 +60,7 @@ unit_tests = {
   'core/site/site': [corelab_dep],
   'core/standby/reads': [core_dep],
   'core/standby/standby': [core_dep],
+  'core/switchover/core_shutdown': [corelab_dep],
   'core/switchover/core_hold': [corelab_dep],
   'core/switchover/core_stop': [corelab_dep],
   'core/switchover/handover': [core_dep],

@@ -93,13 +93,16 @@ void
 stop_await_turn(struct core *core, struct effect_list *fx)
 {
     const bool waits = core->stop.machine.state == STOP_TURN;
-    const char *obstacle = waits ? stop_turn_obstacle(core) : NULL;
+    const struct stop_turn turn = waits ? stop_turn_decide(core) : (struct stop_turn){0};
+    const char *obstacle = turn.obstacle;
 
     if (obstacle != NULL && obstacle != core->stop.obstacle) {
         effect_log_rule(fx, "stop_waits", RULE_STOP_AWAITS_TURN, obstacle);
     }
     core->stop.obstacle = obstacle;
+    core->stop.follows_shutdown = turn.follows_shutdown;
     if (waits && obstacle == NULL && mono_sub(core->now, core->stop.machine.since) >= ANNOUNCE_MS) {
+        core->stop.leads_shutdown = turn.leads_shutdown;
         move(core, fx, STOP_ASK);
     }
 }
@@ -129,7 +132,8 @@ hand_over_first(struct core *core, struct effect_list *fx)
         return true;
     }
     if (core->stop.machine.state == STOP_HAND_OVER || !core_may_get_successor(core) ||
-        core->state.is_paused || core->stop.status != 0) { /* the log would name it in vain */
+        core->stop.leads_shutdown || core->state.is_paused ||
+        core->stop.status != 0) { /* the log would name it in vain */
         return false;
     }
     core_explain(core, fx, RULE_STOP_REQUESTS_HANDOVER);

@@ -1,11 +1,16 @@
 #include "agent/core/switchover/stop_turn.h"
 
+#include "base/level.h"
 #include "store/state/voters.h"
 
-/* For so long a silent member is expected back. If all others are told to stop as well, the whole
- * cluster may be going down; nothing tells that from an update but that nobody returns. */
-#define RETURN_MS 30000
-#define RETURN_AT_SHUTDOWN_MS 15000
+#define RETURN_MS 30000 /* for so long a silent member is expected back */
+/* Only the return of the member that left first tells an update of all tasks from a shutdown. */
+#define RETURN_AT_SHUTDOWN_MS 3000
+#define PRIMARY_GONE_MS 1000
+/* The signals of a shutdown arrive seconds apart, so the last two copies wait for further signals
+ * before they part. They wait longer once a second voter has been told to stop. */
+#define NEXT_SIGNAL_MS 6000
+#define LAST_SIGNAL_MS 15000
 
 /* The other voters. */
 struct others {
@@ -14,7 +19,9 @@ struct others {
     unsigned n_expected;   /* they answer, or may soon again */
     unsigned n_successors; /* they stay, and could take over */
     unsigned n_hoped;      /* they are expected, and may take over when they stream */
-    bool is_primary_leaving;
+    unsigned n_untold;     /* they answer, and were not told to stop */
+    unsigned n_waiting;    /* they were told to stop, and wait for their turn */
+    unsigned n_just_left;  /* an update would bring them back in a moment */
 };
 
 static bool
@@ -23,7 +30,7 @@ could_take_over(const struct status *st)
     return !st->is_nofailover && st->pg.run == PG_RUN_UP && st->pg.is_streaming;
 }
 
-/* The primary goes last, so that its role moves once. */
+/* While members take turns the primary goes last, so that its role moves once. */
 static bool
 goes_first(const struct core *core, const struct status *st)
 {
@@ -32,32 +39,29 @@ goes_first(const struct core *core, const struct status *st)
 }
 
 static bool
-is_shutdown(const struct core *core)
+was_heard_within(const struct core *core, const struct peer_view *p, int64_t ms)
 {
-    for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
-        if (peer_is_fresh(core, p) && !p->status.awaits_turn && !p->status.is_stopping) {
-            return false;
-        }
-    }
-    return true;
+    return p != NULL && p->is_heard && mono_sub(core->now, p->heard_at) < ms;
 }
 
 static void
-count(const struct core *core, const struct member *m, int64_t return_ms, struct others *others)
+count(const struct core *core, const struct member *m, struct others *others)
 {
     const struct peer_view *p = core_peer(core, m->id);
     const bool is_heard = p != NULL && p->is_heard;
     const bool is_here = peer_is_fresh(core, p) && !p->status.is_stopping && !p->status.is_leaving;
     const bool stays = is_here && !p->status.is_quiet && !goes_first(core, &p->status);
-    const bool is_expected = mono_sub(core->now, core->stop.machine.since) < return_ms ||
-                             (is_heard && mono_sub(core->now, p->heard_at) < return_ms);
+    const bool is_expected = mono_sub(core->now, core->stop.machine.since) < RETURN_MS ||
+                             was_heard_within(core, p, RETURN_MS);
+    const bool runs = peer_is_fresh(core, p) && !p->status.is_stopping;
 
+    others->n_untold += runs && !p->status.awaits_turn;
+    others->n_waiting += runs && p->status.awaits_turn;
+    others->n_just_left += !runs && was_heard_within(core, p, RETURN_AT_SHUTDOWN_MS);
     others->n_here += is_here;
     others->n_staying += stays;
     others->n_expected += is_expected;
-    if (m->id == core->state.holder) {
-        others->is_primary_leaving = peer_is_fresh(core, p) && p->status.is_leaving;
-    } else if (m->kind == MEMBER_DATABASE) {
+    if (m->id != core->state.holder && m->kind == MEMBER_DATABASE) {
         others->n_successors += stays && could_take_over(&p->status);
         others->n_hoped += is_expected && !(is_heard && p->status.is_nofailover);
     }
@@ -69,43 +73,97 @@ lacks_successors(const struct others *others, unsigned wanted)
     return others->n_successors < wanted && others->n_successors < others->n_hoped;
 }
 
-const char *
-stop_turn_obstacle(const struct core *core)
+static const char *
+await_more_signals(const struct core *core, const struct others *others)
+{
+    const int64_t wait_ms = others->n_waiting > 0 ? LAST_SIGNAL_MS : NEXT_SIGNAL_MS;
+
+    return mono_sub(core->now, core->stop.machine.since) < wait_ms
+               ? "one copy would be left; the others may stop too"
+               : NULL;
+}
+
+/* Why a cluster that goes on running cannot spare this member, or NULL. */
+static const char *
+why_needed(const struct core *core, const struct others *others)
 {
     const struct state *s = &core->state;
-    const int64_t return_ms = is_shutdown(core) ? RETURN_AT_SHUTDOWN_MS : RETURN_MS;
+    const struct peer_view *primary = core_peer(core, s->holder);
     const unsigned majority = core_majority(core);
+
+    /* The majority is lost already. One of two does without it. */
+    if (others->n_here + 1 < majority && state_count_voters(s) > 2) {
+        return NULL;
+    }
+    if (others->n_staying < majority && others->n_expected >= majority) {
+        return "the other members would have no majority";
+    }
+    if (core_is_holder(core)) {
+        if (core->config.on_stop != ON_STOP_HANDOVER || s->is_paused || core->pg.run != PG_RUN_UP) {
+            return NULL;
+        }
+        if (lacks_successors(others, 1U + s->sync_count)) {
+            return "too few standbys stream for a switchover";
+        }
+        return others->n_hoped == 1 ? await_more_signals(core, others) : NULL;
+    }
+    const bool is_successor = could_take_over(&core->status);
+    const bool is_last_successor = is_successor && others->n_successors == 0;
+
+    if (s->handover == core->durable.id ||
+        (is_successor && lacks_successors(others, s->sync_count > 1 ? s->sync_count : 1U)) ||
+        (is_last_successor && peer_is_fresh(core, primary) && primary->status.is_leaving)) {
+        return "the primary cannot spare this standby";
+    }
+    return is_last_successor ? await_more_signals(core, others) : NULL;
+}
+
+/* The standbys take the primary's last record, and the majority takes its position. */
+static struct stop_turn
+turn_of_follower(const struct core *core, const struct others *others)
+{
+    const struct peer_view *primary = core_peer(core, core->state.holder);
+    const bool is_shutdown = others->n_untold == 0;
+
+    if (!was_heard_within(core, primary, PRIMARY_GONE_MS)) {
+        return (struct stop_turn){.obstacle = is_shutdown ? NULL : why_needed(core, others)};
+    }
+    const struct status *st = &primary->status;
+    /* The primary of an older release would wait for its standbys in return. */
+    const bool will_stop = is_shutdown && st->level_highest >= LEVEL_CONSENT;
+
+    if (!st->is_stopping && !will_stop) {
+        return (struct stop_turn){.obstacle = why_needed(core, others)};
+    }
+    return (struct stop_turn){
+        .obstacle = "the primary stops first",
+        .follows_shutdown = is_shutdown && st->is_stopping && core->state.handover == 0,
+    };
+}
+
+struct stop_turn
+stop_turn_decide(const struct core *core)
+{
+    const struct state *s = &core->state;
     const struct member *self = core_self(core);
     struct others others = {0};
 
     if (self == NULL || !member_votes(self) || s->sysid == 0) {
-        return NULL;
+        return (struct stop_turn){0};
     }
     for (const struct member *m = s->members; m < s->members + HA_MEMBER_SLOTS; m++) {
         if (m != self && member_is_current(m) && member_votes(m)) {
-            count(core, m, return_ms, &others);
+            count(core, m, &others);
         }
     }
-    /* The majority is lost already. One of two does without it. */
-    if (others.n_here + 1 < majority && state_count_voters(s) > 2) {
-        return NULL;
+    if (!core_is_holder(core)) {
+        return turn_of_follower(core, &others);
     }
-    if (others.n_staying < majority && others.n_expected >= majority) {
-        return "the other members would have no majority";
+    if (others.n_untold > 0) {
+        return (struct stop_turn){.obstacle = why_needed(core, &others)};
     }
-    if (core_is_holder(core)) {
-        const bool hands_over =
-            core->config.on_stop == ON_STOP_HANDOVER && !s->is_paused && core->pg.run == PG_RUN_UP;
-
-        return hands_over && lacks_successors(&others, 1U + s->sync_count)
-                   ? "too few standbys stream for a switchover"
-                   : NULL;
+    if (others.n_just_left > 0) {
+        return (struct stop_turn){.obstacle = "a member that has just left may return"};
     }
-    if (s->handover == self->id ||
-        (could_take_over(&core->status) &&
-         (lacks_successors(&others, s->sync_count > 1 ? s->sync_count : 1U) ||
-          (others.is_primary_leaving && others.n_successors == 0)))) {
-        return "the primary cannot spare this standby";
-    }
-    return NULL;
+    return (struct stop_turn){.leads_shutdown = s->handover == 0};
 }

@@ -103,6 +103,8 @@ struct stop {
     uint64_t vacated;     /* the reign that was given back on the way out */
     uint8_t status;       /* of the exit; not 0: the log says nothing any more */
     const char *obstacle; /* why it is not its turn yet, or NULL */
+    bool leads_shutdown;  /* stop_turn.h */
+    bool follows_shutdown;
 };
 
 /* A reign that is being given back: PostgreSQL has stopped. */
