@@ -22,7 +22,8 @@
  *               where the configuration had it when it was asked for (raft/io.c, io_disk.c).
  *   change      A configuration in the middle of a message is noted under the index of the first
  *               new entry and then counts as uncommitted for ever: raft/io.c cuts before it.
- *   rollback    of a configuration is done by the core, which holds the committed one.
+ *   rollback    The core returns to the last configuration that was still the newest when it was
+ *               applied, which may be several changes old: compat_roll_back() corrects that.
  *   close       leaves the state as it was; an append that never came back is canceled.
  */
 #ifndef HA_RAFT_COMPAT_H
@@ -222,19 +223,33 @@ compat_forget_uncommitted(struct raft *r)
 }
 
 /* Takes `take_conf` over: the configuration of entry `index` is in force again. */
-static inline void
+static inline int
 compat_roll_back(struct raft *r, struct raft_configuration *take_conf, uint64_t index)
 {
+    int rc = 0;
+
 #if RAFT_VERSION_NUMBER < 1700
     raft_configuration_close(&r->configuration);
     r->configuration = *take_conf;
     r->configuration_index = index;
     r->configuration_uncommitted_index = 0;
 #else
-    (void)r;
-    (void)index;
-    raft_configuration_close(take_conf);
+    raft_configuration_close(&r->configuration_committed);
+    r->configuration_committed = *take_conf;
+    r->configuration_committed_index = index;
+    /* The core has already taken up a configuration among the entries that replace the old ones. */
+    if (r->configuration_uncommitted_index != 0) {
+        return 0;
+    }
+    raft_configuration_close(&r->configuration);
+    raft_configuration_init(&r->configuration);
+    for (unsigned i = 0; rc == 0 && i < take_conf->n; i++) {
+        const struct raft_server *s = &take_conf->servers[i];
+
+        rc = raft_configuration_add(&r->configuration, s->id, s->address, s->role);
+    }
 #endif
+    return rc;
 }
 
 /* The buffers of a snapshot whose installation was canceled: the core forgets them. */

@@ -376,8 +376,7 @@ restore_configuration(struct raft_node *node)
     if (row != NULL && configuration_decode(&conf, row->bytes, row->len) != HA_OK) {
         return RAFT_CORRUPT;
     }
-    compat_roll_back(&node->raft, &conf, row != NULL ? row->index : 0);
-    return 0;
+    return compat_roll_back(&node->raft, &conf, row != NULL ? row->index : 0);
 }
 
 static int

@@ -72,4 +72,7 @@ void raft_node_get_view(const struct raft_node *node, struct raft_view *view);
 void raft_node_tick(struct raft_node *node);
 void raft_node_turn(struct raft_node *node);
 
+/* For the simulators: the disk is idle, and libraft does not use the log's newest configuration. */
+bool raft_node_has_stale_configuration(const struct raft_node *node);
+
 #endif

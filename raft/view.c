@@ -87,3 +87,20 @@ change_is_pending(const struct raft_node *node)
     return node->change.kind != CHANGE_NONE || node->change.wants_transfer ||
            node->raft.transfer != NULL;
 }
+
+bool
+raft_node_has_stale_configuration(const struct raft_node *node)
+{
+    const struct configuration_row *row = configuration_history_at(&node->history, UINT64_MAX);
+    struct raft_buffer used = {0};
+
+    if (view_role(node) == RAFT_ROLE_NONE || node->disk_head != NULL || row == NULL) {
+        return false;
+    }
+    const bool is_newest = node->raft.configuration.n > 0 &&
+                           configuration_encode(&node->raft.configuration, &used) == HA_OK &&
+                           used.len == row->len && memcmp(used.base, row->bytes, row->len) == 0;
+
+    raft_free(used.base);
+    return !is_newest;
+}

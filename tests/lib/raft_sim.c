@@ -398,6 +398,7 @@ sim_start(struct sim *sim, int i)
     }
     /* Entries before the snapshot are not applied again. */
     raft_node_get_view(n->node, &n->view);
+    ENSURE(!raft_node_has_stale_configuration(n->node), "the newest configuration is in force");
     n->applied = n->view.applied_index;
 }
 

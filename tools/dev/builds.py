@@ -16,6 +16,7 @@ WERROR = {"werror": "true"}
 VARIANTS = {
     "build": ("cc", WERROR),
     "build-next": ("cc", {**WERROR, "test_next_level": "true"}),
+    "build-raft": ("cc", WERROR),  # made under tests/raft/with-0.22
     # One build serves clang's warnings, the sanitizers and libFuzzer.
     "build-clang": ("clang", {**WERROR, "optimization": "1", "b_sanitize": "address,undefined",
                               "b_lundef": "false", "c_args": "-fsanitize=fuzzer-no-link"}),

@@ -342,6 +342,7 @@ network_raft_end(struct sim_node *n, bool with_power)
         } else {
             raft_node_close(n->raft, NULL, NULL);
         }
+        ENSURE(!raft_node_has_stale_configuration(n->raft), "the newest configuration is in force");
         raft_node_turn(n->raft);
         n->raft = NULL;
     }

@@ -139,6 +139,46 @@ answer_to_a_pre_vote_is_no_vote(void **unused)
     alone_free(a);
 }
 
+/* One entry behind `previous`, which it commits: a configuration, or with 0 voters a command. */
+static void
+hear_voters(struct alone *a, unsigned term, uint64_t previous, unsigned n_voters)
+{
+    const struct raft_append_entries args = {.term = term,
+                                             .prev_log_index = previous,
+                                             .prev_log_term = previous == 1 ? 1 : 2,
+                                             .leader_commit = previous,
+                                             .n_entries = 1};
+    struct raft_configuration conf;
+    char address[] = "10.0.0.1";
+
+    raft_configuration_init(&conf);
+    for (unsigned i = 0; i < n_voters; i++, address[sizeof address - 2]++) {
+        assert_int_equal(raft_configuration_add(&conf, ALONE_ID + i, address, RAFT_VOTER), 0);
+    }
+    alone_hear_entries(a, (int)term, args, n_voters == 0 ? NULL : &conf);
+    raft_configuration_close(&conf);
+}
+
+/* No configuration is still the newest when it is applied. A command or another configuration
+ * then replaces the last one. */
+static void
+overwritten_configuration_gives_way_to_the_newest_in_the_log(void **unused)
+{
+    (void)unused;
+    for (unsigned replacement = 0; replacement <= 4; replacement += 4) {
+        struct alone *a = alone_new(0);
+
+        hear_voters(a, 2, 1, 4);
+        hear_voters(a, 2, 2, 5);
+        hear_voters(a, 2, 3, 6);
+        assert_int_equal(view_of(a).n_servers, 6);
+        hear_voters(a, 3, 3, replacement);
+        assert_int_equal(view_of(a).n_servers, replacement == 0 ? 5 : replacement);
+        assert_false(raft_node_has_stale_configuration(a->node));
+        alone_free(a);
+    }
+}
+
 /* Entries 2 and 3 come in one message; 3 is a configuration. */
 static void
 configuration_in_the_middle_of_a_message_becomes_committed(void **unused)
@@ -258,6 +298,7 @@ main(void)
         cmocka_unit_test(target_of_a_transfer_gets_no_second_vote),
         cmocka_unit_test(answer_to_a_pre_vote_is_no_vote),
         cmocka_unit_test(configuration_in_the_middle_of_a_message_becomes_committed),
+        cmocka_unit_test(overwritten_configuration_gives_way_to_the_newest_in_the_log),
         cmocka_unit_test(snapshot_goes_out_with_its_own_term),
         cmocka_unit_test(close_with_snapshots_under_way_is_clean),
     };
