@@ -1,6 +1,6 @@
 /*
  * changes.c - counts the transactions that may have changed what gateways log in with, or a
- * declared role, database or extension, or a subscription.
+ * declared role, database or extension.
  *
  * The agent has no session at rest. It looks at the catalogs when one of these numbers moves on the
  * pulse page. A count too many costs a look, so statements are judged roughly.
@@ -34,9 +34,6 @@ changes_access(const Node *node)
     case T_CreatedbStmt:
     case T_AlterDatabaseStmt:
     case T_DropdbStmt:
-    case T_CreateSubscriptionStmt:
-    case T_AlterSubscriptionStmt:
-    case T_DropSubscriptionStmt:
     case T_ReassignOwnedStmt:
         return true;
     case T_RenameStmt:

@@ -18,6 +18,7 @@
 #include "fence/ha_fence/logins.h"
 #include "fence/ha_fence/newest.h"
 #include "fence/ha_fence/replicator.h"
+#include "fence/ha_fence/subscriptions.h"
 
 PG_MODULE_MAGIC;
 
@@ -135,5 +136,6 @@ _PG_init(void)
         fence_init_commit();
         fence_init_output();
     }
+    fence_init_subscriptions(); /* after the commit, because later callbacks run first */
     fence_init_worker();
 }

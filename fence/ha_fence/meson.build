@@ -2,7 +2,7 @@
 # (shared_preload_libraries takes one), so it need not lie in the server's own directory.
 module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.c', 'logins.c',
   'obstacles.c', 'output.c', 'owned.c', 'process.c', 'pulse.c', 'replay.c', 'replicator.c',
-  'standbys.c', 'settings.c', 'pooled.c', 'worker.c', 'asker.c', 'fresh.c', 'input.c', 'messages.c',
+  'standbys.c', 'subscriptions.c', 'settings.c', 'pooled.c', 'worker.c', 'asker.c', 'fresh.c', 'input.c', 'messages.c',
   'newest.c')
 ha_fence_modules = {}
 

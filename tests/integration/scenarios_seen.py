@@ -12,16 +12,28 @@ def wait_guarantee(lab, text):
 
 
 @scenario
-def an_asynchronous_subscription_withdraws_the_guarantee(run):
-    lab = cluster(run, "quorum")
+def a_subscription_confirms_only_what_a_standby_has(run):
+    """With PostgreSQL's default options. The publisher is another database of the same server."""
+    lab = cluster(run, "quorum", env={"POSTGRESQL_CONF": "wal_level=logical"})
     primary = lab.wait_primary()
-    primary.sql("CREATE SUBSCRIPTION \"S 1\" CONNECTION 'host=/nowhere' PUBLICATION p"
-                " WITH (connect = false)", 'ALTER SUBSCRIPTION "S 1" ENABLE')
-    wait_guarantee(lab, "NOT GUARANTEED")
-    wait_guarantee(lab, "ALTER SUBSCRIPTION")
-    repair = 'ALTER SUBSCRIPTION "S 1" SET (synchronous_commit = on)'
-    wait_for("the log to name the subscription", lambda: repair in primary.log_text())
-    primary.sql(repair)
+    primary.sql("CREATE DATABASE shop", "CREATE TABLE t (n int)")
+    primary.sql("CREATE TABLE t (n int)", "CREATE PUBLICATION p FOR TABLE t",
+                "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", database="shop")
+    primary.sql("CREATE ROLE feed SUPERUSER LOGIN PASSWORD 'feed'",
+                f"CREATE SUBSCRIPTION s CONNECTION 'host={primary.ip} dbname=shop user=feed"
+                " password=feed' PUBLICATION p WITH (create_slot = false, copy_data = false)")
+    for n in 1, 2:
+        primary.sql("ALTER SUBSCRIPTION s SET (synchronous_commit = off)")  # its worker rereads it
+        cut_standbys(lab, primary)
+        lsn = primary.sql("SET synchronous_commit = local", f"INSERT INTO t VALUES ({n})",
+                          "SELECT pg_current_wal_lsn()", database="shop")
+        wait_for("the worker to wait", lambda: primary.sql(
+            "SELECT pid FROM pg_stat_activity JOIN pg_stat_subscription USING (pid)"
+            " WHERE wait_event = 'SyncRep'"))
+        confirmed = f"SELECT bool_or(confirmed_flush_lsn >= '{lsn}') FROM pg_replication_slots"
+        check(primary.sql(confirmed) == "f", "the publisher was told of a row that no standby has")
+        primary.exec("nft", "delete table inet lag")
+        wait_for("the row", lambda n=n: primary.sql("SELECT max(n) FROM t") == str(n))
     wait_guarantee(lab, "no acknowledged write is lost")
 
 

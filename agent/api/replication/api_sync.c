@@ -134,9 +134,8 @@ say_overridden(const struct picture *p, char *out, size_t size)
         (void)snprintf(out,
                        size,
                        "NOT GUARANTEED: synchronous_commit is off, local or remote_write for the "
-                       "whole server %s or for a subscription, so a failover may lose acknowledged "
-                       "writes; reset it (ALTER SYSTEM, POSTGRESQL_CONF), ALTER SUBSCRIPTION NAME "
-                       "SET (synchronous_commit = on), or declare HA_SYNC=off",
+                       "whole server %s, so a failover may lose acknowledged writes; reset it "
+                       "(ALTER SYSTEM, POSTGRESQL_CONF), or declare HA_SYNC=off",
                        m->address);
         return true;
     }

@@ -25,7 +25,6 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/replication/pg_subscription.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -80,7 +79,6 @@ struct pg_sync_control {
     bool is_foreign;     /* somebody else's value was found, and ours is not in force again */
     uint64_t written_ms; /* the settings file, last */
     struct pg_sync seen; /* as told last */
-    struct pg_subscriptions subscriptions;
 };
 
 /* The value of synchronous_standby_names. */
@@ -338,7 +336,7 @@ judge(struct postgres *pg, const char *names, const char *commit)
 {
     struct pg_sync_control *s = pg->sync;
     const uint8_t before = s->seen.override;
-    const bool is_unasked = commit[0] != '\0' || s->subscriptions.is_any_asynchronous;
+    const bool is_unasked = commit[0] != '\0';
     char wanted[NAMES_MAX];
 
     names_text(pg, wanted, sizeof wanted);
@@ -353,7 +351,7 @@ judge(struct postgres *pg, const char *names, const char *commit)
         return;
     }
     s->told_look = pg->look.asked;
-    if (s->seen.override == SYNC_OVERRIDE_COMMIT && commit[0] != '\0') {
+    if (s->seen.override == SYNC_OVERRIDE_COMMIT) {
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "sync_overridden",
@@ -461,11 +459,6 @@ pg_sync_on_look(struct postgres *pg)
         pg_postmaster_reload(pg);
     }
     next_step(pg);
-    if (pg->sync->wanted.count != 0) {
-        pg_subscription_on_look(&pg->sync->subscriptions, pg);
-    } else {
-        pg_subscription_stop(&pg->sync->subscriptions);
-    }
     if (!pg->look.is_refused) {
         judge(pg, pg->look.sync_names, pg->look.sync_commit);
         tell_page(pg);
@@ -476,13 +469,11 @@ void
 pg_sync_stop(struct postgres *pg)
 {
     pg_session_reset(pg->sync->session);
-    pg_subscription_stop(&pg->sync->subscriptions);
 }
 
 void
 pg_sync_close(struct postgres *pg)
 {
-    pg_subscription_stop(&pg->sync->subscriptions);
     pg_session_close(pg->sync->session);
     pg->sync->session = NULL;
 }
