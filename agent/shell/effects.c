@@ -184,6 +184,11 @@ run_pg(struct agent *agent, const struct effect *e)
         lease_page_set_least_fork(&agent->page, e->pg.least_fork_lsn);
     }
     if (agent->postgres != NULL && (e->pg.op == PG_OP_CLONE || e->pg.op == PG_OP_REWIND)) {
+        const struct peer_view *primary = core_peer(&agent->core, agent->core.state.holder);
+
+        pg_diverged_set_urgent(agent->postgres,
+                               primary != NULL &&
+                                   primary->status.n_sync < agent->core.state.sync_count);
         pg_diverged_set_started_by_hand(agent->postgres,
                                         rejoin_was_started_by_hand(&agent->core.state,
                                                                    &agent->core.pg,

@@ -335,8 +335,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 *diverged* [list|show|discard|open|close] [CASE]
 	List the commits that members had beyond a fork, and kept when their data were rewound or
 	replaced. show lists the transactions of a case and the relations that they changed. open
-	starts its data read-only on that member, which needs HA\_DIVERGED=data, and close stops
-	them. discard removes the case.
+	starts its data read-only on that member, for psql or pg\_dump, and close stops them.
+	discard removes the case.
 
 	Example: hactl diverged show 5d1c09ae
 

@@ -56,7 +56,7 @@ def rows(n):
 
 @scenario
 def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
-    lab = pair(run)
+    lab = pair(run, HA_DIVERGED="wal")
     old = lose(lab, *rows(5), "BEGIN", "SAVEPOINT s", *rows(2), "COMMIT",
                "SELECT pg_switch_wal()", "BEGIN", *rows(1), "ROLLBACK",
                "SELECT pg_logical_emit_message(true, 'hawser', '')",
@@ -101,7 +101,7 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
 @scenario
 def without_room_no_data_are_replaced_until_an_operator_decides(run):
     """A copy instead of a rewind; the first case gets room, the second is given up."""
-    lab = pair(run, HA_REWIND="off")
+    lab = pair(run, HA_REWIND="off", HA_DIVERGED="data")
     check("off, wal, data" in hactl(lab, "settings", "set", "HA_DIVERGED=all", status=4), "all")
     for way_out in "settings", "discard":
         hactl(lab, "settings", "set", "HA_DIVERGED_MAX=1kB")
@@ -123,8 +123,28 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
 
 
 @scenario
+def a_full_disk_is_listed_and_a_small_one_keeps_only_wal(run):
+    lab = pair(run)
+    old = lose(lab, *rows(3))
+    place = f"{old.dir}/data/state/diverged"
+    old.exec("sh", "-c", f"mkdir -p {place} && mount -t tmpfs -o size=20m tmpfs {place} &&"
+             f" fallocate -l 20M {place}/.ballast")
+    old.start()
+    case = wait_case(lab, commits=3, is_saved=False)
+    said = hactl(lab, "diverged", "show", case["id"])
+    check("MB free" in said and f"{old.name} waits" in said, said)
+    wait_for("the status to say why", lambda: "MB free" in hactl(lab, "status", status=None))
+    old.exec("rm", f"{place}/.ballast")
+    wait_back(lab, old)
+    check([(c["is_saved"], c["data_bytes"]) for c in cases(lab)] == [(True, 0)], f"{cases(lab)}")
+    for said in hactl(lab, "diverged"), hactl(lab, "diverged", "open", case["id"], status=4):
+        check("a copy needed" in said, f"the case does not say what it lacks: {said}")
+
+
+@scenario
 def kept_data_can_be_read_and_not_changed(run):
-    lab = pair(run, HA_DIVERGED="data")
+    """With the shipped HA_DIVERGED. One transaction has written its rows before the fork."""
+    lab = pair(run)
     place = f"{run.dir}/ssd"
     for path in place, *(f"{n.dir}/ssd" for n in lab.databases):
         os.mkdir(path)
@@ -133,11 +153,16 @@ def kept_data_can_be_read_and_not_changed(run):
         n.exec("mount", "--bind", f"{n.dir}/ssd", place)
     lab.wait_primary().sql(f"CREATE TABLESPACE ssd LOCATION '{place}'",
                            'ALTER TABLE "Or ders" SET TABLESPACE ssd', "CHECKPOINT")
-    old = lose(lab, *rows(20))
+    lab.wait_primary().sql("CREATE TABLE early (note text)", "CREATE TABLE emptied AS SELECT 1",
+                           "BEGIN", "INSERT INTO early SELECT 'spans' FROM generate_series(1, 99)",
+                           "PREPARE TRANSACTION 'p'", "SELECT pg_switch_wal()", "CREATE SCHEMA s")
+    old = lose(lab, *rows(20), "COMMIT PREPARED 'p'", "TRUNCATE emptied")
     old.exec("mount", "--bind", f"{old.dir}/ssd", place)
     old.start()
     wait_back(lab, old)
-    case = wait_case(lab, commits=20, is_saved=True)
+    case = wait_case(lab, commits=22, is_saved=True)
+    said = hactl(lab, "diverged", "show", case["id"])
+    check("public.early" in said and "public.emptied" in said, f"a table is not named: {said}")
     said = hactl(lab, "diverged", "open", case["id"])
     check(said == hactl(lab, "diverged", "open", case["id"]), "a second open says something else")
     psql = said.split("type: ")[1].splitlines()[0].split()
@@ -147,6 +172,8 @@ def kept_data_can_be_read_and_not_changed(run):
         return (done.stdout + done.stderr).strip()
     count = 'SELECT count(*) FROM "Or ders"'
     check(ask(count) == "20" and old.sql(count) == "0", f"the kept rows: {ask(count)}")
+    dump = as_postgres(old, f"{BIN}/pg_dump", *psql[1:]).stdout
+    check(dump.count("spans") == 99, f"pg_dump lacks rows: {dump}")
     check("read-only" in ask('DELETE FROM "Or ders"'), "the kept data can be changed")
     check("diverged close" in hactl(lab, "diverged", "discard", case["id"], status=4), "discarded")
     hactl(lab, "diverged", "close", case["id"])

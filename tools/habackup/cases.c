@@ -4,10 +4,23 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tools/habackup/copy.h"
 #include "tools/habackup/recovery.h"
+
+struct task
+cases_waiting(const struct task *task)
+{
+    static char dir[TASK_PATH_MAX];
+    struct task waiting = *task;
+
+    (void)snprintf(dir, sizeof dir, "%s/diverged-waiting", task->run_dir);
+    (void)mkdir(dir, 0700);
+    waiting.cases = dir;
+    return waiting;
+}
 
 const char *
 cases_path(const struct task *task, const char *id, const char *name, char out[CASES_PATH_MAX])
@@ -34,8 +47,10 @@ json_t *
 cases_read(const struct task *task, const char *id, const char *name)
 {
     char path[CASES_PATH_MAX];
+    const struct task waiting = cases_waiting(task);
+    json_t *json = json_load_file(cases_path(task, id, name, path), 0, NULL);
 
-    return json_load_file(cases_path(task, id, name, path), 0, NULL);
+    return json != NULL ? json : json_load_file(cases_path(&waiting, id, name, path), 0, NULL);
 }
 
 int

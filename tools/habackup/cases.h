@@ -4,8 +4,11 @@
  *   ID/summary       one JSON object; a directory is a case if it has this file
  *   ID/transactions  one JSON object: the first commits, and the relations that all have changed
  *   ID/wal/          the segments beyond the fork, and the history of their timeline
- *   ID/data/         with HA_DIVERGED=data
+ *   ID/data/         the data directory, unless the summary's "why_no_data" says why not
  *   ID.discarded     a case for which there was no room, and that an operator has given up
+ *
+ * Where the disk has no room even for a summary, the directory diverged-waiting in the run
+ * directory has the small files in the same layout.
  *
  * An id is a digest of the commits, so a second attempt to replace the same data finds its case.
  */
@@ -19,6 +22,9 @@
 #include "tools/habackup/task.h"
 
 #define CASES_PATH_MAX (2 * TASK_PATH_MAX)
+
+/* The same task, with the cases that wait in the run directory. */
+struct task cases_waiting(const struct task *task);
 
 /* Returns `out`. */
 const char *

@@ -72,9 +72,9 @@ take_change(struct commits *c, const struct record *r)
     }
 }
 
-/* CREATE base/5/16390, or CREATE pg_tblspc/16384/PG_15_202209061/5/16390 */
+/* base/5/16390, or pg_tblspc/16384/PG_15_202209061/5/16390 */
 static void
-take_creation(struct commits *c, const char *path)
+note_file(json_t *set, const char *path)
 {
     char parts[3][XID_MAX] = {"1663"};
     char relation[RELATION_MAX];
@@ -83,7 +83,18 @@ take_creation(struct commits *c, const char *path)
         sscanf(path, "pg_tblspc/%11[0-9]/%*[^/]/%11[0-9]/%11[0-9]", parts[0], parts[1], parts[2]) ==
             3) {
         (void)snprintf(relation, sizeof relation, "%s/%s/%s", parts[0], parts[1], parts[2]);
-        note(c->created, relation);
+        note(set, relation);
+    }
+}
+
+/* A commit record lists the files that DROP, TRUNCATE or a rewrite has made obsolete. */
+static void
+note_removed_files(json_t *changes, const char *what)
+{
+    const char *at = strstr(what, "; rels:");
+
+    for (at = at == NULL ? "" : at + strlen("; rels:"); at[0] == ' '; at += strcspn(at, " ;")) {
+        note_file(changes, ++at);
     }
 }
 
@@ -164,7 +175,12 @@ take_end(struct commits *c, struct record *r)
     const bool is_canary = json_object_del(changes, CANARY) == 0 && json_object_size(changes) == 0;
     const bool is_counted = json_object_del(changes, PREPARED) == 0;
 
-    if (is_prepare) {
+    note_removed_files(changes, r->what);
+    if (c->record_lsn < c->from_lsn) {
+        if (is_prepare) {
+            (void)json_object_update(changes_of(c, r->xid), changes);
+        }
+    } else if (is_prepare) {
         count(c, r, "prepare", changes);
         note(changes_of(c, r->xid), PREPARED);
     } else if (is_commit && !is_canary && !is_counted) {
@@ -206,7 +222,9 @@ commits_take_line(struct commits *c, const char *line)
     if (strcmp(r.manager, "Transaction") == 0) {
         take_end(c, &r);
     } else if (strcmp(r.manager, "Storage") == 0 && begins(r.what, "CREATE ")) {
-        take_creation(c, r.what + strlen("CREATE "));
+        if (c->record_lsn >= c->from_lsn) {
+            note_file(c->created, r.what + strlen("CREATE "));
+        }
     } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_message(r.what)) {
         note(changes_of(c, r.xid), CANARY);
     } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_record(r.what)) {

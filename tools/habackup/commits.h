@@ -16,6 +16,7 @@
 
 /* Begins as zeroes. A relation is "TABLESPACE/DATABASE/FILENODE". */
 struct commits {
+    uint64_t from_lsn; /* earlier records only tell what the later commits have changed */
     uint64_t n;
     uint32_t digest; /* of all of them */
     char first_time[COMMITS_TIME_MAX];

@@ -170,15 +170,17 @@ diverged_discard(const struct task *task, struct err *said)
         return said->code;
     }
     (void)snprintf(mark, sizeof mark, "%s.discarded", id);
-    const int rc = json_is_true(json_object_get(summary, "is_saved"))
-                       ? HA_OK
-                       : cases_write(task, ".", mark, summary, said);
+    const struct task waiting = cases_waiting(task);
+    const bool may_go = json_is_true(json_object_get(summary, "is_saved")) ||
+                        cases_write(task, ".", mark, summary, NULL) == HA_OK ||
+                        cases_write(&waiting, ".", mark, summary, said) == HA_OK;
 
     json_decref(summary);
-    if (rc != HA_OK) {
-        return rc;
+    if (!may_go) {
+        return said->code;
     }
     cases_remove(task, id);
+    cases_remove(&waiting, id);
     return err_set(said, HA_OK, "case %s is discarded", id);
 }
 
@@ -198,11 +200,14 @@ diverged_open(const struct task *task, struct err *said)
     reading.into = cases_path(task, task->arguments[0], "data", data);
     r.major = session_major_of(data);
     r.read_timeline = (uint32_t)cases_number(summary, "timeline");
-    int rc = r.major != 0 ? recovery_read(&r, said)
-                          : err_set(said,
-                                    HA_ENOTFOUND,
-                                    "case %s has no data directory: that needs HA_DIVERGED=data",
-                                    task->arguments[0]);
+    const bool is_saved = json_is_true(json_object_get(summary, "is_saved"));
+    const char *why = cases_text(summary, is_saved ? "why_no_data" : "obstacle");
+    int rc = is_saved && r.major != 0 ? recovery_read(&r, said)
+                                      : err_set(said,
+                                                HA_ENOTFOUND,
+                                                "case %s has no data directory: %s",
+                                                task->arguments[0],
+                                                why[0] != '\0' ? why : "only WAL was kept");
 
     json_decref(summary);
     if (rc == HA_OK) {

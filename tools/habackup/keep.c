@@ -18,13 +18,19 @@
 #include "tools/habackup/recovery.h"
 
 #define MB(bytes) ((unsigned long long)(((bytes) + (1 << 20) - 1) >> 20))
+#define LOOK_BACK_BYTES (128ULL << 20)
+#define SPARE_BYTES (128ULL << 20) /* twice the default of HA_DISK_RESERVE */
+#define URGENT_BYTES (1ULL << 30)  /* the largest copy for which commits are left waiting */
 
 struct keeping {
     const struct task *task;
     struct fork fork;
     struct commits commits;
-    bool has_gaps; /* some WAL beyond the fork is gone or damaged, so there may be more commits */
-    bool has_data;
+    bool has_gaps;   /* some WAL beyond the fork is gone or damaged, so there may be more commits */
+    bool has_data;   /* the case is not saved without the data directory */
+    bool wants_data; /* the data directory is added where there is room */
+    bool is_urgent;
+    struct err why_no_data;
     char id[9];
     uint64_t wal_bytes;
     uint64_t data_bytes;
@@ -130,6 +136,24 @@ find_start_by_hand(const struct task *task, uint64_t *lsn, struct err *err)
     return rc;
 }
 
+/* A transaction that commits beyond the fork may have changed its relations before it. */
+static void
+add_earlier_changes(struct keeping *k)
+{
+    struct keeping wider = {.task = k->task, .commits.from_lsn = k->fork.lsn};
+    const uint64_t from_lsn = k->fork.lsn > LOOK_BACK_BYTES ? k->fork.lsn - LOOK_BACK_BYTES : 0;
+    struct err err = {0};
+
+    if (fork_find(k->task, from_lsn, &wider.fork, &err) == HA_OK && count(&wider, &err) == HA_OK &&
+        wider.commits.n > 0 && wider.commits.digest == k->commits.digest) {
+        commits_free(&k->commits);
+        k->commits = wider.commits;
+    } else {
+        commits_free(&wider.commits);
+    }
+    free(wider.fork.segments);
+}
+
 /* ---- saving ---- */
 
 /* Without `is_saving` it only measures. */
@@ -167,40 +191,115 @@ copy_all(struct keeping *k, bool is_saving, struct err *err)
     return rc;
 }
 
+struct room {
+    uint64_t wal_bytes; /* of all saved cases */
+    uint64_t data_bytes;
+    uint64_t free_bytes;
+};
+
 static int
-add_wal_bytes(const struct task *task, json_t *summary, void *data, struct err *err)
+add_case(const struct task *task, json_t *summary, void *data, struct err *err)
 {
+    struct room *room = data;
+
     (void)task;
     (void)err;
     if (json_is_true(json_object_get(summary, "is_saved"))) {
-        *(uint64_t *)data += cases_number(summary, "wal_bytes");
+        room->wal_bytes += cases_number(summary, "wal_bytes");
+        room->data_bytes += cases_number(summary, "data_bytes");
     }
     return HA_OK;
+}
+
+/* A full disk may have had no room for the directory itself. */
+static int
+measure_room(const struct task *task, struct room *room, struct err *err)
+{
+    struct statvfs fs = {0};
+
+    if (statvfs(task->cases, &fs) != 0 && errno != ENOENT) {
+        return err_set(err, HA_EIO, "%s: %s", task->cases, strerror(errno));
+    }
+    room->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+    return cases_each(task, add_case, room, err);
 }
 
 /* Raft's log is on this disk, and usually PostgreSQL too. */
 static int
 check_room(struct keeping *k, struct err *err)
 {
-    const uint64_t limit = strtoull(k->task->limit, NULL, 10);
-    uint64_t kept = 0;
-    struct statvfs fs;
+    struct room room = {0};
 
-    if (copy_all(k, false, err) != HA_OK ||
-        cases_each(k->task, add_wal_bytes, &kept, err) != HA_OK) {
+    if (copy_all(k, false, err) != HA_OK || measure_room(k->task, &room, err) != HA_OK) {
         return err->code;
     }
-    if (kept + k->wal_bytes > limit) {
-        return err_set(err, HA_ENOSPC, "HA_DIVERGED_MAX is below %llu MB", MB(kept + k->wal_bytes));
-    }
-    if (statvfs(k->task->cases, &fs) != 0) {
-        return err_set(err, HA_EIO, "%s: %s", k->task->cases, strerror(errno));
-    }
+    const uint64_t wal_bytes = room.wal_bytes + k->wal_bytes;
     const uint64_t needed = 2 * (k->wal_bytes + k->data_bytes);
 
-    return (uint64_t)fs.f_bavail * fs.f_frsize >= needed
+    if (wal_bytes > strtoull(k->task->limit, NULL, 10)) {
+        return err_set(err, HA_ENOSPC, "HA_DIVERGED_MAX is below %llu MB", MB(wal_bytes));
+    }
+    return room.free_bytes >= needed
                ? HA_OK
                : err_set(err, HA_ENOSPC, "HA_STATE_DIR needs %llu MB free", MB(needed));
+}
+
+/*
+ * All copies together take at most a third of the room, because slots may take half of it and a
+ * base backup may follow. The rejoin also needs room for what the cluster wrote since the fork.
+ */
+static int
+check_spare_room(const struct keeping *k, struct err *err)
+{
+    struct room room = {0};
+    uint64_t bytes = 0;
+    uint64_t source_lsn = 0;
+
+    if (copy_data(k->task->pgdata, NULL, &bytes, err) != HA_OK ||
+        measure_room(k->task, &room, err) != HA_OK) {
+        return err->code;
+    }
+    if (k->is_urgent && bytes > URGENT_BYTES) {
+        return err_set(
+            err, HA_EREFUSED, "commits would have waited for a copy of %llu MB", MB(bytes));
+    }
+    const bool has_grown = pg_lsn_parse(k->task->lsn, &source_lsn) && source_lsn > k->fork.lsn;
+    const uint64_t for_rejoin = SPARE_BYTES + (has_grown ? 2 * (source_lsn - k->fork.lsn) : 0);
+    const uint64_t for_others = 2 * (room.data_bytes + bytes);
+    const uint64_t needed = bytes + (for_rejoin > for_others ? for_rejoin : for_others);
+
+    return room.free_bytes >= needed
+               ? HA_OK
+               : err_set(err,
+                         HA_ENOSPC,
+                         "a copy needed %llu MB free in HA_STATE_DIR, which had %llu MB",
+                         MB(needed),
+                         MB(room.free_bytes));
+}
+
+static void
+remove_part(const struct keeping *k, const char *part)
+{
+    char path[CASES_PATH_MAX];
+
+    recovery_empty(cases_path(k->task, k->id, part, path));
+    (void)rmdir(path);
+}
+
+/* No failure here holds up the rejoin: the case then says why it has only WAL. */
+static void
+add_data(struct keeping *k)
+{
+    char dir[CASES_PATH_MAX];
+
+    (void)cases_path(k->task, k->id, "data", dir);
+    if (!k->wants_data) {
+        (void)err_set(&k->why_no_data, HA_EREFUSED, "that needs HA_DIVERGED=data or auto");
+    } else if (check_spare_room(k, &k->why_no_data) != HA_OK ||
+               copy_data(k->task->pgdata, dir, &k->data_bytes, &k->why_no_data) != HA_OK) {
+        remove_part(k, "data");
+        k->data_bytes = 0;
+    }
 }
 
 /* `obstacle` is NULL if all is saved. */
@@ -220,13 +319,14 @@ summary_of(const struct keeping *k, const char *obstacle)
         pg_segment_name(f->next_timeline, f->lsn, f->segment_bytes, successor);
     }
     /* clang-format off */
-    return json_pack("{s:s, s:I, s:s, s:s, s:I, s:b, s:s, s:s, s:I, s:I, s:b, s:s?, s:s, s:b}",
+    return json_pack("{s:s, s:I, s:s, s:s, s:I, s:b, s:s, s:s, s:I, s:I, s:b, s:s?, s:s, s:b, s:s?}",
                      "id", k->id, "timeline", (json_int_t)f->timeline, "fork_lsn", fork,
                      "last_lsn", last, "commits", (json_int_t)k->commits.n, "has_gaps", k->has_gaps,
                      "first_time", k->commits.first_time, "last_time", k->commits.last_time,
                      "wal_bytes", (json_int_t)k->wal_bytes, "data_bytes", (json_int_t)k->data_bytes,
                      "is_saved", obstacle == NULL, "obstacle", obstacle,
-                     "archive_after", successor, "is_archived", false);
+                     "archive_after", successor, "is_archived", false,
+                     "why_no_data", k->why_no_data.code == HA_OK ? NULL : k->why_no_data.text);
     /* clang-format on */
 }
 
@@ -258,16 +358,38 @@ write_files(const struct keeping *k, const char *obstacle, bool is_new, struct e
 static void
 remove_copies(const struct keeping *k)
 {
-    static const char *const PARTS[] = {"wal", "data"};
+    remove_part(k, "wal");
+    remove_part(k, "data");
+}
+
+static bool
+is_discarded(const struct task *task, const char *id)
+{
     char path[CASES_PATH_MAX];
 
-    for (size_t i = 0; i < HA_COUNT_OF(PARTS); i++) {
-        recovery_empty(cases_path(k->task, k->id, PARTS[i], path));
-        (void)rmdir(path);
-    }
+    (void)snprintf(path, sizeof path, "%s/%s.discarded", task->cases, id);
+    return access(path, F_OK) == 0;
 }
 
 /* A case that cannot be saved is listed all the same, so that an operator can give it up. */
+static int
+list_unsaved(const struct keeping *k, const struct err *why, bool is_new, struct err *said)
+{
+    const struct task waiting = cases_waiting(k->task);
+    struct keeping elsewhere = *k;
+    char path[CASES_PATH_MAX];
+
+    remove_copies(k);
+    if (write_files(k, why->text, is_new, NULL) != HA_OK) {
+        elsewhere.task = &waiting;
+        (void)mkdir(cases_path(&waiting, k->id, "", path), 0700);
+        if (write_files(&elsewhere, why->text, is_new, NULL) != HA_OK) {
+            return err_set(said, why->code, "%s, to keep diverged commits", why->text);
+        }
+    }
+    return err_set(said, why->code, "%s; or: hactl diverged discard %s", why->text, k->id);
+}
+
 static int
 save(struct keeping *k, struct err *said)
 {
@@ -275,28 +397,31 @@ save(struct keeping *k, struct err *said)
     json_t *before = cases_read(k->task, k->id, "summary");
     const bool is_new = before == NULL;
     const bool is_saved = json_is_true(json_object_get(before, "is_saved"));
+    const struct task waiting = cases_waiting(k->task);
     struct err why = {0};
 
     json_decref(before);
-    (void)snprintf(path, sizeof path, "%s/%s.discarded", k->task->cases, k->id);
-    if (is_saved || access(path, F_OK) == 0) {
+    if (is_saved || is_discarded(k->task, k->id) || is_discarded(&waiting, k->id)) {
+        cases_remove(&waiting, k->id);
         if (!is_saved) {
             cases_remove(k->task, k->id); /* an attempt that ran meanwhile has listed it again */
         }
         return err_set(said, HA_OK, "case %s is %s", k->id, is_saved ? "kept" : "discarded");
     }
+    add_earlier_changes(k);
     remove_copies(k);
     (void)mkdir(cases_path(k->task, k->id, "", path), 0700);
     if (check_room(k, &why) != HA_OK || copy_all(k, true, &why) != HA_OK) {
-        remove_copies(k);
-        if (write_files(k, why.text, is_new, NULL) != HA_OK) {
-            return err_set(said, why.code, "cannot keep diverged commits: %s", why.text);
-        }
-        return err_set(said, why.code, "%s; or: hactl diverged discard %s", why.text, k->id);
+        return list_unsaved(k, &why, is_new, said);
     }
-    if (write_files(k, NULL, is_new, said) != HA_OK) {
-        return said->code;
+    if (!k->has_data) {
+        add_data(k);
     }
+    if (write_files(k, NULL, is_new, &why) != HA_OK) {
+        cases_remove(k->task, k->id);
+        return list_unsaved(k, &why, is_new, said);
+    }
+    cases_remove(&waiting, k->id);
     return err_set(
         said, HA_OK, "%llu commits are kept as case %s", (unsigned long long)k->commits.n, k->id);
 }
@@ -304,7 +429,11 @@ save(struct keeping *k, struct err *said)
 int
 keep_diverged(const struct task *task, struct err *said)
 {
-    struct keeping k = {.task = task, .has_data = strcmp(task->arguments[0], "data") == 0};
+    const char *mode = task->arguments[0];
+    struct keeping k = {.task = task,
+                        .has_data = strcmp(mode, "data") == 0,
+                        .wants_data = strcmp(mode, "wal") != 0,
+                        .is_urgent = strcmp(mode, "urgent") == 0};
     uint64_t most_lsn = UINT64_MAX;
     int rc = strcmp(task->arguments[1], "by-hand") == 0 ? find_start_by_hand(task, &most_lsn, said)
                                                         : HA_OK;

@@ -22,13 +22,16 @@
 #include "agent/postgres/sql/pg_text.h"
 
 #define NO_PROGRAM "install habackup, or set HA_DIVERGED=off" /* the status has no more room */
+#define WAITING_DIR "diverged-waiting"                        /* tools/habackup/cases.h */
 #define SAYS "habackup: "
 #define PATH_MAX_HERE (PG_PATH_MAX + 32)
 
 struct pg_diverged {
     char timeline[12]; /* the source's */
     char sysid[24];
+    char lsn[24];
     bool was_started_by_hand;
+    bool is_urgent;
     char said[HA_ERR_TEXT_MAX];
     void (*done)(struct postgres *pg);
     uint64_t kept_for_ms; /* when the operation began that has kept all there was to keep */
@@ -70,32 +73,48 @@ report(struct postgres *pg, const struct pg_diverged_facts *diverged)
     pg_report_tell(pg);
 }
 
-json_t *
-pg_diverged_list(struct postgres *pg)
+/* A case that `by_id` has already is replaced. */
+static void
+read_cases(const char *cases, json_t *by_id)
 {
-    struct pg_diverged_facts facts = pg->facts.diverged;
-    char cases[PATH_MAX_HERE];
-    json_t *list = json_array();
-
-    cases_path(pg, cases);
     DIR *dir = opendir(cases);
 
-    facts.n_cases = facts.n_unsaved = 0;
-    facts.n_commits = 0;
     for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
         json_t *summary = e->d_name[0] == '.' ? NULL : read_summary(cases, e->d_name);
 
         if (json_is_object(summary)) {
-            facts.n_cases++;
-            facts.n_unsaved += !json_is_true(json_object_get(summary, "is_saved"));
-            facts.n_commits += commits_of(summary);
-            (void)json_array_append(list, summary);
+            (void)json_object_set(by_id, e->d_name, summary);
         }
         json_decref(summary);
     }
     if (dir != NULL) {
         (void)closedir(dir);
     }
+}
+
+json_t *
+pg_diverged_list(struct postgres *pg)
+{
+    struct pg_diverged_facts facts = pg->facts.diverged;
+    char cases[PATH_MAX_HERE];
+    json_t *by_id = json_object();
+    json_t *list = json_array();
+
+    (void)snprintf(cases, sizeof cases, "%s/" WAITING_DIR, pg->config.run_dir);
+    read_cases(cases, by_id);
+    cases_path(pg, cases);
+    read_cases(cases, by_id);
+    facts.n_cases = facts.n_unsaved = 0;
+    facts.n_commits = 0;
+    for (void *i = json_object_iter(by_id); i != NULL; i = json_object_iter_next(by_id, i)) {
+        json_t *summary = json_object_iter_value(i);
+
+        facts.n_cases++;
+        facts.n_unsaved += !json_is_true(json_object_get(summary, "is_saved"));
+        facts.n_commits += commits_of(summary);
+        (void)json_array_append(list, summary);
+    }
+    json_decref(by_id);
     report(pg, &facts);
     return list;
 }
@@ -145,6 +164,15 @@ make_directory(const struct postgres *pg, const char *path)
     }
 }
 
+static const char *
+mode_argument(const struct postgres *pg)
+{
+    if (pg->config.diverged == PG_DIVERGED_AUTO) {
+        return pg->diverged->is_urgent ? "urgent" : "auto";
+    }
+    return pg->config.diverged == PG_DIVERGED_DATA ? "data" : "wal";
+}
+
 static int
 run(struct postgres *pg, const char *history, struct err *err)
 {
@@ -158,8 +186,7 @@ run(struct postgres *pg, const char *history, struct err *err)
     const char *const argv[] = {
         c->backup_program, "--run-dir", c->run_dir, "--bin-dir", pg->paths.bin_dir,
         "--pgdata", c->pgdata, "--cases", cases, "--sysid", d->sysid, "--timeline", d->timeline,
-        "--history", file, "--limit", limit,
-        "diverged-keep", c->diverged == PG_DIVERGED_DATA ? "data" : "wal",
+        "--history", file, "--limit", limit, "--lsn", d->lsn, "diverged-keep", mode_argument(pg),
         d->was_started_by_hand ? "by-hand" : "by-history", NULL};
     /* clang-format on */
 
@@ -197,6 +224,12 @@ pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_hand)
 }
 
 void
+pg_diverged_set_urgent(struct postgres *pg, bool is_urgent)
+{
+    pg->diverged->is_urgent = is_urgent;
+}
+
+void
 pg_diverged_keep(struct postgres *pg,
                  const struct pg_answer *identity,
                  void (*done)(struct postgres *pg))
@@ -219,6 +252,7 @@ pg_diverged_keep(struct postgres *pg,
 
     d->done = done;
     (void)snprintf(d->sysid, sizeof d->sysid, "%s", pg_answer_get(identity, 0, 0));
+    (void)snprintf(d->lsn, sizeof d->lsn, "%s", pg_answer_get(identity, 0, 2));
     (void)snprintf(d->timeline, sizeof d->timeline, "%u", timeline);
     (void)snprintf(sql, sizeof sql, "TIMELINE_HISTORY %u", timeline);
     if ((timeline == 1 ? run(pg, "", &err) : pg_source_ask(pg, true, sql, on_history, &err)) !=

@@ -23,6 +23,9 @@ struct postgres;
 /* Before a rewind or a copy: the data were a primary's on a timeline of another member. */
 void pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_hand);
 
+/* Before a rewind or a copy: the primary's commits wait until this member streams. */
+void pg_diverged_set_urgent(struct postgres *pg, bool is_urgent);
+
 /*
  * A step of a rewind or a copy, with the source's answer to IDENTIFY_SYSTEM. `done` runs when the
  * data may be replaced; otherwise the operation ends with HA_EREFUSED.

@@ -18,7 +18,7 @@
 #include "agent/core/io/upgrade_facts.h"
 
 /* HA_DIVERGED: what is kept of data whose commits the cluster's history lacks. */
-enum pg_diverged_mode { PG_DIVERGED_OFF = 0, PG_DIVERGED_WAL, PG_DIVERGED_DATA };
+enum pg_diverged_mode { PG_DIVERGED_OFF = 0, PG_DIVERGED_WAL, PG_DIVERGED_DATA, PG_DIVERGED_AUTO };
 
 struct postgres_callbacks {
     void *data;

@@ -147,6 +147,17 @@ print_cases(const json_t *cases, FILE *to)
                           picture_word(c, "node"),
                           picture_word(c, "obstacle"),
                           picture_word(c, "id"));
+            (void)fprintf(
+                to, "Until then %s waits, and does not rejoin.\n", picture_word(c, "node"));
+        } else if (picture_int(c, "data_bytes") != 0) {
+            (void)fprintf(
+                to, "To read the rows, type: hactl diverged open %s\n", picture_word(c, "id"));
+        } else if (picture_text(c, "why_no_data")[0] != '\0') {
+            (void)fprintf(to,
+                          "Case %s on %s has no rows to read, only the WAL beyond the fork: %s.\n",
+                          picture_word(c, "id"),
+                          picture_word(c, "node"),
+                          picture_text(c, "why_no_data"));
         }
     }
 }
@@ -273,7 +284,7 @@ act(struct change *ch, const json_t *c, const char *action)
         (void)snprintf(done,
                        sizeof done,
                        "open, read-only. On %s, type: psql -h %s -p 5432 -U %s\n"
-                       "Afterwards: hactl diverged close %s",
+                       "pg_dump takes the same options. Afterwards: hactl diverged close %s",
                        node,
                        picture_word(reply, "socket_dir"),
                        picture_word(reply, "user"),
