@@ -46,8 +46,7 @@ writes_the_timeline(const struct core *core, uint32_t timeline)
     const struct state *s = &core->state;
 
     return core_is_holder(core) && s->is_opened && core->pg.sysid == s->sysid &&
-           timeline == s->timeline && core->pg.data == PG_DATA_PRIMARY &&
-           core->handover.machine.state == HANDOVER_NONE;
+           timeline == s->timeline && core->pg.data == PG_DATA_PRIMARY;
 }
 
 bool
@@ -57,8 +56,15 @@ position_owes_stop(const struct core *core)
 
     return core_is_stopping(core) && may_record(core) && pg->run == PG_RUN_STOPPED &&
            pg->is_shut_down && writes_the_timeline(core, pg->control_timeline) &&
-           !upgrade_is_live(&core->state) &&
+           core->handover.machine.state == HANDOVER_NONE && !upgrade_is_live(&core->state) &&
            core->state.position.required_lsn <= pg->checkpoint_lsn;
+}
+
+static bool
+is_voting_standby(const struct core *core, const struct member *m)
+{
+    return member_is_current(m) && member_votes(m) && m->kind == MEMBER_DATABASE &&
+           m->id != core->durable.id;
 }
 
 /* The standbys that are away, or on their way beyond HA_MAX_LAG. */
@@ -71,7 +77,7 @@ behind(const struct core *core)
     for (size_t i = 0; i < state_slots(s); i++) {
         const struct member *m = &s->members[i];
 
-        if (!member_votes(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id) {
+        if (!is_voting_standby(core, m)) {
             continue;
         }
         const struct peer_view *p = core_peer(core, m->id);
@@ -84,7 +90,28 @@ behind(const struct core *core)
     return set;
 }
 
-/* While all standbys keep up, any of them is within HA_MAX_LAG, and the log is left alone. */
+/* The cluster has standbys, and none of them streams. */
+static bool
+writes_alone(const struct core *core)
+{
+    const struct state *s = &core->state;
+    bool has_standby = false;
+
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        if (is_voting_standby(core, m)) {
+            const struct peer_view *p = core_peer(core, m->id);
+
+            if (peer_is_fresh(core, p) && p->status.pg.is_streaming) {
+                return false;
+            }
+            has_standby = true;
+        }
+    }
+    return has_standby;
+}
+
+/* While all standbys keep up, any of them is within HA_MAX_LAG, and the log is left alone. What the
+ * primary writes alone is the loss that an operator may be shown, so all of that is recorded. */
 static void
 record_as_primary(struct core *core, struct effect_list *fx)
 {
@@ -99,7 +126,8 @@ record_as_primary(struct core *core, struct effect_list *fx)
         (written != 0 && mono_sub(core->now, core->reign_seen_at) < EVERY_MS)) {
         return;
     }
-    if (written == 0 || set != p->behind || (set != 0 && core->pg.lsn - written >= step)) {
+    if (written == 0 || set != p->behind || (set != 0 && core->pg.lsn - written >= step) ||
+        writes_alone(core)) {
         propose(core, fx, core->pg.lsn, false);
         p->behind = p->proposed_at.ms == core->now.ms ? set : p->behind;
     }
@@ -114,7 +142,7 @@ rules_position(struct core *core, struct effect_list *fx)
     if (position_owes_stop(core)) {
         propose(core, fx, core->pg.checkpoint_lsn + 1, true);
     } else if (core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery && core_has_lease(core) &&
-               !core_is_stopping(core) && writes_the_timeline(core, core->pg.timeline)) {
+               writes_the_timeline(core, core->pg.timeline)) {
         record_as_primary(core, fx);
     } else if (core->raft.is_ready && core->governor_rule == RULE_LAGS_TOO_MUCH &&
                max_lag_written_lsn(core) > core->state.position.written_lsn) {
