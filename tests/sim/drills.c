@@ -189,12 +189,14 @@ shut_down_all(struct sim_node *primary)
 {
     struct sim *sim = primary->sim;
     const int64_t end = sim->now + CHORE_US;
+    const int64_t apart_us = sim_below(sim, 3) == 0 ? SECOND : 0;
     bool was_gone[SIM_NODES_MAX] = {false};
 
     for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
         was_gone[n->self] = n->is_gone;
         n->is_gone = true;
         terminate(n);
+        let_pass(sim, apart_us);
     }
     for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
         while (n->is_on && sim->now < end && step(sim)) {

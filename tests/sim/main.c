@@ -10,7 +10,6 @@
  *   sim --sites ...                           of a cluster that follows another, and changes roles
  *   sim --duties ...                          with scheduled switchovers, restarts and backups
  *   sim --drills ...                          of three machines, where commits are at stake
- *   sim --ledger ...                          with the judge of consent, which drills always have
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -48,7 +47,6 @@ struct options {
     bool has_site;
     bool has_duties;
     bool is_drill;
-    bool has_ledger;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
 };
@@ -154,7 +152,7 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
     if (o->has_commands) {
         listing_plan(sim);
     }
-    if (o->is_drill || (o->has_ledger && !o->has_site)) {
+    if (!o->has_site) {
         outsider_start(sim);
     }
     sim->is_trace = o->is_trace;
@@ -411,8 +409,6 @@ parse(struct options *o, int argc, char **argv)
             o->has_duties = true;
         } else if (strcmp(argv[i], "--drills") == 0) {
             o->is_drill = true;
-        } else if (strcmp(argv[i], "--ledger") == 0) {
-            o->has_ledger = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {
             o->is_quiet = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value) {

@@ -1,15 +1,12 @@
 /*
  * S2 with true time. The oracle has every acknowledged commit and sees every disk. It judges each
  * appointment by what the others have, and each opened reign by what its holder was chosen for.
+ * Whether a loss was agreed to is for tests/lib/ledger.h to say.
  */
-#include <string.h>
-
-#include "base/level.h"
 #include "tests/lib/sim/sim.h"
 
 #define LOOK_US (20 * SIM_MS)
-#define HEARD_US (1500LL * SIM_MS)    /* after so long everybody knows of a member */
-#define RECORDED_US (3000LL * SIM_MS) /* and the log knows how far the primary was */
+#define HEARD_US (1500LL * SIM_MS) /* after so long everybody knows of a member */
 
 static bool
 has(const struct sim *sim, struct sim_place data, struct sim_place commit)
@@ -79,25 +76,9 @@ commits_look(struct sim *sim)
 void
 commits_on_ack(struct sim_node *n, uint64_t lsn)
 {
-    struct sim *sim = n->sim;
-    struct sim_commits *c = &sim->commits;
-    const struct sim_place commit = {n->pg.branch, lsn};
-    const struct sim_node *leader = NULL;
+    struct sim_commits *c = &n->sim->commits;
 
-    c->acked[c->n++ % SIM_COMMITS_MAX] = commit;
-    for (const struct sim_node *m = sim->nodes; m < sim->nodes + sim->n; m++) {
-        leader = m->is_on && m->core.raft.is_ready ? m : leader;
-    }
-    if (leader == NULL || n->core.raft.leader != leader->core.durable.id || !n->is_on ||
-        !n->core.state.is_opened || c->disturbed_at >= c->aging_since ||
-        c->aging.branch != commit.branch) {
-        c->aging = commit;
-        c->aging_since = sim->now;
-    } else if (sim->now - c->aging_since >= RECORDED_US) {
-        c->aged = c->aging;
-        c->aging = commit;
-        c->aging_since = sim->now;
-    }
+    c->acked[c->n++ % SIM_COMMITS_MAX] = (struct sim_place){n->pg.branch, lsn};
 }
 
 /* Its WAL could be had: the governor hears it, and its server is a standby or can become one. */
@@ -162,35 +143,15 @@ is_yet_to_return(const struct sim_node *governor, struct sim_place commit)
            sim->commits.disturbed_at < sim->commits.all_down_at;
 }
 
-/* What no reachable member has is given up only as far as the policy says. */
 static void
-check_policy(struct sim_node *governor, const struct sim_node *to)
+check_grace(const struct sim_node *governor, const struct sim_node *to)
 {
     struct sim *sim = governor->sim;
-    const struct state *s = &governor->core.state;
-    const struct sim_commits *c = &sim->commits;
-    const struct sim_place last = {sim->last_ack[s->opened_reign].branch,
-                                   sim->last_ack[s->opened_reign].lsn};
-    const bool is_declared =
-        s->generation != s->acted_generation && strcmp(to->address, s->declaration.primary) == 0;
+    const uint64_t reign = governor->core.state.opened_reign;
+    const struct sim_place last = {sim->last_ack[reign].branch, sim->last_ack[reign].lsn};
 
-    if (s->level < LEVEL_POSITION || c->accepted_reign >= s->opened_reign ||
-        !commits_lacks(to, last)) {
-        return;
-    }
-    if (s->declaration.sync == SYNC_ON && s->is_opened && !sim->has_hidden_pauses &&
-        s->sync_count == 0) {
-        sim_violation(sim, to, "S2: is appointed without a commit, under HA_SYNC=on");
-    } else if (is_declared) {
-        return;
-    } else if (c->stopped_reign == s->opened_reign && s->sync_count == 0) {
-        sim_violation(sim, to, "S2: is appointed without a commit, after an orderly stop");
-    } else if (s->declaration.failover == FAILOVER_AUTO && is_yet_to_return(governor, last)) {
+    if (commits_lacks(to, last) && is_yet_to_return(governor, last)) {
         sim_violation(sim, to, "S2: is appointed without a commit, within HA_BOOT_GRACE_MS");
-    } else if (s->declaration.failover == FAILOVER_AUTO && s->declaration.max_lag != 0 &&
-               s->sync_count == 0 && c->aged.branch == last.branch &&
-               c->aged.lsn > data_of(to).lsn + 2 * s->declaration.max_lag) {
-        sim_violation(sim, to, "S2: is appointed though it lags more than HA_MAX_LAG");
     }
 }
 
@@ -210,7 +171,9 @@ commits_on_appoint(struct sim_node *governor, const struct command *command)
     if (!state_is_accepting(s)) {
         check_best_copy(governor, to);
     }
-    check_policy(governor, to);
+    if (command->appoint.consent == CONSENT_POLICY) {
+        check_grace(governor, to);
+    }
     sim->commits.owed = newest_in(sim, s, (struct sim_place){to->pg.branch, to->pg.lsn});
     /* Where a page ends, nobody can tell how much of the WAL before it is whole records. */
     sim->commits.owed_by = to->pg.lsn % 8192 > 40 ? to->core.durable.id : 0;
@@ -224,9 +187,6 @@ commits_on_state(struct sim_node *n, const struct state *s)
 
     if (s->holder == 0 && s->reign > c->accepted_reign) {
         c->accepted_reign = s->reign;
-    }
-    if (s->is_vacant && s->is_opened && s->final_lsn != 0 && s->reign > c->stopped_reign) {
-        c->stopped_reign = s->reign;
     }
     if (s->is_opened && s->reign == c->owed_reign && s->holder == c->owed_by &&
         s->fork_lsn < c->owed.lsn) {

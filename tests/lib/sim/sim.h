@@ -395,13 +395,9 @@ struct sim_commits {
     unsigned n;
     struct sim_place acked[SIM_COMMITS_MAX];
     int64_t looked_at;
-    int64_t disturbed_at;   /* when a link, a process or a disk was last impaired */
-    int64_t all_down_at;    /* and when no agent ran */
-    struct sim_place aged;  /* a commit after which its primary had a working log for seconds, */
-    struct sim_place aging; /* and the next such one */
-    int64_t aging_since;
-    uint64_t stopped_reign;  /* the newest that was vacated after an orderly stop, */
-    uint64_t accepted_reign; /* and that an accept or a force began */
+    int64_t disturbed_at;    /* when a link, a process or a disk was last impaired */
+    int64_t all_down_at;     /* and when no agent ran */
+    uint64_t accepted_reign; /* the newest that an accept or a force began */
     struct sim_place owed;   /* the newest commit that the last member to be appointed had */
     uint64_t owed_by;
     uint64_t owed_reign;
