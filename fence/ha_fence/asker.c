@@ -299,7 +299,7 @@ ask(struct fence_answer *answer)
         }
         result = pq.PQgetResult(conn);
         if (pq.PQntuples(result) == 1) {
-            strlcpy(text, pq.PQgetvalue(result, 0, 0), sizeof text);
+            snprintf(text, sizeof text, "%s", pq.PQgetvalue(result, 0, 0));
         }
         pq.PQclear(result);
     } while (result != NULL);
