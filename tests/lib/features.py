@@ -40,6 +40,7 @@ TESTS = {
                               "gateway writes_follow_the_primary_wherever_it_goes",
                               "gateway every_role_logs_in_through_pgpool_until_it_is_locked",
                               "gateway a_client_that_leaves_pgpool_at_any_point_frees_its_locks"],
+    "the answers of a direct session": ["gateway each_port_answers_as_a_direct_session_does"],
     "the read port": ["gateway the_read_port_spreads_whole_sessions_behind_the_same_door"],
     "PgBouncer": ["gateway pgbouncer_lets_in_the_roles_that_postgresql_would",
                   "gateway pgbouncer_lets_writers_wait_through_a_failover",
