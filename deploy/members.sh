@@ -28,6 +28,18 @@ changes_declaration() {
     return 1
 }
 
+count() { sorted "$@" | wc -w; }
+
+say_what_is_lost() {
+    local had=("${running[PRIMARY_IP]}" "${running[REPLICAS_IP]:-}") has=("$PRIMARY_IP" "$REPLICAS_IP") copies
+    copies=$(count "${has[@]}" "$READER_IPS")
+    [ "$copies" -ge "$(count "${had[@]}" "${running[READER_IPS]:-}")" ] ||
+        say "note: the new list has fewer copies of the data: $copies"
+    if [ "$(count "${has[@]}")" -lt 2 ] || [ "$(count "${has[@]}" "${WITNESS_IPS:-}")" -lt 3 ]; then
+        say "note: the new list allows no failover, which needs a standby and three voters"
+    fi
+}
+
 # The services keep their words as long as the members are the same: a task that restarts with another
 # primary would declare it. Moving the primary is the business of the job.
 plan_members() {
@@ -43,6 +55,7 @@ plan_members() {
         fi
     elif [ -n "${running[PRIMARY_IP]:-}" ]; then
         has_other_members=1
+        say_what_is_lost >&2
         see_status || true
         # New nodes may be a majority of the list, and would found a cluster of their own.
         if [ -n "${seen[cluster_id]:-}" ] || is_declared 2>/dev/null; then only_joins=on; fi
@@ -115,10 +128,13 @@ bring_members_in() {
 wait_for_members() {
     local until=$((SECONDS + 600)) said=''
     until see_status || true; [ -n "${seen[cluster_id]:-}" ] && [ -z "${seen[changing]:-}" ]; do
-        [ "$SECONDS" -lt "$until" ] || die "the members are not yet as listed: $(me status)"
-        [ "$said" = "${seen[changing]:-}" ] || say "waiting until these have joined or left:${seen[changing]:-}"
-        said=${seen[changing]:-}
+        [ "$SECONDS" -lt "$until" ] ||
+            die "the members are not yet as listed; the change goes on: $(me status)"
+        if [ "$said" != "${seen[changing]:-$said}" ]; then
+            said=${seen[changing]} until=$((SECONDS + 600)) # a large copy takes as long as it needs
+            say "waiting for$said"
+        fi
         meanwhile 1
     done
-    say "the members are as listed; a new one copies the data now"
+    say "the members are as listed"
 }

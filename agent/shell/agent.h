@@ -21,6 +21,7 @@
 #include "agent/audit/trail.h"
 #include "agent/config/config.h"
 #include "agent/core/core.h"
+#include "agent/core/membership/guides.h"
 #include "agent/log/log.h"
 #include "agent/net/http/http.h"
 #include "agent/net/peer/peer.h"
@@ -212,6 +213,7 @@ struct agent {
 
     char members[2 * HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* whom the link and PostgreSQL know */
     size_t n_members;
+    struct guides guides;
     uint64_t members_published; /* digest of those in the run directory's file */
     size_t n_shunned;           /* expelled addresses that are left out of them */
 

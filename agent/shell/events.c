@@ -50,6 +50,30 @@ follow_shunned(struct agent *agent)
     }
 }
 
+static bool
+admits(void *data, const char *address)
+{
+    const struct agent *agent = data;
+
+    return guides_may_call(&agent->core, address);
+}
+
+/* Nothing else from an unlisted caller reaches the core or Raft. */
+static bool
+becomes_guide(struct agent *agent, const char *from, uint8_t type, const void *body, size_t len)
+{
+    struct message m;
+
+    if (type != PEER_STATUS || agent->is_ending ||
+        agent_message_decode(&m, type, body, len) != HA_OK ||
+        !guides_note(&agent->guides, &agent->core, from, &m.status)) {
+        return false;
+    }
+    log_write(LOG_LEVEL_INFO, "peer_guide", "%s knows newer members than this agent", from);
+    agent_follow_members(agent);
+    return true;
+}
+
 static void
 on_message(void *data, const struct peer_sender *from, uint8_t type, const void *body, size_t len)
 {
@@ -58,6 +82,9 @@ on_message(void *data, const struct peer_sender *from, uint8_t type, const void 
     struct event e = {.type = EVENT_MESSAGE};
 
     e.message.claim = claim_of(from);
+    if (from->is_unlisted && !becomes_guide(agent, from->address, type, body, len)) {
+        return;
+    }
     if (type >= PEER_RAFT && type < PEER_TYPE_COUNT) {
         e.message.claim.id = raft_node_sender_id(type, body, len);
         if (core_believes(&agent->core, from->address, &e.message.claim)) {
@@ -109,6 +136,7 @@ agent_peer_callbacks(struct agent *agent)
 {
     return (struct peer_callbacks){.data = agent,
                                    .on_message = on_message,
+                                   .admits = admits,
                                    .on_death = agent_death_take,
                                    .on_connected = on_connected,
                                    .on_log = on_log};

@@ -83,13 +83,14 @@ on_log(void *data, int level, const char *event, const char *text)
 static struct peer_link *
 open_link(const char *self, uint16_t port)
 {
-    const struct peer_config config = {.loop = &loop,
-                                       .self = self,
-                                       .listen_host = self,
-                                       .port = port,
-                                       .secret = (const uint8_t *)SECRET,
-                                       .secret_len = strlen(SECRET),
-                                       .callbacks = {NULL, on_message, NULL, on_connected, on_log}};
+    const struct peer_config config = {
+        .loop = &loop,
+        .self = self,
+        .listen_host = self,
+        .port = port,
+        .secret = (const uint8_t *)SECRET,
+        .secret_len = strlen(SECRET),
+        .callbacks = {NULL, on_message, NULL, NULL, on_connected, on_log}};
     struct peer_link *link = NULL;
     struct err err = {0};
 

@@ -31,12 +31,12 @@ PARTS = {
         "upgrade/three_members_are_upgraded_under_a_writer",
         "upgrade/the_check_names_each_obstacle_and_stops_nothing",
     ],
-    ("docs/guide/maintenance.md", "Replacing a dead machine or disk"): [
+    ("docs/guide/members.md", "Replacing a dead machine or disk"): [
         "swarm/a_reinstalled_node_is_rebuilt",
         "swarm/a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica",
         "packages/a_machine_with_a_new_disk_is_rebuilt",
     ],
-    ("docs/guide/maintenance.md", "More machines"): [
+    ("docs/guide/members.md", "More machines"): [
         "swarm/a_reader_is_added_and_gets_a_vote",
     ],
     ("docs/guide/disaster-recovery.md", "A lost site"): [

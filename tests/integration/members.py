@@ -1,4 +1,5 @@
 """Another list of members, declared task by task as Swarm does it, and its having arrived."""
+from harness import check
 import lab as labs
 
 
@@ -24,9 +25,22 @@ def wait_members(lab, members, seconds=90):
                 return False
             if status["members_generation"] != status["settled_generation"]:
                 return False
+            if any(d.get("is_member_change") for d in status["drift"]):
+                return False
         primary = lab.primary()
-        return primary in members and all(n is primary or n.is_streaming() for n in members)
+        return primary in members and all(
+            n is primary or n.is_witness or n.is_streaming() for n in members)
     labs.wait_for(f"the members to be {wanted}, and whole", condition, seconds, every=0.2)
+
+
+def members_by_hactl(lab, *words, status=0):
+    done = lab.hactl("members", *words)
+    check(done.returncode == status, f"members {words}: {done.stdout}{done.stderr}")
+    return done.stdout + done.stderr
+
+
+def start_as_told(node, said):
+    node.start(**dict(line.split("=") for line in said.splitlines() if "=" in line))
 
 
 def without(lab, *gone):

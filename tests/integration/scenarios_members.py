@@ -1,7 +1,7 @@
 """Members that come and go by declaration: another REPLICAS_IP, task by task, as Swarm does it."""
 import json
 
-from members import redeploy, wait_members, without
+from members import members_by_hactl, redeploy, start_as_told, wait_members, without
 from clusters import (labs, no_two_primaries_and_none_lost, raft_leader, type_what_status_says,
                       wait_settled)
 from harness import ROOT, check, only_full, scenario
@@ -81,12 +81,6 @@ def started(*nodes):
     return [n.sql("SELECT pg_postmaster_start_time()") for n in nodes]
 
 
-def members_by_hactl(lab, *words, status=0):
-    done = lab.hactl("members", *words)
-    check(done.returncode == status, f"members {words}: {done.stdout}{done.stderr}")
-    return done.stdout + done.stderr
-
-
 @scenario
 def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
     """Two become three, the third is replaced by a fourth, and that one ends as a reader."""
@@ -102,8 +96,6 @@ def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
                           (["replace", n2.ip, n1.ip], "is listed already")):
         check(wanted in members_by_hactl(lab, *words, status=4), f"{words} does not say {wanted}")
 
-    def start_as_told(node, said):
-        node.start(**dict(line.split("=") for line in said.splitlines() if "=" in line))
     start_as_told(n3, members_by_hactl(lab, "add", n3.ip))
     wait_members(lab, [n1, n2, n3])
     n3.power_off()
@@ -144,7 +136,7 @@ def the_status_says_how_a_reader_that_hactl_added_takes_over(run):
         n.start(REPLICAS_IP="")
     lab.wait_primary(n1)
     said = members_by_hactl(lab, "add", reader.ip, "reader")
-    reader.start(**dict(line.split("=") for line in said.splitlines() if "=" in line))
+    start_as_told(reader, said)
     n1.sql("CREATE TABLE kept AS SELECT 7 AS n")
     labs.wait_for("the reader to have it", lambda: reader.sql("TABLE kept", check=False) == "7", 60)
     n1.power_off()

@@ -81,8 +81,11 @@ def unsettled(status, primary, has_canary):
         yield "Raft has no leader beside the primary"
     if status["members_generation"] != status["settled_generation"]:
         yield "the members are changing"
+    voters = [m["address"] for m in declared["members"] if not m.get("is_reader")]
     for m in members:
         if m.get("is_reader"):
+            if m["address"] in voters:
+                yield f"{m['address']} has no vote yet"
             continue  # not every agent hears it, and it is never fit
         if not m["is_fresh"] or (has_canary and m.get("health") == "unknown"):
             yield f"the health of {m['address']} is not known"

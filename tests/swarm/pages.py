@@ -14,7 +14,7 @@ import lab as labs
 DEPLOYING = "docs/install/swarm.md"
 BACKUPS = "docs/guide/backup-and-recovery.md"
 UPGRADES = "docs/guide/upgrades.md"
-MAINTENANCE = "docs/guide/maintenance.md"
+MEMBERS = "docs/guide/members.md"
 SITES = "docs/guide/disaster-recovery.md"
 # A status may say "no primary" (1) or "not ready" (5); the scenarios look at its text.
 MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,)}

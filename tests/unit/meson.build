@@ -52,6 +52,7 @@ unit_tests = {
   'core/membership/governor_members': [core_dep],
   'core/membership/readers': [corelab_dep],
   'core/membership/recover': [core_dep],
+  'core/membership/succession': [corelab_dep],
   'core/primary/holder': [core_dep],
   'core/replication/core_tags': [corelab_dep],
   'core/replication/rejoin': [core_dep],

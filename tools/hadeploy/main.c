@@ -28,13 +28,30 @@ lacking(const json_t *list, const json_t *other)
     return found;
 }
 
+/* The next step of a change of members. Agents before 0.3.0 do not name one. */
+static const char *
+changing(const json_t *status)
+{
+    const json_t *members = json_object_get(status, "members");
+    const json_t *declared = json_object_get(json_object_get(status, "declaration"), "members");
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "drift"), i, item)
+    {
+        if (picture_bool(item, "is_member_change")) {
+            return format(" %s: %s", picture_text(item, "name"), picture_text(item, "what"));
+        }
+    }
+    return format("%s%s", lacking(declared, members), lacking(members, declared));
+}
+
 /* What the script goes by in the answer of `hactl status --json`. */
 static void
 pick(const json_t *status)
 {
     const json_t *holder = picture_member(status, picture_text(status, "holder"));
     const json_t *members = json_object_get(status, "members");
-    const json_t *declared = json_object_get(json_object_get(status, "declaration"), "members");
     char progress[PROGRESS_TEXT_MAX];
     const json_t *item;
     size_t i;
@@ -44,7 +61,7 @@ pick(const json_t *status)
          path++) {
         TELL("seen %s=%s", *path, picture_text(status, *path));
     }
-    TELL("seen changing=%s%s", lacking(declared, members), lacking(members, declared));
+    TELL("seen changing=%s", changing(status));
     if (picture_int(status, "level.in_force") >= LEVEL_POSITION) {
         TELL("seen takes_list=1");
     }

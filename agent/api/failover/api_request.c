@@ -65,7 +65,10 @@ parse_declare(const struct api_view *view,
         return false;
     }
     m = state_member_at(&view->core->state, out->request.primary);
-    if (m == NULL || m->kind != MEMBER_DATABASE) {
+    /* A new member may be declared while it catches up. Outside a cluster the core answers. */
+    if (view->core->durable.id != 0 &&
+        (m == NULL || (m->kind != MEMBER_DATABASE &&
+                       !declaration_may_lead(&view->core->state.declaration, m->address)))) {
         api_answer_error(
             refusal,
             422,

@@ -101,6 +101,10 @@ api_members_parse(const struct state *state,
                          "\"number\"");
         return false;
     }
+    if (state->cluster_id == 0) {
+        api_answer_error(refusal, 503, "this agent belongs to no cluster yet");
+        return false;
+    }
     if (state->level < LEVEL_POSITION) {
         api_answer_error(refusal, 409, "it needs level 6: finish the update (hactl level)");
         return false;

@@ -5,9 +5,9 @@
 
 #include "agent/api/api_json.h"
 #include "agent/api/backup/backup_pages.h"
+#include "agent/api/membership/api_changes.h"
 #include "agent/api/settings/api_settings.h"
 #include "agent/core/membership/rules_double.h"
-#include "store/state/admission.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/voters.h"
@@ -280,37 +280,31 @@ add_backups(json_t *list, const struct picture *p)
     }
 }
 
-static void
-add_leaving(json_t *list, const struct state *s, const struct picture_member *m)
+/* The agent at a member's address has lost its state directory. Only a majority can admit it again,
+ * and of two members the other one is none. */
+static bool
+add_emptied(json_t *list, const struct picture *p, const struct picture_member *m)
 {
+    const struct state *s = &p->core->state;
     char to_do[TEXT_MAX];
 
-    if (m->id != 0 && !declaration_lists(&s->declaration, m->address)) {
-        (void)snprintf(to_do,
-                       sizeof to_do,
-                       "It leaves when there is a primary and the others have a majority. To keep "
-                       "it, list it again: hactl members add %s",
-                       m->address);
-        add(list, m, "it is no longer declared, so no commit counts on it", to_do);
+    if (m->status.id != 0 || m->status.cluster_id != 0 || p->self == NULL || p->self == m ||
+        p->core->raft.leader != 0 || m->kind == MEMBER_READER) {
+        return false;
     }
-}
-
-/* Such a node is in no table of members, so a mistyped address would never show. */
-static void
-add_awaited(json_t *list, const struct state *s)
-{
-    for (size_t i = 0; s->cluster_id != 0 && i < s->declaration.n_members; i++) {
-        const char *address = s->declaration.members[i].address;
-        const struct picture_member m = {.address = address, .name = address};
-
-        if (state_member_at(s, address) == NULL && admission_wants(s, address)) {
-            add(list,
-                &m,
-                "it is declared, and has not joined",
-                "Start its agent, and read that log. If it is not to come, take it out of the "
-                "list, or use `hactl members remove ADDRESS`.");
-        }
-    }
+    (void)snprintf(to_do,
+                   sizeof to_do,
+                   m->id == s->holder ? "Type: hactl failover %s --force --dead %s"
+                                      : "Type: hactl recover %s --dead %s",
+                   p->self->address,
+                   m->address);
+    add(list,
+        m,
+        "it has lost its state directory, and no majority is here to admit it again",
+        state_count_voters(s) <= 2
+            ? to_do
+            : "Start the other members. Only if a majority is lost for good, use `hactl recover`.");
+    return true;
 }
 
 json_t *
@@ -332,14 +326,13 @@ api_drift_json(const struct picture *picture)
 
         add_double(list, picture->view->core, m);
         add_undeployed_move(list, picture, m);
-        add_leaving(list, s, m);
         add_diverged(list, m);
         add_lost_slots(list, m);
-        if (m->is_fresh) {
+        if (m->is_fresh && !add_emptied(list, picture, m)) {
             add_member(list, picture->view->core, m, generation);
         }
     }
-    add_awaited(list, s);
+    api_changes_append(list, picture);
     add_backups(list, picture);
     return list;
 }

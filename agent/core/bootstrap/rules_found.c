@@ -19,6 +19,7 @@
 #include "store/state/voters.h"
 
 #define ANSWER_FRESH_MS 1000
+#define LISTEN_MS 2000 /* a cluster that lists this address calls it each second */
 
 /* The member at that address, or one that is being removed: it grants and votes until that is
  * settled. */
@@ -97,6 +98,13 @@ found_has_answered(const struct core *core, const struct peer_view *p)
 {
     return p->address[0] != 0 && p->has_answered &&
            mono_sub(core->now, p->answered_at) <= ANSWER_FRESH_MS;
+}
+
+bool
+found_is_asking(const struct core *core, const struct peer_view *p)
+{
+    return p->address[0] != 0 && p->has_probed && p->probe.id == 0 &&
+           mono_sub(core->now, p->probed_at) <= ANSWER_FRESH_MS;
 }
 
 /* That cluster's members write to each other what this program cannot read. */
@@ -179,19 +187,62 @@ explain_apart(struct core *core, struct effect_list *fx, const struct peer_view 
     }
 }
 
+/* A peer whose cluster has a member at this address, or may yet say so. The environment may be too
+ * old to list that peer. Its answer holds also when it falls silent. */
+static const struct peer_view *
+find_claimant(const struct core *core)
+{
+    for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
+        if (p->has_answered ? p->answer.cluster_id != 0 && p->answer.your_id != 0
+                            : peer_is_fresh(core, p) && p->status.cluster_id != 0 &&
+                                  !declaration_lists(&core->config.declaration, p->address)) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
 static bool
 may_found(struct core *core, struct effect_list *fx)
 {
+    const struct peer_view *claimant = find_claimant(core);
+
     if (core->durable.cluster_id != 0) { /* its data are a cluster's that lives elsewhere */
         core_explain(core, fx, RULE_AWAITS_DECLARATION);
     } else if (core->config.is_joining) {
         core_explain(core, fx, RULE_ONLY_JOINS);
     } else if (core_is_reader(core)) {
         core_explain(core, fx, RULE_READER_WAITS);
+    } else if (claimant != NULL) {
+        core_explain(core, fx, RULE_AWAITS_REGISTRATION, claimant->address);
     } else {
         return true;
     }
     return false;
+}
+
+/* A majority of one list says nothing about another list. But the declared primary is in only one
+ * group of founders, and a cluster that has outgrown this list calls in a moment. */
+static bool
+may_be_first(struct core *core, struct effect_list *fx, const struct durable *founded)
+{
+    const struct declaration *d = &core->config.declaration;
+    const bool is_unanimous =
+        founded->n_founders > 0 && founded->n_founders + 1U == declaration_count_voters(d);
+    bool has_primary = core->is_named_primary || strcmp(d->primary, core->config.address) == 0;
+
+    for (size_t i = 0; i < founded->n_founders; i++) {
+        has_primary = has_primary || strcmp(d->primary, founded->founders[i].address) == 0;
+    }
+    if (!has_primary) {
+        core_explain(core, fx, RULE_FOUNDS_WITH_PRIMARY, d->primary);
+        return false;
+    }
+    if (!is_unanimous && mono_sub(core->now, core->started_at) < LISTEN_MS) {
+        core_explain(core, fx, RULE_LISTENS_FOR_CLUSTER);
+        return false;
+    }
+    return true;
 }
 
 /* Founds when a majority of the declared voters is empty and declares the same. */
@@ -250,6 +301,9 @@ found_if_majority(struct core *core, struct effect_list *fx)
     /* Else a single voter that lost its disk would found before a reader could tell it better. */
     if (n_empty + n_readers < d->n_members / 2U + 1 && n_voters < d->n_members) {
         core_explain(core, fx, RULE_FOUNDERS_MISSING, n_empty + n_readers, d->n_members);
+        return;
+    }
+    if (!is_counted && !may_be_first(core, fx, &founded)) {
         return;
     }
     ENSURE(founded.n_founders + 1 == n_empty && n_empty <= n_voters,

@@ -22,4 +22,7 @@ void found_ask(struct core *core, struct effect_list *fx, const char *to);
 /* What it said of the cluster and of this member is at most a second old. */
 bool found_has_answered(const struct core *core, const struct peer_view *peer);
 
+/* The peer has no id, and asked to be let in a moment ago. */
+bool found_is_asking(const struct core *core, const struct peer_view *peer);
+
 #endif

@@ -4,15 +4,16 @@
 #include <string.h>
 
 #include "agent/core/bootstrap/rules_found.h"
+#include "agent/core/membership/succession.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
+#include "base/level.h"
 #include "base/require.h"
 #include "store/state/admission.h"
 #include "store/state/sync.h"
 #include "store/state/voters.h"
 
-#define PROBE_FRESH_MS 1000
 #define ASK_EVERY_MS 100
 
 /* The directory that is registered there may still be in use, though the leader does not hear its
@@ -120,14 +121,6 @@ let_in(struct core *core, struct effect_list *fx, const struct peer_view *p)
     (void)effect_propose(core, fx, &c);
 }
 
-/* It has no id, and asked to be let in a moment ago. */
-static bool
-asks(const struct core *core, const struct peer_view *p)
-{
-    return p->address[0] != 0 && p->has_probed && p->probe.id == 0 &&
-           mono_sub(core->now, p->probed_at) <= PROBE_FRESH_MS;
-}
-
 /* Who says that it is at an address need not be there: it may have a copied environment. Who
  * answers a question that was sent to that address is. */
 static bool
@@ -146,12 +139,12 @@ ask_who_is_there(struct core *core, struct effect_list *fx, const struct peer_vi
 }
 
 static bool
-may_be_added(const struct core *core, const struct member_spec *spec)
+may_be_added(const struct core *core, const char *address, uint8_t kind)
 {
     for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
-        if (strcmp(p->address, spec->address) == 0) {
-            return asks(core, p) && is_there(core, p) &&
-                   (spec->kind == MEMBER_READER || !would_block_readers(core, p));
+        if (strcmp(p->address, address) == 0) {
+            return found_is_asking(core, p) && is_there(core, p) &&
+                   (kind == MEMBER_READER || !would_block_readers(core, p));
         }
     }
     return false;
@@ -275,7 +268,7 @@ is_somebody_joining(const struct core *core)
         }
         for (size_t k = 0; k < core->n_peers; k++) {
             if (strcmp(core->peers[k].address, m->address) == 0 &&
-                (asks(core, &core->peers[k]) || peer_is_fresh(core, &core->peers[k]))) {
+                (found_is_asking(core, &core->peers[k]) || peer_is_fresh(core, &core->peers[k]))) {
                 return true;
             }
         }
@@ -308,34 +301,62 @@ propose_change(
     }
 }
 
+/* A new database member begins without a vote, unless there are no data to copy yet. */
+static uint8_t
+next_kind(const struct state *s, const struct member_spec *spec, const struct member *m)
+{
+    const bool learns_first = m == NULL && s->sysid != 0 && s->level >= LEVEL_LIFE;
+
+    return spec->kind == MEMBER_DATABASE && learns_first ? MEMBER_READER : spec->kind;
+}
+
+/* Without a primary nobody can catch up, and this member's data may be the best that are left. */
+static bool
+deserves_vote(const struct core *core, const struct member *m)
+{
+    const struct state *s = &core->state;
+    const struct status *st = succession_status(core, m);
+
+    if (m->kind != MEMBER_READER || st == NULL || !has_voice(core, m->id)) {
+        return false;
+    }
+    if (is_served(core)) {
+        return succession_has_caught_up(core, m);
+    }
+    return s->sysid == 0 || st->pg.run == PG_RUN_UP ||
+           (st->pg.data != PG_DATA_EMPTY && st->pg.data != PG_DATA_UNKNOWN);
+}
+
 /* Where there is no room, one must go first. */
 static bool
 may_come(const struct core *core, const struct member_spec *spec, const struct member *m)
 {
     const struct state *s = &core->state;
+    const uint8_t kind = next_kind(s, spec, m);
 
-    if (m == NULL ? !may_be_added(core, spec) || state_count_members(s) == HA_MEMBERS_MAX
-                  : m->kind != MEMBER_READER || spec->kind != MEMBER_DATABASE ||
-                        !has_voice(core, m->id)) {
+    if (m == NULL
+            ? !may_be_added(core, spec->address, kind) || state_count_members(s) == HA_MEMBERS_MAX
+            : kind != MEMBER_DATABASE || !deserves_vote(core, m)) {
         return false;
     }
     const struct member *primary = state_member_at(s, s->declaration.primary);
 
     if (primary != NULL && primary != m && primary->kind == MEMBER_READER &&
-        spec->kind != MEMBER_READER && !is_served(core)) {
+        kind != MEMBER_READER && !is_served(core) && !succession_is_copying(core, primary)) {
         return false; /* the declared primary gets its vote first */
     }
     return !is_somebody_joining(core) &&
-           (spec->kind == MEMBER_READER ? may_readers_change(core)
-                                        : state_count_voters(s) < HA_VOTERS_MAX);
+           (kind == MEMBER_READER ? may_readers_change(core)
+                                  : state_count_voters(s) < HA_VOTERS_MAX);
 }
 
 static bool
 may_go(const struct core *core, const struct member *m)
 {
-    return (m->kind == MEMBER_READER ? may_readers_change(core)
-                                     : is_majority_here_without(core, m->id)) &&
-           is_dispensable(core, m);
+    return (m->kind == MEMBER_READER
+                ? may_readers_change(core)
+                : is_majority_here_without(core, m->id) && !is_somebody_joining(core)) &&
+           is_dispensable(core, m) && succession_awaited(core, m) == NULL;
 }
 
 /* A declared one becomes a member when it is here and asks: until then it would only be a voice
@@ -357,7 +378,7 @@ follow_declaration(struct core *core, struct effect_list *fx)
                            fx,
                            m == NULL ? COMMAND_MEMBER_ADD : COMMAND_MEMBER_TURN,
                            spec->address,
-                           spec->kind);
+                           next_kind(s, spec, m));
             return true;
         }
     }
@@ -480,9 +501,9 @@ governor_members(struct core *core, struct effect_list *fx)
 
     REQUIRE(core->raft.is_ready, "INV-8: members are changed by a leader that has the whole log");
     for (size_t i = 0; i < core->n_peers; i++) {
-        if (asks(core, &core->peers[i]) && is_there(core, &core->peers[i])) {
+        if (found_is_asking(core, &core->peers[i]) && is_there(core, &core->peers[i])) {
             let_in(core, fx, &core->peers[i]);
-        } else if (asks(core, &core->peers[i])) {
+        } else if (found_is_asking(core, &core->peers[i])) {
             ask_who_is_there(core, fx, &core->peers[i]);
         }
     }

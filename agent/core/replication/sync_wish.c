@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "agent/core/membership/succession.h"
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/view/tags.h"
 #include "base/require.h"
@@ -76,25 +77,6 @@ sync_weakest(const struct core *core)
     return rule;
 }
 
-/* One that is no longer declared is removed once no commit counts on it. */
-static bool
-is_eligible(const struct core *core, const struct member *m)
-{
-    return member_is_current(m) && m->kind == MEMBER_DATABASE && m->id != core->durable.id &&
-           admission_wants_voter(&core->state, m->address) && !tags_forbid_sync(core, m);
-}
-
-static uint64_t
-eligible(const struct core *core)
-{
-    uint64_t set = 0;
-
-    for (size_t i = 0; i < state_slots(&core->state); i++) {
-        set |= (uint64_t)is_eligible(core, &core->state.members[i]) << i;
-    }
-    return set;
-}
-
 /* It streams, and has nearly everything. */
 static bool
 is_close(const struct core *core, const char *address)
@@ -120,6 +102,60 @@ was_streaming_lately(const struct core *core, size_t i)
            (is_same && mono_sub(core->now, seen) <= AWAY_MS);
 }
 
+static uint32_t
+least(uint32_t a, uint32_t b)
+{
+    return a < b ? a : b;
+}
+
+/* An outgoing member is removed once no commit counts on it. Commits count on it until its
+ * successor has caught up, and while too few of the other standbys stream. */
+static uint64_t
+eligible(const struct core *core)
+{
+    const struct state *s = &core->state;
+    uint64_t set = 0;
+    uint64_t outgoing = 0;
+    uint64_t streaming = 0;
+
+    for (size_t i = 0; i < state_slots(s); i++) {
+        const struct member *m = &s->members[i];
+
+        if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id ||
+            admission_is_expelled(s, m->address) || tags_forbid_sync(core, m)) {
+            continue;
+        }
+        if (succession_is_outgoing(s, m) && succession_awaited(core, m) == NULL) {
+            outgoing |= 1ULL << i;
+        } else {
+            set |= 1ULL << i;
+        }
+        streaming |= (uint64_t)was_streaming_lately(core, i) << i;
+    }
+    const bool is_short = sync_size(set & streaming) < least(sync_count_wanted(s), sync_size(set));
+
+    return is_short ? set | (outgoing & streaming) : set;
+}
+
+/* Members that get a base backup, or are starting after one. They confirm nothing, and an election
+ * would wait in vain to hear their position. */
+static uint64_t
+without_data(const struct core *core, uint64_t told)
+{
+    uint64_t set = 0;
+
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
+        const struct member *m = &core->state.members[i];
+        const struct peer_view *p = core_peer(core, m->id);
+
+        if (p != NULL && p->is_heard && p->status.pg.run != PG_RUN_UP &&
+            ((told >> i & 1) == 0 || succession_is_copying(core, m))) {
+            set |= 1ULL << i;
+        }
+    }
+    return set;
+}
+
 /* Those that a commit can count on now. */
 static uint64_t
 present(const struct core *core, uint64_t told)
@@ -130,9 +166,8 @@ present(const struct core *core, uint64_t told)
         const struct member *m = &core->state.members[i];
         const bool is_told = (told >> i & 1) != 0;
 
-        if (is_eligible(core, m) &&
-            (is_told ? was_streaming_lately(core, i)
-                     : is_close(core, m->address) && !core->sync.replays[i].holds_commits_up)) {
+        if (is_told ? was_streaming_lately(core, i)
+                    : is_close(core, m->address) && !core->sync.replays[i].holds_commits_up) {
             set |= 1ULL << i;
         }
     }
@@ -153,12 +188,6 @@ fill_up(uint64_t set, uint64_t first, uint64_t more, uint32_t count)
     }
 }
 
-static uint32_t
-least(uint32_t a, uint32_t b)
-{
-    return a < b ? a : b;
-}
-
 struct sync_rule
 sync_wish(const struct core *core)
 {
@@ -170,10 +199,11 @@ sync_wish(const struct core *core)
     }
     const uint32_t wanted = sync_count_wanted(&core->state);
     const uint64_t told = sync_told(core, &core->sync.told).set;
+    const uint64_t all = eligible(core);
 
-    rule.set = mode == SYNC_QUORUM ? eligible(core) : present(core, told);
-    if (mode == SYNC_STRICT) {
-        rule.set = fill_up(rule.set, told, eligible(core), wanted);
+    rule.set = all & (mode == SYNC_QUORUM ? ~without_data(core, told) : present(core, told));
+    if (mode != SYNC_ON) {
+        rule.set = fill_up(rule.set, told, all, wanted);
     }
     rule.count = least(wanted, sync_size(rule.set));
     if (rule.count == 0 && mode != SYNC_ON) {

@@ -175,12 +175,17 @@ governor_keep_or_hand_over(struct core *core,
     const struct candidate *to = d;
 
     REQUIRE(s->reign != 0 && !s->is_vacant, "only a reign that is held is handed over");
-    if (d == NULL || holder == NULL) {
-        governor_explain(core, fx, RULE_NOT_A_MEMBER);
+    if (holder != NULL && holder->is_fresh && holder->status->is_leaving) {
+        relieve(core, fx, list, n, holder);
         return;
     }
-    if (holder->is_fresh && holder->status->is_leaving) {
-        relieve(core, fx, list, n, holder);
+    if (d == NULL && state_member_at(s, s->declaration.primary) != NULL) {
+        governor_explain(
+            core, fx, RULE_SWITCHOVER_WAITS, s->declaration.primary, "it has no vote yet");
+        return;
+    }
+    if (d == NULL || holder == NULL) {
+        governor_explain(core, fx, RULE_NOT_A_MEMBER);
         return;
     }
     if (s->handover != 0) {

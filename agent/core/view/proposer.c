@@ -217,11 +217,14 @@ proposer_command(const struct event *event, struct command *out)
 void
 proposer_on_request(struct core *core, struct effect_list *fx, const struct event *event)
 {
+    if (core->durable.id == 0 && event->request.type == REQUEST_DECLARE) {
+        core->is_named_primary = strcmp(event->request.primary, core->config.address) == 0;
+    }
     if (core->proposer.request.is_set || core->proposer.token != 0 || core_self(core) == NULL) {
         struct effect *e = effect_push(fx, EFFECT_REPLY);
 
         e->reply.token = event->request.token;
-        e->reply.rc = core_self(core) == NULL ? HA_EREFUSED : HA_EBUSY;
+        e->reply.rc = HA_EBUSY; /* the client asks the next agent */
         (void)snprintf(e->reply.text,
                        sizeof e->reply.text,
                        "%s",

@@ -121,8 +121,9 @@ struct core {
     struct mono persist_retry_at; /* durable.c */
     uint64_t seq;                 /* last used, as seq and as proposal counter: proposer.c */
 
-    bool is_forgetting;   /* has no id, begins again when its disk says so: rules_removed.c */
-    struct mono asked_at; /* when one that is out of touch last asked around: rules_removed.c */
+    bool is_named_primary; /* by `hactl declare`, before there is a cluster: proposer.c */
+    bool is_forgetting;    /* has no id, begins again when its disk says so: rules_removed.c */
+    struct mono asked_at;  /* when one that is out of touch last asked around: rules_removed.c */
     /* A newer era that somebody speaks of whom this member does not know: rules_era.c. */
     struct {
         uint64_t era;

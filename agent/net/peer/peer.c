@@ -84,6 +84,33 @@ is_listed(void *data, const char *address)
     return find_peer(data, address) != NULL;
 }
 
+static bool
+may_call(void *data, const char *address)
+{
+    const struct peer_link *link = data;
+    struct sockaddr_storage parsed;
+
+    return is_listed(data, address) ||
+           (link->callbacks.admits != NULL && listen_parse(address, 0, &parsed) &&
+            link->callbacks.admits(link->callbacks.data, address));
+}
+
+/* Also bounds the connections of unlisted callers: the newest ones stay. */
+static void
+close_unwanted_calls(struct peer_link *link)
+{
+    struct peer_conn *next = NULL;
+    size_t n_unlisted = 0;
+
+    for (struct peer_conn *conn = link->calls.first; conn != NULL; conn = next) {
+        next = conn->next;
+        if (conn->was_up && !is_listed(link, conn->address) &&
+            (!may_call(link, conn->address) || ++n_unlisted > HA_MEMBERS_MAX)) {
+            peer_conn_close(conn, PEER_EVENT_DOWN, "no longer a member");
+        }
+    }
+}
+
 static void
 write_log(void *data, int level, const char *event, const char *text)
 {
@@ -201,8 +228,8 @@ on_up(void *data, struct peer_conn *conn)
 
     if (!conn->is_outgoing) {
         peer_calls_admit(&link->calls, conn, link_now(link));
-        if (peer == NULL) { /* since its handshake began */
-            peer_conn_close(conn, PEER_EVENT_DOWN, "no longer a member");
+        if (peer == NULL) {
+            close_unwanted_calls(link);
         } else {
             peer->is_dormant = false;
             peer->retry_at_ms = 0; /* a new member is heard once it has answered at its address */
@@ -225,6 +252,7 @@ on_message(void *data, struct peer_conn *conn, const struct peer_frame_message *
     const struct peer_conn *out = peer != NULL ? peer->conn : NULL;
     const struct peer_sender from = {.address = conn->address,
                                      .source = conn->source,
+                                     .is_unlisted = peer == NULL,
                                      .key = conn->is_proven ? &conn->key : NULL,
                                      .key_there = out != NULL && out->is_proven ? &out->key : NULL};
 
@@ -369,6 +397,7 @@ sweep(uv_timer_t *timer)
                      link->full_to);
         link->n_full = 0;
     }
+    close_unwanted_calls(link);
     peer_calls_sweep(&link->calls, now);
     uv_timer_set_repeat(timer, sweep_outgoing(link, now) ? SWEEP_CALM_MS : SWEEP_MS);
     tell_deaf(link, now);
@@ -393,7 +422,7 @@ prepare(struct peer_link *link, const struct peer_config *config, int *fd, struc
         .secret_len = config->secret_len,
         .self = link->self,
         .data = link,
-        .is_listed = is_listed,
+        .is_listed = may_call,
     };
     const int rc = peer_tls_context_new(&tls, &link->tls, err);
     return rc != HA_OK ? rc : listen_tcp(config->listen_host, config->port, fd, err);
@@ -493,12 +522,10 @@ is_among(const char *address, const char *const addresses[], size_t n)
     return false;
 }
 
-/* Peers that are no longer listed go, with what is connected to them or from them. */
+/* Peers that are no longer listed go, with the connections to them. */
 static void
 drop_unlisted(struct peer_link *link, const char *const addresses[], size_t n)
 {
-    struct peer_conn *next = NULL;
-
     for (size_t i = link->n_peers; i-- > 0;) {
         struct peer_conn *conn = link->peers[i].conn;
         if (is_among(link->peers[i].address, addresses, n)) {
@@ -506,12 +533,6 @@ drop_unlisted(struct peer_link *link, const char *const addresses[], size_t n)
         }
         link->peers[i] = link->peers[--link->n_peers];
         if (conn != NULL) {
-            peer_conn_close(conn, PEER_EVENT_DOWN, "no longer a member");
-        }
-    }
-    for (struct peer_conn *conn = link->calls.first; conn != NULL; conn = next) {
-        next = conn->next;
-        if (conn->was_up && !is_among(conn->address, addresses, n)) {
             peer_conn_close(conn, PEER_EVENT_DOWN, "no longer a member");
         }
     }
@@ -535,6 +556,7 @@ peer_set_members(struct peer_link *link, const char *const addresses[], size_t n
         peer->retry_ms = RETRY_MIN_MS;
         hurry(link);
     }
+    close_unwanted_calls(link);
 }
 
 void

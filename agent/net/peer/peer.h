@@ -51,6 +51,7 @@ struct peer_sender {
     const char *source;                 /* where its connection comes from */
     const struct member_key *key;       /* that it has proved to have, or NULL */
     const struct member_key *key_there; /* that of the agent that answers at `address`, or NULL */
+    bool is_unlisted;                   /* see `admits` */
 };
 
 struct peer_callbacks {
@@ -58,6 +59,9 @@ struct peer_callbacks {
     /* Two agents may call themselves by one address; see peer_calls.h. All is borrowed. */
     void (*on_message)(
         void *data, const struct peer_sender *from, uint8_t type, const void *body, size_t len);
+    /* May this address connect now, although it is not listed? It is heard, and not dialled.
+     * NULL: never. */
+    bool (*admits)(void *data, const char *address);
     /* Anybody has shown these DEATH_SECRET_BYTES as a death certificate. May be NULL. */
     void (*on_death)(void *data, const uint8_t *secret);
     /* The outgoing connection to `to` is up (true) or went down (false). */

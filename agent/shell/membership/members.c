@@ -68,10 +68,16 @@ agent_follow_members(struct agent *agent)
     }
     /* An environment that no longer counts may still help to find the cluster. But whom only it
      * lists gets neither a slot nor a line in pg_hba.conf. */
-    const size_t n_of_cluster = agent->core.state.is_listed ? agent->n_members : SIZE_MAX;
+    const size_t n_of_state = agent->n_members;
 
     for (size_t i = 0; i < d->n_members; i++) {
         add_member(agent, d->members[i].address);
+    }
+    const size_t n_of_cluster = agent->core.state.is_listed ? n_of_state : agent->n_members;
+
+    guides_dismiss(&agent->guides, &agent->core);
+    for (size_t i = 0; i < HA_COUNT_OF(agent->guides.at); i++) {
+        add_member(agent, agent->guides.at[i]);
     }
     for (size_t i = 0; i < agent->n_members; i++) {
         addresses[i] = agent->members[i];

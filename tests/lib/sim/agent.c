@@ -598,6 +598,7 @@ agent_boot(struct sim_node *n)
     n->config.random = sim_random(n->sim) | 1;
     death_on_boot(n);
     postgres_set_page(n, 0, 0);
+    n->guides = (struct guides){0};
     core_init(&n->core,
               &n->config,
               &durable,

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "agent/core/core.h"
+#include "agent/core/membership/guides.h"
 #include "raft/node.h"
 #include "store/document/document_history.h"
 #include "tests/lib/fs_mem.h"
@@ -255,6 +256,7 @@ struct sim_node {
 
     struct core_config config;
     struct core core;
+    struct guides guides;
     int64_t timer_at; /* 0 = none */
     int exit_status;  /* of the agent's last end, -1 = it runs */
     uint64_t n_replies;
@@ -562,7 +564,7 @@ void network_on_event(struct sim_node *n, const struct sim_event *e);
 
 /* ---- link.c ---- */
 
-bool link_admits(const struct sim_node *to, const struct sim_node *from);
+bool link_admits(struct sim_node *to, const struct sim_node *from);
 
 /* ---- death.c: the death certificate ---- */
 

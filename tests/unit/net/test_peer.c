@@ -116,7 +116,7 @@ try_open(struct node *node, const char *self, const char *secret, struct err *er
         .port = port,
         .secret = (const uint8_t *)secret,
         .secret_len = strlen(secret),
-        .callbacks = {node, on_message, NULL, on_connected, on_log},
+        .callbacks = {node, on_message, NULL, NULL, on_connected, on_log},
     };
 
     memset(node, 0, sizeof *node);
@@ -643,7 +643,7 @@ double_open(struct node *b)
         .port = port,
         .secret = (const uint8_t *)SECRET,
         .secret_len = strlen(SECRET),
-        .callbacks = {b, on_message, NULL, on_connected, on_log},
+        .callbacks = {b, on_message, NULL, NULL, on_connected, on_log},
     };
 
     memset(b, 0, sizeof *b);

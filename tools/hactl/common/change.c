@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/core/io/rules.h"
 #include "tools/hactl/common/stranger.h"
 #include "tools/hactl/output/plain.h"
 
@@ -102,8 +103,10 @@ change_ask(struct change *ch, const char *path, const json_t *body, json_t **rep
         struct answer a;
         enum exit_status status = EXIT_UNREACHABLE;
 
-        client_post(agents, i, path, body, &a);
+        client_post(agents, (ch->first + i) % agents->n, path, body, &a);
         ch->http_status = a.status;
+        ch->may_take_effect =
+            a.status != 200 && (ch->may_take_effect || a.status == 0 || a.status == 504);
         change_note(ch, "%s: %s", a.url, a.json != NULL ? picture_text(a.json, "text") : a.error);
         if (a.status == 200) {
             status = EXIT_YES;
@@ -151,6 +154,35 @@ post_declaration(struct change *ch, const char *primary, bool is_anew)
     return status;
 }
 
+/* Agents found no cluster without their PRIMARY_IP, unless another one of them is declared. */
+static bool
+names_founder(struct change *ch, const json_t *picture)
+{
+    const json_t *m = ch->founder == NULL ? NULL : picture_member(picture, ch->founder);
+
+    if (!picture_bool(m, "is_fresh") || picture_int(m, "rule") != RULE_FOUNDS_WITH_PRIMARY) {
+        return false;
+    }
+    (void)post_declaration(ch, picture_text(m, "address"), false);
+    return true;
+}
+
+/* An agent that was removed, or is cut off, would judge a request by old members, or sit on it. */
+static size_t
+first_in_touch(const struct answers *answers, const json_t *best)
+{
+    for (size_t i = 0; i < answers->n; i++) {
+        const json_t *picture = answers->at[i].json;
+
+        if (picture_text(picture, "raft.leader")[0] != 0 &&
+            picture_int(picture, "members_generation") >= picture_int(best, "members_generation") &&
+            picture_member(best, picture_text(picture, "agent.address")) != NULL) {
+            return i;
+        }
+    }
+    return 0;
+}
+
 /* The best picture; with patience until there is a cluster. NULL at the end of the time. */
 static const json_t *
 look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all)
@@ -164,6 +196,7 @@ look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all
             client_ask_majority(&ch->context->agents, answers);
         }
         best = picture_best(answers);
+        is_patient = names_founder(ch, best) || is_patient;
         /* A cluster that is being founded knows no members yet, and would refuse. */
         if ((best != NULL && picture_text(best, "cluster_id")[0] != 0 &&
              picture_int(best, "declaration.generation") > 0) ||
@@ -173,6 +206,7 @@ look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all
         answers_free(answers);
         client_sleep_ms(10 * LOOK_AGAIN_MS);
     }
+    ch->first = first_in_touch(answers, best);
     json_decref(ch->context->last_seen);
     ch->context->last_seen = json_deep_copy(best);
     if (best != NULL && picture_text(best, "cluster_id")[0] != 0) {
@@ -328,6 +362,11 @@ change_report(struct change *ch, enum exit_status status, const char *done)
 {
     const struct context *c = ch->context;
 
+    if (status == EXIT_UNREACHABLE && ch->may_take_effect) {
+        static const char LATER[] = "; the request may still take effect: check with hactl status";
+
+        memcpy(ch->text + strnlen(ch->text, sizeof ch->text - sizeof LATER), LATER, sizeof LATER);
+    }
     if (c->options.is_json) {
         json_t *o = json_pack("{s:b, s:s, s:I}",
                               "done",
@@ -432,6 +471,7 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     if (status != EXIT_YES) {
         return status;
     }
+    ch.founder = c->options.words[0];
     best = look(&ch, &answers, c->options.is_waiting, false);
     if (best == NULL) {
         return change_report(&ch, EXIT_UNREACHABLE, "");

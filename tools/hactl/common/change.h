@@ -14,6 +14,9 @@ struct change {
         insists_after; /* a failover after this reign makes it declare once more; 0 = none does */
     char text[384];    /* what the last agent said */
     long http_status;  /* and with which status; 0 = it did not answer */
+    bool may_take_effect; /* an agent may have the last request, and has not told its outcome */
+    size_t first;         /* the agent that is asked first */
+    const char *founder;  /* who is to be declared the primary, or NULL */
 };
 
 /* EXIT_USAGE where there is no secret to sign with. */

@@ -115,6 +115,13 @@ is_better(const json_t *a, const json_t *b)
     if (picture_int(a, figures[1]) != picture_int(b, figures[1])) {
         return picture_int(a, figures[1]) > picture_int(b, figures[1]);
     }
+    /* A removed agent that still runs hears the primary, and no longer gets the log. */
+    if (picture_int(a, "members_generation") != picture_int(b, "members_generation")) {
+        return picture_int(a, "members_generation") > picture_int(b, "members_generation");
+    }
+    if ((picture_text(a, "raft.leader")[0] == 0) != (picture_text(b, "raft.leader")[0] == 0)) {
+        return picture_text(a, "raft.leader")[0] != 0;
+    }
     if (count_unwatched(a) != count_unwatched(b)) {
         return count_unwatched(a) < count_unwatched(b);
     }
@@ -182,7 +189,7 @@ add_document_versions(json_t *best, const struct answers *answers)
             continue;
         }
         (void)json_object_set_new(m, "document_version", json_integer(version));
-        if (version < newest) {
+        if (version < newest && picture_text(said, "cluster_id")[0] != 0) {
             /* clang-format off */
             (void)json_array_append_new(json_object_get(best, "drift"), json_pack("{s:s, s:s, s:o, s:s}",
                 "address", picture_text(m, "address"), "name", picture_text(m, "name"), "what",

@@ -5,6 +5,8 @@
 
 #include "base/level.h"
 #include "base/system/address.h"
+#include "tools/hactl/membership/members_loss.h"
+#include "tools/hactl/membership/members_wait.h"
 
 #define PATH "/hawser/members"
 #define LOOK_AGAIN_MS 300
@@ -48,6 +50,14 @@ declared(const json_t *picture)
     return json_object_get(json_object_get(picture, "declaration"), "members");
 }
 
+static size_t
+kind_of(const json_t *member)
+{
+    return picture_bool(member, "is_reader")                      ? READER
+           : strcmp(picture_text(member, "kind"), "witness") == 0 ? WITNESS
+                                                                  : VOTER;
+}
+
 /* N_KINDS if the address is not declared. */
 static size_t
 declared_kind(const json_t *picture, const char *address)
@@ -56,44 +66,10 @@ declared_kind(const json_t *picture, const char *address)
         const json_t *m = json_array_get(declared(picture), i);
 
         if (strcmp(picture_text(m, "address"), address) == 0) {
-            return picture_bool(m, "is_reader")                      ? READER
-                   : strcmp(picture_text(m, "kind"), "witness") == 0 ? WITNESS
-                                                                     : VOTER;
+            return kind_of(m);
         }
     }
     return N_KINDS;
-}
-
-/* Until `comes` is a member of its declared kind, and `goes` is none; either may be "". */
-static enum exit_status
-wait_for_members(struct change *ch, const char *comes, const char *goes)
-{
-    for (;;) {
-        struct answers answers;
-
-        client_ask_majority(&ch->context->agents, &answers);
-        const json_t *best = picture_best(&answers);
-        const json_t *m = best == NULL || comes[0] == 0 ? NULL : picture_member(best, comes);
-        const size_t kind = declared_kind(best, comes);
-        const bool has_come =
-            comes[0] == 0 || (m != NULL && picture_bool(m, "is_reader") == (kind == READER));
-        const bool has_gone = best != NULL && (goes[0] == 0 || picture_member(best, goes) == NULL);
-
-        answers_free(&answers);
-        if (has_come && has_gone) {
-            return EXIT_YES;
-        }
-        if (client_now_ms() >= ch->until_ms) {
-            change_note(ch,
-                        has_come ? "%s is still a member: it stays while the cluster is paused, "
-                                   "has no primary, or needs its vote"
-                                 : "%s is declared, and has not joined: start its agent, read its "
-                                   "log, and end any pause",
-                        has_come ? goes : comes);
-            return EXIT_NO;
-        }
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
 }
 
 /* ---- an operator's change ---- */
@@ -109,6 +85,9 @@ read_wish(const struct options *o, struct wish *w, const char **leaver, const ch
 {
     const char *verb = o->words[0];
 
+    if (strcmp(verb, "cancel") == 0) {
+        return o->n_words == 1;
+    }
     if (strcmp(verb, "add") == 0 && o->n_words >= 2) {
         *comer = o->words[1];
         w->kind = o->n_words == 3 ? kind_named(o->words[2]) : VOTER;
@@ -156,8 +135,7 @@ judge(struct change *ch, const json_t *best, struct wish *w, const char *leaver,
     return true;
 }
 
-/* A voter that answers is dropped from the synchronous standbys at once. If the others have no
- * majority without it, it cannot leave either, and commits wait. It is probably a slip. */
+/* If the others have no majority without a voter, it cannot leave. It is probably a slip. */
 static bool
 is_needed(struct change *ch, const json_t *best, const char *address)
 {
@@ -188,11 +166,53 @@ is_needed(struct change *ch, const json_t *best, const char *address)
     return n_here <= n_left / 2;
 }
 
+/* Who loses its place or its vote; "" = nobody. */
+static const char *
+loser_of(const struct wish *w)
+{
+    return w->goes[0] != 0 ? w->goes : w->kind != VOTER ? w->comes : "";
+}
+
+static bool
+is_replacement(const struct wish *w)
+{
+    return w->goes[0] != 0 && w->comes[0] != 0;
+}
+
+/* The members as they are, without one that still copies the data to become a voter. */
+static json_t *
+present_list(struct change *ch, const json_t *best)
+{
+    const json_t *members = json_object_get(best, "members");
+    const char *primary = picture_text(best, "declaration.primary");
+    const json_t *m = picture_member(best, primary);
+
+    if (m == NULL || picture_bool(m, "is_reader")) {
+        primary = picture_head(best);
+    }
+    if (primary[0] == 0) {
+        change_note(ch, "the declared primary has not joined: name another (hactl switchover)");
+        return NULL;
+    }
+    json_t *list = new_list(primary);
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        m = json_array_get(members, i);
+        const char *address = picture_text(m, "address");
+
+        if (kind_of(m) != READER || declared_kind(best, address) != VOTER ||
+            picture_bool(m, "is_streaming")) {
+            put(list, kind_of(m), address);
+        }
+    }
+    return list;
+}
+
 /* NULL if the primary would have to move for it: that is an act of its own. */
 static json_t *
 changed_list(struct change *ch, const json_t *best, const struct wish *w)
 {
-    const char *loser = w->goes[0] != 0 ? w->goes : w->kind != VOTER ? w->comes : "";
+    const char *loser = loser_of(w);
     const char *head = picture_head(best);
     const char *primary = picture_text(best, "declaration.primary");
 
@@ -201,7 +221,7 @@ changed_list(struct change *ch, const json_t *best, const struct wish *w)
         change_note(ch, "%s is the primary: move that first (hactl switchover)", loser);
         return NULL;
     }
-    if (is_needed(ch, best, loser)) {
+    if (!is_replacement(w) && is_needed(ch, best, loser)) {
         return NULL;
     }
     json_t *list = new_list(primary);
@@ -216,13 +236,30 @@ changed_list(struct change *ch, const json_t *best, const struct wish *w)
     if (w->comes[0] != 0) {
         put(list, w->kind, w->comes);
     }
-    (void)json_object_set_new(
-        list, "generation", json_integer(picture_int(best, "declaration.generation")));
+    return list;
+}
+
+/* NULL after a refusal. */
+static json_t *
+plan(struct change *ch, const json_t *best, struct wish *w, const char *leaver, const char *comer)
+{
+    json_t *list = leaver == NULL && comer == NULL     ? present_list(ch, best)
+                   : judge(ch, best, w, leaver, comer) ? changed_list(ch, best, w)
+                                                       : NULL;
+
+    if (list != NULL) {
+        (void)json_object_set_new(
+            list, "generation", json_integer(picture_int(best, "declaration.generation")));
+        members_say_kept(best, w->goes, ch->context->err);
+        if (!is_replacement(w)) {
+            members_say_loss(best, loser_of(w), w->goes[0] == 0, ch->context->err);
+        }
+    }
     return list;
 }
 
 /* A member that loses its disk knows only its environment. With an older and shorter list there,
- * and without HA_JOIN, it could found a cluster of its own. */
+ * and without HA_JOIN, it could found a cluster of its own while it is cut off. */
 static void
 tell_environment(const json_t *list, FILE *out)
 {
@@ -254,14 +291,21 @@ static enum exit_status
 post_wish(struct change *ch, const json_t *list, const struct wish *w)
 {
     const struct options *o = &ch->context->options;
-    char done[192];
+    char done[256];
+
+    /* An agent would keep the request, and carry it out whenever a majority is back. */
+    if (!members_wait_for_leader(ch)) {
+        return change_fail(ch,
+                           EXIT_UNREACHABLE,
+                           "the agents have no majority; nothing was sent, and nothing changes");
+    }
     enum exit_status status = change_post(ch, PATH, list);
 
     if (status == EXIT_YES && !o->is_json) {
         tell_environment(list, ch->context->out);
     }
     if (status == EXIT_YES && o->is_waiting) {
-        status = wait_for_members(ch, w->comes, w->goes);
+        status = members_wait(ch, w->comes, w->kind == READER, w->goes);
     }
     (void)snprintf(done,
                    sizeof done,
@@ -269,13 +313,13 @@ post_wish(struct change *ch, const json_t *list, const struct wish *w)
                    w->goes,
                    w->goes[0] == 0 ? ""
                    : o->is_waiting ? " is removed"
-                                   : " is no longer declared",
+                                   : " is no longer declared: keep it running until it has left",
                    w->goes[0] != 0 && w->comes[0] != 0 ? "; " : "",
                    w->comes,
                    w->comes[0] == 0 ? ""
                    : o->is_waiting  ? " has joined"
                                     : " is declared, and joins when its agent runs");
-    return change_report(ch, status, done);
+    return change_report(ch, status, done[0] != 0 ? done : "the members stay as they are");
 }
 
 enum exit_status
@@ -289,7 +333,7 @@ members_change(struct context *c)
 
     if (!read_wish(&c->options, &w, &leaver, &comer)) {
         (void)fputs("hactl: members: allowed: add ADDRESS [voter|reader|witness], remove NODE, "
-                    "replace NODE ADDRESS\n",
+                    "replace NODE ADDRESS, cancel\n",
                     c->err);
         return EXIT_USAGE;
     }
@@ -303,13 +347,16 @@ members_change(struct context *c)
     if (best == NULL) {
         return change_report(&ch, EXIT_UNREACHABLE, "");
     }
-    json_t *list = judge(&ch, best, &w, leaver, comer) ? changed_list(&ch, best, &w) : NULL;
+    json_t *list = plan(&ch, best, &w, leaver, comer);
 
     answers_free(&answers);
     if (list == NULL) {
         return change_report(&ch, EXIT_REFUSED, "");
     }
-    status = change_confirm(&ch, "Really %s %s?", c->options.words[0], c->options.words[1])
+    status = change_confirm(&ch,
+                            "Really %s %s?",
+                            c->options.words[0],
+                            c->options.n_words > 1 ? c->options.words[1] : "the change")
                  ? post_wish(&ch, list, &w)
                  : EXIT_NO;
     json_decref(list);
@@ -374,7 +421,7 @@ post_list(struct change *ch, const json_t *list)
     /* Only a member can be declared the primary. */
     if (status == EXIT_YES && o->is_waiting && is_new &&
         strcmp(primary, picture_text(list, "primary")) == 0) {
-        return wait_for_members(ch, primary, "");
+        return members_wait_admitted(ch, primary);
     }
     return is_able ? status : EXIT_YES;
 }
@@ -389,6 +436,7 @@ members_declare(struct context *c)
 
     if (list != NULL && status == EXIT_YES) {
         (void)json_object_set_new(list, "number", json_integer((json_int_t)c->options.number));
+        ch.founder = c->options.words[0];
         status = post_list(&ch, list);
         if (status != EXIT_YES) {
             (void)fprintf(c->err, "hactl: the members of HA_MEMBERS: %s\n", ch.text);

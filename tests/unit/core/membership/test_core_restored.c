@@ -114,6 +114,10 @@ of_two_that_were_put_back_one_goes_at_a_time(void **unused)
     for (unsigned i = 0; i < 2; i++) {
         lab_power_on(&lab, i);
     }
+    /* The two are a majority. If they meet first, they elect a leader from their old logs. */
+    lab.sim->cut[0][1] = lab.sim->cut[1][0] = 1;
+    run_all(8000);
+    lab.sim->cut[0][1] = lab.sim->cut[1][0] = 0;
     run_all(60000);
     assert_true(lab_run_until_healthy(&lab, -1, 60000));
     assert_int_not_equal(id_of(0), ids[0]);

@@ -172,12 +172,13 @@ a_declared_member_is_added_when_it_asks_and_not_before(void **state)
     assert_proposes(COMMAND_MEMBER_ADD, IP_NEW);
 }
 
-/* Nine members are all that there can be: in an exchange the old one goes first. */
+/* Before level 4, nine members are all that there can be: in an exchange the old one goes first. */
 static void
 one_of_nine_is_replaced_by_another_address(void **state)
 {
     (void)state;
     begin(N2);
+    core.state.level = LEVEL_DOCUMENT;
     for (unsigned i = 4; i < HA_VOTERS_MAX; i++) {
         struct member *m = &core.state.members[i];
         struct declaration *d = &core.state.declaration;

@@ -364,6 +364,7 @@ the_only_voter_founds_no_second_cluster_when_it_has_lost_its_disk(void **unused)
     assert_true(lab_run_until_healthy(&lab, 0, 30000));
     lab_power_off(&lab, 0);
     lab_lose_disk(&lab, 0, true, true);
+    lab_cut(&lab, 0, true);
     lab_power_on(&lab, 0);
     lab_run(&lab, 10000);
     assert_int_equal(lab.nodes[0].core.durable.id, 0);
@@ -374,7 +375,7 @@ an_environment_with_readers_waits_for_its_level(void **unused)
 {
     (void)unused;
     begin(3, 0, SYNC_OFF);
-    struct core *core = &lab.nodes[1].core;
+    struct core *core = &lab.nodes[3 - lab_leader(&lab)].core; /* a leader would raise the level */
     const uint64_t generation = core->state.generation;
 
     core->state.level = LEVEL_DOCUMENT; /* until the log says something again */
