@@ -165,6 +165,14 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: hactl audit n2 *--json*
 
+*report*
+	Collect what a bug report needs: status, versions, the doctor's findings, gateways,
+	history and the agents' last 300 log lines. Settings, the audit and PostgreSQL's log are
+	left out. The secrets that hactl can read, and whatever has the shape of a password, are
+	masked. Names and addresses stay. Exit 3 if no agent answers.
+
+	Example: hactl report
+
 ## Move the primary
 
 *switchover* [CLUSTER] [TO]

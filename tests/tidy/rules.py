@@ -50,7 +50,7 @@ ARROWS = {
               "agent/config/variable.h", "agent/config/variables.def", "fence/pooled_mark.h",
               "agent/core/io/rules.h", "agent/pcp/pcp_facts.h", "agent/pcp/pcp_wire.h",
               "agent/core/io/rules.def", "agent/postgres/catalog/pg_collation_sql.h",
-              "store/document/document.h"],
+              "store/document/document.h", "store/document/document_mask.h"],
     "tools/hadeploy": ["base/", "tools/hadeploy/", "tools/hactl/", "agent/core/io/rules.h",
                        "agent/core/io/gateway_facts.h", "agent/config/"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/postgres/wal/pg_wal.h",

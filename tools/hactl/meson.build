@@ -1,4 +1,5 @@
-hactl_deps = [client_dep, libpq, dependency('smartcols', version: '>=2.37'), dependency('yaml-0.1')]
+hactl_deps = [client_dep, store_dep, libpq, dependency('smartcols', version: '>=2.37'),
+  dependency('yaml-0.1')]
 hactl_lib = static_library('hactl',
   'args.c',
   'completion.c',
@@ -24,6 +25,7 @@ hactl_lib = static_library('hactl',
   'gateway/query.c',
   'gateway/uri.c',
   'health/doctor.c',
+  'health/report.c',
   'import/check.c',
   'import/cutover.c',
   'import/import.c',

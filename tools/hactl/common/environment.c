@@ -200,6 +200,12 @@ environment_secrets(struct secrets *out, struct err *err)
     return secrets_read(out, wanted, getenv, err);
 }
 
+int
+environment_all_secrets(struct secrets *out, struct err *err)
+{
+    return secrets_read(out, SECRETS_ALL, getenv, err);
+}
+
 /* libcurl judges what is in them. */
 static int
 check_client_files(struct err *err)

@@ -36,6 +36,9 @@ void environment_words(struct advice_words *out);
 /* Those of the roles that hactl can have, and the cluster secret; none of them has to be there. */
 int environment_secrets(struct secrets *out, struct err *err) HA_MUST_CHECK;
 
+/* The same with the passwords and the gateways' secrets, which a report has to mask. */
+int environment_all_secrets(struct secrets *out, struct err *err) HA_MUST_CHECK;
+
 /* HA_TLS_CA_FILE, HA_TLS_CERT_FILE and HA_TLS_KEY_FILE. */
 int environment_tls(const struct secrets *secrets,
                     struct caller_config *out,
