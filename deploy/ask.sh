@@ -67,6 +67,7 @@ with_drift_of_file() {
     else
         echo "  What to do: To keep it where it is, set PRIMARY_IP=$declared and REPLICAS_IP=$others."
     fi
+    echo "  See docs/troubleshooting.md#the-deployment-differs-from-the-cluster"
 }
 
 # `upgrade` is hactl upgrade in the container of a member on this node.

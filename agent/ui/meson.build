@@ -12,7 +12,10 @@ ui_files = custom_target('ui_files',
     'page/session.js',
     'page/style.css',
     'page/timeline.js',
-    'page/topology.js'],
+    'page/topology.js',
+    'page/troubleshooting.html',
+    'page/troubleshooting.js',
+    '../../docs/troubleshooting.md'],
   output: 'ui_files.c',
   command: [find_program('embed'), '@OUTPUT@', '@INPUT@'])
 

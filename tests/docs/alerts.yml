@@ -14,6 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#members-do-not-find-each-other"
               summary: "b has an older version of the declared settings"
 
   - name: the old data of a major upgrade are forgotten
@@ -27,6 +28,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
+              runbook_url: "troubleshooting.html#an-upgrade-is-not-finished"
               summary: "s still keeps the data from before its major upgrade: hactl upgrade"
 
   - name: a failover has left WAL behind; an hour later that is history
@@ -41,6 +43,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
+              runbook_url: "troubleshooting.html#the-last-failover-left-wal-behind"
               summary: "a failover of s has lost WAL of the old primary: hactl history"
 
   - name: a cluster that is well says nothing; a lag that is small does not either
@@ -83,6 +86,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-certificate-cannot-be-used-or-expires-soon"
               summary: "a certificate of a cannot be used, or expires soon"
               description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
 
@@ -98,6 +102,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#the-status-warns-of-logins"
               summary: "lines of pg_hba or pg_ident are not in force on a"
               description: "hactl status names the line. Correct it (rule 620)."
       - eval_time: 6m
@@ -105,6 +110,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-role-or-database-is-not-as-declared"
               summary: "b cannot make a role or database as it is declared"
               description: "hactl status says why (rule 621)."
 
@@ -119,6 +125,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
               summary: "the WAL archive of a has a hole"
               description: "No recovery from an older backup gets past it. Take a new base backup (rule 690)."
 
@@ -133,6 +140,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#audit-not-written"
               summary: "the audit of a is only in memory"
               description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
 
@@ -147,6 +155,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-stop-restart-or-switchover-waits"
               summary: "a still runs the programs or variables from before"
               description: "hactl status says why the cluster cannot spare it for a restart."
 
@@ -162,6 +171,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#members-do-not-find-each-other"
               summary: "somebody with the cluster's secret speaks to a under a false name"
               description: "hactl status says who; docs/reference/rules.md what to do (rule 160)."
       - eval_time: 5m
@@ -169,6 +179,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-member-has-not-joined-or-is-no-longer-declared"
               summary: "a declared member is expelled"
               description: "Rotate all secrets; then hactl readmit it, or take it off the lists."
 
@@ -183,6 +194,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#state-disk-low"
               summary: "the disk of HA_STATE_DIR of a is nearly full"
               description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
 
@@ -200,6 +212,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, kind: drill}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-backup-fails-or-is-overdue"
               summary: "the last drill of s has failed"
               description: "hactl status says why, and what to do (rules 730, 732, 733)."
       - eval_time: 3m
@@ -207,6 +220,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-backup-fails-or-is-overdue"
               summary: "the last good backup of t is older than HA_BACKUP_MAX_AGE"
               description: "Run hactl backup, and read what it says (rule 731)."
 
@@ -221,6 +235,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
               summary: "WAL archiving fails or hangs on a"
               description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
 
@@ -236,6 +251,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#commits-are-not-in-the-clusters-history"
               summary: "a has commits that are not in the cluster's history"
               description: "hactl diverged lists them, until you discard them (rule 740)."
       - eval_time: 1m
@@ -243,6 +259,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#commits-are-not-in-the-clusters-history"
               summary: "b cannot save diverged commits, and does not rejoin"
               description: "hactl diverged says why, and what to do (rule 741)."
 
@@ -257,6 +274,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-replication-slot-is-lost"
               summary: "a has lost a replication slot"
               description: "Its consumer gets no changes. hactl status names the slot (rule 745)."
 
@@ -271,6 +289,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#collation-version-differs"
               summary: "a sorts text with another library than its indexes"
               description: "Indexes on text may give wrong answers there. hactl status says what to do (rules 765 and 766)."
 
@@ -292,23 +311,24 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s}
             exp_annotations:
+              runbook_url: "troubleshooting.html#there-is-no-primary"
               summary: "no member of s takes writes"
               description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
       - eval_time: 2m
         alertname: HawserAgentAway
         exp_alerts:
           - exp_labels: {severity: warning, job: hawser, instance: c}
-            exp_annotations: {summary: "the agent c does not answer"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "the agent c does not answer"}
       - eval_time: 2m
         alertname: HawserMemberUnheard
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
-            exp_annotations: {summary: "a does not hear of 1 members"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "a does not hear of 1 members"}
       - eval_time: 2m
         alertname: HawserReaderUnheard
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
-            exp_annotations: {summary: "2 readers of s do not answer"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "2 readers of s do not answer"}
 
   - name: somebody set synchronous_commit = off for the whole server
     interval: 15s
@@ -320,6 +340,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#not-guaranteed"
               summary: "commits of a do not wait for standbys as HA_SYNC says"
               description: "Somebody changed synchronous_standby_names or synchronous_commit. hactl guarantee says which."
 
@@ -335,6 +356,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#commits-wait"
               summary: "commits of a wait for standbys that do not stream"
               description: "HA_SYNC wants them. Start the standbys that are away: hactl status."
       - eval_time: 2m
@@ -342,6 +364,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: t, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#not-guaranteed"
               summary: "commits of b are on no standby, though HA_SYNC is on"
               description: "hactl guarantee says why."
       - eval_time: 2m
@@ -349,6 +372,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: u, instance: c}
             exp_annotations:
+              runbook_url: "troubleshooting.html#another-message"
               summary: "the server of c needs an operator: rule 329"
               description: "Data, disk, start or copy: hactl explain says which, docs/reference/rules.md what to do."
       - eval_time: 2m # no agent answers at all
@@ -356,6 +380,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
+              runbook_url: "troubleshooting.html#there-is-no-primary"
               summary: "no member takes writes"
               description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
 
@@ -371,6 +396,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s}
             exp_annotations:
+              runbook_url: "troubleshooting.html#two-primaries"
               summary: "two members of s say that they are the primary"
               description: "For the time of a scrape that is possible: their clocks are read at different moments. For longer it is not."
 
@@ -392,6 +418,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-standby-does-not-follow"
               summary: "the standby b does not stream"
               description: "hactl explain says what it is doing."
       - {eval_time: 15m, alertname: HawserStandbyLags}  # 60 MB
@@ -399,18 +426,18 @@ tests:
         alertname: HawserStandbyLags
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: b}
-            exp_annotations: {summary: "the standby b is 80MiB behind"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-standby-does-not-follow", summary: "the standby b is 80MiB behind"}
       - {eval_time: 50m, alertname: HawserPaused}
       - eval_time: 61m
         alertname: HawserPaused
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
-            exp_annotations: {summary: "s has been paused for an hour: nobody takes over"}
+            exp_annotations: {runbook_url: "troubleshooting.html#paused", summary: "s has been paused for an hour: nobody takes over"}
       - eval_time: 2m
         alertname: HawserLogLost
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
-            exp_annotations: {summary: "a loses lines of its log: its reader is slow"}
+            exp_annotations: {runbook_url: "troubleshooting.html#log-lines-are-lost", summary: "a loses lines of its log: its reader is slow"}
 
   - name: nobody could take over, and a member waits for an operator; two members never could
     interval: 15s
@@ -427,6 +454,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
+              runbook_url: "troubleshooting.html#not-ready-for-a-failover"
               summary: "s is not ready for a failover"
               description: "The first line of hactl status says why."
       - eval_time: 6m
@@ -434,6 +462,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#another-message"
               summary: "a waits for an operator"
               description: "hactl explain says what to do."
 
@@ -447,6 +476,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-setting-is-refused"
               summary: "a runs with other settings than wanted, or unsafe ones: rule 600"
       - {eval_time: 23h, alertname: HawserRestartPending, exp_alerts: []}
       - eval_time: 1445m
@@ -454,6 +484,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#pending-restart"
               summary: "a setting of a has waited for a day: hactl restart --pending"
 
   - interval: 1m
@@ -467,6 +498,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-scheduled-action-was-missed"
               summary: "a scheduled switchover or restart of s has not happened: hactl status says why"
 
   - interval: 1m
@@ -479,6 +511,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-secret-is-refused-or-has-two-generations"
               summary: "a refuses a secret's file, and would not start again with it"
       - {eval_time: 1h, alertname: HawserRotationUnfinished, exp_alerts: []}
       - eval_time: 125m
@@ -486,6 +519,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-secret-is-refused-or-has-two-generations"
               summary: "a has accepted two generations of a secret for two hours"
 
   - interval: 10s
@@ -497,6 +531,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
               summary: "the lease of a ran out: it refuses clients"
               description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
 
@@ -510,12 +545,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-stop-restart-or-switchover-waits"
               summary: "a stopped its primary while a gateway was busy or silent"
       - eval_time: 5m
         alertname: HawserWorkPutOff
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-stop-restart-or-switchover-waits"
               summary: "long transactions keep putting off a switchover or restart of a"
 
   - interval: 1m
@@ -528,6 +565,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, reason: crowded}
             exp_annotations:
+              runbook_url: "troubleshooting.html#http-clients-are-refused"
               summary: "a refuses or delays many HTTP clients: crowded"
 
   - name: a hook of a fails once
@@ -541,6 +579,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-hook-fails"
               summary: "a hook or the webhook of a has failed: hactl status"
       - {eval_time: 25m, alertname: HawserHookFails}
 
@@ -561,6 +600,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: c}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-setting-is-refused"
               summary: "the agent of c keeps its former settings"
               description: "hactl status says why."
       - {eval_time: 9m, alertname: HawserStandbyDoesNotStream}
@@ -571,6 +611,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: c}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-standby-does-not-follow"
               summary: "the standby c does not use its upstream or its delay"
               description: "hactl status says why."
 
@@ -610,6 +651,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
+              runbook_url: "troubleshooting.html#there-is-no-primary"
               summary: "no member of t takes writes"
               description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
 
@@ -624,6 +666,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
+              runbook_url: "troubleshooting.html#there-is-no-primary"
               summary: "no member of t takes writes"
               description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
       - eval_time: 70m
@@ -631,6 +674,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
+              runbook_url: "troubleshooting.html#there-is-no-primary"
               summary: "no member of t takes writes"
               description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
 
@@ -657,6 +701,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: t, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
               summary: "the lease of b was renewed late, or not at all"
               description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
       - eval_time: 10m
@@ -664,6 +709,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: t}
             exp_annotations:
+              runbook_url: "troubleshooting.html#members-do-not-find-each-other"
               summary: "the agents of t keep electing leaders"
               description: "Check the network between them, and the disks of HA_STATE_DIR."
       - eval_time: 2m
@@ -671,6 +717,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: t, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#sick-stuck-or-writes-fail"
               summary: "the server of b hangs, or its disk is full or failing"
               description: "hactl status says which."
       - eval_time: 6m
@@ -678,6 +725,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: t}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-gateway-that-serves-nobody"
               summary: "a Pgpool-II of t is not reached, or has a wrong view"
               description: "hactl gateway says which."
       - eval_time: 61m
@@ -685,6 +733,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: t}
             exp_annotations:
+              runbook_url: "troubleshooting.html#the-deployment-differs-from-the-cluster"
               summary: "t has differed from its declaration for an hour"
               description: "The warnings of hactl status say what to do."
 
@@ -709,6 +758,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: none}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-gateway-that-serves-nobody"
               summary: "no Pgpool-II of none serves"
               description: "hactl gateway says why."
       - eval_time: 3m
@@ -716,6 +766,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: single}
             exp_annotations:
+              runbook_url: "troubleshooting.html#too-many-clients"
               summary: "a Pgpool-II of single turns clients away"
               description: "Make their pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
       - eval_time: 11m
@@ -723,6 +774,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: one}
             exp_annotations:
+              runbook_url: "troubleshooting.html#a-gateway-that-serves-nobody"
               summary: "only one Pgpool-II of one serves"
               description: "Its clients depend on its node. hactl gateway shows the others."
 
@@ -742,6 +794,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
+              runbook_url: "troubleshooting.html#the-other-site-is-not-followed"
               summary: "s does not follow the other site, or is far behind"
               description: "hactl status says why. A loss of the other site would lose what it writes meanwhile."
       - eval_time: 1m
@@ -749,5 +802,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, scope: t, instance: b}
             exp_annotations:
+              runbook_url: "troubleshooting.html#two-primaries"
               summary: "t takes writes, and so does the other site"
               description: "Run hactl demote-cluster at the site that clients are not to use (rule 787)."

@@ -26,6 +26,7 @@ import subprocess
 
 import pytest
 
+import entries
 import statements
 import story
 from harness import ROOT, Missing
@@ -191,6 +192,7 @@ def held_against_source(check):
 CHECKS = {"links": check_links, "paths": check_paths,
           "suites": check_suites, "tests": check_tests, "ten years": story.check_story,
           "demo": check_demo,
+          "entries": lambda: entries.check_entries(anchors(entries.PAGE)),
           "rules": check_rules,
           "table of variables": check_table_of_variables, "reference pages": check_reference_pages,
           "hactl": check_hactl, "alerts": check_alerts,

@@ -11,7 +11,7 @@ import lab as labs
 
 PAGE = "docs/install/debian.md"
 PROGRAMS = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools/", "debian/",
-            "docs/man/", "docs/meson.build", "meson")
+            "docs/man/", "docs/meson.build", "docs/troubleshooting.md", "meson")
 BUILD_S = 1200
 
 

@@ -83,6 +83,26 @@ def a_healthy_cluster_is_shown_as_healthy(run):
 
 
 @scenario
+def a_warning_leads_to_its_entry_in_the_manual(run):
+    _, near, far = run.shared()
+    page, entry = run.open(near), "a-standby-does-not-follow"
+    far.sql("SELECT pg_wal_replay_pause()")
+    page.wait_text("#drift", "replay is paused")
+    links = page.js("['#notices', '#drift'].map((id) => document.querySelector(`${id} a`).href)")
+    labs.wait_for("the status to link it", lambda: f"  See docs/troubleshooting.md#{entry}\n"
+                  in run.lab.hactl("status").stdout)
+    far.sql("SELECT pg_wal_replay_resume()")
+    check(links[0] == links[1], f"two links for one warning: {links}")
+    page.open(links[0])
+    page.wait_text(f"#{entry} ~ table", "replay is paused")
+    top = page.js(f"document.getElementById('{entry}').getBoundingClientRect().top")
+    check(abs(top) < 50, f"the entry is {top} px from the top")
+    raw = [text for text in page.texts("#manual > *") if "`" in text or "](" in text]
+    check(not raw, f"shown as Markdown: {raw}")
+    check_looks(run)
+
+
+@scenario
 def hostile_text_in_a_tag_stays_text(run):
     _, near, far = run.shared()
     page = run.open(near)
@@ -187,7 +207,12 @@ def a_switchover_is_made_by_keyboard_and_shown_live(run):
     page.wait_text("#verdict", f"{primary.name} accepts writes, and 2 standbys stream")
     run.open(leader)
     run.wait_verdict("Healthy")
-    run.picture("healthy")
+    if run.pictures:
+        run.hactl("settings", "set", "HA_FAILOVER=auto")
+        page.wait_text("#settings", "automatic")
+        run.wait_verdict("Healthy")
+        run.picture("healthy", "#topology")
+        run.hactl("settings", "unset", "HA_FAILOVER")
     run.hactl("tags", "unset", primary.name, "dc")
 
 

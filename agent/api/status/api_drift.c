@@ -7,7 +7,9 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/membership/api_changes.h"
 #include "agent/api/settings/api_settings.h"
+#include "agent/api/status/api_manual.h"
 #include "agent/core/membership/rules_double.h"
+#include "base/manual.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/voters.h"
@@ -24,7 +26,22 @@ add(json_t *list, const struct picture_member *m, const char *what, const char *
     put_text(o, "name", m->name);
     put_text(o, "what", what);
     put_text(o, "do", to_do[0] != 0 ? to_do : "Nothing: it ends by itself.");
+    put_text(o, "see", api_manual_link(RULE_NONE));
     return json_array_append_new(list, o) == 0 ? o : NULL;
+}
+
+/* Links a warning to its own entry in the manual, and returns the warning. */
+static json_t *
+see(json_t *warning, const char *link)
+{
+    put_text(warning, "see", link);
+    return warning;
+}
+
+static json_t *
+add_rule(json_t *list, const struct picture_member *m, const char *what, uint16_t rule)
+{
+    return see(add(list, m, what, rule_to_do(rule)), api_manual_link(rule));
 }
 
 /* Another machine has a member's NODE_IP. hactl takes this line from whoever has it: the member
@@ -43,7 +60,10 @@ add_double(json_t *list, const struct core *core, const struct picture_member *m
                        sizeof text,
                        "another agent, at %s, uses its NODE_IP and is refused",
                        peer->other.source[0] != 0 ? peer->other.source : "?");
-        put_bool(add(list, m, text, "Correct the NODE_IP there."), "is_double", true);
+        put_bool(see(add(list, m, text, "Correct the NODE_IP there."),
+                     MANUAL_LINK("members-do-not-find-each-other")),
+                 "is_double",
+                 true);
     }
 }
 
@@ -179,7 +199,9 @@ add_undeployed_move(json_t *list, const struct picture *p, const struct picture_
             : "To keep the primary where it is, set PRIMARY_IP on all machines, and type: "
               "hactl declare %s",
         p->leader->address);
-    put_bool(add(list, m, what, to_do), "is_undeployed", true);
+    put_bool(see(add(list, m, what, to_do), MANUAL_LINK("the-deployment-differs-from-the-cluster")),
+             "is_undeployed",
+             true);
 }
 
 /* What a silent member has kept is still there, so its last word counts. */
@@ -198,7 +220,7 @@ add_diverged(json_t *list, const struct picture_member *m)
                        (unsigned long long)d->n_commits,
                        d->n_commits == 1 ? "commit that is" : "commits that are",
                        (unsigned)rule);
-        put_bool(add(list, m, text, rule_to_do(rule)), "is_diverged", true);
+        put_bool(add_rule(list, m, text, rule), "is_diverged", true);
     }
 }
 
@@ -213,7 +235,7 @@ add_lost_slots(json_t *list, const struct picture_member *m)
                        "it has lost the replication slots %s (rule %u)",
                        m->status.pg.lost_slots.names,
                        (unsigned)RULE_SLOTS_LOST);
-        (void)add(list, m, text, rule_to_do(RULE_SLOTS_LOST));
+        (void)add_rule(list, m, text, RULE_SLOTS_LOST);
     }
 }
 
@@ -231,16 +253,17 @@ add_member(json_t *list,
     char fault[API_SETTINGS_FAULT_MAX];
 
     if (m->is_self && !declaration_fits_level(own, s->level)) {
-        add(list,
-            m,
-            "its READER_IPS are not declared: they need level 4 (rule 795)",
-            rule_to_do(RULE_READERS_NEED_LEVEL));
+        add_rule(list,
+                 m,
+                 "its READER_IPS are not declared: they need level 4 (rule 795)",
+                 RULE_READERS_NEED_LEVEL);
     } else if (st->declared != listing_digest(s, &deployed) &&
                !names_another_primary(s, &deployed, st->declared)) {
-        add(list,
-            m,
-            "its environment (HA_*, members) differs from the declaration",
-            "Nothing while an update runs; otherwise deploy again.");
+        see(add(list,
+                m,
+                "its environment (HA_*, members) differs from the declaration",
+                "Nothing while an update runs; otherwise deploy again."),
+            MANUAL_LINK("the-deployment-differs-from-the-cluster"));
     }
     if (st->generation < generation) {
         char text[TEXT_MAX];
@@ -250,21 +273,26 @@ add_member(json_t *list,
                        "it has applied declaration %llu of %llu",
                        (unsigned long long)st->generation,
                        (unsigned long long)generation);
-        add(list, m, text, "Nothing: it catches up. If this lasts, `hactl explain NODE` says why.");
+        see(add(list,
+                m,
+                text,
+                "Nothing: it catches up. If this lasts, `hactl explain NODE` says why."),
+            MANUAL_LINK("the-deployment-differs-from-the-cluster"));
     }
     if (is_amiss(st->rule)) {
-        add(list, m, st->why, rule_to_do(st->rule));
+        add_rule(list, m, st->why, st->rule);
     }
     api_settings_fault(&st->pg.settings, fault);
     if (fault[0] != 0) {
-        add(list, m, fault, rule_to_do(health_settings_rule(&st->pg.settings)));
+        add_rule(list, m, fault, health_settings_rule(&st->pg.settings));
     }
     if (s->sysid != 0 && st->pg.sysid != 0 && st->pg.sysid != s->sysid &&
         st->pg.sysid != s->upgrade.old_sysid) {
-        add(list,
-            m,
-            "its data belong to another cluster",
-            "`hactl explain NODE` says whether they are being replaced, or what it waits for.");
+        see(add(list,
+                m,
+                "its data belong to another cluster",
+                "`hactl explain NODE` says whether they are being replaced, or what it waits for."),
+            MANUAL_LINK("a-standby-does-not-follow"));
     }
 }
 
@@ -276,7 +304,7 @@ add_backups(json_t *list, const struct picture *p)
     const size_t n = p->leader == NULL ? 0 : backup_problems(p->view, problems);
 
     for (size_t i = 0; i < n; i++) {
-        add(list, p->leader, problems[i].text, rule_to_do(problems[i].rule));
+        add_rule(list, p->leader, problems[i].text, problems[i].rule);
     }
 }
 
@@ -298,12 +326,13 @@ add_emptied(json_t *list, const struct picture *p, const struct picture_member *
                                       : "Type: hactl recover %s --dead %s",
                    p->self->address,
                    m->address);
-    add(list,
-        m,
-        "it has lost its state directory, and no majority is here to admit it again",
-        state_count_voters(s) <= 2
-            ? to_do
-            : "Start the other members. Only if a majority is lost for good, use `hactl recover`.");
+    see(add(list,
+            m,
+            "it has lost its state directory, and no majority is here to admit it again",
+            state_count_voters(s) <= 2 ? to_do
+                                       : "Start the other members. Only if a majority is lost for "
+                                         "good, use `hactl recover`."),
+        MANUAL_LINK("members-do-not-find-each-other"));
     return true;
 }
 

@@ -19,6 +19,7 @@
 #include "agent/api/settings/api_settings.h"
 #include "agent/api/site/api_site.h"
 #include "agent/api/status/api_drift.h"
+#include "agent/api/status/api_manual.h"
 #include "agent/api/status/api_tags.h"
 #include "agent/api/upgrade/api_upgrade.h"
 #include "agent/core/io/rules.h"
@@ -311,6 +312,7 @@ put_rule(json_t *o, uint16_t rule, const char *why)
     put_text(o, "why", why);
     if (rule_to_do(rule)[0] != 0) {
         put_text(o, "do", rule_to_do(rule));
+        put_text(o, "see", api_manual_link(rule));
     }
 }
 

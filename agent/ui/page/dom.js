@@ -109,6 +109,12 @@ export function pageOf(status, member) {
     return h("a", { href }, member.name);
 }
 
+// A link to this agent's copy of the manual's entry. A new tab keeps the operator signed in.
+export function helpLink(see) {
+    const href = `ui/troubleshooting.html#${see.split("#")[1]}`;
+    return h("p.note", h("a", { href, target: "_blank" }, "Troubleshooting"));
+}
+
 // ["a", ", ", "b", " or ", "c"]
 export function listOf(items, last) {
     return items.map((item, i) => [i > 0 && (i < items.length - 1 ? ", " : ` ${last} `), item]);

@@ -1,9 +1,19 @@
 // Turns a status into a verdict and a list of what needs attention. A level is "good", "busy",
-// "warn", "bad" or "unknown"; a notice is {level, text, advice, command}.
+// "warn", "bad" or "unknown"; a notice is {level, text, advice, command, see}.
 
 import { capital, count, listOf, pageOf, prose, sentence } from "./dom.js";
 
 const STATES_AT_REST = ["running", "streaming", "delayed", "voting"];
+
+const entry = (anchor) => `docs/troubleshooting.md#${anchor}`;
+const ENTRIES_OF_AGENT = {
+    access_problem: entry("the-status-warns-of-logins"),
+    audit_problem: entry("audit-not-written"),
+    certificate_problem: entry("a-certificate-cannot-be-used-or-expires-soon"),
+    hook_problem: entry("a-hook-fails"),
+    secrets_fault: entry("a-secret-is-refused-or-has-two-generations"),
+    settings_problem: entry("a-setting-is-refused"),
+};
 
 export function memberAt(status, address) {
     return status.members.find((m) => m.address === address);
@@ -69,13 +79,14 @@ function asksOperator(said) {
 }
 
 function ruleNotice(who, said, level = "warn") {
-    return { level, text: `${who}: ${withoutRules(said.why)}`, advice: prose(said.do ?? "") };
+    return { level, text: `${who}: ${withoutRules(said.why)}`, advice: prose(said.do ?? ""),
+        see: said.see ?? entry("another-message") };
 }
 
 function governorNotice(status, level) {
-    const { is_here: isHere, why, do: advice } = status.governor ?? {};
+    const { is_here: isHere, why, do: advice, see } = status.governor ?? {};
     return isHere && why && { level, text: capital(withNames(status, why)),
-        advice: prose(advice ?? "") };
+        advice: prose(advice ?? ""), see: see ?? entry("another-message") };
 }
 
 function memberNotices(status, m) {
@@ -84,19 +95,23 @@ function memberNotices(status, m) {
     }
     if (!m.is_fresh) {
         return [{ level: "bad", text: `${m.name} does not answer`,
-            advice: `Check the machine at ${m.address}, its agent and its network.` }];
+            advice: `Check the machine at ${m.address}, its agent and its network.`,
+            see: entry("a-member-does-not-answer") }];
     }
     const lacksPrimary = !status.leader && ["replica", "reader"].includes(m.role) &&
         m.state === "not streaming";
     const isAmiss = asksOperator(m) || !(STATES_AT_REST.includes(m.state) || lacksPrimary);
     return [
         isAmiss && ruleNotice(m.name, m, levelOf(m) === "bad" ? "bad" : "warn"),
-        isSick(m) && { level: "bad", text: `${m.name} is sick: ${m.health}` },
+        isSick(m) && { level: "bad", text: `${m.name} is sick: ${m.health}`,
+            see: entry("sick-stuck-or-writes-fail") },
         m.stuck_processes > 0 && { level: "warn",
-            text: `${m.name}: ${m.stuck_processes} of PostgreSQL's processes are stuck` },
+            text: `${m.name}: ${m.stuck_processes} of PostgreSQL's processes are stuck`,
+            see: entry("sick-stuck-or-writes-fail") },
         m.is_state_disk_low && { level: "bad", text: `${m.name}: the state disk is nearly full`,
-            advice: prose("Its agent ends when the disk of `HA_STATE_DIR` is full.") },
-        m.settings?.why && ruleNotice(m.name, m.settings),
+            advice: prose("Its agent ends when the disk of `HA_STATE_DIR` is full."),
+            see: entry("state-disk-low") },
+        m.settings?.why && ruleNotice(m.name, { ...m.settings, see: entry("a-setting-is-refused") }),
     ];
 }
 
@@ -104,11 +119,12 @@ function memberNotices(status, m) {
 function agentNotices({ agent }) {
     const texts = Object.entries(agent)
         .filter(([key, value]) => /_(problem|fault)$/.test(key) && value)
-        .map(([key, value]) => `${key.replaceAll("_", " ")}: ${value}`);
+        .map(([key, value]) => [`${key.replaceAll("_", " ")}: ${value}`, ENTRIES_OF_AGENT[key]]);
     const catalog = (agent.catalog_problems ?? [])
-        .map((p) => `${p.section} "${p.name}" is not as declared: ${p.why}`);
+        .map((p) => [`${p.section} "${p.name}" is not as declared: ${p.why}`,
+            entry("a-role-or-database-is-not-as-declared")]);
     return [...texts, ...catalog]
-        .map((text) => ({ level: "warn", text: `${agent.node}: ${text}` }));
+        .map(([text, see]) => ({ level: "warn", text: `${agent.node}: ${text}`, see }));
 }
 
 // This agent cannot tell dead members from a broken network, so the forced way comes with a check.
@@ -118,6 +134,7 @@ function minorityNotice(status) {
     const canLead = self?.kind === "database";
     return {
         level: "bad",
+        see: entry("there-is-no-primary"),
         text: `${status.agent.node} reaches no majority: only ` +
             `${status.members.length - dead.length} of ${status.members.length} members`,
         advice: ["It may be cut off while the others go on: look at ",
@@ -144,14 +161,14 @@ function vacancyNotice(status) {
             ? { ...notice, advice: [notice.advice, command && risk], command } : notice;
     }
     const governor = memberAt(status, status.raft.leader);
-    const details = governor
-        ? ["The page of ", pageOf(status, governor), ", which chooses the primary, and "] : [];
+    const details = governor && [", or open the page of ", pageOf(status, governor)];
     return {
         level: "bad",
+        see: entry("there-is-no-primary"),
         text: command ? `Writes wait for ${holder.name} to return, or for your decision`
             : "No primary is open yet",
-        advice: [details, prose("`hactl status`"), governor ? " say" : " says",
-            " what the cluster waits for.", command && `${risk} To let ${best.name} take over:`],
+        advice: [prose("For details, run `hactl status`"), details, ".",
+            command && `${risk} To let ${best.name} take over:`],
         command,
     };
 }
@@ -163,7 +180,8 @@ function switchoverNotice(status) {
     }
     return governorNotice(status, "warn") ||
         { level: "warn", text: `A switchover to ${nameAt(status, primary)} is due`,
-            advice: prose("If this lasts, `hactl explain` says what it waits for.") };
+            advice: prose("If this lasts, `hactl explain` says what it waits for."),
+            see: entry("a-stop-restart-or-switchover-waits") };
 }
 
 function clusterNotice(status) {
@@ -193,11 +211,13 @@ function driftNotice(status) {
 function gatewaysNotice({ gateways = [], members }) {
     const serving = gateways.filter((g) => g.is_serving !== false).length;
     if (gateways.length > 0 && serving === 0) {
-        return { level: "bad", text: "No Pgpool-II serves", command: "hactl gateway" };
+        return { level: "bad", text: "No Pgpool-II serves", command: "hactl gateway",
+            see: entry("a-gateway-that-serves-nobody") };
     }
     return serving === 1 && members.length > 1 && { level: "warn",
         text: "Only one Pgpool-II serves, and its clients depend on its node",
-        command: "hactl gateway" };
+        command: "hactl gateway",
+        see: entry("a-gateway-that-serves-nobody") };
 }
 
 export function notices(status) {
@@ -205,19 +225,23 @@ export function notices(status) {
     return [
         clusterNotice(status),
         status.is_paused && { level: "warn", text: "Failover and switchover are paused",
-            command: "hactl resume" },
+            command: "hactl resume",
+            see: entry("paused") },
         status.leader && !status.raft.leader && { level: "warn",
-            text: "No agent can choose another primary now" },
+            text: "No agent can choose another primary now",
+            see: entry("members-do-not-find-each-other") },
         status.members.map((m) => memberNotices(status, m)),
         agentNotices(status),
         gatewaysNotice(status),
         (status.gateways ?? []).map((g) => g.is_full && { level: "warn",
-            text: `Pgpool-II ${g.address} is full: all ${g.max_sessions} sessions are in use` }),
-        (status.gateways ?? []).map((g) =>
-            g.is_right === false && ruleNotice(`Gateway ${g.address}`, g)),
+            text: `Pgpool-II ${g.address} is full: all ${g.max_sessions} sessions are in use`,
+            see: entry("too-many-clients") }),
+        (status.gateways ?? []).map((g) => g.is_right === false &&
+            ruleNotice(`Gateway ${g.address}`, { ...g, see: entry("a-gateway-that-serves-nobody") })),
         pending.length > 0 && { level: "warn",
             text: `A restart is pending on ${pending.map((m) => m.name).join(", ")}`,
-            command: "hactl restart --pending" },
+            command: "hactl restart --pending",
+            see: entry("pending-restart") },
         driftNotice(status),
     ].flat(2).filter(Boolean);
 }

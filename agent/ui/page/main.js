@@ -1,7 +1,7 @@
 // Draws the page whenever the status or the session changes, and dispatches its buttons.
 
 import * as actions from "./actions.js";
-import { clock, duration, h, listOf, pageOf, prose, show } from "./dom.js";
+import { clock, duration, h, helpLink, listOf, pageOf, prose, show } from "./dom.js";
 import { ageMs, feed, follow, isLive } from "./feed.js";
 import { notices, promises, verdict } from "./judge.js";
 import { panels } from "./panels.js";
@@ -45,7 +45,8 @@ function showVerdict([level, title, text], found = []) {
     document.title = `${title} \u00b7 Hawser`;
     show("verdict", h("div", h("h1", title), h("p", text)));
     show("notices", found.map((n) => h("li", { "data-level": n.level }, h("p.what", n.text),
-        n.advice && h("p.note", n.advice), n.command && h("pre", h("code", n.command)))));
+        n.advice && h("p.note", n.advice), n.command && h("pre", h("code", n.command)),
+        n.see && helpLink(n.see))));
 }
 
 function showUnknown(why) {

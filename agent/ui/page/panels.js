@@ -1,6 +1,6 @@
 // The smaller sections: settings, backups, drift and gateways.
 
-import { bytes, count, h, pageOf } from "./dom.js";
+import { bytes, count, h, helpLink, pageOf } from "./dom.js";
 import { memberAt, withoutRules } from "./judge.js";
 
 function panel(id, title, ...content) {
@@ -57,7 +57,7 @@ function drift(status) {
     return panel("drift", "Warnings", status.drift?.length > 0
         ? h("ul.lines", status.drift.map((d) => h("li", h("strong", d.name),
             ` ${withoutRules(d.what)}`,
-            d.do && h("p.note", d.do.replaceAll("`", "")))))
+            d.do && h("p.note", d.do.replaceAll("`", "")), d.see && helpLink(d.see))))
         : h("p.note", isKnown ? "None: every member runs as declared."
             : "None among the members that answer."));
 }

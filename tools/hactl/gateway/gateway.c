@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "base/manual.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
@@ -126,14 +127,17 @@ render_gateway_problems(const struct answers *answers, FILE *to)
                           "PGPOOL_NUM_INIT_CHILDREN\n",
                           picture_word(g, "address"),
                           (long long)picture_int(g, "max_sessions"));
+            (void)fputs(MANUAL_LINE("too-many-clients"), to);
         }
     }
     if (n > 0 && n_serving == 0) {
         (void)fputs("No Pgpool-II serves: hactl gateway says why\n", to);
+        (void)fputs(MANUAL_LINE("a-gateway-that-serves-nobody"), to);
     } else if (n_serving == 1 && n_members > 1) {
         (void)fprintf(to,
                       "Only one Pgpool-II serves, and its clients depend on its node: %s\n",
                       n > 1 ? "hactl gateway says why" : "run a second one (PGPOOL_REPLICAS=2)");
+        (void)fputs(MANUAL_LINE("a-gateway-that-serves-nobody"), to);
     }
 }
 

@@ -81,8 +81,10 @@ find_lines(struct doctor *d,
     }
     (void)fclose(to);
     for (char *more; (more = strstr(text, "\n  ")) != NULL;) { /* it belongs to the line before */
+        const bool has_period = more > text && more[-1] == '.';
+
         *more = '.';
-        memmove(more + 1, more + 2, strlen(more + 2) + 1);
+        memmove(has_period ? more : more + 1, more + 2, strlen(more + 2) + 1);
     }
     for (char *line = strtok_r(text, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {

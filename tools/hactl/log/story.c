@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/manual.h"
 #include "base/require.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/plain.h"
@@ -151,6 +152,7 @@ story_print_hook_problems(const struct answers *answers, FILE *to)
                           "Hook on %s (hactl log --postgres has its output): %s\n",
                           picture_word(page, "agent.node"),
                           problem);
+            (void)fputs(MANUAL_LINE("a-hook-fails"), to);
         }
     }
 }

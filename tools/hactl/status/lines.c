@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "base/manual.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/progress.h"
 #include "tools/hactl/status/render.h"
@@ -65,6 +66,7 @@ render_schedules(const json_t *picture, FILE *to)
                           picture_word(one, "text"),
                           picture_word(one, "why"),
                           picture_word(one, "action"));
+            (void)fputs(MANUAL_LINE("a-scheduled-action-was-missed"), to);
         } else {
             (void)fprintf(to,
                           "Scheduled: %s%s\n",
@@ -89,6 +91,7 @@ render_settings_problems(const struct answers *answers, FILE *to)
                           picture_word(page, "agent.node"),
                           problem,
                           RULE_SETTINGS_REFUSED);
+            (void)fputs(MANUAL_LINE("a-setting-is-refused"), to);
         }
     }
 }
@@ -110,6 +113,7 @@ render_access_problems(const struct answers *answers, FILE *to)
                           picture_word(page, "agent.node"),
                           problem,
                           RULE_ACCESS_REFUSED);
+            (void)fputs(MANUAL_LINE("the-status-warns-of-logins"), to);
             n++;
         }
     }
@@ -130,6 +134,7 @@ render_catalog_problems(const struct answers *answers, FILE *to)
                       picture_word(p, "name"),
                       picture_word(p, "why"),
                       RULE_NOT_AS_DECLARED);
+        (void)fputs(MANUAL_LINE("a-role-or-database-is-not-as-declared"), to);
     }
 }
 
@@ -148,6 +153,7 @@ render_audit_problems(const struct answers *answers, FILE *to)
                           picture_word(page, "agent.node"),
                           problem,
                           RULE_AUDIT_NOT_WRITTEN);
+            (void)fputs(MANUAL_LINE("audit-not-written"), to);
         }
     }
 }
@@ -165,12 +171,14 @@ render_restart_waits(const struct answers *answers, FILE *to)
                           "systemctl restart hawser-agent\n",
                           picture_word(page, "agent.node"),
                           why);
+            (void)fputs(MANUAL_LINE("a-stop-restart-or-switchover-waits"), to);
         }
         if (picture_text(page, "agent.stop_waits")[0] != 0) {
             (void)fprintf(to,
                           "Stop waits: %s: %s. It stops within a minute\n",
                           picture_word(page, "agent.node"),
                           picture_text(page, "agent.stop_waits"));
+            (void)fputs(MANUAL_LINE("a-stop-restart-or-switchover-waits"), to);
         }
     }
 }
@@ -187,6 +195,7 @@ render_secrets(const struct answers *answers, FILE *to)
 
         if (fault[0] != 0) {
             (void)fprintf(to, "Secrets: %s keeps its former ones: %s\n", node, fault);
+            (void)fputs(MANUAL_LINE("a-secret-is-refused-or-has-two-generations"), to);
         }
         if (json_array_size(names) == 0) {
             continue;
@@ -197,7 +206,7 @@ render_secrets(const struct answers *answers, FILE *to)
 
             (void)fprintf(to, " %s", name == NULL ? "?" : name);
         }
-        (void)fputc('\n', to);
+        (void)fputs("\n" MANUAL_LINE("a-secret-is-refused-or-has-two-generations"), to);
     }
 }
 
@@ -242,6 +251,7 @@ render_backups(const json_t *picture, FILE *to)
 
     if (picture_text(picture, "restore.failure")[0] != 0) {
         (void)fprintf(to, "Restore fails: %s\n", picture_text(picture, "restore.failure"));
+        (void)fputs(MANUAL_LINE("a-backup-fails-or-is-overdue"), to);
     } else if (json_object_get(picture, "restore") != NULL) {
         render_restoring(picture, to);
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "base/manual.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/table.h"
 
@@ -285,6 +286,7 @@ print_mile(const json_t *p, FILE *to)
             "The last failover left %lld bytes of the old primary's WAL behind (rule %d)\n",
             (long long)picture_int(p, "reign.left_bytes"),
             RULE_MILE_LEFT_BEHIND);
+        (void)fputs(MANUAL_LINE("the-last-failover-left-wal-behind"), to);
     }
 }
 
@@ -332,6 +334,9 @@ print_sync(const json_t *p, FILE *to)
         (void)fprintf(to, "; HA_SYNC_COUNT asks for %s", picture_number(p, "sync.wanted"));
     }
     (void)fputc('\n', to);
+    if (strcmp(commits, "overridden") == 0 || strcmp(commits, "asynchronous") == 0) {
+        (void)fputs(MANUAL_LINE("not-guaranteed"), to);
+    }
 }
 
 void
@@ -350,6 +355,9 @@ render_warnings(const json_t *p, FILE *to)
         if (picture_text(d, "do")[0] != 0) { /* agents of earlier versions do not say it */
             (void)fprintf(to, "  What to do: %s\n", picture_text(d, "do"));
         }
+        if (picture_text(d, "see")[0] != 0) {
+            (void)fprintf(to, MANUAL_SEE "%s\n", picture_text(d, "see"));
+        }
     }
 }
 
@@ -367,6 +375,7 @@ render_pending(const json_t *picture, FILE *to)
                           "Pending restart: %s: %s (hactl restart --pending)\n",
                           picture_word(m, "name"),
                           names);
+            (void)fputs(MANUAL_LINE("pending-restart"), to);
         }
     }
 }
@@ -387,6 +396,7 @@ render_sick(const json_t *picture, FILE *to)
         }
         if (health[0] != 0 && strcmp(health, "well") != 0 && strcmp(health, "unknown") != 0) {
             (void)fprintf(to, "Sick: %s: %s\n", picture_word(m, "name"), health);
+            (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), to);
         }
         if (picture_bool(m, "is_state_disk_low")) {
             (void)fprintf(to,
@@ -394,24 +404,29 @@ render_sick(const json_t *picture, FILE *to)
                           "full; free space there (rule %d)\n",
                           picture_word(m, "name"),
                           RULE_STATE_DISK_LOW);
+            (void)fputs(MANUAL_LINE("state-disk-low"), to);
         }
         if (picture_int(m, "rule") == RULE_CANNOT_COPY) {
             (void)fprintf(to,
                           "Cannot be rebuilt: %s: %s (its log says how to fix it)\n",
                           picture_word(m, "name"),
                           picture_text(m, "why"));
+            (void)fputs(MANUAL_LINE("a-copy-that-cannot-be-made"), to);
         } else if (picture_int(m, "rule") == RULE_COPY_FAILED) {
             (void)fprintf(
                 to, "Not rebuilt yet: %s: %s\n", picture_word(m, "name"), picture_text(m, "why"));
+            (void)fputs(MANUAL_LINE("a-copy-that-cannot-be-made"), to);
         }
         if (stuck != 0) {
             (void)fprintf(to,
                           "Stuck: %s: %lld of PostgreSQL's processes are stopped or blocked\n",
                           picture_word(m, "name"),
                           stuck);
+            (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), to);
         }
         if (picture_int(m, "rule") == RULE_KILL_HANGS) {
             (void)fprintf(to, "Stuck: %s: %s\n", picture_word(m, "name"), picture_text(m, "why"));
+            (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), to);
         }
     }
 }
@@ -434,6 +449,7 @@ render_summary(const json_t *picture, bool is_verbose, FILE *to)
         (void)fputs("Paused: ?\n", to);
     } else if (picture_bool(picture, "is_paused")) {
         (void)fputs("Paused: no failover or switchover; hactl resume ends it\n", to);
+        (void)fputs(MANUAL_LINE("paused"), to);
     }
     if (is_verbose) {
         (void)fprintf(to, "Cluster ID: %s\n", picture_word(picture, "cluster_id"));
@@ -456,6 +472,7 @@ render_certificates(const struct answers *answers, FILE *to)
                           picture_word(page, "agent.node"),
                           problem,
                           RULE_CERTIFICATE_PROBLEM);
+            (void)fputs(MANUAL_LINE("a-certificate-cannot-be-used-or-expires-soon"), to);
         }
     }
 }

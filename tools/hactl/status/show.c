@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/manual.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/selection.h"
 #include "tools/hactl/common/stranger.h"
@@ -174,12 +175,14 @@ print_readiness(const struct context *c, const json_t *best)
     environment_words(&words);
     if (advice_for_sick_primary(best, &words, &advice)) {
         print_outage(c, best, "Writes fail", &advice, c->out);
+        (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), c->out);
         return;
     }
     const bool is_waiting = advice_for_commits(best, &words, &advice);
 
     if (is_waiting) {
         print_outage(c, best, "Commits wait", &advice, c->out);
+        (void)fputs(MANUAL_LINE("commits-wait"), c->out);
     }
     if (!is_bad && !picture_bool(readiness, "is_ready")) {
         (void)fputs("Whether a failover would work: ?\n", c->out);
@@ -193,6 +196,9 @@ print_readiness(const struct context *c, const json_t *best)
                   is_colored ? "\x1b[0m" : "");
     if (!is_waiting && advice_for_absent(best, &words, &advice)) {
         (void)fprintf(d.file, "%s\n", advice.act);
+    }
+    if (is_bad) {
+        (void)fputs(MANUAL_LINE("not-ready-for-a-failover"), d.file);
     }
     draft_print(&d, c, best, c->out);
 }
@@ -261,6 +267,7 @@ show_cluster(struct context *c,
         } else {
             if (is_lost) {
                 print_outage(c, best, NO_PRIMARY, &advice, c->out);
+                (void)fputs(MANUAL_LINE("there-is-no-primary"), c->out);
             }
             print(c, best);
             print_own_problems(c, &answers, best);
