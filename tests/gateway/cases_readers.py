@@ -1,4 +1,4 @@
-"""Readers: database nodes without a vote (docs/guide/replication.md). With --full, 32 nodes."""
+"""Readers: database nodes without a vote (docs/guide/read-replicas.md). With --full, 32 nodes."""
 import json
 import signal
 

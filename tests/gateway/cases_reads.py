@@ -1,4 +1,4 @@
-"""Fresh reads (docs/guide/replication.md) through each kind of gateway."""
+"""Fresh reads (docs/guide/fresh-reads.md) through each kind of gateway."""
 from bouncers import READ_PORT
 from gatewaylab import SHARED, new_lab, share
 from gateways import BALANCED, labs

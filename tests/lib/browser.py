@@ -34,15 +34,18 @@ def find_chromium():
 class Browser:
     """One tab. `requests` and `complaints` grow with what it sends and what its console shows."""
 
-    def __init__(self, lab):
-        self.home = tempfile.mkdtemp(prefix="browser-", dir=lab.dir)
+    def __init__(self, lab=None, place=None):
+        """Without a lab it has no network at all, and its profile is in `place`."""
+        self.home = tempfile.mkdtemp(prefix="browser-", dir=lab.dir if lab else place)
         self.requests, self.complaints = [], []
         self.unread, self.n_calls, self.session = b"", 0, None
-        self.trust(lab.hactl("ca", check=True).stdout)
+        if lab:
+            self.trust(lab.hactl("ca", check=True).stdout)
+        network = ["ip", "netns", "exec", f"{lab.prefix}-sw"] if lab else ["unshare", "--net"]
         # Chromium wants its pipes as descriptors 3 and 4.
         with open(f"{self.home}/chromium.log", "wb") as log:
             self.process = subprocess.Popen(
-                ["ip", "netns", "exec", f"{lab.prefix}-sw", "sh", "-c",
+                [*network, "sh", "-c",
                  'exec "$@" 3<&0 4>&1 </dev/null >&2', "sh", find_chromium(), *FLAGS,
                  *(["--no-sandbox"] if os.geteuid() == 0 else []),
                  f"--user-data-dir={self.home}/profile", "about:blank"],

@@ -61,6 +61,7 @@ def one_command_makes_the_release_files(run):
              if os.path.isfile(f"{files}/{path}")}
     listed = {line[66:] for line in read(f"{files}/SHA256SUMS").splitlines()}
     check(found - listed == {"SHA256SUMS"}, f"without a checksum: {found - listed}")
+    check("manual/search/search_index.js" in found, "the manual is missing")
     for image in IMAGES:
         packages = {p["name"]: p for p in
                     json.loads(read(f"{files}/{image}.spdx.json"))["packages"]}

@@ -196,7 +196,7 @@ def a_delayed_standby_keeps_a_dropped_table_through_a_restart(run):
     b.start()
     check_still_delayed(primary, b, logged)
 
-    # docs/guide/replication.md, "After a mistake"
+    # docs/guide/delayed-standby.md, "After a mistake"
     b.sql("SELECT pg_wal_replay_pause()")
     run.hactl("tags", "unset", b.name, "delay")
     wait_member(primary, b, rule=380)

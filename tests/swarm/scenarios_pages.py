@@ -53,3 +53,11 @@ def the_exporters_of_the_page_see_their_own_servers(stack, _note, _is_full):
         check(("\npg_stat_replication_" in metrics()) == (node is primary),
               f"the exporter of {node.name} sees another server")
     stack.manager().docker("stack", "rm", "monitoring")
+
+
+@only_full
+def hactl_is_typed_on_a_node_as_the_page_says(stack, _note, _is_full):
+    stack.wait_ready()
+    stack.reader.open("Run hactl on a Swarm", "docs/guide/hactl.md")
+    said = stack.reader.shell(stack.reader.next_block(""))
+    check("Ready for a failover" in said, said)

@@ -60,7 +60,7 @@ SUITES = {
     "harness": Suite("./test itself: a failure is a failure, and a signal leaves nothing",
                      "default"),
     "deploy": Suite("what hawser.env may hold, and that the files of deploy/ agree", "default"),
-    "docs": Suite("links and commands in README.md and docs/", "default", needs_root=False),
+    "docs": Suite("the manual: its links, commands and site", "default", needs_root=False),
     "raft": Suite("groups of Raft nodes on virtual time", "quick", needs_root=False),
     "unit": Suite("each part alone", "quick", needs_root=False),
     "sanitizers": Suite("the unit tests under ASan and UBSan", needs_root=False),

@@ -1,0 +1,94 @@
+# The manual as a site: `mkdocs build` writes build-manual/. It needs Debian's mkdocs and mkdocs-material.
+site_name: Hawser
+site_description: High availability for PostgreSQL on Docker Swarm
+site_dir: build-manual
+strict: true
+use_directory_urls: false # links must also work in a folder on a disk
+hooks: [tools/dev/manual/hooks.py]
+
+theme:
+  name: material
+  font: false # the theme's own would come from another host
+  logo: icon.svg
+  favicon: icon.svg
+  palette: {primary: white, accent: blue}
+  features: [content.code.copy, navigation.footer, navigation.top]
+extra_css: [manual.css]
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true}
+
+nav:
+  - Overview: index.md
+  - Concepts: concepts.md
+  - Limits: limits.md
+  - Install:
+      - Make the release files: install/release.md
+      - On Docker Swarm: install/swarm.md
+      - On Debian: install/debian.md
+      - With Compose: install/compose.md
+      - From source: install/source.md
+      - Build other images: install/images.md
+  - Move in:
+      - Import a running server: install/import.md
+      - From Patroni or the official image: install/migrating.md
+      - From migasfree-swarm: install/migasfree.md
+  - Connect:
+      - Connect your application: guide/applications.md
+      - Choose a gateway: guide/connections.md
+      - Read fresh data on standbys: guide/fresh-reads.md
+      - Use a floating address: install/vip-manager.md
+  - Configure:
+      - Run hactl: guide/hactl.md
+      - Change settings: guide/settings.md
+      - Create users and databases: guide/roles.md
+      - Restrict access: guide/access.md
+      - Secure the cluster: guide/security.md
+  - Replicate:
+      - Lose no commit: guide/replication.md
+      - Add read replicas: guide/read-replicas.md
+      - Tag and cascade standbys: guide/tags.md
+      - Delay a standby: guide/delayed-standby.md
+      - Replicate logically: guide/logical-replication.md
+  - Operate:
+      - Fail over, or move the primary: guide/failover.md
+      - Monitor: guide/monitoring.md
+      - Find the cause of lag: guide/lag.md
+      - Add, replace or reboot servers: guide/maintenance.md
+      - Shut down for a power cut: guide/power-cut.md
+      - Upgrade: guide/upgrades.md
+  - Back up and recover:
+      - Back up and restore: guide/backup-and-recovery.md
+      - Get diverged commits back: guide/diverged.md
+      - Recover from a disaster: guide/disaster-recovery.md
+  - Troubleshooting: troubleshooting.md
+  - Reference:
+      - Variables: reference/configuration.md
+      - hactl: reference/hactl.md
+      - Metrics: reference/metrics.md
+      - Rules: reference/rules.md
+      - HTTP API: reference/http-api.md
+      - Patroni's API: reference/patroni-api.md
+      - Performance: performance.md
+      - Changelog: changelog.md
+  - Internals:
+      - internals/architecture.md
+      - internals/protocol.md
+      - internals/invariants.md
+      - internals/machines.md
+      - internals/gateways.md
+      - internals/versions.md
+      - internals/threat-model.md
+      - Decisions:
+          - Members and the lease: internals/decisions/cluster.md
+          - WAL and its copies: internals/decisions/wal.md
+          - Running PostgreSQL: internals/decisions/server.md
+          - Gateways and tools: internals/decisions/clients.md
+          - Trust: internals/decisions/trust.md
+  - Contribute:
+      - contributing.md
+      - internals/hacking.md
+      - internals/testing.md
+      - security-policy.md

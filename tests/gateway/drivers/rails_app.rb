@@ -1,0 +1,15 @@
+# rails_app.rb SETTINGS QUERY: see cases_applications.py.
+ENV["RAILS_ENV"] = "production"
+require "logger"
+require "active_record"
+
+ActiveRecord::Base.configurations = YAML.safe_load_file(ARGV[0], aliases: true)
+
+class ApplicationRecord < ActiveRecord::Base
+  self.abstract_class = true
+  connects_to database: { writing: :primary, reading: :replica }
+end
+
+[:writing, :reading].each do |role|
+  ActiveRecord::Base.connected_to(role: role) { puts ApplicationRecord.connection.select_value(ARGV[1]) }
+end
