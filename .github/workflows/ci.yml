@@ -1,0 +1,63 @@
+# The tests need Debian and root: they make namespaces, mount file systems and start Docker engines.
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [./test, ./test wide]
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size 4g
+      # The tests' Docker engines cannot keep their layers on the container's own overlay.
+      volumes: [/tmp, /var/tmp]
+    steps:
+      - run: apt-get update && apt-get install -y ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # earlier releases are built from their commits
+          persist-credentials: false
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: ${{ matrix.command }}
+
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: debian:13 # the runner passes its Docker engine in
+    steps:
+      - run: apt-get update && apt-get install -y ca-certificates git docker-cli docker-buildx mkdocs mkdocs-material
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: mkdocs build
+      - uses: actions/upload-artifact@v4
+        with:
+          name: manual
+          path: build-manual
+      - run: apt-get build-dep -y ./
+      - run: tools/make-release
+      # An artifact would lose the modes of single files.
+      - run: tar -c -f release.tar -C build-release .
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: release.tar
+          retention-days: 7
