@@ -11,7 +11,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#there-is-no-primary"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#there-is-no-primary"
           summary: "no member{{ with $labels.scope }} of {{ . }}{{ end }} takes writes"
           description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
 
@@ -20,7 +20,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#two-primaries"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-primaries"
           summary: "two members of {{ $labels.scope }} say that they are the primary"
           description: "For the time of a scrape that is possible: their clocks are read at different moments. For longer it is not."
 
@@ -28,7 +28,7 @@ groups:
         expr: hawser_rule == 787
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#two-primaries"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-primaries"
           summary: "{{ $labels.scope }} takes writes, and so does the other site"
           description: "Run hactl demote-cluster at the site that clients are not to use (rule 787)."
 
@@ -37,7 +37,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#the-other-site-is-not-followed"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-other-site-is-not-followed"
           summary: "{{ $labels.scope }} does not follow the other site, or is far behind"
           description: "hactl status says why. A loss of the other site would lose what it writes meanwhile."
 
@@ -46,7 +46,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-member-does-not-answer"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-does-not-answer"
           summary: "the agent {{ $labels.instance }} does not answer"
 
       - alert: HawserMemberUnheard
@@ -54,7 +54,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-member-does-not-answer"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-does-not-answer"
           summary: "{{ $labels.instance }} does not hear of {{ $value }} members"
 
       - alert: HawserReaderUnheard
@@ -62,7 +62,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-member-does-not-answer"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-does-not-answer"
           summary: "{{ $value }} readers of {{ $labels.scope }} do not answer"
 
       - alert: HawserStandbyDoesNotStream
@@ -70,7 +70,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-standby-does-not-follow"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-standby-does-not-follow"
           summary: "the standby {{ $labels.instance }} does not stream"
           description: "hactl explain says what it is doing."
 
@@ -79,7 +79,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-standby-does-not-follow"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-standby-does-not-follow"
           summary: "the standby {{ $labels.instance }} is {{ $value | humanize1024 }}B behind"
 
       - alert: HawserTagNotInForce
@@ -87,7 +87,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-standby-does-not-follow"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-standby-does-not-follow"
           summary: "the standby {{ $labels.instance }} does not use its upstream or its delay"
           description: "hactl status says why."
 
@@ -96,7 +96,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-setting-is-refused"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-setting-is-refused"
           summary: "the agent of {{ $labels.instance }} keeps its former settings"
           description: "hactl status says why."
 
@@ -105,7 +105,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#not-guaranteed"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#not-guaranteed"
           summary: "commits of {{ $labels.instance }} do not wait for standbys as HA_SYNC says"
           description: "Somebody changed synchronous_standby_names or synchronous_commit. hactl guarantee says which."
 
@@ -114,7 +114,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#commits-wait"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-wait"
           summary: "commits of {{ $labels.instance }} wait for standbys that do not stream"
           description: "HA_SYNC wants them. Start the standbys that are away: hactl status."
 
@@ -122,7 +122,7 @@ groups:
         expr: hawser_rule == 318
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
           summary: "the lease of {{ $labels.instance }} ran out: it refuses clients"
           description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
 
@@ -130,7 +130,7 @@ groups:
         expr: hawser_lease_margin_seconds < hawser_lease_length_seconds / 4
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
           summary: "the lease of {{ $labels.instance }} was renewed late, or not at all"
           description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
 
@@ -138,7 +138,7 @@ groups:
         expr: max by (scope) (increase(hawser_raft_elections_total[15m])) > 10
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#members-do-not-find-each-other"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#members-do-not-find-each-other"
           summary: "the agents of {{ $labels.scope }} keep electing leaders"
           description: "Check the network between them, and the disks of HA_STATE_DIR."
 
@@ -147,7 +147,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#sick-stuck-or-writes-fail"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#sick-stuck-or-writes-fail"
           summary: "the server of {{ $labels.instance }} hangs, or its disk is full or failing"
           description: "hactl status says which."
 
@@ -156,7 +156,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-gateway-that-serves-nobody"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-that-serves-nobody"
           summary: "a Pgpool-II of {{ $labels.scope }} is not reached, or has a wrong view"
           description: "hactl gateway says which."
 
@@ -168,7 +168,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-gateway-that-serves-nobody"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-that-serves-nobody"
           summary: "no Pgpool-II of {{ $labels.scope }} serves"
           description: "hactl gateway says why."
 
@@ -177,7 +177,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-gateway-that-serves-nobody"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-that-serves-nobody"
           summary: "only one Pgpool-II of {{ $labels.scope }} serves"
           description: "Its clients depend on its node. hactl gateway shows the others."
 
@@ -186,7 +186,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#too-many-clients"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#too-many-clients"
           summary: "a Pgpool-II of {{ $labels.scope }} turns clients away"
           description: "Make their pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
 
@@ -195,7 +195,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#the-deployment-differs-from-the-cluster"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-deployment-differs-from-the-cluster"
           summary: "{{ $labels.scope }} has differed from its declaration for an hour"
           description: "The warnings of hactl status say what to do."
 
@@ -204,7 +204,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#not-guaranteed"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#not-guaranteed"
           summary: "commits of {{ $labels.instance }} are on no standby, though HA_SYNC is on"
           description: "hactl guarantee says why."
 
@@ -216,7 +216,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#another-message"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#another-message"
           summary: "the server of {{ $labels.instance }} needs an operator: rule {{ $value }}"
           description: "Data, disk, start or copy: hactl explain says which, docs/reference/rules.md what to do."
 
@@ -224,7 +224,7 @@ groups:
         expr: hawser_rule == 690
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
           summary: "the WAL archive of {{ $labels.instance }} has a hole"
           description: "No recovery from an older backup gets past it. Take a new base backup (rule 690)."
 
@@ -233,7 +233,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-certificate-cannot-be-used-or-expires-soon"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-certificate-cannot-be-used-or-expires-soon"
           summary: "a certificate of {{ $labels.instance }} cannot be used, or expires soon"
           description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
 
@@ -242,7 +242,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#the-status-warns-of-logins"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-status-warns-of-logins"
           summary: "lines of pg_hba or pg_ident are not in force on {{ $labels.instance }}"
           description: "hactl status names the line. Correct it (rule 620)."
 
@@ -251,7 +251,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-role-or-database-is-not-as-declared"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-role-or-database-is-not-as-declared"
           summary: "{{ $labels.instance }} cannot make a role or database as it is declared"
           description: "hactl status says why (rule 621)."
 
@@ -260,7 +260,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#audit-not-written"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#audit-not-written"
           summary: "the audit of {{ $labels.instance }} is only in memory"
           description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
 
@@ -269,7 +269,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-stop-restart-or-switchover-waits"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-stop-restart-or-switchover-waits"
           summary: "{{ $labels.instance }} still runs the programs or variables from before"
           description: "hactl status says why the cluster cannot spare it for a restart."
 
@@ -278,7 +278,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
           summary: "WAL archiving fails or hangs on {{ $labels.instance }}"
           description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
 
@@ -287,7 +287,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-backup-fails-or-is-overdue"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-backup-fails-or-is-overdue"
           summary: "the last good backup of {{ $labels.scope }} is older than HA_BACKUP_MAX_AGE"
           description: "Run hactl backup, and read what it says (rule 731)."
 
@@ -296,7 +296,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-backup-fails-or-is-overdue"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-backup-fails-or-is-overdue"
           summary: "the last {{ $labels.kind }} of {{ $labels.scope }} has failed"
           description: "hactl status says why, and what to do (rules 730, 732, 733)."
 
@@ -304,7 +304,7 @@ groups:
         expr: hawser_diverged_cases > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#commits-are-not-in-the-clusters-history"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-are-not-in-the-clusters-history"
           summary: "{{ $labels.instance }} has commits that are not in the cluster's history"
           description: "hactl diverged lists them, until you discard them (rule 740)."
 
@@ -312,7 +312,7 @@ groups:
         expr: hawser_diverged_unsaved > 0
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#commits-are-not-in-the-clusters-history"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-are-not-in-the-clusters-history"
           summary: "{{ $labels.instance }} cannot save diverged commits, and does not rejoin"
           description: "hactl diverged says why, and what to do (rule 741)."
 
@@ -320,7 +320,7 @@ groups:
         expr: hawser_slots_lost > 0
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-replication-slot-is-lost"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-replication-slot-is-lost"
           summary: "{{ $labels.instance }} has lost a replication slot"
           description: "Its consumer gets no changes. hactl status names the slot (rule 745)."
 
@@ -328,7 +328,7 @@ groups:
         expr: hawser_collation_differs == 1
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#collation-version-differs"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#collation-version-differs"
           summary: "{{ $labels.instance }} sorts text with another library than its indexes"
           description: "Indexes on text may give wrong answers there. hactl status says what to do (rules 765 and 766)."
 
@@ -337,7 +337,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#state-disk-low"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#state-disk-low"
           summary: "the disk of HA_STATE_DIR of {{ $labels.instance }} is nearly full"
           description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
 
@@ -346,7 +346,7 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#members-do-not-find-each-other"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#members-do-not-find-each-other"
           summary: "somebody with the cluster's secret speaks to {{ $labels.instance }} under a false name"
           description: "hactl status says who; docs/reference/rules.md what to do (rule 160)."
 
@@ -355,7 +355,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-member-has-not-joined-or-is-no-longer-declared"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-has-not-joined-or-is-no-longer-declared"
           summary: "a declared member is expelled"
           description: "Rotate all secrets; then hactl readmit it, or take it off the lists."
 
@@ -364,7 +364,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#not-ready-for-a-failover"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#not-ready-for-a-failover"
           summary: "{{ $labels.scope }} is not ready for a failover"
           description: "The first line of hactl status says why."
 
@@ -373,7 +373,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#another-message"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#another-message"
           summary: "{{ $labels.instance }} waits for an operator"
           description: "hactl explain says what to do."
 
@@ -381,21 +381,21 @@ groups:
         expr: increase(hawser_holds_forced_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-stop-restart-or-switchover-waits"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-stop-restart-or-switchover-waits"
           summary: "{{ $labels.instance }} stopped its primary while a gateway was busy or silent"
 
       - alert: HawserWorkPutOff
         expr: increase(hawser_holds_called_off_total[1h]) > 3
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-stop-restart-or-switchover-waits"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-stop-restart-or-switchover-waits"
           summary: "long transactions keep putting off a switchover or restart of {{ $labels.instance }}"
 
       - alert: HawserSecretRefused
         expr: hawser_secrets_refused == 1
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-secret-is-refused-or-has-two-generations"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-secret-is-refused-or-has-two-generations"
           summary: "{{ $labels.instance }} refuses a secret's file, and would not start again with it"
 
       - alert: HawserSettingsProblem
@@ -403,7 +403,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-setting-is-refused"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-setting-is-refused"
           summary: "{{ $labels.instance }} runs with other settings than wanted, or unsafe ones: rule {{ $value }}"
 
       - alert: HawserRestartPending
@@ -411,14 +411,14 @@ groups:
         for: 24h
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#pending-restart"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#pending-restart"
           summary: "a setting of {{ $labels.instance }} has waited for a day: hactl restart --pending"
 
       - alert: HawserScheduleMissed
         expr: max by (scope) (hawser_schedules_missed) > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-scheduled-action-was-missed"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-scheduled-action-was-missed"
           summary: "a scheduled switchover or restart of {{ $labels.scope }} has not happened: hactl status says why"
 
       - alert: HawserRotationUnfinished
@@ -426,7 +426,7 @@ groups:
         for: 2h
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-secret-is-refused-or-has-two-generations"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-secret-is-refused-or-has-two-generations"
           summary: "{{ $labels.instance }} has accepted two generations of a secret for two hours"
 
       - alert: HawserSettingsBehind
@@ -434,7 +434,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#members-do-not-find-each-other"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#members-do-not-find-each-other"
           summary: "{{ $labels.instance }} has an older version of the declared settings"
 
       - alert: HawserPaused
@@ -442,35 +442,35 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#paused"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#paused"
           summary: "{{ $labels.scope }} has been paused for an hour: nobody takes over"
 
       - alert: HawserHttpCrowded
         expr: rate(hawser_http_refused_total[5m]) > 10
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#http-clients-are-refused"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#http-clients-are-refused"
           summary: "{{ $labels.instance }} refuses or delays many HTTP clients: {{ $labels.reason }}"
 
       - alert: HawserWalLeftBehind
         expr: max by (scope) (hawser_last_mile_left_bytes > 0 and changes(hawser_reign[1h]) > 0)
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#the-last-failover-left-wal-behind"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-last-failover-left-wal-behind"
           summary: "a failover of {{ $labels.scope }} has lost WAL of the old primary: hactl history"
 
       - alert: HawserHookFails
         expr: increase(hawser_hook_failures_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#a-hook-fails"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-hook-fails"
           summary: "a hook or the webhook of {{ $labels.instance }} has failed: hactl status"
 
       - alert: HawserLogLost
         expr: increase(hawser_log_lost_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#log-lines-are-lost"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#log-lines-are-lost"
           summary: "{{ $labels.instance }} loses lines of its log: its reader is slow"
 
       - alert: HawserUpgradeUnfinished
@@ -478,5 +478,5 @@ groups:
         for: 1d
         labels: {severity: warning}
         annotations:
-          runbook_url: "{{ $externalLabels.hawser_manual }}troubleshooting.html#an-upgrade-is-not-finished"
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#an-upgrade-is-not-finished"
           summary: "{{ $labels.scope }} still keeps the data from before its major upgrade: hactl upgrade"

@@ -5,7 +5,7 @@ global:
   evaluation_interval: 15s
   external_labels:
     # Alerts link to troubleshooting.html below this address: an agent's /ui/, or your copy of the manual.
-    hawser_manual: http://192.0.2.11:8008/ui/
+    manual_url: http://192.0.2.11:8008/ui/
 
 rule_files: [alerts.yml]
 
