@@ -56,7 +56,8 @@ nav:
       - Fail over, or move the primary: guide/failover.md
       - Monitor: guide/monitoring.md
       - Find the cause of lag: guide/lag.md
-      - Add, replace or reboot servers: guide/maintenance.md
+      - Add nodes, replace servers, change IP addresses: guide/members.md
+      - Reboot and restart: guide/maintenance.md
       - Shut down for a power cut: guide/power-cut.md
       - Upgrade: guide/upgrades.md
   - Back up and recover:
@@ -71,6 +72,7 @@ nav:
       - Rules: reference/rules.md
       - HTTP API: reference/http-api.md
       - Patroni's API: reference/patroni-api.md
+      - What gateways change: reference/gateway-differences.md
       - Performance: performance.md
       - Changelog: changelog.md
   - Internals:

@@ -5,6 +5,7 @@
 
 #include "agent/api/api_json.h"
 #include "agent/core/membership/succession.h"
+#include "base/manual.h"
 #include "store/state/admission.h"
 #include "store/state/voters.h"
 
@@ -38,6 +39,7 @@ static void HA_PRINTF(4, 5)
                    s->is_listed && s->job_listed == 0 ? "type: hactl members cancel"
                                                       : "deploy the former list.");
     put_text(o, "do", to_do[0] != 0 ? text : "Nothing: it ends by itself.");
+    put_text(o, "see", MANUAL_LINK("a-member-has-not-joined-or-is-no-longer-declared"));
     put_bool(o, "is_member_change", true);
     (void)json_array_append_new(c->list, o);
 }
