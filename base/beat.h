@@ -1,5 +1,5 @@
 /*
- * beat.h - the common pace of a cluster at rest (docs/internals/decisions/0052).
+ * beat.h - the common pace of a cluster at rest (decision 52).
  *
  * What an idle agent costs is the number of times that it wakes up. So all that it does regularly
  * is done in one beat, together with its status message.

@@ -2,7 +2,7 @@
  * urgency.h - the processor and the memory for a process that has deadlines to meet.
  *
  * Both need a right that may be missing, and nothing depends on them: a late agent loses its lease,
- * and the fence holds (docs/internals/decisions/0050). No child and no later thread inherits
+ * and the fence holds (decision 50). No child and no later thread inherits
  * either.
  */
 #ifndef HA_FENCE_URGENCY_H

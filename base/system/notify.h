@@ -2,7 +2,7 @@
  * notify.h - what a service of Type=notify says to systemd: that it is ready, and still alive.
  *
  * This is the datagram of sd_notify(3). The library's function waits while systemd does not read,
- * which the loop that renews the lease must never do: docs/internals/decisions/0044.
+ * which the loop that renews the lease must never do: decision 44.
  *
  * Blocks: never. A process has one manager, so the state is static; one thread uses it.
  */

@@ -226,7 +226,7 @@ apply_accept(struct state *s, const struct command *c)
     }
     make_newest(s, c, row);
     /* Timelines are numbered by reigns, and no number may be used again
-     * (docs/internals/decisions/0010). */
+     * (decision 10). */
     if (state_next_timeline(s) < used) {
         s->reign += used - state_next_timeline(s);
     }

@@ -1,7 +1,7 @@
 /*
  * admission.h - the keys of the members, and the addresses that an operator has expelled.
  *
- * Both are in the state from level 2 on. docs/internals/decisions/0020 says what they protect.
+ * Both are in the state from level 2 on. Decision 20 says what they protect.
  */
 #ifndef HA_STORE_ADMISSION_H
 #define HA_STORE_ADMISSION_H

@@ -276,7 +276,7 @@ uint64_t lineage_extend(uint64_t parent, uint32_t parent_timeline, uint64_t fork
 
 /*
  * The number of the timeline that a promotion under the newest reign begins: no reign begins one of
- * the number of another's, open or not (docs/internals/decisions/0010). 0 before a timeline is on
+ * the number of another's, open or not (decision 10). 0 before a timeline is on
  * record.
  */
 uint32_t state_next_timeline(const struct state *state);

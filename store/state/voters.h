@@ -1,5 +1,5 @@
 /*
- * voters.h - who counts in a quorum. See docs/internals/decisions/0046.
+ * voters.h - who counts in a quorum. See decision 46.
  *
  * Database members and witnesses vote. A reader has the log and a PostgreSQL, and no part in any
  * quorum: not of Raft, not of a lease, not of a commit. It holds no reign.

@@ -1,5 +1,5 @@
 /*
- * driver.h - all that Hawser asks of pgBackRest. docs/internals/decisions/0041
+ * driver.h - all that Hawser asks of pgBackRest. Decision 41
  *
  * It is configured by variables alone. The operator's PGBACKREST_* hold, but for those that say
  * where the repository and the servers are.

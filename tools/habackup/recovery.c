@@ -220,7 +220,7 @@ add_recovery(const struct recovery *r, struct command_line *line)
         self,
         task->repository,
         r->catalog->cluster);
-    /* "latest" would stop at a number that no timeline has (docs/internals/decisions/0010). */
+    /* "latest" would stop at a number that no timeline has (decision 10). */
     if (r->catalog->n_history > 1) {
         add(line, "--recovery_target_timeline=%u", (unsigned)r->catalog->history[0].timeline);
     } else {

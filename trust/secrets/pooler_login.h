@@ -3,7 +3,7 @@
  *
  * A role has one password, and gateways do not change their secret at the same instant as the
  * primary. So each generation of the pooler's secret has a role of its own, and all rights belong
- * to the group that these are members of (docs/internals/decisions/0023).
+ * to the group that these are members of (decision 23).
  *
  * Memory: the caller's; it wipes a login with key_wipe() when done.
  */

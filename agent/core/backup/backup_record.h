@@ -1,7 +1,7 @@
 /*
  * backup_record.h - what the cluster knows of its backups.
  *
- * There is one job at a time. See docs/internals/decisions/0041.
+ * There is one job at a time. See decision 41.
  *
  * Memory: plain data; zeroed, it says that there never was a backup.
  */

@@ -1,6 +1,6 @@
 /*
  * governor_timeline.h - a failover in which no standby is on the newest timeline.
- * docs/internals/decisions/0013-the-record-never-locks-the-data-out.md
+ * Decision 13
  */
 #ifndef HA_CORE_GOVERNOR_TIMELINE_H
 #define HA_CORE_GOVERNOR_TIMELINE_H

@@ -1,6 +1,6 @@
 /*
  * rules_accept.h - `hactl accept`: an operator makes this member's data the cluster's, although the
- * log knows of newer ones. docs/internals/decisions/0013-the-record-never-locks-the-data-out.md
+ * log knows of newer ones. Decision 13
  */
 #ifndef HA_CORE_RULES_ACCEPT_H
 #define HA_CORE_RULES_ACCEPT_H

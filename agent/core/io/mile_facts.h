@@ -1,7 +1,7 @@
 /*
  * mile_facts.h - the work on pg_wal for the last mile: the core asks, agent/postgres does it.
  *
- * One job at a time, each with exactly one result. docs/internals/decisions/0047.
+ * One job at a time, each with exactly one result. Decision 47.
  *
  * Memory: `bytes` is borrowed for the call.
  */

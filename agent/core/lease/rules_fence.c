@@ -3,7 +3,7 @@
  * runs only under a lease in hand. It runs first and last in every step.
  *
  * A fenced server acknowledges nothing without a lease, so it may outlive a short lapse: crash
- * recovery would only bring the next one (docs/internals/decisions/0014-a-lapse-is-not-a-death.md).
+ * recovery would only bring the next one (decision 14).
  */
 #include "agent/core/lease/rules_fence.h"
 

@@ -1,6 +1,6 @@
 /*
  * rules_admission.h - who is heard under which name, and who is expelled
- * (docs/internals/decisions/0020).
+ * (decision 20).
  */
 #ifndef HA_CORE_RULES_ADMISSION_H
 #define HA_CORE_RULES_ADMISSION_H

@@ -4,7 +4,7 @@
  * Raft's leader carries out the switchover, and each member its own restart. The agent first
  * records in the document that it has begun, then asks its core as an operator would, and then
  * removes the entry. Each record replaces one version of the document, so a flush, or an agent with
- * an outdated view, cannot cross it. docs/internals/decisions/0038-schedules-and-patronictl.md says
+ * an outdated view, cannot cross it. Decision 38 says
  * why that happens once.
  */
 #ifndef HA_CORE_SCHEDULE_STEP_H

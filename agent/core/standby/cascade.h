@@ -2,7 +2,7 @@
  * cascade.h - whom a standby with the tag `upstream` streams from.
  *
  * From that member while it is a sound standby, else from the primary. See
- * docs/internals/decisions/0028.
+ * decision 28.
  */
 #ifndef HA_CORE_CASCADE_H
 #define HA_CORE_CASCADE_H

@@ -1,5 +1,5 @@
 /*
- * delay.h - when the tag `delay` of a standby is in force. See docs/internals/decisions/0028.
+ * delay.h - when the tag `delay` of a standby is in force. See decision 28.
  */
 #ifndef HA_CORE_DELAY_H
 #define HA_CORE_DELAY_H

@@ -4,7 +4,7 @@
  * A switchover, a restart and the agent's stop each begin a hold and wait for its verdict. None of
  * them ends it: rules_hold() does, from what is the case, so no way out of theirs can forget it.
  * Before a standby is stopped so, the same exchange is a drain: its readers go elsewhere.
- * Safety does not depend on any of this. docs/internals/decisions/0021-a-quiet-switchover.md
+ * Safety does not depend on any of this. Decision 21
  */
 #ifndef HA_CORE_RULES_HOLD_H
 #define HA_CORE_RULES_HOLD_H

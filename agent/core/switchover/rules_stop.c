@@ -1,7 +1,7 @@
 /*
  * The way out when the agent is told to end (SIGTERM). A holder hands its reign over first,
  * while clients are served; where that cannot be, it stops PostgreSQL cleanly under a kept
- * lease and gives the reign back where somebody may take it. docs/internals/decisions/0005.
+ * lease and gives the reign back where somebody may take it. Decision 5.
  */
 #include "agent/core/switchover/rules_stop.h"
 

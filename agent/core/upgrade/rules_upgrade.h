@@ -1,6 +1,6 @@
 /*
  * rules_upgrade.h - a major upgrade of PostgreSQL: what this member does, by the record in the log
- * and the stage on its disk. docs/internals/decisions/0042-an-upgrade-within-one-reign.md
+ * and the stage on its disk. Decision 42
  */
 #ifndef HA_CORE_RULES_UPGRADE_H
 #define HA_CORE_RULES_UPGRADE_H

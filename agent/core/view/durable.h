@@ -3,7 +3,7 @@
  *
  * core->durable is what the disk shall say, core->durable_saved what it says. Whoever acts on a
  * change that another member relies on waits until the second has it
- * (docs/internals/decisions/0003).
+ * (decision 3).
  */
 #ifndef HA_CORE_DURABLE_H
 #define HA_CORE_DURABLE_H

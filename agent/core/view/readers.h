@@ -1,5 +1,5 @@
 /*
- * readers.h - who hears whom where members have no vote. See docs/internals/decisions/0046.
+ * readers.h - who hears whom where members have no vote. See decision 46.
  *
  * A voter sends its status to everybody. A reader sends its own to the holder and to Raft's leader,
  * and to the members that its stream comes from or goes to. So the messages grow with the number of

@@ -1,5 +1,5 @@
 /*
- * tags.h - what the tags of a member imply. See docs/internals/decisions/0028.
+ * tags.h - what the tags of a member imply. See decision 28.
  *
  * A standby with `delay` or `upstream` stands aside: it never takes over, and no commit waits for
  * it. One with `delay` serves no reads through gateways either.

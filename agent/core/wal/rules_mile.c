@@ -1,5 +1,5 @@
 /*
- * The last mile, at both its ends: docs/internals/decisions/0047. The source offers the WAL of its
+ * The last mile, at both its ends: decision 47. The source offers the WAL of its
  * dead primary up to the last whole record. The standby that the governor names asks for it piece
  * by piece. Only synced, whole records leave, so they stay part of their timeline whatever becomes
  * of the source, the successor or the reign.

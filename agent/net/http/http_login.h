@@ -5,7 +5,7 @@
  * There are two ways, both over TLS only: basic authentication, with a role as the user and its
  * secret as the password; or a verified client certificate whose name is listed for a role. Neither
  * gives more than operator. A browser sends both by itself, so neither counts in a request that
- * another site has caused. docs/internals/decisions/0035 gives the reasons.
+ * another site has caused. Decision 35 gives the reasons.
  *
  * Memory: allocates nothing; the decoded password is wiped.
  */

@@ -3,7 +3,7 @@
  *
  * pg_hba_file_rules and pg_ident_file_mappings show only the files that their server was started
  * with, and a server with a wrong line does not start. So the question goes to a single-user server
- * on a small data directory that exists for this purpose alone (docs/internals/decisions/0026).
+ * on a small data directory that exists for this purpose alone (decision 26).
  *
  * Threads: any, one call at a time for a directory. It reads only what never changes in `pg`.
  * Blocks:  a tenth of a second, and a few seconds when the directory has to be made.

@@ -6,7 +6,7 @@
  * is in the state directory, for the next start of the agent. No server starts without lines of
  * pg_hba.conf that it should have: for those of the file the agent does not start, and in the place
  * of the declared ones it rejects all clients. What could not be judged is tried again.
- * docs/guide/settings.md
+ * docs/guide/access.md
  *
  * Threads: the loop's. Files are read and judged in another thread.
  * Memory:  what is needed of a document is copied.

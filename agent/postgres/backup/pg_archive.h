@@ -2,7 +2,7 @@
  * pg_archive.h - the next primary archives the WAL that the last one has left.
  *
  * With archive_mode = on, PostgreSQL's standbys take all WAL for archived. Here the primary says
- * what its archive lacks, and they keep that as theirs to archive (docs/internals/decisions/0015).
+ * what its archive lacks, and they keep that as theirs to archive (decision 15).
  */
 #ifndef HA_POSTGRES_PG_ARCHIVE_H
 #define HA_POSTGRES_PG_ARCHIVE_H

@@ -146,7 +146,7 @@ pg_archive_marks_are_as_before(const char *pgdata, uint64_t *stamp)
 /* --- a standby --- */
 
 /* A WAL receiver also marks what no archive may get: the half of a segment in which a timeline
- * ended, and the file of a number that was skipped (docs/internals/decisions/0010). */
+ * ended, and the file of a number that was skipped (decision 10). */
 static bool
 is_for_archive(DIR *dir, const struct pg_archive_job *job, const struct mark *m)
 {

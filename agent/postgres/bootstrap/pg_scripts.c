@@ -152,7 +152,7 @@ pg_scripts_judge(struct postgres *pg, struct err *err)
     return status <= 0 ? HA_OK : err_set(err, HA_EINVAL, "HA_INITDB_SCRIPTS: %s", said);
 }
 
-/* The only children that get passwords in their environment: docs/internals/decisions/0033. */
+/* The only children that get passwords in their environment: decision 33. */
 int
 pg_scripts_run(struct postgres *pg,
                const char *data,

@@ -3,7 +3,7 @@
  *
  * The value of an entry is a list of options with blanks between: `login`, `owner=app`. A value
  * with a blank or a quote is written in double quotes, with its quotes doubled.
- * docs/guide/settings.md
+ * docs/guide/roles.md
  *
  * Pure. Memory: plain data.
  */

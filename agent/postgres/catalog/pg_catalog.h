@@ -2,7 +2,7 @@
  * pg_catalog.h - creates the declared roles, databases and extensions on a primary, and keeps them.
  *
  * It works in rounds (pg_rounds.h), and has no session between them. What fails is reported and
- * tried again; it never makes the server count as unfit. docs/guide/settings.md
+ * tried again; it never makes the server count as unfit. docs/guide/roles.md
  *
  * Threads: the loop's. Password files are read in the thread pool.
  * Memory:  the document is copied.

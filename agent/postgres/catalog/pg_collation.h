@@ -3,7 +3,7 @@
  *
  * The catalogs have the version of each collation, and a standby's catalogs are the primary's. So
  * one comparison on each server finds an image that is newer than the data, and a member whose
- * C library or ICU differs from the others' (docs/internals/decisions/0043).
+ * C library or ICU differs from the others' (decision 43).
  *
  * Functions of a part: see pg_parts.h.
  */

@@ -1,6 +1,6 @@
 /*
  * pg_pooler.h - keeps what gateways log in with: their roles, and the function that tells them the
- * verifier of a client's role, in every database (docs/internals/decisions/0023).
+ * verifier of a client's role, in every database (decision 23).
  */
 #ifndef HA_POSTGRES_PG_POOLER_H
 #define HA_POSTGRES_PG_POOLER_H

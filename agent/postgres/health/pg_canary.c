@@ -3,9 +3,9 @@
  * it stands on fare? It observes; agent/core/io/health.c judges.
  *
  * The server writes the WAL by itself, once a second, and its pulse page tells of it
- * (docs/internals/decisions/0011). The agent knocks again and again, and rarely logs in. Any answer
+ * (decision 11). The agent knocks again and again, and rarely logs in. Any answer
  * is one: no role, setting, limit or lock can make a healthy server look sick. Where no page tells,
- * each question commits a logical message (docs/internals/decisions/0006). Neither waits for
+ * each question commits a logical message (decision 6). Neither waits for
  * standbys: those are no illness of this server.
  */
 #include "agent/postgres/health/pg_canary.h"

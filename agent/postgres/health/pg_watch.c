@@ -1,7 +1,7 @@
 /*
  * The steady look at a running server, every 100 ms, once a beat at rest, or every 2 to 5 ms while
  * somebody waits. It reads the server's pulse page, which needs no session
- * (docs/internals/decisions/0011). Only where no page tells, the server is asked over SQL.
+ * (decision 11). Only where no page tells, the server is asked over SQL.
  */
 #include "agent/postgres/health/pg_watch.h"
 

@@ -3,7 +3,7 @@
  * server uses an older value.
  *
  * A reload reaches the processes one by one, and what each makes of it decides who is waited for
- * (docs/internals/decisions/0009): the checkpointer says whether commits wait at all, each
+ * (decision 9): the checkpointer says whether commits wait at all, each
  * walsender whether it counts, which pg_stat_replication shows, and how many must, which nothing
  * shows. So a value is in force when
  *   1. a new session has it: the postmaster has read it, and told its children;

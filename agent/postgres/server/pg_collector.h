@@ -4,7 +4,7 @@
  * With HA_POSTGRES_LOG=file it writes a file for each day of the week. Otherwise it runs only for
  * csvlog and jsonlog, which PostgreSQL cannot write without it: then its files are named pipes, and
  * the agent forwards their records as it does the lines of standard error
- * (docs/internals/decisions/0027).
+ * (decision 27).
  * All of this is defaults. Settings that name a directory or a file stay in force.
  *
  * Functions of a part: see pg_parts.h.

@@ -3,7 +3,7 @@
  *
  * Whatever changes (the document, POSTGRESQL_CONF_FILE) is first judged by this node's PostgreSQL
  * in another thread, for both roles, so that a promotion never waits for a judge. What passes
- * becomes pg->user_conf, and the server reloads. See docs/internals/decisions/0025.
+ * becomes pg->user_conf, and the server reloads. See decision 25.
  *
  * Threads: the loop's.
  */

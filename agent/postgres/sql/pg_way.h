@@ -2,7 +2,7 @@
  * pg_way.h - the ways into a server: which role and database a session tries after a refusal.
  *
  * Users may drop the database `postgres`, and lock the superuser out. The agent still has to make
- * checkpoints and slots, so it has a second choice for each (docs/internals/decisions/0012).
+ * checkpoints and slots, so it has a second choice for each (decision 12).
  *
  * Pure. A way is a set of the bits of enum pg_detour; 0 is the usual one.
  */

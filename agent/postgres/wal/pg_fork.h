@@ -3,7 +3,7 @@
  *
  * A standby receives that segment again from its beginning, under the new timeline's name, and
  * recovery prefers that file. If the stream broke before the fork, the file hides WAL that was
- * confirmed already (docs/internals/decisions/0053).
+ * confirmed already (decision 53).
  */
 #ifndef HA_POSTGRES_PG_FORK_H
 #define HA_POSTGRES_PG_FORK_H

@@ -2,7 +2,7 @@
  * pg_history.h - timeline history files in a data directory's pg_wal.
  *
  * No two promotions may begin timelines of one number: nothing tells them apart afterwards, and a
- * standby that has WAL of the one would stream on from the other (docs/internals/decisions/0010).
+ * standby that has WAL of the one would stream on from the other (decision 10).
  * PostgreSQL takes the first number for which it finds no history file, so numbers are skipped
  * by files that name no parent. Its walreceiver asks for the file of each number up to its
  * upstream's, and stops when one is missing there; so a server must have them all.

@@ -1,6 +1,6 @@
 /*
  * promotion.h - the hook pre_promote, between the core's order to promote and PostgreSQL.
- * docs/internals/decisions/0039-events-are-observed.md
+ * Decision 39
  *
  * To the core, the hook's time is part of the promotion, and a veto is a promotion that failed.
  *

@@ -9,7 +9,7 @@
  * restarted before and after it.
  *
  * Where the role may stay with any member, the primary is restarted by a switchover, so that its
- * clients do not wait for a server to start (docs/internals/decisions/0025).
+ * clients do not wait for a server to start (decision 25).
  */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /*
- * pgbouncer_cancel.so, which hapool preloads into PgBouncer (docs/internals/decisions/0022).
+ * pgbouncer_cancel.so, which hapool preloads into PgBouncer (decision 22).
  *
  * PgBouncer sends a cancel request to the next host of its list, not to the one that runs the
  * query. Here every server to which it is connected gets the request; the others ignore the key.

@@ -1,5 +1,5 @@
 /*
- * pgbouncer.h - PgBouncer as a gateway (docs/internals/decisions/0022).
+ * pgbouncer.h - PgBouncer as a gateway (decision 22).
  *
  * Each port is a process: to the primary, to the standbys, and to the primary for whole sessions.
  * aim.h decides where each should lead and whether its clients wait; pool.h makes it do that.

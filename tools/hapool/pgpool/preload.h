@@ -1,5 +1,5 @@
 /*
- * preload.h - what the parts of pgpool_tls.so share (docs/internals/decisions/0023).
+ * preload.h - what the parts of pgpool_tls.so share (decision 23).
  *
  * The library runs in each of Pgpool's processes, which have one thread and one client at a time.
  */

@@ -1,6 +1,6 @@
 /*
  * pgpool_tls.so, which hapool preloads into Pgpool-II. Here are three things that Pgpool has no
- * setting for (docs/internals/decisions/0023):
+ * setting for (decision 23):
  *
  * - No session with a server begins without TLS. Pgpool goes on in clear text when the server
  *   declines TLS or fails verification, and then hands over its client's password on request.
