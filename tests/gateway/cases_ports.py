@@ -163,7 +163,7 @@ def without_a_primary_the_usual_port_says_so_or_reads_as_it_did(_run, lab):
     (g, plain), old = lab.gateways, lab.primary()
     new = others(lab, old)[-1]
     plain.power_off()
-    plain.start(PGPOOL_READ_PORT="", PGPOOL_LOAD_BALANCE="")
+    plain.start(PGPOOL_READ_PORT="", PGPOOL_LOAD_BALANCE="", HA_WAIT_MS=3000)
     plain.wait_right()
     lab.hactl("settings", "set", "HA_STANDBY_READS=any", check=True)
     old.power_off()
@@ -173,6 +173,8 @@ def without_a_primary_the_usual_port_says_so_or_reads_as_it_did(_run, lab):
     check("the cluster has no primary now" in said, said)
     check(visit(g, READ_PORT) in standbys, "the read port does not serve")
     g.wait_well()
+    check(plain.exec("grep", "^search_primary", "/run/hapool/pgpool.conf").stdout.endswith(" 1\n"),
+          "a long search on one standby would delay the promotion of another")
     labs.wait_for("a read at the usual port", lambda: visit(plain, PORT) in standbys)
     lab.hactl("declare", new.ip, "--wait", check=True)
     for each in lab.gateways:

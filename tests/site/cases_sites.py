@@ -325,8 +325,6 @@ def backups_gateways_and_a_reader_go_through_a_demotion(run):
     for gateway in (pgpool, bouncer):
         gateway.wait_right()
         mark(gateway, gateway.name, *s.a.nodes)
-    wait_for("Pgpool to wait for a primary again", lambda: pgpool.sql(
-        "PGPOOL SHOW search_primary_node_timeout", check=False) in ("600", "10min"))
     wait_backup(primary)
     check("replayed to" in hactl(s.a, "backups", "drill"), "the drill")
     check("no hole" in hactl(s.a, "backups", "verify"), "the archive")

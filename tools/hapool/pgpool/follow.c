@@ -190,17 +190,22 @@ has_primary(const struct gateway_facts *view, const char *primary)
     return false;
 }
 
-/* Closes the usual port while it leads to no primary, if readers have a port of their own. In any
- * doubt the port is open: the fence keeps a wrong server from acknowledging writes. */
+/* Closes the usual port while it leads to no primary; for HA_WAIT_MS only, if readers have no port
+ * of their own. In any doubt it is open: the fence keeps a wrong server from acknowledging writes. */
 static bool
 close_without_primary(const struct hapool_config *config,
                       const struct hapool_fact *fact,
                       const struct gateway_facts *view)
 {
+    static int64_t since; /* 0 = it has a primary */
+    const int64_t now = hapool_now_ms();
     const bool is_lacking =
-        fact->primary[0] == 0 || (view->has_nodes && !has_primary(view, fact->primary));
+        fact->reign != 0 && !fact->has_standby_leader &&
+        (fact->primary[0] == 0 || (view->has_nodes && !has_primary(view, fact->primary)));
+
+    since = !is_lacking ? 0 : since != 0 ? since : now;
     const bool is_closed = is_lacking && pgpool_is_one_server(config, fact) &&
-                           config->port_read != 0 && !fact->has_standby_leader;
+                           (config->port_read != 0 || now - since < config->wait_ms);
 
     out_note(config->run_dir,
              PGPOOL_CLOSED,
@@ -234,7 +239,8 @@ hapool_follow(const struct hapool_config *config,
         tell(config, fact, &plan, text, size);
     }
     if (close_without_primary(config, fact, &view) && fact->primary[0] != 0) {
-        return LOOK_CLOSED_MS;
+        return hapool_now_ms() - patience->since < GATEWAY_TELL_AGAIN_MS ? LOOK_CLOSED_MS
+                                                                         : LOOK_CLOSELY_MS;
     }
     return plan.n > 0 || fact->reach == HAPOOL_REACH_NOT ? LOOK_CLOSELY_MS : LOOK_MS;
 }

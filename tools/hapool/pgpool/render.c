@@ -153,7 +153,8 @@ put_settings(FILE *f, const struct settings *settings, bool is_read_port)
     }
 }
 
-/* In a standby cluster each search for the primary takes its whole time, and readers wait. */
+/* In a standby cluster each search for the primary takes its whole time, and readers wait. With one
+ * server attached it would miss a primary elsewhere, and keep Pgpool from being told of that. */
 static bool is_search_vain;
 
 static unsigned
@@ -169,7 +170,8 @@ hapool_render_note_role(const struct hapool_config *config, const struct hapool_
 {
     const unsigned before = search_seconds(config);
 
-    is_search_vain = fact->has_standby_leader || (is_search_vain && !fact->is_opened);
+    is_search_vain = pgpool_is_one_server(config, fact) || fact->has_standby_leader ||
+                     (is_search_vain && !fact->is_opened);
     return search_seconds(config) != before;
 }
 

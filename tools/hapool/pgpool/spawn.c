@@ -9,6 +9,9 @@
 #include "tools/hapool/pgpool/preload.h"
 #include "tools/hapool/pgpool/relay.h"
 
+/* Without a read port no client is refused: hapool opens the port again, at its next look. */
+#define REOPEN_MS 2000
+
 /* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is 0,
  * and otherwise not at all. */
 static void
@@ -67,7 +70,10 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
         (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
     }
     (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
-    (void)snprintf(wait, sizeof wait, "HAPOOL_WAIT_MS=%u", config->wait_ms);
+    (void)snprintf(wait,
+                   sizeof wait,
+                   "HAPOOL_WAIT_MS=%u",
+                   config->wait_ms + (config->port_read == 0 ? REOPEN_MS : 0));
     if (kind !=
         PGPOOL_ALL_SERVERS) { /* there only Pgpool knows the keys of all of a session's servers */
         (void)snprintf(cancel, sizeof cancel, "HAPOOL_CANCEL=%s/" RELAY_SOCKET, config->run_dir);
