@@ -9,6 +9,7 @@
 #define ATTACH_PAUSE_MS 5000 /* each attach disturbs busy sessions */
 #define ATTACH_PAUSE_MAX_MS 60000
 #define ATTACH_FORGET_MS 180000
+#define SEARCH_MS 2000
 
 static void
 add(struct gateway_plan *plan, uint8_t verb, uint32_t node)
@@ -296,6 +297,11 @@ plan_one_server(const struct gateway_wish *wish,
     }
     if (is_missing) {
         add(plan, GATEWAY_ATTACH, (uint32_t)chosen);
+    }
+    /* During Pgpool's search the node is attached, and not yet its primary. A promotion sent then
+     * would end the first sessions there. */
+    if (is_missing && wish->has_primary) {
+        tries->promote = (struct gateway_try){.tried_at = now, .pause_ms = SEARCH_MS};
     }
 }
 

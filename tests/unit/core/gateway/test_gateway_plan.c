@@ -205,12 +205,31 @@ a_gateway_that_does_not_balance_gets_one_server(void **state)
     }
 }
 
+static void
+no_promotion_is_sent_while_pgpool_searches(void **state)
+{
+    const struct gateway_wish wish = wanted("aPS");
+    struct gateway_facts before = seen("P--");
+    struct gateway_facts searching = seen("-S-");
+    struct gateway_tries tries = {0};
+    struct gateway_plan plan;
+
+    (void)state;
+    before.is_one_server = searching.is_one_server = true;
+    gateway_make_plan(&wish, &before, &tries, mono_ms(1000), &plan);
+    gateway_make_plan(&wish, &searching, &tries, mono_ms(1500), &plan);
+    assert_int_equal(plan.n, 0);
+    gateway_make_plan(&wish, &searching, &tries, mono_ms(3000), &plan);
+    assert_plan(&plan, "P1 ", RULE_GATEWAY_PRIMARY);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(differences_are_told_in_the_measured_order),
         cmocka_unit_test(a_gateway_that_does_not_balance_gets_one_server),
+        cmocka_unit_test(no_promotion_is_sent_while_pgpool_searches),
         cmocka_unit_test(a_gateway_of_another_cluster_is_left_alone),
         cmocka_unit_test(who_tells_a_promotion_alone_attaches_at_the_next_look),
         cmocka_unit_test(what_does_not_help_is_tried_less_and_less),
