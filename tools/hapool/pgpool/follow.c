@@ -199,9 +199,10 @@ close_without_primary(const struct hapool_config *config,
 {
     static int64_t since; /* 0 = it has a primary */
     const int64_t now = hapool_now_ms();
-    const bool is_lacking =
-        fact->reign != 0 && !fact->has_standby_leader &&
-        (fact->primary[0] == 0 || (view->has_nodes && !has_primary(view, fact->primary)));
+    /* An agent that is cut off knows no primary either, so that takes the word of Raft's leader. */
+    const bool is_lacking = fact->primary[0] == 0
+                                ? fact->led_term != 0 && !fact->has_standby_leader
+                                : view->has_nodes && !has_primary(view, fact->primary);
 
     since = !is_lacking ? 0 : since != 0 ? since : now;
     const bool is_closed = is_lacking && pgpool_is_one_server(config, fact) &&
