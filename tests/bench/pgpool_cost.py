@@ -5,8 +5,10 @@ hand" is a Pgpool-II before the same servers with little more than their address
 balances reads: tests/bench/reads has what a fresh one costs.
 """
 import argparse
+from functools import partial
 import os
 import re
+import signal
 from statistics import median
 import subprocess
 import tempfile
@@ -16,8 +18,9 @@ import cost
 import gateways
 from gateways import labs
 from pooler import POSTGRES
+import rest
 
-EVENTS = ("logins", "statements")
+EVENTS = ("logins", "statements", "spread", "bystanders", "gap")
 ROLES = {"unlisted": "password inside TLS", "listed": "SCRAM from pool_passwd"}
 BY_HAND = """backend_clustering_mode = 'streaming_replication'
 listen_addresses = '*'
@@ -50,7 +53,7 @@ class Bench:
         self.pgbench(self.primary.ip, 5432, "listed", "-i")
         self.primary.sql("GRANT listed TO unlisted")
         lab.secret_file("users", f"listed:{gateways.APP}\n")
-        self.ours.start(PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users", PGPOOL_LOAD_BALANCE="off")
+        self.ours.start(PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
         self.ours.wait_right()
         self.start_by_hand()
 
@@ -99,7 +102,59 @@ class Bench:
     def statements(self) -> Iterator[Row]:
         ratios = [self.rate(self.ours.ip, gateways.PORT, "listed", "-Sc4")[0]
                   / self.rate(self.hand.ip, gateways.PORT, "listed", "-Sc4")[0] for _ in self.runs]
-        yield "statements a second / Pgpool-II by hand", ratios, ">= 0.95", median(ratios) >= 0.95
+        yield "statements a second / Pgpool-II by hand", ratios, ">= 0.98", median(ratios) >= 0.98
+
+    def spread(self) -> Iterator[Row]:
+        shares = [max(self.ours.count_sessions(gateways.READ_PORT, 200).values()) / 200
+                  for _ in self.runs]
+        yield "busiest standby's share of the read port", shares, "<= 0.65", median(shares) <= 0.65
+
+    def bystanders(self) -> Iterator[Row]:
+        lab = self.lab
+        errors: list[float] = []
+        for _ in self.runs:
+            standby = next(n for n in lab.nodes if n is not rest.wait(lab))
+            client = lab.traffic(self.ours.ip, writers=4, readers=4)
+            client.wait("W", 0)
+
+            def signal_all(number: int, node: labs.Node = standby) -> None:
+                for pid in [node.agent.pid, *labs.descendants(node.agent.pid)]:
+                    labs.Process(pid).kill(number)
+            for harm, heal in (
+                    (standby.stop_agent, standby.start),
+                    (partial(signal_all, signal.SIGSTOP), partial(signal_all, signal.SIGCONT)),
+                    (partial(standby.sql, "SELECT pg_wal_replay_pause()"),
+                     partial(standby.sql, "SELECT pg_wal_replay_resume()"))):
+                harm()
+                labs.wait_for("it to be dropped", lambda n=standby: n.ip not in self.ours.readers())
+                labs.let_pass(2)
+                heal()
+                rest.wait(lab)
+                self.ours.wait_right()
+            client.stop()
+            errors.append(len(client.lines("w") + client.lines("r")))
+        yield "errors while a standby restarts, freezes and lags", errors, "0", not any(errors)
+
+    def gap(self) -> Iterator[Row]:
+        lab = self.lab
+        direct = lab.write(seconds=3600, threads=1)
+        for n_clients in (1, 24):
+            through = lab.traffic(self.ours.ip, writers=n_clients, readers=0)
+            ratios = []
+            for _ in self.runs:
+                old = rest.wait(lab)
+                new = next(n for n in lab.nodes if n is not old)
+                labs.let_pass(2)  # Pgpool takes no request for a second after the last one
+                began = labs.boottime_ns()
+                lab.hactl("declare", new.ip, "--wait", check=True)
+                through.wait("W", began, host=new.ip)
+                direct.wait_acks(began, new.ip)
+                gaps = [labs.outage_ms(client.acks(), began) for client in (through, direct)]
+                print(f"  {n_clients} clients: {gaps[0]:.0f} ms, direct {gaps[1]:.0f} ms")
+                ratios.append(gaps[0] / gaps[1])
+            through.stop()
+            yield (f"gap in a switchover / direct, {n_clients} clients", ratios, "<= 1.3",
+                   median(ratios) <= 1.3)
 
 
 def measure(events: list[str], args: argparse.Namespace) -> tuple[bool, dict[str, list[float]]]:
@@ -107,6 +162,7 @@ def measure(events: list[str], args: argparse.Namespace) -> tuple[bool, dict[str
     bench = Bench(args)
     try:
         bench.up()
+        bench.lab.create_ledger()
         rows = [row for event in events for row in getattr(bench, event)()]
     finally:
         bench.lab.down(purge=True)

@@ -120,6 +120,8 @@ def pgpool_and_haproxy_give_nothing_away(run):
                  not on_sql.sprung(lab), on_sql.sprung(lab) or "no trap in the log")
     on_sql.check_traps_work(node)
     pems = certificates(run, g, node)
-    attack_as_client(run, g)
-    attack_as_server(run, g, pems)
+    for port in (gateways.PORT, gateways.READ_PORT):
+        g.sql_port = port
+        attack_as_client(run, g)
+        attack_as_server(run, g, pems)
     attack_haproxy(run, lab.haproxies[0], pems)

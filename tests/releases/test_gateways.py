@@ -1,0 +1,44 @@
+"""Gateways and agents of different releases never work against each other."""
+import clusters
+import gateways
+import mixed
+import release
+from harness import wait_for
+from waiting import holds_for
+
+QUIET_S = 7  # longer than hapool waits for the agents
+
+
+def test_gateways_of_either_release_follow_agents_of_either(place):
+    checkout = release.tree()
+    lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=6000)
+    place.labs.append(lab)
+    new, old = lab.gateways
+    release.use(lab, checkout)
+    lab.up()
+    lab.start()
+    clusters.wait_settled(lab)
+    new.start()
+    lab.hapool = f"{checkout}/build/tools/hapool/hapool"
+    old.start()
+
+    def stay_attached(*counts):
+        def seen():
+            return tuple(sum(state != "down" for state, _ in g.nodes().values())
+                         for g in lab.gateways)
+
+        def repairs():
+            return [g.log_text().count("hapool: repair") for g in lab.gateways]
+        wait_for(f"{counts} servers", lambda: seen() == counts and lab.views()[0] == 0, 90, 0.5,
+                 saw=seen)
+        before = repairs()
+        holds_for("no gateway to object", lambda: repairs() == before, QUIET_S)
+        assert seen() == counts
+        new.wait_right()
+        assert len(new.count_sessions(gateways.READ_PORT, 4)) == 2
+
+    stay_attached(3, 3)
+    mixed.update(lab, lab.nodes, lab.haagent)
+    mixed.hactl_does(lab, "level", "release")
+    mixed.wait_level(lab, mixed.LEVEL)
+    stay_attached(1, 3)
