@@ -39,8 +39,8 @@ def command_in(root, *command):
 
 
 def make_root(install=INSTALL):
-    """Once for each list of packages."""
-    wanted = install + pathlib.Path(ROOT, "packages.txt").read_text()
+    """Once for each list of packages. The groups after [demo] are not installed there."""
+    wanted = install + pathlib.Path(ROOT, "packages.txt").read_text().partition("\n[quick]")[0]
     root = f"{engines.CACHE}/trixie-{hashlib.sha256(wanted.encode()).hexdigest()[:12]}"
     base, part = f"{engines.CACHE}/base-trixie.tar", f"{root}.part"
     os.makedirs(engines.CACHE, exist_ok=True)
