@@ -8,7 +8,7 @@ from stack import labs
 
 @only_full
 def labels_that_change_during_an_update_cost_no_lease(stack, note, _is_full):
-    """All tasks are told to stop at once, and their agents take turns."""
+    """All tasks are told to stop at once, and their agents take turns or shut down in order."""
     stack.wait_ready()
     writers = stack.write()
     at = labs.boottime_ns()
