@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/hactl/maintenance/schedule.h"
+#include "tools/hactl/membership/members.h"
 #include "tools/hactl/verbs.h"
 
 struct move {
@@ -60,7 +61,7 @@ choose(struct change *ch, const json_t *picture, struct move *move)
     }
     (void)snprintf(move->to, sizeof move->to, "%s", picture_text(m, "address"));
     (void)snprintf(move->to_name, sizeof move->to_name, "%s", picture_word(m, "name"));
-    if (picture_bool(m, "is_reader")) {
+    if (picture_bool(m, "is_reader") && !members_lists_voter(picture, move->to)) {
         return refuse(ch,
                       move->to,
                       " is a reader: first move it from READER_IPS to REPLICAS_IP, or use "

@@ -72,6 +72,12 @@ declared_kind(const json_t *picture, const char *address)
     return N_KINDS;
 }
 
+bool
+members_lists_voter(const json_t *picture, const char *address)
+{
+    return declared_kind(picture, address) == VOTER;
+}
+
 /* ---- an operator's change ---- */
 
 struct wish {

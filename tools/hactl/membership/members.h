@@ -12,4 +12,7 @@ enum exit_status members_change(struct context *c);
 /* For hactl declare: the members of HA_MEMBERS, if that is set. It reports its own failure. */
 enum exit_status members_declare(struct context *c);
 
+/* The address is declared as a database with a vote, though it may not have caught up yet. */
+bool members_lists_voter(const json_t *picture, const char *address);
+
 #endif
