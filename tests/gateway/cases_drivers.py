@@ -70,7 +70,8 @@ class Client:
     def __init__(self, lab, driver, uri, *more):
         place = f"{lab.dir}/drivers"
         self.name, self.path = f"{driver} at {uri}", f"{place}/said-{len(lab.writers)}"
-        program = {"jdbc": ["java", "-Xint", "-cp", f"{JAR}:{place}", "JdbcClient"],
+        program = {"jdbc": ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{JAR}:{place}",
+                            "JdbcClient"],
                    "node": ["node", f"{PROGRAMS}/node_client.js"]}.get(
                        driver, [PYTHON, f"{PROGRAMS}/psycopg_client.py", driver])
         with open(self.path, "wb") as out:
