@@ -77,7 +77,10 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	members add ADDRESS [voter|reader|witness], members remove NODE, members replace NODE
 	ADDRESS: Declare other members; no server restarts. add also turns a reader into a voter,
 	or the reverse. From then on the agents' environments change neither the members nor the
-	primary. With *--wait*, wait until the node has joined or left.
+	primary. A new member counts once it has caught up, and only then does an old one leave.
+	With *--wait*, show the progress until that is done.
+
+	members cancel: Call off what is left of a change.
 
 	*-v*, *--verbose*
 		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
