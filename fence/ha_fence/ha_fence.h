@@ -116,6 +116,10 @@ enum pulse_replay fence_replay_look(void);
 bool fence_replay_waits_for_me(void); /* for a lock that this session holds */
 void fence_replay_clear_way(void);
 
+/* idle_slots.c: slots that nobody streams through stop holding back vacuum. Does not block. */
+#define MEMBER_SLOT_PREFIX "hawser_"
+void fence_idle_slots_release(void);
+
 /* pulse.c: what the agent sees of this server. Nothing here blocks. */
 extern char *fence_pulse_file; /* "" = nobody looks */
 void fence_pulse_open(void);

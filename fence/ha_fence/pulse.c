@@ -46,7 +46,6 @@
 static const char mark[] __attribute__((used)) =
     PULSE_WRITER_MARK TEXT_OF(PULSE_PAGE_VERSION) " (" HAWSER_VERSION ")";
 
-#define MEMBER_SLOT_PREFIX "hawser_"
 #define LOGINS_AT_ONCE 128
 #define LOGINS_BEATS_MAX 8
 #define OPENS_WITHIN_NS 20000000

@@ -137,6 +137,7 @@ ha_fence_worker(Datum arg)
             fence_asker_wake(); /* if there still is one, it becomes the canary */
         }
         fence_replay_clear_way();
+        fence_idle_slots_release();
         if (!fence_pulse_beat()) {
             wait_ms = Min(wait_ms, LOOK_EVERY_MS);
         }
