@@ -69,6 +69,7 @@ nav:
       - Variables: reference/configuration.md
       - hactl: reference/hactl.md
       - Metrics: reference/metrics.md
+      - Bounds on vacuum and disks: reference/bounds.md
       - Rules: reference/rules.md
       - HTTP API: reference/http-api.md
       - Patroni's API: reference/patroni-api.md

@@ -55,9 +55,10 @@ AUDIT = {
         postgres/bootstrap/pg_rewind.c pg_file_write_standby_signal
         postgres/datadir/pg_room.c statvfs
         postgres/server/pg_server.c pg_file_write_standby_signal
-        postgres/settings/pg_settings.c statvfs
         postgres/datadir/pg_side.c small_file_sync pg_file_write pg_side_sync
         postgres/datadir/pg_swap.c pg_side_sync""",
+    "on the loop: the kernel's counters, about once a second": """
+        postgres/replication/pg_slots_room.c statvfs""",
     "on the loop of a standby, after its stream broke at a fork: up to a segment": """
         postgres/wal/pg_fork.c fdatasync""",
     "on the loop: a few entries are read or removed; whole trees go in the pool or in a job": """

@@ -419,6 +419,10 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   "Slots of users that this member has lost within a day, and that are missing.",
                   core->pg.lost_slots.n);
     metrics_gauge(page,
+                  "hawser_wal_given_up",
+                  "1 if a member lacks WAL that this server has given up to save its disk.",
+                  core->pg.wal_given_up[0] != 0);
+    metrics_gauge(page,
                   "hawser_audit_problem",
                   "1 if the audit cannot be written.",
                   p->view->audit_problem != NULL);

@@ -74,6 +74,7 @@ static const struct {
     {RULE_DELAY_SUSPENDED, MANUAL_LINK("a-standby-does-not-follow")},
     {RULE_CANNOT_COPY, MANUAL_LINK("a-copy-that-cannot-be-made")},
     {RULE_COPY_FAILED, MANUAL_LINK("a-copy-that-cannot-be-made")},
+    {RULE_WAL_GIVEN_UP, MANUAL_LINK("a-member-will-be-rebuilt")},
     {RULE_PRIMARY_SORTS_OTHERWISE, MANUAL_LINK("collation-version-differs")},
     {RULE_STANDBY_SORTS_OTHERWISE, MANUAL_LINK("collation-version-differs")},
     {RULE_AWAITS_REGISTRATION, MANUAL_LINK("members-do-not-find-each-other")},

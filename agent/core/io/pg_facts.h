@@ -170,6 +170,9 @@ struct pg_facts {
 
     bool has_archive_hole; /* of a primary: WAL that nobody has archived is lost. Not sent. */
 
+    /* The members that lack WAL which this server has given up, as "a, b". Not sent. */
+    char wal_given_up[PG_PENDING_MAX];
+
     /* Of its archiver, not sent: the files that wait; the first, if it fails or hangs. */
     uint32_t archiver_waiting;
     char archiver_fails_at[PG_PENDING_MAX];

@@ -83,6 +83,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_ARCHIVE_HOLE,
         RULE_DATABASE_CLOSED,
         RULE_GATEWAY_LOGINS_FAIL,
+        RULE_WAL_GIVEN_UP,
         RULE_PRIMARY_SORTS_OTHERWISE,
         RULE_SETTING_REFUSED,
         RULE_ARCHIVER_FAILS,

@@ -183,6 +183,7 @@ slots_step(struct core *core, struct effect_list *fx)
     }
     memset(wish.at + wish.n, 0, (HA_MEMBERS_MAX - wish.n) * sizeof wish.at[0]);
     memcpy(wish.expelled, core->state.expelled, sizeof wish.expelled);
+    wish.ttl_ms = core->config.slot_ttl_ms;
     core->slots.is_said = true;
     core->slots.at = mono_add(core->now, SLOTS_MS);
     core->slots.sent = wish;

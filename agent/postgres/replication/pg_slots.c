@@ -20,8 +20,10 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/replication/pg_feedback.h"
 #include "agent/postgres/replication/pg_slots_known.h"
 #include "agent/postgres/replication/pg_slots_lost.h"
+#include "agent/postgres/replication/pg_slots_room.h"
 #include "agent/postgres/settings/pg_conninfo.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -80,7 +82,7 @@
     " WHERE slot_name" SQL_EQ "n AND NOT active AND " SLOT_IS_PHYSICAL \
     " AND restart_lsn" SQL_LT "l;"
 
-/* The xmin of a standby's last feedback stays in its slot until that is dropped. */
+/* A standby that streams elsewhere sends its feedback there, also that for the catalogs. */
 #define SLOTS_DROP_WITH_XMIN \
     SLOTS_DROP "(xmin IS NOT NULL OR catalog_xmin IS NOT NULL)" \
     " AND slot_name" SQL_EQ "ANY (SELECT n FROM %s);"
@@ -119,6 +121,8 @@ struct pg_slots_control {
     bool is_check_due; /* a standby: which of the logical slots it has a copy of */
     struct known_slots known;
     struct lost_slots lost;
+    struct slots_room room;
+    struct feedback feedback;
     size_t n_next; /* what is known once this standby's slots are like that */
     struct user_slot next[USER_SLOTS_MAX];
 };
@@ -518,7 +522,10 @@ users_care(struct postgres *pg)
         pg->facts.slots_sum != 0 && pg->facts.slots_sum == s->own_sum) {
         return;
     }
-    if (pg->facts.is_in_recovery && s->upstream != NULL && pg_session_is_busy(s->upstream)) {
+    /* No turn is spent before the stream begins: a demoted server drops its logical slots at that
+     * moment, before the role can come back. */
+    if (pg->facts.is_in_recovery &&
+        (!pg->facts.is_streaming || (s->upstream != NULL && pg_session_is_busy(s->upstream)))) {
         return;
     }
     s->users_rest_ms = 0;
@@ -527,7 +534,7 @@ users_care(struct postgres *pg)
     s->users_at_ms = now + USERS_MS;
     if (!pg->facts.is_in_recovery) {
         (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_own_users, pg);
-    } else if (pg->settings.follow[0] != '\0' && pg->facts.is_streaming && upstream_open(pg)) {
+    } else if (pg->settings.follow[0] != '\0' && upstream_open(pg)) {
         (void)pg_session_ask(s->upstream, SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
     }
 }
@@ -537,6 +544,10 @@ pg_slots_on_look(struct postgres *pg)
 {
     if (pg->facts.run == PG_RUN_UP) {
         members_care(pg);
+        if (pg->slots->is_told) {
+            slots_room_care(&pg->slots->room);
+            feedback_care(&pg->slots->feedback, pg->slots->wish.ttl_ms);
+        }
         users_care(pg);
     }
 }
@@ -547,6 +558,9 @@ pg_slots_stop(struct postgres *pg)
     struct pg_slots_control *s = pg->slots;
 
     s->care_at_ms = s->rests_until_ms = s->users_at_ms = s->users_rest_ms = 0;
+    s->room.oldest_lsn = s->room.asked_lsn = 0;
+    pg->settings.slot_keep_mb = 0;
+    pg->settings.is_feedback_suspended = false;
     s->was_in_recovery = s->is_check_due = false;
     pg_session_close(s->upstream);
     s->upstream = NULL;
@@ -627,6 +641,8 @@ pg_slots_open(struct postgres *pg, struct err *err)
         pg_session_close(s->own);
         return rc;
     }
+    s->room = (struct slots_room){.pg = pg, .session = s->own, .wish = &s->wish};
+    s->feedback = (struct feedback){.pg = pg, .session = s->own};
     pg->slots = s;
     return HA_OK;
 }

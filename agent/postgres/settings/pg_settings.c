@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/postgres/access/pg_passfile.h"
@@ -19,8 +18,6 @@
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 
-#define SLOT_KEEP_MB_MAX (16U * 1024)
-#define SLOT_KEEP_MB_MIN 128U
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
 #define RESERVING_FROM 40       /* max_connections; a smaller server keeps PostgreSQL's three */
 #define OWNED_REFUSED_SINCE 17
@@ -52,22 +49,6 @@ void
 pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish)
 {
     pg->settings.reads = *wish;
-}
-
-/* What an absent member may hold back: half of what is free when the agent starts. */
-static unsigned
-slot_keep_mb(struct postgres *pg)
-{
-    struct statvfs fs;
-    uint64_t half;
-
-    if (pg->settings.slot_keep_mb == 0 && statvfs(pg->config.pgdata, &fs) == 0) {
-        half = (uint64_t)fs.f_bavail * fs.f_frsize / 2 >> 20;
-        pg->settings.slot_keep_mb = half > SLOT_KEEP_MB_MAX   ? SLOT_KEEP_MB_MAX
-                                    : half < SLOT_KEEP_MB_MIN ? SLOT_KEEP_MB_MIN
-                                                              : (unsigned)half;
-    }
-    return pg->settings.slot_keep_mb == 0 ? SLOT_KEEP_MB_MAX : pg->settings.slot_keep_mb;
 }
 
 /* For these the module refuses ALTER SYSTEM. */
@@ -139,9 +120,10 @@ add_reads_defaults(const struct postgres *pg, struct pg_text *text)
 
     if (pg->settings.reads.wait_ms != 0) {
         pg_text_add(text,
-                    "hot_standby_feedback = on\n"
+                    "hot_standby_feedback = %s\n"
                     "max_standby_streaming_delay = %ums\n"
                     "max_standby_archive_delay = %ums\n",
+                    pg->settings.is_feedback_suspended ? "off" : "on",
                     delay_ms,
                     delay_ms);
     }
@@ -185,10 +167,10 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "# Written by the agent; changes are lost. Use hactl settings.\n"
                 "wal_level = %s\n"
                 "wal_keep_size = 512MB\n"
-                "max_slot_wal_keep_size = %uMB\n"
+                "max_slot_wal_keep_size = %d\n"
                 "wal_sender_timeout = 10s\n",
                 pg->adopted->is_logical ? "logical" : "replica",
-                slot_keep_mb(pg));
+                pg->settings.slot_keep_mb == 0 ? -1 : (int)pg->settings.slot_keep_mb);
     pg->settings.is_for_standby = is_standby(pg);
     if (pg->settings.is_for_standby) {
         pg_text_add(&text, "wal_receiver_timeout = 5s\n");
@@ -234,11 +216,11 @@ pg_settings_write(struct postgres *pg, struct err *err)
 }
 
 void
-pg_settings_on_look(struct postgres *pg)
+pg_settings_renew(struct postgres *pg)
 {
     struct err err = {0};
 
-    if (!pg_postmaster_is_real(pg) || pg->settings.is_for_standby == is_standby(pg)) {
+    if (!pg_postmaster_is_real(pg)) {
         return;
     }
     if (pg_settings_write(pg, &err) != HA_OK) {
@@ -246,4 +228,12 @@ pg_settings_on_look(struct postgres *pg)
         return;
     }
     pg_postmaster_reload(pg);
+}
+
+void
+pg_settings_on_look(struct postgres *pg)
+{
+    if (pg->settings.is_for_standby != is_standby(pg)) {
+        pg_settings_renew(pg);
+    }
 }

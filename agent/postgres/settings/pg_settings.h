@@ -30,4 +30,7 @@ void pg_settings_on_look(struct postgres *pg);
 /* PostgreSQL keeps failover slots here: its version can, and wal_level is logical. */
 bool pg_settings_has_failover_slots(const struct postgres *pg);
 
+/* Writes the file, and has a running server read it. A failure is logged. */
+void pg_settings_renew(struct postgres *pg);
+
 #endif
