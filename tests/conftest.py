@@ -4,6 +4,7 @@ import traceback
 
 import pytest
 
+import aftermath
 import clusters
 import harness
 import queueing
@@ -31,12 +32,20 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     config.option.names = config.option.name  # pytest allows no option of that name
+    aftermath.watch_labs()
     config.pluginmanager.register(selection)
     config.pluginmanager.register(queueing)
     if not hasattr(config, "workerinput") and not config.option.collectonly:
         config.pluginmanager.register(summary.Summary(config))
     if config.option.full:
         config.option.timeout = 0  # some of these take hours
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item):
+    """After a test with the fixture `place` has passed, and as a part of that test."""
+    if "place" in getattr(item, "funcargs", {}):
+        aftermath.check_all(item.funcargs["place"])
 
 
 @pytest.hookimpl(hookwrapper=True)
