@@ -30,3 +30,10 @@ def test_faults(seed, nodes, commits, pytestconfig, record_property):
 @pytest.mark.full
 def test_power_cuts(record_property):
     programs.run_counting(record_property, "tests/chaos/run", "--cuts=150")
+
+
+@needs_disks
+@pytest.mark.parametrize("seed, n", [(0, 1), pytest.param(1, 20, marks=pytest.mark.full),
+                                     pytest.param(20, 20, marks=pytest.mark.full)])
+def test_drills(seed, n, record_property):
+    programs.run_counting(record_property, "tests/chaos/run", f"--seed={seed}", f"--drills={n}")

@@ -16,6 +16,7 @@ import traceback
 import checker
 import disks
 import faults
+import outsider
 import schedule
 import timeline as story
 import lab as labs
@@ -136,6 +137,7 @@ class Watcher(threading.Thread):
 class Trial:
     CLIENTS = ()  # options of client.c
     n_witnesses = 0  # among the nodes
+    max_lag_bytes = MAX_LAG_BYTES
 
     def __init__(self, seed, nodes, seconds, replication, only=None):
         self.seed, self.n_nodes, self.seconds = seed, nodes, seconds
@@ -148,6 +150,7 @@ class Trial:
                     **replication_settings(replication)}
         self.plan = schedule.make(seed, seconds, nodes, only)
         self.said = []
+        self.diary = []  # for outsider.py
         self.client = None
         self.folder = tempfile.mkdtemp(prefix=f"hw-chaos-{seed}-", dir="/var/tmp")
         os.chmod(self.folder, 0o755)  # PostgreSQL runs as another user
@@ -220,6 +223,12 @@ class Trial:
         others = [n for n in nodes if n is not primary]
         return others[fault.number % len(others)]
 
+    def let_pass(self, seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            self.faults.supervise()
+            time.sleep(0.05)
+
     def break_things(self):
         """The schedule, kept to the time: begins and ends of faults in one order."""
         begun = time.monotonic()
@@ -258,6 +267,9 @@ class Trial:
                 return self.not_yet(f"{x.name} does not stream")
         if any(p.poll() is None for p in self.faults.talks):
             return self.not_yet("hactl is still declaring")
+        return self.stays(primary)
+
+    def stays(self, primary):
         return rest.stays(primary, [x.status() for x in self.lab.nodes])
 
     def not_yet(self, why):
@@ -306,8 +318,9 @@ class Trial:
             watcher.lossless, self.faults.restarts, self.faults.disks_lost)
         with open(f"{self.folder}/verdict-input.json", "w", encoding="ascii") as f:
             json.dump({"final": final, "history": history, "lease_ms": LEASE_MS,
-                       "record": record._asdict(),
-                       "is_synchronous": self.is_synchronous, "max_lag": MAX_LAG_BYTES}, f)
+                       "record": record._asdict(), "diary": self.diary,
+                       "numbers": {n.ip: n.number for n in self.lab.nodes},
+                       "is_synchronous": self.is_synchronous, "max_lag": self.max_lag_bytes}, f)
 
     def copies_that_differ(self, primary):
         """Every standby, once it replayed as far, holds what the primary holds."""
@@ -453,12 +466,6 @@ class Cuts(Trial):
         return (f"tests/chaos/run --seed {self.seed} --cuts {self.n_cuts} --nodes {self.n_nodes} "
                 f"--sync {self.replication}")
 
-    def let_pass(self, seconds):
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            self.faults.supervise()
-            time.sleep(0.05)
-
     def break_things(self):
         dice = random.Random(self.seed)
         begun = time.monotonic()
@@ -494,10 +501,14 @@ def check_folder(folder, quiet=False):
         writes, reads = checker.parse_attempts(f)
     with open(f"{folder}/verdict-input.json", encoding="ascii") as f:
         given = json.load(f)
-    bad = checker.check(checker.History(
+    history = checker.History(
         writes, reads, read_rows(folder), checker.parse_forks(given["history"], given["final"]),
         given["is_synchronous"], given["lease_ms"], given["max_lag"],
-        record=checker.Record(**given["record"])))
+        record=checker.Record(**given["record"]))
+    bad = checker.check(history)
+    if given["diary"] and (found := outsider.verdicts(
+            outsider.calls(history.acks, history.rows, given["diary"], given["numbers"]))):
+        bad["lost_without_consent"] = found
     if not quiet:
         for what, found in bad.items():
             print(f"{what}: {len(found)}")
