@@ -10,6 +10,12 @@ def test_computing_some_histories(seeds, record_property):
     programs.run_counting(record_property, "build/tests/sim/sim", "--seeds", seeds, "--quiet")
 
 
+@pytest.mark.default
+def test_computing_some_drills(record_property):
+    programs.run_counting(record_property, "build/tests/sim/sim", "--drills", "--seeds", "1..60",
+                          "--quiet")
+
+
 def test_computing_histories_of_every_kind(pytestconfig, record_property):
     programs.run_counting(record_property, "tests/sim/run", *["--full"] * pytestconfig.option.full,
                           is_idle=True)
