@@ -79,8 +79,7 @@ reboot_primary(struct sim *sim)
 static void
 switch_to(struct sim_node *to)
 {
-    sim_trace(to->sim, to, "THE OPERATOR TYPES hactl switchover");
-    faults_request(last_primary(to->sim), REQUEST_DECLARE, to->address);
+    operator_switch_over(last_primary(to->sim), to);
     let_pass(to->sim, 4 * SECOND);
 }
 

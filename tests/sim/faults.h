@@ -133,6 +133,7 @@ struct person {
     struct standing of_node[SIM_NODES_MAX];
 };
 
+void operator_switch_over(struct sim_node *at, const struct sim_node *to);
 /* Reads the status. Returns a rule that has asked for a person for 30 s, or 0; with `may_act` it
  * has done what that rule says. */
 uint16_t operator_look(struct sim *sim, struct person *person, bool may_act);

@@ -120,12 +120,17 @@ type_verb(struct sim_node *n)
                  {REQUEST_LEVEL_HOLD, "level hold"},
                  {REQUEST_LEVEL_RELEASE, "level release"},
                  {REQUEST_ACCEPT, "accept"},
-                 {REQUEST_PROMOTE, "site promote"},
-                 {REQUEST_DECLARE, "switchover, to the last primary"}};
+                 {REQUEST_PROMOTE, "site promote"}};
     const unsigned i = sim_below(n->sim, HA_COUNT_OF(VERBS));
 
     sim_trace(n->sim, n, "THE OPERATOR TYPES hactl %s", VERBS[i].words);
-    faults_request(n, VERBS[i].request, n->sim->nodes[n->sim->acked_node].address);
+    faults_request(n, VERBS[i].request, NULL);
+}
+
+static void
+name_last_primary(struct sim_node *n)
+{
+    operator_switch_over(n, &n->sim->nodes[n->sim->acked_node]);
 }
 
 /* The file keeps its PRIMARY_IP, whoever has been the primary since. */
@@ -149,6 +154,7 @@ meddler_type(struct sim *sim)
                                                       set_tag,
                                                       type_verb,
                                                       type_verb,
+                                                      name_last_primary,
                                                       faults_stop_softly,
                                                       deploy};
     struct sim_node *n = &sim->nodes[sim_below(sim, sim->n)];

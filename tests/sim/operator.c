@@ -32,6 +32,15 @@ type(struct sim_node *at, const char *verb, struct event *e, uint8_t request)
     agent_give(at, e);
 }
 
+void
+operator_switch_over(struct sim_node *at, const struct sim_node *to)
+{
+    struct event e = {.request.is_anew = true};
+
+    memcpy(e.request.primary, to->address, HA_ADDRESS_MAX);
+    type(at, "switchover", &e, REQUEST_DECLARE);
+}
+
 static struct sim_node *
 find_governor(struct sim *sim)
 {
@@ -176,6 +185,8 @@ help_cluster(const struct person *person, struct sim_node *governor, uint16_t ru
         if (!lasting_bring_back(governor->sim) || governor->sim->seed % 4 == 1) {
             faults_declare_reader(governor->sim, named);
         }
+    } else if (person->has_only_hactl && best != NULL && !best->sim->is_member[best->self]) {
+        faults_add_member(best->sim, best); /* the status puts `hactl members add` first */
     } else if (best == NULL ||
                !declaration_may_lead(&governor->core.state.declaration, best->address)) {
         if (!person->has_only_hactl && lasting_bring_back(governor->sim)) {
@@ -193,8 +204,7 @@ help_cluster(const struct person *person, struct sim_node *governor, uint16_t ru
         e.request.is_forced = true; /* as it says after it has shown what is lost */
         type(best, "accept --force", &e, REQUEST_ACCEPT);
     } else if (advises(rule, "declare ") || advises(rule, "`hactl switchover NODE`")) {
-        memcpy(e.request.primary, best->address, HA_ADDRESS_MAX);
-        type(governor, "switchover", &e, REQUEST_DECLARE);
+        operator_switch_over(governor, best);
     }
 }
 
