@@ -43,6 +43,7 @@ nav:
   - Configure:
       - Run hactl: guide/hactl.md
       - Change settings: guide/settings.md
+      - Size memory and WAL: guide/sizing.md
       - Create users and databases: guide/roles.md
       - Restrict access: guide/access.md
       - Secure the cluster: guide/security.md

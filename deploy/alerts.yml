@@ -332,6 +332,14 @@ groups:
           summary: "{{ $labels.instance }} sorts text with another library than its indexes"
           description: "Indexes on text may give wrong answers there. hactl status says what to do (rules 765 and 766)."
 
+      - alert: HawserInstallationIncomplete
+        expr: hawser_installation_incomplete == 1 unless hawser_collation_differs == 1
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-lacks-something"
+          summary: "{{ $labels.instance }} cannot run the whole database"
+          description: "hactl status names what it lacks."
+
       - alert: HawserStateDiskLow
         expr: hawser_state_disk_low == 1
         for: 30s

@@ -27,7 +27,8 @@ x-database: &database
   environment:
     <<: *members
     PGDATA: ${PGDATA:-/var/lib/postgresql/data}
-    POSTGRESQL_CONF: ${POSTGRESQL_CONF:-}
+    # Three members share this machine (docs/guide/sizing.md).
+    POSTGRESQL_CONF: hawser.machine_percent=25|${POSTGRESQL_CONF:-}
     HA_FAILOVER: ${HA_FAILOVER:-auto}
     HA_SYNC: ${HA_SYNC:-on}
     HA_STANDBY_READS: ${HA_STANDBY_READS:-fresh}

@@ -278,6 +278,21 @@ tests:
               summary: "a has lost a replication slot"
               description: "Its consumer gets no changes. hactl status names the slot (rule 745)."
 
+  - name: one member lacks an extension
+    interval: 15s
+    input_series:
+      - {series: 'hawser_installation_incomplete{scope="s",instance="a"}', values: '0 1+0x8'}
+      - {series: 'hawser_installation_incomplete{scope="s",instance="b"}', values: '0+0x9'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserInstallationIncomplete
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#a-member-lacks-something"
+              summary: "a cannot run the whole database"
+              description: "hactl status names what it lacks."
+
   - name: one member has another C library
     interval: 15s
     input_series:

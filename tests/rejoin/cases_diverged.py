@@ -229,9 +229,10 @@ def commits_of_a_standby_that_ran_as_a_primary_by_hand_are_kept(run):
         shutil.copy(path, place)
     log = Since(standby)
     standby.start(HA_LIB_DIR=place)
-    wait_for("the status to name habackup", lambda: "set HA_DIVERGED=off" in hactl(
+    wait_for("the status to name habackup", lambda: "install habackup" in hactl(
         lab, "status", status=None), 60, every=0.3, saw=lambda: hactl(lab, "status", status=None))
     check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
+    check(not log.said("is being recorded"), "a rebuild that cannot begin was put on record")
     standby.stop_agent()
     standby.start(HA_LIB_DIR=None)
     wait_back(lab, standby)

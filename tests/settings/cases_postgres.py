@@ -130,7 +130,7 @@ def a_change_reaches_every_server_by_reload(run):
             for name, _, value in RELOADED:
                 check(listed[name.lower()] == (value, "declared"), f"{name}: {listed}")
             check(listed["wal_log_hints"] == ("on", "hawser"), f"{listed}")
-            check(listed["shared_buffers"][1] == "postgresql.conf", f"{listed}")
+            check(listed["lc_time"][1] == "postgresql.conf", f"{listed}")
         run.hactl("settings", "set", "work_mem=2MB")
         wait_shown(lab.nodes, "work_mem", "2MB")
         run.hactl("settings", "set", "app.last=1")

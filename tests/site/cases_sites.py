@@ -366,3 +366,20 @@ def follows_the_repository_of_backups(run):
     primary.power_off()
     hactl(s.b, "promote-cluster", "--force")
     mark(s.b.wait_primary(), "second", *s.b.nodes)
+
+
+@only_full
+def no_restart_is_pending_for_a_value_of_the_other_site(run):
+    """No restart lowers it while the cluster follows. A higher declared value is pending."""
+    both = Sites(run, 1, 1)
+    both.a.env["POSTGRESQL_CONF"] = "max_connections=300"
+    both.connect(loss=0)
+    both.a.start()
+    primary = both.a.wait_primary()
+    both.b.start()
+    mark(primary, "copied", *both.b.nodes)
+    check("was restarted" not in hactl(both.b, "restart", "--pending"), "a restart in vain")
+    check("restart --pending" not in both.b.hactl("status").stdout, "the status asks for a restart")
+    hactl(both.b, "settings", "set", "max_connections=301")
+    hactl(both.b, "restart", "--pending")
+    check(both.b.nodes[0].sql("SHOW max_connections") == "301", "a higher value was not pending")

@@ -47,6 +47,8 @@ AUDIT = {
         postgres/common/pg_file.c pg_file_write_standby_signal small_file_replace""",
     "on the loop while no server runs: small files that must be durable before the next step": """
         postgres/backup/pg_backup.c pg_file_write
+        postgres/settings/pg_machine.c statvfs
+        postgres/settings/pg_sizes.c pg_file_write
         postgres/bootstrap/pg_clone.c pg_file_write_standby_signal
         postgres/bootstrap/pg_diverged.c pg_side_sync
         postgres/wal/pg_history.c pg_file_write

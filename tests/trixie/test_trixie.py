@@ -44,3 +44,13 @@ def test_suite(suite, root, pytestconfig, record_property):
     tiers = ["default", "wide"] if pytestconfig.option.full else ["default"]
     programs.run_counting(record_property, *debian13.command_in(
         root, "./test", "--no-build", "--jobs=1", *tiers, suite))
+
+
+@pytest.mark.full
+def test_common_extensions(record_property):
+    """Only Debian 13 has pgvector."""
+    root = debian13.make_root(debian13.INSTALL + "apt-get install -q -y --no-install-recommends "
+                              "postgresql-17-{cron,partman,pgaudit,pgvector,postgis-3,repack}")
+    labs.run(*debian13.command_in(root, "python3", "-B", "tools/dev/builds.py", "build", *TARGETS))
+    programs.run_counting(record_property, *debian13.command_in(
+        root, "./test", "--no-build", "settings", "common_extensions_work_after_a_failover"))

@@ -175,6 +175,9 @@ class Node:
         hosts = f"{self.lab.dir}/hosts"  # names that the nodes know, if a lab has any
         shell = (f"if [ -e {hosts} ]; then mount --bind {hosts} /etc/hosts; fi && "
                  "mount -t tmpfs tmpfs /dev/shm && "
+                 # Many nodes share this machine: each sees a limit, which nothing enforces.
+                 "mount -t tmpfs tmpfs /sys/fs/cgroup && "
+                 f"echo {512 << 20} >/sys/fs/cgroup/memory.max && "
                  "mount -t tmpfs tmpfs /run && mkdir -p /run/hawser /run/postgresql && "
                  "chmod 1777 /run/postgresql && mount -t proc proc /proc && "
                  f"hostname {self.name} && echo ready && while :; do sleep 1000 & wait; done")

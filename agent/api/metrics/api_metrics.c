@@ -413,6 +413,10 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   "hawser_collation_differs",
                   "1 if this server's library is not the one that sorted the indexes on text.",
                   core->pg.stale_collation[0] != 0);
+    metrics_gauge(page,
+                  "hawser_installation_incomplete",
+                  "1 if this server lacks a library, an extension, a collation or room.",
+                  core->pg.lacks[0] != 0);
     add_diverged(page, &core->pg.diverged);
     metrics_gauge(page,
                   "hawser_slots_lost",

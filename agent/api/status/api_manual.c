@@ -77,6 +77,8 @@ static const struct {
     {RULE_WAL_GIVEN_UP, MANUAL_LINK("a-member-will-be-rebuilt")},
     {RULE_PRIMARY_SORTS_OTHERWISE, MANUAL_LINK("collation-version-differs")},
     {RULE_STANDBY_SORTS_OTHERWISE, MANUAL_LINK("collation-version-differs")},
+    {RULE_PRIMARY_LACKS, MANUAL_LINK("a-member-lacks-something")},
+    {RULE_STANDBY_LACKS, MANUAL_LINK("a-member-lacks-something")},
     {RULE_AWAITS_REGISTRATION, MANUAL_LINK("members-do-not-find-each-other")},
     {RULE_FOUNDERS_MISSING, MANUAL_LINK("members-do-not-find-each-other")},
     {RULE_FOUNDERS_DISAGREE, MANUAL_LINK("members-do-not-find-each-other")},

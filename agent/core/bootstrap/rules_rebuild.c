@@ -25,6 +25,7 @@
 #define PAUSE_MS 5000 /* after a copy that failed: others may have one meanwhile */
 #define CUT_OFF_MS 30000
 #define AGAIN_MS 1000
+#define TRIES_PER_PAUSE 4
 #define PAUSES_MAX 6     /* so often it doubles where the data of before serve on */
 #define SILENCE_MS 30000 /* a member that is silent for this long is replacing nothing */
 #define SOURCE_MS                                                                                  \
@@ -414,9 +415,10 @@ rebuild_step(
     }
 }
 
-/* How long until the next try. */
+/* How long until the next try. A refusal lasts until somebody acts, so its pause grows too, but
+ * slowly: whoever acts soon does not wait long. */
 static int64_t
-pause_ms(const struct core *core)
+pause_ms(const struct core *core, bool is_refused)
 {
     const uint32_t n = core->rebuild.failures < PAUSES_MAX ? core->rebuild.failures : PAUSES_MAX;
     const char *why;
@@ -424,6 +426,11 @@ pause_ms(const struct core *core)
         core->pg.data != PG_DATA_EMPTY &&
         rejoin_judge(&core->state, &core->pg, core->config.address, &why) == REJOIN_STREAM;
 
+    if (is_refused && (!is_fit || core->durable.must_copy)) {
+        const uint32_t doublings = core->rebuild.failures / TRIES_PER_PAUSE;
+
+        return (int64_t)PAUSE_MS << (doublings < PAUSES_MAX ? doublings : PAUSES_MAX);
+    }
     return is_fit && !core->durable.must_copy ? (int64_t)PAUSE_MS << n : PAUSE_MS;
 }
 
@@ -440,7 +447,7 @@ rebuild_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc, c
         durable_set_must_copy(core, false);
         core->rebuild.failures = 0;
     } else {
-        core->rebuild.after = mono_add(core->now, pause_ms(core));
+        core->rebuild.after = mono_add(core->now, pause_ms(core, rc == HA_EREFUSED));
         core->rebuild.failures++;
     }
 }

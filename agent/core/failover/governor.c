@@ -25,6 +25,7 @@
 #include "agent/core/upgrade/governor_level.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
+#include "agent/core/view/tags.h"
 #include "agent/core/wal/governor_mile.h"
 #include "base/level.h"
 #include "base/require.h"
@@ -120,14 +121,16 @@ proven_successor(const struct core *core, const struct candidate *list, size_t n
     if (to != NULL && to->unfit == NULL && to->status->pg.replay_lsn > s->final_lsn) {
         return to;
     }
-    if (d != NULL && d->unfit == NULL && d->status->pg.replay_lsn > s->final_lsn) {
+    if (d != NULL && d->unfit == NULL && d->status->pg.replay_lsn > s->final_lsn &&
+        (d->lack != LACK_OWN || s->declaration.failover != FAILOVER_AUTO)) {
         return d;
     }
     to = NULL;
     for (size_t i = 0; s->declaration.failover == FAILOVER_AUTO && i < n; i++) {
         if (list[i].unfit == NULL && list[i].member->id != s->holder &&
             list[i].status->pg.replay_lsn > s->final_lsn &&
-            (to == NULL || (list[i].is_listed && !to->is_listed))) {
+            (to == NULL ||
+             (list[i].is_listed != to->is_listed ? list[i].is_listed : list[i].lack < to->lack))) {
             to = &list[i];
         }
     }

@@ -9,6 +9,7 @@
 #include "agent/core/replication/candidate.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
+#include "agent/core/view/tags.h"
 #include "base/require.h"
 #include "store/commands/apply.h"
 
@@ -152,6 +153,15 @@ note_risk(const struct core *copy, const struct member *to, struct plan *plan)
                c != NULL && c->unfit == NULL ? c : NULL,
                plan->kind != PLAN_FAILOVER && plan->from[0] != 0,
                &loss);
+    if (c != NULL && c->lack == LACK_OWN) {
+        const size_t len = strlen(loss.text);
+
+        (void)snprintf(loss.text + len,
+                       sizeof loss.text - len,
+                       "%squeries that need what the successor lacks: %s",
+                       len == 0 ? "" : "; ",
+                       c->status->pg.lacks);
+    }
     if (loss.text[0] != 0) {
         memcpy(plan->risk, loss.text, sizeof plan->risk);
     } else if (loss.commits == LOSS_UNACKNOWLEDGED) {

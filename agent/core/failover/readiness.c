@@ -8,6 +8,7 @@
 #include "agent/core/failover/plan.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/candidate.h"
+#include "agent/core/view/tags.h"
 #include "base/require.h"
 #include "store/state/sync.h"
 
@@ -139,6 +140,9 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
         n_followers += c != to && c->is_fresh && !c->status->is_nosync &&
                        candidate_why_held_up(&c->status->pg) == NULL;
     }
+    if (to->lack == LACK_OWN) {
+        return "the best standby cannot run the whole database";
+    }
     if (!to->status->pg.is_streaming) {
         return "the best standby does not stream";
     }
@@ -171,6 +175,8 @@ say_causes(const struct cluster *cl, struct readiness *out)
             say(out, "; %s: %s", name_of(c), c->unfit);
         } else if (is_standby && c->status->health > HEALTH_WELL) {
             say(out, "; %s: %s", name_of(c), health_text(c->status->health));
+        } else if (is_standby && c->lack == LACK_OWN) {
+            say(out, "; %s lacks %s", name_of(c), c->status->pg.lacks);
         }
     }
 }

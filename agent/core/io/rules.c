@@ -85,6 +85,7 @@ rule_waits_for_operator(uint16_t rule)
         RULE_GATEWAY_LOGINS_FAIL,
         RULE_WAL_GIVEN_UP,
         RULE_PRIMARY_SORTS_OTHERWISE,
+        RULE_PRIMARY_LACKS,
         RULE_SETTING_REFUSED,
         RULE_ARCHIVER_FAILS,
         RULE_SICK,

@@ -357,6 +357,8 @@ explain_serving(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_PRIMARY_SORTS_OTHERWISE, core->pg.stale_collation);
     } else if (core->pg.wal_given_up[0] != 0) {
         core_explain(core, fx, RULE_WAL_GIVEN_UP, core->pg.wal_given_up);
+    } else if (core->pg.lacks[0] != 0) {
+        core_explain(core, fx, RULE_PRIMARY_LACKS, core->pg.lacks);
     } else if (core->pg.pending[0] != 0) {
         core_explain(core, fx, RULE_PRIMARY_NEEDS_RESTART, core->pg.pending);
     } else {

@@ -87,6 +87,7 @@ list_members(const struct core *core, struct candidate out[HA_MEMBER_SLOTS], boo
             c->is_fresh = p != NULL && peer_is_fresh(core, p) && p->status.id == m->id;
         }
         c->unfit = unfit(core, c);
+        c->lack = (uint8_t)(c->is_fresh ? tags_lack(core, &c->status->pg) : LACK_NONE);
         c->is_behind =
             c->is_fresh && c->unfit == OTHER_TIMELINE &&
             rejoin_is_of_ledger(&core->state, c->status->pg.timeline, c->status->pg.lineage);
@@ -182,9 +183,12 @@ goes_before(const struct core *core, const struct candidate *a, const struct can
     if (candidate_has_more(&b->status->pg, &a->status->pg)) {
         return false;
     }
-    /* 2: a disk that is nearly full, or what only a later version knows. */
+    /* 2: a disk that is nearly full, what only a later version knows, or missing files. */
     if ((a->status->health > HEALTH_WELL) != (b->status->health > HEALTH_WELL)) {
         return b->status->health > HEALTH_WELL;
+    }
+    if (a->lack != b->lack) {
+        return a->lack < b->lack;
     }
     /* 3 */
     if (a_declared != b_declared) {
@@ -230,6 +234,10 @@ is_better_successor(const struct core *core, const struct candidate *a, const st
 
     if (count_attempts(&core->state, a) != count_attempts(&core->state, b)) {
         return count_attempts(&core->state, a) < count_attempts(&core->state, b);
+    }
+    /* A member that cannot run the database gives its WAL to one that can. */
+    if (a->lack != b->lack) {
+        return a->lack < b->lack;
     }
     return is_a_late != is_b_late ? is_b_late : goes_before(core, a, b);
 }

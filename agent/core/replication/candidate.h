@@ -14,6 +14,7 @@ struct candidate {
     bool is_listed;    /* the declaration names it as a voter: it is not on its way out */
     bool is_behind;    /* it would be fit, but is on a recorded timeline before the newest */
     const char *unfit; /* why it cannot be appointed, or NULL */
+    uint8_t lack;      /* enum lack */
 };
 
 /* Fills `out` for every current voter; returns how many. */

@@ -361,6 +361,8 @@ explain_following(struct core *core, struct effect_list *fx, bool follows_primar
         core_explain(core, fx, RULE_SETTING_REFUSED, core->pg.refused);
     } else if (core->pg.stale_collation[0] != 0) {
         core_explain(core, fx, RULE_STANDBY_SORTS_OTHERWISE, core->pg.stale_collation);
+    } else if (core->pg.lacks[0] != 0) {
+        core_explain(core, fx, RULE_STANDBY_LACKS, core->pg.lacks);
     } else if (core->pg.pending[0] != 0) {
         core_explain(core, fx, RULE_STANDBY_NEEDS_RESTART, core->pg.pending);
     } else {

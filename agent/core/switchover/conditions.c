@@ -6,6 +6,7 @@
 
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/max_lag.h"
+#include "agent/core/view/tags.h"
 
 #define UNMET "restart conditions are not satisfied: "
 
@@ -37,6 +38,12 @@ conditions_best_candidate(const struct picture *p)
 
     for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
         if (conditions_why_no_candidate(p, m) != NULL) {
+            continue;
+        }
+        if (best != NULL &&
+            tags_lack(p->core, &m->status.pg) != tags_lack(p->core, &best->status.pg)) {
+            best =
+                tags_lack(p->core, &m->status.pg) < tags_lack(p->core, &best->status.pg) ? m : best;
             continue;
         }
         if (best == NULL || m->status.priority > best->status.priority ||

@@ -5,6 +5,7 @@
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
+#include "agent/core/view/tags.h"
 #include "base/require.h"
 
 static void
@@ -96,6 +97,9 @@ goes_first(const struct candidate *a, const struct candidate *b)
     if (a->is_listed != b->is_listed) {
         return a->is_listed;
     }
+    if (a->lack != b->lack) {
+        return a->lack < b->lack;
+    }
     if (a->status->priority != b->status->priority) {
         return a->status->priority > b->status->priority;
     }
@@ -112,7 +116,8 @@ successor_of(const struct core *core,
 {
     const struct candidate *best = candidate_declared(core, list, n);
 
-    if (best != NULL && best->unfit == NULL && is_close(core, holder, best)) {
+    if (best != NULL && best->unfit == NULL && best->lack != LACK_OWN &&
+        is_close(core, holder, best)) {
         return best;
     }
     best = NULL;

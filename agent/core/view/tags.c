@@ -8,6 +8,20 @@ tags_stand_aside(const struct core_config *config)
     return config->delay_ms != 0 || config->upstream[0] != 0;
 }
 
+enum lack
+tags_lack(const struct core *core, const struct pg_facts *pg)
+{
+    if (pg->lacks[0] == 0) {
+        return LACK_NONE;
+    }
+    const struct peer_view *holder = core_peer(core, core->state.holder);
+    const char *of_primary = core_is_holder(core) ? core->pg.lacks
+                             : holder != NULL     ? holder->status.pg.lacks
+                                                  : "";
+
+    return strcmp(pg->lacks, of_primary) == 0 ? LACK_SHARED : LACK_OWN;
+}
+
 void
 tags_say(const struct core *core, struct status *status)
 {
@@ -18,7 +32,8 @@ tags_say(const struct core *core, struct status *status)
     status->is_nofailover = config->is_nofailover || tags_stand_aside(config) || is_closed;
     status->is_nosync = config->is_nosync || tags_stand_aside(config);
     status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0 || is_closed ||
-                               pg_reads_fail(core->pg.reads);
+                               pg_reads_fail(core->pg.reads) ||
+                               tags_lack(core, &core->pg) == LACK_OWN;
     status->is_clonefrom = config->is_clonefrom;
     status->is_cascaded = config->upstream[0] != 0;
     status->delay_ms = config->delay_ms;

@@ -23,4 +23,13 @@ const char *tags_why_no_failover(const struct status *status);
 /* No commit may wait for that member, by its own status or by its declared tags. */
 bool tags_forbid_sync(const struct core *core, const struct member *member);
 
+/* How well a member's machine can run the database; the lower, the better as a successor. */
+enum lack {
+    LACK_NONE = 0,
+    LACK_SHARED, /* the primary lacks the same, so clients are no worse off */
+    LACK_OWN,
+};
+
+enum lack tags_lack(const struct core *core, const struct pg_facts *pg);
+
 #endif

@@ -21,8 +21,7 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
 
-#define NO_PROGRAM "install habackup, or set HA_DIVERGED=off" /* the status has no more room */
-#define WAITING_DIR "diverged-waiting"                        /* tools/habackup/cases.h */
+#define WAITING_DIR "diverged-waiting" /* tools/habackup/cases.h */
 #define SAYS "habackup: "
 #define PATH_MAX_HERE (PG_PATH_MAX + 32)
 
@@ -229,6 +228,16 @@ pg_diverged_set_urgent(struct postgres *pg, bool is_urgent)
     pg->diverged->is_urgent = is_urgent;
 }
 
+int
+pg_diverged_check(const struct postgres *pg, struct err *err)
+{
+    if (pg->config.backup_program[0] != '\0' || pg->config.diverged == PG_DIVERGED_OFF ||
+        pg_side_is_empty(pg->config.pgdata)) {
+        return HA_OK;
+    }
+    return err_set(err, HA_EREFUSED, "install habackup, and restart the agent");
+}
+
 void
 pg_diverged_keep(struct postgres *pg,
                  const struct pg_answer *identity,
@@ -244,8 +253,8 @@ pg_diverged_keep(struct postgres *pg,
         pg_op_step_after(pg, 0, done);
         return;
     }
-    if (pg->config.backup_program[0] == '\0') {
-        pg_op_finish(pg, HA_EREFUSED, "%s", NO_PROGRAM);
+    if (pg_diverged_check(pg, &err) != HA_OK) {
+        pg_op_finish_err(pg, &err);
         return;
     }
     const unsigned timeline = (unsigned)strtoul(pg_answer_get(identity, 0, 1), NULL, 10);

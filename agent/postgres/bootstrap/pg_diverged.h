@@ -40,6 +40,9 @@ json_t *pg_diverged_list(struct postgres *pg);
 /* pg_diverged_keep() has ended well in the operation under way. */
 bool pg_diverged_is_kept(const struct postgres *pg);
 
+/* HA_EREFUSED when commits may have to be kept, and the program for that is missing. */
+int pg_diverged_check(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
 void pg_diverged_init(struct postgres *pg);
 
 #endif

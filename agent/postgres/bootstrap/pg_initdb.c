@@ -34,6 +34,7 @@
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/settings/pg_initdb_args.h"
 #include "agent/postgres/settings/pg_owned.h"
+#include "agent/postgres/settings/pg_sizes.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
@@ -364,7 +365,10 @@ on_initdb_done(struct postgres *pg, int status)
         pg_op_finish(pg, HA_EFAILED, "initdb ended with %d: %s", status, tail);
         return;
     }
-    rc = write_server_files(pg, &err);
+    rc = pg_sizes_turn_on(pg, pg->initdb->data, &err);
+    if (rc == HA_OK) {
+        rc = write_server_files(pg, &err);
+    }
     if (rc == HA_OK) {
         rc = pg_postmaster_session(pg, pg->initdb->socket_dir, "postgres", &session, &err);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/postgres/access/pg_passfile.h"
+#include "agent/postgres/bootstrap/pg_diverged.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/common/pg_log.h"
@@ -176,7 +177,7 @@ on_tablespaces(void *data, const struct pg_answer *answer)
                       "%s does not list its tablespaces: %s",
                       s->from,
                       answer->text);
-    } else if (check_places(s, answer, &err) == HA_OK &&
+    } else if (check_places(s, answer, &err) == HA_OK && pg_diverged_check(s->pg, &err) == HA_OK &&
                strcmp(pg_answer_get(answer, 0, COL_MAY_LOOK), "t") == 0 &&
                pg_session_ask(s->session, READABLE, QUESTION_MS, on_readable, s) == HA_OK) {
         return;

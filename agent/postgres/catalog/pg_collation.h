@@ -5,6 +5,8 @@
  * one comparison on each server finds an image that is newer than the data, and a member whose
  * C library or ICU differs from the others' (decision 43).
  *
+ * The same visit finds missing libraries and extensions (pg_files_sql.h); the fact `lacks` has all.
+ *
  * Functions of a part: see pg_parts.h.
  */
 #ifndef HA_POSTGRES_PG_COLLATION_H

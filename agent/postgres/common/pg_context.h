@@ -58,6 +58,7 @@ struct pg_settings {
     uint32_t delay_ms;           /* of the tag `delay`; 0 = none */
     bool is_aside;               /* it is tagged `delay` or `upstream` */
     bool is_for_standby;         /* the file has the settings of a standby */
+    bool is_following;           /* this cluster follows another site */
     struct pg_reads_wish reads;
 };
 

@@ -48,6 +48,7 @@ struct pg_canary {
     uv_work_t work;
     struct pg_probe_job job;
     bool is_running;
+    bool is_tablespace_full; /* by the last job that has ended */
     bool is_job_running;
     bool is_closing;
     bool is_swept;
@@ -298,6 +299,7 @@ host_done(uv_work_t *work, int status)
     const struct pg_probe *probe = &c->job.probe;
 
     c->is_job_running = false;
+    c->is_tablespace_full = probe->is_tablespace_full;
     if (c->is_closing) {
         pg_close_release(pg);
         return;
@@ -411,4 +413,10 @@ pg_canary_open(struct postgres *pg, struct err *err)
     c->work.data = pg;
     pg->canary = c;
     return HA_OK;
+}
+
+bool
+pg_canary_is_tablespace_full(const struct postgres *pg)
+{
+    return pg->canary != NULL && pg->canary->is_tablespace_full;
 }

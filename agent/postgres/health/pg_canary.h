@@ -4,6 +4,8 @@
 #ifndef HA_POSTGRES_PG_CANARY_H
 #define HA_POSTGRES_PG_CANARY_H
 
+#include <stdbool.h>
+
 #include "base/err.h"
 
 struct postgres;
@@ -13,5 +15,7 @@ int pg_canary_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_canary_start(struct postgres *pg);
 void pg_canary_stop(struct postgres *pg);
 void pg_canary_close(struct postgres *pg);
+
+bool pg_canary_is_tablespace_full(const struct postgres *pg);
 
 #endif

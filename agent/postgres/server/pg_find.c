@@ -254,8 +254,7 @@ has_tool(const struct postgres *pg, const char *name)
 static void
 warn_of_missing_programs(struct postgres *pg)
 {
-    static const char NO_REJOIN[] =
-        "a former primary cannot rejoin after a failover, unless HA_DIVERGED=off";
+    static const char NO_REJOIN[] = "a former primary cannot rejoin after a failover";
     const bool keeps_diverged = pg->config.diverged != PG_DIVERGED_OFF;
     const bool has_backups = pg->config.backup_repository[0] != '\0';
     const char *const bin_dir = pg->paths.bin_dir;

@@ -25,6 +25,8 @@ enum {
     FOR_SUPERUSERS,
     FOR_ROLES,
     CERTIFICATE,
+    CRON_HOST,
+    CRON_WORKERS,
     FIRST_REPLACED
 };
 
@@ -36,6 +38,8 @@ static const char *const NAMES[] = {"shared_preload_libraries",
                                     "superuser_reserved_connections",
                                     "reserved_connections",
                                     "ssl_cert_file",
+                                    "cron.host",
+                                    "cron.use_background_workers",
                                     "wal_keep_size",
                                     "max_slot_wal_keep_size",
                                     "wal_sender_timeout",
@@ -44,6 +48,7 @@ static const char *const NAMES[] = {"shared_preload_libraries",
 struct reading {
     const char *skipped; /* the agent's own file */
     unsigned n_files;
+    struct pg_sizes sizes;
     struct pg_text values[HA_COUNT_OF(NAMES)]; /* the last of each */
 };
 
@@ -111,6 +116,7 @@ read_line(struct reading *r, const char *dir, char *line)
     } else if (strcasecmp(name, "include_dir") == 0) {
         read_dir(r, dir, value);
     }
+    pg_sizes_take_line(&r->sizes, name, value);
     for (size_t i = 0; i < HA_COUNT_OF(NAMES); i++) {
         if (strcasecmp(name, NAMES[i]) == 0) {
             pg_text_free(&r->values[i]);
@@ -165,6 +171,21 @@ configured(const struct postgres *pg,
     return own != NULL ? own : value_of(files, i);
 }
 
+static bool
+needs_cron_workers(const struct postgres *pg,
+                   const struct reading *files,
+                   const struct reading *altered)
+{
+    const char *declared = pg_user_conf_get(pg->user_conf, NAMES[LIBRARIES]);
+    const char *of_files =
+        value_of(altered->values[LIBRARIES].len != 0 ? altered : files, LIBRARIES);
+
+    return ((declared != NULL && strstr(declared, "pg_cron") != NULL) ||
+            strstr(of_files, "pg_cron") != NULL) &&
+           configured(pg, files, altered, CRON_HOST)[0] == '\0' &&
+           configured(pg, files, altered, CRON_WORKERS)[0] == '\0';
+}
+
 /* A server does not start with more reserved connections than it has, whoever has set them. */
 static void
 read_connections(struct postgres *pg, const struct reading *files)
@@ -177,6 +198,7 @@ read_connections(struct postgres *pg, const struct reading *files)
     pg->adopted->max_connections = most[0] == '\0' ? CONNECTIONS_DEFAULT : strtoul(most, NULL, 0);
     pg->adopted->has_reserve = configured(pg, files, &altered, FOR_SUPERUSERS)[0] != '\0' ||
                                configured(pg, files, &altered, FOR_ROLES)[0] != '\0';
+    pg->adopted->needs_cron_workers = needs_cron_workers(pg, files, &altered);
     reading_free(&altered);
 }
 
@@ -191,7 +213,9 @@ pg_adopt_read(struct postgres *pg)
         .is_logical = strcasecmp(value_of(&r, WAL_LEVEL), "logical") == 0,
         .max_wal_senders = strtoul(value_of(&r, SENDERS), NULL, 0),
         .max_replication_slots = strtoul(value_of(&r, SLOTS), NULL, 0),
+        .sizes = r.sizes,
     };
+    pg_sizes_measure(pg, &pg->adopted->sizes);
     read_connections(pg, &r);
     if (r.values[CERTIFICATE].len != 0) {
         pg_log(pg,

@@ -14,6 +14,8 @@
 
 #include <stdbool.h>
 
+#include "agent/postgres/settings/pg_sizes.h"
+
 struct pg_text;
 struct postgres;
 
@@ -22,7 +24,9 @@ struct pg_adopted {
     unsigned long max_wal_senders;
     unsigned long max_replication_slots;
     unsigned long max_connections; /* also by POSTGRESQL_CONF or ALTER SYSTEM */
-    bool has_reserve; /* one of them, or a file, says how many connections are reserved */
+    bool has_reserve;        /* one of them, or a file, says how many connections are reserved */
+    bool needs_cron_workers; /* pg_cron is loaded, and nobody says how its jobs connect */
+    struct pg_sizes sizes;
 };
 
 /* Before a start. Warns of settings that the agent's defaults replace. */

@@ -192,9 +192,12 @@ judge_role(struct own_job *job, size_t role)
 
     pg_user_conf_copy(&wanted, &j->deployed);
     (void)pg_user_conf_put_all(&wanted, &job->of_document[role]);
+    if (role == 0) {
+        j->left_out[0] = '\0';
+    }
     if (role != 0 && pg_user_conf_equals(&wanted, &j->accepted[0])) {
         pg_user_conf_copy(accepted, &wanted);
-    } else if (pg_wanted_sift(job->pg, accepted, &wanted, &err) != HA_OK) {
+    } else if (pg_wanted_sift(job->pg, accepted, &wanted, j->left_out, &err) != HA_OK) {
         list_differences(&wanted, accepted, j->refused, sizeof j->refused);
         j->refusal = err;
     }

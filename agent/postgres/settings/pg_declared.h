@@ -31,6 +31,7 @@ struct pg_judged {
     char refused[PG_FAULTY_MAX]; /* names */
     struct err refusal;          /* why */
     struct err file_fault;
+    char left_out[PG_FAULTY_MAX]; /* declared libraries that do not load here */
 };
 
 struct pg_declared {

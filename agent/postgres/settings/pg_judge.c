@@ -20,6 +20,7 @@
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/process/pg_judge_run.h"
 #include "agent/postgres/settings/pg_initdb_args.h"
+#include "agent/postgres/settings/pg_machine.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "store/document/document_mask.h"
@@ -388,6 +389,54 @@ pg_judge_conf(const struct postgres *pg,
     }
     (void)close(c.file);
     return rc;
+}
+
+int
+pg_judge_new_sizes(const struct postgres *pg,
+                   const struct pg_user_conf *before,
+                   const struct pg_user_conf *conf,
+                   struct err *err)
+{
+    static const struct {
+        const char *name;
+        int64_t per_mb; /* of the units in which the server tells it */
+        bool is_of_disk;
+    } SIZES[] = {
+        {"shared_buffers", (1 << 20) / BLOCK_BYTES, false},
+        {"maintenance_work_mem", 1024, false},
+        {"max_wal_size", 1, true},
+        {"min_wal_size", 1, true},
+    };
+    struct candidate c = {.pg = pg, .conf = conf};
+    char fault[HA_ERR_TEXT_MAX];
+    char wal[PG_PATH_MAX + 32];
+
+    (void)snprintf(c.program, sizeof c.program, "%s/postgres", pg->paths.bin_dir);
+    (void)snprintf(wal, sizeof wal, "%s/pg_wal", pg->config.pgdata);
+    for (size_t i = 0; i < HA_COUNT_OF(SIZES); i++) {
+        const char *name = SIZES[i].name;
+        const char *value = pg_user_conf_get(conf, name);
+
+        c.file = value == NULL || pg_user_conf_agree(before, conf, name) ? -1 : make_file(conf);
+        if (c.file < 0) {
+            continue;
+        }
+        const int64_t mb = ask_value(&c, name, fault, sizeof fault) / SIZES[i].per_mb;
+        const uint64_t has_mb =
+            SIZES[i].is_of_disk ? pg_machine_disk_mb(wal) : pg_machine_memory_mb();
+
+        (void)close(c.file);
+        if (has_mb != 0 && mb >= (int64_t)has_mb) {
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s=%s: this member has %llu MB of %s; allowed: less than that",
+                           name,
+                           value,
+                           (unsigned long long)has_mb,
+                           SIZES[i].is_of_disk ? "disk for WAL" : "memory");
+        }
+    }
+    return HA_OK;
 }
 
 /* ---- POSTGRES_INITDB_ARGS ---- */

@@ -22,6 +22,13 @@ int pg_judge_conf(const struct postgres *pg,
                   bool is_for_here,
                   struct err *err) HA_MUST_CHECK;
 
+/* HA_EINVAL for a size beyond this container's memory or its disk. Only sizes that differ from
+ * `before` count: a server that has run with such a size must start again. */
+int pg_judge_new_sizes(const struct postgres *pg,
+                       const struct pg_user_conf *before,
+                       const struct pg_user_conf *conf,
+                       struct err *err) HA_MUST_CHECK;
+
 /* POSTGRES_INITDB_ARGS; also where there are data already, so that every node says the same. */
 int pg_judge_initdb(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
 

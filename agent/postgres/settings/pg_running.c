@@ -17,6 +17,7 @@
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_settings.h"
+#include "agent/postgres/settings/pg_sizes.h"
 #include "agent/postgres/settings/pg_syntax.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
@@ -34,6 +35,7 @@ struct pg_running {
     struct pg_file_mark marks[2]; /* pg->owned->judged, when that was read */
     bool has_other_libraries;     /* the next start would load other ones */
     uint64_t generation;          /* of pg->declared, when the facts were made */
+    bool is_following;            /* another site, when the facts were made */
     bool is_told;
     uint64_t unread_since_ms; /* 0 = the server has read what was written */
     bool is_unread_for_long;
@@ -146,6 +148,9 @@ is_pending(const struct postgres *pg, const struct pulse_entry *s)
                (configured == NULL || pg_user_conf_is_off(configured));
     }
     if (least < PG_LEAST_COUNT && pg->least->raised[least] != 0) {
+        if (pg->running->is_following) { /* no restart here lowers the other site's value */
+            return configured != NULL && strtoul(configured, NULL, 0) > pg->least->raised[least];
+        }
         return configured == NULL || strtoul(configured, NULL, 0) != pg->least->raised[least];
     }
     return s->is_pending && !pg_user_conf_is_owned(s->name);
@@ -282,8 +287,10 @@ pg_running_on_look(struct postgres *pg)
     struct pg_running *r = pg->running;
     const bool had_list = r->list != NULL;
     const bool has_new_list = read_list(pg);
-    const bool has_new_sources = read_altered(pg) || r->generation != pg->declared->generation;
+    const bool has_new_sources = read_altered(pg) || r->generation != pg->declared->generation ||
+                                 r->is_following != pg->settings.is_following;
 
+    r->is_following = pg->settings.is_following;
     /* This reads files: not for each of the agent's own reloads. */
     if (has_new_sources || (has_new_list && !had_list)) {
         r->has_other_libraries = has_other_libraries(pg);
@@ -333,12 +340,17 @@ visit_name(const struct postgres *pg,
            pg_running_fn visit,
            void *data)
 {
-    const struct pg_running_row row = {.name = name,
-                                       .value = s == NULL ? NULL : s->value,
-                                       .configured = configured_value(pg, name),
-                                       .source = source_of(pg, name, s),
-                                       .is_pending = s != NULL && is_pending(pg, s)};
+    struct pg_size size;
+    struct pg_running_row row = {.name = name,
+                                 .value = s == NULL ? NULL : s->value,
+                                 .configured = configured_value(pg, name),
+                                 .source = source_of(pg, name, s),
+                                 .is_pending = s != NULL && is_pending(pg, s)};
 
+    if (row.configured == NULL && pg_sizes_get(pg, &pg->adopted->sizes, name, &size)) {
+        row.source = size.why;
+        row.configured = size.value[0] == '\0' ? NULL : size.value;
+    }
     visit(data, &row);
 }
 

@@ -46,6 +46,12 @@ pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside)
 }
 
 void
+pg_settings_site(struct postgres *pg, bool is_following)
+{
+    pg->settings.is_following = is_following;
+}
+
+void
 pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish)
 {
     pg->settings.reads = *wish;
@@ -178,6 +184,10 @@ pg_settings_write(struct postgres *pg, struct err *err)
     add_connection_defaults(pg, &text);
     add_reads_defaults(pg, &text);
     pg_least_add_senders(pg, &text);
+    pg_sizes_add_defaults(pg, &pg->adopted->sizes, &text);
+    if (pg->adopted->needs_cron_workers) { /* else a job logs in at localhost, without a password */
+        pg_text_add(&text, "cron.use_background_workers = on\n");
+    }
     pg_parts_add_defaults(pg, &text);
     pg_user_conf_write(pg->user_conf, "shared_preload_libraries", &text);
     pg_text_add(&text,

@@ -21,6 +21,9 @@ void pg_settings_follow(struct postgres *pg, const char *upstream);
 void pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 void pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish);
 
+/* Whether this cluster follows another site. */
+void pg_settings_site(struct postgres *pg, bool is_following);
+
 /* Defaults, then pg->user_conf, then what the agent owns; and the passfile for the upstream. */
 int pg_settings_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 

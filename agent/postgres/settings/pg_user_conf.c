@@ -179,7 +179,23 @@ pg_user_conf_fault(const char *name, const char *value)
         strcasecmp(value, "logical") != 0) {
         return "only replica and logical are allowed";
     }
+    if (strcmp(name, PG_USER_CONF_SIZING) == 0 && strcasecmp(value, "on") != 0 &&
+        strcasecmp(value, "true") != 0 && !pg_user_conf_is_off(value)) {
+        return "only on and off are allowed";
+    }
+    if (strcmp(name, PG_USER_CONF_PERCENT) == 0 && pg_user_conf_percent(value) == 0) {
+        return "the value must be a whole number from 1 to 100";
+    }
     return pg_user_conf_is_too_low(name, value) ? "the value must be at least 10" : NULL;
+}
+
+unsigned
+pg_user_conf_percent(const char *value)
+{
+    char *end;
+    const long n = strtol(value, &end, 10);
+
+    return *end == '\0' && n >= 1 && n <= 100 ? (unsigned)n : 0;
 }
 
 /* --- a set --- */

@@ -20,6 +20,9 @@
 #define PG_USER_CONF_NAME_MAX 64
 /* Counts the changes since the agent started; shows that a server has read the newest. */
 #define PG_USER_CONF_SERIAL "hawser.settings_serial"
+/* Read by the agent; see pg_sizes.h. */
+#define PG_USER_CONF_SIZING "hawser.sizing"
+#define PG_USER_CONF_PERCENT "hawser.machine_percent"
 
 struct pg_text;
 
@@ -93,6 +96,9 @@ const char *pg_user_conf_owned_at(size_t i);
 /* True for a value with which no cluster works; it may begin with a quote, and be followed by
  * anything but a digit. */
 bool pg_user_conf_is_too_low(const char *name, const char *value);
+
+/* A whole number from 1 to 100; 0 for any other text. */
+unsigned pg_user_conf_percent(const char *value);
 
 /* True for the ways in which PostgreSQL lets one write `off`; false for NULL. */
 bool pg_user_conf_is_off(const char *value);

@@ -214,10 +214,48 @@ judge(const struct postgres *pg, const struct pg_user_conf *conf, bool is_for_he
     return pg_judge_conf(pg, conf, is_for_here, err);
 }
 
+/* Gives `conf` those libraries of a refused list that load. */
+static void
+sift_libraries(const struct postgres *pg,
+               struct pg_user_conf *conf,
+               const struct pg_user_setting *list,
+               char left_out[PG_FAULTY_MAX])
+{
+    struct pg_user_conf trial = {0};
+    char *names = strdup(list->value);
+    char *rest = names;
+    bool has_one = false;
+
+    pg_user_conf_copy(&trial, conf);
+    for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
+        struct pg_user_setting longer = *list;
+        struct pg_text value = {0};
+        struct err err = {0};
+
+        name += strspn(name, " ");
+        pg_text_add(&value,
+                    "%s%s%s",
+                    has_one ? pg_user_conf_get(conf, list->name) : "",
+                    has_one ? "," : "",
+                    name);
+        longer.value = value.data;
+        if (!value.has_failed && value.len != 0 && pg_user_conf_put(&trial, &longer) &&
+            judge(pg, &trial, true, &err) == HA_OK) {
+            has_one |= pg_user_conf_put(conf, &longer);
+        } else if (strstr(left_out, name) == NULL) {
+            pg_user_conf_list_name(left_out, PG_FAULTY_MAX, name);
+        }
+        pg_text_free(&value);
+    }
+    pg_user_conf_free(&trial);
+    free(names);
+}
+
 int
 pg_wanted_sift(const struct postgres *pg,
                struct pg_user_conf *conf,
                const struct pg_user_conf *wanted,
+               char left_out[PG_FAULTY_MAX],
                struct err *err)
 {
     struct pg_user_conf base = {0};
@@ -232,7 +270,12 @@ pg_wanted_sift(const struct postgres *pg,
     for (size_t at = 0; (name = pg_user_conf_difference(wanted, &base, &at)) != NULL;) {
         pg_user_conf_take(conf, wanted, name);
         if (judge(pg, conf, true, &later) != HA_OK) {
+            const struct pg_user_setting *refused = pg_user_conf_find(wanted, name);
+
             pg_user_conf_take(conf, &base, name);
+            if (refused != NULL && strstr(name, "_preload_libraries") != NULL) {
+                sift_libraries(pg, conf, refused, left_out);
+            }
         }
     }
     pg_user_conf_free(&base);
@@ -268,6 +311,9 @@ judge_place(struct change *c, struct document_place place, struct err *err)
     } else if (!pg_user_conf_equals(&after, &before) &&
                !pg_user_conf_equals(&after, &c->accepted)) {
         rc = judge(c->pg, &after, is_for_here, err);
+        if (rc == HA_OK && is_for_here && !c->only_removes) {
+            rc = pg_judge_new_sizes(c->pg, &before, &after, err);
+        }
         pg_user_conf_copy(&c->accepted, &after);
     }
     /* After an upgrade two names may be unknown, and one must be able to remove the first. */

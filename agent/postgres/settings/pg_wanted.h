@@ -9,6 +9,7 @@
 #ifndef HA_POSTGRES_PG_WANTED_H
 #define HA_POSTGRES_PG_WANTED_H
 
+#include "agent/core/io/pg_facts.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "base/err.h"
 #include "store/document/document.h"
@@ -28,11 +29,12 @@ bool pg_wanted_declared(const struct document *doc,
 
 /*
  * Brings `conf`, which PostgreSQL accepts, as near to `wanted` as PostgreSQL accepts. HA_EINVAL
- * with the first refusal when they still differ.
+ * with the first refusal when they still differ. Libraries that do not load go into `left_out`.
  */
 int pg_wanted_sift(const struct postgres *pg,
                    struct pg_user_conf *conf,
                    const struct pg_user_conf *wanted,
+                   char left_out[PG_FAULTY_MAX],
                    struct err *err) HA_MUST_CHECK;
 
 /*

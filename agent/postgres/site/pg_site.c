@@ -10,6 +10,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/datadir/pg_dirs.h"
+#include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/wal/pg_wal.h"
 
@@ -356,6 +357,7 @@ pg_site_set(struct postgres *pg, const struct site_wish *wish)
 
     hang_up(s);
     s->wish = *wish;
+    pg_settings_site(pg, wish->is_following);
     s->ended_ms = 0;
     s->had_primary = false;
     s->was_fed = false;

@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_14",
+    [MESSAGE_STATUS] = "message_status_15",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -137,6 +137,8 @@ a_status(void)
                              .lost_slots = {.n = 84, .names = "feed"},
                              .reads = PG_READS_REFUSED,
                              .data_beside = "/srv/18/docker",
+                             .lacks = "hstore.so",
+                             .n_warnings = 85,
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -252,6 +254,8 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.upstream_id = m.status.readers_lsn = m.status.depth = 0;
             m.status.expects_lapse = m.status.awaits_turn = false;
             m.status.pg.data_beside[0] = 0;
+            m.status.pg.lacks[0] = 0;
+            m.status.pg.n_warnings = 0;
             m.status.mile_offer = (struct mile_offer){0};
             m.status.mile_order = (struct mile_order){0};
             m.status.mile_taken = (struct mile_taken){0};
@@ -269,7 +273,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 14; form++) {
+    for (unsigned form = 2; form <= 15; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];

@@ -1,0 +1,104 @@
+"""Members on unequal machines: their sizes, and the files and the room that they lack."""
+import os
+import shutil
+
+import clusters
+from cases_postgres import restart_pending, row, wait_shown, wait_status
+from clusters import labs
+from harness import check, only_full, scenario, wait_for
+
+SIZED = ("shared_buffers", "effective_cache_size", "maintenance_work_mem")
+
+
+def hide(node, directory, *names):
+    """The node sees a copy of the directory without these files."""
+    copy = f"{node.dir}/{os.path.basename(directory)}"
+    node.power_on()
+    shutil.copytree(directory, copy, ignore=shutil.ignore_patterns("bitcode", "postgis*", *names))
+    node.exec("mount", "--bind", copy, directory)
+
+
+def sizes(node):
+    return node.sql(*[f"SHOW {name}" for name in SIZED]).split()
+
+
+def restart_with_limit(run, node, limit):
+    node.exec("sh", "-c", f"echo {limit} >/sys/fs/cgroup/memory.max")
+    run.hactl("restart", node.name)
+    node.lab.wait_primary()
+    wait_for("the list of settings", lambda: row(node, "shared_buffers").get("value"))
+
+
+@scenario
+def sizes_follow_the_machine_unless_they_are_given(run):
+    """By memory and /dev/shm; not with an unreadable limit, nor in an older cluster unasked."""
+    node = run.cluster(nodes=1).nodes[0]
+    conf = f"{node.pgdata}/postgresql.conf"
+    check(sizes(node) == ["128MB", "384MB", "64MB"], f"{sizes(node)}")
+    for setting, words in (("shared_buffers=1GB", "512 MB of memory"),
+                           ("max_wal_size=900TB", "MB of disk"),
+                           ("hawser.machine_percent=0", "1 to 100"), ("hawser.sizing=x", "on and")):
+        check(words in run.hactl("settings", "set", setting, status=4), setting)
+    restart_with_limit(run, node, "nonsense")
+    check(sizes(node) == ["128MB", "4GB", "64MB"], f"{sizes(node)}")
+    check("limit is unreadable" in run.hactl("settings"), "there is no note")
+
+    node.exec("sed", "-i", "/^hawser.sizing/d", conf)  # as earlier releases leave the file
+    node.exec("sed", "-i", "1i effective_cache_size = 77MB", conf)
+    node.exec("mount", "-o", "remount,size=160m", "/dev/shm")
+    restart_with_limit(run, node, 2 << 30)
+    check(sizes(node) == ["128MB", "77MB", "64MB"], f"{sizes(node)}")
+    run.hactl("settings", "set", "hawser.sizing=on")
+    restart_pending(run)
+    check(sizes(node) == ["512MB", "77MB", "80MB"], f"{sizes(node)}")
+    check("sized: 25% of 2048 MB of memory" in run.hactl("settings"), "no reason is shown")
+    run.hactl("settings", "set", "maintenance_work_mem=9MB", "hawser.machine_percent=1")
+    wait_shown([node], "maintenance_work_mem", "9MB")
+    wait_shown([node], "max_wal_size", "256MB")
+
+
+@scenario
+def a_member_that_lacks_files_is_named_and_chosen_last(run):
+    """It has the most WAL, which the other standby fetches."""
+    lab = run.cluster(failover="auto", start=False,
+                      env={"HA_SYNC": "off", "HA_BOOT_GRACE_MS": "2000"})
+    primary, lacking, whole = lab.nodes
+    hide(lacking, os.path.realpath(f"{labs.BIN}/../lib"), "hstore.so", "pg_prewarm.so")
+    hide(lacking, f"/usr/share/postgresql/{labs.PG_MAJOR}/extension", "citext.control")
+    lab.start()
+    clusters.wait_settled(lab)
+    primary.sql("CREATE EXTENSION hstore", "CREATE EXTENSION citext", "CREATE TABLE t (h hstore)")
+    wait_status(run, "it lacks citext.control, hstore.so")
+    check(lacking.metric("hawser_installation_incomplete") == 1, "the metric does not say it")
+    check((lacking.http("/replica")[0], whole.http("/replica")[0]) == (503, 200), "its readers")
+    wait_for("the plan's risk", lambda: "hstore.so" in lab.hactl("plan", lacking.name).stdout)
+
+    run.hactl("settings", "set", "shared_preload_libraries=pg_prewarm,pg_stat_statements")
+    wait_status(run, "it lacks pg_prewarm, citext")
+    run.hactl("restart", lacking.name)
+    check(lacking.sql("SHOW shared_preload_libraries").endswith(",pg_stat_statements"),
+          "one missing library has dropped the other")
+
+    lab.wait_healthy()
+    sender = primary.sql(f"SELECT pid FROM pg_stat_replication WHERE client_addr = '{whole.ip}'")
+    primary.exec("kill", "-STOP", sender)
+    primary.sql("INSERT INTO t VALUES ('a=>1')")
+    wait_for("the row", lambda: lacking.sql("SELECT count(*) FROM t") == "1")
+    primary.power_off()
+    check(lab.wait_primary() is whole, "the member that lacks files has taken over")
+    check(whole.sql("SELECT h -> 'a' FROM t") == "1", "its WAL was not fetched")
+
+
+@only_full
+def a_standby_with_a_full_tablespace_is_not_called_ready(run):
+    """Until there is room again."""
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto")
+    primary, standby = lab.databases
+    for node in lab.databases:
+        node.exec("sh", "-ec", "mkdir /run/space; mount -t tmpfs -o size=64m tmpfs /run/space; "
+                               "chown postgres /run/space")
+    primary.sql("CREATE TABLESPACE space LOCATION '/run/space'")
+    standby.exec("fallocate", "-l", "64m", "/run/space/filler")
+    wait_status(run, rf"(?s)cannot\s+run.*{standby.name}\s+lacks\s+room")
+    standby.exec("rm", "/run/space/filler")
+    wait_status(run, "lacks", is_there=False)
