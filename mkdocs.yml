@@ -56,6 +56,7 @@ nav:
   - Operate:
       - Fail over, or move the primary: guide/failover.md
       - Monitor: guide/monitoring.md
+      - Disk full and wraparound: guide/disk-full.md
       - Find the cause of lag: guide/lag.md
       - Add nodes, replace servers, change IP addresses: guide/members.md
       - Reboot and restart: guide/maintenance.md

@@ -340,6 +340,46 @@ groups:
           summary: "{{ $labels.instance }} cannot run the whole database"
           description: "hactl status names what it lacks."
 
+      - alert: HawserDiskFills
+        expr: hawser_warnings{code="disk_fills"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-disk-fills"
+          summary: "a disk of {{ $labels.instance }} is nearly full, or will be: hactl status"
+
+      - alert: HawserSlotKeepsWal
+        expr: hawser_warnings{code="slot_keeps_wal"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-replication-slot-keeps-wal"
+          summary: "a replication slot keeps much WAL on {{ $labels.instance }}: hactl status"
+
+      - alert: HawserWalUnarchived
+        expr: hawser_warnings{code="wal_unarchived"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wal-waits-for-the-archive"
+          summary: "WAL that is not archived gathers on {{ $labels.instance }}: hactl status"
+
+      - alert: HawserVacuumHeldBack
+        expr: hawser_warnings{code="xmin_held"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#something-holds-back-vacuum"
+          summary: "something holds back vacuum on {{ $labels.instance }}: hactl status"
+
+      - alert: HawserWraparound
+        expr: hawser_warnings{code=~"xid_wraparound|multixact_wraparound"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wraparound-comes-near"
+          summary: "{{ $labels.instance }} is on its way to wraparound: hactl status"
+
       - alert: HawserStateDiskLow
         expr: hawser_state_disk_low == 1
         for: 30s

@@ -28,6 +28,7 @@
 
 struct api_figures;
 struct document;
+struct outlook;
 
 /* What has become of the declared access, roles and databases on this member. */
 struct api_declared {
@@ -98,6 +99,7 @@ struct api_view {
     struct api_hooks hooks;
     const char *settings_problem; /* why the agent keeps its former settings; NULL = it does not */
     const struct document *document; /* for the tags and /config; may be NULL */
+    const struct outlook *outlook;   /* NULL on a witness */
 };
 
 struct api_answer {

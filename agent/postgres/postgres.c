@@ -34,6 +34,7 @@
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/health/pg_canary.h"
+#include "agent/postgres/health/pg_outlook.h"
 #include "agent/postgres/health/pg_probe_host.h"
 #include "agent/postgres/health/pg_recovery.h"
 #include "agent/postgres/health/pg_restore.h"
@@ -101,6 +102,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_work_open, .close = pg_work_close},
     {.open = pg_watch_open, .start = pg_watch_start, .stop = pg_watch_stop, .close = pg_watch_close},
     {.open = pg_canary_open, .start = pg_canary_start, .stop = pg_canary_stop, .close = pg_canary_close},
+    {.open = pg_outlook_open, .start = pg_outlook_start, .stop = pg_outlook_stop, .close = pg_outlook_close},
     {.open = pg_recovery_open, .start = pg_recovery_start, .close = pg_recovery_close},
     {.open = pg_archive_open, .on_look = pg_archive_on_look, .stop = pg_archive_stop, .close = pg_archive_close},
     {.open = pg_archiver_open, .on_look = pg_archiver_on_look, .yields_to_clients = true, .stop = pg_archiver_stop, .close = pg_archiver_close},

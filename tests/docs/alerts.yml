@@ -183,6 +183,56 @@ tests:
               summary: "a declared member is expelled"
               description: "Rotate all secrets; then hactl readmit it, or take it off the lists."
 
+  - name: disks fill, and vacuum is held back
+    interval: 1m
+    input_series:
+      - {series: 'hawser_warnings{instance="a",code="disk_fills"}', values: '0 1+0x5'}
+      - {series: 'hawser_warnings{instance="a",code="slot_keeps_wal"}', values: '0 1+0x5'}
+      - {series: 'hawser_warnings{instance="a",code="wal_unarchived"}', values: '0 1+0x5'}
+      - {series: 'hawser_warnings{instance="a",code="xmin_held"}', values: '0 1+0x5'}
+      - {series: 'hawser_warnings{instance="a",code="multixact_wraparound"}', values: '0 1+0x5'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HawserDiskFills}
+      - eval_time: 4m
+        alertname: HawserDiskFills
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: disk_fills}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#a-disk-fills"
+              summary: "a disk of a is nearly full, or will be: hactl status"
+      - {eval_time: 2m, alertname: HawserSlotKeepsWal}
+      - eval_time: 4m
+        alertname: HawserSlotKeepsWal
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: slot_keeps_wal}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#a-replication-slot-keeps-wal"
+              summary: "a replication slot keeps much WAL on a: hactl status"
+      - {eval_time: 2m, alertname: HawserWalUnarchived}
+      - eval_time: 4m
+        alertname: HawserWalUnarchived
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: wal_unarchived}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#wal-waits-for-the-archive"
+              summary: "WAL that is not archived gathers on a: hactl status"
+      - {eval_time: 2m, alertname: HawserVacuumHeldBack}
+      - eval_time: 4m
+        alertname: HawserVacuumHeldBack
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: xmin_held}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#something-holds-back-vacuum"
+              summary: "something holds back vacuum on a: hactl status"
+      - {eval_time: 2m, alertname: HawserWraparound}
+      - eval_time: 4m
+        alertname: HawserWraparound
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, code: multixact_wraparound}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#wraparound-comes-near"
+              summary: "a is on its way to wraparound: hactl status"
+
   - name: the state disk of one member fills
     interval: 15s
     input_series:

@@ -29,6 +29,7 @@ AUDIT = {
         postgres/settings/pg_wanted.c opendir
         postgres/process/pg_judge_run.c program_run pg_judge_ask pg_judge_run
         postgres/wal/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
+        postgres/health/pg_disks.c nftw opendir statvfs
         postgres/health/pg_probe_host.c opendir posix_fallocate statvfs
         postgres/datadir/pg_room.c nftw
         postgres/bootstrap/pg_scripts.c pg_judge_ask

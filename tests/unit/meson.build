@@ -100,6 +100,7 @@ unit_tests = {
   'postgres/pg_initdb_args': [pg_dep],
   'postgres/pg_links': [pg_dep],
   'postgres/pg_log': [pg_dep],
+  'postgres/pg_forecast': [pg_dep, api_dep],
   'postgres/pg_many': [pg_dep],
   'postgres/pg_mile': [pg_dep, wal_writer_dep],
   'postgres/pg_owned': [pg_dep],

@@ -5,6 +5,7 @@
 #include "agent/api/metrics/api_metrics.h"
 
 #include "agent/api/backup/backup_pages.h"
+#include "agent/api/health/api_outlook.h"
 #include "agent/api/metrics/api_figures.h"
 #include "agent/api/metrics_page.h"
 #include "agent/api/patroni/patroni_metrics.h"
@@ -587,6 +588,7 @@ api_metrics_text(const struct picture *p)
     put_replication(&page, p);
     api_site_put_metrics(&page, p);
     put_health(&page, view);
+    api_outlook_put_metrics(&page, p);
     put_problems(&page, p);
     put_hooks(&page, &view->hooks);
     backup_put_metrics(&page, view);

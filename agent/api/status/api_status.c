@@ -12,6 +12,7 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/gateway/api_gateways.h"
 #include "agent/api/gateway/api_hold.h"
+#include "agent/api/health/api_outlook.h"
 #include "agent/api/membership/api_admission.h"
 #include "agent/api/replication/api_reads.h"
 #include "agent/api/replication/api_sync.h"
@@ -476,6 +477,7 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "members", members);
     (void)json_object_set_new(o, "drift", api_drift_json(p));
     api_admission_put(o, core);
+    api_outlook_put(o, p);
     api_upgrade_put(o, core);
     (void)json_object_set_new(o, "gateways", api_gateways_json(p));
     api_hold_put(o, p->view);

@@ -129,6 +129,7 @@ struct postgres {
     struct pg_backup *backup;           /* pg_backup.c */
     struct pg_collector *collector;     /* pg_collector.c */
     struct pg_canary *canary;           /* pg_canary.c */
+    struct pg_outlook *outlook;         /* pg_outlook.c */
     struct pg_collation *collation;     /* pg_collation.c */
     struct pg_work *work;               /* pg_work.c */
     struct pg_recovery *recovery;       /* pg_recovery.c */

@@ -17,6 +17,7 @@
 #include "agent/log/log_recent.h"
 #include "agent/net/http/liveness.h"
 #include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/health/pg_outlook.h"
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
@@ -115,6 +116,8 @@ view_now(const struct agent *agent)
     const struct agent_tuning *tuning = &agent->tuning;
     const char *untuned = tuning->problem[0] != '\0' ? tuning->problem : tuning->file_problem;
     const struct http_demands *demands = &agent->config.http_demands;
+    const struct outlook *outlook =
+        agent->postgres != NULL ? pg_outlook_get(agent->postgres) : NULL;
     struct raft_view raft = {0};
     struct log_figures figures;
 
@@ -123,6 +126,7 @@ view_now(const struct agent *agent)
     }
     log_get_figures(&figures);
     return (struct api_view){.core = &agent->core,
+                             .outlook = outlook,
                              .now = clock_mono(),
                              .wall_ms = clock_wall_ms(),
                              .authorities = api_certificate_authorities(&agent->trust),

@@ -2,6 +2,7 @@
 
 import { bytes, count, h, helpLink, pageOf } from "./dom.js";
 import { memberAt, withoutRules } from "./judge.js";
+import { outlookRows } from "./outlook.js";
 
 function panel(id, title, ...content) {
     return h("section", { id }, h("h2", title), h("div.card.panel", content));
@@ -71,6 +72,12 @@ function gateways(status) {
         poolers.map((p) => row(`PgBouncer ${p.name}`, p.state))));
 }
 
+function outlook(status) {
+    return status.outlook && panel("outlook", `Disks and vacuum of ${status.agent.node}`,
+        h("dl.rows", outlookRows(status.outlook)));
+}
+
 export function panels(status, entries) {
-    return [settings(status, entries), backups(status), drift(status), gateways(status)];
+    return [settings(status, entries), backups(status), drift(status), outlook(status),
+        gateways(status)];
 }

@@ -21,7 +21,10 @@ function figures(status, m) {
         return figure("Shown on", "the primary's page");
     }
     if (!m.is_fresh) {
-        return figure("Last seen", m.age_ms === undefined ? "never" : `${duration(m.age_ms)} ago`);
+        // A death is known within a second, and an agent that began later has heard nothing.
+        const ago = m.age_ms < 1000 ? "under 1 s" : duration(m.age_ms);
+        return [figure("Last report", m.age_ms === undefined ? "not known" : `${ago} ago`),
+            m.kind !== "witness" && figure("LSN", "not known")];
     }
     // A standby's report may be newer than the primary's, and must not seem to be ahead of it.
     const primary = memberAt(status, status.leader);

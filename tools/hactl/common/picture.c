@@ -147,9 +147,20 @@ has_double_of(const json_t *drift, const char *address)
     return false;
 }
 
-/* Who has a double does not hear of it: the others tell. */
+static bool
+has_equal(const json_t *list, const json_t *wanted)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (json_equal(json_array_get(list, i), wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Who has a double does not hear of it: the others tell. Only a member itself knows its outlook. */
 static void
-add_doubles(json_t *best, const struct answers *answers)
+add_others_warnings(json_t *best, const struct answers *answers)
 {
     json_t *drift = json_object_get(best, "drift");
 
@@ -159,7 +170,9 @@ add_doubles(json_t *best, const struct answers *answers)
         for (size_t k = 0; k < json_array_size(list); k++) {
             json_t *d = json_array_get(list, k);
 
-            if (picture_bool(d, "is_double") && !has_double_of(drift, picture_text(d, "address"))) {
+            if ((picture_bool(d, "is_double") &&
+                 !has_double_of(drift, picture_text(d, "address"))) ||
+                (picture_bool(d, "is_local") && !has_equal(drift, d))) {
                 (void)json_array_append(drift, d);
             }
         }
@@ -226,7 +239,7 @@ picture_best(const struct answers *answers)
             best = a->json;
         }
     }
-    add_doubles(best, answers);
+    add_others_warnings(best, answers);
     add_document_versions(best, answers);
     add_restore(best, answers);
     return best;

@@ -272,6 +272,29 @@ check_disks(struct doctor *d)
          (long long)(picture_int(fullest, "disk_free") >> 20));
 }
 
+/* The agents judge these figures, and their warnings are among the drift. */
+static void
+check_vacuum(struct doctor *d)
+{
+    for (size_t i = 0; i < d->statuses.n; i++) {
+        const json_t *page = d->statuses.at[i].json;
+        const json_t *outlook = json_object_get(page, "outlook");
+
+        if (json_object_get(outlook, "xmin") != NULL &&
+            strcmp(picture_text(page, "agent.address"), picture_head(d->picture)) == 0) {
+            find(d,
+                 NOTE,
+                 "the oldest xmin is %lld transactions old; %lld%% of the transaction IDs and "
+                 "%lld%% of the multixact IDs are used",
+                 (long long)picture_int(outlook, "xmin.age"),
+                 (long long)picture_int(outlook, "xids.used_percent"),
+                 (long long)picture_int(outlook, "multixacts.used_percent"));
+            return;
+        }
+    }
+    find(d, NOTE, "the oldest xmin is not known: the primary's agent has not measured it");
+}
+
 static void
 check_backups(struct doctor *d)
 {
@@ -528,7 +551,7 @@ check_postgres(struct doctor *d)
                                     DOCTOR_SQL,
                                     &result,
                                     &err) != HA_OK) {
-        find(d, NOTE, "slots, transactions and the archive are not checked: %s", err.text);
+        find(d, NOTE, "the checks that need a login are left out: %s", err.text);
         return;
     }
     json_t *rows = printable_copy(json_object_get(result, "rows"));
@@ -562,6 +585,7 @@ static const struct {
     {"Standbys", check_standbys, NULL},
     {"Health", check_health, "no server that answers is sick or stuck"},
     {"Disks", check_disks, NULL},
+    {"Vacuum", check_vacuum, NULL},
     {"Backups", check_backups, NULL},
     {"Drift", check_drift, "no member differs from the others or from the declaration"},
     {"Settings", check_settings, "none is refused, and none waits for a restart"},

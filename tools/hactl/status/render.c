@@ -180,7 +180,8 @@ status_row(struct table *t, const json_t *picture, const json_t *m, bool is_verb
         table_cell(t, 4, "%lld", (long long)picture_int(m, "timeline"));
     }
     table_cell(t, 5, "%s", lsn_of(picture, m));
-    table_cell(t, 6, "%s", lag);
+    /* A silent member's server may have gone on since its last report. */
+    table_cell(t, 6, "%s", lag[0] == 0 || picture_bool(m, "is_fresh") ? lag : "?");
     if (is_verbose && picture_int(m, "lease_left_ms") > 0) {
         table_cell(t, 7, "%lld ms", (long long)picture_int(m, "lease_left_ms"));
     }

@@ -1,0 +1,84 @@
+"""What will stop the database is announced with its holder, and the advice ends it."""
+from clusters import labs
+from harness import check, only_full, scenario
+from outlook import type_command, wait_gone, wait_warning
+
+# Each block with a handler takes a transaction ID of its own.
+USE_XIDS = """DO $$ BEGIN FOR i IN 1..60000 LOOP
+    BEGIN INSERT INTO t VALUES (i); RAISE 'undo'; EXCEPTION WHEN raise_exception THEN END;
+    END LOOP; INSERT INTO t VALUES (0); END $$"""
+
+
+def hold_snapshot(lab, node):
+    """-> the process ID of a session that keeps its xmin"""
+    lab.client_popen(labs.PSQL, "-X", "-h", node.ip, "-U", lab.user, "-d", lab.database,
+                     "-c", "SELECT pg_sleep(900)")
+    return labs.wait_for("the session", lambda: node.sql(
+        "SELECT pid FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(900)'"))
+
+
+@scenario
+def each_holder_of_the_oldest_xmin_is_named_and_its_command_ends_it(run):
+    lab = run.cluster(nodes=2, env={"POSTGRESQL_CONF": (
+        "autovacuum_freeze_max_age=100000|max_prepared_transactions=5|wal_level=logical|"
+        "hot_standby_feedback=on")})
+    primary = lab.wait_primary()
+    standby = next(n for n in lab.nodes if n is not primary)
+    odd = "it''s $HOME"
+    primary.sql("CREATE TABLE t (n int)",
+                "SELECT pg_create_logical_replication_slot('forgotten', 'pgoutput')",
+                "BEGIN", f"PREPARE TRANSACTION '{odd}'", "BEGIN", "PREPARE TRANSACTION 'order-7'")
+    session, reader = hold_snapshot(lab, primary), hold_snapshot(lab, standby)
+    primary.sql(USE_XIDS, seconds=120)
+
+    def held_by(kind, **fields):
+        return wait_warning(lab, primary, "xmin_held", holder_kind=kind, **fields)
+
+    warning = held_by("prepared", holder=None)
+    check("HOME" not in str(warning), f"a user's text is in a command: {warning}")
+    check("it's $HOME" in type_command(lab, warning), "the command does not show the name")
+    primary.sql(f"ROLLBACK PREPARED '{odd}'")
+    type_command(lab, held_by("prepared", holder="order-7"))
+    type_command(lab, held_by("session", holder=session))
+    warning = held_by("standby")
+    check(f"the standby {standby.name} " in warning["what"], str(warning))
+    check(reader in type_command(lab, warning), "the standby's session is not listed")
+    standby.sql(f"SELECT pg_terminate_backend({reader})")
+    type_command(lab, held_by("slot", holder="forgotten"))
+    wait_gone(lab, "xmin_held")
+    check("xids" in standby.status()["outlook"], "the standby is not measured")
+
+
+@only_full
+def wraparound_and_a_forgotten_slot_are_announced_while_writes_go_on(run):
+    lab = run.cluster(nodes=1, start=False, env={"POSTGRESQL_CONF": "autovacuum_naptime=1s"})
+    node = lab.nodes[0]
+    node.power_on()
+    node.exec("mount", "-t", "tmpfs", "-o", "size=900m", "tmpfs", f"{node.dir}/data")
+    lab.start()
+    lab.wait_primary()
+    # A table without its file cannot be vacuumed, so its IDs stay old.
+    table = node.sql("CREATE TABLE stuck AS SELECT 1 AS a", "SELECT pg_relation_filepath('stuck')")
+    node.stop_agent()
+    far = 600_000_000
+    node.exec("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "sh", "-ec",
+              f"cd {node.pgdata}; mv {table} away; truncate -s 256k pg_xact/{far >> 20:04X} "
+              f"pg_multixact/offsets/{far >> 16:04X}; "
+              f"{labs.BIN}/pg_resetwal -x {far} -m {far},1 .")
+    node.start()
+    lab.wait_primary().sql(
+        "SELECT pg_create_physical_replication_slot('forgotten', true)",
+        *["CREATE TABLE t (); DROP TABLE t", "SELECT pg_switch_wal()"] * 13)
+    for code in "multixact_wraparound", "xid_wraparound":
+        warning = wait_warning(lab, node, code)
+        check(warning["what"].startswith("27% of the"), str(warning))
+    node.exec("mv", f"{node.pgdata}/away", f"{node.pgdata}/{table}")
+    type_command(lab, warning)
+    warning = wait_warning(lab, node, "slot_keeps_wal", holder="forgotten")
+    check(warning["bytes"] >= 12 << 24, str(warning))
+    type_command(lab, warning)
+    for code in "multixact_wraparound", "xid_wraparound", "slot_keeps_wal":
+        wait_gone(lab, code)
+    disk = node.status()["outlook"]["disks"][0]
+    check(disk["total_bytes"] == 900 << 20 and disk["wal_bytes"] >= 1 << 24 and
+          10 << 20 < disk["table_bytes"] < 100 << 20, str(disk))
