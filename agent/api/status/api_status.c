@@ -367,6 +367,7 @@ member_json(const struct picture *p, const struct picture_member *m)
         api_settings_put(o, &st->pg.settings);
     }
     put_diverged(o, st);
+    put_if_true(o, "has_local_warnings", st->pg.n_warnings > 0);
     put_if_true(o, "is_state_disk_low", st->is_state_disk_low);
     put_int(o, "lease_left_ms", st->lease_left_ms);
     put_bool(o, "is_closed", st->is_closed || st->pg.lacks_snapshot || st->pg.prepares_gateways);

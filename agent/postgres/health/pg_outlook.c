@@ -5,6 +5,7 @@
 #include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/health/pg_disks.h"
 #include "agent/postgres/health/pg_forecast.h"
 #include "agent/postgres/health/pg_holders.h"
@@ -40,6 +41,22 @@ now_s(const struct postgres *pg)
     return uv_now(pg->config.loop) / 1000;
 }
 
+/* The others learn only the number, so that their pages do not look healthy. */
+static void
+report(struct postgres *pg)
+{
+    const uint8_t n = (uint8_t)pg_forecast_count_warnings(&pg->outlook->known);
+
+    if (pg->facts.n_warnings != n) {
+        struct pg_facts facts;
+
+        memcpy(&facts, &pg->facts, sizeof facts);
+        facts.n_warnings = n;
+        pg_report_take(pg, &facts);
+        pg_report_tell(pg);
+    }
+}
+
 static void
 on_answer(void *data, const struct pg_answer *answer)
 {
@@ -53,6 +70,7 @@ on_answer(void *data, const struct pg_answer *answer)
 
         pg_holders_read(answer, &measured);
         pg_forecast_take_server(&o->known, &measured);
+        report(pg);
     }
     pg_session_reset(o->session);
 }
@@ -115,6 +133,7 @@ disks_done(uv_work_t *work, int status)
         pg_close_release(pg);
     } else if (status == 0) {
         take_disks(pg->outlook);
+        report(pg);
         ask_server(pg);
     }
 }
