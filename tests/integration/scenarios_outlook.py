@@ -35,6 +35,8 @@ def each_holder_of_the_oldest_xmin_is_named_and_its_command_ends_it(run):
         return wait_warning(lab, primary, "xmin_held", holder_kind=kind, **fields)
 
     warning = held_by("prepared", holder=None)
+    labs.wait_for("the standby's page to know", lambda: [primary.name] == [
+        m["name"] for m in standby.status()["members"] if m.get("has_local_warnings")])
     check("HOME" not in str(warning), f"a user's text is in a command: {warning}")
     check("it's $HOME" in type_command(lab, warning), "the command does not show the name")
     primary.sql(f"ROLLBACK PREPARED '{odd}'")
