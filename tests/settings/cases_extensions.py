@@ -16,19 +16,22 @@ def is_installed(name):
 @only_full
 def common_extensions_work_after_a_failover(run):
     """pg_cron, pg_partman, pgaudit, pg_repack and PostGIS; pgvector where Debian has it."""
-    names = ["pg_cron", "pg_partman", "pgaudit", "pg_repack", "postgis"]
+    names = ["pg_cron", "pg_partman", "pg_repack", "postgis", "pgaudit"]
     names += ["vector"] * (labs.PG_MAJOR >= 17)
     if not all(map(is_installed, names)):
         raise Missing(f"the extensions {names}: tools/dev/install-packages full")
     lab = run.cluster(failover="auto", env={"HA_BOOT_GRACE_MS": "2000"})
-    run.hactl("settings", "set", f"shared_preload_libraries={PRELOADED}", "pgaudit.log=ddl",
+    run.hactl("settings", "set", f"shared_preload_libraries={PRELOADED}",
               "pg_partman_bgw.dbname=postgres", "pg_partman_bgw.role=postgres",
               "pg_partman_bgw.interval=2")
     restart_pending(run)
-    run.hactl("databases", "set", "postgres", *[f"extension={name}" for name in names])
+    run.hactl("databases", "set", "postgres", *[f"extension={name}" for name in names],
+              "--timeout", "300", seconds=300)
+    run.hactl("settings", "set", "pgaudit.log=ddl")  # not for each statement of PostGIS's script
     old = lab.wait_healthy()
     wait_for("the extensions", lambda: set(names) <= set(
         old.sql("SELECT extname FROM pg_extension").split()), 120)
+    old.sql("ALTER DATABASE postgres SET search_path = public, extensions")
     is_partman_4 = old.sql("SELECT extversion < '5' FROM pg_extension WHERE extname = 'pg_partman'")
     old.sql("CREATE TABLE runs (at timestamptz)",
             "SELECT cron.schedule('* * * * *', 'INSERT INTO runs VALUES (now())')",
