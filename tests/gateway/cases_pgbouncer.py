@@ -243,7 +243,8 @@ def pgbouncer_reads_own_writes_and_stale_ones_only_on_request(_run, lab):
     def are_spread():
         session = Session(b, READ_PORT)
         readers[session.ask(f"BEGIN; {SERVER}")] = session
-        return set(readers) == {n.ip for n in standbys}
+        # The primary stands in for as long as both standbys count as paused.
+        return set(readers) >= {n.ip for n in standbys}
     labs.wait_for("a transaction on each standby", are_spread, 60, saw=lambda: list(readers))
     expect(once(b, ROW, READ_PORT), "read-only transaction")
     lost, kept = standbys
