@@ -54,12 +54,17 @@ consent_on_declaration(struct state *s, const struct command *c, bool is_first_j
     if (s->level < LEVEL_CONSENT || (!is_job && s->is_listed)) {
         return;
     }
-    const bool is_choice = is_typed || strcmp(primary, s->consent.deployed_primary) != 0 ||
-                           (is_first_job && strcmp(primary, s->declaration.primary) != 0);
+    const bool is_repeated = strcmp(primary, s->consent.deployed_primary) == 0 ||
+                             (!is_job && strcmp(primary, s->consent.restarted_primary) == 0);
+    const bool is_choice =
+        is_typed || !is_repeated || (is_first_job && strcmp(primary, s->declaration.primary) != 0);
     const bool is_forced = given->source == CONSENT_FORCE && strcmp(given->member, primary) == 0;
 
     if (!is_typed) {
         memcpy(s->consent.deployed_primary, primary, sizeof s->consent.deployed_primary);
+    }
+    if (!is_job) {
+        memcpy(s->consent.restarted_primary, primary, sizeof s->consent.restarted_primary);
     }
     if (is_choice && !is_forced && !c->declare.is_planned) {
         consent_give(s,
@@ -140,6 +145,7 @@ consent_note_settings(struct state *s)
     set_limits(&s->consent.limits, consent_limits_behind(s, UINT64_MAX));
     if (s->consent.deployed_primary[0] == 0) {
         memcpy(s->consent.deployed_primary, s->declaration.primary, HA_ADDRESS_MAX);
+        memcpy(s->consent.restarted_primary, s->declaration.primary, HA_ADDRESS_MAX);
     }
 }
 

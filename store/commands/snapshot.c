@@ -164,6 +164,7 @@ consent_fields(struct codec io, struct state *s)
     limits_fields(io, &r->earlier);
     codec_u64(io, &r->since_lsn);
     codec_text(io, r->deployed_primary, sizeof r->deployed_primary);
+    codec_text(io, r->restarted_primary, sizeof r->restarted_primary);
     codec_text(io, r->used_by, sizeof r->used_by);
     for (size_t i = 0; i < s->n_history; i++) {
         codec_u8(io, &s->history[i].consent);

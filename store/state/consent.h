@@ -55,7 +55,8 @@ struct consent_record {
     struct loss_limits earlier; /* the strictest settings before that */
     uint64_t since_lsn;
 
-    char deployed_primary[HA_ADDRESS_MAX]; /* the one that a deployment named last */
+    char deployed_primary[HA_ADDRESS_MAX];  /* the one that a deployment named last */
+    char restarted_primary[HA_ADDRESS_MAX]; /* the same, of the members' environments alone */
     char used_by[CONSENT_WHO_MAX]; /* who gave the consent that the newest appointment used */
 };
 

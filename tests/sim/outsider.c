@@ -161,10 +161,6 @@ note_request(struct sim_node *n, const struct event *e)
     } else if (e->request.type == REQUEST_DECLARE && named != NULL) {
         seen.naming[named->self] = "switchover";
         note_naming(named, "switchover");
-        /* The job of a deployment speaks for a file, so the next file may name another again. */
-        for (unsigned i = 0; !e->request.is_anew && i < n->sim->n; i++) {
-            memcpy(seen.primary_ip[i], named->address, HA_ADDRESS_MAX);
-        }
     }
 }
 

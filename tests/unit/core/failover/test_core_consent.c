@@ -208,13 +208,19 @@ a_deployment_consents_only_by_naming_another_primary(void **unused)
     deploy(N2, SHIPPED);
     (void)assert_takes_over(N2, CONSENT_DEPLOYMENT);
 
-    begin(3, 1, SHIPPED);
-    type_switchover(N2);
-    (void)assert_takes_over(N2, CONSENT_NONE);
-    let_lag(N1);
-    lab_power_off(&lab, N2);
-    deploy(N1, (struct policy){FAILOVER_DECLARED, SYNC_OFF, SMALL_LAG});
-    assert_waits(RULE_NEEDS_CONSENT);
+    for (unsigned is_by_job = 0; is_by_job < 2; is_by_job++) {
+        begin(3, 1, SHIPPED);
+        if (is_by_job) {
+            lab_request_declare(&lab, N2, N2);
+        } else {
+            type_switchover(N2);
+        }
+        (void)assert_takes_over(N2, CONSENT_NONE);
+        let_lag(N1);
+        lab_power_off(&lab, N2);
+        deploy(N1, (struct policy){FAILOVER_DECLARED, SYNC_OFF, SMALL_LAG});
+        assert_waits(RULE_NEEDS_CONSENT);
+    }
 }
 
 /* Whether the setting changes before the primary is lost or afterwards. */
