@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "tools/habackup/task.h"
 
-/* Only after HA_OK may task->pgdata be changed. For a new case it prints the summary. The
- * first argument is a value of HA_DIVERGED, or "urgent": auto, while commits wait for the member. */
+/* Only after HA_OK may task->pgdata be changed. For a new case it prints the summary. The first
+ * argument is a value of HA_DIVERGED, or "urgent": auto, while commits wait for the member. */
 int keep_diverged(const struct task *task, struct err *said) HA_MUST_CHECK;
 
 #endif

@@ -89,7 +89,8 @@ check_connections(const char *conf_file)
     const unsigned long before =
         number("had_pgpools", 0) * (number("had_children", 0) + GATEWAY_SPARE_CHILDREN +
                                     read_sessions("had_read_port", "had_read_sessions"));
-    /* A file that a release has accepted, and what runs already, get a warning only. 0.1.0 accepted every size, and had neither a read port nor PGPOOL_REPLICAS. */
+    /* A file that a release has accepted, and what runs already, get a warning only. 0.1.0 accepted
+     * every size, and had neither a read port nor PGPOOL_REPLICAS. */
     const bool is_new_file = reads > 0 || n == number("PGPOOL_REPLICAS", 0);
 
     if (n > 0 && n * each + RESERVED > most) {

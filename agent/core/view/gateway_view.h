@@ -50,8 +50,8 @@ struct gateways_view {
 struct gateway_wish gateways_wish(const struct gateways_view *all,
                                   const struct gateway_facts *view);
 
-/* The wish for one server, for who acts on it without asking us again, hapool: "as it is" while a primary is about
- * to open, and for whom nothing is known of yet. */
+/* The wish for one server, for who acts on it without asking us again, hapool: "as it is" while a
+ * primary is about to open, and for whom nothing is known of yet. */
 uint8_t gateways_want_now(const struct gateways_view *all, const char *address);
 
 /* What a gateway says of one of its nodes is what is wanted of it. */

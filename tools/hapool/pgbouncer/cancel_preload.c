@@ -210,7 +210,8 @@ send_to_all(int fd, const void *bytes)
     return false;
 }
 
-/* In a session the same bytes are a client's data. Before one, a server has at most declined TLS. */
+/* In a session the same bytes are a client's data. Before one, a server has at most declined
+ * TLS. */
 static bool
 is_before_login(int fd)
 {

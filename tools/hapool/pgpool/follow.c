@@ -191,7 +191,8 @@ has_primary(const struct gateway_facts *view, const char *primary)
 }
 
 /* Closes the usual port while it leads to no primary; for HA_WAIT_MS only, if readers have no port
- * of their own. In any doubt it is open: the fence keeps a wrong server from acknowledging writes. */
+ * of their own. In any doubt it is open: the fence keeps a wrong server from acknowledging
+ * writes. */
 static bool
 close_without_primary(const struct hapool_config *config,
                       const struct hapool_fact *fact,

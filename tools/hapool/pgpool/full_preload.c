@@ -47,7 +47,8 @@ static struct {
     bool is_held[LIMIT_COUNT];
 } queue;
 
-/* At the first fork, and not at the start: a script that becomes Pgpool would leave a set behind. */
+/* At the first fork, and not at the start: a script that becomes Pgpool would leave a set
+ * behind. */
 static void
 create_semaphores(void)
 {

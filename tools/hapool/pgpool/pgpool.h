@@ -51,7 +51,8 @@ pid_t pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, st
 void read_port_keep_running(const struct hapool_config *config);
 void read_port_signal(int number);
 
-/* read_port.c: chooses the servers of the read port, and ends the sessions on those that are gone. */
+/* read_port.c: chooses the servers of the read port, and ends the sessions on those that are
+ * gone. */
 void read_port_follow(const struct hapool_config *config, const struct hapool_fact *fact);
 
 /* read_port.c: for the health check, a clause on where the port leads; false if it is not open. */

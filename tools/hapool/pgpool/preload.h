@@ -71,7 +71,8 @@ bool client_should_retry(int result);
 void login_begin(SSL *ssl);
 
 /* full_preload.c, in this order. full_admit() waits for a session, and does not return from a
- * refusal; false if it has dealt with the client. full_leave() gives back what the others have taken. */
+ * refusal; false if it has dealt with the client. full_leave() gives back what the others have
+ * taken. */
 enum listener full_listener_kind(int fd);
 bool full_may_accept(int listener, enum listener kind);
 bool full_admit(int fd, enum listener kind);

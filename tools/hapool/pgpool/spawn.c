@@ -12,8 +12,8 @@
 /* Without a read port no client is refused: hapool opens the port again, at its next look. */
 #define REOPEN_MS 2000
 
-/* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is 0,
- * and otherwise not at all. */
+/* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is
+ * 0, and otherwise not at all. */
 static void
 describe_queue(const struct hapool_config *config, bool is_read_port, char *out, size_t size)
 {

@@ -1,8 +1,8 @@
 /*
  * Goal:   S2: commits are given up only by a consent that was given after the loss, for that member
  *         and that loss, or by the policy under which they were made.
- * Method: real cores on virtual time (tests/lib/corelab.h). A standby is kept from streaming and the
- *         primary is lost; what is typed or deployed before and afterwards differs.
+ * Method: real cores on virtual time (tests/lib/corelab.h). A standby is kept from streaming and
+ *         the primary is lost; what is typed or deployed before and afterwards differs.
  */
 #include <setjmp.h>
 #include <stdarg.h>
