@@ -30,6 +30,14 @@ def emergency_commands_run_without_a_leader_of_the_swarm():
             yield f"{words}, {member}: {got}: {said}"
 
 
+def declaring_the_declared_primary_in_an_outage_is_a_persons_command():
+    for status, is_forced in (CLUSTER, True), (CLUSTER | {"leader": "192.0.2.11"}, False):
+        got, said = hawser_on_a_swarm(TWO, "declare", "192.0.2.11", **THERE, SETTINGS=TWO, RUN="1",
+                                      MEMBER="c1", JSON=json.dumps(status))
+        if got != 0 or ("exec c1 hactl declare 192.0.2.11 --force" in said) != is_forced:
+            yield f"{status}: {got}: {said}"
+
+
 def a_success_prints_no_errors():
     warning = ("image {0} could not be accessed on a registry to record\nits digest. Each node "
                "will access {0} independently,\npossibly leading to different nodes running "
@@ -65,4 +73,5 @@ def other_members_restart_tasks_only_where_the_agents_cannot_take_a_list():
 
 CHECKS = (emergency_commands_run_with_an_outdated_file,
           emergency_commands_run_without_a_leader_of_the_swarm, a_success_prints_no_errors,
+          declaring_the_declared_primary_in_an_outage_is_a_persons_command,
           other_members_restart_tasks_only_where_the_agents_cannot_take_a_list)

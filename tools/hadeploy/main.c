@@ -56,7 +56,8 @@ pick(const json_t *status)
     const json_t *item;
     size_t i;
 
-    for (char **path = items("cluster_id declaration.primary site.role restored restore.failure");
+    for (char **path =
+             items("cluster_id declaration.primary leader site.role restored restore.failure");
          *path != NULL;
          path++) {
         TELL("seen %s=%s", *path, picture_text(status, *path));
