@@ -37,7 +37,7 @@ on_answer(void *data, const struct pg_answer *answer)
 
     if (answer->rc == HA_OK && answer->n_rows == 1 &&
         (pg_answer_get(answer, 0, 0)[0] == 't') != pg->settings.is_feedback_suspended) {
-        pg->settings.is_feedback_suspended = !pg->settings.is_feedback_suspended;
+        pg_settings_suspend_feedback(pg, !pg->settings.is_feedback_suspended);
         pg_log(pg,
                pg->settings.is_feedback_suspended ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
                "feedback",

@@ -25,6 +25,7 @@
 #include "agent/postgres/replication/pg_slots_lost.h"
 #include "agent/postgres/replication/pg_slots_room.h"
 #include "agent/postgres/settings/pg_conninfo.h"
+#include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
@@ -559,8 +560,8 @@ pg_slots_stop(struct postgres *pg)
 
     s->care_at_ms = s->rests_until_ms = s->users_at_ms = s->users_rest_ms = 0;
     s->room.oldest_lsn = s->room.asked_lsn = 0;
-    pg->settings.slot_keep_mb = 0;
-    pg->settings.is_feedback_suspended = false;
+    pg_settings_cap_slots(pg, 0);
+    pg_settings_suspend_feedback(pg, false);
     s->was_in_recovery = s->is_check_due = false;
     pg_session_close(s->upstream);
     s->upstream = NULL;

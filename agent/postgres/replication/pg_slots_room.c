@@ -38,6 +38,9 @@ static const char HOLDERS[] =
     "SELECT slot_name, restart_lsn, active, "
     SETTING("wal_keep_size") ", " SETTING("max_slot_wal_keep_size")
     " FROM pg_catalog.pg_replication_slots WHERE restart_lsn IS NOT NULL";
+#define END_SENDER \
+    "SELECT pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots" \
+    " WHERE slot_name" SQL_EQ "'%s';"
 /* clang-format on */
 
 enum column { COL_NAME = 0, COL_RESTART, COL_ACTIVE, COL_KEEP_MB, COL_SLOT_KEEP_MB };
@@ -160,7 +163,7 @@ on_done(void *data, const struct pg_answer *answer)
     pg_session_reset(room->session);
 }
 
-/* Adds what moves the idle slots. Returns whether PostgreSQL is to end an active one. */
+/* Adds what moves idle slots and ends senders. Returns whether an active slot needs the cap. */
 static bool
 give_up(struct slots_room *room,
         const struct pg_answer *answer,
@@ -189,7 +192,12 @@ give_up(struct slots_room *room,
         }
         note_given_up(room, address, held, target);
         needs_cap |= is_active;
-        if (!is_active) {
+        if (is_active) {
+            const char *name = pg_answer_get(answer, i, COL_NAME);
+
+            /* A sender with a full socket needs two signals, and the checkpoint would send one. */
+            pg_text_add(sql, END_SENDER "SELECT pg_catalog.pg_sleep(0.2);" END_SENDER, name, name);
+        } else {
             pg_text_add(sql,
                         "SELECT pg_catalog.pg_replication_slot_advance('%s', '%s');",
                         pg_answer_get(answer, i, COL_NAME),
@@ -216,7 +224,7 @@ on_holders(void *data, const struct pg_answer *answer)
         cap_mb = give_up(room, answer, limit, &sql) ? (unsigned)(limit >> 20) : 0;
     }
     if (cap_mb != pg->settings.slot_keep_mb) {
-        pg->settings.slot_keep_mb = cap_mb;
+        pg_settings_cap_slots(pg, cap_mb);
         pg_settings_renew(pg);
     }
     if (sql.data != NULL || cap_mb != 0) {

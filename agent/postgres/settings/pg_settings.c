@@ -57,6 +57,18 @@ pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish)
     pg->settings.reads = *wish;
 }
 
+void
+pg_settings_cap_slots(struct postgres *pg, unsigned keep_mb)
+{
+    pg->settings.slot_keep_mb = keep_mb;
+}
+
+void
+pg_settings_suspend_feedback(struct postgres *pg, bool is_suspended)
+{
+    pg->settings.is_feedback_suspended = is_suspended;
+}
+
 /* For these the module refuses ALTER SYSTEM. */
 static void
 add_owned_names(const struct postgres *pg, struct pg_text *text)

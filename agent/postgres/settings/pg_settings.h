@@ -20,6 +20,8 @@ struct postgres;
 void pg_settings_follow(struct postgres *pg, const char *upstream);
 void pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 void pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish);
+void pg_settings_cap_slots(struct postgres *pg, unsigned keep_mb);
+void pg_settings_suspend_feedback(struct postgres *pg, bool is_suspended);
 
 /* Whether this cluster follows another site. */
 void pg_settings_site(struct postgres *pg, bool is_following);
