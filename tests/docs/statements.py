@@ -19,7 +19,7 @@ VARIABLE = re.compile(r"(?<![\w$])((?:HA|HAPOOL|HAWSER|POSTGRES|POSTGRESQL|PGPOO
                       r"_[A-Z][A-Z0-9_]*)\b(?![*_])")
 # Whatever reads variables: the agent, the gateway container, the deploy script, the images.
 READERS = ["agent/shell", "agent/config", "tools", "deploy", "tests/swarm", "tests/gateway",
-           "Dockerfile", "demo"]
+           "tests/backup", "Dockerfile", "demo"]
 # What a document quotes as a mistake.
 MISTAKES = {"HA_FAILOVR", "POSTGRESQL_CONFIG"}
 
