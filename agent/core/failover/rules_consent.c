@@ -1,10 +1,13 @@
 #include "agent/core/failover/rules_consent.h"
 
+#include <string.h>
+
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/view/proposer.h"
 #include "base/level.h"
 
 #define SETTLED_MS 1000 /* a status that arrives so long after a change was sent after it */
+#define NEW_WAL_MS 1500 /* likewise for WAL, which the agent sees only at its next look */
 
 static void
 propose(struct core *core, struct effect_list *fx, uint8_t type, uint64_t lsn, uint64_t bytes)
@@ -38,6 +41,22 @@ serving_primary(const struct core *core)
         return NULL;
     }
     return core_suits_holder(core, &st->pg) && !health_bars_writes(st->health) ? st : NULL;
+}
+
+/* The server of a silent agent acknowledges commits until its lease ends, and nobody has agreed to
+ * lose those. A standby's position cannot say from where looser limits count. */
+static bool
+has_wal_since_consent(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct member *holder = state_member(s, s->holder);
+
+    if (s->consent.given.source == CONSENT_NONE || s->consent.shown.is_set || holder == NULL ||
+        !s->is_opened || s->is_vacant || consent_limits_are_outdated(s)) {
+        return false;
+    }
+    return core->pg.is_streaming && strcmp(core->pg.upstream, holder->address) == 0 &&
+           mono_sub(core->standby.received_at, core->consent.changed_at) >= NEW_WAL_MS;
 }
 
 /* A loss that shrinks, as during the last mile, is recorded at leisure. */
@@ -77,6 +96,8 @@ rules_consent(struct core *core, struct effect_list *fx)
 
     if (primary != NULL) {
         propose(core, fx, COMMAND_SERVING, primary->pg.lsn, 0);
+    } else if (has_wal_since_consent(core)) {
+        propose(core, fx, COMMAND_SERVING, core->pg.lsn, 0);
     } else if (loss.is_set && is_new_figure(core, loss.bytes)) {
         propose(core, fx, COMMAND_LOSS, max_lag_written_lsn(core), loss.bytes);
     }
