@@ -93,6 +93,17 @@ may_need_person(const struct sim *sim, uint16_t rule)
            rule == RULE_DATA_ELSEWHERE || rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
 }
 
+/* What hangs twice has twice the time. A member that is gone is waited for first. A status that has
+ * named a command in time is not blamed for the operator's patience. */
+static bool
+has_time_left(const struct sim *sim, int64_t helped_at, const struct standing *shown)
+{
+    const int64_t end = helped_at + SETTLE_US + 3 * sim->hangs_us +
+                        (sim->has_lasting_fault ? sim->nodes[0].config.boot_grace_ms * SIM_MS : 0);
+
+    return sim->now < end || (shown->since < end && rule_waits_for_operator(shown->rule));
+}
+
 /* Calm for one second is what counts: a moment of health may be chance. */
 static void
 settle(struct sim *sim, struct result *r)
@@ -105,10 +116,7 @@ settle(struct sim *sim, struct result *r)
     unsigned n_helps = 0;
     char why[160] = "";
 
-    /* What hangs twice has twice the time. A member that is gone is waited for first. */
-    while (sim->now <
-               helped_at + SETTLE_US + 3 * sim->hangs_us +
-                   (sim->has_lasting_fault ? sim->nodes[0].config.boot_grace_ms * SIM_MS : 0) &&
+    while (has_time_left(sim, helped_at, &person.of_cluster) &&
            sim_run(sim, sim->now + 100 * SIM_MS)) {
         const uint16_t rule = operator_look(sim, &person, is_helped);
 

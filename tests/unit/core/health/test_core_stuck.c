@@ -393,6 +393,8 @@ a_standby_that_waits_for_wal_at_its_start_follows_the_next_primary(void **state)
 {
     (void)state;
     start_waiting_for_wal();
+    lab_run(&lab, 1000);
+    assert_int_equal(lab.nodes[2].core.rule, RULE_STANDBY_WAITS);
     lab_power_off(&lab, 0);
     assert_true(lab_run_until_healthy(&lab, 1, 10000));
 }
