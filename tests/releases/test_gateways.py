@@ -11,7 +11,8 @@ QUIET_S = 7  # longer than hapool waits for the agents
 
 def test_gateways_of_either_release_follow_agents_of_either(place):
     checkout = release.tree()
-    lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=6000)
+    lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=6000, failover="auto",
+                              env={"HA_SYNC": "on"})
     place.labs.append(lab)
     new, old = lab.gateways
     release.use(lab, checkout)

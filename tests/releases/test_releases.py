@@ -81,10 +81,11 @@ def test_the_list_is_that_of_the_release(place, pytestconfig):
         check_cluster(place, checkout)
 
 
-def test_a_cluster_of_the_release_is_updated_and_rolled_back(place):
+@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_5])
+def test_a_cluster_of_the_release_is_updated_and_rolled_back(place, commit):
     """Node by node under a writer, with a failover between the two versions. Then for good, up to
     this level, where the release's backup must restore."""
-    checkout = release.tree()
+    checkout = release.tree(commit)
     lab = furnished.found(place, checkout)
     old, new = lab.nodes[0].haagent, lab.haagent
     labels = furnished.backups(lab)
@@ -103,8 +104,9 @@ def test_a_cluster_of_the_release_is_updated_and_rolled_back(place):
     mixed.update(lab, lab.nodes, new)
     release.use(lab, ROOT)
     mixed.hactl_does(lab, "settings", "set", "HA_STANDBY_READS=fresh")
-    clusters.labs.wait_for("fresh reads to wait for the level", lambda: (
-        "not in force before level 6" in lab.hactl("guarantee").stdout))
+    if commit == release.LEVEL_5:
+        clusters.labs.wait_for("fresh reads to wait for the level", lambda: (
+            "not in force before level 6" in lab.hactl("guarantee").stdout))
     mixed.hactl_does(lab, "level", "release")
     mixed.wait_level(lab, mixed.LEVEL)
     clusters.labs.wait_for("fresh reads", lambda: lab.hactl("guarantee").stdout.endswith(
@@ -117,12 +119,12 @@ def test_a_cluster_of_the_release_is_updated_and_rolled_back(place):
 
 
 def test_marked_secrets_and_the_size_of_the_document_outlast_an_update(place):
-    """The release derives its keys with the byte order marks, and reads no large document."""
+    """Release 0.1.0 derives its keys with the byte order marks, and reads no large document."""
     lab = place.cluster(failover="auto", env={"HA_SYNC": "on"}, start=False)
     new = lab.haagent
     for name in clusters.labs.SECRETS:
         lab.write_secret(name, "\ufeff" + lab.secret(name))
-    release.use(lab, release.tree())
+    release.use(lab, release.tree(release.LEVEL_5))
     lab.start()
     clusters.wait_settled(lab)
     mixed.hactl_does(lab, "level", "hold")
