@@ -51,7 +51,7 @@ def sizes_follow_the_machine_unless_they_are_given(run):
     run.hactl("settings", "set", "hawser.sizing=on")
     restart_pending(run)
     check(sizes(node) == ["512MB", "77MB", "80MB"], f"{sizes(node)}")
-    check("sized: 25% of 2048 MB of memory" in run.hactl("settings"), "no reason is shown")
+    check("25% of 2048 MB memory" in run.hactl("settings"), "no reason is shown")
     run.hactl("settings", "set", "maintenance_work_mem=9MB", "hawser.machine_percent=1")
     wait_shown([node], "maintenance_work_mem", "9MB")
     wait_shown([node], "max_wal_size", "256MB")

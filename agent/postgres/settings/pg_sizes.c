@@ -103,7 +103,7 @@ bound(uint64_t mb, unsigned percent, uint64_t has_mb, const char *resource, stru
     }
     (void)snprintf(out->why,
                    sizeof out->why,
-                   "sized: %u%% of %llu MB of %s",
+                   "%u%% of %llu MB %s",
                    percent,
                    (unsigned long long)has_mb,
                    resource);
