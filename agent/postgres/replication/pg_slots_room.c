@@ -251,21 +251,21 @@ is_behind(const struct pg_slots *wish, const char *address, uint64_t lsn)
 static void
 report(struct slots_room *room)
 {
-    char names[PG_PENDING_MAX] = "";
+    char list[PG_PENDING_MAX] = "";
     struct pg_facts f;
 
     for (size_t i = 0; i < HA_MEMBERS_MAX; i++) {
         char *address = room->given_up[i].address;
 
         if (address[0] != '\0' && is_behind(room->wish, address, room->given_up[i].lsn)) {
-            pg_user_conf_list_name(names, sizeof names, address);
+            pg_user_conf_list_name(list, sizeof list, address);
         } else {
             address[0] = '\0';
         }
     }
-    if (strcmp(names, room->pg->facts.wal_given_up) != 0) {
+    if (strcmp(list, room->pg->facts.wal_given_up) != 0) {
         memcpy(&f, &room->pg->facts, sizeof f);
-        memcpy(f.wal_given_up, names, sizeof names);
+        memcpy(f.wal_given_up, list, sizeof list);
         pg_report_take(room->pg, &f);
         pg_report_tell(room->pg);
     }
