@@ -366,6 +366,7 @@ void
 render_pending(const json_t *picture, FILE *to)
 {
     const json_t *members = list_of(picture, "members");
+    bool is_pending = false;
 
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
@@ -376,8 +377,11 @@ render_pending(const json_t *picture, FILE *to)
                           "Pending restart: %s: %s (hactl restart --pending)\n",
                           picture_word(m, "name"),
                           names);
-            (void)fputs(MANUAL_LINE("pending-restart"), to);
+            is_pending = true;
         }
+    }
+    if (is_pending) {
+        (void)fputs(MANUAL_LINE("pending-restart"), to);
     }
 }
 
