@@ -124,7 +124,7 @@ wait_for_servers(int nfds, fd_set *const sets[3], struct timeval *timeout)
     for (unsigned i = 0; i < 3; i++) {
         asked[i] = *(sets[i] != NULL ? sets[i] : sets[0]);
     }
-    while (timeout == NULL || timercmp(timeout, &TICK, >)) {
+    while (timeout == NULL || timeout->tv_sec > 0 || timeout->tv_usec > TICK.tv_usec) {
         struct timeval tick = TICK;
         const int n = call_select(nfds, sets, &tick);
 

@@ -40,7 +40,7 @@ struct session {
 
 static struct {
     pthread_mutex_t lock;
-    LIST_HEAD(, session) sessions;
+    LIST_HEAD(session_list, session) sessions;
     struct relay_routes routes;
     int last_chosen;
     unsigned n_nodes;
@@ -163,8 +163,7 @@ least_used(uint32_t nodes)
     const struct session *s;
     int best = NO_NODE;
 
-    LIST_FOREACH(s, &relay.sessions, link)
-    {
+    for (s = LIST_FIRST(&relay.sessions); s != NULL; s = LIST_NEXT(s, link)) {
         if (s->node != NO_NODE) {
             n_sessions[s->node]++;
         }
@@ -370,8 +369,7 @@ relay_route(const struct hapool_config *config, struct relay_routes routes)
         memcpy(relay.nodes[relay.n_nodes], config->nodes[relay.n_nodes], HAPOOL_ADDRESS_MAX);
     }
     relay.routes = routes;
-    LIST_FOREACH(s, &relay.sessions, link)
-    {
+    for (s = LIST_FIRST(&relay.sessions); s != NULL; s = LIST_NEXT(s, link)) {
         if (s->server >= 0 && (routes.gone >> s->node & 1) != 0) {
             (void)shutdown(s->server, SHUT_RDWR);
             (void)shutdown(s->pgpool, SHUT_RDWR);

@@ -26,7 +26,7 @@ describe_queue(const struct hapool_config *config, bool is_read_port, char *out,
     (void)snprintf(out,
                    size,
                    QUEUE_VARIABLE "=" QUEUE_FORMAT,
-                   is_read_port ? config->port_read : config->port,
+                   (unsigned)(is_read_port ? config->port_read : config->port),
                    reserved > 0 && reserved < all ? all - reserved : 0,
                    own == NULL ? config->queue_ms : 0);
 }
