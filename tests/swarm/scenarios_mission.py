@@ -315,7 +315,8 @@ def a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica(stack, no
     writers.wait_acks(at, old.ip)
     old.power_off()
     off = labs.boottime_ns()
-    labs.wait_for("reads through a gateway", lambda: stack.gateway(third)("SELECT 1") == "1", 60)
+    labs.wait_for("reads at the read port",
+                  lambda: stack.sql(third.ip, "SELECT 1", port=stacks.READ_PORT) == "1", 60)
     stack.reader.write_file(stack.variables())
     stack.reader.open("9.", machines=[new, old, third])
     # More than two leases: what is not there by then does not come.
