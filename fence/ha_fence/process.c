@@ -40,6 +40,8 @@ fence_process_begin(void)
     stderr_nowait();
     pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
     pqsignal(SIGHUP, SignalHandlerForConfigReload);
+    /* PostgreSQL starts a worker with SIGHUP ignored, which drops a reload since the fork. */
+    ConfigReloadPending = true;
     BackgroundWorkerUnblockSignals();
 }
 
