@@ -50,6 +50,21 @@ def a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary(run):
     check_rows(lab.wait_healthy(), 20)
 
 
+@scenario
+def a_switchover_typed_beside_a_serving_primary_gives_up_nothing(run):
+    """The primary is cut off, and neither its agent nor the operator knows that yet."""
+    lab = run.cluster(nodes=2, witnesses=1, failover="declared", env={"HA_LEASE_MS": "10000"})
+    n1, n2 = lab.databases
+    make_table(lab)
+    lab.cut(n1)
+    insert(n1, 20)
+    lab.hactl("--url", f"{lab.hactl_scheme}://{n2.ip}:8008,{lab.hactl_scheme}://{n1.ip}:8008",
+              "switchover", n2.ip, "--timeout", "2")
+    wait_status(lab, "nobody has agreed")
+    lab.heal()
+    check_rows(lab.wait_primary(n2), 20)
+
+
 @only_full
 def a_reader_gives_the_successor_its_wal(run):
     """Only a member without a vote has received the last commits of a primary that is lost."""

@@ -45,18 +45,20 @@ parse_declare(const struct api_view *view,
               struct event *out,
               struct api_answer *refusal)
 {
-    static const char *const keys[] = {"primary", "number", "anew", NULL};
+    static const char *const keys[] = {"primary", "number", "anew", "planned", NULL};
     const char *primary = json_string_value(json_object_get(body, "primary"));
     const json_t *number = json_object_get(body, "number");
     const json_t *anew = json_object_get(body, "anew");
+    const json_t *planned = json_object_get(body, "planned");
     const struct member *m;
 
     if (!has_only(body, keys) || primary == NULL || (anew != NULL && !json_is_boolean(anew)) ||
+        (planned != NULL && !json_is_boolean(planned)) ||
         (number != NULL && (!json_is_integer(number) || json_integer_value(number) < 0))) {
         api_answer_error(refusal,
                          400,
                          "wanted: {\"primary\": \"IP address\", \"number\": 0 or more, "
-                         "\"anew\": true or false}");
+                         "\"anew\": true or false, \"planned\": true or false}");
         return false;
     }
     memset(out->request.primary, 0, sizeof out->request.primary);
@@ -81,6 +83,7 @@ parse_declare(const struct api_view *view,
         return false;
     }
     out->request.is_anew = json_is_true(anew);
+    out->request.is_planned = json_is_true(planned);
     out->request.number = number == NULL ? 0 : (uint64_t)json_integer_value(number);
     return true;
 }

@@ -22,25 +22,41 @@ propose(struct core *core, struct effect_list *fx, uint8_t type, uint64_t lsn, u
     (void)effect_propose(core, fx, &c);
 }
 
+static bool
+takes_writes(const struct core *core, const struct status *st)
+{
+    const struct state *s = &core->state;
+
+    return s->is_opened && !s->is_vacant && st->reign == s->reign &&
+           core_suits_holder(core, &st->pg) && !health_bars_writes(st->health);
+}
+
+bool
+consent_hears_primary(const struct core *core)
+{
+    const struct peer_view *p = core_peer(core, core->state.holder);
+
+    if (core_has_lease(core)) {
+        return core->pg.run == PG_RUN_UP && takes_writes(core, &core->status);
+    }
+    return peer_is_fresh(core, p) && p->status.id == core->state.holder &&
+           p->status.lease_left_ms > 0 && takes_writes(core, &p->status);
+}
+
 /* The status of a primary that has served since the record last changed, or NULL. The others speak
  * for a primary that has a lease and does not reach Raft's leader. */
 static const struct status *
 serving_primary(const struct core *core)
 {
-    const struct state *s = &core->state;
-    const struct peer_view *p = core_peer(core, s->holder);
-    const struct status *st = NULL;
+    const struct peer_view *p = core_peer(core, core->state.holder);
 
-    if (core_has_lease(core)) {
-        st = core->pg.run == PG_RUN_UP ? &core->status : NULL;
-    } else if (peer_is_fresh(core, p) && p->status.id == s->holder && p->status.lease_left_ms > 0 &&
-               mono_sub(p->heard_at, core->consent.changed_at) >= SETTLED_MS) {
-        st = &p->status;
-    }
-    if (st == NULL || !s->is_opened || s->is_vacant || st->reign != s->reign) {
+    if (!consent_hears_primary(core)) {
         return NULL;
     }
-    return core_suits_holder(core, &st->pg) && !health_bars_writes(st->health) ? st : NULL;
+    if (core_has_lease(core)) {
+        return &core->status;
+    }
+    return mono_sub(p->heard_at, core->consent.changed_at) >= SETTLED_MS ? &p->status : NULL;
 }
 
 /* The server of a silent agent acknowledges commits until its lease ends, and nobody has agreed to

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/failover/rules_consent.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "base/level.h"
@@ -70,6 +71,8 @@ propose_declaration(struct core *core, struct effect_list *fx, const struct memb
 
     memcpy(c.declare.declarer, core->config.address, sizeof c.declare.declarer);
     c.declare.declaration = core->config.declaration;
+    /* The environment is older than this process, and so than any status that has arrived. */
+    c.declare.is_planned = consent_hears_primary(core);
     if (effect_propose(core, fx, &c) && !(core->state.is_listed && self->declared == 0)) {
         effect_log_rule(fx, "declare", RULE_ENVIRONMENT_CHANGED, c.declare.declaration.primary);
     }

@@ -315,8 +315,9 @@ switchover_goes_to_the_standby_with_the_most_wal(void **state)
     ASK(&said, "switchover");
     check_status(&said, EXIT_YES);
     assert_memory_equal(said.out, "n2 at 10.0.0.2 is the primary, after ", 37);
-    assert_string_equal(agents[0].posted[0],
-                        "/hawser/declare {\"primary\":\"10.0.0.2\",\"anew\":true}");
+    assert_string_equal(
+        agents[0].posted[0],
+        "/hawser/declare {\"primary\":\"10.0.0.2\",\"anew\":true,\"planned\":true}");
     assert_int_equal(agents[0].n_posts, 1);
     ASK(&said, "switchover", "n2");
     check_status(&said, EXIT_YES);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/core/io/rules.h"
+#include "base/level.h"
 #include "tools/hactl/common/stranger.h"
 #include "tools/hactl/output/plain.h"
 
@@ -145,6 +146,9 @@ post_declaration(struct change *ch, const char *primary, bool is_anew)
 
     if (is_anew) {
         (void)json_object_set_new(body, "anew", json_true());
+    }
+    if (ch->is_planned && picture_int(ch->context->last_seen, "level.in_force") >= LEVEL_CONSENT) {
+        (void)json_object_set_new(body, "planned", json_true());
     }
     if (o->has_number && (!is_anew || o->is_forced)) {
         (void)json_object_set_new(body, "number", json_integer((json_int_t)o->number));
@@ -502,6 +506,7 @@ change_switch_over(struct change *ch, const char *to, int64_t reign)
     const enum exit_status status = post_declaration(ch, to, true);
 
     ch->insists_after = reign;
+    ch->is_planned = true; /* a second declaration would be hactl's, and not the operator's */
     return status == EXIT_YES ? change_wait_open(ch, to, false) : status;
 }
 

@@ -15,6 +15,7 @@ struct change {
     char text[384];    /* what the last agent said */
     long http_status;  /* and with which status; 0 = it did not answer */
     bool may_take_effect; /* an agent may have the last request, and has not told its outcome */
+    bool is_planned;      /* the primary has served since the command was typed: no consent */
     size_t first;         /* the agent that is asked first */
     const char *founder;  /* who is to be declared the primary, or NULL */
 };

@@ -115,6 +115,11 @@ look(struct change *ch, struct move *move)
     (void)snprintf(move->risk, sizeof move->risk, risk[0] == 0 ? "%s" : "At risk: %s\n", risk);
     move->loses_commits = json_object_get(best, "at_risk_bytes") != NULL;
     move->lost_bytes = picture_int(best, "at_risk_bytes");
+    /* Only the primary's own agent knows: the others count on a lost one until its lease ends. */
+    if (strcmp(ch->context->options.verb, "switchover") == 0 &&
+        picture_primary_agent(&answers) != NULL) {
+        ch->is_planned = true;
+    }
     move->reign = picture_int(best, "reign.reign");
     move->is_there = strcmp(move->from, move->to) == 0 &&
                      strcmp(picture_text(best, "declaration.primary"), move->to) == 0;

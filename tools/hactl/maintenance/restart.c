@@ -281,6 +281,7 @@ restart_by_switchover(struct rolling *r, const json_t *primary, const json_t *su
     r->may_switch_over = false; /* a setting for the role is pending on each new primary */
     (void)json_object_clear(r->done);
     r->ch.until_ms = begun_ms + r->step_ms;
+    r->ch.is_planned = true;
     status = change_switch_over(
         &r->ch, picture_text(successor, "address"), picture_int(r->picture, "reign.reign"));
     if (status == EXIT_YES && (status = wait_for_rest(r)) == EXIT_YES) {

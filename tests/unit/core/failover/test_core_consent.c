@@ -166,6 +166,26 @@ a_switchover_that_waits_does_not_become_a_failover(void **unused)
 }
 
 static void
+an_environment_from_before_the_loss_is_no_consent(void **unused)
+{
+    (void)unused;
+    begin(3, 1, SHIPPED);
+    let_lag(N2);
+    const struct state *s = &lab.nodes[N2].core.state;
+    const uint64_t before = s->generation;
+
+    lab_power_off(&lab, N3);
+    memcpy(lab.nodes[N3].config.declaration.primary, lab_address(&lab, N2), HA_ADDRESS_MAX);
+    lab_power_on(&lab, N3);
+    for (unsigned ms = 0; ms < LONG_MS && s->generation == before; ms++) {
+        lab_run(&lab, 1);
+    }
+    assert_int_equal(s->consent.given.source, CONSENT_NONE);
+    lab_power_off(&lab, N1);
+    assert_waits(RULE_NEEDS_CONSENT);
+}
+
+static void
 a_person_need_not_wait_for_the_lease_but_a_schedule_is_no_person(void **unused)
 {
     (void)unused;
@@ -329,6 +349,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_declared_primary_does_not_overtake_its_stand_in),
         TEST(a_switchover_that_waits_does_not_become_a_failover),
+        TEST(an_environment_from_before_the_loss_is_no_consent),
         TEST(a_person_need_not_wait_for_the_lease_but_a_schedule_is_no_person),
         TEST(a_command_that_waited_for_a_majority_is_no_consent),
         TEST(a_deployment_consents_only_by_naming_another_primary),
