@@ -8,6 +8,8 @@
 
 declare -A running=() # the databases' variables, as their next task would get them
 has_other_members='' needs_restart='' only_joins=''
+loss='' # what the cluster loses with the new list, in lines
+ANSWER_SECONDS=30
 
 find_running() {
     local line
@@ -30,14 +32,50 @@ changes_declaration() {
 
 count() { sorted "$@" | wc -w; }
 
-say_what_is_lost() {
-    local had=("${running[PRIMARY_IP]}" "${running[REPLICAS_IP]:-}") has=("$PRIMARY_IP" "$REPLICAS_IP") copies
-    copies=$(count "${has[@]}" "$READER_IPS")
-    [ "$copies" -ge "$(count "${had[@]}" "${running[READER_IPS]:-}")" ] ||
-        say "note: the new list has fewer copies of the data: $copies"
-    if [ "$(count "${has[@]}")" -lt 2 ] || [ "$(count "${has[@]}" "${WITNESS_IPS:-}")" -lt 3 ]; then
-        say "note: the new list allows no failover, which needs a standby and three voters"
+# Where no cluster answers, or the image is older than 0.3.0, only the two lists tell.
+loss_by_lists() {
+    local address
+    for address in $(running_members); do
+        # shellcheck disable=SC2086 # one word an address
+        contains "$address" ${HA_MEMBERS//,/ } ||
+            echo "$address leaves, and it is not known what the cluster loses with it: $(me status)"
+    done
+    if [ "$(count "$PRIMARY_IP" "$REPLICAS_IP")" -lt 2 ] ||
+        [ "$(count "$PRIMARY_IP" "$REPLICAS_IP" "${WITNESS_IPS:-}")" -lt 3 ]; then
+        say "note: the new list allows no failover, which needs a standby and three voters" >&2
     fi
+}
+
+say_loss() {
+    local line
+    while IFS= read -r line; do [ -z "$line" ] || say "note: $line"; done <<<"$loss"
+} >&2
+
+# A script may have a terminal at which nobody sits, and 0.2.0 asked nothing. So silence lets the
+# deployment go on, which removes no volume.
+confirm_loss() {
+    local answer until=$((SECONDS + ANSWER_SECONDS))
+    [[ -n $loss && -z $force && -t 0 && -t 2 ]] || return 0
+    printf 'Really change the members? Without an answer this goes on in %s s. [y/N] ' "$ANSWER_SECONDS" >&2
+    # SIGTTIN would stop a job in the background.
+    if answer=$(trap '' TTIN; read -r -t "$ANSWER_SECONDS" 2>/dev/null && echo "$REPLY"); then
+        [[ $answer = [yY]* ]] || die "aborted; nothing was changed"
+        return
+    fi
+    [ "$SECONDS" -ge "$until" ] || sleep $((until - SECONDS)) # after Ctrl-D there is time for Ctrl-C
+    echo >&2
+    say "nobody answered; with --force it does not ask" >&2
+}
+
+# Founders are a majority of their list, and include its primary. So the running list may have a cluster
+# that the founders of the new list do not meet, if it has another primary that is silent with a majority.
+may_hide_cluster() {
+    local address n_silent=0 voters=("${running[PRIMARY_IP]}" "${running[REPLICAS_IP]:-}" "${running[WITNESS_IPS]:-}")
+    [[ ${voters[0]} != "$PRIMARY_IP" && -z ${seen[answers.${voters[0]}]:-} ]] || return 1
+    for address in $(sorted "${voters[@]}"); do
+        [ -n "${seen[answers.$address]:-}" ] || n_silent=$((n_silent + 1))
+    done
+    [ $((2 * n_silent)) -gt "$(count "${voters[@]}")" ]
 }
 
 # The services keep their words as long as the members are the same: a task that restarts with another
@@ -55,10 +93,16 @@ plan_members() {
         fi
     elif [ -n "${running[PRIMARY_IP]:-}" ]; then
         has_other_members=1
-        say_what_is_lost >&2
         see_status || true
+        loss=${seen[loss]-$(loss_by_lists)}
         # New nodes may be a majority of the list, and would found a cluster of their own.
-        if [ -n "${seen[cluster_id]:-}" ] || is_declared 2>/dev/null; then only_joins=on; fi
+        if [ -n "${seen[cluster_id]:-}" ] || is_declared 2>/dev/null; then
+            only_joins=on
+        elif may_hide_cluster; then
+            only_joins=on
+            say "note: the former members do not answer and may have a cluster, so the new ones found none." \
+                "If there never was one, type docker stack rm $STACK, and deploy again" >&2
+        fi
         [ -n "${seen[takes_list]:-}" ] || needs_restart=1
     fi
     [ "$reader" = "$HAWSER_DATABASE_IMAGE" ] || only_joins='' # the image of 0.1.0 would refuse it

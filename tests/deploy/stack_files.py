@@ -74,7 +74,7 @@ def read(path):
         return f.read()
 
 
-def hawser_on_a_swarm(text, *words, **environment):
+def hawser_on_a_swarm(text, *words, terminal=None, **environment):
     """What deploy/hawser says to a file of variables: status and text."""
     with tempfile.NamedTemporaryFile(suffix=".env") as f, tempfile.TemporaryDirectory() as d:
         f.write(text if isinstance(text, bytes) else text.encode())
@@ -84,9 +84,10 @@ def hawser_on_a_swarm(text, *words, **environment):
         os.chmod(f"{d}/docker", 0o755)
         done = subprocess.run(
             ["deploy/hawser", *(words or ["check"]), "--env", f.name], cwd=ROOT, check=False,
-            capture_output=True, text=True, timeout=60 * harness.stretch(),
+            stdin=terminal, stdout=subprocess.PIPE, stderr=terminal or subprocess.PIPE,
+            text=True, timeout=60 * harness.stretch(),
             env={"PATH": f"{d}:{os.environ['PATH']}"} | environment)
-    return done.returncode, done.stdout + done.stderr
+    return done.returncode, done.stdout + (done.stderr or "")
 
 
 def hawser(text, *words, **environment):

@@ -2,9 +2,10 @@
 import os
 import random
 import shutil
+import subprocess
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
-from harness import check, only_full, scenario
+from harness import ROOT, check, only_full, scenario
 from members import members_by_hactl, redeploy, start_as_told, wait_members
 
 
@@ -17,6 +18,13 @@ def wait_status(lab, text):
     def said():
         return lab.hactl("status").stdout
     labs.wait_for(f"the status to say: {text}", lambda: text in said(), saw=said)
+
+
+def seen_by_deployment(lab, members):
+    """What deploy/hawser reads from the status when its file lists these members."""
+    given = f"HA_MEMBERS={' '.join(n.ip for n in members)}\0\0"
+    return subprocess.check_output([f"{ROOT}/build/tools/hadeploy/hadeploy", "status"], text=True,
+                                   input=given + lab.hactl("status", "--json").stdout)
 
 
 @scenario
@@ -43,6 +51,8 @@ def one_member_grows_to_three_and_shrinks_to_one(run):
     wait_members(lab, [n1, n2, n3])
     check(n1.sql("TABLE kept") == "7", "n1 has founded another cluster")
 
+    seen = seen_by_deployment(lab, [n2, n3])
+    check(f"loss=Lost with {n1.name}: a copy of the data; 2 will be left" in seen, seen)
     said = members_by_hactl(lab, "remove", n1.name, "--wait")  # it runs on, and is asked first
     check("a copy of the data; 2 will be left" in said and "the failover" in said, said)
     last = n3 if primary is n2 else n2
@@ -87,6 +97,8 @@ def a_cluster_is_founded_without_its_primary_only_by_command(run):
     for n in n2, n3:
         n.start()
     n2.wait_logged("rule=121")
+    labs.wait_for("a deployment to see who answers without a cluster", lambda: [n2, n3] == [
+        n for n in lab.nodes if f"answers.{n.ip}=1" in seen_by_deployment(lab, [n2, n3])])
     done = lab.hactl("declare", n2.ip, "--wait")
     check(done.returncode == 0, done.stderr)
     lab.wait_primary(n2)

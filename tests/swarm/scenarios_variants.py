@@ -90,7 +90,8 @@ def three_nodes_become_four_and_three_again(stack, _note, _is_full):
 
     before = others()
     stack.members.remove(node)
-    stack.deploy()
+    said = stack.deploy().stderr
+    check("a copy of the data; 3 will be left" in said, said)
     check(node.ip not in members(), f"the members are {members()}")
     stack.manager().docker("node", "update", "--label-add", "database=false", node.name)
     stack.wait_ready(primary, seconds=300)

@@ -7,6 +7,8 @@
 #include "agent/core/io/rules.h"
 #include "base/level.h"
 #include "tools/hactl/common/picture.h"
+#include "tools/hactl/membership/members.h"
+#include "tools/hactl/membership/members_loss.h"
 #include "tools/hactl/output/progress.h"
 #include "tools/hadeploy/hadeploy.h"
 
@@ -46,6 +48,19 @@ changing(const json_t *status)
     return format("%s%s", lacking(declared, members), lacking(members, declared));
 }
 
+static void
+tell_loss(const json_t *status)
+{
+    json_t *list = members_read_list(get("HA_MEMBERS"));
+
+    if (list != NULL && picture_text(status, "cluster_id")[0] != 0) {
+        (void)fputs("seen loss=", stdout);
+        members_say_loss(status, list, stdout);
+        (void)putchar('\0');
+    }
+    json_decref(list);
+}
+
 /* What the script goes by in the answer of `hactl status --json`. */
 static void
 pick(const json_t *status)
@@ -63,6 +78,7 @@ pick(const json_t *status)
         TELL("seen %s=%s", *path, picture_text(status, *path));
     }
     TELL("seen changing=%s", changing(status));
+    tell_loss(status);
     if (picture_int(status, "level.in_force") >= LEVEL_POSITION) {
         TELL("seen takes_list=1");
     }
@@ -73,6 +89,9 @@ pick(const json_t *status)
     }
     json_array_foreach(members, i, item)
     {
+        if (picture_bool(item, "is_fresh")) {
+            TELL("seen answers.%s=1", picture_text(item, "address"));
+        }
         if (picture_bool(item, "is_fresh") && picture_int(item, "rule") == RULE_INITDB_FAILS) {
             TELL("seen initdb_failure=%s", picture_text(item, "why"));
         }

@@ -256,9 +256,8 @@ plan(struct change *ch, const json_t *best, struct wish *w, const char *leaver, 
     if (list != NULL) {
         (void)json_object_set_new(
             list, "generation", json_integer(picture_int(best, "declaration.generation")));
-        members_say_kept(best, w->goes, ch->context->err);
-        if (!is_replacement(w)) {
-            members_say_loss(best, loser_of(w), w->goes[0] == 0, ch->context->err);
+        if (loser_of(w)[0] != 0) {
+            members_say_loss(best, list, ch->context->err);
         }
     }
     return list;
@@ -371,10 +370,8 @@ members_change(struct context *c)
 
 /* ---- a deployment's list ---- */
 
-/* Addresses; the words "witness" and "reader" give their kind to those after them. The first one
- * is the primary. */
-static json_t *
-read_list(const char *text)
+json_t *
+members_read_list(const char *text)
 {
     json_t *list = NULL;
     size_t kind = VOTER;
@@ -436,7 +433,7 @@ enum exit_status
 members_declare(struct context *c)
 {
     const char *text = getenv("HA_MEMBERS");
-    json_t *list = text == NULL ? NULL : read_list(text);
+    json_t *list = text == NULL ? NULL : members_read_list(text);
     struct change ch;
     enum exit_status status = list == NULL ? EXIT_YES : change_init(&ch, c);
 

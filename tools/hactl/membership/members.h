@@ -15,4 +15,8 @@ enum exit_status members_declare(struct context *c);
 /* The address is declared as a database with a vote, though it may not have caught up yet. */
 bool members_lists_voter(const json_t *picture, const char *address);
 
+/* HA_MEMBERS as a body for /hawser/members, or NULL if it is empty. The first address is the
+ * primary; the words "witness" and "reader" give their kind to the addresses after them. */
+json_t *members_read_list(const char *text);
+
 #endif

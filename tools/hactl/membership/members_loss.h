@@ -6,10 +6,8 @@
 
 #include "tools/hactl/common/picture.h"
 
-/* What only the member at `address` holds: no successor gets it. */
-void members_say_kept(const json_t *picture, const char *address, FILE *to);
-
-/* Copies, the failover and synchronous commits, where no successor comes. */
-void members_say_loss(const json_t *picture, const char *address, bool stays_as_reader, FILE *to);
+/* Writes a line for each loss that `list`, a body for /hawser/members, would bring: commits that
+ * only one member keeps and, where no successor comes, copies, the majority and the failover. */
+void members_say_loss(const json_t *picture, const json_t *list, FILE *to);
 
 #endif

@@ -1,0 +1,94 @@
+"""deploy/hawser with another list of members: what is lost, the question, and who may found."""
+import json
+import os
+
+from harness import only_full
+from stack_files import THERE, hawser_on_a_swarm
+
+
+def listing(primary, *replicas):
+    others = ",".join(f"192.0.2.1{n}" for n in replicas)
+    return f"PRIMARY_IP=192.0.2.1{primary}\nREPLICAS_IP={others}\n"
+
+
+def stack_of(*numbers, silent=(), keeper=None, cluster_id="c1"):
+    status = {
+        "cluster_id": cluster_id, "level": {"in_force": 7}, "declaration": {"sync": "on"},
+        "members": [{"name": f"n{n}", "address": f"192.0.2.1{n}", "kind": "database",
+                     "is_fresh": n not in silent, "timeline": 1} for n in numbers],
+        "drift": [{"name": f"n{n}", "address": f"192.0.2.1{n}", "is_diverged": True,
+                   "what": "it keeps 3 commits"} for n in numbers if n == keeper]}
+    return THERE | {"SETTINGS": listing(*numbers), "JSON": json.dumps(status),
+                    "DEPLOYED": "the stack is deployed\n"}
+
+
+def a_removal_says_what_is_lost_and_a_script_goes_on():
+    for text, stack, wanted in (
+            (listing(1, 2), stack_of(1, 2, 3, keeper=3),
+             ["n3: it keeps 3 commits", "n3: a copy of the data; 2 will", "n3: the failover, "]),
+            (listing(1, 2), stack_of(1, 2, 3, silent=[2]),
+             ["1 will be left", "the majority, because only 1 of the 2", "synchronous commits"]),
+            (listing(1, 2) + "READER_IPS=192.0.2.13\n", stack_of(1, 2, 3, keeper=3),
+             ["n3: the failover, "]),
+            (listing(1, 2, 3), stack_of(1, 2, 3, 4, 5),
+             ["n4: a copy of the data; 3 will", "n5: a copy of the data; 3 will"]),
+            (listing(1, 2) + "WITNESS_IPS=192.0.2.14\n", stack_of(1, 2, 3), ["n3: a copy"]),
+            (listing(1, 3), stack_of(1, 2, keeper=2), ["n2: it keeps 3 commits"]),
+            (listing(1, 3), stack_of(1, 2), []),
+            (listing(1, 2), stack_of(1, 2, 3) | {"JSON": ""}, ["192.0.2.13 leaves, and it is"])):
+        got, said = hawser_on_a_swarm(text, "deploy", **stack)
+        lines = [x for x in said.splitlines() if "Lost with" in x or " leaves, " in x]
+        if (got != 0 or "is deployed" not in said or "Really" in said or len(lines) != len(wanted)
+                or any(w not in x for w, x in zip(wanted, lines))):
+            yield f"{text}{wanted}: {got}: {lines}: {said[-600:]}"
+
+
+def at_a_terminal(typed, words, before=(1, 2, 3)):
+    """-> the exit status, whether it asked, and whether it deployed"""
+    keyboard, terminal = os.openpty()
+    try:
+        os.write(keyboard, typed.encode())
+        got, _ = hawser_on_a_swarm(listing(1, 2), *words.split(), terminal=terminal,
+                                   **stack_of(*before))
+        os.write(terminal, b"\0")
+        shown = b""
+        while not shown.endswith(b"\0"):
+            shown += os.read(keyboard, 4096)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+    return got, b"Really" in shown, b"is deployed" in shown
+
+
+def a_removal_asks_at_a_terminal():
+    for *case, wanted in (("y\n", "deploy", (0, True, True)), ("n\n", "deploy", (1, True, False)),
+                          ("\n", "deploy", (1, True, False)),
+                          ("", "deploy --force", (0, False, True)),
+                          ("", "check", (0, False, False)),
+                          ("", "deploy", (1, 3), (0, False, True))):
+        if (got := at_a_terminal(*case)) != wanted:
+            yield f"{case}: {got}"
+
+
+@only_full
+def a_script_with_a_terminal_goes_on_without_an_answer():
+    if (got := at_a_terminal("", "deploy")) != (0, True, True):
+        yield str(got)
+
+
+def a_new_list_founds_no_cluster_beside_silent_members():
+    """A first deployment that has founded nothing can still be corrected."""
+    for before, silent, after, joins in (((1,), [1], (2, 1, 3), "on"),
+                                         ((1, 2, 3), [1, 2], (3,), "on"),
+                                         ((1, 2, 3), [1], (2, 3), ""),
+                                         ((1, 2, 3), [2, 3], (2, 1), ""),
+                                         ((1, 2, 3), [1, 2, 3], (1, 2), "")):
+        said = hawser_on_a_swarm(listing(*after), "check", "--print",
+                                 **stack_of(*before, silent=silent, cluster_id=None))[1]
+        if f"hawser.HA_JOIN: '{joins}'" not in said or ("found none" in said) != bool(joins):
+            yield f"{before} to {after}, {silent} silent: {said[-600:]}"
+
+
+CHECKS = (a_removal_says_what_is_lost_and_a_script_goes_on, a_removal_asks_at_a_terminal,
+          a_script_with_a_terminal_goes_on_without_an_answer,
+          a_new_list_founds_no_cluster_beside_silent_members)
