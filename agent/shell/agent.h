@@ -55,6 +55,12 @@ struct agent_asked {
     struct audit_record record;
 };
 
+/* The newest base backup or rewind in the audit. */
+struct agent_rebuild_audit {
+    struct audit_record start;
+    struct audit_record failure; /* without an outcome, the next try is recorded in any case */
+};
+
 /* Somebody who waits for an answer. */
 struct agent_reply {
     struct agent_asked asked;
@@ -162,6 +168,7 @@ struct agent {
     struct http_server *http;
     struct http_auth auth;
     struct audit_trail *audit;
+    struct agent_rebuild_audit audited_rebuild;
     const char *audit_problem;     /* NULL = none */
     struct agent_asked asked;      /* the request that is being handled */
     struct log_limit http_refused; /* strangers can fill a disk with lines */

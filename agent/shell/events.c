@@ -224,11 +224,7 @@ on_done(void *data, enum pg_op op, int rc, const char *text)
     struct event e = {.type = EVENT_PG_DONE};
 
     if (op == PG_OP_CLONE || op == PG_OP_REWIND) {
-        audit_act(data,
-                  "reinit",
-                  "agent",
-                  op == PG_OP_CLONE ? "base backup" : "rewind",
-                  rc == HA_OK ? "done" : text);
+        audit_rebuild_end(data, op == PG_OP_CLONE ? "base backup" : "rewind", rc, text);
     }
     e.pg_done.op = (uint8_t)op;
     e.pg_done.rc = rc;

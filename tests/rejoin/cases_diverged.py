@@ -2,6 +2,7 @@
 import glob
 import json
 import os
+import re
 import shutil
 
 from clusters import labs
@@ -107,7 +108,7 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
         hactl(lab, "settings", "set", "HA_DIVERGED_MAX=1kB")
         wait_for("the limit", lambda: len({n.status()["document_version"] for n in lab.nodes}) == 1)
         old = lose(lab, *rows(3))
-        log = Since(old)
+        log, begun = Since(old), len(old.log_text())
         old.start()
         case = wait_case(lab, node=old.name, commits=3, is_saved=False)
         log.wait(f"clone: refused: HA_DIVERGED_MAX is below .* diverged discard {case['id']}")
@@ -115,10 +116,15 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
         check(old.metric("hawser_diverged_unsaved") == 1, "the metric does not show it")
         check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
         if way_out == "settings":
+            wait_for("two more tries", lambda: old.log_text().count("clone: refused: HA_D") > 2, 60)
+            for record in "gets a copy of", "base backup -> HA_DIVERGED_MAX":
+                found = re.findall(f"kind=reinit .*{record}", old.log_text()[begun:])
+                check(len(found) == 1, f"the audit has not one record: {found}")
             hactl(lab, "settings", "unset", "HA_DIVERGED_MAX")
         else:
             hactl(lab, "diverged", "discard", case["id"])
         lab.wait_healthy()
+        log.wait("kind=reinit .*base backup -> done")
         check([c["is_saved"] for c in cases(lab)] == [True], f"{cases(lab)}")
 
 

@@ -441,13 +441,17 @@ rebuild_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc, c
     survey_note_obstacle(core, rc == HA_ECANCELED ? HA_OK : rc, text);
     if (op == PG_OP_REWIND && rc != HA_EREFUSED) {
         core->rebuild.is_rewind_over = rc != HA_OK;
+        if (rc == HA_OK) {
+            core->rebuild.failures = 0;
+        }
     } else if (rc == HA_OK) {
         is_over(core, fx);
         core->rebuild.is_wished = false;
         durable_set_must_copy(core, false);
         core->rebuild.failures = 0;
     } else {
-        core->rebuild.after = mono_add(core->now, pause_ms(core, rc == HA_EREFUSED));
+        core->rebuild.after =
+            mono_add(core->now, pause_ms(core, rc == HA_EREFUSED || rc == HA_ENOSPC));
         core->rebuild.failures++;
     }
 }

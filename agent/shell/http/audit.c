@@ -26,8 +26,6 @@ static const struct {
     {"postgres_kill", 0, "fence"},
     {"step_down", 0, "fence"},
     {"rule", RULE_LEASE_LAPSED, "fence"},
-    {"clone", 0, "reinit"},
-    {"rewind", 0, "reinit"},
     {"discard", 0, "reinit"},
     {"reign", 0, "cluster"},
     {"declare", 0, "cluster"},
@@ -184,9 +182,54 @@ audit_and_send(struct agent *agent, struct http_exchange *exchange, struct api_a
     api_answer_send(exchange, take_answer);
 }
 
+/* Free space and positions in the WAL differ from try to try. */
+static bool
+is_same_but_for_numbers(const char *a, const char *b)
+{
+    static const char DIGITS[] = "0123456789ABCDEF";
+
+    for (;; a++, b++) {
+        a += strspn(a, DIGITS);
+        b += strspn(b, DIGITS);
+        if (*a != *b || *a == 0) {
+            return *a == *b;
+        }
+    }
+}
+
+static void
+add_rebuild_start(struct agent *agent, const char *text)
+{
+    struct agent_rebuild_audit *last = &agent->audited_rebuild;
+    struct audit_record r = {.kind = "reinit", .who = "agent"};
+
+    (void)snprintf(r.what, sizeof r.what, "%.*s", (int)sizeof r.what - 1, text);
+    if (last->failure.outcome[0] == 0 || strcmp(last->start.what, r.what) != 0) {
+        *last = (struct agent_rebuild_audit){.start = r};
+        add(agent, AUDIT_AGENT, &r);
+    }
+}
+
+void
+audit_rebuild_end(struct agent *agent, const char *what, int rc, const char *text)
+{
+    struct audit_record *failure = &agent->audited_rebuild.failure;
+    struct audit_record r = {.kind = "reinit", .who = "agent"};
+
+    (void)snprintf(r.what, sizeof r.what, "%s", what);
+    (void)snprintf(r.outcome, sizeof r.outcome, "%s", rc == HA_OK ? "done" : text);
+    if (failure->outcome[0] == 0 || !is_same_but_for_numbers(failure->outcome, r.outcome)) {
+        add(agent, AUDIT_AGENT, &r);
+    }
+    *failure = rc == HA_OK ? (struct audit_record){0} : r;
+}
+
 void
 audit_decision(struct agent *agent, const struct effect *log)
 {
+    if (strcmp(log->log.event, "clone") == 0 || strcmp(log->log.event, "rewind") == 0) {
+        add_rebuild_start(agent, log->log.text);
+    }
     for (size_t i = 0; i < HA_COUNT_OF(DECISIONS); i++) {
         if (strcmp(DECISIONS[i].event, log->log.event) == 0 &&
             (DECISIONS[i].rule == 0 || DECISIONS[i].rule == log->log.rule)) {

@@ -42,6 +42,9 @@ void audit_act(
 void audit_decision(struct agent *agent, const struct effect *log);
 void audit_postgres_line(struct agent *agent, const char *event, const char *text);
 
+/* A try that begins and fails like the one before it leaves no record. */
+void audit_rebuild_end(struct agent *agent, const char *what, int rc, const char *text);
+
 /* GET /hawser/audit or /hawser/events, of the agent at `address`. */
 void audit_page_of(const struct audit_trail *trail,
                    const char *address,

@@ -437,6 +437,29 @@ one_whose_log_is_behind_copies_the_holder(void **unused)
     assert_string_equal(copies_from(), ip_of(HOLDER));
 }
 
+static int64_t
+pause_after(uint8_t op, int rc, unsigned times)
+{
+    for (unsigned i = 0; i < times; i++) {
+        fx.n = 0;
+        rebuild_on_done(&core, &fx, op, rc, "test");
+    }
+    return mono_sub(core.rebuild.after, core.now);
+}
+
+static void
+a_lasting_obstacle_is_tried_less_often_until_a_try_succeeds(void **unused)
+{
+    (void)unused;
+    core.durable.must_copy = true;
+    assert_int_equal(pause_after(PG_OP_REWIND, HA_EREFUSED, 4), 5000);
+    assert_int_equal(pause_after(PG_OP_REWIND, HA_EREFUSED, 1), 10000);
+    assert_int_equal(pause_after(PG_OP_CLONE, HA_ENOSPC, 100), 320000);
+    assert_int_equal(pause_after(PG_OP_CLONE, HA_ETIMEOUT, 1), 5000);
+    (void)pause_after(PG_OP_REWIND, HA_OK, 1);
+    assert_int_equal(pause_after(PG_OP_REWIND, HA_EREFUSED, 1), 5000);
+}
+
 int
 main(void)
 {
@@ -454,6 +477,7 @@ main(void)
         cmocka_unit_test_setup(a_history_that_was_cut_off_is_copied_not_rewound, set_up),
         cmocka_unit_test_setup(not_without_a_primary_that_is_seen_to_serve, set_up),
         cmocka_unit_test_setup(an_empty_directory_has_nothing_to_lose, set_up),
+        cmocka_unit_test_setup(a_lasting_obstacle_is_tried_less_often_until_a_try_succeeds, set_up),
         cmocka_unit_test_setup(one_at_a_time, set_up),
         cmocka_unit_test_setup(a_replica_is_copied_where_that_is_wished, set_up),
         cmocka_unit_test_setup(one_that_does_not_stream_is_not_copied, set_up),
