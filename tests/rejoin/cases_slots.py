@@ -121,6 +121,27 @@ def slots_outlive_a_switchover(run):
     lab.wait_healthy()
 
 
+@scenario
+def a_logical_slot_outlives_a_crash_but_not_a_switchover_and_back(run):
+    """The successor never tells the demoted server its slots, as if the role came back first."""
+    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    n1, n2, _ = lab.nodes
+    n1.sql("SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')",
+           "SELECT pg_create_physical_replication_slot('archive', true)")
+    wait_for("the standby to know the slots", lambda: "archive" in slots(n2))
+    n1.power_off()
+    n1.start()
+    lab.wait_healthy()
+    check("cdc" in slots(n1), "a primary without a successor has dropped its slot")
+    n1.sql("REVOKE SELECT ON pg_replication_slots FROM PUBLIC")
+    for node in n2, n1:
+        lab.hactl("switchover", node.ip, check=True)
+        lab.wait_healthy()
+    check("cdc" not in slots(n1), "the slot that was called lost is back")
+    check("archive" in slots(n1), "a physical slot was dropped")
+    wait_lost(lab, n1, "cdc")
+
+
 @only_full
 def slots_of_people_cost_nothing_at_rest(run):
     """Nobody asks for them and the agents seldom wake up; a change is copied all the same."""

@@ -21,6 +21,7 @@ struct pg_slots {
     struct pg_unarchived unarchived; /* as the newest primary has said it: that WAL is kept too */
     char primary[HA_ADDRESS_MAX];    /* whose users' slots a cascaded standby copies; else "" */
     uint64_t ttl_ms;                 /* HA_SLOT_TTL */
+    uint32_t others_timeline;        /* the cluster's, if another member began it; else 0 */
     uint32_t n;
     struct {
         char address[HA_ADDRESS_MAX];

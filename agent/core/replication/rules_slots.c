@@ -126,6 +126,14 @@ needs_slot(struct core *core, size_t i, const struct peer_view *p)
            !is_away_for_good(core, m, p) && !admission_is_expelled(&core->state, m->address);
 }
 
+static uint32_t
+others_timeline(const struct core *core)
+{
+    const uint64_t writer = state_timeline_writer(&core->state);
+
+    return writer != 0 && writer != core->durable.id ? core->state.timeline : 0;
+}
+
 /* Every voter keeps a slot for every other member, so that whoever is promoted has the WAL that the
  * others still need. */
 void
@@ -169,10 +177,12 @@ slots_step(struct core *core, struct effect_list *fx)
         wish.n++;
     }
     wish.is_nothing_to_copy |= core_is_reader(core);
+    wish.others_timeline = others_timeline(core);
     is_same = core->slots.is_said && wish.n == core->slots.sent.n &&
               wish.unarchived.lsn == core->slots.sent.unarchived.lsn &&
               wish.unarchived.timeline == core->slots.sent.unarchived.timeline &&
               wish.is_nothing_to_copy == core->slots.sent.is_nothing_to_copy &&
+              wish.others_timeline == core->slots.sent.others_timeline &&
               wish.slots_sum == core->slots.sent.slots_sum;
     for (uint32_t i = 0; is_same && i < wish.n; i++) {
         is_same = strcmp(wish.at[i].address, core->slots.sent.at[i].address) == 0 &&

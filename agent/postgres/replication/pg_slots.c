@@ -117,6 +117,7 @@ struct pg_slots_control {
     uint64_t users_rest_ms; /* until then the users' slots need no care, while these two hold: */
     uint32_t own_sum;
     uint32_t primary_sum;
+    uint64_t leftovers_at_ms; /* UINT64_MAX = they were dropped since the server started */
     bool was_in_recovery;
     bool is_following; /* the cluster has no primary: its standby leader has the users' slots */
     bool is_check_due; /* a standby: which of the logical slots it has a copy of */
@@ -323,7 +324,7 @@ on_own_users(void *data, const struct pg_answer *answer)
                        LOG_LEVEL_ERROR,
                        "slot_lost",
                        "the %s slot \"%s\" of the previous primary does not exist here: its "
-                       "consumer must be set up again",
+                       "consumer must be set up again to stream from this server",
                        s->known.at[i].is_logical ? "logical" : "physical",
                        s->known.at[i].name);
                 lost_slots_suspect(pg, &s->lost, s->known.at[i].name);
@@ -359,10 +360,8 @@ on_copies(void *data, const struct pg_answer *answer)
 }
 
 static void
-on_mirrored(void *data, const struct pg_answer *answer)
+log_drops(struct postgres *pg, const struct pg_answer *answer)
 {
-    struct postgres *pg = data;
-
     if (answer->rc == HA_EREFUSED) {
         pg_log(pg, LOG_LEVEL_WARN, "slots", "%s", answer->text);
     }
@@ -373,6 +372,14 @@ on_mirrored(void *data, const struct pg_answer *answer)
                "\"%s\": the primary has no such slot, or this server had it as the primary",
                pg_answer_get(answer, i, 0));
     }
+}
+
+static void
+on_mirrored(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+
+    log_drops(pg, answer);
     if (answer->rc == HA_OK) {
         pg->slots->users_rest_ms = uv_now(pg->config.loop) + REST_MS;
         for (size_t i = 0; i < pg->slots->n_next; i++) {
@@ -421,6 +428,41 @@ add_drops(const struct postgres *pg, const struct user_slot *list, size_t n, str
         }
     }
     pg_text_add(sql, "])))");
+}
+
+static void
+on_leftovers_dropped(void *data, const struct pg_answer *answer)
+{
+    struct postgres *pg = data;
+
+    log_drops(pg, answer);
+    if (answer->rc == HA_OK && pg->facts.run == PG_RUN_UP) {
+        pg->slots->leftovers_at_ms = UINT64_MAX;
+        pg->slots->known.is_own = false; /* so a promotion names what is gone */
+    }
+    pg_session_reset(pg->slots->users);
+}
+
+/* A successor's vacuum does not spare the catalog rows that a demoted server's logical slots need.
+ * So these slots go with the first WAL of the successor's timeline. The successor is not asked,
+ * because the role may come back before it answers. */
+static void
+drop_leftovers(struct postgres *pg, uint64_t now)
+{
+    struct pg_slots_control *s = pg->slots;
+    struct pg_text sql = {0};
+
+    if (!pg->facts.is_streaming || s->wish.others_timeline == 0 ||
+        pg->facts.timeline != s->wish.others_timeline || pg->facts.has_only_member_slots ||
+        now < s->leftovers_at_ms || pg_session_is_busy(s->users) || pg->look.is_refused) {
+        return;
+    }
+    s->leftovers_at_ms = now + CARE_MS;
+    add_drops(pg, s->known.at, s->known.n, &sql);
+    if (!sql.has_failed) {
+        (void)pg_session_ask(s->users, sql.data, TIMEOUT_MS, on_leftovers_dropped, pg);
+    }
+    pg_text_free(&sql);
 }
 
 static void
@@ -506,6 +548,7 @@ users_care(struct postgres *pg)
     }
     s->was_in_recovery = pg->facts.is_in_recovery;
     lost_slots_care(pg, &s->lost, &s->known);
+    drop_leftovers(pg, now);
     if (s->is_check_due && !pg_session_is_busy(s->users)) {
         s->is_check_due = false;
         (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_copies, pg);
@@ -523,8 +566,6 @@ users_care(struct postgres *pg)
         pg->facts.slots_sum != 0 && pg->facts.slots_sum == s->own_sum) {
         return;
     }
-    /* No turn is spent before the stream begins: a demoted server drops its logical slots at that
-     * moment, before the role can come back. */
     if (pg->facts.is_in_recovery &&
         (!pg->facts.is_streaming || (s->upstream != NULL && pg_session_is_busy(s->upstream)))) {
         return;
@@ -559,6 +600,7 @@ pg_slots_stop(struct postgres *pg)
     struct pg_slots_control *s = pg->slots;
 
     s->care_at_ms = s->rests_until_ms = s->users_at_ms = s->users_rest_ms = 0;
+    s->leftovers_at_ms = 0;
     s->room.oldest_lsn = s->room.asked_lsn = 0;
     pg_settings_cap_slots(pg, 0);
     pg_settings_suspend_feedback(pg, false);
