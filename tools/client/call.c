@@ -196,15 +196,16 @@ on_bytes(char *data, size_t size, size_t n, void *user)
     return !is_streaming(call) || deliver_lines(call) ? len : 0;
 }
 
-static int
-on_socket(void *user, curl_socket_t fd, curlsocktype type)
+/* libcurl's own sockets would be inherited by the programs that the caller starts. */
+static curl_socket_t
+open_socket(void *user, curlsocktype type, struct curl_sockaddr *to)
 {
     struct call *call = user;
 
     (void)type;
-    call->socket = fd;
+    call->socket = socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
     call->connect_until_ms = now_ms() + CONNECT_MS;
-    return CURL_SOCKOPT_OK;
+    return call->socket;
 }
 
 /* A machine that is off must not delay the declaration of its successor for long. */
@@ -280,8 +281,8 @@ begin(struct call *call, enum step step)
     (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, is_tls(call) ? "https" : "http");
     (void)curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    (void)curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, on_socket);
-    (void)curl_easy_setopt(curl, CURLOPT_SOCKOPTDATA, call);
+    (void)curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+    (void)curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, call);
     (void)curl_easy_setopt(curl, CURLOPT_MAXAGE_CONN, REUSE_S);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, call);
