@@ -2,6 +2,7 @@
 import os
 import signal
 
+import balancer
 from bouncers import PORT, READ_PORT, SERVER, SESSION_PORT, version
 from cases_pgbouncer import Session, expect, found, once, reader_on, restarted, wait_reads
 from gatewaylab import SHARED, freeze, new_lab, others, share
@@ -136,20 +137,10 @@ def pgbouncer_passes_a_cancel_request_to_the_gateway_that_has_the_client(_run, l
     if version() < (1, 19):
         lab.bouncers[0].wait_logged("PGBOUNCER_PEERS is not used, as it needs PgBouncer 1.19")
         return
-    with open(f"{lab.dir}/balancer.cfg", "w", encoding="ascii") as f:
-        f.write("global\n nbthread 1\n maxconn 100\ndefaults\n mode tcp\n balance roundrobin\n"
-                " timeout connect 1m\n timeout client 10m\n timeout server 10m\n")
-        for address, order in (("127.0.0.1", lab.bouncers), ("127.0.0.2", lab.bouncers[::-1])):
+    for order in (lab.bouncers, lab.bouncers[::-1]):
+        with balancer.in_turn(lab, order):
             for port in PORTS:
-                f.write(f"listen {address}-{port}\n bind {address}:{port}\n")
-                f.writelines(f" server {b.name} {b.ip}:{port}\n" for b in order)
-    lab.client("ip", "link", "set", "lo", "up")
-    balancer = lab.client_popen("haproxy", "-db", "-f", f.name)
-    labs.wait_for("the balancer", lambda: lab.client("ss", "-Hltn").stdout.count("127.0.0.") == 6)
-    for address in ("127.0.0.1", "127.0.0.2"):
-        for port in PORTS:
-            cancel(lab, Session(lab.bouncers[0], port, PGHOSTADDR=address))
-    balancer.kill()
+                balancer.check_cancels(lab, port, "postgres")
 
 
 @sharing

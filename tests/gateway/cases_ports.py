@@ -8,8 +8,9 @@ import signal
 
 import psycopg
 
+import balancer
 from gatewaylab import SHARED, freeze, new_lab, others, share
-from gateways import APP, PORT, READ_PORT, labs
+from gateways import APP, BALANCED, PORT, READ_PORT, labs
 from harness import check, only_full
 import polling
 import rest
@@ -90,28 +91,49 @@ def the_read_port_spreads_whole_sessions_behind_the_same_door(_run, lab):
     g.wait_well(f"port {READ_PORT} leads to")
 
 
+@contextlib.contextmanager
+def restarted(lab, **env):
+    def restart(changes):
+        for g in lab.gateways:
+            g.power_off()
+            g.start(**changes)
+    restart(env)
+    for g in lab.gateways:
+        g.wait_right()
+    yield
+    restart(dict.fromkeys(env))
+
+
 @sharing
 def a_cancel_request_works_at_either_gateway(_run, lab):
-    for port in (PORT, READ_PORT):
-        for receiver in lab.gateways:
-            with connect(lab.gateways[0], port) as session:
-                server = lab.node(where(session))
-                pid = session.info.backend_pid
-                session.pgconn.send_query(b"SELECT pg_sleep(30)")
-                labs.wait_for("the query to run", lambda server=server, pid=pid: server.sql(
-                    f"SELECT wait_event FROM pg_stat_activity WHERE pid = {pid}") == "PgSleep")
-                # What Swarm's mesh does: a new connection to the same address goes elsewhere.
-                lab.client("nft", "-f", "-", input=f"""table ip mesh {{ chain out {{
-                    type nat hook output priority -100
-                    tcp flags syn tcp dport {port} dnat to {receiver.ip}; }}; }}\n""")
-                try:
-                    with polling.inside(f"{lab.prefix}-sw"):
-                        session.cancel()
-                finally:
-                    lab.client("nft", "delete table ip mesh")
-                code = session.pgconn.get_result().error_field(ord("C"))
-                session.close()
-                check(code == b"57014", f"port {port}, request at {receiver.name}: {code}")
+    for gateways in (lab.gateways, lab.gateways[:1]):
+        with balancer.in_turn(lab, gateways):
+            for port in (PORT, READ_PORT):
+                balancer.check_cancels(lab, port, "shop")
+    sockets = lab.gateways[0].exec("ss", "-Htnp", "dport = 8008").stdout
+    check("hapool" in sockets and "pgpool" not in sockets, f"to the agents: {sockets}")
+
+
+@sharing
+def a_cancel_request_finds_a_balanced_session_of_a_full_gateway(_run, lab):
+    """The hawser.env of 0.2.0 balances. Each request is copied once, and no copy comes back."""
+    first, second = lab.gateways
+
+    def copies(g):
+        return int(g.exec("nft", "list table ip copies").stdout.split("packets")[1].split()[0])
+    with restarted(lab, **BALANCED, PGPOOL_NUM_INIT_CHILDREN=1):
+        for g in lab.gateways:
+            g.exec("nft", "-f", "-", input=f"""table ip copies {{ chain out {{
+                type filter hook output priority 0
+                tcp dport {PORT} tcp flags == syn counter; }}; }}\n""")
+        with balancer.in_turn(lab, [first, second]):
+            balancer.check_cancels(lab, PORT, "shop")
+            balancer.check_cancels(lab, READ_PORT, "shop")
+        check([copies(first), copies(second)] == [0, 2], [copies(first), copies(second)])
+        lab.cut(first, [second])
+        with balancer.in_turn(lab, [first]):
+            balancer.check_cancels(lab, PORT, "shop")
+        lab.heal()
 
 
 @sharing

@@ -106,6 +106,12 @@ def columns(body):
     return found
 
 
+def start_tls(sock):
+    sock.sendall(message("", struct.pack("!i", TLS_REQUEST)))
+    sock.recv(1)
+    return TLS.wrap_socket(sock)
+
+
 class Session:
     def __init__(self, address, password, transcript, tls=True, seconds=ANSWER_S, **startup):
         self.address, self.transcript = address, transcript
@@ -114,9 +120,7 @@ class Session:
         with self.watching():
             self.sock = address.connect(seconds)
             if tls:
-                self.sock.sendall(message("", struct.pack("!i", TLS_REQUEST)))
-                self.sock.recv(1)
-                self.sock = TLS.wrap_socket(self.sock)
+                self.sock = start_tls(self.sock)
         self.input = self.sock.makefile("rb")
         self.send(message("", struct.pack("!i", PROTOCOL) + strings(*sum(startup.items(), ()), "")))
         self.log_in(password.encode())
@@ -199,8 +203,9 @@ class Session:
             raise Broken(f"{sql}: {answers['E']}")
         return answers["D"][6:].decode() if "D" in answers else None
 
-    def cancel(self):
-        with self.watching(), self.address.connect(ANSWER_S) as sock:
+    def cancel(self, tls=False):
+        with self.watching(), self.address.connect(ANSWER_S) as plain, \
+                start_tls(plain) if tls else plain as sock:
             sock.sendall(message("", struct.pack("!i", CANCEL_REQUEST) + self.key))
             sock.recv(1)
 

@@ -43,6 +43,7 @@ TESTS = {
                               "gateway a_client_that_leaves_pgpool_at_any_point_frees_its_locks"],
     "the answers of a direct session": ["gateway each_port_answers_as_a_direct_session_does"],
     "the read port": ["gateway the_read_port_spreads_whole_sessions_behind_the_same_door"],
+    "cancel requests behind one address": ["gateway a_cancel_request_works_at_either_gateway"],
     "PgBouncer": ["gateway pgbouncer_lets_in_the_roles_that_postgresql_would",
                   "gateway pgbouncer_lets_writers_wait_through_a_failover",
                   "gateway switchovers_cost_no_error"],

@@ -24,6 +24,7 @@ struct hapool_driver; /* driver.h */
 struct json_t;        /* jansson.h */
 
 #define HAPOOL_NODES_MAX 32 /* a bit each in 32 */
+#define HAPOOL_PEERS_MAX 8  /* as many gateways as the agents know */
 #define HAPOOL_ADDRESS_MAX 48
 #define HAPOOL_NAME_MAX 64
 #define HAPOOL_PATH_MAX 256
@@ -80,6 +81,12 @@ struct hapool_net {
     uint8_t mask[16];
 };
 
+/* The other gateways with Pgpool-II. */
+struct hapool_peers {
+    unsigned n;
+    char at[HAPOOL_PEERS_MAX][HAPOOL_ADDRESS_MAX];
+};
+
 /* What the agents say. */
 struct hapool_fact {
     uint64_t reign;                      /* 0 = nothing is known */
@@ -101,6 +108,7 @@ struct hapool_fact {
     uint64_t document_version;           /* changes with the declared roles */
     unsigned n_new;                      /* database members that the configuration lacks */
     char added[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
+    struct hapool_peers peers;
 };
 
 /* config.c: reads and checks; the environment's own secrets are taken out of it. */
@@ -122,6 +130,10 @@ size_t hapool_own_nets(struct hapool_net *nets, size_t max);
 /* reach.c: what "gateways" of who leads Raft mean for a gateway with those addresses. */
 enum hapool_reach
 hapool_reach(const struct json_t *gateways, const struct hapool_net *nets, size_t n_nets);
+
+/* reach.c: those of an agent's "gateways" that have none of those addresses. */
+struct hapool_peers
+hapool_list_peers(const struct json_t *gateways, const struct hapool_net *nets, size_t n_nets);
 
 /* child.c: runs a program to its end; its output without the last newline. < 0: it failed. */
 int hapool_capture(const char *const argv[], const char *passfile, char *out, size_t size);

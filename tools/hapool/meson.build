@@ -41,6 +41,7 @@ hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root
 # Preloaded into Pgpool-II, which is built without sanitizers.
 pgpool_tls = shared_module('pgpool_tls',
   'pgpool/cache_preload.c',
+  'pgpool/cancel_preload.c',
   'pgpool/client_preload.c',
   'pgpool/full_preload.c',
   'pgpool/login_preload.c',

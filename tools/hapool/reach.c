@@ -8,6 +8,7 @@
 #include <ifaddrs.h>
 #include <jansson.h>
 #include <net/if.h>
+#include <stdio.h>
 #include <string.h>
 
 static size_t
@@ -56,6 +57,39 @@ is_neighbour(const struct hapool_net *net, const uint8_t address[16])
     return true;
 }
 
+/* Its family, or 0. */
+static int
+parse_address(const char *text, uint8_t address[16])
+{
+    return text == NULL                              ? 0
+           : inet_pton(AF_INET, text, address) == 1  ? AF_INET
+           : inet_pton(AF_INET6, text, address) == 1 ? AF_INET6
+                                                     : 0;
+}
+
+struct hapool_peers
+hapool_list_peers(const struct json_t *gateways, const struct hapool_net *nets, size_t n_nets)
+{
+    struct hapool_peers peers = {0};
+
+    for (size_t i = 0; i < json_array_size(gateways) && peers.n < HAPOOL_PEERS_MAX; i++) {
+        const char *text =
+            json_string_value(json_object_get(json_array_get(gateways, i), "address"));
+        uint8_t address[16] = {0};
+        const int family = parse_address(text, address);
+        bool is_own = family == AF_INET && address[0] == IN_LOOPBACKNET;
+
+        for (size_t k = 0; k < n_nets; k++) {
+            is_own |=
+                nets[k].family == family && memcmp(nets[k].address, address, sizeof address) == 0;
+        }
+        if (family != 0 && !is_own) {
+            (void)snprintf(peers.at[peers.n++], HAPOOL_ADDRESS_MAX, "%s", text);
+        }
+    }
+    return peers;
+}
+
 enum hapool_reach
 hapool_reach(const struct json_t *gateways, const struct hapool_net *nets, size_t n_nets)
 {
@@ -69,13 +103,8 @@ hapool_reach(const struct json_t *gateways, const struct hapool_net *nets, size_
     {
         const char *text = json_string_value(json_object_get(g, "address"));
         uint8_t address[16] = {0};
-        int family = 0;
+        const int family = parse_address(text, address);
 
-        if (text != NULL) {
-            family = inet_pton(AF_INET, text, address) == 1    ? AF_INET
-                     : inet_pton(AF_INET6, text, address) == 1 ? AF_INET6
-                                                               : 0;
-        }
         for (size_t k = 0; k < n_nets; k++) {
             if (nets[k].family != family || !is_neighbour(&nets[k], address)) {
                 continue;

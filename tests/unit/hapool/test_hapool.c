@@ -488,6 +488,20 @@ only_an_address_tells_who_is_reached(void **state)
         assert_int_equal(hapool_reach(gateways, nets, HA_COUNT_OF(nets)), rows[i].reach);
         json_decref(gateways);
     }
+    json_t *all = json_pack("[{ss}, {ss}, {ss}, {ss}, {}]",
+                            "address",
+                            "10.0.1.13",
+                            "address",
+                            "10.0.1.14",
+                            "address",
+                            "127.0.0.1",
+                            "address",
+                            "x");
+    const struct hapool_peers peers = hapool_list_peers(all, nets, HA_COUNT_OF(nets));
+
+    assert_int_equal(peers.n, 1);
+    assert_string_equal(peers.at[0], "10.0.1.14");
+    json_decref(all);
 }
 
 /* Speaks as a server through Pgpool does: it has no database "gone". */

@@ -232,10 +232,11 @@ admit_members(struct voices *voices, const struct claims *all, const struct voic
 
 /* Which servers shall be away is decided by Raft's leader, whatever else it hears. */
 static void
-take_wishes(const struct claims *all, struct hapool_fact *out)
+take_wishes(const struct claims *all, const struct claim *best, struct hapool_fact *out)
 {
     const struct claim *leader = NULL;
     struct hapool_net nets[NETS_MAX];
+    const size_t n_nets = hapool_own_nets(nets, NETS_MAX);
 
     for (size_t i = 0; i < all->n; i++) {
         if (all->at[i].fact.reign == out->reign &&
@@ -243,12 +244,14 @@ take_wishes(const struct claims *all, struct hapool_fact *out)
             leader = &all->at[i];
         }
     }
+    const json_t *gateways =
+        json_object_get((leader != NULL ? leader : best)->voice->picture, "gateways");
+
+    out->peers = hapool_list_peers(gateways, nets, n_nets);
     if (leader != NULL) {
         out->led_term = leader->fact.led_term;
         memcpy(out->is_away, leader->fact.is_away, sizeof out->is_away);
-        out->reach = (uint8_t)hapool_reach(json_object_get(leader->voice->picture, "gateways"),
-                                           nets,
-                                           hapool_own_nets(nets, NETS_MAX));
+        out->reach = (uint8_t)hapool_reach(gateways, nets, n_nets);
     }
 }
 
@@ -311,7 +314,7 @@ voices_weigh(struct voices *voices,
             memcpy(out->added[out->n_new++], best->fact.added[i], HAPOOL_ADDRESS_MAX);
         }
     }
-    take_wishes(&all, out);
+    take_wishes(&all, best, out);
     take_own_voices(voices, config, now, out);
     return best->voice;
 }

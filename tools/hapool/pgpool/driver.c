@@ -121,8 +121,7 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     }
     read_port_follow(config, fact);
     read_port_keep_running(config);
-    started = pgpool_spawn(
-        config, pgpool_is_one_server(config, fact) ? PGPOOL_ONE_SERVER : PGPOOL_ALL_SERVERS, err);
+    started = pgpool_spawn(config, PGPOOL_USUAL_PORT, err);
     return started;
 }
 

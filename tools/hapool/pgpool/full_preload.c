@@ -27,9 +27,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define CANCEL_REQUEST 80877102
-#define SSL_REQUEST 80877103
-#define GSS_REQUEST 80877104
+#include "tools/hapool/pgpool/request.h"
+
 #define PATIENCE_S 3
 #define TICK_MS 50
 #define CLOSED_TICK_MS 5
@@ -45,6 +44,8 @@ static struct {
     int semaphores;
     pid_t creator; /* 0 = there are none */
     bool is_held[LIMIT_COUNT];
+    bool is_refusing;
+    int64_t until; /* the client of this process waits for a session so long */
 } queue;
 
 /* At the first fork, and not at the start: a script that becomes Pgpool would leave a set
@@ -223,8 +224,9 @@ give_up(int number)
     _exit(EXIT_AND_RESTART);
 }
 
+/* `ssl` is NULL before the handshake. */
 static _Noreturn void
-refuse_and_exit(int fd, const char *sqlstate, const char *message)
+refuse_and_exit(int fd, SSL *ssl, const char *sqlstate, const char *message)
 {
     char error[REASON_MAX + 64];
     const int len = snprintf(
@@ -232,9 +234,15 @@ refuse_and_exit(int fd, const char *sqlstate, const char *message)
     const uint32_t size = htonl((uint32_t)len); /* without the type, but with the last NUL */
 
     memcpy(error + 1, &size, sizeof size);
+    queue.is_refusing = true;
     (void)signal(SIGALRM, give_up);
     (void)alarm(PATIENCE_S);
-    refuse(fd, error, (size_t)len + 1);
+    if (ssl == NULL) {
+        refuse(fd, error, (size_t)len + 1);
+    } else {
+        (void)SSL_write(ssl, error, len + 1);
+        (void)SSL_shutdown(ssl);
+    }
     exit(EXIT_AND_RESTART);
 }
 
@@ -248,68 +256,59 @@ waited_ms(int fd)
     return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_last_data_sent : 0;
 }
 
+/* Waits for one tick. An overdue client gets none, or a long queue would add them up. */
 static bool
-is_cancel_request(int fd)
+take_session(int fd, SSL *ssl)
 {
-    uint32_t words[2];
-
-    return recv(fd, words, sizeof words, MSG_PEEK | MSG_DONTWAIT) == sizeof words &&
-           ntohl(words[1]) == CANCEL_REQUEST;
-}
-
-/* Pgpool knows the keys of its own sessions only. hapool passes a request to the servers, so it
- * works through any gateway, and closes the socket when they have it. */
-static bool
-pass_on_cancel(int fd)
-{
-    const char *path = getenv("HAPOOL_CANCEL");
-    struct pollfd readable = {.fd = fd, .events = POLLIN};
-    struct sockaddr_un hapool = {.sun_family = AF_UNIX};
-    uint32_t words[67]; /* a key has at most 256 bytes */
-
-    if (path == NULL || poll(&readable, 1, FIRST_BYTES_MS) != 1 || !is_cancel_request(fd)) {
-        return false;
+    if (take(LIMIT_SESSIONS, preload_now_ms() < queue.until + TICK_MS)) {
+        return true;
     }
-    const ssize_t n = recv(fd, words, sizeof words, MSG_PEEK);
-
-    if (n < 8 || (size_t)n != ntohl(words[0]) ||
-        (readable.fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) < 0) {
-        return false;
+    if (preload_now_ms() >= queue.until) {
+        refuse_and_exit(fd, ssl, "53300", PGPOOL_FULL);
     }
-    (void)snprintf(hapool.sun_path, sizeof hapool.sun_path, "%s", path);
-    const bool is_sent = connect(readable.fd, (struct sockaddr *)&hapool, sizeof hapool) == 0 &&
-                         send(readable.fd, words, (size_t)n, MSG_NOSIGNAL) == n;
-
-    if (is_sent) {
-        (void)poll(&readable, 1, PATIENCE_S * 1000);
-        (void)recv(fd, words, sizeof words, 0); /* unread bytes would turn the close into a reset */
-    }
-    (void)close(readable.fd);
-    return is_sent;
+    return false;
 }
 
 bool
 full_admit(int fd, enum listener kind)
 {
     const int64_t came_at = preload_now_ms() - waited_ms(fd);
-    const int64_t until = came_at + (kind == LISTENER_TCP ? queue.wait_ms : 0);
+    struct pollfd readable = {.fd = fd, .events = POLLIN};
     char reason[REASON_MAX];
 
-    while (!pass_on_cancel(fd)) {
-        /* A client that is overdue gets no further tick, or a long queue would add them up. */
-        const bool may_wait = preload_now_ms() < until + TICK_MS;
+    queue.until = came_at + (kind == LISTENER_TCP ? queue.wait_ms : 0);
+    (void)poll(&readable, 1, FIRST_BYTES_MS);
+    for (;;) {
+        const enum opening opening = cancel_peek(fd);
 
+        if (opening == OPENING_CANCEL || opening == OPENING_DONE) {
+            return opening == OPENING_CANCEL;
+        }
         if (kind == LISTENER_TCP && is_closed(reason)) {
             if (preload_now_ms() >= came_at + closed_wait_ms()) {
-                refuse_and_exit(fd, "57P03", reason);
+                refuse_and_exit(fd, NULL, "57P03", reason);
             }
             (void)poll(NULL, 0, CLOSED_TICK_MS);
-        } else if (take(LIMIT_SESSIONS, may_wait) || is_cancel_request(fd)) {
+        } else if (opening == OPENING_TLS) {
+            (void)take(LIMIT_SESSIONS, false); /* a later client must not overtake this one */
             return true;
-        } else if (preload_now_ms() >= until) {
-            refuse_and_exit(fd, "53300", PGPOOL_FULL);
+        } else if (take_session(fd, NULL)) {
+            return true;
         }
         cache_close_if_expired();
     }
-    return false;
+}
+
+void
+full_admit_tls(SSL *ssl)
+{
+    if (queue.is_refusing) { /* refuse() reads inside TLS too */
+        return;
+    }
+    const unsigned login_s = alarm(0); /* the wait is no part of authentication_timeout */
+
+    while (!take_session(SSL_get_fd(ssl), ssl)) {
+        cache_close_if_expired();
+    }
+    (void)alarm(login_s);
 }

@@ -39,6 +39,7 @@ enum step { STEP_DONE = 0, STEP_BEGUN, STEP_ASKED, STEP_HEARD };
 static struct {
     SSL *ssl;
     enum step step;
+    bool has_spoken;
     bool is_over; /* the client has been let in, or refused */
     uint8_t heard[HEAD + PASSWORD_MAX];
     size_t n_heard;
@@ -213,6 +214,12 @@ SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming):
     } while (leads_to_server(ssl) && client_should_retry(n));
     if (n > 0) {
         cache_on_read(ssl, buf, (size_t)n);
+    }
+    if (n > 0 && ssl == login.ssl && !login.has_spoken) {
+        login.has_spoken = true;
+        if (!cancel_in_tls(buf, n)) {
+            full_admit_tls(ssl);
+        }
     }
     if (login.ssl != NULL && leads_to_server(ssl) && !login.is_over && is_error(buf, n)) {
         (void)SSL_write(login.ssl, buf, n);

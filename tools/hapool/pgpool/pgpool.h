@@ -42,7 +42,7 @@ bool hapool_render_note_role(const struct hapool_config *config, const struct ha
 /* config.c: the usual port shall have one server attached. */
 bool pgpool_is_one_server(const struct hapool_config *config, const struct hapool_fact *fact);
 
-enum pgpool_kind { PGPOOL_ONE_SERVER, PGPOOL_ALL_SERVERS, PGPOOL_READ_PORT };
+enum pgpool_kind { PGPOOL_USUAL_PORT, PGPOOL_READ_PORT };
 
 /* spawn.c: starts a Pgpool in a process group of its own. Its process id, or < 0. */
 pid_t pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct err *err);

@@ -67,15 +67,30 @@ bool client_is_accepted(int fd);
 void client_bound_waits(int server);
 bool client_should_retry(int result);
 
+/* What a client has sent first. */
+enum opening {
+    OPENING_OTHER = 0, /* a login, or nothing yet */
+    OPENING_TLS,
+    OPENING_CANCEL, /* a cancel request that Pgpool must read */
+    OPENING_DONE,   /* one that has been dealt with */
+};
+
+/* cancel_preload.c: both pass a cancel request on. The second takes the first bytes inside TLS,
+ * before Pgpool sees them; false if they are something else. */
+enum opening cancel_peek(int fd);
+bool cancel_in_tls(uint8_t *bytes, int n);
+
 /* login_preload.c: a client has finished its handshake. */
 void login_begin(SSL *ssl);
 
 /* full_preload.c, in this order. full_admit() waits for a session, and does not return from a
- * refusal; false if it has dealt with the client. full_leave() gives back what the others have
- * taken. */
+ * refusal; false if it has dealt with the client. Inside TLS there may be a cancel request, which
+ * needs no session, so such a client waits in full_admit_tls(). full_leave() gives back what the
+ * others have taken. */
 enum listener full_listener_kind(int fd);
 bool full_may_accept(int listener, enum listener kind);
 bool full_admit(int fd, enum listener kind);
+void full_admit_tls(SSL *ssl);
 void full_leave(void);
 
 #endif

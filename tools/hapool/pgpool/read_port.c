@@ -77,6 +77,9 @@ read_port_follow(const struct hapool_config *config, const struct hapool_fact *f
     routes.fallback = aim->hosts | aims.primary;
     routes.gone = aim->gone;
     relay_route(config, routes);
+    if (fact->reign != 0) {
+        relay_route_cancels(pgpool_is_one_server(config, fact) ? NULL : &fact->peers);
+    }
     if (config->port_read != 0 && announced != routes.preferred) {
         announced = routes.preferred;
         announce(config, routes.preferred);

@@ -16,20 +16,14 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define SSL_REQUEST 80877103
-#define CANCEL_REQUEST 80877102
+#include "tools/hapool/pgpool/request.h"
+
 #define ANSWER_MS 2000       /* then the next server is tried */
 #define LAST_ANSWER_MS 10000 /* when there is no next server */
 #define CANCEL_MS 1000
+#define PGPOOL_CANCEL_MS 1000 /* Pgpool sleeps so long after each server of a session */
 #define ACCEPT_PAUSE_MS 100
 #define NO_NODE (-1)
-
-/* The first packet of a connection, in network byte order. */
-struct request {
-    uint32_t length;
-    uint32_t code;
-    uint8_t key[4 + 256]; /* of a cancel request: a process id and a secret */
-};
 
 struct session {
     LIST_ENTRY(session) link;
@@ -42,11 +36,14 @@ static struct {
     pthread_mutex_t lock;
     LIST_HEAD(session_list, session) sessions;
     struct relay_routes routes;
+    bool is_splitting; /* a session of the usual port has several servers */
+    struct hapool_peers peers;
     int last_chosen;
     unsigned n_nodes;
     /* The rest needs no lock. An address is written once, before a route names its node. */
     char nodes[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
     char port[8];
+    char peer_port[8];
     char dir[HAPOOL_PATH_MAX + 8];
     int listener;
 } relay = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -79,9 +76,9 @@ send_all(int fd, const void *data, size_t len)
     return true;
 }
 
-/* Returns a blocking socket on which the server has answered the request or has closed, or -1. */
+/* Returns a blocking socket on which the other side has answered or has closed, or -1. */
 static int
-ask_server(int node, const struct request *request, int ms)
+ask(const char *address, const char *port, const void *request, size_t len, int ms)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
     const int64_t until = hapool_now_ms() + ms;
@@ -89,7 +86,7 @@ ask_server(int node, const struct request *request, int ms)
     struct addrinfo *to;
     int fd;
 
-    if (getaddrinfo(relay.nodes[node], relay.port, &hints, &to) != 0) {
+    if (getaddrinfo(address, port, &hints, &to) != 0) {
         return -1;
     }
     fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -100,7 +97,7 @@ ask_server(int node, const struct request *request, int ms)
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
         (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
         if (!is_connecting || !is_ready(fd, POLLOUT, until) || fcntl(fd, F_SETFL, 0) != 0 ||
-            !send_all(fd, request, ntohl(request->length)) || !is_ready(fd, POLLIN, until)) {
+            !send_all(fd, request, len) || !is_ready(fd, POLLIN, until)) {
             (void)close(fd);
             fd = -1;
         }
@@ -113,15 +110,17 @@ ask_server(int node, const struct request *request, int ms)
 
 struct cancel {
     const struct request *request;
+    const char *address;
+    unsigned n_nodes;
+    bool is_started;
     pthread_t thread;
-    int node;
 };
 
 static void *
-cancel_at(void *data)
+cancel_at_server(void *data)
 {
-    const struct cancel *cancel = data;
-    const int fd = ask_server(cancel->node, cancel->request, CANCEL_MS);
+    const struct cancel *c = data;
+    const int fd = ask(c->address, relay.port, c->request, ntohl(c->request->length), CANCEL_MS);
 
     if (fd >= 0) {
         (void)close(fd);
@@ -129,28 +128,70 @@ cancel_at(void *data)
     return NULL;
 }
 
-/* The key came inside TLS, so its server is unknown. The other servers ignore the request. */
-static void
-cancel_everywhere(const struct request *request)
+/* A Pgpool declines GSS at once, and closes when it has dealt with the request. */
+static void *
+cancel_at_peer(void *data)
 {
-    struct cancel cancels[HAPOOL_NODES_MAX];
-    unsigned n = 0;
+    const struct cancel *c = data;
+    const uint32_t head = offsetof(struct cancel_copy, request);
+    const struct cancel_copy packet = {htonl(head), htonl(GSS_REQUEST), *c->request};
+    const int fd =
+        ask(c->address, relay.peer_port, &packet, head + ntohl(c->request->length), ANSWER_MS);
+    const int64_t until = hapool_now_ms() + ANSWER_MS + (int64_t)c->n_nodes * PGPOOL_CANCEL_MS;
+    char answer;
+
+    if (fd >= 0) {
+        (void)recv(fd, &answer, 1, 0);
+        (void)is_ready(fd, POLLIN, until);
+        (void)close(fd);
+    }
+    return NULL;
+}
+
+/* The key came inside TLS, so its owner is unknown. All others ignore the request. */
+static void
+cancel_everywhere(int pgpool, struct request *request)
+{
+    struct cancel cancels[HAPOOL_NODES_MAX + HAPOOL_PEERS_MAX];
 
     (void)pthread_mutex_lock(&relay.lock);
-    const uint32_t nodes = ~relay.routes.gone;
-    const int n_nodes = (int)relay.n_nodes;
+    const bool is_for_peers = relay.is_splitting && ntohl(request->code) == USUAL_CANCEL_REQUEST;
+    const struct hapool_peers peers = relay.peers;
+    const uint32_t gone = is_for_peers ? 0 : relay.routes.gone;
+    const unsigned n_nodes = relay.n_nodes;
     (void)pthread_mutex_unlock(&relay.lock);
 
-    for (int i = 0; i < n_nodes; i++) {
-        cancels[n] = (struct cancel){.request = request, .node = i};
-        if ((nodes >> i & 1) != 0 &&
-            pthread_create(&cancels[n].thread, NULL, cancel_at, &cancels[n]) == 0) {
-            n++;
+    const unsigned n = is_for_peers ? peers.n : n_nodes;
+    void *(*const deliver)(void *) = is_for_peers ? cancel_at_peer : cancel_at_server;
+
+    request->code = htonl(CANCEL_REQUEST);
+    for (unsigned i = 0; i < n; i++) {
+        struct cancel *c = &cancels[i];
+
+        *c = (struct cancel){.request = request,
+                             .address = is_for_peers ? peers.at[i] : relay.nodes[i],
+                             .n_nodes = n_nodes};
+        c->is_started = (gone >> i & 1) == 0 && pthread_create(&c->thread, NULL, deliver, c) == 0;
+    }
+    for (unsigned i = 0; i < n; i++) {
+        if (cancels[i].is_started) {
+            (void)pthread_join(cancels[i].thread, NULL);
         }
     }
-    while (n > 0) {
-        (void)pthread_join(cancels[--n].thread, NULL);
+    if (is_for_peers) {
+        (void)send_all(pgpool, "", 1);
     }
+}
+
+void
+relay_route_cancels(const struct hapool_peers *peers)
+{
+    (void)pthread_mutex_lock(&relay.lock);
+    relay.is_splitting = peers != NULL;
+    if (peers != NULL) {
+        relay.peers = *peers;
+    }
+    (void)pthread_mutex_unlock(&relay.lock);
 }
 
 /* ---- sessions ---- */
@@ -195,8 +236,11 @@ find_server(struct session *s, const struct request *request)
         if (s->node == NO_NODE) {
             return -1;
         }
-        const int fd =
-            ask_server(s->node, request, left == 1U << s->node ? LAST_ANSWER_MS : ANSWER_MS);
+        const int fd = ask(relay.nodes[s->node],
+                           relay.port,
+                           request,
+                           ntohl(request->length),
+                           left == 1U << s->node ? LAST_ANSWER_MS : ANSWER_MS);
 
         if (fd >= 0 && recv(fd, &answer, 1, MSG_PEEK) == 1 && answer == 'S') {
             return fd;
@@ -292,8 +336,8 @@ serve(void *data)
     struct request request;
     const uint32_t code = read_request(s->pgpool, &request) ? ntohl(request.code) : 0;
 
-    if (code == CANCEL_REQUEST) {
-        cancel_everywhere(&request);
+    if (code == CANCEL_REQUEST || code == USUAL_CANCEL_REQUEST) {
+        cancel_everywhere(s->pgpool, &request);
     } else if (code == SSL_REQUEST) {
         (void)pthread_mutex_lock(&relay.lock);
         LIST_INSERT_HEAD(&relay.sessions, s, link);
@@ -347,6 +391,7 @@ relay_start(const struct hapool_config *config, struct err *err)
         return err_set(err, HA_ETOOBIG, "HAPOOL_RUN_DIR: too long for the path of a socket");
     }
     (void)snprintf(relay.port, sizeof relay.port, "%u", config->port_database);
+    (void)snprintf(relay.peer_port, sizeof relay.peer_port, "%u", config->port);
     (void)snprintf(relay.dir, sizeof relay.dir, "%s/" RELAY_DIR, config->run_dir);
     (void)mkdir(relay.dir, 0700);
     (void)unlink(at.sun_path);

@@ -2,7 +2,7 @@
  * relay.h - the Unix socket that the Pgpool of the read port takes for its only server.
  *
  * Each connection is joined to one real server. TLS runs from Pgpool to that server, so the relay
- * sees no password and no data. A cancel request goes to every server in use.
+ * sees no password and no data. The relay also delivers the cancel requests of both ports.
  *
  * Threads: its own, so that no session waits for hapool's loop. One relay in a process.
  */
@@ -25,5 +25,9 @@ struct relay_routes {
 int relay_start(const struct hapool_config *config, struct err *err) HA_MUST_CHECK;
 
 void relay_route(const struct hapool_config *config, struct relay_routes routes);
+
+/* Where the usual port's cancel requests go: NULL = to the servers. If a session has several
+ * servers, only its own Pgpool knows all keys, so they go to the other gateways instead. */
+void relay_route_cancels(const struct hapool_peers *peers);
 
 #endif

@@ -40,7 +40,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
     char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
     char pem[HAPOOL_PATH_MAX + 32];
     char closed[HAPOOL_PATH_MAX + 32];
-    char cancel[HAPOOL_PATH_MAX + 40] = "--unset=HAPOOL_CANCEL";
+    char cancel[HAPOOL_PATH_MAX + 40];
     char relayed[HAPOOL_PATH_MAX + 32] = "--unset=HAPOOL_RELAYED";
     char wait[32];
     char preload[LIBRARY_VARIABLE_MAX];
@@ -74,10 +74,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
                    sizeof wait,
                    "HAPOOL_WAIT_MS=%u",
                    config->wait_ms + (config->port_read == 0 ? REOPEN_MS : 0));
-    if (kind !=
-        PGPOOL_ALL_SERVERS) { /* there only Pgpool knows the keys of all of a session's servers */
-        (void)snprintf(cancel, sizeof cancel, "HAPOOL_CANCEL=%s/" RELAY_SOCKET, config->run_dir);
-    }
+    (void)snprintf(cancel, sizeof cancel, "HAPOOL_CANCEL=%s/" RELAY_SOCKET, config->run_dir);
     (void)snprintf(closed,
                    sizeof closed,
                    "HAPOOL_CLOSED=%s/%s" PGPOOL_CLOSED,
