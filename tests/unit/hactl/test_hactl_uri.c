@@ -13,6 +13,9 @@
 #include "tools/hactl/gateway/uri.h"
 
 #define HOSTS "10.0.0.1:5432,[fd00::2]:5432"
+#define KEEPALIVES "&keepalives_idle=4&keepalives_interval=2&keepalives_count=3"
+#define LIMITS KEEPALIVES "&tcp_user_timeout=10000"
+#define NPGSQL_LIMITS "Tcp Keepalive=true;Tcp Keepalive Time=4;Tcp Keepalive Interval=1;"
 #define ODD "a b&c=d;\"e\"@/?%\xc3\xa4"
 
 static char *
@@ -42,32 +45,34 @@ each_driver_gets_its_own_words(void **state)
     } cases[] = {
         {{"libpq", "u", "d", NULL, NULL, "16", NULL},
          true,
-         "postgres://u@" HOSTS "/d?target_session_attrs=prefer-standby&connect_timeout=2"
+         "postgres://u@" HOSTS "/d?target_session_attrs=prefer-standby&connect_timeout=2" LIMITS
          "&load_balance_hosts=random&sslmode=require"},
-        {{NULL, "u", "d", NULL, "prefer", "13", NULL},
+        {{NULL, "u", "d", NULL, "prefer", "11", NULL},
          true,
-         "postgres://u@" HOSTS "/d?target_session_attrs=any&connect_timeout=2&sslmode=prefer"},
+         "postgres://u@" HOSTS "/d?target_session_attrs=any&connect_timeout=2" KEEPALIVES
+         "&sslmode=prefer"},
         {{"jdbc", "u&", "d", "/ca.crt", NULL, NULL, NULL},
          false,
          "jdbc:postgresql://" HOSTS "/d?user=u%26&targetServerType=primary&connectTimeout=2"
-         "&hostRecheckSeconds=1&sslmode=verify-full&sslrootcert=/ca.crt"},
+         "&hostRecheckSeconds=1&tcpKeepAlive=true&sslmode=verify-full&sslrootcert=/ca.crt"},
         {{"npgsql", "u;\"", "d", "/ca.crt", NULL, NULL, NULL},
          true,
          "Host=" HOSTS ";Database=d;Username=\"u;\"\"\";Target Session Attributes=prefer-standby;"
-         "Load Balance Hosts=true;Host Recheck Seconds=1;Timeout=2;SSL Mode=VerifyFull;"
+         "Load Balance Hosts=true;Host Recheck Seconds=1;Timeout=2;" NPGSQL_LIMITS
+         "SSL Mode=VerifyFull;"
          "Root Certificate=/ca.crt"},
         {{.format = "asyncpg", .user = "u", .database = "d"},
          false,
          "postgres://u@" HOSTS "/d?target_session_attrs=read-write&sslmode=require"},
         {{.format = "psycopg", .user = "u", .database = "d", .gateway = "g:1,[::1]:2"},
          false,
-         "postgres://u@g:1,[::1]:2/d?sslmode=require"},
+         "postgres://u@g:1,[::1]:2/d?connect_timeout=35" LIMITS "&sslmode=require"},
         {{.format = "node", .user = "u@", .database = "d+ e", .gateway = "g:1"},
          false,
          "postgres://u%40@g:1/d+%20e?sslmode=no-verify"},
         {{.format = "npgsql", .user = "u", .database = "d", .gateway = "g:1,h:1"},
          false,
-         "Host=g:1,h:1;Database=d;Username=u;SSL Mode=Require"},
+         "Host=g:1,h:1;Database=d;Username=u;Timeout=35;" NPGSQL_LIMITS "SSL Mode=Require"},
     };
 
     (void)state;

@@ -9,7 +9,13 @@
 
 #define UNRESERVED "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
 #define DIGITS "0123456789"
-#define TIMEOUT_S "2" /* drivers try the servers in turn, and one may be a black hole */
+#define TIMEOUT_S "2"          /* drivers try the servers in turn, and one may be a black hole */
+#define GATEWAY_TIMEOUT_S "35" /* a gateway may keep a login waiting for 30 s */
+/* A machine that has been silent for 10 s is given up, also while connecting. */
+#define LIBPQ_KEEPALIVES "keepalives_idle=4&keepalives_interval=2&keepalives_count=3&"
+#define LIBPQ_USER_TIMEOUT "tcp_user_timeout=10000&"
+#define NPGSQL_KEEPALIVES ";Tcp Keepalive=true;Tcp Keepalive Time=4;Tcp Keepalive Interval=1"
+#define LIBPQ_HAS_USER_TIMEOUT 12
 #define LIBPQ_PREFERS_STANDBY 14
 #define LIBPQ_BALANCES 16
 
@@ -73,6 +79,12 @@ write_libpq(const struct uri *u, FILE *to)
         (void)fprintf(to,
                       "target_session_attrs=%s&connect_timeout=" TIMEOUT_S "&",
                       u->is_read_only ? reader : "read-write");
+    } else {
+        (void)fputs("connect_timeout=" GATEWAY_TIMEOUT_S "&", to);
+    }
+    (void)fputs(LIBPQ_KEEPALIVES, to);
+    if (u->libpq >= LIBPQ_HAS_USER_TIMEOUT) {
+        (void)fputs(LIBPQ_USER_TIMEOUT, to);
     }
     if (u->is_direct && u->is_read_only && u->libpq >= LIBPQ_BALANCES) {
         (void)fputs("load_balance_hosts=random&", to);
@@ -113,6 +125,7 @@ write_jdbc(const struct uri *u, FILE *to)
     } else { /* its time limit is for TCP alone; PgBouncer 1.18 keeps no prepared statement */
         (void)fputs("&connectTimeout=" TIMEOUT_S "&prepareThreshold=0&", to);
     }
+    (void)fputs("tcpKeepAlive=true&", to);
     put_ssl(u, u->ssl_mode->name, to);
 }
 
@@ -140,8 +153,10 @@ write_npgsql(const struct uri *u, FILE *to)
                       ";Target Session Attributes=%s;Host Recheck Seconds=1",
                       u->is_read_only ? "prefer-standby;Load Balance Hosts=true" : "primary");
     }
-    (void)fprintf(
-        to, "%s;SSL Mode=%s", u->is_direct ? ";Timeout=" TIMEOUT_S : "", u->ssl_mode->npgsql);
+    (void)fprintf(to,
+                  ";Timeout=%s" NPGSQL_KEEPALIVES ";SSL Mode=%s",
+                  u->is_direct ? TIMEOUT_S : GATEWAY_TIMEOUT_S,
+                  u->ssl_mode->npgsql);
     if (u->options->ca_file != NULL) {
         put_quoted(";Root Certificate=", u->options->ca_file, to);
     }
@@ -150,13 +165,20 @@ write_npgsql(const struct uri *u, FILE *to)
 static const struct format {
     const char *name;
     void (*write)(const struct uri *u, FILE *to);
+    const char *advice;
 } FORMATS[] = {
-    {"libpq", write_libpq},
-    {"psycopg", write_libpq},
-    {"asyncpg", write_asyncpg},
-    {"jdbc", write_jdbc},
-    {"npgsql", write_npgsql},
-    {"node", write_node},
+    {"libpq", write_libpq, NULL},
+    {"psycopg", write_libpq, NULL},
+    {"asyncpg",
+     write_asyncpg,
+     "asyncpg takes no time limit from a URI; pass command_timeout to connect()"},
+    {"jdbc",
+     write_jdbc,
+     "JDBC takes its keepalive times from the system; shorten them, or add socketTimeout"},
+    {"npgsql", write_npgsql, NULL},
+    {"node",
+     write_node,
+     "pg takes no keepalives from a URI; pass keepAlive and connectionTimeoutMillis to it"},
 };
 
 /* The first one for NULL. */
@@ -169,6 +191,14 @@ find_format(const char *name)
         }
     }
     return NULL;
+}
+
+const char *
+uri_advice(const struct uri_options *options)
+{
+    const struct format *format = find_format(options->format);
+
+    return format != NULL ? format->advice : NULL;
 }
 
 static const struct ssl_mode *

@@ -15,6 +15,9 @@ int uri_check(const struct uri_options *options, bool is_read_only, struct err *
  * a database. */
 char *uri_make(const json_t *picture, const struct uri_options *options, bool is_read_only);
 
+/* What else the driver needs to notice a lost machine; NULL if the string has it all. */
+const char *uri_advice(const struct uri_options *options);
+
 /* Pgpool's read port, from the status of Raft's leader; 0 = no gateway has one. */
 int64_t uri_read_port(const json_t *picture);
 

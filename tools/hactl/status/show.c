@@ -651,6 +651,10 @@ print_uri(const struct context *c, const json_t *best, int64_t read_port)
     } else {
         (void)fprintf(c->out, "%s\n", uri);
     }
+    if (uri_advice(&options) != NULL) {
+        (void)fprintf(
+            c->err, "hactl: a lost machine can hang this client: %s\n", uri_advice(&options));
+    }
     free(uri);
     return EXIT_YES;
 }
