@@ -6,7 +6,10 @@ import programs
 
 @pytest.mark.default
 @programs.of_suite("fuzz")
-def test_program(program, record_property):
+def test_program(program, record_property, monkeypatch):
+    # Each input allocates megabytes, and fresh pages from the kernel would take half of the time.
+    monkeypatch.setenv("MALLOC_MMAP_THRESHOLD_", str(32 << 20))
+    monkeypatch.setenv("MALLOC_TRIM_THRESHOLD_", str(256 << 20))
     programs.run_listed(record_property, program)
 
 

@@ -34,17 +34,21 @@ def is_stale(root, source, path):
         os.path.getmtime(path) < os.path.getmtime(os.path.join(root, source))
 
 
-def symbols(path):
-    """What an object file defines for others, and what it wants of them."""
-    out = subprocess.run(["nm", "-P", path], check=True, stdout=subprocess.PIPE, text=True).stdout
-    rows = [line.split()[:2] for line in out.splitlines()]
-    return {s for s, kind in rows if re.fullmatch("[A-TV-Z]", kind)}, \
-        {s for s, kind in rows if kind == "U"}
+def symbols(paths):
+    """{object file: (what it defines for others, what it wants of them)}. nm is slow to start."""
+    found = {path: (set(), set()) for path in paths}
+    for line in subprocess.check_output(["nm", "-PA", *paths], text=True).splitlines():
+        path, _, rest = line.rpartition(": ")
+        symbol, kind = rest.split()[:2]
+        if re.fullmatch("[A-Z]", kind):
+            found[path][kind == "U"].add(symbol)
+    return found
 
 
 def arrows(files):
     """{source: {source that it needs: one name used}}. Of namesakes the one next door is meant."""
-    seen = {source: symbols(path) for source, path in files.items()}
+    by_path = symbols(files.values())
+    seen = {source: by_path[path] for source, path in files.items()}
     homes = {}
     for source, (defined, _) in seen.items():
         for symbol in defined:
