@@ -17,7 +17,9 @@ HAS_FAILED = pytest.StashKey[bool]()
 
 def pytest_addoption(parser):
     add = parser.getgroup("hawser").addoption
-    add("--tier", dest="tiers", action="append", default=[], choices=selection.TIERS)
+    add("--tier", dest="tiers", action="append", default=[], choices=[*selection.TIERS, "slice"])
+    add("--slice", type=int, default=0)
+    add("--part", choices=["first", "second"], help="of a run that goes on in the Debian 13")
     add("--name", action="append", default=[])
     add("--only", default="")
     add("--repeat", type=int, default=1)

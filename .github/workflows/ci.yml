@@ -22,7 +22,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [./test, ./test wide]
+        command: [./test, ./test wide, ./test slice]
     container:
       image: debian:12
       options: --privileged --init --shm-size 4g

@@ -11,15 +11,13 @@ import plain
 from clusters import labs
 from harness import check, only_full, read, wait_for
 
-EVENTS = int(os.environ.get("HAWSER_YEAR_EVENTS", "200"))
 RATIO_MAX = 1.2
 FREEZE_AGE = 100_000  # the least that PostgreSQL allows
 SETTINGS = (f"autovacuum_freeze_max_age={FREEZE_AGE}", "autovacuum_naptime=2s",
             "wal_keep_size=192MB", "min_wal_size=32MB", "max_wal_size=64MB")
 TABLES = ("CREATE TABLE queue WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 5000) i",
           "CREATE TABLE untouched AS SELECT 1 i")
-SPEND_XIDS = (f"DO $$ BEGIN FOR i IN 1..{max(5000, 2 * FREEZE_AGE // EVENTS)} LOOP"
-              " PERFORM txid_current(); ROLLBACK; END LOOP; END $$")
+SPEND_XIDS = "DO $$ BEGIN FOR i IN 1..{} LOOP PERFORM txid_current(); ROLLBACK; END LOOP; END $$"
 
 
 def standby_of(lab):
@@ -106,15 +104,17 @@ def server_sizes(server):
 
 @only_full
 def a_compressed_year_leaves_nothing_behind(run):
+    n_events = int(os.environ.get("HAWSER_YEAR_EVENTS", 200 if run.is_wanted else 12))
+    spend_xids = SPEND_XIDS.format(max(5000, 2 * FREEZE_AGE // n_events))
     lab = run.backed_up(POSTGRESQL_CONF="|".join(SETTINGS), HA_SYNC="on",
                         POSTGRES_INITDB_ARGS="--wal-segsize=16")
     primary, yardstick = lab.wait_primary(), plain_server(run)
     for server in primary, yardstick:
         server.sql(*TABLES)
-    writers = run.writers(lab, threads=2, seconds=120 * EVENTS, pause_us=50_000)
-    for number, event in zip(range(1, EVENTS + 1), itertools.cycle(KINDS)):
+    writers = run.writers(lab, threads=2, seconds=120 * n_events, pause_us=50_000)
+    for number, event in zip(range(1, n_events + 1), itertools.cycle(KINDS)):
         for server in primary, yardstick:
-            server.sql("VACUUM queue", "UPDATE queue SET i = i + 1", SPEND_XIDS, seconds=120)
+            server.sql("VACUUM queue", "UPDATE queue SET i = i + 1", spend_xids, seconds=120)
         event(run, number)
         primary = clusters.wait_settled(lab)
         wait_clean(lab)

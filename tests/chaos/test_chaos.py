@@ -28,12 +28,14 @@ def test_faults(seed, nodes, commits, pytestconfig, record_property):
 
 @needs_disks
 @pytest.mark.full
-def test_power_cuts(record_property):
-    programs.run_counting(record_property, "tests/chaos/run", "--cuts=150")
+def test_power_cuts(pytestconfig, record_property):
+    cuts = 150 if pytestconfig.option.full else 10
+    programs.run_counting(record_property, "tests/chaos/run", f"--cuts={cuts}")
 
 
 @needs_disks
 @pytest.mark.parametrize("seed, n", [(0, 1), pytest.param(1, 20, marks=pytest.mark.full),
                                      pytest.param(20, 20, marks=pytest.mark.full)])
-def test_drills(seed, n, record_property):
+def test_drills(seed, n, pytestconfig, record_property):
+    n = n if pytestconfig.option.full else min(n, 3)
     programs.run_counting(record_property, "tests/chaos/run", f"--seed={seed}", f"--drills={n}")

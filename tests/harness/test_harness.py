@@ -10,6 +10,7 @@ import pytest
 
 import features
 import lab as labs
+import slices
 from harness import ROOT, wait_for
 from suites import SUITES
 
@@ -155,3 +156,18 @@ def test_every_feature_has_a_test_in_the_default_tier():
     found = {" ".join(line.split()[:2]) for line in listed.splitlines()}
     for feature, tests in features.TESTS.items():
         assert tests and not set(tests) - found, feature
+    assert not features.ON_BOTH_SYSTEMS - found
+
+
+def test_the_slices_have_each_test_once():
+    tests = [f"tests/{suite}/test_{suite}.py::test[{n}]" for suite in SUITES for n in range(21)]
+    n_slices = len(list(slices.divide(tests)))
+    chosen = [test for number in range(n_slices) for test in slices.choose(tests, 1000 + number)]
+    assert sorted(chosen) == sorted(tests)
+
+
+def test_a_slice_is_named_and_has_wide_and_long_tests(copy):
+    many = [LONG.replace("takes_long", f"takes_long_{n}") for n in range(10)]
+    status, lines = run(copy, [GOOD, *many], "slice", "--slice=1")
+    assert (status, lines[-1]) == (0, "3 passed, 0 failed, 0 skipped")
+    assert "--slice 1" in lines[0] and "rejoin       takes_long_9 (full)" in lines

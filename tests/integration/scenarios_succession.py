@@ -159,7 +159,8 @@ def random_changes_of_members_each_with_a_fault(run):
     redeploy(lab, members)
     wait_settled(lab)
     writers = run.writers(lab, threads=2, seconds=36000, pause_us=50_000)
-    for number in range(1, int(os.environ.get("MEMBERS_CHANGES", "100")) + 1):
+    n_changes = int(os.environ.get("MEMBERS_CHANGES", 100 if run.is_wanted else 6))
+    for number in range(1, n_changes + 1):
         goes, comes = draw_change(dice, lab, members)
         words = (["remove", goes.name] if not comes else ["replace", goes.name, comes.ip] if goes
                  else ["add", comes.ip, "witness" if comes.is_witness else "voter"])

@@ -66,3 +66,20 @@ TESTS = {
     "images": ["images the_images_are_small_and_labelled",
                "images compose_forms_a_cluster_that_fails_over_and_keeps_its_data"],
 }
+
+# The suites that tools/dev/suites.py marks run in a Debian 13. These tests of theirs also run on
+# Debian 12, for which there are packages; with --full, all of the default tier do.
+ON_BOTH_SYSTEMS = {
+    "fence each_kind_of_work_is_refused_and_leaves_nothing",
+    "integration node_powered_off",
+    "gateway logins_reads_and_writes_go_where_they_belong",
+    "gateway pgbouncer_lets_in_the_roles_that_postgresql_would",
+    "backup a_dropped_table_is_restored_across_a_failover",
+}
+# Files whose tests need this machine's git or micromamba.
+FILES_ON_THIS_MACHINE = {"scenarios_source", "cases_s3"}
+# Tests of other suites that run in the Debian 13.
+ON_DEBIAN_13 = {
+    "settings common_extensions_work_after_a_failover",
+    "trixie test_it_has_the_versions_of_the_default_image",
+}

@@ -4,6 +4,9 @@ import difflib
 import pytest
 
 import features
+import sequel
+import slices
+from harness import ROOM
 from naming import label_of, name_of, suite_of
 from suites import SUITES
 
@@ -16,10 +19,9 @@ def tiers_of(item):
 
 
 def mark_tiers(items):
-    wanted = {tuple(test.split()) for tests in features.TESTS.values() for test in tests}
+    wanted = {test for tests in features.TESTS.values() for test in tests}
     for item in items:
-        key = suite_of(item.nodeid), name_of(item.nodeid)
-        if key in wanted:
+        if key_of(item) in wanted:
             item.add_marker("default")
         elif not tiers_of(item):
             item.add_marker("wide")
@@ -38,6 +40,44 @@ def is_chosen(item, options):
     if options.full or (options.named and suite.is_whole_when_named):
         return tiers_of(item) != {"quick"}  # these are a part of other tests
     return bool(tiers_of(item) & set(options.tiers or ["default"]))
+
+
+def in_slices(items, number):
+    """The ids of one slice of the wide tier, and of one of the long tier."""
+    return {nodeid for tier in ("wide", "full") for nodeid in slices.choose(
+        [item.nodeid for item in items if tiers_of(item) == {tier}], number)}
+
+
+def key_of(item):
+    return f"{suite_of(item.nodeid)} {name_of(item.nodeid)}"
+
+
+def is_on_debian_13(item):
+    file = label_of(item.nodeid).partition(".")[0]
+    return key_of(item) in features.ON_DEBIAN_13 or (
+        SUITES[suite_of(item.nodeid)].is_on_debian_13
+        and file not in features.FILES_ON_THIS_MACHINE)
+
+
+def is_on_this_machine(item, options):
+    is_repeated = options.full and "default" in tiers_of(item)
+    return key_of(item) not in features.ON_DEBIAN_13 and (
+        not is_on_debian_13(item) or key_of(item) in features.ON_BOTH_SYSTEMS or is_repeated)
+
+
+def choose(items, options):
+    if options.part == "second":
+        left = sequel.take(ROOM, "tests")
+        chosen = [item for item in items if item.nodeid in left]
+        assert len(chosen) == len(left), "the Debian 13 collects other tests than this machine"
+        return chosen
+    refuse_unknown(items, options.names)
+    sliced = in_slices(items, options.slice) if "slice" in options.tiers else set()
+    chosen = [item for item in items if is_chosen(item, options) or item.nodeid in sliced]
+    if options.part == "first":
+        sequel.leave(ROOM, "tests", [item.nodeid for item in chosen if is_on_debian_13(item)])
+        return [item for item in chosen if is_on_this_machine(item, options)]
+    return chosen
 
 
 def refuse_unknown(items, names):
@@ -60,9 +100,8 @@ def pytest_generate_tests(metafunc):
 def pytest_collection_modifyitems(config, items):
     options = config.option
     mark_tiers(items)
-    refuse_unknown(items, options.names)
     done = set(config.cache.get(PASSED, [])) if options.resume else set()
-    chosen = [item for item in items if is_chosen(item, options) and item.nodeid not in done]
+    chosen = [item for item in choose(items, options) if item.nodeid not in done]
     for first in [item for item in items if item.get_closest_marker("prerequisite")]:
         if first not in chosen and any(item.module is first.module for item in chosen):
             chosen.append(first)

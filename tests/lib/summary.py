@@ -11,6 +11,7 @@ import time
 import pytest
 
 import harness
+import sequel
 from naming import name_of, suite_of
 from selection import PASSED
 
@@ -36,10 +37,15 @@ class Summary:
         self.unusual = []
         self.passed = config.cache.get(PASSED, []) if config.option.resume else []
         self.is_finished = False
+        self.is_second = config.option.part == "second"
+        if self.is_second:
+            self.began, counts, seconds, self.unusual = sequel.take(harness.ROOM, "results")
+            self.counts.update(counts)
+            self.seconds.update(seconds)
 
     def pytest_sessionstart(self):
         # A run within a test of another run must leave that one's logs.
-        if not self.config.option.resume and "PYTEST_CURRENT_TEST" not in os.environ:
+        if not (self.config.option.resume or self.is_second or "PYTEST_CURRENT_TEST" in os.environ):
             shutil.rmtree(LOGS, ignore_errors=True)
         LOGS.mkdir(parents=True, exist_ok=True)
         self.note_progress()
@@ -72,6 +78,7 @@ class Summary:
         cases[outcome] = max(cases[outcome], 1)
         self.counts += cases
         name, suite, seconds = name_of(nodeid), suite_of(nodeid), sum(r.duration for r in reports)
+        name += " on Debian 13" * self.is_second
         self.seconds[suite] += seconds
         if odd:
             self.unusual.append(f"{outcome.upper():8} {name}: {reason_of(odd)}")
@@ -90,6 +97,10 @@ class Summary:
 
     def pytest_unconfigure(self):
         """The end of a long output is what people and CI keep, so each reason is repeated there."""
+        if self.config.option.part == "first" and sequel.take(harness.ROOM, "tests"):
+            sequel.leave(harness.ROOM, "results",
+                         [self.began, self.counts, self.seconds, self.unusual])
+            return
         if not self.is_finished or not self.counts:
             return
         by_suite = (f"{suite} {seconds:.0f}" for suite, seconds in self.seconds.most_common())

@@ -11,7 +11,7 @@ import lab as labs
 INITDB = f"{labs.BIN}/initdb"
 # Whatever decides on the result is in the key. initdb finds its server by the name that it gets.
 SCRIPT = """#!/bin/bash
-key=$(env | grep -E '^(LANG|LC_|TZ)')
+key={initdb}$(env | grep -E '^(LANG|LC_|TZ)')
 for word in "$@"; do
     if [ "$last" = -D ]; then data=$word
     elif [[ $word = --pwfile=* ]]; then key+=$(cat "${{word#*=}}")

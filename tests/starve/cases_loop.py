@@ -184,11 +184,5 @@ def starve(run, seconds):
 
 @only_full
 @alone
-def half_a_minute_of_starvation_costs_nothing(run):
-    starve(run, 30)
-
-
-@only_full
-@alone
-def an_hour_of_starvation_costs_nothing(run):
-    starve(run, 3600)
+def starvation_costs_nothing(run):
+    starve(run, 3600 if run.is_full else 30)

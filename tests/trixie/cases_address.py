@@ -1,14 +1,11 @@
 """A floating address by the vip-manager of Debian 13, as docs/install/vip-manager.md sets it up."""
-import fcntl
 import os
 import re
 import shlex
 import string
 import subprocess
-import tempfile
 
 import debian13
-import engines
 import lab as labs
 from harness import ROOT, check, read, scenario, wait_for
 
@@ -18,18 +15,10 @@ PAGE = read(f"{ROOT}/docs/install/vip-manager.md").replace("192.0.2.10", ADDRESS
 
 def unpacked():
     """The package's files. Its program needs only a C library, so it runs outside Debian 13."""
-    place = f"{engines.CACHE}/vip-manager2"
-    os.makedirs(engines.CACHE, exist_ok=True)
-    with open(f"{place}.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(place):
-            root = debian13.make_root()
-            with tempfile.TemporaryDirectory(dir=root) as inside:
-                labs.run(*debian13.command_in(
-                    root, "sh", "-ec", f"cd /{os.path.basename(inside)}; apt-get -q update; "
-                    "apt-get download vip-manager2; dpkg-deb -x *.deb files"), timeout=300)
-                os.rename(f"{inside}/files", place)
-    return place
+    debian13.change("[ ! -d /opt/vip-manager2 ] || exit 0; cd $(mktemp -d); apt-get -q update; "
+                    "apt-get download vip-manager2; dpkg-deb -x *.deb files; "
+                    "mv files /opt/vip-manager2")
+    return f"{debian13.SYSTEM}/opt/vip-manager2"
 
 
 def block(first_word):

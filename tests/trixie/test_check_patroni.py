@@ -5,14 +5,15 @@ import json
 import debian13
 from clusters import labs
 
-INSTALL = """apt-get update -q
-DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends check-patroni
+INSTALL = """! command -v check_patroni || exit 0
+apt-get update -q
+apt-get install -q -y --no-install-recommends check-patroni
 """
 OK, WARNING, CRITICAL = 0, 1, 2
 
 
 def test_each_check_of_check_patroni_tells_the_truth(place):
-    root = debian13.make_root(INSTALL)
+    debian13.change(INSTALL)
     lab = place.cluster(env={"HA_SYNC": "quorum"})
     primary = lab.wait_primary()
     a, b = (n for n in lab.nodes if n is not primary)
@@ -21,8 +22,8 @@ def test_each_check_of_check_patroni_tells_the_truth(place):
         said = []
 
         def is_so():
-            done = lab.client("chroot", root, "check_patroni", "-e", f"http://{node.ip}:8008",
-                              *check.split(), check=False)
+            done = lab.client("chroot", debian13.SYSTEM, "check_patroni", "-e",
+                              f"http://{node.ip}:8008", *check.split(), check=False)
             said.append(done.stdout + done.stderr)
             return done.returncode == status
         labs.wait_for(f"{check} on {node.name} to end with {status}", is_so, 60, every=0.3,

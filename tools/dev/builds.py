@@ -21,6 +21,9 @@ VARIANTS = {
     "build-clang": ("clang", {**WERROR, "optimization": "1", "b_sanitize": "address,undefined",
                               "b_lundef": "false", "c_args": "-fsanitize=fuzzer-no-link"}),
 }
+# Stands for the targets that tests on real servers need: all but those below these folders.
+FOR_SERVERS = "--for-servers"
+WITHOUT_SERVERS = re.compile(r"tests/(unit|fuzz|sim|raft)/")
 
 
 class BuildError(Exception):
@@ -72,6 +75,13 @@ def ninja(folder: Path, targets: Sequence[str] = (), shows_progress: bool = Fals
         raise BuildError("".join(said))
 
 
+def targets_for_servers(folder: Path) -> list[str]:
+    listed = json.loads((folder / "meson-info/intro-targets.json").read_text())
+    paths = [os.path.relpath(target["filename"][0], folder) for target in listed
+             if target["build_by_default"] and target["type"] != "static library"]
+    return [path for path in paths if not WITHOUT_SERVERS.match(path)]
+
+
 def make(variant: str, targets: Sequence[str] = (), shows_progress: bool = False) -> Path:
     """Builds those targets, or all. Whoever wants the same variant meanwhile waits."""
     compiler, options = VARIANTS[variant]
@@ -80,6 +90,9 @@ def make(variant: str, targets: Sequence[str] = (), shows_progress: bool = False
     with open(folder / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         set_up(folder, ROOT, options, compiler)
+        if FOR_SERVERS in targets:
+            ninja(folder, ["build.ninja"])
+            targets, shows_progress = targets_for_servers(folder), True
         ninja(folder, targets, shows_progress)
     return folder
 

@@ -3,10 +3,12 @@
     ./test quick                     unit tests and lint, without root
     ./test                           every feature at least once, on real servers
     ./test wide                      the other ordinary tests
+    ./test slice [--slice N]         a few wide and long tests, chosen by the commit
     ./test --full [--resume]         everything at full size; takes hours
     ./test fence gateway             those suites; --list names all
     ./test integration agent_frozen  one test; `./test integration --list` names all
 
+The suites fence, integration, gateway and backup run last, in a Debian 13 like the default image.
 Other options go to pytest, such as --lf, -x or --durations=20.
 """
 import argparse
@@ -15,15 +17,21 @@ import os
 import subprocess
 import sys
 import time
+from collections.abc import Sequence
+from pathlib import Path
 from typing import NoReturn
 
 import builds
+import debian13
 import enclosure
+import sequel
 from suites import SUITES, TIERS
 
 GROUPS = ("quick", "default", "wide", "full")  # of packages.txt; each needs those before it
 QUICK = ("tidy", "sim", "unit")
-PYTEST_USAGE, PYTEST_NO_TESTS = 4, 5
+PYTEST_FAILED, PYTEST_USAGE, PYTEST_NO_TESTS = 1, 4, 5
+PASSED_TO_DEBIAN_13 = ("CI", "HAWSER_", "MEMBERS_", "CCACHE_NOHASHDIR", "CCACHE_SLOPPINESS",
+                       "LC_ALL", "PYTHONDONTWRITEBYTECODE", "TMPDIR")
 EXIT_USAGE, EXIT_INTERRUPTED = 2, 130
 
 
@@ -44,7 +52,9 @@ def parse() -> argparse.Namespace:
     add("--repeat", type=int, default=1, metavar="N", help="run each test so often")
     add("--jobs", type=int, metavar="N", help="so many tests at a time")
     add("--keep", action="store_true", help="leave the directories of the clusters")
-    add("--no-build", action="store_true", help="install nothing, and use build/ as it is")
+    add("--no-build", action="store_true", help="install nothing, and use only build/, as it is")
+    add("--bookworm", action="store_true", help="with the versions and images of Debian 12")
+    add("--slice", type=int, metavar="N", help="with the tier slice: instead of the commit's")
     add("--compose", action="store_true", help="with swarm: the suite images instead")
     add("-k", metavar="EXPRESSION", help="pytest's choice of tests")
     args, args_of_pytest = parser.parse_known_intermixed_args()
@@ -62,7 +72,15 @@ def parse() -> argparse.Namespace:
     args.tiers = [word for word in TIERS if word in words]
     args.suites = [word for word in SUITES if word in words]
     args.names = [word for word in words if "_" in word]
+    if "slice" in args.tiers and args.slice is None:
+        args.slice = number_of_commit()
     return args
+
+
+def number_of_commit() -> int:
+    """0 in a tree that is no checkout."""
+    status, commit = subprocess.getstatusoutput("git rev-parse HEAD 2>/dev/null")
+    return int(commit[:4], 16) if status == 0 else 0
 
 
 def chosen_suites(args: argparse.Namespace) -> list[str]:
@@ -70,7 +88,7 @@ def chosen_suites(args: argparse.Namespace) -> list[str]:
 
 
 def group_of_packages(args: argparse.Namespace) -> str:
-    if args.full:
+    if args.full or "slice" in args.tiers:
         return "full"
     if args.tiers:
         return max(args.tiers, key=GROUPS.index)
@@ -79,20 +97,21 @@ def group_of_packages(args: argparse.Namespace) -> str:
     return "wide" if args.names else "default"
 
 
-def pytest_command(args: argparse.Namespace) -> list[str]:
+def pytest_command(args: argparse.Namespace, suites: Sequence[str], *more: str) -> list[str]:
     # Clusters mostly wait, so more tests run at a time than there are processors.
     jobs = args.jobs or (1 if args.names or args.only else len(os.sched_getaffinity(0)) + 2)
     tiers = args.tiers or (["default", "wide"] if args.suites else ["default"])
     words = [f"--tier={tier}" for tier in tiers] + [f"--name={name}" for name in args.names]
     words += [f"--only={args.only}"] * bool(args.only) + [f"--repeat={args.repeat}"]
-    words += [f"--{flag}" for flag in ("full", "resume", "keep") if getattr(args, flag)]
+    words += [f"--{flag}" for flag in ("full", "resume", "keep", "bookworm") if vars(args)[flag]]
+    words += [f"--slice={args.slice or 0}", *more]
     words += ["--named"] * bool(args.suites and not args.tiers)
     if args.list:
         words += ["--collect-only", "-qqq"]
     elif jobs > 1:
         words += [f"--numprocesses={min(jobs, 8)}", "--dist=loadscope"]
     return [sys.executable, "-m", "pytest", "-q", "--durations=10", *words, *args.pytest,
-            *(f"tests/{name}" for name in chosen_suites(args))]
+            *(f"tests/{name}" for name in suites)]
 
 
 def prepare(args: argparse.Namespace) -> None:
@@ -101,6 +120,36 @@ def prepare(args: argparse.Namespace) -> None:
     began = time.monotonic()
     builds.make("build", shows_progress=True)
     print(f"built in {time.monotonic() - began:.0f} s", file=sys.stderr, flush=True)
+
+
+def run_on_debian_13(args: argparse.Namespace, tests: Sequence[str], env: dict[str, str]) -> int:
+    suites = [name for name in SUITES if any(test.startswith(f"tests/{name}/") for test in tests)]
+    print(f"{len(tests)} more in a Debian 13, with the versions of the default image", flush=True)
+    try:
+        debian13.prepare(group_of_packages(args))
+    except subprocess.CalledProcessError:
+        raise builds.BuildError("the Debian 13 could not be prepared, for the reason above; "
+                                "--bookworm does without it") from None
+    passed = {name: value for name, value in env.items() if name.startswith(PASSED_TO_DEBIAN_13)}
+    return enclosure.run(
+        debian13.command(*pytest_command(args, suites, "--part=second"), env=passed), env)
+
+
+def run_pytest(args: argparse.Namespace, room: Path, env: dict[str, str]) -> int:
+    """On this machine, and then what that run has left to the Debian 13."""
+    suites = chosen_suites(args)
+    if "slice" in args.tiers and not args.list:
+        print(f"the slice, which `./test slice --slice {args.slice}` repeats:", flush=True)
+        listing = argparse.Namespace(**{**vars(args), "list": True, "tiers": ["slice"]})
+        enclosure.run(pytest_command(listing, suites), env)
+    if args.list or args.no_build or args.bookworm or debian13.is_this_machine():
+        return enclosure.run(pytest_command(args, suites), env)
+    first = enclosure.run(pytest_command(args, suites, "--part=first"), env)
+    left = sequel.take(room, "tests")
+    if not left or first not in (0, PYTEST_FAILED, PYTEST_NO_TESTS):
+        return first
+    ran = {first, run_on_debian_13(args, left, env)} - {PYTEST_NO_TESTS}
+    return max(ran, key=abs, default=PYTEST_NO_TESTS)
 
 
 def run(args: argparse.Namespace) -> int:
@@ -118,7 +167,7 @@ def run(args: argparse.Namespace) -> int:
         env.update(LC_ALL="C.UTF-8", PYTHONDONTWRITEBYTECODE="1", TMPDIR=str(room.path),
                    HAWSER_ROOM=str(room.path), **builds.CCACHE)
         try:
-            status = enclosure.run(pytest_command(args), env)
+            status = run_pytest(args, room.path, env)
         finally:
             if needs_root:  # Docker engines have control groups and a bridge outside the room
                 subprocess.call([sys.executable, "-B", "-c", "import engines; engines.sweep()"],

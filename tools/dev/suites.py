@@ -5,6 +5,7 @@ TIERS = {
     "quick": "unit tests, a few simulated histories, format and lint of changed files; no root",
     "default": "every feature at least once on real servers; this runs when no tier is named",
     "wide": "the other ordinary tests: three engines, sanitizers, analyzers, chaos, mutants",
+    "slice": "a few of the wide tests and a few of the long ones, chosen by the commit",
 }
 
 
@@ -17,16 +18,19 @@ class Suite(NamedTuple):
     needs_root: bool = True
     # Its long tests run whenever the suite is named.
     is_whole_when_named: bool = False
+    # Its tests run with the versions of the default image; tests/lib/features.py has exceptions.
+    is_on_debian_13: bool = False
+    tests_in_slice: int = 8
 
 
 # In the order of the queue. What cannot be divided comes first, so that no run ends on it.
 SUITES = {
-    "swarm": Suite("the stack on three real Docker engines", together="all"),
+    "swarm": Suite("the stack on three real Docker engines", together="all", tests_in_slice=2),
     "images": Suite("the images, other bases and extensions; deploy/compose.yml", "default",
-                    together="all", is_whole_when_named=True),
+                    together="all", is_whole_when_named=True, tests_in_slice=1),
     "packages": Suite("Debian packages: built, linted, and run by systemd on three machines",
-                      "full", together="all", is_whole_when_named=True),
-    "trixie": Suite("gateways and backups with the versions of the default image", "default",
+                      "full", together="all", is_whole_when_named=True, tests_in_slice=2),
+    "trixie": Suite("check_patroni and vip-manager, which only Debian 13 has", "default",
                     together="all"),
     "clang": Suite("the whole tree compiles with clang -Werror", needs_root=False),
     "tidy": Suite("house rules, format, lint, types and static analysis", needs_root=False),
@@ -35,26 +39,31 @@ SUITES = {
     "model": Suite("the safety protocol, checked by Spin", needs_root=False),
     "fuzz": Suite("no bytes of a disk or a peer end an agent: corpora, and a search for more",
                   needs_root=False),
-    "chaos": Suite("seeded faults on real nodes; every attempt accounted for", "default"),
-    "gateway": Suite("PgBouncer, Pgpool-II and HAProxy follow the primary", together="file"),
+    "chaos": Suite("seeded faults on real nodes; every attempt accounted for", "default",
+                   tests_in_slice=1),
+    "gateway": Suite("PgBouncer, Pgpool-II and HAProxy follow the primary", together="file",
+                     is_on_debian_13=True, tests_in_slice=4),
     "api": Suite("Patroni's pages, metrics and requests, and who may send them", together="all"),
     "events": Suite("events, hooks, the webhook and the log", "default", together="all"),
     "ui": Suite("the status page in a real Chromium", "default", together="all"),
-    "releases": Suite("what a release offered and stored still works", "default"),
-    "versions": Suite("two versions next to each other: updates, and the way back", "default"),
+    "releases": Suite("what a release offered and stored still works", "default", tests_in_slice=4),
+    "versions": Suite("two versions next to each other: updates, and the way back", "default",
+                      tests_in_slice=4),
     "upgrade": Suite("major upgrades of PostgreSQL, the way back, and a failure at each step",
-                     is_whole_when_named=True),
+                     is_whole_when_named=True, tests_in_slice=4),
     "majors": Suite("the fence and ordinary events with other major versions of PostgreSQL",
-                    "default", together="all", is_whole_when_named=True),
-    "site": Suite("a second site behind a long, lossy line", "default", is_whole_when_named=True),
+                    "default", together="all", is_whole_when_named=True, tests_in_slice=1),
+    "site": Suite("a second site behind a long, lossy line", "default", is_whole_when_named=True,
+                  tests_in_slice=4),
     "backup": Suite("backups, the WAL archive and restores, with pgBackRest", "default",
-                    is_whole_when_named=True),
+                    is_whole_when_named=True, is_on_debian_13=True),
     "demo": Suite("./demo, and the installation of packages", "default", together="all"),
-    "fence": Suite("the PostgreSQL module against a real server", "default"),
+    "fence": Suite("the PostgreSQL module against a real server", "default", is_on_debian_13=True),
     "rejoin": Suite("every member comes back by itself: rewind, copy, tablespaces", "default"),
-    "integration": Suite("real agents with real PostgreSQL", "default"),
+    "integration": Suite("real agents with real PostgreSQL", "default", is_on_debian_13=True),
     "security": Suite("attacks on real agents, servers and gateways: each fails"),
-    "field": Suite("ordinary events: each ends writable, and the next failover works", "default"),
+    "field": Suite("ordinary events: each ends writable, and the next failover works", "default",
+                   tests_in_slice=16),
     "settings": Suite("settings, access, roles and tags change while the cluster runs"),
     "starve": Suite("the event loop stays on time when others take the machine"),
     "harness": Suite("./test itself: a failure is a failure, and a signal leaves nothing",
@@ -63,5 +72,6 @@ SUITES = {
     "docs": Suite("the manual: its links, commands and site", "default", needs_root=False),
     "raft": Suite("groups of Raft nodes on virtual time", "quick", needs_root=False),
     "unit": Suite("each part alone", "quick", needs_root=False),
-    "sanitizers": Suite("the unit tests under ASan and UBSan", needs_root=False),
+    "sanitizers": Suite("the unit tests under ASan and UBSan", needs_root=False,
+                        tests_in_slice=1000),
 }
