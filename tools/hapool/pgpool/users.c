@@ -2,7 +2,9 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <openssl/crypto.h>
+#include <openssl/sha.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -127,19 +129,69 @@ add_line(struct users *users, char *line, char role[HAPOOL_NAME_MAX + 16])
     return fault;
 }
 
+/* Any of these can be the role's true password, so the line counts as it stands. */
+static void
+warn_of_near_miss(const struct user *user, unsigned line)
+{
+    static const struct {
+        const char *pattern;
+        const char *what;
+    } MISSES[] = {
+        {"@([[:blank:]]|\302\240)*", "a blank follows the colon"},
+        {"*@([[:blank:]]|\302\240)", "the line ends with a blank"},
+        {"@(TEXT|AES)?*", "it looks like a line of pool_passwd"},
+        {"@(md5????????????????????????????????|SCRAM-SHA-256$*)",
+         "the password looks like a hash"},
+        {"[0-9*]*:*:*:*", "it looks like a line of .pgpass"},
+        {"@(\"*\"|'*'|\342\200[\230\234\236]*)", "the password is in quotes"},
+        {"*[[:blank:]]#*", "the line seems to end with a comment"},
+    };
+
+    for (size_t i = 0; i < HA_COUNT_OF(MISSES); i++) {
+        if (fnmatch(MISSES[i].pattern, user->password, FNM_EXTMATCH) == 0) {
+            (void)fprintf(stderr,
+                          "hapool: warning: PGPOOL_USERS_FILE: line %u (role %s): %s; everything "
+                          "after the first colon is taken as the password\n",
+                          line,
+                          user->name,
+                          MISSES[i].what);
+            return;
+        }
+    }
+}
+
+/* The file is read again and again, and its warnings are due only when it has changed. */
+static bool
+has_changed(const char *text)
+{
+    static uint8_t last[SHA256_DIGEST_LENGTH];
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+
+    if (SHA256((const uint8_t *)text, strlen(text), digest) == NULL ||
+        memcmp(digest, last, sizeof last) == 0) {
+        return false;
+    }
+    memcpy(last, digest, sizeof last);
+    return true;
+}
+
 static int
 add_lines(struct users *users, char *text, struct err *err)
 {
+    const bool should_warn = has_changed(text);
     struct err faults = {0};
 
     for (unsigned n = 1; text != NULL; n++) {
         char role[HAPOOL_NAME_MAX + 16] = "";
         char allowed[96];
+        const unsigned n_before = users->n;
         const char *fault = add_line(users, strsep(&text, "\n"), role);
 
         if (fault != NULL) {
             (void)snprintf(allowed, sizeof allowed, "allowed: %s", fault);
             (void)err_add(&faults, allowed, "line %u%s", n, role);
+        } else if (should_warn && users->n > n_before) {
+            warn_of_near_miss(&users->at[n_before], n);
         }
     }
     return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
