@@ -43,6 +43,6 @@ api_lib = static_library('api',
   'status/api_tags.c',
   'upgrade/api_upgrade.c',
   include_directories: root_inc,
-  dependencies: [core_dep, net_dep, jansson])
+  dependencies: [core_dep, net_dep, variable_dep, jansson])
 api_dep = declare_dependency(link_with: api_lib, include_directories: root_inc,
-  dependencies: [core_dep, net_dep, jansson])
+  dependencies: [core_dep, net_dep, variable_dep, jansson])

@@ -135,9 +135,7 @@ settle_last_mile(struct config *out, struct err *err)
 static int
 check_reads(struct config *out, struct err *err)
 {
-    const char *fence = config_env("HA_FENCE");
-
-    if (out->core.has_fresh_reads && fence != NULL && strcmp(fence, "off") == 0) {
+    if (out->core.has_fresh_reads && out->is_fence_off) {
         return err_set(err,
                        HA_EINVAL,
                        "HA_STANDBY_READS=fresh: with HA_FENCE=off a deposed primary could answer; "

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/config/spelling.h"
 #include "base/names.h"
 #include "base/system/notify.h"
 #include "trust/secrets/key.h"
@@ -49,7 +50,7 @@ config_env(const char *name)
     REQUIRE(v != NULL && !v->is_other, "every variable is in the table");
     const char *value = overlay == NULL ? NULL : overlay(overlay_data, v);
 
-    return value == NULL ? get(name) : value[0] == 0 ? NULL : value;
+    return spelling_canonical(name, value == NULL ? get(name) : value[0] == 0 ? NULL : value);
 }
 
 int

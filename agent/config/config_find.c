@@ -231,18 +231,14 @@ config_check_fence(const struct config *config, struct err *err)
 static int
 read_fence(struct config *out, struct err *err)
 {
-    const char *value = config_env_or_default("HA_FENCE");
-    uint8_t is_on = 1;
     char name[32];
 
-    if (config_parse_choice("HA_FENCE", value, "off, on", &is_on, err) != HA_OK ||
-        find_fence(out, err) != HA_OK) {
+    if (find_fence(out, err) != HA_OK) {
         return HA_EINVAL;
     }
     module_name(out, name, sizeof name);
-    if (is_on == 0) {
+    if (out->is_fence_off) {
         out->core.lapse_ms = 0; /* only its end stops a server that has no fence */
-        out->is_fence_off = true;
         config_warn(out,
                     "HA_FENCE=off: PostgreSQL does not check the lease itself; a frozen agent "
                     "can leave two writable primaries");

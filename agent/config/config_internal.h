@@ -9,7 +9,8 @@
 
 /* ---- config_env.c ---- */
 
-/* The value of a variable, or NULL when it is not set or empty. REQUIREs that the table has it. */
+/* The value of a variable in its canonical spelling, or NULL when it is not set or empty. REQUIREs
+ * that the table has it. */
 const char *config_env(const char *name);
 
 /* The same, but the default of its row when it is not set. */

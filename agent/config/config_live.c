@@ -191,6 +191,7 @@ config_live_read(const struct config *running,
 
     memset(out, 0, sizeof *out);
     out->core = running->core;
+    out->is_fence_off = running->is_fence_off;
     config_env_overlay(look_up, &from);
     rc = config_read_rows(ROWS_LIVE, out, err);
     config_env_overlay(NULL, NULL);
@@ -259,11 +260,6 @@ check_entry(const struct document_entry *entry, struct err *err)
                        "%s is the same for all members; allowed: without --on and --role",
                        v->name);
     }
-    /* An agent of an earlier version reads the document, too. */
-    if (v->type == VARIABLE_CHOICE && strpbrk(entry->value, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL) {
-        return err_set(
-            err, HA_EINVAL, "%s=%.40s: unknown; allowed: %s", v->name, entry->value, v->range);
-    }
     if (entry->value[0] == 0) {
         return err_set(
             err, HA_EINVAL, "%s: the value is empty; allowed: hactl settings unset", v->name);
@@ -284,7 +280,8 @@ config_live_judge(const struct config *running,
     uint32_t slot_ttl_ms = 0;
 
     for (size_t at = 0; document_next(candidate, &at, &entry);) {
-        if (entry.section == DOCUMENT_AGENT && check_entry(&entry, err) != HA_OK) {
+        if (entry.section == DOCUMENT_AGENT && !document_has(before, &entry) &&
+            check_entry(&entry, err) != HA_OK) {
             return HA_EINVAL;
         }
     }

@@ -20,7 +20,8 @@ int config_live_read_file(const char *path, struct config_file *out, struct err 
 
 /*
  * Works out what holds at `place`. `out` gets the `core` of `running` with the new values and its
- * pins, and the other members that can change; the rest of it is zero. `doc` may be NULL.
+ * pins, `is_fence_off`, and the other members that can change; the rest of it is zero. `doc` may be
+ * NULL.
  */
 int config_live_read(const struct config *running,
                      const struct config_file *file,

@@ -8,6 +8,7 @@
 #include "agent/core/view/tags.h"
 #include "base/label.h"
 #include "store/document/tag.h"
+#include "store/state/pins.h"
 
 #define NAME_LEN_MAX 32
 #define VALUE_LEN_MAX 64
@@ -50,12 +51,11 @@ take_switch(const struct tag *tag, struct core_config *core, struct err *err)
                 : strcmp(tag->name, "nosync") == 0    ? &core->is_nosync
                 : strcmp(tag->name, "clonefrom") == 0 ? &core->is_clonefrom
                                                       : &core->is_noloadbalance;
-    uint8_t word;
 
-    if (config_parse_choice(tag->name, tag->value, "true, false, on, off", &word, err) != HA_OK) {
-        return HA_EINVAL;
+    if (!tag_parse_switch(tag->value, out)) {
+        return err_set(
+            err, HA_EINVAL, "%s=%s: unknown; allowed: true, false, on, off", tag->name, tag->value);
     }
-    *out = tag_is_on(tag->value);
     return HA_OK;
 }
 
@@ -197,6 +197,36 @@ is_nosync(const struct document *doc, const char *address)
     return tags.is_nosync || tags_stand_aside(&tags);
 }
 
+static bool
+would_block_commits(const struct document *doc, const struct declaration *d)
+{
+    unsigned n_counted = 0;
+
+    for (size_t i = 0; i < d->n_members; i++) {
+        n_counted +=
+            d->members[i].kind == MEMBER_DATABASE && !is_nosync(doc, d->members[i].address);
+    }
+    return d->sync >= SYNC_QUORUM && n_counted < 2;
+}
+
+/* 0.2.0 took nosync=True for false, and so accepted it where nosync=true is refused. There it stays
+ * false, or the update would stop all commits. */
+static bool
+is_nosync_ignored(const struct document *doc, const struct core_config *core, const char *address)
+{
+    const struct document_entry entry = {
+        DOCUMENT_TAG, address, "nosync", value_of(doc, address, "nosync")};
+    struct declaration d = core->declaration;
+    struct core_config tags = {0};
+
+    if (entry.value == NULL || strcmp(entry.value, tag_canonical(&entry)) == 0) {
+        return false;
+    }
+    pins_lay_over(&core->pins, &d);
+    (void)take_all(doc, address, &tags);
+    return !tags_stand_aside(&tags) && would_block_commits(doc, &d);
+}
+
 /* Where there is no room, the member's own status still says it. */
 static void
 note_nosync(struct core_config *core, const char *address)
@@ -219,9 +249,10 @@ config_tags_apply(const struct document *doc, struct core_config *core)
     memset(core->upstream, 0, sizeof core->upstream);
     memset(core->nosync, 0, sizeof core->nosync);
     (void)take_all(doc, core->address, core);
+    core->is_nosync = core->is_nosync && !is_nosync_ignored(doc, core, core->address);
     for (size_t at = 0; document_next(doc, &at, &entry);) {
         if (entry.section == DOCUMENT_TAG && is_known(tag_of(&entry).name) &&
-            is_nosync(doc, entry.scope)) {
+            is_nosync(doc, entry.scope) && !is_nosync_ignored(doc, core, entry.scope)) {
             note_nosync(core, entry.scope);
         }
     }
@@ -301,8 +332,6 @@ check_whole(const struct document *doc,
             uint32_t slot_ttl_ms,
             struct err *err)
 {
-    unsigned n_counted = 0;
-
     for (size_t i = 0; i < d->n_members; i++) {
         const char *address = d->members[i].address;
 
@@ -310,9 +339,8 @@ check_whole(const struct document *doc,
             err_prefix(err, "tags of %s", address);
             return HA_EINVAL;
         }
-        n_counted += d->members[i].kind == MEMBER_DATABASE && !is_nosync(doc, address);
     }
-    if (d->sync >= SYNC_QUORUM && n_counted < 2) {
+    if (would_block_commits(doc, d)) {
         return err_set(
             err,
             HA_EINVAL,

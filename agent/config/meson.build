@@ -1,12 +1,13 @@
-# hapool reads its variables with it, too.
+# The API, hactl and hapool read values with it, too.
 variable_dep = declare_dependency(
-  link_with: static_library('variable', 'variable.c', dependencies: base_dep))
+  link_with: static_library('variable', 'spelling.c', 'variable.c', dependencies: base_dep))
 
 config_sources = files(
   'config.c',
   'config_backup.c',
   'config_env.c',
   'config_find.c',
+  'config_level.c',
   'config_live.c',
   'config_members.c',
   'config_passed.c',

@@ -64,6 +64,7 @@ struct config_variable {
     const char *help;
     uint8_t type; /* enum variable_type */
     const char *range;
+    const char *words;     /* values that may have any letter case, with ", " between them */
     const char *otherwise; /* the default as a value, where `fallback` is prose; "" = zero */
     unsigned scale;        /* the field gets so many times the number */
 

@@ -3,6 +3,12 @@
 #include <string.h>
 
 #include "base/label.h"
+#include "base/require.h"
+
+static const struct switch_word {
+    const char *text;
+    bool is_on;
+} WORDS[] = {{"true", true}, {"false", false}, {"on", true}, {"off", false}};
 
 struct tag
 tag_of(const struct document_entry *entry)
@@ -39,8 +45,46 @@ tag_is_switch(const char *name)
            strcmp(name, "noloadbalance") == 0 || strcmp(name, "clonefrom") == 0;
 }
 
+static const struct switch_word *
+find_word(const char *value)
+{
+    for (size_t i = 0; i < HA_COUNT_OF(WORDS); i++) {
+        const char *word = WORDS[i].text;
+        size_t n = 0;
+
+        while (word[n] != 0 && (value[n] == word[n] || value[n] == word[n] - 'a' + 'A')) {
+            n++;
+        }
+        if (word[n] == 0 && value[n] == 0) {
+            return &WORDS[i];
+        }
+    }
+    return NULL;
+}
+
+const char *
+tag_canonical(const struct document_entry *entry)
+{
+    const struct switch_word *word = find_word(entry->value);
+
+    return word != NULL && tag_is_switch(tag_of(entry).name) ? word->text : entry->value;
+}
+
+bool
+tag_parse_switch(const char *value, bool *is_on)
+{
+    const struct switch_word *word = find_word(value);
+
+    if (word != NULL) {
+        *is_on = word->is_on;
+    }
+    return word != NULL;
+}
+
 bool
 tag_is_on(const char *value)
 {
-    return strcmp(value, "true") == 0 || strcmp(value, "on") == 0;
+    bool is_on = false;
+
+    return tag_parse_switch(value, &is_on) && is_on;
 }

@@ -26,7 +26,14 @@ bool tag_next(const struct document *doc, const char *address, size_t *at, struc
 /* True for nofailover, nosync, noloadbalance and clonefrom. */
 bool tag_is_switch(const char *name);
 
-/* What the value of a switch means. */
+/* The value as it is stored: the word of a switch in lower case, anything else as it is. */
+const char *tag_canonical(const struct document_entry *entry);
+
+/* Reads the value of a switch in any letter case, for 0.2.0 stored it as it was typed. False, and
+ * nothing is written, for another word. */
+bool tag_parse_switch(const char *value, bool *is_on);
+
+/* The same, where another word means off. */
 bool tag_is_on(const char *value);
 
 #endif

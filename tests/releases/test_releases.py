@@ -103,12 +103,9 @@ def test_a_cluster_of_the_release_is_updated_and_rolled_back(place, commit):
 
     mixed.update(lab, lab.nodes, new)
     release.use(lab, ROOT)
-    mixed.hactl_does(lab, "settings", "set", "HA_STANDBY_READS=fresh")
-    if commit == release.LEVEL_5:
-        clusters.labs.wait_for("fresh reads to wait for the level", lambda: (
-            "not in force before level 6" in lab.hactl("guarantee").stdout))
     mixed.hactl_does(lab, "level", "release")
     mixed.wait_level(lab, mixed.LEVEL)
+    mixed.hactl_does(lab, "settings", "set", "HA_STANDBY_READS=fresh")
     clusters.labs.wait_for("fresh reads", lambda: lab.hactl("guarantee").stdout.endswith(
         "acknowledged before it, or fails\n"))
     mixed.fail_over(lab, writers)

@@ -74,7 +74,7 @@ def tags_count_at_once_and_show_everywhere_or_are_refused(run):
                               (b, "tag_dc=berlin+mitte", 503), (b, "no_tag_dc=x", 200)):
         check(node.http(f"/replica?{query}")[0] == code, f"{node.name}: {query} is not {code}")
 
-    run.hactl("tags", "set", a.name, "nofailover=true", "noloadbalance=true")
+    run.hactl("tags", "set", a.name, "nofailover=True", "noloadbalance=ON")
     run.hactl("tags", "set", b.ip, "nofailover=on")
     wait_http(a, "/replica", 503)
     labs.wait_for("the verdict",

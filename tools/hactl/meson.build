@@ -1,5 +1,5 @@
-hactl_deps = [client_dep, store_dep, libpq, dependency('smartcols', version: '>=2.37'),
-  dependency('yaml-0.1')]
+hactl_deps = [client_dep, store_dep, variable_dep, libpq,
+  dependency('smartcols', version: '>=2.37'), dependency('yaml-0.1')]
 hactl_lib = static_library('hactl',
   'args.c',
   'completion.c',

@@ -95,16 +95,6 @@ is_first(json_t *lines, const char *path, const struct envfile *f)
 static void
 take(const char *path, const struct envfile *f)
 {
-    size_t n;
-
-    /* The script compares these words, too. */
-    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
-        const bool is_choice = v->type == VARIABLE_CHOICE && strcmp(v->name, f->name) == 0;
-
-        for (char *c = f->value; is_choice && *c != '\0'; c++) {
-            *c = (char)tolower((unsigned char)*c);
-        }
-    }
     set(f->name, f->value);
     TELL("place %s=%s line %u", f->name, path, f->line);
 }

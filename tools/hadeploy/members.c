@@ -2,6 +2,7 @@
  * The members and their tags, from the variables and the Swarm's nodes.
  */
 #include <string.h>
+#include <strings.h>
 
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
@@ -17,7 +18,7 @@ with(const char *list, const char *separator, const char *item)
 }
 
 /* Column 0, the names, or 1, the addresses. Once each: a machine that was joined anew is there
- * twice, as the old node as well. */
+ * twice, as the old node as well. Swarm's constraints ignore the letter case of a label. */
 static const char *
 column(int n, bool of_databases)
 {
@@ -28,7 +29,7 @@ column(int n, bool of_databases)
         char **node = items(strsep(&rest, "\n"));
 
         if (node[0] != NULL && node[1] != NULL &&
-            !(of_databases && node[2] != NULL && strcmp(node[2], "false") == 0)) {
+            !(of_databases && node[2] != NULL && strcasecmp(node[2], "false") == 0)) {
             all = with(all, " ", node[n]);
         }
     }

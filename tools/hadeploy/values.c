@@ -4,7 +4,10 @@
  */
 #include <string.h>
 
+#include "agent/config/config.h"
+#include "agent/config/spelling.h"
 #include "base/names.h"
+#include "base/system/address.h"
 #include "tools/hadeploy/hadeploy.h"
 
 #define ALL "pgpool pgbouncer both haproxy"
@@ -17,11 +20,11 @@
 /* clang-format off */
 static const struct {
     const char *gateways, *name, *pattern; /* after a !, what it must not match */
-    const char *otherwise;
+    const char *otherwise;                 /* both NULL: one of its words in variables.def */
 } RULES[] = {
-    {ALL, "PGPOOL_PUBLISH_MODE", "^(ingress|host)$", "allowed: ingress, host"},
-    {ALL, "PGPOOL_DEPLOY_MODE", "^(replicated|global)$", "allowed: replicated, global"},
-    {ALL, "PGPOOL_ENDPOINT_MODE", "^(vip|dnsrr)$", "allowed: vip, dnsrr"},
+    {ALL, "PGPOOL_PUBLISH_MODE", NULL, NULL},
+    {ALL, "PGPOOL_DEPLOY_MODE", NULL, NULL},
+    {ALL, "PGPOOL_ENDPOINT_MODE", NULL, NULL},
     {ALL, "PGPOOL_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
     {ALL, "HA_TLS_DIR", "^/", "not absolute; allowed: a directory that each node has"},
     {ALL, "PGDATA", "^/var/lib/postgresql/[^/.]", VOLUME},
@@ -31,13 +34,63 @@ static const struct {
     {ALL, "HAWSER_NETWORKS", "^([A-Za-z0-9][A-Za-z0-9_.-]*([, ]+|$))*$",
         "allowed: names of Docker networks, separated by commas"},
     {ALL, "HAWSER_VOLUME", "^[A-Za-z][A-Za-z0-9_.-]+$", "allowed: the name of a Docker volume"},
-    {BOUNCER, "PGBOUNCER_PUBLISH_MODE", "^(ingress|host)$", "allowed: ingress, host"},
-    {BOUNCER, "PGBOUNCER_ENDPOINT_MODE", "^(vip|dnsrr)$", "allowed: vip, dnsrr"},
+    {BOUNCER, "PGBOUNCER_PUBLISH_MODE", NULL, NULL},
+    {BOUNCER, "PGBOUNCER_ENDPOINT_MODE", NULL, NULL},
     {BOUNCER, "PGBOUNCER_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
     {"haproxy", "HA_HTTP_CLIENT_CERT", "!^required$",
         "the stack's HAProxy has no client certificate; allowed: optional, or another gateway"},
 };
 /* clang-format on */
+
+/* A list without another spelling keeps its separators: a changed variable restarts the tasks. */
+static const char *
+canonical_addresses(const char *list)
+{
+    const char *canonical = "";
+    bool is_changed = false;
+    size_t n = 0;
+
+    for (char **item = items(list); *item != NULL; item++) {
+        char address[HA_ADDRESS_MAX];
+
+        if (++n > HA_MEMBERS_MAX || !address_normalise(*item, address)) {
+            return list;
+        }
+        is_changed |= strcmp(*item, address) != 0;
+        canonical = format("%s,%s", canonical, address);
+    }
+    return is_changed ? canonical + 1 : list;
+}
+
+/* The checks below, the script and Docker compare texts, wherever a value has come from. */
+static void
+set_canonical_spellings(void)
+{
+    size_t n;
+
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        const char *typed = get(v->name);
+        const char *value = names_contain("PRIMARY_IP REPLICAS_IP WITNESS_IPS READER_IPS", v->name)
+                                ? canonical_addresses(typed)
+                                : spelling_canonical(v->name, typed);
+
+        if (strcmp(value, typed) != 0) {
+            set(v->name, format("%s", value));
+        }
+    }
+}
+
+static void
+check_choice(const char *name)
+{
+    size_t n;
+    const struct config_variable *v = variable_find(config_variables(&n), name, strlen(name));
+    uint8_t index;
+
+    if (config_parse_choice(name, get(name), v->words, &index, NULL) != HA_OK) {
+        TELL("fault %s=%s: allowed: %s", name, get(name), v->words);
+    }
+}
 
 static void
 check_mesh(const char *pooler)
@@ -57,6 +110,7 @@ check_values(void)
     const char *stack = *get("STACK") != '\0' ? get("STACK") : "hawser";
     const char *gateway = get("gateway");
 
+    set_canonical_spellings();
     if (!matches(stack, "^[a-z0-9][a-z0-9_-]*$")) {
         TELL("die STACK=%s: allowed: a-z, 0-9, _ and -", stack);
     }
@@ -69,10 +123,14 @@ check_values(void)
     TELL("gateway %s", gateway);
     for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {
         const char *value = get(RULES[i].name);
-        const bool is_negated = RULES[i].pattern[0] == '!';
+        const bool is_negated = RULES[i].pattern != NULL && RULES[i].pattern[0] == '!';
 
-        if (*value != '\0' && names_contain(RULES[i].gateways, gateway) &&
-            matches(value, RULES[i].pattern + is_negated) == is_negated) {
+        if (*value == '\0' || !names_contain(RULES[i].gateways, gateway)) {
+            continue;
+        }
+        if (RULES[i].pattern == NULL) {
+            check_choice(RULES[i].name);
+        } else if (matches(value, RULES[i].pattern + is_negated) == is_negated) {
             TELL("fault %s=%s: %s", RULES[i].name, value, RULES[i].otherwise);
         }
     }

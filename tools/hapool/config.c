@@ -3,11 +3,11 @@
  */
 #include "tools/hapool/hapool.h"
 
-#include <arpa/inet.h>
 #include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/system/address.h"
 #include "tools/hapool/driver.h"
 #include "tools/hapool/env.h"
 
@@ -23,7 +23,7 @@ read_nodes(const char *name, struct hapool_config *out, struct err *err)
     const char *at = env_get(name) == NULL ? "" : env_get(name);
 
     while (at[strspn(at, ", \t")] != 0) {
-        uint8_t address[16];
+        char typed[HAPOOL_ADDRESS_MAX] = "";
         char *node;
         size_t len;
 
@@ -34,9 +34,9 @@ read_nodes(const char *name, struct hapool_config *out, struct err *err)
         }
         node = out->nodes[out->n_nodes];
         memset(node, 0, HAPOOL_ADDRESS_MAX);
-        memcpy(node, at, len);
-        if (inet_pton(AF_INET, node, address) != 1 && inet_pton(AF_INET6, node, address) != 1) {
-            return err_set(err, HA_EINVAL, "%s: %s; allowed: IP addresses", name, node);
+        memcpy(typed, at, len);
+        if (!address_normalise(typed, node)) {
+            return err_set(err, HA_EINVAL, "%s: %s; allowed: IP addresses", name, typed);
         }
         for (unsigned i = 0; i < out->n_nodes; i++) {
             if (strcmp(out->nodes[i], node) == 0) {

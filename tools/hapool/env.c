@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/config/spelling.h"
+
 #define FIELD(member) .field = {.size = 0}
 #define GATEWAY_FIELD(member) .gateway_field = VARIABLE_FIELD(struct hapool_config, member)
 #define THEN(function) .then = NULL
@@ -20,7 +22,7 @@ env_get(const char *name)
 {
     const char *value = getenv(name);
 
-    return value == NULL || value[0] == 0 ? NULL : value;
+    return value == NULL || value[0] == 0 ? NULL : spelling_canonical(name, value);
 }
 
 int

@@ -8,11 +8,13 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
 #include "agent/api/schedule/schedule.h"
+#include "agent/config/spelling.h"
 #include "agent/core/backup/backup_record.h"
 #include "base/label.h"
 #include "base/level.h"
 #include "base/system/address.h"
 #include "store/document/document_mask.h"
+#include "store/document/tag.h"
 
 #define CHANGES_MAX (2 * (size_t)DOCUMENT_ENTRIES_MAX)
 #define MESSAGE_MAX 1024
@@ -260,6 +262,11 @@ normalize(struct change *c)
 
     if (address_normalise(e->scope, c->scope)) {
         e->scope = c->scope;
+    }
+    if (e->section == DOCUMENT_AGENT) {
+        e->value = spelling_canonical(e->name, e->value);
+    } else if (e->section == DOCUMENT_TAG) {
+        e->value = tag_canonical(e);
     }
     (void)snprintf(c->name, sizeof c->name, "%s", e->name);
     (void)snprintf(c->value, sizeof c->value, "%s", e->value);

@@ -77,9 +77,10 @@ static bool
 has_value(const json_t *tag, const char *wanted)
 {
     char number[24];
+    bool is_on = false;
 
     if (json_is_boolean(tag)) {
-        return strcmp(wanted, json_is_true(tag) ? "true" : "false") == 0;
+        return tag_parse_switch(wanted, &is_on) && is_on == json_is_true(tag);
     }
     if (json_is_integer(tag)) {
         (void)snprintf(number, sizeof number, "%lld", (long long)json_integer_value(tag));

@@ -1,12 +1,27 @@
 #include "agent/shell/settings/document_consumers.h"
 
+#include "agent/config/config_level.h"
 #include "agent/shell/backup/backup.h"
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings/declared.h"
 #include "agent/shell/settings/settings.h"
 #include "agent/shell/settings/tuning.h"
 
+static void
+check_level(struct agent *agent,
+            const struct document *before,
+            const struct document *candidate,
+            document_verdict verdict)
+{
+    struct err err = {0};
+    const int rc = config_level_check(agent->core.state.level, before, candidate, &err);
+
+    verdict(agent, rc, err.text);
+}
+
 const struct document_consumer DOCUMENT_CONSUMERS[] = {
+    {DOCUMENT_BIT(DOCUMENT_SECTION_COUNT) - 1, check_level, NULL},
+
     /* postgres */
     {DOCUMENT_BIT(DOCUMENT_SECTION_COUNT) - 1, settings_judge, settings_follow},
 

@@ -315,6 +315,39 @@ rafts_snapshot_replaces_the_document_of_who_gets_it(void **unused)
     assert_shown("[postgres]\na = 1\n");
 }
 
+static void
+the_agent_stores_only_the_canonical_spelling(void **unused)
+{
+    static const char *const ROWS[][4] = {
+        {"tag", "nofailover", "True", "true"},
+        {"tag", "label.nosync", "OFF", "off"},
+        {"tag", "dc", "True", "True"},
+        {"agent", "HA_SYNC", "Quorum", "quorum"},
+        {"agent", "HA_CLONE_FROM", "Replica", "replica"},
+        {"agent", "HA_MAX_LAG", "016MB", "16MB"},
+        {"agent", "HA_HTTP_OPERATORS", "On", "On"},
+    };
+    const struct document_place place = {.address = IP_A};
+    char body[256];
+
+    (void)unused;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        const char *const *row = ROWS[i];
+
+        (void)snprintf(body,
+                       sizeof body,
+                       "{\"changes\":[{\"op\":\"set\",\"section\":\"%s\",\"name\":\"%s\","
+                       "\"value\":\"%s\"}]}",
+                       row[0],
+                       row[1],
+                       row[2]);
+        assert_int_equal(post(body), 200);
+        assert_string_equal(
+            document_value(&fsm.document.current, document_section_of(row[0]), place, row[1]),
+            row[3]);
+    }
+}
+
 int
 main(void)
 {
@@ -327,6 +360,7 @@ main(void)
         cmocka_unit_test(what_is_shown_is_read_back_unchanged),
         cmocka_unit_test_setup(lines_end_up_in_the_order_of_the_text, begin),
         cmocka_unit_test_setup(two_editors_are_merged_unless_they_changed_the_same, begin),
+        cmocka_unit_test_setup(the_agent_stores_only_the_canonical_spelling, begin),
         cmocka_unit_test_setup(rafts_snapshot_replaces_the_document_of_who_gets_it, begin),
     };
 

@@ -612,7 +612,7 @@ static const struct {
     {{GOOD, "PGDATA=/a", "HA_STATE_DIR=/a/b"}, "PGDATA=/a: HA_STATE_DIR=/a/b lies in it"},
     {{GOOD, "POSTGRES_USER=a234567890123456789012345678901234567890123456789012345678901234"},
      "POSTGRES_USER=a234567890123456789012345678901234567890...: too long"},
-    {{GOOD, "HA_FENCE=maybe"}, "HA_FENCE=maybe: unknown; allowed: off, on"},
+    {{GOOD, "HA_FENCE=maybe"}, "HA_FENCE=maybe: unknown; allowed: on, off"},
     {{GOOD, "HA_STANDBY_READS=new"}, "HA_STANDBY_READS=new: unknown; allowed: any, fresh"},
     {{GOOD, "HA_STANDBY_READS=fresh", "HA_FENCE=off"},
      "HA_STANDBY_READS=fresh: with HA_FENCE=off a deposed primary could answer; allowed: any, or "

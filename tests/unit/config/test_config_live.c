@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "agent/config/config_level.h"
 #include "agent/config/config_live.h"
 #include "agent/config/config_tags.h"
 
@@ -83,6 +84,8 @@ what_is_wrong_is_refused_with_words(void **unused)
         {B "/delay=1h " B "/noloadbalance=false", "always noloadbalance"},
         {B "/delay=1h " B "/clonefrom=true", "never copied"},
         {B "/upstream=" C " " B "/label.nofailover=off", "always nofailover"},
+        {B "/delay=1h " B "/clonefrom=ON", "never copied"},
+        {B "/nosync=True " C "/nosync=On all/HA_SYNC=Quorum", "could wait indefinitely"},
         {B "/upstream=n3", "upstream=n3"},
         {B "/upstream=" W, "a member with a database"},
         {B "/upstream=" B, "leads back"},
@@ -148,6 +151,50 @@ a_tag_wins_over_its_label_and_its_variable(void **unused)
     config_tags_apply(&doc, &running.core);
     assert_false(running.core.is_nofailover);
     assert_int_equal(running.core.delay_ms, 5400000);
+}
+
+static void
+a_switch_that_was_stored_in_capitals_holds_unless_commits_would_stop(void **unused)
+{
+    (void)unused;
+    declare(B "/nofailover=True " B "/label.nosync=ON " B "/clonefrom=TRUE " B
+              "/noloadbalance=Off");
+    running.core.declaration.sync = SYNC_QUORUM;
+    running.core.is_noloadbalance = true;
+    config_tags_apply(&doc, &running.core);
+    assert_true(running.core.is_nofailover && running.core.is_nosync && running.core.is_clonefrom);
+    assert_false(running.core.is_noloadbalance);
+
+    declare(B "/nosync=True " C "/nosync=true");
+    running.core.declaration.sync = SYNC_QUORUM;
+    config_tags_apply(&doc, &running.core);
+    assert_false(running.core.is_nosync);
+    assert_string_equal(running.core.nosync[0], C);
+    assert_string_equal(running.core.nosync[1], "");
+}
+
+static void
+fresh_reads_cannot_be_declared_without_the_fence(void **unused)
+{
+    (void)unused;
+    declare("all/HA_STANDBY_READS=fresh");
+    running.is_fence_off = true;
+    expect_refusal(judge(&EMPTY), "fresh reads", "HA_FENCE=off");
+    running.is_fence_off = false;
+}
+
+static void
+a_new_setting_waits_for_its_level_and_a_stored_one_hinders_nothing(void **unused)
+{
+    (void)unused;
+    declare("all/HA_DIVERGED=data all/HA_LOG_LEVEL=warn");
+    expect_refusal(config_level_check(5, &EMPTY, &doc, &err), "5", "data: it needs level 6");
+    assert_int_equal(config_level_check(6, &EMPTY, &doc, &err), HA_OK);
+    declare(B "/HA_DIVERGED=auto all/HA_OF_A_LATER_VERSION=1");
+    expect_refusal(config_level_check(6, &EMPTY, &doc, &err), "6", "auto: it needs level 7");
+    assert_int_equal(config_level_check(7, &EMPTY, &doc, &err), HA_OK);
+    assert_int_equal(config_level_check(5, &doc, &doc, &err), HA_OK);
+    assert_int_equal(judge(&doc), HA_OK);
 }
 
 static int
@@ -243,6 +290,9 @@ main(void)
         cmocka_unit_test(what_is_wrong_is_refused_with_words),
         cmocka_unit_test(a_tag_of_a_member_that_left_hinders_no_other_change),
         cmocka_unit_test(a_tag_wins_over_its_label_and_its_variable),
+        cmocka_unit_test(a_switch_that_was_stored_in_capitals_holds_unless_commits_would_stop),
+        cmocka_unit_test(fresh_reads_cannot_be_declared_without_the_fence),
+        cmocka_unit_test(a_new_setting_waits_for_its_level_and_a_stored_one_hinders_nothing),
         cmocka_unit_test(the_document_wins_over_the_file_and_that_over_the_environment),
         cmocka_unit_test(a_wrong_file_is_refused_with_its_line),
         cmocka_unit_test(labels_are_judged_before_a_deployment),

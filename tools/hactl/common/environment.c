@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/config/spelling.h"
 #include "tools/client/call.h"
 #include "trust/files.h"
 #include "trust/secrets/secrets.h"
@@ -21,7 +22,7 @@ get(const char *name)
 {
     const char *value = getenv(name);
 
-    return value == NULL || value[0] == 0 ? NULL : value;
+    return value == NULL || value[0] == 0 ? NULL : spelling_canonical(name, value);
 }
 
 /* Adds https://host:port once; a word that is a URL already keeps what it says. */

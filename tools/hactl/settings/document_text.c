@@ -4,7 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "agent/config/spelling.h"
 #include "base/names.h"
+#include "store/document/tag.h"
 #include "tools/hactl/common/picture.h"
 
 #define VERSION_LINE "# version "
@@ -275,11 +277,13 @@ document_fold_keywords(const char *section, const char *name, char *value)
     bool is_in_quotes = false;
     bool is_keyword = true;
 
-    /* The agent's other words are the names of certificates. */
-    if (strcmp(section, "agent") == 0 && strncmp(name, "HA_HTTP_", 8) != 0 &&
-        value[strspn(value, LETTERS "-")] == 0) {
-        (void)fold(value);
-    }
+    /* An agent before 0.3.0 stores what it gets. No canonical spelling is a longer one. */
+    const struct document_entry entry = {document_section_of(section), "", name, value};
+    const char *canonical = entry.section == DOCUMENT_AGENT ? spelling_canonical(name, value)
+                            : entry.section == DOCUMENT_TAG ? tag_canonical(&entry)
+                                                            : value;
+
+    memmove(value, canonical, strlen(canonical) + 1);
     for (char *c = value; is_of_options(section) && *c != 0; c++) {
         is_in_quotes ^= *c == '"';
         if (!is_in_quotes && (*c == ' ' || *c == '\t')) {

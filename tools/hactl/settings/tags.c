@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/label.h"
+#include "store/document/tag.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/membership/members.h"
 #include "tools/hactl/output/json.h"
@@ -100,6 +101,16 @@ show(struct context *c)
 
 /* ---- set and unset ---- */
 
+/* An agent before 0.3.0 stores what it gets. Without a value, the tag is unset. */
+static json_t *
+tag_change(const char *address, const char *name, const char *value)
+{
+    const struct document_entry entry = {DOCUMENT_TAG, address, name, value};
+
+    return value == NULL ? document_change("unset", SECTION, address, name, NULL)
+                         : document_change("set", SECTION, address, name, tag_canonical(&entry));
+}
+
 static enum exit_status
 refuse(struct change *ch, const char *word, const char *why)
 {
@@ -156,7 +167,7 @@ add_change(struct change *ch, const json_t *picture, const char *word, json_t *c
         value = upstream;
     }
     change_resolve(picture, o->words[1], scope);
-    (void)json_array_append_new(changes, document_change(o->words[0], SECTION, scope, name, value));
+    (void)json_array_append_new(changes, tag_change(scope, name, value));
     return EXIT_YES;
 }
 
@@ -246,9 +257,8 @@ reduce(json_t *changes, const json_t *entries)
             continue;
         }
         if (at == json_array_size(changes)) {
-            (void)json_array_append_new(
-                changes,
-                document_change("unset", SECTION, picture_text(entry, "scope"), name, NULL));
+            (void)json_array_append_new(changes,
+                                        tag_change(picture_text(entry, "scope"), name, NULL));
         } else if (strcmp(picture_text(json_array_get(changes, at), "value"),
                           picture_text(entry, "value")) == 0) {
             (void)json_array_remove(changes, at);
@@ -287,8 +297,7 @@ declare_labels(struct change *ch)
     json_t *changes = json_array();
 
     while ((rc = label_next(&text, &label, &err)) == HA_OK) {
-        (void)json_array_append_new(
-            changes, document_change("set", SECTION, label.address, label.name, label.value));
+        (void)json_array_append_new(changes, tag_change(label.address, label.name, label.value));
     }
     if (rc != HA_ENOTFOUND) {
         (void)fprintf(ch->context->err, "hactl: %s\n", err.text);

@@ -1,0 +1,67 @@
+#include "agent/config/config_level.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/require.h"
+
+/* What has become valid since level 5, the first that a release with the document had. */
+static const struct {
+    const char *name;
+    const char *value; /* in its canonical spelling; NULL = any */
+    uint8_t section;
+    uint8_t level;
+} ADDED[] = {
+    {"HA_DIVERGED", NULL, DOCUMENT_AGENT, 6},
+    {"HA_DIVERGED_MAX", NULL, DOCUMENT_AGENT, 6},
+    {"HA_STANDBY_READS", NULL, DOCUMENT_AGENT, 6},
+    {"HA_STANDBY_READS_WAIT_MS", NULL, DOCUMENT_AGENT, 6},
+    {"wal_receiver_timeout", NULL, DOCUMENT_POSTGRES, 6},
+    {"HA_DIVERGED", "auto", DOCUMENT_AGENT, 7},
+    {"hawser.machine_percent", NULL, DOCUMENT_POSTGRES, 7},
+    {"hawser.sizing", NULL, DOCUMENT_POSTGRES, 7},
+};
+
+static uint8_t
+level_needed(const struct document_entry *entry)
+{
+    uint8_t level = 0;
+
+    for (size_t i = 0; i < HA_COUNT_OF(ADDED); i++) {
+        const bool is_meant = ADDED[i].section == entry->section &&
+                              strcmp(ADDED[i].name, entry->name) == 0 &&
+                              (ADDED[i].value == NULL || strcmp(ADDED[i].value, entry->value) == 0);
+
+        if (is_meant && ADDED[i].level > level) {
+            level = ADDED[i].level;
+        }
+    }
+    return level;
+}
+
+int
+config_level_check(uint8_t level,
+                   const struct document *before,
+                   const struct document *candidate,
+                   struct err *err)
+{
+    struct document_entry entry;
+    struct err faults = {0};
+    char why[200];
+
+    for (size_t at = 0; document_next(candidate, &at, &entry);) {
+        const uint8_t needed = level_needed(&entry);
+
+        if (needed > level && !document_has(before, &entry)) {
+            (void)snprintf(why,
+                           sizeof why,
+                           "it needs level %u, and the cluster is at level %u, so that the earlier "
+                           "version can still run: finish the update, then type: hactl level "
+                           "release",
+                           needed,
+                           level);
+            (void)err_add(&faults, why, "%s=%.40s", entry.name, entry.value);
+        }
+    }
+    return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
+}

@@ -1,0 +1,56 @@
+#include "agent/config/spelling.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "agent/config/variable.h"
+#include "base/names.h"
+#include "base/require.h"
+
+#define WORDS_BYTES_MAX 64
+
+#define FIELD(member) .field = {.size = 0}
+#define GATEWAY_FIELD(member) .gateway_field = {.size = 0}
+#define THEN(function) .then = NULL
+#define BY(function) .by = NULL
+static const struct config_variable ROWS[] = {
+#include "agent/config/variables.def"
+    {.name = NULL},
+};
+
+/* A word needs a NUL, so it is copied. Each has its own place, which no later call changes. */
+static const char *
+word_at(const struct config_variable *v, uint8_t index)
+{
+    static char copies[HA_COUNT_OF(ROWS)][WORDS_BYTES_MAX];
+    const char *word = v->words;
+    size_t len = names_next(&word);
+
+    REQUIRE(strlen(v->words) < WORDS_BYTES_MAX, "the words of a row are few");
+    for (; index > 0; index--) {
+        word += len;
+        len = names_next(&word);
+    }
+    return memcpy(&copies[v - ROWS][word - v->words], word, len);
+}
+
+const char *
+spelling_canonical(const char *name, const char *value)
+{
+    const struct config_variable *v =
+        value == NULL ? NULL : variable_find(ROWS, name, strlen(name));
+    uint8_t index;
+
+    if (v == NULL) {
+        return value;
+    }
+    if (v->words != NULL && config_parse_choice(name, value, v->words, &index, NULL) == HA_OK) {
+        return word_at(v, index);
+    }
+    if (v->type == VARIABLE_NUMBER || v->type == VARIABLE_BYTES || v->type == VARIABLE_INTERVAL) {
+        while (value[0] == '0' && isdigit((unsigned char)value[1])) {
+            value++;
+        }
+    }
+    return value;
+}
