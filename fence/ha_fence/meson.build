@@ -32,6 +32,8 @@ foreach pg_config : run_command('sh', '-c',
     override_options: ['c_std=gnu11', 'b_sanitize=none', 'b_coverage=false'],
     install: true, install_dir: install_dir)
   ha_fence_modules += {major: module}
+  fence_messages_dep = declare_dependency(sources: files('messages.c'), # for its fuzzer
+    compile_args: ['-std=gnu11', '-isystem' + pg_include, module_c_args])
 
   pg_extension = run_command(pg_config, '--sharedir', check: true).stdout().strip() / 'extension'
   # Nothing goes outside the prefix. The fence works without these files: docs/install/source.md.

@@ -19,6 +19,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
  */
 size_t fuzz_seed(unsigned n, uint8_t *out, size_t size) __attribute__((weak));
 
+/* Where a target defines it, replay.c also tries so many random variations of each seed. */
+extern const unsigned fuzz_n_random __attribute__((weak));
+
 /* Set by a target that has seeds when its decoder took the input. replay.c asks for it. */
 extern bool fuzz_was_read;
 

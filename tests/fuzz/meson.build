@@ -27,7 +27,12 @@ fuzz_targets = {
   'pcp_wire': [pcp_wire_dep],
   'peer_frame': [net_dep],
   'peer_identity': [net_dep],
+  'pgbouncer_preload': [base_dep, openssl, threads,
+    declare_dependency(sources: pgbouncer_preload_sources)],
+  'pgpool_preload': [base_dep, openssl, threads, declare_dependency(sources: pgpool_preload_sources,
+    compile_args: ['-Ddlsym=fuzz_dlsym', '-Dexit=fuzz_exit'])],
   'pool_hba': [hapool_dep],
+  'pool_users': [hapool_dep],
   'pg_conf': [pg_dep],
   'pg_control': [pg_dep],
   'pg_history': [pg_dep],
@@ -43,6 +48,9 @@ fuzz_targets = {
   'snapshot': [store_dep],
   'state_cache': [store_disk_dep, fs_mem_dep],
 }
+if is_variable('fence_messages_dep')
+  fuzz_targets += {'fence_messages': [base_dep, fence_messages_dep]}
+endif
 checksummed = ['durable', 'log', 'raft_disk', 'snapshot', 'state_cache']
 can_fuzz = get_option('c_args').contains('-fsanitize=fuzzer-no-link')
 foreach name, deps : fuzz_targets

@@ -53,6 +53,36 @@ vary(uint8_t *data, size_t len)
     }
 }
 
+/* Bytes are changed, and runs of them removed or repeated: the same ones in every run. */
+static void
+vary_at_random(const uint8_t *seed, size_t seed_len)
+{
+    static unsigned short state[3] = {1, 2, 3};
+    static uint8_t data[FUZZ_INPUT_MAX];
+
+    for (unsigned i = 0; &fuzz_n_random != NULL && i < fuzz_n_random; i++) {
+        size_t len = seed_len;
+
+        memcpy(data, seed, len);
+        for (long n_changes = 1 + nrand48(state) % 6; n_changes > 0 && len > 0; n_changes--) {
+            const size_t at = (size_t)nrand48(state) % len;
+            const size_t run = 1 + (size_t)nrand48(state) % (len - at);
+            const long kind = nrand48(state) % 6;
+
+            if (kind == 0) {
+                memmove(data + at, data + at + run, len - at - run);
+                len -= run;
+            } else if (kind == 1 && len + run <= sizeof data) {
+                memmove(data + at + run, data + at, len - at);
+                len += run;
+            } else {
+                data[at] = kind < 4 ? data[at + run - 1] : (uint8_t)nrand48(state);
+            }
+        }
+        give(data, len);
+    }
+}
+
 static int
 replay_file(const char *dir, const char *name)
 {
@@ -131,6 +161,7 @@ use_seeds(const char *dir)
                 return -1;
             }
             vary(bytes, len);
+            vary_at_random(bytes, len);
         }
         n++;
     }

@@ -39,19 +39,22 @@ hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root
   dependencies: hapool_deps)
 
 # Preloaded into Pgpool-II, which is built without sanitizers.
-pgpool_tls = shared_module('pgpool_tls',
+pgpool_preload_sources = files(
   'pgpool/cache_preload.c',
   'pgpool/cancel_preload.c',
   'pgpool/client_preload.c',
   'pgpool/full_preload.c',
   'pgpool/login_preload.c',
   'pgpool/tls_preload.c',
+)
+pgpool_tls = shared_module('pgpool_tls', pgpool_preload_sources,
   name_prefix: '', include_directories: root_inc,
   dependencies: openssl, override_options: ['b_sanitize=none', 'b_coverage=false'],
   install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
 
 # Preloaded into PgBouncer.
-pgbouncer_cancel = shared_module('pgbouncer_cancel', 'pgbouncer/cancel_preload.c', name_prefix: '',
+pgbouncer_preload_sources = files('pgbouncer/cancel_preload.c')
+pgbouncer_cancel = shared_module('pgbouncer_cancel', pgbouncer_preload_sources, name_prefix: '',
   dependencies: dependency('threads'), override_options: ['b_sanitize=none', 'b_coverage=false'],
   install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
 
