@@ -17,6 +17,7 @@ base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc
 system_lib = static_library('system',
   'system/address.c',
   'system/beat_timers.c',
+  'system/clear_password.c',
   'system/notify.c',
   'system/proc.c',
   'system/program.c',

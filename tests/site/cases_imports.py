@@ -7,7 +7,7 @@ import sys
 
 import lab as labs
 import majors
-from harness import ROOT, LabError, Missing, check, only_full, scenario, wait_for
+from harness import ROOT, LabError, Missing, check, only_full, read, scenario, wait_for
 from imports import Import, commands, end
 from sites import mark, marks
 
@@ -45,6 +45,19 @@ def loses_nothing(i, writers):
     return primary
 
 
+def sends_no_clear_password(i):
+    """The role does not exist yet, so the source logs each password that it gets as a wrong one."""
+    hba = '"$PGDATA/pg_hba.conf"'
+    i.at_source(f"echo 'host all,replication all all password' >>{hba}; pg_ctl reload")
+    wait_for("the agent to refuse", lambda: "clear text" in str(i.member.status()["site"]),
+             saw=lambda: i.member.status()["site"])
+    i.at_member(CHECK, "password in clear text", status=1)
+    i.at_member(CHECK, "Connection refused", status=1, HA_SOURCE_PORT="5499")
+    i.at_source(f"sed -i '$d' {hba}; pg_ctl reload")
+    log = read(f"{i.source.dir}/typed.log")
+    check("no pg_hba.conf entry" in log and "authentication failed" not in log, log[-600:])
+
+
 @scenario
 def a_server_without_tls_is_imported_under_writers(run):
     i = Import(run, members=2, HA_SOURCE_SSLMODE="disable")
@@ -54,6 +67,7 @@ def a_server_without_tls_is_imported_under_writers(run):
     i.at_member(CHECK, "HA_SOURCE_SSLMODE=disable", status=1, HA_SOURCE_SSLMODE="require")
     i.at_member(CHECK, "lines that hactl import sql prints", status=1)
     i.at_member("hactl import status", "silent", status=1)
+    sends_no_clear_password(i)
     i.let_in()
     i.at_member(commands("3. Check the source")[0], "The source can be imported.")
     i.wait_following()
@@ -75,11 +89,13 @@ def a_check_says_all_that_a_server_like_debians_must_change(run):
     i.source.sql("CREATE UNLOGGED TABLE cache AS SELECT 1", database="shop")
     mark(i.source, "first")
     i.deploy()
+    i.at_member(f"{CHECK} --user admin", "cannot be verified", "HA_SOURCE_SSLMODE=require",
+                "nothing else was checked", status=1, PGPASSWORD=i.lab.secret("superuser"))
     said = i.at_member(
-        f"{CHECK} --user admin", "HA_SOURCE_SSLMODE=require", "set wal_level = replica",
+        f"{CHECK} --user admin", "set wal_level = replica",
         "raise max_wal_senders", "POSTGRES_USER=admin", "/own on every member", "work_mem='12MB'",
         "refuses the login", "table public.cache in shop", "SET primary_conninfo = ''", status=1,
-        PGPASSWORD=i.lab.secret("superuser"))
+        PGPASSWORD=i.lab.secret("superuser"), HA_SOURCE_SSLMODE="require")
     check("library pg_stat_statements" not in said, said)
     i.at_member(CHECK, "cannot be reached: start it", status=1, HA_SOURCE_PORT="5499")
 

@@ -7,6 +7,7 @@
 
 #include "agent/postgres/sql/pg_pins.h"
 #include "agent/postgres/sql/pg_way.h"
+#include "base/system/clear_password.h"
 
 #define DETOUR_MS 5000 /* then the usual way is tried again, which may be a line in the log */
 
@@ -298,6 +299,10 @@ connecting_step(struct pg_session *s)
     int events = UV_READABLE;
 
     poll_drop(s);
+    if (clear_password_is_asked(PQsocket(s->conn))) {
+        session_fail(s, HA_EUNREACHABLE, CLEAR_PASSWORD_REFUSAL);
+        return;
+    }
     switch (PQconnectPoll(s->conn)) {
     case PGRES_POLLING_OK:
         s->was_refused = false;
@@ -382,6 +387,7 @@ connect_begin(struct pg_session *s)
                                 "target_session_attrs",
                                 "client_encoding",
                                 "tcp_user_timeout",
+                                CLEAR_PASSWORD_KEY(PQlibVersion()),
                                 NULL};
     const char *const values[] = {c->host,
                                   is_socket ? "" : c->host,
@@ -402,6 +408,7 @@ connect_begin(struct pg_session *s)
                                   "any",
                                   "UTF8",
                                   "5000",
+                                  CLEAR_PASSWORD_VALUE,
                                   NULL};
 
     (void)snprintf(port, sizeof port, "%u", (unsigned)c->port);

@@ -1,12 +1,14 @@
 #include "tools/hactl/gateway/query.h"
 
 #include <libpq-fe.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/system/address.h"
+#include "base/system/clear_password.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/printable.h"
@@ -17,6 +19,7 @@
 #include "trust/secrets/secrets.h"
 
 #define KEYWORDS_MAX 24
+#define LOGIN_STEP_MS 4000
 
 /* Of pg_type; they are the same in every version. */
 enum { OID_BOOL = 16, OID_INT8 = 20, OID_INT2 = 21, OID_INT4 = 23 };
@@ -76,16 +79,48 @@ password_for(struct context *c, const char *user, struct secret_text *buffer)
     return environment_password(user, buffer) ? buffer->bytes : NULL;
 }
 
+/* In steps, so that each request of the server is seen before libpq answers it. */
+static int
+log_in_without_tls(PGconn *conn, struct err *err)
+{
+    PostgresPollingStatusType step = PGRES_POLLING_WRITING;
+
+    while (step != PGRES_POLLING_OK) {
+        struct pollfd wanted = {.fd = PQsocket(conn),
+                                .events = step == PGRES_POLLING_READING ? POLLIN : POLLOUT};
+
+        if (step == PGRES_POLLING_FAILED || PQstatus(conn) == CONNECTION_BAD) {
+            return fail(err, HA_EUNREACHABLE, PQerrorMessage(conn));
+        }
+        if (poll(&wanted, 1, LOGIN_STEP_MS) != 1) {
+            return err_set(err, HA_EUNREACHABLE, "timeout expired");
+        }
+        if (clear_password_is_asked(wanted.fd)) {
+            return err_set(err, HA_EAUTH, CLEAR_PASSWORD_REFUSAL);
+        }
+        step = PQconnectPoll(conn);
+    }
+    return HA_OK;
+}
+
 int
 query_log_in(const char *const pairs[][2], size_t n, PGconn **conn, struct err *err)
 {
-    const char *keys[KEYWORDS_MAX + 1] = {0};
-    const char *values[KEYWORDS_MAX + 1] = {0};
+    const char *keys[KEYWORDS_MAX + 2] = {0};
+    const char *values[KEYWORDS_MAX + 2] = {0};
+    bool is_plain = false;
 
     REQUIRE(n <= KEYWORDS_MAX, "all keywords fit");
     for (size_t i = 0; i < n; i++) {
         keys[i] = pairs[i][0];
         values[i] = pairs[i][1];
+        is_plain |= strcmp(keys[i], "sslmode") == 0 && strcmp(values[i], "disable") == 0;
+    }
+    if (is_plain) {
+        keys[n] = CLEAR_PASSWORD_KEY(PQlibVersion());
+        values[n] = CLEAR_PASSWORD_VALUE;
+        *conn = PQconnectStartParams(keys, values, 0);
+        return log_in_without_tls(*conn, err);
     }
     *conn = PQconnectdbParams(keys, values, 0);
     return PQstatus(*conn) == CONNECTION_OK ? HA_OK

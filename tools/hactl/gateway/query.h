@@ -31,7 +31,8 @@ int
 query_ask(struct pg_conn *conn, const char *sql, json_t **result, struct err *err) HA_MUST_CHECK;
 void query_close(struct pg_conn *conn);
 
-/* A session with any server, by libpq's keywords and values. Close it after a failure, too. */
+/* A session with any server, by libpq's keywords and values. Close it after a failure, too.
+ * HA_EAUTH: the server has asked for a clear password without TLS, and has got none. */
 int query_log_in(const char *const pairs[][2], size_t n, struct pg_conn **conn, struct err *err)
     HA_MUST_CHECK;
 bool query_used_password(const struct pg_conn *conn);

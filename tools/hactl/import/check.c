@@ -81,7 +81,7 @@ take_finding(struct checker *k, const json_t *row)
 /* ---- the way in ---- */
 
 static void
-find_login(struct checker *k, const struct source_server *v, const char *said)
+find_login(struct checker *k, const struct source_server *v, const struct err *problem)
 {
     static const char *const ADVICE[][2] = {
         {"does not support SSL", "turn ssl on there, or set HA_SOURCE_SSLMODE=disable"},
@@ -94,8 +94,23 @@ find_login(struct checker *k, const struct source_server *v, const char *said)
         {"database \"postgres\"", "the role needs a database postgres that it may connect to"},
     };
     const char *advice = "start it, or correct STANDBY_OF, HA_SOURCE_PORT or its listen_addresses";
+    const char *said = problem->text;
     bool has_answered = strstr(said, "FATAL") != NULL;
 
+    if (problem->code == HA_EAUTH) {
+        find(k, "change", "%s: %s", v->address, said);
+        return;
+    }
+    if (!has_answered && strcmp(k->source->sslmode, "verify-full") == 0 &&
+        strstr(said, "certificate") != NULL) {
+        find(k,
+             "change",
+             "the certificate of %s cannot be verified: put its CA into HA_TLS_CA_FILE, or set "
+             "HA_SOURCE_SSLMODE=require (%s)",
+             v->address,
+             said);
+        return;
+    }
     for (size_t i = HA_COUNT_OF(ADVICE); i > 0; i--) {
         if (strstr(said, ADVICE[i - 1][0]) != NULL) {
             advice = ADVICE[i - 1][1];
@@ -111,27 +126,6 @@ find_login(struct checker *k, const struct source_server *v, const char *said)
          said);
 }
 
-/* Channel binding keeps the password from an impostor, so the rest can be checked all the same. */
-static void
-look(struct checker *k)
-{
-    struct source *s = k->source;
-
-    source_look(s);
-    for (size_t i = 0; i < s->n && strcmp(s->sslmode, "verify-full") == 0; i++) {
-        if (!s->servers[i].has_answered &&
-            strstr(s->servers[i].problem.text, "certificate") != NULL) {
-            find(k,
-                 "change",
-                 "the certificate of %s cannot be verified: set HA_SOURCE_SSLMODE=require (%s)",
-                 s->servers[i].address,
-                 s->servers[i].problem.text);
-            s->sslmode = "require";
-            source_look(s);
-        }
-    }
-}
-
 static void
 check_replication(struct checker *k, const struct source_server *v)
 {
@@ -139,7 +133,7 @@ check_replication(struct checker *k, const struct source_server *v)
     struct err err = {0};
 
     if (source_connect(k->source, v, NULL, &conn, &err) != HA_OK) {
-        find_login(k, v, err.text);
+        find_login(k, v, &err);
     } else if (!query_used_password(conn)) {
         find(k,
              "change",
@@ -388,12 +382,12 @@ check_run(struct source *source, const json_t *picture, struct check *out)
     *out = (struct check){.findings = json_array()};
     environment_login(&k.login);
     learn_members(&k);
-    look(&k);
+    source_look(source);
     const struct source_server *head = source_head(source);
 
     for (const struct source_server *v = source->servers; v < source->servers + source->n; v++) {
         if (!v->has_answered) {
-            find_login(&k, v, v->problem.text);
+            find_login(&k, v, &v->problem);
             continue;
         }
         check_major(&k, v);
