@@ -272,8 +272,10 @@ push(const struct log_line *line)
     const size_t share = share_of(line->event);
     const size_t long_len = line->long_text == NULL ? 0 : strlen(line->long_text);
 
-    /* A hook has the secrets of the server's commands, and may print them. */
-    log_recent_keep(line, SHARES[share].is_postgres || strcmp(line->event, "hook_output") == 0);
+    /* A hook may print the secrets of the server's commands, and a drill's errors quote rows. */
+    log_recent_keep(line,
+                    SHARES[share].is_postgres || strcmp(line->event, "hook_output") == 0 ||
+                        strcmp(line->event, "backup_output") == 0);
     (void)pthread_mutex_lock(&r->mutex);
     if (r->n_of_share[share] == SHARES[share].slots ||
         (SHARES[share].is_postgres && long_len > 0 && r->long_bytes > LONG_BYTES_MAX)) {

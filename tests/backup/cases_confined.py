@@ -24,6 +24,16 @@ def add_tablespace(run, node, name):
     return place
 
 
+@only_full
+def a_row_in_a_drills_error_is_shown_to_operators_alone(run):
+    lab = run.backed_up(nodes=1, HA_BACKUP_DRILL_SQL=(
+        "SELECT concat('x', chr(10), 'habackup: row-', 4711)::bool"))
+    run.says("HA_BACKUP_DRILL_SQL fails", "backups", "drill", status=1)
+    check("> habackup: row-4711" in lab.hactl("log", "--postgres").stdout, "the error is lost")
+    for verb in ("log", "report", "backups", "events"):
+        check("row-4711" not in lab.hactl(verb).stdout, f"hactl {verb} shows the row")
+
+
 @scenario
 def a_drill_leaves_a_younger_tablespace_and_the_paths_of_settings_alone(run):
     n1 = run.backed_up(nodes=1, HA_BACKUP_DRILL_SQL="SELECT count(*) >= 10 FROM ssd").nodes[0]

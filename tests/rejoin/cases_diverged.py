@@ -10,6 +10,8 @@ from harness import check, only_full, scenario, wait_for
 from rejoinlab import Since, as_postgres, by_hand, cluster, fail_over, wait_back, wait_replayed
 
 BIN = labs.BIN
+POSES_AS_COMMIT = ("SELECT pg_logical_emit_message(false, E'x\\nrmgr: Transaction, tx: 9, "
+                   "lsn: F/0, desc: COMMIT\\n', 'payload')")
 
 
 def hactl(lab, *args, status=0):
@@ -58,7 +60,7 @@ def rows(n):
 @scenario
 def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     lab = pair(run, HA_DIVERGED="wal")
-    old = lose(lab, *rows(5), "BEGIN", "SAVEPOINT s", *rows(2), "COMMIT",
+    old = lose(lab, *rows(5), "BEGIN", "SAVEPOINT s", *rows(2), POSES_AS_COMMIT, "COMMIT",
                "SELECT pg_switch_wal()", "BEGIN", *rows(1), "ROLLBACK",
                "SELECT pg_logical_emit_message(true, 'hawser', '')",
                "BEGIN", *rows(1), "PREPARE TRANSACTION 'a UTC'", "COMMIT PREPARED 'a UTC'",

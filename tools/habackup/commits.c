@@ -12,7 +12,8 @@
 #define XID_MAX 12
 #define RELATION_MAX 40
 #define RELATIONS_LISTED_MAX 20
-#define TIME_LEN 26 /* 2027-01-31 14:29:59.000000 */
+#define TIME_LEN 26            /* 2027-01-31 14:29:59.000000 */
+#define MESSAGE_HEADERS_MAX 64 /* bytes of a logical message's record besides prefix and payload */
 
 /* Marks among the relations of a running transaction. */
 #define CANARY "canary"
@@ -205,6 +206,21 @@ is_canary_record(const char *what)
            begins(what, "MESSAGE nontransactional message size 0 bytes");
 }
 
+/* Any user chooses the prefix of a logical message, and pg_waldump prints its line feeds as they
+ * are. The record's length tells how much of the output still belongs to it. */
+static int64_t
+rest_of_message(const char *line)
+{
+    const char *lengths = strstr(line, "(rec/tot):");
+    const char *prefix = strstr(line, ", prefix \"");
+
+    if (lengths == NULL || prefix == NULL) {
+        return 0;
+    }
+    return strtoll(lengths + strlen("(rec/tot):"), NULL, 10) - MESSAGE_HEADERS_MAX -
+           (int64_t)strlen(prefix + strlen(", prefix \""));
+}
+
 void
 commits_take_line(struct commits *c, const char *line)
 {
@@ -216,9 +232,14 @@ commits_take_line(struct commits *c, const char *line)
         c->created = json_object();
         c->running = json_object();
     }
+    if (c->message_rest > 0) {
+        c->message_rest -= (int64_t)strlen(line);
+        return;
+    }
     if (!parse(line, &r) || !pg_lsn_parse(r.lsn, &c->record_lsn)) {
         return;
     }
+    c->message_rest = strcmp(r.manager, "LogicalMessage") == 0 ? rest_of_message(line) : 0;
     if (strcmp(r.manager, "Transaction") == 0) {
         take_end(c, &r);
     } else if (strcmp(r.manager, "Storage") == 0 && begins(r.what, "CREATE ")) {

@@ -29,6 +29,7 @@ struct commits {
     json_t *relations;    /* each with the number of commits that have changed its rows */
     json_t *created;      /* the relations that this WAL makes */
     json_t *running;      /* by transaction id: what it has changed so far */
+    int64_t message_rest; /* bytes of a logical message that further lines have, at least */
 };
 
 /* A line of pg_waldump with TZ=UTC and LC_ALL=C; any other is ignored. */

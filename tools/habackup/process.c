@@ -137,6 +137,22 @@ best_line(const char *text)
     return text;
 }
 
+/* Errors quote users' names and rows. Behind a mark, the agent takes no line of them for a result
+ * or for progress. */
+static void
+pass_on(const char *errors)
+{
+    const char *end = errors + strnlen(errors, PASSED_ON_MAX);
+
+    for (const char *line = errors; line < end; line += strspn(line, "\r\n")) {
+        const size_t whole = strcspn(line, "\r\n");
+
+        (void)fprintf(
+            stderr, "> %.*s\n", (int)(whole < PASSED_ON_MAX ? whole : PASSED_ON_MAX), line);
+        line += whole;
+    }
+}
+
 int
 process_finish(struct process *p, char **out, struct err *err)
 {
@@ -148,9 +164,7 @@ process_finish(struct process *p, char **out, struct err *err)
 
     (void)close(p->errors);
     (void)close(p->out);
-    if (errors[0] != '\0') {
-        (void)fprintf(stderr, "%.*s\n", PASSED_ON_MAX, errors);
-    }
+    pass_on(errors);
     if (p->status != 0 && line[0] == '\0') {
         rc = err_set(err, HA_EFAILED, "%s ended with %d", p->name, p->status);
     } else if (p->status != 0) {
