@@ -104,6 +104,7 @@ def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
         if m["address"] == n3.ip))
     check("is needed" in members_by_hactl(lab, "remove", n2.name, status=4), "the wrong one goes")
     said = members_by_hactl(lab, "replace", n3.name, n4.ip)
+    check(f"{n3.ip} keeps its data" in said and "rotate them" in said, said)
     labs.wait_for("the status to miss n4", lambda: (
         f"Warning: {n4.ip}: it is declared, and has not joined" in lab.hactl("status").stdout))
     start_as_told(n4, said)

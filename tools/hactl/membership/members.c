@@ -309,6 +309,12 @@ post_wish(struct change *ch, const json_t *list, const struct wish *w)
     if (status == EXIT_YES && !o->is_json) {
         tell_environment(list, ch->context->out);
     }
+    if (status == EXIT_YES && w->goes[0] != 0) {
+        (void)fprintf(ch->context->err,
+                      "%s keeps its data and the cluster's secrets. Unless you wipe its disk, "
+                      "rotate them once it has left: docs/guide/security.md#by-hand\n",
+                      w->goes);
+    }
     if (status == EXIT_YES && o->is_waiting) {
         status = members_wait(ch, w->comes, w->kind == READER, w->goes);
     }
