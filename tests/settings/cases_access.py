@@ -1,14 +1,16 @@
 """An operator's lines of pg_hba.conf and pg_ident.conf: from files, and from the document."""
 import os
+import re
+import shlex
 import shutil
 import signal
 import unittest.mock
 
 import pooler_login
 from clusters import labs
-from harness import check, only_full, scenario
+from harness import ROOT, check, only_full, read, scenario
 from lab import wait_for
-from logins import REJECTS, check_refused, problem, wait_let_in, wait_refused, write
+from logins import REJECTS, check_refused, give_secret, problem, wait_let_in, wait_refused, write
 
 CLIENT = f"{labs.NET}.1"
 CLIENT_CA = "/run/configs/client-ca.crt"
@@ -67,6 +69,26 @@ def load(run, kind, *lines, **more):
 def check_environment(node):
     return node.exec("env", "-i", *[f"{k}={v}" for k, v in node.full_env().items()],
                      *node.program(), "--check", check=False, timeout=90)
+
+
+@scenario
+def the_guides_backup_role_copies_from_its_host_alone(run):
+    lab = run.shared()
+    primary = lab.primary()
+    give_secret(lab, "backup", "tape")
+    load(run, "hba", "host all,replication all all scram-sha-256")  # as in many a pg_hba.conf
+    recipe = read(f"{ROOT}/docs/guide/access.md").split("## A backup host")[1].split("\n## ")[0]
+    for command in re.findall(r"^    hactl (.*)", recipe, re.M):
+        run.hactl(*shlex.split(command.replace("192.0.2.50", CLIENT)))
+    for node in lab.nodes:
+        wait_refused(REJECTS, node, "backup", "tape")
+        wait_let_in(node, "backup", "tape", replication="true")
+    for kind in ("true", "database", "false"):
+        check_refused(REJECTS, primary, "backup", "tape", inside=True, replication=kind)
+        check_refused(REJECTS, primary, "backup", "tape", sslmode="disable", replication=kind)
+    run.hactl("roles", "unset", "backup")
+    load(run, "hba")
+    primary.sql("DROP ROLE backup")
 
 
 @scenario

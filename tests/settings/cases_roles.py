@@ -5,17 +5,10 @@ import signal
 from clusters import labs
 from harness import check, only_full, scenario
 from lab import wait_for
-from logins import check_refused, wait_let_in, write
+from logins import SECRETS, check_refused, give_secret, wait_let_in, write
 
-SECRETS = "/run/secrets/roles"  # each node has its own /run
 ODD = 'a "b\' \\;é--'
 PASSWORD = "it's \\ pässword 4711"
-
-
-def give_secret(lab, name, text):
-    for node in lab.nodes:
-        node.exec("sh", "-c", f"mkdir -p {SECRETS} && umask 077 && cat > {SECRETS}/{name}",
-                  input=text + "\n")
 
 
 def quoted(name):

@@ -6,6 +6,13 @@ from harness import check
 from lab import wait_for
 
 REJECTS = "pg_hba.conf rejects"
+SECRETS = "/run/secrets/roles"  # each node has its own /run
+
+
+def give_secret(lab, name, text):
+    for node in lab.nodes:
+        node.exec("sh", "-c", f"mkdir -p {SECRETS} && umask 077 && cat > {SECRETS}/{name}",
+                  input=text + "\n")
 
 
 def attempt(node, user, password="", inside=False, **options):
