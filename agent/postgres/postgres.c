@@ -49,6 +49,7 @@
 #include "agent/postgres/replication/pg_unlogged.h"
 #include "agent/postgres/server/pg_collector.h"
 #include "agent/postgres/server/pg_find.h"
+#include "agent/postgres/server/pg_notes.h"
 #include "agent/postgres/server/pg_server.h"
 #include "agent/postgres/server/pg_stop.h"
 #include "agent/postgres/settings/pg_adopt.h"
@@ -108,6 +109,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_archiver_open, .on_look = pg_archiver_on_look, .yields_to_clients = true, .stop = pg_archiver_stop, .close = pg_archiver_close},
     {.open = pg_collector_open, .start = pg_collector_start, .close = pg_collector_close,
      .add_defaults = pg_collector_add_defaults},
+    {.open = pg_notes_open, .start = pg_notes_start, .close = pg_notes_close},
     {.open = pg_slots_open, .on_look = pg_slots_on_look, .yields_to_clients = true, .stop = pg_slots_stop, .close = pg_slots_close},
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
@@ -142,7 +144,6 @@ has_setting(const struct postgres *pg, const char *name)
 
 static const struct pg_hooks HOOKS = {
     .has_setting = has_setting,
-    .on_server_line = pg_tls_on_line,
     .on_control_file = pg_least_take_control,
     .read_settings = pg_watch_read_settings,
 };

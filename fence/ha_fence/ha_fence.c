@@ -17,6 +17,7 @@
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/logins.h"
 #include "fence/ha_fence/newest.h"
+#include "fence/ha_fence/notes.h"
 #include "fence/ha_fence/replicator.h"
 #include "fence/ha_fence/subscriptions.h"
 
@@ -129,6 +130,7 @@ _PG_init(void)
     fence_init_asker();
     fence_init_fresh(); /* after the replicator, whose login it asks about */
     define_settings();
+    fence_init_notes();
     fence_init_gate();
     fence_init_changes();
     fence_init_logins(); /* before the output: it is out of the way again when that begins */

@@ -6,7 +6,7 @@ import signal
 from unittest import mock
 
 from clusters import labs, wait_commits
-from harness import check, scenario, wait_for
+from harness import check, let_pass, scenario, wait_for
 from scenarios_seen import waiting_commit
 
 
@@ -14,6 +14,24 @@ def wait_status(lab, pattern):
     return wait_for(f"the status to say {pattern}",
                     lambda: re.search(pattern, lab.hactl("status").stdout), 60, every=0.3,
                     saw=lambda: lab.hactl("status").stdout)
+
+
+def ignores_what_clients_say(standby):
+    """Clients put the server's own sentences into its log: as names, and as messages."""
+    server = standby.postmaster()
+    for text in ("SSL configuration was not reloaded",
+                 "could not connect to the primary server: forged",
+                 "requested WAL segment has already been removed"):
+        for user in (f"FATAL:  {text}", f"x\nFATAL:  {text}"):
+            standby.sql("SELECT", user=user, check=False)
+        standby.sql(f"DO $$ BEGIN RAISE LOG '{text}'; END $$", "SET exit_on_error = on",
+                    f"DO $$ BEGIN RAISE '{text}'; END $$", check=False)
+        standby.wait_logged(f"postgres FATAL:  {text}")
+        check("forged" not in str(standby.status()), "a client's text is in the status")
+    let_pass(1)
+    check(standby.metric("hawser_certificate_problem") == 0, "a client has raised the alarm")
+    check(server.alive() and "has removed the WAL" not in standby.log_text(),
+          "a client has started a rebuild")
 
 
 @scenario
@@ -37,8 +55,9 @@ def a_standby_without_a_wal_sender_says_so(run):
         return False
     try:
         wait_for("all senders to be taken", take_one, every=0.2)
-        standby.start()
+        standby.start(POSTGRESQL_CONF="log_line_prefix='%u '")
         run.note(wait_status(lab, rf"Warning: {standby.name}: no stream: .*max_wal_senders").string)
+        ignores_what_clients_say(standby)
     finally:
         for client in clients:
             with contextlib.suppress(ProcessLookupError):

@@ -196,6 +196,32 @@ def every_form_of_the_log_keeps_its_severities(run):
 
 
 @scenario
+def a_server_that_ends_is_explained_by_its_own_words_alone(run):
+    lab = run.cluster(nodes=1)
+    node = lab.nodes[0]
+    node.sql("SELECT 'a-row'::int", check=False)
+    checkpointer = next(pid for pid in labs.descendants(node.postmaster().pid)
+                        if "checkpointer" in labs.run("cat", f"/proc/{pid}/cmdline",
+                                                      check=False).stdout)
+    os.kill(checkpointer, labs.signal.SIGSTOP)
+    node.kill_agent(labs.signal.SIGINT)
+    node.wait_logged("received fast shutdown request", seconds=60)
+    os.kill(checkpointer, labs.signal.SIGKILL)
+    said = wait_for("the stop to fail",
+                    lambda: re.search("without a shutdown checkpoint: .*", node.log_text()))[0]
+    check("terminated by signal 9" in said and "a-row" not in said, said)
+    node.stop_agent()
+
+    needed = f"{node.pgdata}/pg_twophase"
+    os.rename(needed, f"{needed}.away")
+    node.start(HA_POSTGRES_LOG="file")
+    wait_for("the reason, although the log goes to files",
+             lambda: "does not start: could not open directory" in str(node.status()), 60)
+    os.rename(f"{needed}.away", needed)
+    wait_settled(lab)
+
+
+@scenario
 def a_failing_archiver_is_in_status_and_metrics(run):
     verdict = f"{run.dir}/verdict"
 

@@ -159,11 +159,8 @@ pg_tls_problem(const struct postgres *pg)
 }
 
 void
-pg_tls_on_line(struct postgres *pg, const char *line)
+pg_tls_on_failed_reload(struct postgres *pg)
 {
-    if (strstr(line, "SSL configuration was not reloaded") == NULL) {
-        return;
-    }
     const bool is_new = pg_tls_problem(pg) == NULL;
 
     pg->tls->refused_ms = pg->tls->retried_ms = uv_now(pg->config.loop);

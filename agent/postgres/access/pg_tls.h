@@ -36,8 +36,8 @@ size_t pg_tls_args(const struct postgres *pg, const char *argv[PG_TLS_ARGS]);
 /* Adds to a conninfo for PostgreSQL's programs how they protect a connection to `host`. */
 void pg_tls_add_conninfo(const struct postgres *pg, const char *host, struct pg_text *info);
 
-/* A line of the server's log, which alone tells that a reload left TLS as it was. */
-void pg_tls_on_line(struct postgres *pg, const char *line);
+/* The postmaster says that a reload left TLS as it was. */
+void pg_tls_on_failed_reload(struct postgres *pg);
 
 /* True once in ten seconds after such a reload: repeat it, so a repaired file needs no command. */
 bool pg_tls_take_retry(struct postgres *pg);

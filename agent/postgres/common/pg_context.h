@@ -70,8 +70,7 @@ struct pg_removal {
 
 /* The calls from a layer to one above it, other than to all parts (pg_parts.h). */
 struct pg_hooks {
-    bool (*has_setting)(const struct postgres *pg, const char *name); /* the operator gave it */
-    void (*on_server_line)(struct postgres *pg, const char *line);
+    bool (*has_setting)(const struct postgres *pg, const char *name);    /* the operator gave it */
     void (*on_control_file)(struct postgres *pg, const uint32_t *least); /* PG_LEAST_COUNT */
     char *(*read_settings)(const struct postgres *pg); /* see pulse_page_read_settings() */
 };
@@ -128,6 +127,7 @@ struct postgres {
     struct pg_archiver *archiver;       /* pg_archiver.c */
     struct pg_backup *backup;           /* pg_backup.c */
     struct pg_collector *collector;     /* pg_collector.c */
+    struct pg_notes *notes;             /* pg_notes.c */
     struct pg_canary *canary;           /* pg_canary.c */
     struct pg_outlook *outlook;         /* pg_outlook.c */
     struct pg_collation *collation;     /* pg_collation.c */

@@ -143,7 +143,10 @@ forward(struct postgres *pg, const char *record, const char *line)
         record = without_passwords(pg, record, hidden[0]);
         line = without_passwords(pg, line, hidden[1]);
     }
-    keep_for_tail(l, line);
+    /* Where an init script fails, DETAIL and CONTEXT quote the rows that it loads. */
+    if (pg->initdb == NULL || severity != PG_SEVERITY_CONTINUED) {
+        keep_for_tail(l, line);
+    }
     if (severity != PG_SEVERITY_CONTINUED) {
         l->severity = severity;
     }
@@ -160,7 +163,9 @@ is_about_a_parameter(const char *line)
 {
     const char *message = strstr(line, ":  ");
 
-    return message != NULL && strncmp(message + 3, "parameter \"", 11) == 0;
+    /* log_error_verbosity = verbose puts the SQLSTATE first. */
+    return message != NULL && (strncmp(message + 3, "parameter \"", 11) == 0 ||
+                               strncmp(message + 3, "00000: parameter \"", 18) == 0);
 }
 
 /* PostgreSQL quotes new values at a reload, and its line of pg_hba.conf after a failed login. */

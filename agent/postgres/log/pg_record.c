@@ -67,22 +67,24 @@ pg_record_severity(const char *line, bool has_own_prefix)
     return found;
 }
 
+/* ---- the last message of a WAL receiver ---- */
+
 static const char *
 skip(const char *text, const char *beginning)
 {
     return strncmp(text, beginning, strlen(beginning)) == 0 ? text + strlen(beginning) : NULL;
 }
 
-/* The message must begin with PostgreSQL's words: a client can only have its own quoted. */
-const char *
-pg_record_stream_refusal(const char *line)
+bool
+pg_record_says_wal_is_gone(const char *message)
 {
-    const char *mark = strstr(line, MARK);
+    return strstr(message, "requested WAL segment") != NULL &&
+           strstr(message, "has already been removed") != NULL;
+}
 
-    if (line[0] == '\t' || mark == NULL || severity_before(line, mark) != PG_SEVERITY_FATAL) {
-        return NULL;
-    }
-    const char *message = mark + strlen(MARK);
+const char *
+pg_record_stream_refusal(const char *message)
+{
     const char *slot = skip(message, "could not start WAL streaming: ERROR" MARK);
     const char *name = skip(message, "streaming replication receiver \""); /* from 18 on */
 

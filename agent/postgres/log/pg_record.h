@@ -43,9 +43,13 @@ enum pg_severity pg_record_severity(const char *line, bool has_own_prefix);
 void pg_record_summary(enum pg_form form, const char *record, char *out, size_t size);
 
 /*
- * If the line says that a WAL receiver could not connect, or could not have its slot: the innermost
- * reason, which lies in `line`. Else NULL. A base backup cures none of these.
+ * If a WAL receiver's message says that it could not connect, or could not have its slot: the
+ * innermost reason, which lies in `message`. Else NULL. A base backup cures none of these.
  */
-const char *pg_record_stream_refusal(const char *line);
+const char *pg_record_stream_refusal(const char *message);
+
+/* Whether a WAL receiver's message says that its upstream has removed the WAL. In another language
+ * the standby takes the long way: 30 s unstreamed. */
+bool pg_record_says_wal_is_gone(const char *message);
 
 #endif

@@ -14,7 +14,6 @@
 #include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/common/pg_parts.h"
 #include "agent/postgres/common/pg_report.h"
-#include "agent/postgres/log/pg_record.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_proc.h"
 #include "agent/postgres/process/pg_tool.h"
@@ -81,37 +80,9 @@ pg_postmaster_on_gone(struct postgres *pg, void (*gone)(struct postgres *pg, int
 
 /* --- its start --- */
 
-/* The WAL receiver ends with it. A client's text comes with another severity, in quotes, or in a
- * further line behind a tab. In another language it takes the long way: 30 s unstreamed. */
-static bool
-says_wal_is_gone(const char *line)
-{
-    const char *fatal = strstr(line, "FATAL:  ");
-
-    return line[0] != '\t' && fatal != NULL && strstr(line, ":  ") == fatal + strlen("FATAL") &&
-           strchr(fatal, '"') == NULL && strstr(fatal, "requested WAL segment") != NULL &&
-           strstr(fatal, "has already been removed") != NULL;
-}
-
-void
-pg_postmaster_read_line(struct postgres *pg, const char *line)
-{
-    if (pg->postmaster.child != NULL && !pg->facts.misses_wal && pg->facts.is_in_recovery &&
-        says_wal_is_gone(line)) {
-        pg_report_misses_wal(pg);
-    }
-    const char *refusal = pg->facts.is_in_recovery ? pg_record_stream_refusal(line) : NULL;
-
-    if (pg->postmaster.child != NULL && refusal != NULL) {
-        pg_report_stream_refusal(pg, refusal);
-    }
-    pg->hooks.on_server_line(pg, line);
-}
-
 static void
 on_line(void *data, const char *line)
 {
-    pg_postmaster_read_line(data, line);
     pg_log_forward(data, line);
 }
 

@@ -36,7 +36,4 @@ int pg_postmaster_session(struct postgres *pg,
                           struct pg_session **out,
                           struct err *err) HA_MUST_CHECK;
 
-/* A line of its log, in the plain form: reports what only the log tells. */
-void pg_postmaster_read_line(struct postgres *pg, const char *line);
-
 #endif

@@ -6,13 +6,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/log/pg_reader.h"
 #include "agent/postgres/log/pg_record.h"
 #include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/server/pg_pipe.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 
@@ -96,7 +96,6 @@ on_record(void *data, const char *record)
         pg_record_summary(p->form, record, summary, sizeof summary);
         line = summary;
     }
-    pg_postmaster_read_line(p->pg, line);
     pg_log_forward_record(p->pg, record, line);
 }
 
@@ -108,7 +107,6 @@ has_room(void *data)
     return pg_log_has_room(p->pg);
 }
 
-/* Open for writing too: so it never ends, and no collector waits for a reader. */
 static int
 open_pipe(struct postgres *pg, enum pg_form form, struct err *err)
 {
@@ -120,25 +118,14 @@ open_pipe(struct postgres *pg, enum pg_form form, struct err *err)
                                         .on_line = on_record,
                                         .has_room = has_room};
     char path[PG_PATH_MAX + 32];
-    int fd;
 
     p->pg = pg;
     p->form = form;
     (void)snprintf(
         path, sizeof path, "%s/" PIPE_NAME "%s", pg->collector->directory, ENDINGS[form]);
-    (void)unlink(path);
-    fd = mkfifo(path, 0600) == 0 ? open(path, O_RDWR | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC) : -1;
-    if (fd >= 0 &&
-        (geteuid() != 0 || (fchown(fd, 0, pg->config.gid) == 0 && fchmod(fd, 0620) == 0)) &&
-        pg_reader_open(&p->reader, pg->config.loop, fd, &spec) == 0) {
-        pg->collector->n_pipes++;
-        return HA_OK;
-    }
-    const int rc = pg_file_fail(err, path);
+    const int rc = pg_pipe_open(pg, path, &spec, &p->reader, err);
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    pg->collector->n_pipes += rc == HA_OK;
     return rc;
 }
 
@@ -185,21 +172,12 @@ pg_collector_open(struct postgres *pg, struct err *err)
     return rc;
 }
 
-static void
-on_handle_closed(uv_handle_t *handle)
-{
-    pg_close_release(handle->data);
-}
-
 void
 pg_collector_close(struct postgres *pg)
 {
     struct pg_collector *c = pg->collector;
 
     for (; c->n_pipes > 0; c->n_pipes--) {
-        for (unsigned i = 0; i < PG_READER_HANDLES; i++) {
-            pg_close_hold(pg);
-        }
-        pg_reader_close(&c->pipes[c->n_pipes - 1].reader, on_handle_closed, pg);
+        pg_pipe_close(pg, &c->pipes[c->n_pipes - 1].reader);
     }
 }

@@ -27,6 +27,7 @@
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/replication/pg_logical.h"
+#include "agent/postgres/server/pg_notes.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_fallback.h"
@@ -73,7 +74,7 @@ static void on_settings_known(struct postgres *pg, bool is_vain);
 static void
 on_ended(struct postgres *pg)
 {
-    char tail[PG_TEXT_MAX - 128];
+    char why[PG_TEXT_MAX - 128];
 
     if (pg_op_check_canceled(pg) || pg->op.type == PG_OP_NONE ||
         pg_least_ask_again(pg, on_settings_known)) {
@@ -83,11 +84,11 @@ on_ended(struct postgres *pg)
         on_settings_known(pg, false);
         return;
     }
-    pg_log_tail(pg, tail, sizeof tail);
+    pg_notes_why_ended(pg, why, sizeof why);
     if (pg->op.type != PG_OP_STOP_FAST) {
-        pg_op_finish(pg, HA_EFAILED, "the server ended (%d): %s", pg->facts.exit_status, tail);
+        pg_op_finish(pg, HA_EFAILED, "the server ended (%d): %s", pg->facts.exit_status, why);
     } else if (!pg->facts.is_shut_down) {
-        pg_op_finish(pg, HA_EFAILED, "the server ended without a shutdown checkpoint: %s", tail);
+        pg_op_finish(pg, HA_EFAILED, "the server ended without a shutdown checkpoint: %s", why);
     } else {
         pg_op_finish(pg, HA_OK, "%s", "");
     }

@@ -79,17 +79,14 @@ a_refused_wal_receiver_is_told_from_other_failures(void **state)
 {
 #define CONNECT "could not connect to the primary server: "
 #define AT "connection to server at \"10.0.0.1\", port 5432 failed: "
-#define START "FATAL:  could not start WAL streaming: ERROR:  "
+#define START "could not start WAL streaming: ERROR:  "
     static const char *const ROWS[][2] = {
-        {USUAL "FATAL:  " CONNECT AT "FATAL:  too many", "too many"},
-        {USUAL "FATAL:  " CONNECT AT "Connection refused", "Connection refused"},
-        {USUAL "FATAL:  " CONNECT "FATAL:  as 13 says it", "as 13 says it"},
-        {USUAL "FATAL:  streaming replication receiver \"n2\" " CONNECT AT "as 18", "as 18"},
-        {USUAL START "replication slot \"x\" is active", "replication slot \"x\" is active"},
-        {USUAL START "requested starting point 0/0 is not in this server's history", NULL},
-        {USUAL "FATAL:  role \"" CONNECT "x\" does not exist", NULL},
-        {USUAL "ERROR:  " CONNECT "FATAL:  " CONNECT "x", NULL},
-        {"\tFATAL:  " CONNECT "x", NULL},
+        {CONNECT AT "FATAL:  too many", "too many"},
+        {CONNECT AT "Connection refused", "Connection refused"},
+        {CONNECT "FATAL:  as 13 says it", "as 13 says it"},
+        {"streaming replication receiver \"n2\" " CONNECT AT "as 18", "as 18"},
+        {START "replication slot \"x\" is active", "replication slot \"x\" is active"},
+        {START "requested starting point 0/0 is not in this server's history", NULL},
         {"", NULL},
     };
 
