@@ -44,8 +44,9 @@ def greeting(node):
 
 
 def header(node, role, method, target, body="", **forged):
-    """`forged` may have another `secret` or `to`, and `ahead`, in seconds."""
-    said = greeting(node)
+    """`forged` may have another `secret` or `to`, and `ahead`, in seconds. A `greeting`
+    there saves a request."""
+    said = forged.get("greeting") or greeting(node)
     key, key_id = key_of(role, forged.get("secret") or node.lab.secret(role))
     to, time = forged.get("to", said["to"]), said["time"] + forged.get("ahead", 0)
     nonce = os.urandom(16).hex()
