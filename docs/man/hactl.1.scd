@@ -830,6 +830,10 @@ All verbs take these. A verb refuses any other option that is not listed with it
 	_hactl_, the one that starts a node again (its address follows), and the service of
 	systemd that runs the agents (docker). Only the printed advice uses them.
 
+*HACTL_PLANNED*
+	If it is not empty, *declare* is no consent to lose commits. _deploy/hawser_ sets it
+	when it has seen the primary serve.
+
 Installed from Debian's package, hactl also gets the variables of
 _/etc/hawser/hawser.env_, and the secrets that the caller may read: *hawser-node*(8).
 

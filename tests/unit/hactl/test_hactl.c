@@ -183,7 +183,7 @@ a_declaration_is_signed_and_taken(void **state)
     assert_string_equal(said.out, "declaration 4: primary 10.0.0.2\n");
     assert_int_equal(agents[0].n_posts, 1);
     assert_string_equal(agents[0].posted[0],
-                        "/hawser/declare {\"primary\":\"10.0.0.2\",\"number\":7}");
+                        "/hawser/declare {\"primary\":\"10.0.0.2\",\"planned\":true,\"number\":7}");
     assert_int_equal(agents[0].n_unsigned, 0);
     ASK(&said, "pause");
     check_status(&said, EXIT_YES);
@@ -358,6 +358,27 @@ switchover_means_it_though_it_was_said_before(void **state)
     assert_int_equal(agents[0].n_posts, 1);
     assert_string_equal(agents[0].posted[0],
                         "/hawser/declare {\"primary\":\"10.0.0.1\",\"anew\":true}");
+}
+
+/* The agents still count on n1, whose own agent is silent. */
+static void
+a_caller_that_counts_on_the_primary_gives_no_consent(void **state)
+{
+    struct said said;
+
+    (void)state;
+    show(&agents[0], "status_healthy_n2.json");
+    show(&agents[1], "status_healthy_n2.json");
+    agents[0].is_deaf = true;
+    ASK(&said, "declare", "n2");
+    (void)setenv("HACTL_PLANNED", "1", 1);
+    ASK(&said, "declare", "n2");
+    (void)unsetenv("HACTL_PLANNED");
+    ASK(&said, "switchover", "n2", "--leader", "n1", "--timeout", "0.2");
+    assert_int_equal(agents[0].n_posts, 3);
+    assert_null(strstr(agents[0].posted[0], "planned"));
+    assert_non_null(strstr(agents[0].posted[1], "\"planned\":true"));
+    assert_non_null(strstr(agents[0].posted[2], "\"planned\":true"));
 }
 
 static void
@@ -704,6 +725,7 @@ main(int argc, char **argv)
         cmocka_unit_test(a_plan_is_what_the_raft_leader_says),
         cmocka_unit_test(switchover_goes_to_the_standby_with_the_most_wal),
         cmocka_unit_test(switchover_means_it_though_it_was_said_before),
+        cmocka_unit_test(a_caller_that_counts_on_the_primary_gives_no_consent),
         cmocka_unit_test(waiting_has_an_end),
         cmocka_unit_test(every_verb_speaks_json),
         cmocka_unit_test(addresses_for_clients),

@@ -4,6 +4,7 @@
 #include "tools/hactl/common/change.h"
 
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -461,6 +462,22 @@ tell_declaration(struct change *ch, const char *wanted, int64_t generation, char
     return is_news;
 }
 
+/* Only the primary's own agent knows, and the majority that answered first may lack it. */
+static bool
+hears_primary(const struct change *ch, const struct answers *majority)
+{
+    bool is_heard = picture_primary_agent(majority) != NULL;
+
+    if (!is_heard && picture_leader(picture_best(majority))[0] != 0) {
+        struct answers all;
+
+        client_ask_all(&ch->context->agents, "/hawser/status", &all);
+        is_heard = picture_primary_agent(&all) != NULL;
+        answers_free(&all);
+    }
+    return is_heard;
+}
+
 enum exit_status
 change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
 {
@@ -470,6 +487,7 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     char primary[64];
     char done[512] = "";
     int64_t generation;
+    const char *planned = getenv("HACTL_PLANNED");
     enum exit_status status = change_init(&ch, c);
 
     if (status != EXIT_YES) {
@@ -482,6 +500,7 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     }
     change_resolve(best, c->options.words[0], primary);
     generation = picture_int(best, "declaration.generation");
+    ch.is_planned = (planned != NULL && planned[0] != 0) || hears_primary(&ch, &answers);
     answers_free(&answers);
     while ((status = post_declaration(&ch, primary, c->options.is_forced)) != EXIT_YES &&
            c->options.is_waiting && has_time(&ch) &&

@@ -115,9 +115,10 @@ look(struct change *ch, struct move *move)
     (void)snprintf(move->risk, sizeof move->risk, risk[0] == 0 ? "%s" : "At risk: %s\n", risk);
     move->loses_commits = json_object_get(best, "at_risk_bytes") != NULL;
     move->lost_bytes = picture_int(best, "at_risk_bytes");
-    /* Only the primary's own agent knows: the others count on a lost one until its lease ends. */
+    /* Only the primary's own agent knows: the others count on a lost one until its lease ends.
+     * With --leader, the caller counts on a primary too. */
     if (strcmp(ch->context->options.verb, "switchover") == 0 &&
-        picture_primary_agent(&answers) != NULL) {
+        (picture_primary_agent(&answers) != NULL || ch->context->options.leader != NULL)) {
         ch->is_planned = true;
     }
     move->reign = picture_int(best, "reign.reign");

@@ -136,7 +136,8 @@ render_gateway_problems(const struct answers *answers, FILE *to)
     } else if (n_serving == 1 && n_members > 1) {
         (void)fprintf(to,
                       "Only one Pgpool-II serves, and its clients depend on its node: %s\n",
-                      n > 1 ? "hactl gateway says why" : "run a second one (PGPOOL_REPLICAS=2)");
+                      n > 1 ? "hactl gateway says why"
+                            : "another one is down, or PGPOOL_REPLICAS is 1");
         (void)fputs(MANUAL_LINE("a-gateway-that-serves-nobody"), to);
     }
 }
