@@ -4,6 +4,8 @@
 # hactl runs in a member's container on this node.
 # shellcheck disable=SC2154
 
+only_agent='' # the address of the one that is asked, instead of all
+
 needs_certificate() { [ "${HA_HTTP_CLIENT_CERT:-}" = required ]; }
 
 agents_url() {
@@ -12,18 +14,20 @@ agents_url() {
     [ "${HA_HTTP_TLS:-}" != required ] || scheme=https
     # A witness as well: who leads the agents knows why there is no primary, and that may be it.
     all=$(sorted "$PRIMARY_IP ${REPLICAS_IP:-} ${WITNESS_IPS:-} $READER_IPS $(running_members)")
-    for address in $(tr ' ' '\n' <<<"$all" | uniq); do
+    for address in ${only_agent:-$all}; do
         [[ $address != *:* ]] || address="[$address]"
-        url+="${url:+,}$scheme://$address:${HA_HTTP_PORT:-8008}"
+        [[ $url = *"//$address:"* ]] || url+="${url:+,}$scheme://$address:${HA_HTTP_PORT:-8008}"
     done
     echo "$url"
 }
 
 # What hactl tells to type works on each node that runs a database.
 ask_agents() {
-    local id as="HACTL_AS=docker exec \$(docker ps -qf name='/${STACK}_database\\.') hactl"
+    local id url as="HACTL_AS=docker exec \$(docker ps -qf name='/${STACK}_database\\.') hactl"
+    url=$(agents_url)
     if ! needs_certificate; then
-        docker run --rm -e HA_URL="$(agents_url)" -e "$as" "$HAWSER_DATABASE_IMAGE" "$@"
+        in_twin /dev/null "HA_URL=$url" "$as" "$@" && return "$twin_status"
+        docker run --rm -e HA_URL="$url" -e "$as" "$HAWSER_DATABASE_IMAGE" "$@"
         return
     fi
     id=$(member_here)
@@ -31,12 +35,40 @@ ask_agents() {
         say "HA_HTTP_CLIENT_CERT=required: no member runs on this node now; allowed: a manager that runs one" >&2
         return 3
     fi
-    docker exec -e "$as" ${HA_NODE_LABELS:+-e HA_NODE_LABELS -e HA_MEMBERS} "$id" "$@"
+    docker exec -e "$as" ${HA_NODE_LABELS:+-e HA_NODE_LABELS -e HA_MEMBERS -e HACTL_PLANNED} \
+        ${only_agent:+-e "HA_URL=${url/http:/https:}"} "$id" "$@"
+}
+
+# Runs hactl $2... with the secret of $1, OBSERVER or OPERATOR. Only a task can read that, so one runs on this
+# node for a moment. The subshell removes it.
+in_task() (
+    local name=${STACK}_hactl_$$ secret=$1_SECRET id='' until=$((SECONDS + 60))
+    trap 'docker service rm "$name" >/dev/null 2>&1' EXIT
+    docker service create --detach --no-resolve-image --name "$name" --restart-condition none --no-healthcheck \
+        --constraint "node.id==$(docker info --format '{{.Swarm.NodeID}}')" --log-driver json-file \
+        --secret "source=${!secret},target=secret,mode=0400" --env "HA_$1_SECRET_FILE=/run/secrets/secret" \
+        --env "PRIMARY_IP=${MEMBERS_PRIMARY_IP:-${running[PRIMARY_IP]:-}}" \
+        --env "REPLICAS_IP=${MEMBERS_REPLICAS_IP-${running[REPLICAS_IP]:-}}" \
+        --env "HA_HTTP_PORT=${HA_HTTP_PORT:-8008}" "$HAWSER_DATABASE_IMAGE" hactl "${@:2}" >"$scratch/task" || exit
+    until [ -n "$id" ]; do
+        [ "$SECONDS" -lt "$until" ] || die "Swarm starts no task on this node; try another manager"
+        sleep 0.3
+        id=$(docker ps -a -q -f "label=com.docker.swarm.service.id=$(<"$scratch/task")" -f status=running -f status=exited)
+    done
+    docker logs --follow "$id"
+    [ "$(docker wait "$id")" = 0 ]
+)
+
+as_operator() {
+    local id
+    id=$(member_here)
+    if [ -n "$id" ]; then docker exec "$id" hactl "$@"; else in_task OPERATOR "$@"; fi
 }
 
 # In the place of the job. The container may not have started yet, or be replaced meanwhile.
 declare_from_member() {
     local until=$((SECONDS + 600)) status
+    doing "declaring $PRIMARY_IP"
     while :; do
         status=0
         ask_agents hactl declare "$PRIMARY_IP" "$@" --wait || status=$?
@@ -48,26 +80,24 @@ declare_from_member() {
     done
 }
 
-# Prints $1, the output of hactl status. The agents do not know which primary the file of variables names.
-with_drift_of_file() {
-    local declared others
-    seen=()
-    [ -z "$reader" ] || see_status || true
-    declared=${seen[declaration.primary]:-}
-    if [[ -z $declared || -z $PRIMARY_IP || $declared = "$PRIMARY_IP" || -n ${seen[is_undeployed]:-} ]]; then
-        printf '%s\n' "$1"
-        return
+# The Swarm is asked only if the file and this node lead to no agent.
+show_status() {
+    local status=0 asking
+    ask_agents hactl status >"$scratch/said" 2>"$scratch/unsaid" &
+    asking=$!
+    see_status || true
+    wait "$asking" || status=$?
+    if ! contains "$status" 0 1 5 && add_swarm 0; then
+        doing "asking the agents"
+        status=0
+        ask_agents hactl status >"$scratch/said" 2>"$scratch/unsaid" || status=$?
+        if [ "$status" -eq 3 ]; then tell_tasks >>"$scratch/said"; else see_status || true; fi
     fi
-    others=$(tr -s ', ' '\n' <<<"$PRIMARY_IP,${REPLICAS_IP:-}" | grep -Fvx "$declared" | paste -sd ,)
-    printf '%s\n' "$1"
-    echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
-        "$PRIMARY_IP there, but $declared is declared; the next deployment can move the primary"
-    if [ -n "${POSTGRES_PRIMARY_NODE:-}" ]; then
-        echo "  What to do: To keep it where it is, set POSTGRES_PRIMARY_NODE to the node with $declared."
-    else
-        echo "  What to do: To keep it where it is, set PRIMARY_IP=$declared and REPLICAS_IP=$others."
-    fi
-    echo "  See docs/troubleshooting.md#the-deployment-differs-from-the-cluster"
+    doing ''
+    cat "$scratch/unsaid" >&2
+    cat "$scratch/said"
+    tell_drift_of_file
+    return "$status"
 }
 
 # `upgrade` is hactl upgrade in the container of a member on this node.
@@ -80,7 +110,7 @@ upgrade() {
     id=$(member_here)
     [ -n "$id" ] || die "no member runs on this node; on one that runs a database, type:" \
         "docker exec -it \$(docker ps -qf name='/${STACK}_database\\.') $typed"
-    if [ -t 0 ] && [ -t 1 ]; then terminal=(-it); fi
+    if [ -t 0 ] && [ -t 1 ]; then terminal=(-it); doing ''; else doing "waiting for $typed"; fi
     docker exec "${terminal[@]}" "$id" hactl upgrade "$@" || exit
     ! contains --finish "$@" ||
         say "next, set HAWSER_DATABASE_IMAGE to the image with the new version alone: $(me deploy)"

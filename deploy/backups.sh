@@ -3,6 +3,7 @@
 # shellcheck disable=SC2154,SC2034
 
 restore_to='' restore_cluster='' restore_timeline=''
+restores='' # the deployment begins or continues a restore
 
 set_restore_target() {
     [ -z "$restore_to" ] || die "restore: allowed: one of --time, --lsn and --latest"
@@ -43,6 +44,7 @@ keep_restore() {
         for name in HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE; do
             export "$name=${running[$name]:-}"
         done
+        restores=1
         say "note: the restore from $HA_RESTORE_FROM has not ended, and goes on" >&2
     fi
 }
@@ -53,7 +55,7 @@ wait_restored() {
     while :; do
         see_status || true
         failure=${seen[restore.failure]:+Restore fails: ${seen[restore.failure]}}
-        [ ! -t 2 ] || printf '\r\e[K' >&2
+        doing "restoring${seen[progress]:+: ${seen[progress]}}"
         if [ -n "${seen[restored]}" ]; then
             echo "Restored: ${seen[restored]}"
             return 0
@@ -66,7 +68,6 @@ wait_restored() {
                 "Repeat this command with other options or variables"
         elif [ -n "${seen[cluster_id]}" ]; then
             silent_since=$SECONDS
-            [ ! -t 2 ] || printf '\r\e[K%s' "${seen[progress]:+Restoring: ${seen[progress]}}" >&2
         elif [ $((SECONDS - silent_since)) -ge 600 ]; then
             tell_tasks
             die "the agents have founded no cluster: $(me status)"
@@ -85,7 +86,7 @@ restore() {
             "remove this stack first"
     export HA_RESTORE_FROM=$from HA_RESTORE_TO=$restore_to HA_RESTORE_CLUSTER=$restore_cluster
     export HA_RESTORE_TIMELINE=$restore_timeline
-    wait='' # that would give up after ten minutes
+    restores=1 wait='' # that would give up after ten minutes
     deploy
     say "restoring; an interruption here does not stop it: $(me status)"
     wait_restored

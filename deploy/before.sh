@@ -21,7 +21,7 @@ find_services() {
 # What `docker service inspect --format $2` says of the service $1; nothing when the stack has none.
 ask_service() {
     # shellcheck disable=SC2086 # one word each
-    ! contains "$1" $services || docker service inspect --format "$2" "$1"
+    ! contains "$1" $services || remembered "$1$2" docker service inspect --format "$2" "$1"
 }
 
 level_of() { ask_service "$1" '{{index .Spec.Labels "hawser.stack"}}'; }
@@ -60,8 +60,8 @@ tell_settings_there() {
     names=$(ask_service "$1" '{{range .Spec.TaskTemplate.ContainerSpec.Env}}{{println .}}{{end}}' |
         sed -n 's/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p') || no_answer
     for name in $names; do
-        # shellcheck disable=SC2086 # one word each
-        contains "$name" $known HA_JOIN PGPOOL_USERS_FILE "${!extra[@]}" || is_config_variable "$name" || gone+=" $name"
+        [[ $'\n'$known$'\n' != *$'\n'$name$'\n'* ]] || continue
+        contains "$name" HA_JOIN PGPOOL_USERS_FILE "${!extra[@]}" || is_config_variable "$name" || gone+=" $name"
     done
     [ -z "$gone" ] || say "note: $1 has settings that these files do not know, and a deployment ends them:$gone"
 }

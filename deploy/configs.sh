@@ -14,7 +14,7 @@ HA_IDENT_FILE pg_ident.conf 0400 yes
 CLIENT_CA_FILE client-ca.crt 0444 no'
 config_args=() # for `docker run`: where the files are in the container of the check
 
-is_config_variable() { grep -q "^$1 " <<<"$CONFIG_TABLE"; }
+is_config_variable() { [[ $'\n'$CONFIG_TABLE = *$'\n'"$1 "* ]]; }
 
 # Copies the files, so that what is deployed is what was checked. A relative path begins at the
 # directory of the file of variables.

@@ -17,6 +17,7 @@ services:
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       HA_NODE_LABELS: ${HA_NODE_LABELS:-}
       HA_MEMBERS: ${HA_MEMBERS:-}
+      HACTL_PLANNED: ${HACTL_PLANNED:-}
       HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:

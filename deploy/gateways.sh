@@ -137,6 +137,7 @@ check_gateways() {
 # For a new stack. Swarm counts a task as running, and sends it clients, after its first health check.
 wait_for_gateways() {
     local name until=$((SECONDS + 120))
+    doing "waiting for the gateways"
     for name in $(gateways); do
         until [[ $(docker service ls --filter "name=${STACK}_$name" --format '{{.Replicas}}') =~ ^([0-9]+)/([0-9]+) &&
             ${BASH_REMATCH[1]} -gt 0 && ${BASH_REMATCH[1]} = "${BASH_REMATCH[2]}" ]]; do
@@ -172,25 +173,11 @@ render_haproxy() {
     export HAPROXY_CFG_SUM
 }
 
-# Prints the CA certificates. The agents prove them with a secret, which only a task can read: one runs
-# on this node for a moment.
+# Prints the CA certificates, which the agents prove with a secret.
 ask_for_ca() {
-    local name=${STACK}_ask_for_ca node state='' ca='' until=$((SECONDS + 60))
-    node=$(docker info --format '{{.Swarm.NodeID}}')
-    docker service rm "$name" >/dev/null 2>&1 || true
-    docker service create --detach --no-resolve-image --name "$name" --constraint "node.id==$node" \
-        --restart-condition none --no-healthcheck --log-driver json-file \
-        --secret "source=$OBSERVER_SECRET,target=observer_secret,mode=0400" \
-        --env HA_OBSERVER_SECRET_FILE=/run/secrets/observer_secret \
-        --env "PRIMARY_IP=$PRIMARY_IP" --env "REPLICAS_IP=$REPLICAS_IP" \
-        --env "HA_HTTP_PORT=${HA_HTTP_PORT:-8008}" "$HAWSER_DATABASE_IMAGE" hactl ca >/dev/null || return 1
-    until [[ $state =~ ^(Complete|Failed|Rejected) ]] || [ "$SECONDS" -ge "$until" ]; do
-        sleep 0.3
-        state=$(docker service ps --format '{{.CurrentState}}' "$name" | head -n 1)
-    done
-    [[ $state != Complete* ]] || ca=$(docker logs "$(docker ps -aq --filter "name=$name" | head -n 1)")
-    docker service rm "$name" >/dev/null
-    [[ $ca = -----BEGIN* ]] && echo "$ca"
+    local ca
+    doing "asking the agents for their CA certificate"
+    ca=$(in_task OBSERVER ca 2>/dev/null) && [[ $ca = -----BEGIN* ]] && echo "$ca"
 }
 
 give_haproxy_the_ca() {

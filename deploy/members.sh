@@ -18,7 +18,12 @@ find_running() {
     done < <(variables_of "${STACK}_database" | tac)
 }
 
-sorted() { echo "$*" | tr ',' ' ' | xargs -n 1 | sort | xargs; }
+sorted() {
+    local all
+    read -r -d '' -a all <<<"${*//,/ }" || true
+    [ ${#all[@]} -le 1 ] || mapfile -t all < <(printf '%s\n' "${all[@]}" | sort)
+    echo "${all[*]}"
+}
 
 # Whether the deployment changes what the agents declare besides the members. Each then declares its
 # whole environment again, and with it the primary that is named there.
@@ -56,6 +61,7 @@ say_loss() {
 confirm_loss() {
     local answer until=$((SECONDS + ANSWER_SECONDS))
     [[ -n $loss && -z $force && -t 0 && -t 2 ]] || return 0
+    doing ''
     printf 'Really change the members? Without an answer this goes on in %s s. [y/N] ' "$ANSWER_SECONDS" >&2
     # SIGTTIN would stop a job in the background.
     if answer=$(trap '' TTIN; read -r -t "$ANSWER_SECONDS" 2>/dev/null && echo "$REPLY"); then
@@ -126,7 +132,7 @@ file_of_members() {
 # The tasks that wait on nodes which become members, each as "SERVICE NODE_ID".
 waiting_tasks() {
     local service address id
-    for id in $(docker node ls -q); do
+    for id in $node_ids; do
         address=$(describe_nodes <<<"$id" | cut -d ' ' -f 2)
         # shellcheck disable=SC2046,SC2086 # one word an address
         if contains "$address" ${HA_MEMBERS//,/ } && ! contains "$address" $(running_members); then
@@ -171,6 +177,7 @@ bring_members_in() {
 
 wait_for_members() {
     local until=$((SECONDS + 600)) said=''
+    doing "waiting for the members"
     until see_status || true; [ -n "${seen[cluster_id]:-}" ] && [ -z "${seen[changing]:-}" ]; do
         [ "$SECONDS" -lt "$until" ] ||
             die "the members are not yet as listed; the change goes on: $(me status)"

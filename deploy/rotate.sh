@@ -23,6 +23,7 @@ cluster_health() {
 # Until the cluster is as well as it was ($1).
 wait_settled() {
     local until=$((SECONDS + SETTLE_SECONDS))
+    doing "waiting for the cluster to recover"
     until contains "$(cluster_health)" 0 "$1"; do
         [ "$SECONDS" -lt "$until" ] ||
             die "the cluster has not recovered from this step: $(me status); then repeat this command"

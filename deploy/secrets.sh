@@ -34,6 +34,7 @@ has_secret() { docker secret inspect "$1" >/dev/null 2>&1; }
 # Random, and never in an argument or a file.
 create_secret() {
     head -c 24 /dev/urandom | od -An -tx1 | tr -d ' \n' | docker secret create "$1" - >/dev/null
+    forget
     say "created the secret $1"
 }
 
@@ -48,7 +49,7 @@ secret_in() { awk -v file="$1" '$1 == file {print $2}'; }
 # The number of the newest generation of the secret $1.
 newest_generation() {
     local name names newest=1
-    names=$(docker secret ls --format '{{.Name}}') || return
+    names=$(remembered secrets docker secret ls --format '{{.Name}}') || return
     for name in $names; do
         if [[ $name =~ ^"$1"\.([1-9][0-9]*)$ ]] && [ "${BASH_REMATCH[1]}" -gt "$newest" ]; then
             newest=${BASH_REMATCH[1]}
@@ -60,10 +61,12 @@ newest_generation() {
 # Those in force; the newest ones for a stack that was removed.
 find_generations() {
     local file variable there used n
+    local -A mounted=()
     there=$(secrets_there) || no_answer
+    while read -r file used; do [ -z "$file" ] || mounted[$file]=$used; done <<<"$there"
     while read -r _ file variable _; do
-        used=$(secret_in "$file" <<<"$there")
-        used_of[$file]=$used other_of[$file]=$(secret_in "$file.other" <<<"$there")
+        used=${mounted[$file]:-}
+        used_of[$file]=$used other_of[$file]=${mounted[$file.other]:-}
         if [[ $used =~ ^"${first_name_of[$file]}"(\.[0-9]+)?$ ]]; then
             export "$variable=$used"
         else
@@ -137,6 +140,7 @@ check_secrets() {
 
 make_secrets() {
     local variable
+    doing "creating the secrets"
     find_generations
     check_secrets_there
     end_if_faulty

@@ -31,6 +31,7 @@ wait_updated() {
     local until=$((SECONDS + UPDATE_SECONDS))
     ! is_updated "$@" || return 0
     say "waiting until all tasks of $1 are replaced"
+    doing "Swarm updates $1"
     until is_updated "$@"; do
         [ "$SECONDS" -lt "$until" ] ||
             die "the update of $1 has not ended: docker service ps $1; repeat this command to go on waiting"

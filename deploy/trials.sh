@@ -7,8 +7,8 @@ TRIAL_SECONDS=60
 declare -A trials=() # service -> what it checks
 
 end_trials() {
-    [ ${#trials[@]} -eq 0 ] || docker service rm "${!trials[@]}" >/dev/null 2>&1 || true
-    trials=()
+    [ $((${#trials[@]} + ${#probes[@]})) -eq 0 ] || docker service rm "${!trials[@]}" "${!probes[@]}" >/dev/null 2>&1 || true
+    trials=() probes=()
 }
 
 # $1: what is checked; $2: the address of the member that the task plays; then options of the service.
@@ -84,5 +84,7 @@ check_in_tasks() {
         [[ ${words[0]} = check || -z ${running[HA_TLS_CA_FILE]:-} ]]; then
         begin_trials_of_certificates
     fi
+    begin_probes
+    judge_probes
     wait_for_trials
 }

@@ -12,9 +12,9 @@ def emergency_commands_run_with_an_outdated_file():
     for text in (RIGHT + "REPLICAS_IP=192.0.2.19\n", "POSTGRES_PRIMARY_NODE=removed\n",
                  RIGHT + "READER_IPS=192.0.2.12,192.0.2.11\n"):
         for words, wanted in (("status", "http://192.0.2.12:8008"), ("logs", "hawser_database"),
-                              ("declare node2", "declare 192.0.2.12 --wait")):
-            got, said = hawser_on_a_swarm(text, *words.split(), **THERE, SETTINGS=TWO, RUN="1")
-            if got != 0 or wanted not in said or "hawser: note: " not in said:
+                              ("declare node2", "declare 192.0.2.12 --force")):
+            got, said = hawser_on_a_swarm(text, *words.split(), **THERE, SETTINGS=TWO, MEMBER="c1")
+            if got != 0 or wanted not in said:
                 yield f"{text}{words}: {got}: {said}"
 
 
@@ -30,14 +30,6 @@ def emergency_commands_run_without_a_leader_of_the_swarm():
             yield f"{words}, {member}: {got}: {said}"
 
 
-def declaring_the_declared_primary_in_an_outage_is_a_persons_command():
-    for status, is_forced in (CLUSTER, True), (CLUSTER | {"leader": "192.0.2.11"}, False):
-        got, said = hawser_on_a_swarm(TWO, "declare", "192.0.2.11", **THERE, SETTINGS=TWO, RUN="1",
-                                      MEMBER="c1", JSON=json.dumps(status))
-        if got != 0 or ("exec c1 hactl declare 192.0.2.11 --force" in said) != is_forced:
-            yield f"{status}: {got}: {said}"
-
-
 def a_success_prints_no_errors():
     warning = ("image {0} could not be accessed on a registry to record\nits digest. Each node "
                "will access {0} independently,\npossibly leading to different nodes running "
@@ -45,11 +37,6 @@ def a_success_prints_no_errors():
     got, said = hawser_on_a_swarm(
         TWO, "deploy", DEPLOYED=warning.format("hawser-database") + warning.format("far/away"))
     if got != 0 or "image hawser-database could" in said or warning.format("far/away") not in said:
-        yield f"{got}: {said}"
-    got, said = hawser_on_a_swarm(
-        TWO, "declare", "node2", **THERE, RUN="1",
-        LOG="hactl: 192.0.2.13: no listed address\ndeclaration 2: primary 192.0.2.12, as before")
-    if got != 0 or "no listed" in said or "declaration 2: primary 192.0.2.12\n" not in said:
         yield f"{got}: {said}"
 
 
@@ -73,5 +60,4 @@ def other_members_restart_tasks_only_where_the_agents_cannot_take_a_list():
 
 CHECKS = (emergency_commands_run_with_an_outdated_file,
           emergency_commands_run_without_a_leader_of_the_swarm, a_success_prints_no_errors,
-          declaring_the_declared_primary_in_an_outage_is_a_persons_command,
           other_members_restart_tasks_only_where_the_agents_cannot_take_a_list)

@@ -6,3 +6,6 @@ case "$*" in
 "run "*/hadeploy*) exec "${BASH_SOURCE[0]%/*}/../../build/tools/hadeploy/hadeploy" "${*: -1}" ;;
 "image ls "*) echo "${NEWEST-newest}"; exit ;;
 esac
+
+# The status of a cluster that has the file's primary.
+as_deployed() { printf '{"leader": "%s", "declaration": {"primary": "%s"}}' "$PRIMARY_IP" "$PRIMARY_IP"; }

@@ -23,7 +23,8 @@ PASSED = "this engine is no manager of a Swarm"
 DOCKER = """#!/bin/bash
 . tests/deploy/in-image.sh
 case "$1 $2" in
-"node ls") [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; } ;;
+"node ls") [[ -z ${HANGS:-} || -e $0.hung ]] || { : >"$0.hung"; exec sleep 100; }
+    [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; } ;;
 "node inspect")
     cat >/dev/null
     [[ $* != *'range $k, $v := .Spec.Labels'* ]] || { printf '%s' "${LABELS:-}"; exit; }
@@ -39,25 +40,31 @@ case "$1 $2" in
     *.File.Name*) printf '%s' "${SECRETS:-}" ;;
     *JobIteration*) echo "${RUN:-0}" ;;
     *.Mounts*) echo "${VOLUME:-}" ;;
+    *.Image}}\\ *) echo "${IMAGE:-}" ;;
     *.Env*) printf '%s' "${SETTINGS:-}" ;;
     *) exit 1 ;;
     esac ;;
 "secret inspect") [[ ! "${NO_SECRETS:-}" =~ $3 ]] ;;
-"service ps") [[ $* != *_check_* ]] || { echo Complete; exit; }
+"service ps") [[ $* != *_check_*_database ]] || { echo "${PROBED:-Complete}"; exit; }
+    [[ $* != *_check_* ]] || { echo Complete; exit; }
     echo 'node2: "port is already allocated"' ;;
 "stack --help") echo "  config " ;;
 "stack config") echo "# the tasks name $MEMBERS_PRIMARY_IP"
     for word in "$@"; do [ ! -f "$word" ] || cat "$word"; done ;;
 "service logs") echo "${LOG:-$*}" ;;
 "ps -q" | "ps -a") echo "${MEMBER:-}" ;;
-"inspect --format") printf '%s' "${SETTINGS:-}" ;;
+"inspect --format" | "image inspect") printf '%s' "${SETTINGS:-}" ;;
 "inspect --type") [[ $* != *JobIteration* ]] || echo "1 complete" ;;
 "logs --tail") echo "$*" ;;
 "network inspect") [[ $* = *absent ]] || echo swarm ;;
 "service update") echo "$*" >&2 ;;
-"stack deploy") printf '%s' "${DEPLOYED:-}" >&2 ;;
+"stack deploy") printf '%s' "${DEPLOYED:-}" >&2; echo "planned: $HACTL_PLANNED"
+    echo "${AFTER:-$(as_deployed)}" >"$0.status" ;;
 "stack ps") printf '%s' "${TASKS:-}" ;;
-"run --rm" | "exec -e" | "exec c1") [[ $* != *--json ]] || { echo "${JSON:-}"; exit; }
+"run --rm" | "exec -e" | "exec c1")
+    [[ $* != *"HA_URL=http://${DEAD:-}:8008 "* && $* != *"HA_URL= "* ]] || exit 3
+    [[ $* != *--json ]] || { cat "$0.status" 2>/dev/null || echo "${JSON:-}"; exit; }
+    [[ $* != *switchover* ]] || { echo "$*" >>"$0.typed"; echo "${MOVED:-$AFTER}" >"$0.status"; }
     echo "$*"; printf '%s' "${STATUS:-}"
     [ -z "${LABELS:-}" ] || echo "labels: $HA_NODE_LABELS."
     exit "${ANSWER:-0}" ;;
@@ -79,15 +86,17 @@ def hawser_on_a_swarm(text, *words, terminal=None, **environment):
     with tempfile.NamedTemporaryFile(suffix=".env") as f, tempfile.TemporaryDirectory() as d:
         f.write(text if isinstance(text, bytes) else text.encode())
         f.flush()
-        with open(f"{d}/docker", "w", encoding="utf-8") as docker:
-            docker.write(DOCKER)
-        os.chmod(f"{d}/docker", 0o755)
+        for name, program in ("docker", DOCKER), ("ssh", "#!/bin/sh\nexit 255\n"):
+            with open(f"{d}/{name}", "w", encoding="utf-8") as stand_in:
+                stand_in.write(program)
+            os.chmod(f"{d}/{name}", 0o755)
         done = subprocess.run(
             ["deploy/hawser", *(words or ["check"]), "--env", f.name], cwd=ROOT, check=False,
             stdin=terminal, stdout=subprocess.PIPE, stderr=terminal or subprocess.PIPE,
             text=True, timeout=60 * harness.stretch(),
             env={"PATH": f"{d}:{os.environ['PATH']}"} | environment)
-    return done.returncode, done.stdout + (done.stderr or "")
+        typed = harness.read(f"{d}/docker.typed")
+    return done.returncode, done.stdout + (done.stderr or "") + typed
 
 
 def hawser(text, *words, **environment):
@@ -255,10 +264,10 @@ def what_is_right_goes_on_to_docker():
                  "\ufeff# a comment\r\n\r\nHA_SYNC= on \r\nSTACK=a",
                  "POSTGRESQL_CONF=log_line_prefix=%m # \n"):
         status, said = hawser(text)
-        if status != 1 or said.count("\n") != 1 or PASSED not in said:
+        if status != 1 or said.count("\n") - said.count("hawser: ... ") != 1 or PASSED not in said:
             yield f"{text[:60]!r}...: {said}"
     said = hawser(RIGHT + "HA_FAILOVR=auto\n", "status")[1]
-    if "HA_FAILOVR" not in said or PASSED not in said:
+    if "HA_FAILOVR" not in said or "hactl status" not in said:
         yield f"a mistyped name keeps from asking for the state: {said}"
 
 
@@ -357,7 +366,8 @@ def the_state_is_told_whoever_is_lost():
     three = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12\nWITNESS_IPS=192.0.2.13\n"
     asked = "HA_URL=http://192.0.2.11:8008,http://192.0.2.12:8008,http://192.0.2.13:8008"
     for environment, status, wanted in (
-            ({}, 0, ""), ({"ANSWER": "1"}, 1, ""), ({"LOST": "1"}, 0, "does not have a leader"),
+            ({}, 0, ""), ({"ANSWER": "1"}, 1, ""), ({"LOST": "1"}, 0, ""),
+            ({"LOST": "1", "ANSWER": "3"}, 3, "does not have a leader"),
             ({"ANSWER": "3"}, 3, 'node2: "port is already allocated"')):
         got, said = hawser_on_a_swarm(three, "status", **environment)
         if got != status or asked not in said or wanted not in said:
@@ -367,13 +377,13 @@ def the_state_is_told_whoever_is_lost():
 def a_file_that_would_move_the_primary_is_drift():
     text = RIGHT + "REPLICAS_IP=192.0.2.12,192.0.2.13\n"
     advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13."
-    for declared, wanted, unwanted in (("11", "Ready", "Warning"),
-                                       ("12", advice, "PRIMARY_IP=192.0.2.11")):
+    for leader, wanted, unwanted in (("11", "Ready", "Warning"),
+                                     ("12", advice, "PRIMARY_IP=192.0.2.11")):
         status = "Ready\n"
         got, said = hawser_on_a_swarm(text, "status", STATUS=status, JSON=json.dumps(
-            {"declaration": {"primary": f"192.0.2.{declared}"}}))
+            {"leader": f"192.0.2.{leader}", "declaration": {"primary": "192.0.2.13"}}))
         if got != 0 or wanted not in said or unwanted in said:
-            yield f"{declared} is declared: {got}: {said}"
+            yield f"{leader} serves: {got}: {said}"
 
 
 def a_changed_declaration_names_the_primary_of_the_file():
@@ -395,7 +405,7 @@ def agents_are_asked_as_they_demand():
             (strict, "status", "c1\nc2", "c1 hactl status"),
             (strict, "status", "", "no member runs on this node"),
             (strict, "deploy", "c1", "c1 hactl declare 192.0.2.11 --number 0 --wait"),
-            (strict, "declare node1", "c1", "c1 hactl declare 192.0.2.11 --wait")):
+            (strict, "declare node1", "c1", "c1 hactl declare 192.0.2.11 --force --wait")):
         said = hawser_on_a_swarm(RIGHT + text, *words.split(), MEMBER=member)[1]
         if wanted not in said:
             yield f"{text}{words}: {said}"

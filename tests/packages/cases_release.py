@@ -12,6 +12,7 @@ import clones
 import engines
 import lab as labs
 import pages
+import sshd
 import stack as stacks
 
 NAME = f"hawser-{clones.VERSION}"
@@ -118,15 +119,12 @@ def follow_swarm(lab, reader):
         wait_said(reader, "deploy/hawser status", "Ready for a failover")
     first, second, _ = lab.nodes
     reader.form_swarm()
-    reader.open("2.")
-    load = reader.next_block("")
-    reader.next_block("")  # for a clone
-    for node in lab.nodes:
-        reader.shell(load, node)
+    sshd.start(lab, *lab.nodes)
     reader.open("3.")
     edit("PGPOOL_DEPLOY_MODE=global",  # without a routing mesh, each machine needs a gateway
          "PGPOOL_NUM_INIT_CHILDREN=16",
          *(f"{name}={value}" for name, value in stacks.WITHOUT_IPVS.items()))
+    reader.type()
     reader.open("4.")
     reader.next_block("")  # a random password will do
     reader.type()
@@ -134,10 +132,12 @@ def follow_swarm(lab, reader):
         reader.open(step)
         reader.type()
     wait_said(reader, reader.next_block("").strip(), "SELECT 1")
+    reader.next_block("yaml")  # for an application's own stack
     wait_ready()
     reader.open("8.")
     reader.type()
     edit()
+    reader.type()
     wait_ready()
     second.power_off()
     reader.open("9.")

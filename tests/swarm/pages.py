@@ -3,13 +3,13 @@
 Only the reader's own names differ from the page: the addresses, the stack's name and the superuser.
 The file of variables also gets what all scenarios of the suite need (Stack.variables()).
 """
-import os
 import re
 import shutil
 
 from harness import ROOT, check, read
 import engines
 import lab as labs
+import sshd
 
 DEPLOYING = "docs/install/swarm.md"
 BACKUPS = "docs/guide/backup-and-recovery.md"
@@ -77,7 +77,7 @@ class Reader:
             "bash", "-c", f"set -ae -o pipefail; . ./shell; {self.functions}{command}\n"
             "declare -p password PGPASSWORD DB >shell 2>/dev/null || true",
             check=False, timeout=seconds, cwd=self.dir,
-            env={"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "HOME": self.dir,
+            env={"PATH": sshd.search_path(self.lab), "LANG": "C.UTF-8", "HOME": self.dir,
                  "DOCKER_HOST": f"unix://{(machine or self.machines[0]).dir}/docker.sock"})
         check(done.returncode in (0, *MAY_FAIL.get(command, ())),
               f"{command}: status {done.returncode}: {done.stdout}{done.stderr}")
@@ -102,4 +102,3 @@ class Reader:
         join = re.findall(r"docker swarm join --token \S+ \S+", self.type())[-1]
         for machine in self.machines[1:]:
             self.shell(join, machine)
-        self.type()

@@ -3,8 +3,9 @@ import re
 import signal
 import time
 
-from harness import check, only_full, scenario
+from harness import check, only_full, read, scenario
 import extras
+import sshd
 import stack as stacks
 from shared import (NEXT, app_logs_in, check_deploy_after_service_update, other, runs, task_ids,
                     timeline, update, wait_gateways, wait_update)
@@ -17,13 +18,21 @@ def a_stack_forms_and_writes_go_through_the_gateway(stack, note, _is_full):
     reader = stack.reader
     reader.open("3.")
     reader.edit(stack.variables())
+    distribute = reader.next_block("")
     reader.open("4.")
     labs.write_private(f"{reader.dir}/password.txt", stacks.PASSWORD)
     reader.type()
     reader.type()
+    check_unfit_nodes_are_named(stack)
+    sshd.start(stack.lab, *stack.members)
+    reader.shell(distribute)
+    check(read(f"{stack.members[2].dir}/home/{NAME}-deploy/hawser.env") ==
+          read(f"{reader.dir}/deploy/hawser.env"), "another manager lacks the file")
     begun = time.monotonic()
     reader.open("5.")
-    check("for a failover" in reader.type(), "the status does not say whether it is ready")
+    said = reader.type()
+    check("the primary accepts writes" in said and "for a failover" in said, said)
+    check("non-zero" not in said, said)
     reader.open("6.")
     check("PostgreSQL" in reader.type(), "psql shows no version")
     note(f"from the check to the first answer through Pgpool: {time.monotonic() - begun:.1f} s")
@@ -32,6 +41,7 @@ def a_stack_forms_and_writes_go_through_the_gateway(stack, note, _is_full):
     stack.wait_replayed()
     wait_gateways(stack, stack.primary)
     reader.type()
+    reader.next_block("yaml")  # for an application's own stack
     stack.sql(stack.primary.ip, "CREATE TABLE first (a int)", port=GATEWAY_PORT, check_status=True)
     check(set(stack.tasks("database")) == {n.name for n in stack.members},
           f"one task a node: {stack.tasks('database')}")
@@ -42,6 +52,22 @@ def a_stack_forms_and_writes_go_through_the_gateway(stack, note, _is_full):
                                                             stack.logs("declare")), 60)
     note(job.group(0))
     note(memory(stack.members[0]))
+
+
+def check_unfit_nodes_are_named(stack):
+    """The third node is left without the gateway's image."""
+    _, second, third = stack.members
+    third.docker("rmi", stacks.IMAGES[1])
+    second.docker("run", "-d", "--name", "squatter", "-p", "8008:80", "--entrypoint", "sleep",
+                  stacks.IMAGES[1], "600")
+    done = stack.script("check", check_status=False, **dict.fromkeys(stacks.WITHOUT_IPVS))
+    second.docker("rm", "-f", "squatter")
+    for wanted in (f"{third.name} lacks the image {stacks.IMAGES[1]}", f"ssh-copy-id {third.ip}",
+                   f"HA_HTTP_PORT=8008: that port is taken on {second.name}"):
+        check(done.returncode == 1 and wanted in done.stderr, f"no {wanted!r}: {done.stderr}")
+    has_ipvs = second.exec("sh", "-c", "test -e /proc/net/ip_vs || modinfo ip_vs", check=False)
+    check((f"{second.name} has no IPVS" in done.stderr) == (has_ipvs.returncode != 0), done.stderr)
+    check(not stack.ask_swarm("service", "ls", "-q"), "a service of the check is left")
 
 
 def check_secrets_are_roots(stack, node):
@@ -295,7 +321,8 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
     check(stack.writable() == [new], "it says so before the primary is open")
     check("Warning: " in done and "the next deployment can move the primary" in done, done)
     primary, _ = stack.reader.edit(stack.variables())
-    check(f"set {primary} and REPLICAS_IP=" in done, f"the page edits what is not advised: {done}")
+    check(primary in done, f"the page edits what is not advised: {done}")
+    stack.reader.type()
     done = stack.reader.shell("deploy/hawser status")
     check("the next deployment" not in done, f"drift after the documented move: {done}")
     stack.wait_ready(new)
@@ -324,7 +351,6 @@ def a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica(stack, no
     check(not [a for a in writers.acks() if a.sent > off + 5_000_000_000],
           "somebody took writes that nobody declared")
     check(not stack.writable(), "nobody is promoted before the redeploy")
-    labs.wait_for("a manager", lambda: new.docker("node", "ls", check=False).returncode == 0, 120)
     said = " ".join(stack.reader.type().split("\n")[:3])
     check(said.startswith("No primary") and old.name in said and "hactl switchover" in said, said)
     stack.primary = new

@@ -1,7 +1,10 @@
 """What the documents have besides the first nine steps, typed as it stands there."""
+import time
+
 from harness import check, only_full
 import pages
-from stack import engines, labs
+from shared import other, wait_gateways
+from stack import NAME, engines, labs
 
 STRANGER = f"{engines.NET}.99"
 
@@ -61,3 +64,47 @@ def hactl_is_typed_on_a_node_as_the_page_says(stack, _note, _is_full):
     stack.reader.open("Run hactl on a Swarm", "docs/guide/hactl.md")
     said = stack.reader.shell(stack.reader.next_block(""))
     check("Ready for a failover" in said, said)
+
+
+@only_full
+def a_stack_that_is_removed_and_deployed_has_the_files_primary(stack, _note, _is_full):
+    """The last lines tell the cluster's failover mode, which a setting overrides."""
+    stack.deploy(stack.wait_ready())
+    moved = other(stack, stack.primary)
+    mode = "declared" if stack.failover == "auto" else "auto"
+    stack.hactl(moved, "switchover", moved.ip)
+    stack.hactl(moved, "settings", "set", f"HA_FAILOVER={mode}")
+    stack.manager().docker("stack", "rm", NAME)
+    labs.wait_for("the stack to be gone", lambda: not any(
+        f"{NAME}_default" in n.docker("network", "ls").stdout for n in stack.members), 200, 1)
+    done = stack.deploy(wait=False)
+    check(stack.writable() == [stack.primary] and f"failover {mode}" in done.stdout,
+          done.stdout + done.stderr)
+    stack.hactl(stack.wait_ready(), "settings", "unset", "HA_FAILOVER")
+    wait_gateways(stack, stack.primary)
+
+
+@only_full
+def a_repeated_file_is_no_consent_and_the_status_needs_no_swarm_leader(stack, note, _is_full):
+    """The Swarm's leader has become the primary by `declare`, and loses its power."""
+    lost = next(n for n in stack.members if stack.ask_swarm(
+        "node", "inspect", "--format", "{{.ManagerStatus.Leader}}", n.name).strip() == "true")
+    here = other(stack, lost)
+    stack.deploy(here)
+    stack.hactl(here, "settings", "set", "HA_FAILOVER=declared")
+    stack.script("declare", lost.name)
+    stack.wait_ready(lost)
+    stack.reader.write_file(stack.variables())
+    lost.power_off()
+    labs.let_pass(3)
+    begun = time.monotonic()
+    said = stack.reader.shell("deploy/hawser status", here)
+    note(f"the status took {time.monotonic() - begun:.1f} s")
+    check(lost.name in said and "Swarm" not in said, said)
+    said = stack.reader.shell("! deploy/hawser deploy --resolve-image never", here)
+    check("not the primary: it may lack commits" in said and not stack.writable(), said)
+    stack.reader.shell(f"deploy/hawser declare {here.name}", here)
+    check(stack.writable() == [here], "a person's command is no consent")
+    stack.hactl(here, "settings", "unset", "HA_FAILOVER")
+    lost.power_on()
+    wait_gateways(stack, stack.wait_ready(here))

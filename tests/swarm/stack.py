@@ -15,6 +15,7 @@ from lab import run
 import pages
 import rest
 import shipped
+import sshd
 
 NAME = "ha"
 USER = "migasfree"
@@ -104,7 +105,7 @@ class Stack:
         manager = self.manager()
         done = run(self.program, *words, "--env", path, "--resolve-image", "never",
                    check=False, timeout=seconds,
-                   env={"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "HOME": self.dir,
+                   env={"PATH": sshd.search_path(self.lab), "LANG": "C.UTF-8", "HOME": self.dir,
                         "DOCKER_HOST": f"unix://{manager.dir}/docker.sock"})
         if check_status and done.returncode != 0:
             raise labs.LabError(f"hawser {' '.join(words)}: {done.stdout}{done.stderr}")
@@ -181,7 +182,7 @@ class Stack:
         return self.lab.client(*words, **more)
 
     def mesh(self, ip, port):
-        return pages.mesh(self.lab, ip) if port == GATEWAY_PORT else ip
+        return pages.mesh(self.lab, ip) if port in (GATEWAY_PORT, READ_PORT) else ip
 
     def sql(self, ip, text, port=5432, check_status=False, seconds=15, user=USER, **env):
         done = self.client(

@@ -61,6 +61,65 @@ tell_loss(const json_t *status)
     json_decref(list);
 }
 
+/* The members of a kind besides the primary, with commas. */
+static const char *
+others(const json_t *status, bool wants_readers)
+{
+    const char *found = "";
+    const json_t *m;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "members"), i, m)
+    {
+        if (strcmp(picture_text(m, "kind"), "witness") != 0 &&
+            picture_bool(m, "is_reader") == wants_readers &&
+            strcmp(picture_text(m, "address"), picture_text(status, "holder")) != 0) {
+            found = format("%s%s%s", found, *found == '\0' ? "" : ",", picture_text(m, "address"));
+        }
+    }
+    return found;
+}
+
+/* Who the primary is, and what keeps PRIMARY_IP from being it. */
+static void
+tell_primary(const json_t *status)
+{
+    const json_t *wanted = picture_member(status, get("PRIMARY_IP"));
+    const json_t *holder = picture_member(status, picture_text(status, "holder"));
+    const json_t *declared = picture_member(status, picture_text(status, "declaration.primary"));
+    const char *head = picture_head(status);
+    const char *why = picture_text(status, "governor.why");
+
+    TELL("seen head=%s", head);
+    TELL("seen head_name=%s", picture_text(picture_member(status, head), "name"));
+    TELL("seen replicas=%s", others(status, false));
+    TELL("seen readers=%s", others(status, true));
+    TELL("seen number=%lld", (long long)picture_int(status, "declaration.number"));
+    TELL("seen why=%s", *why != '\0' && wanted != holder ? why : picture_text(wanted, "why"));
+    if (wanted == NULL || picture_text(status, "cluster_id")[0] == 0) {
+        return;
+    }
+    if (declared == wanted && picture_int(status, "declaration.acted_generation") !=
+                                  picture_int(status, "declaration.generation")) {
+        TELL("seen is_moving=1");
+    }
+    if (!picture_bool(wanted, "is_fresh")) {
+        TELL("seen obstacle=it does not answer");
+    } else if (picture_text(status, "raft.leader")[0] == 0) {
+        TELL("seen obstacle=the agents have no majority");
+    } else if (wanted == holder) {
+        if (picture_int(status, "reign.reign") == 1 && !picture_bool(status, "reign.is_opened")) {
+            TELL("seen is_founder=1");
+        }
+    } else if (picture_bool(status, "is_paused")) {
+        TELL("seen obstacle=the cluster is paused");
+    } else if (*head == '\0' && json_object_get(status, "at_risk_bytes") != NULL) {
+        TELL("seen obstacle=it may lack commits of the lost primary");
+    } else if (*head == '\0' && !picture_bool(declared, "is_fresh")) {
+        TELL("seen obstacle=the declared primary is lost, and a repeated file starts no failover");
+    }
+}
+
 /* What the script goes by in the answer of `hactl status --json`. */
 static void
 pick(const json_t *status)
@@ -71,14 +130,15 @@ pick(const json_t *status)
     const json_t *item;
     size_t i;
 
-    for (char **path =
-             items("cluster_id declaration.primary leader site.role restored restore.failure");
+    for (char **path = items("cluster_id declaration.primary declaration.failover declaration.sync "
+                             "site.role restored restore.failure");
          *path != NULL;
          path++) {
         TELL("seen %s=%s", *path, picture_text(status, *path));
     }
     TELL("seen changing=%s", changing(status));
     tell_loss(status);
+    tell_primary(status);
     if (picture_int(status, "level.in_force") >= LEVEL_POSITION) {
         TELL("seen takes_list=1");
     }
@@ -89,6 +149,7 @@ pick(const json_t *status)
     }
     json_array_foreach(members, i, item)
     {
+        TELL("seen address.%s=%s", picture_text(item, "name"), picture_text(item, "address"));
         if (picture_bool(item, "is_fresh")) {
             TELL("seen answers.%s=1", picture_text(item, "address"));
         }

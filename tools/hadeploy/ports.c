@@ -114,7 +114,9 @@ check_others_ports(void)
                             !matches(line, " host node.labels.database ?!= ?false *$");
             }
         }
-        if (other != NULL && !yields(p[0], other)) {
+        if (other == NULL && !may_work) {
+            TELL("port %s=%s", p[0], port); /* only the nodes know of other programs */
+        } else if (other != NULL && !yields(p[0], other)) {
             TELL("%s %s=%s: the service %s publishes that port%s",
                  may_work ? "note" : "fault",
                  p[0],
