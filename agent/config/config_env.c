@@ -148,6 +148,13 @@ config_read_value(const char *name, struct config *out, struct err *err)
         return err_set(
             err, HA_EINVAL, "%s: too long; allowed: %zu characters", file, v->field.size - 1);
     }
+    if (len < strlen(text.bytes)) {
+        config_warn(out,
+                    "%s: the blanks around the value are ignored; 0.1.0 kept them, so if they are "
+                    "meant, set %s instead",
+                    file,
+                    name);
+    }
     (void)snprintf((char *)out + v->field.offset, v->field.size, "%.*s", (int)len, value);
     return HA_OK;
 }

@@ -383,6 +383,10 @@ names_may_stand_in_files(void **state)
     assert_int_equal(READ(GOOD, "POSTGRES_USER=x", "POSTGRES_USER_FILE=%D/user"), HA_EINVAL);
     assert_int_equal(READ(GOOD, "POSTGRES_DB_FILE=%D/long"), HA_EINVAL);
     assert_non_null(strstr(err.text, "POSTGRES_DB_FILE: too long"));
+    write_file("user", "app \n", 5);
+    MUST_READ(GOOD, "POSTGRES_USER_FILE=%D/user");
+    assert_string_equal(config.superuser, "app");
+    assert_non_null(strstr(config.warnings[0], "POSTGRES_USER_FILE: the blanks"));
 }
 
 static void
