@@ -4,16 +4,16 @@
  * Method: the bytes are what a session receives. The test finds the messages' ends by itself, and
  *         stands in for the few functions of the server that messages.c calls.
  */
-#include "postgres.h"
+#include <postgres.h>
 
-#include "access/xact.h"
-#include "commands/prepare.h"
-#include "port/pg_bswap.h"
-#include "utils/portal.h"
+#include <access/xact.h>
+#include <commands/prepare.h>
+#include <libpq/libpq.h>
+#include <port/pg_bswap.h>
+#include <utils/portal.h>
 
 #include "base/require.h"
 #include "fence/ha_fence/messages.h"
-#include "libpq/libpq.h"
 #include "tests/fuzz/fuzz.h"
 
 #define HEADER 5
