@@ -14,6 +14,7 @@ services:
       READER_IPS: ${READER_IPS:-}
       PORT_DATABASE: ${PORT_DATABASE:-5432}
       HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
+      HA_GATEWAY_LOGINS: ${HA_GATEWAY_LOGINS:-}
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       TZ: ${TZ:-Etc/UTC}

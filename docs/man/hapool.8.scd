@@ -32,7 +32,7 @@ is one, and otherwise as postgres.
 # THE PRELOADED LIBRARY
 
 *hapool* preloads a library into the pooler, which replaces some of the pooler's calls.
-It refuses to start a series after Pgpool-II 4.7 or PgBouncer 1.24, and a build that does
+It refuses to start a series after Pgpool-II 4.7, and a build that does
 not import each of those calls. With *HAPOOL_PRELOAD=off* it starts such a pooler without
 the library, at this price:
 
@@ -41,6 +41,8 @@ the library, at this price:
 - Pgpool-II reuses no connection, refuses a client too many at once, and needs a restart
   for a new certificate. Its errors at a login name no cause.
 - PgBouncer may send a cancel request at its read port to the wrong standby.
+- Refused logins are logged only as far as the pooler does so, without a limit. A hostssl
+  rule of the servers does not demand TLS from the pooler's clients.
 
 # SIGNALS
 

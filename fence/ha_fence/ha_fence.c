@@ -11,6 +11,7 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 
+#include "fence/ha_fence/admission.h"
 #include "fence/ha_fence/asker.h"
 #include "fence/ha_fence/changes.h"
 #include "fence/ha_fence/fresh.h"
@@ -18,6 +19,7 @@
 #include "fence/ha_fence/logins.h"
 #include "fence/ha_fence/newest.h"
 #include "fence/ha_fence/notes.h"
+#include "fence/ha_fence/refusals.h"
 #include "fence/ha_fence/replicator.h"
 #include "fence/ha_fence/subscriptions.h"
 
@@ -133,6 +135,8 @@ _PG_init(void)
     fence_init_notes();
     fence_init_gate();
     fence_init_changes();
+    fence_init_admission();
+    fence_init_refusals();
     fence_init_logins(); /* before the output: it is out of the way again when that begins */
     if (!fence_is_off) {
         fence_init_commit();

@@ -63,7 +63,7 @@ class ByHand:
                     f"subjectAltName=IP:{self.old.ip},IP:{self.new.ip}", "-keyout",
                     f"{self.tls}/gateway.key", "-out", f"{self.tls}/ca.crt")
         ini = model.exec("cat", f"/run/hapool/pgbouncer-{bouncers.PORT}.ini").stdout
-        self.ini = re.sub(r"pg_catalog.hawser_verifier\(\$1\)", "pg_shadow WHERE usename = $1",
+        self.ini = re.sub(r"pg_catalog.hawser_verifier\(.*\)", "pg_shadow WHERE usename = $1",
                           ini.replace("/run/hapool", self.tls).replace("gateway.crt", "ca.crt"))
         login = model.exec("cat", "/run/hapool/userlist.txt").stdout
         self.write(f"{self.tls}/userlist.txt", login)

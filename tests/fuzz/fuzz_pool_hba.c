@@ -33,9 +33,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         const size_t n = strcspn(line, "\n");
 
         REQUIRE(line[n] == '\n', "every line ends");
-        REQUIRE(ends_with(line, n, "reject") ||
+        REQUIRE(ends_with(line, n, "reject") || ends_with(line, n, "scram-sha-256") ||
                     (strncmp(line, "hostssl", 7) == 0 && ends_with(line, n, "password")),
-                "a password is asked for, inside TLS");
+                "a password is proved by SCRAM, or asked for inside TLS");
     }
     return 0;
 }

@@ -28,7 +28,8 @@ import wire  # noqa: E402
 SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
             "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "", "HA_ROLE_SECRETS_DIR": "",
-            "HAPOOL_PGPOOL": gateways.PGPOOL, "HAPOOL_PRELOAD": "", "PGPOOL_QUEUE_MS": ""}
+            "HAPOOL_PGPOOL": gateways.PGPOOL, "HAPOOL_PRELOAD": "", "PGPOOL_QUEUE_MS": "",
+            "HA_GATEWAY_LOGINS": ""}  # the servers require TLS, and some clients here have none
 ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
        ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]
 WHERE = "SELECT host(inet_server_addr())"
@@ -494,7 +495,7 @@ def a_pooler_that_the_library_does_not_fit_runs_only_without_it(_run, lab):
         env = {"HA_GATEWAY": kind, f"HAPOOL_{kind.upper()}": posing_as(lab, "/bin/true", version)}
         g.env = env
         done = g.hapool("--check")
-        check(done.returncode == 1 and refusal in done.stderr
+        check(done.returncode == 1 and refusal in done.stdout + done.stderr
               and "HAPOOL_PRELOAD=off" in done.stderr, done.stderr)
         g.env["HAPOOL_PRELOAD"] = "off"
         done = g.hapool("--check")

@@ -14,7 +14,8 @@ from rules import CODE_FOLDERS
 # Each has a table whose rows name functions, and these may look into the table.
 TABLES = ("agent/config/config.c", "tools/hactl/args.c")
 # Each hides functions of libc or OpenSSL, so its neighbours' calls of those look like calls of it.
-PRELOADED = ("tools/hapool/pgpool/tls_preload.c", "tools/hapool/pgpool/login_preload.c")
+PRELOADED = ("tools/hapool/pgpool/tls_preload.c", "tools/hapool/pgpool/login_preload.c",
+             "tools/hapool/pgbouncer/login_preload.c")
 
 
 def objects(root):

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/system/program.h"
+#include "tools/hapool/pooler_log.h"
 
 #define CAPTURE_MS 5000
 
@@ -70,8 +71,11 @@ hapool_capture(const char *const argv[], const char *passfile, char *out, size_t
 pid_t
 hapool_spawn(const char *const argv[], int death_signal, struct err *err)
 {
-    const pid_t pid = program_start(
-        &(struct program){.argv = argv, .env = clean_env(NULL), .death_signal = death_signal});
+    const pid_t pid = program_start(&(struct program){.argv = argv,
+                                                      .env = clean_env(NULL),
+                                                      .out = pooler_log_writer(POOLER_REFUSALS),
+                                                      .errors = pooler_log_writer(POOLER_OWN),
+                                                      .death_signal = death_signal});
 
     return pid > 0 ? pid : (pid_t)err_set(err, HA_EFAILED, "cannot fork: %s", strerror(errno));
 }

@@ -38,7 +38,7 @@ struct hapool_driver {
     bool (*ask)(struct hapool_agents *agents, const struct hapool_fact *fact);
 
     /* Optional: reads secrets of its own, which may be root's alone; sets `is_new` if they are. */
-    int (*read_secrets)(bool *is_new, struct err *err);
+    int (*read_secrets)(const struct hapool_config *config, bool *is_new, struct err *err);
 
     /* Writes the files and starts the pooler. Its process id, or < 0. */
     pid_t (*start)(const struct hapool_config *config,

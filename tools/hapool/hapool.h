@@ -40,6 +40,7 @@ struct hapool_config {
     struct settings settings;  /* the user's, for the pooler */
     unsigned wait_ms;          /* so long a writer waits for a primary */
     bool is_tls_required;      /* of clients */
+    bool is_strict;            /* HA_GATEWAY_LOGINS */
     bool can_hold;             /* clients can be made to wait during a planned stop */
     uint16_t port;
     uint16_t port_read; /* 0 = none */

@@ -21,7 +21,7 @@ static const struct {
     const char *pooler;
     unsigned newest; /* series */
     const char *loss;
-    const char *symbols[10];
+    const char *symbols[12];
 } LIBRARIES[] = {
     [LIBRARY_PGPOOL] = {"pgpool_tls.so",
                         "Pgpool-II",
@@ -35,13 +35,14 @@ static const struct {
                          "SSL_read",
                          "SSL_write",
                          "accept",
+                         "read",
                          "select",
                          "write"}},
     [LIBRARY_PGBOUNCER] = {"pgbouncer_cancel.so",
                            "PgBouncer",
                            124,
                            "a cancel request at the read port may reach the wrong standby",
-                           {"connect", "send"}},
+                           {"connect", "send", "accept", "recv", "SSL_read", "SSL_write"}},
 };
 
 /* The library is beside hapool in the tree that it was built in. */
@@ -148,9 +149,19 @@ library_check(enum library library, const struct hapool_config *config, struct e
 
     if (!config->is_preloading) {
         hapool_say("config", "HAPOOL_PRELOAD=off: %s", LIBRARIES[library].loss);
+        hapool_say("config",
+                   "HAPOOL_PRELOAD=off: refused logins may not be logged, and the servers' hostssl "
+                   "rules do not apply to clients");
         return HA_OK;
     }
-    if (config->version > newest) {
+    /* Only Pgpool's library depends on the order of the pooler's calls. */
+    if (config->version > newest && library == LIBRARY_PGBOUNCER) {
+        hapool_say("config",
+                   "%s is not tested with PgBouncer %u.%u",
+                   LIBRARIES[library].file,
+                   config->version / 100,
+                   config->version % 100);
+    } else if (config->version > newest) {
         return err_set(err,
                        HA_EVERSION,
                        "%s is not tested with %s %u.%u; allowed: up to %u.%u, " WITHOUT,

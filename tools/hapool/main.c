@@ -18,9 +18,11 @@
 #include <unistd.h>
 
 #include "base/system/notify.h"
+#include "fence/refusal_log.h"
 #include "tools/hapool/env.h"
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"
+#include "tools/hapool/pooler_log.h"
 #include "tools/hapool/tls_files.h"
 
 #define FILES_MS 1000      /* secrets and certificates are looked at so often */
@@ -80,6 +82,8 @@ static int
 wait_signal(struct hapool *h, int ms)
 {
     struct pollfd p[] = {{.fd = h->signals, .events = POLLIN},
+                         {.fd = pooler_log_reader(POOLER_REFUSALS), .events = POLLIN},
+                         {.fd = pooler_log_reader(POOLER_OWN), .events = POLLIN},
                          {.fd = h->wake.fd, .events = POLLIN}};
     struct signalfd_siginfo info;
 
@@ -88,8 +92,12 @@ wait_signal(struct hapool *h, int ms)
                      (uint64_t)STANDSTILL_S * 1000,
                      h->child != 0 ? "the pooler runs" : "waits for a primary");
     }
-    h->has_news = hapool_agents_poll(h->agents, p, h->wake.fd < 0 ? 1 : 2, ms);
-    if (p[1].revents != 0) {
+    h->has_news = hapool_agents_poll(h->agents, p, h->wake.fd < 0 ? 3 : 4, ms);
+    if (p[1].revents != 0 || p[2].revents != 0) {
+        pooler_log_forward(hapool_now_ms());
+    }
+    pooler_log_report(hapool_now_ms());
+    if (p[3].revents != 0) {
         h->wake.at = 0;
     }
     if (p[0].revents != 0 && read(h->signals, &info, sizeof info) == (ssize_t)sizeof info) {
@@ -140,8 +148,9 @@ read_files(struct hapool *h, bool *is_new, struct err *err)
         *is_new = true;
     }
     rc = rc == HA_OK ? tls_files_read(&h->tls, err) : rc;
-    return rc == HA_OK && h->driver->read_secrets != NULL ? h->driver->read_secrets(is_new, err)
-                                                          : rc;
+    return rc == HA_OK && h->driver->read_secrets != NULL
+               ? h->driver->read_secrets(&h->config, is_new, err)
+               : rc;
 }
 
 /* Follows the files of secrets and certificates. `is_new`: the pooler reloads in any case. */
@@ -275,6 +284,8 @@ stay(struct hapool *h)
         const int status = reap(h);
 
         if (h->child == 0) {
+            pooler_log_forward(hapool_now_ms());
+            pooler_log_report(hapool_now_ms() + REFUSALS_REPORT_MS);
             hapool_say("end", "%s ended with %d", h->driver->title, status);
             return h->is_stopping ? 0 : status == 0 ? 1 : status;
         }
@@ -316,6 +327,15 @@ run(struct hapool *h)
     notify_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"));
     h->signals = signalfd(-1, &set, SFD_CLOEXEC);
     secrets_warn(&h->config.secrets, warn, NULL);
+    if (!h->config.is_strict) {
+        warn(NULL,
+             "HA_GATEWAY_LOGINS=lenient: a hostssl rule does not demand TLS from this gateway's "
+             "clients, and Pgpool-II takes the passwords of declared superusers; set it to strict");
+    }
+    if (pooler_log_open(&err) != HA_OK) {
+        hapool_say("start", "%s", err.text);
+        return 1;
+    }
     h->agents = hapool_agents_open(&h->config);
     if (!wait_primary(h)) {
         return 0;

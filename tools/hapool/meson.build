@@ -7,6 +7,7 @@ hapool_lib = static_library('hapool_parts',
   'env.c',
   'library.c',
   'out.c',
+  'pooler_log.c',
   'reach.c',
   'settings.c',
   'tls_files.c',
@@ -46,6 +47,7 @@ pgpool_preload_sources = files(
   'pgpool/full_preload.c',
   'pgpool/login_preload.c',
   'pgpool/tls_preload.c',
+  'watch_preload.c',
 )
 pgpool_tls = shared_module('pgpool_tls', pgpool_preload_sources,
   name_prefix: '', include_directories: root_inc,
@@ -53,9 +55,14 @@ pgpool_tls = shared_module('pgpool_tls', pgpool_preload_sources,
   install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
 
 # Preloaded into PgBouncer.
-pgbouncer_preload_sources = files('pgbouncer/cancel_preload.c')
+pgbouncer_preload_sources = files(
+  'pgbouncer/cancel_preload.c',
+  'pgbouncer/login_preload.c',
+  'watch_preload.c',
+)
 pgbouncer_cancel = shared_module('pgbouncer_cancel', pgbouncer_preload_sources, name_prefix: '',
-  dependencies: dependency('threads'), override_options: ['b_sanitize=none', 'b_coverage=false'],
+  include_directories: root_inc, dependencies: [openssl, dependency('threads')],
+  override_options: ['b_sanitize=none', 'b_coverage=false'],
   install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
 
 executable('hapool', 'main.c', include_directories: root_inc, install: true,

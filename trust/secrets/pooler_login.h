@@ -16,7 +16,6 @@
 
 #define POOLER_GROUP "hawser_pooler"
 #define POOLER_LOOKUP "hawser_verifier" /* a function in pg_catalog of every database */
-#define POOLER_AUTH_QUERY "SELECT usename, passwd FROM pg_catalog." POOLER_LOOKUP "($1)"
 #define POOLER_LOGINS_MAX 2
 
 /* Neither text needs quoting anywhere. */

@@ -145,6 +145,22 @@ agent_declared_view(const struct agent *agent)
                                  .catalog_problems = pg_catalog_problems(pg)};
 }
 
+/* The declared attribute that opens all data to a role, or NULL. */
+static const char *
+privilege_of(const struct catalog_entry *role)
+{
+    static const enum catalog_key KEYS[] = {CATALOG_SUPERUSER, CATALOG_REPLICATION};
+
+    for (size_t i = 0; i < HA_COUNT_OF(KEYS); i++) {
+        const char *option = catalog_entry_get(role, KEYS[i], 0);
+
+        if (option != NULL && strncmp(option, "no", 2) != 0) {
+            return option;
+        }
+    }
+    return NULL;
+}
+
 void
 agent_declared_on_logins(struct agent *agent,
                          const struct http_request *request,
@@ -154,6 +170,7 @@ agent_declared_on_logins(struct agent *agent,
     const struct document_place everywhere = {.address = ""};
     const struct document *doc = agent_document(agent);
     json_t *files = json_object();
+    json_t *privileged = json_object();
     struct api_answer answer = {0};
     struct document_entry e;
 
@@ -168,11 +185,18 @@ agent_declared_on_logins(struct agent *agent,
         if (file != NULL) {
             (void)json_object_set_new(files, e.name, json_string(file));
         }
+        if (file != NULL && privilege_of(&role) != NULL) {
+            (void)json_object_set_new(privileged, e.name, json_string(privilege_of(&role)));
+        }
     }
-    api_answer_json(
-        &answer,
-        200,
-        json_pack(
-            "{s:I,s:o}", "document_version", (json_int_t)doc->version, "password_files", files));
+    api_answer_json(&answer,
+                    200,
+                    json_pack("{s:I,s:o,s:o}",
+                              "document_version",
+                              (json_int_t)doc->version,
+                              "password_files",
+                              files,
+                              "privileged",
+                              privileged));
     api_answer_send(exchange, &answer);
 }

@@ -21,6 +21,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "fence/refusal_log.h"
 #include "tools/hapool/agents/fact.h"
 #include "tools/hapool/out.h"
 #include "tools/hapool/pgpool/pgpool.h"
@@ -133,6 +134,25 @@ a_secret_that_is_given_twice_is_refused(void **state)
     assert_non_null(strstr(err.text, "PCP_PASSWORD and PCP_PASSWORD_FILE"));
     assert_null(strstr(err.text, "one;"));
     (void)unsetenv("PCP_PASSWORD_FILE");
+}
+
+static void
+refusals_keep_their_rate_and_the_rest_is_counted(void **state)
+{
+    struct refusal_rate rate = {0};
+    unsigned n_logged = 0;
+    unsigned n_reported = 0;
+    char text[24];
+
+    (void)state;
+    for (int64_t ms = 1000; ms < 61000; ms++) {
+        n_logged += refusal_rate_admit(&rate, ms);
+        n_reported += refusal_rate_report(&rate, ms);
+    }
+    assert_int_equal(n_logged, 200 + 60 * 10);
+    assert_int_equal(n_logged + n_reported + refusal_rate_report(&rate, 66000), 60000);
+    assert_string_equal(refusal_escape("x'\n\\\377\r\r", text, sizeof text),
+                        "x\\x27\\x0a\\x5c\\xff\\x0d");
 }
 
 static void
@@ -606,6 +626,7 @@ main(void)
         cmocka_unit_test(renamed_settings_go_by_version),
         cmocka_unit_test(pgpool_decides_nothing_by_itself),
         cmocka_unit_test(a_secret_that_is_given_twice_is_refused),
+        cmocka_unit_test(refusals_keep_their_rate_and_the_rest_is_counted),
         cmocka_unit_test(only_lines_that_keep_passwords_secret_get_into_pool_hba),
         cmocka_unit_test(only_what_the_agents_prove_is_believed),
         cmocka_unit_test(what_is_not_said_leads_nobody_anywhere),

@@ -21,6 +21,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "tools/hapool/watch_preload.h"
+
 #define EXPORTED __attribute__((visibility("default")))
 #define REQUEST_BYTES 16
 #define OTHERS_MAX 32
@@ -95,6 +97,7 @@ connect(int fd, __CONST_SOCKADDR_ARG addr, socklen_t len)
 {
     const struct sockaddr *to = addr.__sockaddr__;
 
+    watch_end(fd); /* the number may have been that of a client who left during its login */
     if (fd >= 0 && len >= sizeof(struct sockaddr_in) &&
         (to->sa_family == AF_INET || to->sa_family == AF_INET6)) {
         remember((size_t)fd, to, len);
@@ -224,6 +227,7 @@ is_before_login(int fd)
 EXPORTED ssize_t
 send(int fd, const void *buf, size_t n, int flags)
 {
+    watch_on_write(fd, false, buf, n);
     if (n == REQUEST_BYTES && memcmp(buf, HEAD, sizeof HEAD) == 0 && is_before_login(fd) &&
         send_to_all(fd, buf)) {
         return REQUEST_BYTES;

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "fence/gateway_login.h"
 #include "fence/pooled_mark.h"
 #include "tools/hapool/out.h"
 #include "tools/hapool/pgbouncer/peers.h"
@@ -45,7 +46,10 @@ static const char DEFAULTS[] =
     "log_stats = 0\n"
     "; The client's proof opens the server too, so no password is needed here.\n"
     "auth_type = scram-sha-256\n"
-    "auth_query = " POOLED_MARK POOLER_AUTH_QUERY "\n";
+    "; The setting empties the name of a role that the server would refuse now.\n"
+    "auth_query = " POOLED_MARK "SELECT usename, passwd FROM pg_catalog." POOLER_LOOKUP
+    "(pg_catalog.ltrim(pg_catalog.set_config('" GATEWAY_LOGIN_SETTING
+    "', $1, true), " GATEWAY_PLAIN_SQL ")::pg_catalog.name)\n";
 
 /* A copy of template0 gets the lookup a moment after it is made, and pg_restore --create comes
  * sooner. So the gateway's own role waits for it, for 10 s at most. Every new connection runs this,

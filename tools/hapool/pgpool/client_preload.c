@@ -16,6 +16,8 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "tools/hapool/watch_preload.h"
+
 #define HEAD_START_US 2000
 #define TICK_MS 100
 
@@ -106,6 +108,7 @@ wait_for_client(int nfds, fd_set *const sets[3], struct timeval *timeout)
     const int64_t left = cache_is_empty() ? -1 : cache_ms_left();
     struct timeval rest = {.tv_sec = left / 1000, .tv_usec = left % 1000 * 1000};
 
+    watch_end(client.fd);
     client.fd = -1;
     full_leave();
     if (left == 0) {
@@ -191,7 +194,8 @@ accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
     if (accepted >= 0) {
         client.accepted = inode_of(accepted);
         cache_offer();
-        if (!full_admit(accepted, kind)) {
+        if (!watch_begin(accepted, WATCH_MARK_PARAMETER) || !full_admit(accepted, kind)) {
+            watch_end(accepted);
             (void)close(accepted);
             errno = EAGAIN;
             return -1;

@@ -89,7 +89,7 @@ check(struct hapool_config *config, struct err *err)
     if (config->is_balancing) {
         hapool_say("config", GATEWAY_BALANCE_WARNING);
     }
-    return users_read(&is_new, err) == HA_OK ? pgpool_config_try(config, err) : HA_EINVAL;
+    return users_read(config, &is_new, err) == HA_OK ? pgpool_config_try(config, err) : HA_EINVAL;
 }
 
 /* pcp_node_info -w reads ~/.pcppass of whoever runs it in the container. */

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "tools/hapool/pgpool/request.h"
+#include "tools/hapool/watch_preload.h"
 
 #define PATIENCE_S 3
 #define TICK_MS 50
@@ -190,7 +191,7 @@ read_packet(int fd)
 {
     uint32_t words[2500];
 
-    return recv(fd, words, sizeof words, 0) >= 8 ? ntohl(words[1]) : 0;
+    return read(fd, words, sizeof words) >= 8 ? ntohl(words[1]) : 0;
 }
 
 /* libpq and others do not show an error that comes in the place of the answer to their request for
@@ -206,6 +207,7 @@ refuse(int fd, const void *error, size_t n)
         request = read_packet(fd);
     }
     if (request != SSL_REQUEST) {
+        watch_on_write(fd, false, error, n);
         (void)send(fd, error, n, MSG_NOSIGNAL);
         return;
     }

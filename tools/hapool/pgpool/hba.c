@@ -79,8 +79,9 @@ fault_of(const char *line, size_t len)
         return "an address such as 10.0.0.0/8, or all, samehost, samenet";
     }
     if (strcmp(words[WORD_METHOD], "reject") != 0 &&
-        (strcmp(words[WORD_METHOD], "password") != 0 || strcmp(type, "hostssl") != 0)) {
-        return "the method reject, or password with hostssl";
+        (strcmp(words[WORD_METHOD], "password") != 0 || strcmp(type, "hostssl") != 0) &&
+        (strcmp(words[WORD_METHOD], "scram-sha-256") != 0 || strcmp(type, "host") != 0)) {
+        return "the method reject, password with hostssl, or scram-sha-256 with host";
     }
     return NULL;
 }
@@ -143,8 +144,19 @@ names_role(const char *list, const char *role)
     return false;
 }
 
-/* What the user's lines say of clients with TLS holds without it too: they were written when no
- * other client got in. */
+static void
+put_line(FILE *f,
+         const char *type,
+         char words[WORD_COUNT][WORD_MAX],
+         const char *role,
+         const char *method)
+{
+    (void)fprintf(
+        f, "%s %s \"%s\" %s %s\n", type, words[WORD_DATABASE], role, words[WORD_ADDRESS], method);
+}
+
+/* A client that a hostssl line rejects must not get in by turning TLS off. Neither must one that
+ * such a line admits, which the last line here would allow. */
 void
 pgpool_hba_put_listed(FILE *f, const struct hapool_config *config, const char *role)
 {
@@ -154,19 +166,20 @@ pgpool_hba_put_listed(FILE *f, const struct hapool_config *config, const char *r
     for (const char *line = config->hba; *line != 0; line += strcspn(line, "\n") + 1) {
         char words[WORD_COUNT][WORD_MAX];
 
-        if (split(line, line + strcspn(line, "\n"), words) && names_role(words[WORD_USER], role)) {
-            const bool is_reject = strcmp(words[WORD_METHOD], "reject") == 0;
-            const char *kept_out =
-                strcmp(words[WORD_TYPE], "hostnossl") == 0 ? "hostnossl" : "host";
-
-            (void)fprintf(f,
-                          "%s %s \"%s\" %s %s\n",
-                          is_reject ? kept_out : let_in,
-                          words[WORD_DATABASE],
-                          role,
-                          words[WORD_ADDRESS],
-                          is_reject ? "reject" : "scram-sha-256");
+        if (!split(line, line + strcspn(line, "\n"), words) ||
+            !names_role(words[WORD_USER], role)) {
+            continue;
         }
+        const bool is_hostssl = strcmp(words[WORD_TYPE], "hostssl") == 0;
+
+        if (strcmp(words[WORD_METHOD], "reject") == 0) {
+            put_line(f, is_hostssl ? "host" : words[WORD_TYPE], words, role, "reject");
+            continue;
+        }
+        if (is_hostssl && config->is_strict) {
+            put_line(f, "hostnossl", words, role, "reject");
+        }
+        put_line(f, let_in, words, role, "scram-sha-256");
     }
     (void)fprintf(f, "%s all \"%s\" all scram-sha-256\n", let_in, role);
 }

@@ -21,6 +21,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hapool/watch_preload.h"
+
 #define HEAD 5 /* of a message: its type and its length */
 #define PASSWORD_MAX 1024
 #define KEY SHA256_DIGEST_LENGTH
@@ -214,6 +216,7 @@ SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming):
     } while (leads_to_server(ssl) && client_should_retry(n));
     if (n > 0) {
         cache_on_read(ssl, buf, (size_t)n);
+        watch_on_tls_read(SSL_get_fd(ssl), buf, (size_t)n);
     }
     if (n > 0 && ssl == login.ssl && !login.has_spoken) {
         login.has_spoken = true;
@@ -249,6 +252,7 @@ SSL_write(SSL *ssl, const void *buf, int num) /* NOLINT(readability-identifier-n
         }
         return n;
     }
+    watch_on_write(SSL_get_fd(ssl), true, buf, (size_t)num);
     if (ssl == login.ssl && request_of(buf, num) <= 0) {
         login.is_over = true;
     }

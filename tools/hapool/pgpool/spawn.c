@@ -8,6 +8,7 @@
 #include "tools/hapool/pgpool/pgpool.h"
 #include "tools/hapool/pgpool/preload.h"
 #include "tools/hapool/pgpool/relay.h"
+#include "tools/hapool/watch_preload.h"
 
 /* Without a read port no client is refused: hapool opens the port again, at its next look. */
 #define REOPEN_MS 2000
@@ -56,6 +57,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
                                 preload,
                                 pem,
                                 queue,
+                                WATCH_ARGUMENT(config->is_strict),
                                 config->program,
                                 "-n",
                                 "-f",

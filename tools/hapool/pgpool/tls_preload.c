@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "tools/hapool/pgpool/preload.h"
+#include "tools/hapool/watch_preload.h"
 
 #define LONG_STARTUP_LEAST 8000 /* Pgpool writes the length of so long a packet by itself */
 #define LONG_STARTUP_MOST 10004
@@ -89,7 +90,15 @@ write(int fd, const void *buf, size_t n)
         errno = EPIPE;
         return -1;
     }
+    watch_on_write(fd, false, buf, n);
     return syscall(SYS_write, fd, buf, n);
+}
+
+EXPORTED ssize_t
+read(int fd, void *buf, size_t nbytes)
+{
+    return watch_is_opening(fd) ? watch_read_opening(fd, buf, nbytes)
+                                : syscall(SYS_read, fd, buf, nbytes);
 }
 
 void

@@ -24,8 +24,9 @@ static struct {
     struct call *call;
     int64_t ask_at;
     uint64_t version;
-    json_t *files; /* role -> name of its password file; NULL = none */
-    json_t *said;  /* role -> why it is left out, as it was logged */
+    json_t *files;      /* role -> name of its password file; NULL = none */
+    json_t *privileged; /* role -> the attribute that gives it all data */
+    json_t *said;       /* role -> why it is left out, as it was logged */
 } declared;
 
 const struct users *
@@ -43,6 +44,8 @@ users_ask(struct hapool_agents *agents, const struct hapool_fact *fact)
     if (is_answered) {
         json_decref(declared.files);
         declared.files = json_deep_copy(json_object_get(result->json, "password_files"));
+        json_decref(declared.privileged);
+        declared.privileged = json_deep_copy(json_object_get(result->json, "privileged"));
         declared.version = (uint64_t)int_of(result->json, "document_version");
     }
     if (result != NULL) {
@@ -237,7 +240,7 @@ add_secret(struct users *users, const char *role, const char *file, struct err *
 
 /* One that is left out still logs in as all other roles do. */
 static void
-add_declared(struct users *users)
+add_declared(struct users *users, bool is_strict)
 {
     json_t *faults = json_object();
     const char *role;
@@ -245,10 +248,18 @@ add_declared(struct users *users)
 
     json_object_foreach(declared.files, role, file)
     {
+        const char *attribute = text_of(declared.privileged, role);
         struct err err = {0};
 
-        if (has_user(users, role) ||
-            add_secret(users, role, json_string_value(file), &err) == HA_OK) {
+        if (has_user(users, role)) {
+            continue;
+        }
+        if (is_strict && attribute[0] != 0) {
+            (void)err_set(&err,
+                          HA_EREFUSED,
+                          "it is declared with %s, and is not in PGPOOL_USERS_FILE",
+                          attribute);
+        } else if (add_secret(users, role, json_string_value(file), &err) == HA_OK) {
             continue;
         }
         if (strcmp(text_of(declared.said, role), err.text) != 0) {
@@ -261,14 +272,14 @@ add_declared(struct users *users)
 }
 
 int
-users_read(bool *is_new, struct err *err)
+users_read(const struct hapool_config *config, bool *is_new, struct err *err)
 {
     static struct users next;
     const char *path = env_get("PGPOOL_USERS_FILE");
     const int rc = path == NULL ? HA_OK : add_file(&next, path, err);
 
     if (rc == HA_OK) {
-        add_declared(&next);
+        add_declared(&next, config->is_strict);
     }
     if (rc == HA_OK &&
         (next.n != listed.n || memcmp(next.at, listed.at, next.n * sizeof *next.at) != 0)) {

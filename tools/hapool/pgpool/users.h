@@ -24,7 +24,7 @@ struct users {
 
 /* As `ask` and `read_secrets` of driver.h. */
 bool users_ask(struct hapool_agents *agents, const struct hapool_fact *fact);
-int users_read(bool *is_new, struct err *err) HA_MUST_CHECK;
+int users_read(const struct hapool_config *config, bool *is_new, struct err *err) HA_MUST_CHECK;
 
 /* What was read last. */
 const struct users *users_listed(void);

@@ -1,0 +1,17 @@
+/*
+ * gateway_login.h - what a gateway tells ha_fence about a client that logs in.
+ *
+ * No module reserves the prefix of the two settings, so a server of an earlier release takes them
+ * for placeholders, and lets in whom it always has.
+ */
+#ifndef HA_FENCE_GATEWAY_LOGIN_H
+#define HA_FENCE_GATEWAY_LOGIN_H
+
+/* PgBouncer sets it to a role's name. It reads as empty if the server would refuse that role. */
+#define GATEWAY_LOGIN_SETTING "hawser_gateway.login"
+/* A client without TLS has this byte before that name, or at Pgpool-II this startup parameter. */
+#define GATEWAY_PLAIN_BYTE 1
+#define GATEWAY_PLAIN_SQL "pg_catalog.chr(1)"
+#define GATEWAY_PLAIN_SETTING "hawser_gateway.without_tls"
+
+#endif
