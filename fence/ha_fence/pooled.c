@@ -4,6 +4,9 @@
  * A pool stays connected when its clients have left, also with the gateway's own role, which not
  * even DROP DATABASE (FORCE) lets an owner end. Such a connection is known by its last statement.
  * Anybody can send one like it, and risks only their own session.
+ *
+ * FORCE also refuses an owner the sessions that no application has opened: the agent's short visits,
+ * a gateway's health check, and autovacuum.
  */
 #include "fence/ha_fence/pooled.h"
 
@@ -17,9 +20,11 @@
 #include "commands/defrem.h"
 #include "miscadmin.h"
 #include "pgstat.h"
+#include "storage/lmgr.h"
 #include "storage/procarray.h"
 #include "utils/acl.h"
 
+#include "fence/ha_fence/admission.h"
 #include "fence/pooled_mark.h"
 
 #define LOOK_US 10000
@@ -82,9 +87,26 @@ backend_at(int index)
 #endif
 }
 
-/* The ids of the processes that were told to end. */
+static bool
+may_be_ended(const PgBackendStatus *b, bool is_drop)
+{
+    if (b->st_backendType != B_BACKEND) {
+        return is_drop && b->st_backendType == B_AUTOVAC_WORKER;
+    }
+    return strncmp(b->st_activity_raw, POOLED_MARK, strlen(POOLED_MARK)) == 0 ||
+           (is_drop && fence_is_gateway_role(GetUserNameFromId(b->st_userid, true)));
+}
+
+/* The agent leaves by itself; an owner must not be able to interrupt it. */
+static bool
+is_agent(const PgBackendStatus *b)
+{
+    return b->st_clientaddr.addr.ss_family == AF_UNIX && strcmp(b->st_appname, "hawser") == 0;
+}
+
+/* The ids of the processes that are about to end. */
 static List *
-signal_pooled(Oid database)
+signal_pooled(Oid database, bool is_drop)
 {
     List *pids = NIL;
 
@@ -92,10 +114,11 @@ signal_pooled(Oid database)
     for (int i = pgstat_fetch_stat_numbackends(); i > 0; i--) {
         const PgBackendStatus *b = backend_at(i);
 
-        if (b->st_databaseid == database && b->st_backendType == B_BACKEND &&
-            b->st_procpid != MyProcPid &&
-            strncmp(b->st_activity_raw, POOLED_MARK, strlen(POOLED_MARK)) == 0 &&
-            kill(b->st_procpid, SIGTERM) == 0) {
+        if (b->st_databaseid != database || b->st_procpid == MyProcPid) {
+            continue;
+        }
+        if ((is_drop && is_agent(b)) ||
+            (may_be_ended(b, is_drop) && kill(b->st_procpid, SIGTERM) == 0)) {
             pids = lappend_int(pids, b->st_procpid);
         }
     }
@@ -108,13 +131,17 @@ fence_end_pooled(const Node *statement)
 {
     const char *name = needed_database(statement);
     const Oid database = name != NULL ? get_database_oid(name, true) : InvalidOid;
+    const bool is_drop = IsA(statement, DropdbStmt) && database != MyDatabaseId;
     List *pids;
     int looks = 0;
 
     if (!OidIsValid(database) || RecoveryInProgress() || !is_owner(database)) {
         return;
     }
-    pids = signal_pooled(database);
+    if (is_drop) { /* the statement's own lock, which keeps new sessions out */
+        LockSharedObject(DatabaseRelationId, database, 0, AccessExclusiveLock);
+    }
+    pids = signal_pooled(database, is_drop);
     /* FORCE would refuse a process that is still ending. */
     for (int i = 0; i < list_length(pids); i++) {
         while (BackendPidGetProc(list_nth_int(pids, i)) != NULL && looks++ < LOOKS) {
