@@ -43,12 +43,27 @@ collect_configs() {
 
 role_secrets() { tr -s ', ' '\n' <<<"${ROLE_SECRETS:-}" | sort -u; }
 
+# Those that Pgpool-II gets. A file of an earlier release has neither variable, and means all.
+pgpool_role_secrets() {
+    local chosen=${PGPOOL_ROLE_SECRETS:-} logins=${HA_GATEWAY_LOGINS:-}
+    has_gateway pgpool || return 0
+    if [ -z "$chosen" ] && [ "${logins,,}" != strict ]; then role_secrets; else tr -s ', ' '\n' <<<"$chosen"; fi
+}
+
 check_role_secrets() {
     local name
     for name in $(role_secrets); do
         has_secret "$name" ||
             fault "ROLE_SECRETS: no such secret: $name; create it: docker secret create $name FILE"
     done
+    while read -r name; do
+        [ -z "$name" ] || grep -qxF -- "$name" <<<"$(role_secrets)" ||
+            fault "PGPOOL_ROLE_SECRETS: $name is not in ROLE_SECRETS; allowed: names from there"
+    done <<<"$(pgpool_role_secrets)"
+    if [ -z "${PGPOOL_ROLE_SECRETS:-}" ] && [ -n "$(pgpool_role_secrets)" ]; then
+        say "note: Pgpool-II gets all passwords of ROLE_SECRETS; set HA_GATEWAY_LOGINS=strict, and name in" \
+            "PGPOOL_ROLE_SECRETS those whose clients have no TLS"
+    fi
 }
 
 # For files(): a compose file for each config and each secret.
@@ -67,7 +82,8 @@ files_of_configs() {
     for name in $(role_secrets); do
         {
             echo "  database: {secrets: [{source: role_$name, target: roles/$name, mode: 0400}]}"
-            ! has_gateway pgpool || echo "  pgpool: {secrets: [{source: role_$name, target: roles/$name, mode: 0400}]}"
+            ! grep -qxF -- "$name" <<<"$(pgpool_role_secrets)" ||
+                echo "  pgpool: {secrets: [{source: role_$name, target: roles/$name, mode: 0400}]}"
             echo "secrets: {role_$name: {external: true, name: \"$name\"}}"
         } | overlay "role-$name"
     done

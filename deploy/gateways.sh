@@ -35,6 +35,14 @@ count_gateways() {
     fi
 }
 
+# A secret's name shows in logs, so it must not confirm a guessed password. The salt is the Swarm's
+# random ID, which is the same on every manager. Without a Swarm nothing is deployed.
+users_sum() {
+    local salt
+    salt=$(docker info --format '{{.Swarm.Cluster.ID}}' 2>/dev/null) || salt=''
+    if [ -n "$salt" ]; then cat - "$scratch/users" <<<"$salt" | sha256sum | cut -c 1-12; else echo unknown; fi
+}
+
 # For files(). A global service refuses `replicas`, and a compose file cannot leave a port out.
 files_of_gateways() {
     local service=pgpool port network
@@ -63,7 +71,7 @@ END
     secrets: [{source: pgpool_users, target: pgpool_users, mode: 0400}]
 secrets:
   pgpool_users:
-    name: ${STACK}_pgpool_users_$(sha256sum <"$scratch/users" | cut -c 1-12)
+    name: ${STACK}_pgpool_users_$(users_sum)
     file: "$scratch/users"
 END
     fi

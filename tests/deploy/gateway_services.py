@@ -61,6 +61,29 @@ def pgpool_gets_the_passwords_as_secrets():
     return ()
 
 
+def pgpool_gets_only_the_chosen_passwords():
+    both = "ROLE_SECRETS=shop,backup\nPGPOOL_USERS_FILE=users\n"
+    strict = "HA_GATEWAY_LOGINS=strict\n"
+    names = []
+    with rotations.deployed() as swarm:
+        for file in ("secrets/shop", "secrets/backup", "users"):
+            extras.write(swarm, file, "app:hUsH\n")
+        for text, wanted in (("", {"shop", "backup"}), (strict, set()),
+                             (strict + "PGPOOL_ROLE_SECRETS=shop\n", {"shop"})):
+            said = deploy(swarm, both + text)[1]
+            mounted = swarm.now()["pgpool"]
+            check({"shop", "backup"} & set(mounted.values()) == wanted, mounted)
+            check(("gets all passwords" in said) == (not text), said)
+            names.append(mounted["pgpool_users"])
+        deploy(swarm, both + "PGPOOL_ROLE_SECRETS=shp\n", refusal="shp is not in ROLE_SECRETS")
+    with rotations.deployed() as swarm:
+        extras.write(swarm, "users", "app:hUsH\n")
+        deploy(swarm, "PGPOOL_USERS_FILE=users\n")
+        check(len(set(names)) == 1 and swarm.now()["pgpool"]["pgpool_users"] not in names,
+              f"the secret's name changes, or is the same in another Swarm: {names}")
+    return ()
+
+
 def more_sessions_than_the_servers_allow_are_refused():
     many = "PGPOOL_REPLICAS=2\nPGPOOL_NUM_INIT_CHILDREN=45\n"
     with rotations.deployed() as swarm:
@@ -121,5 +144,6 @@ def the_checkout_may_have_a_space_in_its_path():
 
 
 CHECKS = (the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack,
+          pgpool_gets_only_the_chosen_passwords,
           pgpool_gets_the_passwords_as_secrets, more_sessions_than_the_servers_allow_are_refused,
           a_port_of_another_service_is_refused, the_checkout_may_have_a_space_in_its_path)
