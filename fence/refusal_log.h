@@ -52,7 +52,7 @@ refusal_rate_report(struct refusal_rate *rate, int64_t now_ms)
     return __atomic_exchange_n(&rate->n_left_out, 0, __ATOMIC_RELAXED);
 }
 
-/* Returns `out`, which has as much of the text as fits, in printable ASCII without single quotes. */
+/* Returns `out`, with as much of the text as fits, in printable ASCII without single quotes. */
 static inline const char *
 refusal_escape(const char *text, char *out, size_t size)
 {

@@ -90,8 +90,8 @@ rules_admit(char *role, bool is_plain)
     if (takes_scram(matching_rule(role, true)) && !(is_plain && needs_tls(role))) {
         return true;
     }
-    /* A server that the agent has closed has no rule for any client. Gateways are about to leave it,
-     * and their clients must not be told that a role is unknown. */
+    /* A server that the agent has closed has no rule for any client. Gateways are about to leave
+     * it, and their clients must not be told that a role is unknown. */
     return matching_rule(MyProcPort->user_name, true)->auth_method == uaImplicitReject;
 }
 

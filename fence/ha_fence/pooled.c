@@ -5,7 +5,7 @@
  * even DROP DATABASE (FORCE) lets an owner end. Such a connection is known by its last statement.
  * Anybody can send one like it, and risks only their own session.
  *
- * FORCE also refuses an owner the sessions that no application has opened: the agent's short visits,
+ * FORCE also refuses an owner the sessions that no application has opened: the agent's visits,
  * a gateway's health check, and autovacuum.
  */
 #include "fence/ha_fence/pooled.h"

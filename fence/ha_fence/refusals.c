@@ -70,8 +70,8 @@ refusals_emit_log(ErrorData *error)
     }
 }
 
-/* The next login reports the end of a flood, because the fence's worker must never wait for the log.
- * At this stage a warning is not sent to the client. */
+/* The next login reports the end of a flood, because the fence's worker must never wait for the
+ * log. At this stage a warning is not sent to the client. */
 static void
 refusals_authentication(Port *port, int status)
 {

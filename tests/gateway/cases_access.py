@@ -201,7 +201,8 @@ def every_lock_holds_at_every_port_without_tls(run, lab):
     for port in lab.ports:
         check(gets_in(port, "hostssl_warm_plain"), f"TLS does not help at {port}")
         check(not gets_in(port, "hostssl_warm_plain", tls=False), f"a pool lends TLS at {port}")
-        check(gets_in(port, "app", tls=False, application_name="x" * 1500), f"{port}: long packet")
+        check(gets_in(port, "app", tls=False, extra_float_digits="0" * 1500),
+              f"a long startup packet fails at {port}")
         for tls in (True, False):
             before = lines_about(lab, port, "app")
             check(not gets_in(port, "app", tls=tls, password="wrong"), f"a guess opens {port}")

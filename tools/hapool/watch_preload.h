@@ -24,7 +24,7 @@ enum watch_mark { WATCH_MARK_PARAMETER, WATCH_MARK_ROLE };
 bool watch_begin(int fd, enum watch_mark mark);
 void watch_end(int fd);
 
-/* While the first is true, the pooler must read the socket with the second, which is like read(). */
+/* While the first is true, the pooler must read the socket with the second, as with read(). */
 bool watch_is_opening(int fd);
 ssize_t watch_read_opening(int fd, void *buf, size_t n);
 

@@ -37,8 +37,9 @@ accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
     return accepted;
 }
 
-/* Since 1.25 PgBouncer peeks for a client that begins TLS without asking. */
-EXPORTED ssize_t
+/* Since 1.25 PgBouncer peeks for a client that begins TLS without asking.
+ * Exported by default: clang takes no attribute after glibc's fortified definition. */
+ssize_t
 recv(int fd, void *buf, size_t n, int flags)
 {
     return (flags & MSG_PEEK) == 0 && watch_is_opening(fd)

@@ -94,7 +94,8 @@ write(int fd, const void *buf, size_t n)
     return syscall(SYS_write, fd, buf, n);
 }
 
-EXPORTED ssize_t
+/* Exported by default: clang takes no attribute after glibc's fortified definition. */
+ssize_t
 read(int fd, void *buf, size_t nbytes)
 {
     return watch_is_opening(fd) ? watch_read_opening(fd, buf, nbytes)
