@@ -95,9 +95,8 @@ def a_source_that_dies_in_the_middle(run):
                   lambda: wal_is_behind(lab, n4, n3) and wal_is_behind(lab, n5, n3), 60)
     check(wal_is_behind(lab, n2, n4), "n2 has caught up")
     cut_wal(n3, n2)
-    done = lab.hactl("declare", n2.ip)
-    check(done.returncode == 0, f"hactl declare: {done.stdout}{done.stderr}")
     n1.power_off()
+    labs.wait_for("the declaration", lambda: lab.hactl("declare", n2.ip).returncode == 0)
     fetching = r"rule=366 fetching the newest WAL from "
     labs.wait_for("n2 to be sent to n3", lambda: log_times(n2, fetching + re.escape(n3.ip)), 30)
     check(not n2.is_writable(), "n2 was opened without what n3 has")

@@ -1,0 +1,94 @@
+"""What a deployment makes of the primary, and what `check` makes of the nodes' answers."""
+import json
+
+from emergencies import TWO
+from stack_files import THERE, hawser_on_a_swarm
+
+RUNNING = THERE | {"SETTINGS": TWO, "RUN": "1", "MEMBER": "c1", "IMAGE": "hawser-database"}
+SWITCHOVER = "hactl switchover 192.0.2.11 --leader 192.0.2.12 "
+
+
+def cluster(leader, silent=None, **more):
+    address = leader and f"192.0.2.1{leader}"
+    return json.dumps({
+        "cluster_id": "c1", "leader": address, "holder": address, "raft": {"leader": "192.0.2.12"},
+        "declaration": {"primary": address, "failover": "auto", "number": 7},
+        "members": [{"name": f"node{n}", "address": f"192.0.2.1{n}", "is_fresh": n != silent}
+                    for n in (1, 2)]} | more)
+
+
+def a_repeated_file_brings_its_primary_back_by_a_switchover():
+    got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), AFTER=cluster(2),
+                                  MOVED=cluster(1))
+    yield from (f"there is no {wanted!r}: {got}: {said[-900:]}" for wanted in (
+        SWITCHOVER, "primary 192.0.2.11, replicas 192.0.2.12, failover auto\n", "planned: 1",
+        "hactl settings unset HA_FAILOVER", "the primary accepts writes")
+        if got != 0 or wanted not in said)
+
+
+def a_deployment_after_the_loss_is_not_planned():
+    """The others still count on the primary, whose own agent is silent."""
+    got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), DEAD="192.0.2.12")
+    if got != 0 or "planned: 1" in said:
+        yield f"{got}: {said[-900:]}"
+
+
+def a_primary_that_stays_another_is_a_failure():
+    for line, status, wanted, switches in (
+            ("HA_DECLARATION=6", cluster(2), "the cluster has recorded 7", False),
+            ("", cluster(2), "to keep it there, set PRIMARY_IP=192.0.2.12 and", True),
+            ("", cluster(2, silent=1), "not the primary: it does not answer", False),
+            ("", cluster(2, is_paused=True), "not the primary: the cluster is paused", False),
+            ("", cluster(None), "a repeated file starts no failover", False),
+            ("", cluster(None, at_risk_bytes=0), "not the primary: it may lack commits", False)):
+        # Each pause of the script puts its clock forward.
+        got, said = hawser_on_a_swarm(TWO + line, "deploy", **RUNNING, JSON=status, AFTER=status,
+                                      **{"BASH_FUNC_sleep%%": "() { SECONDS=$((SECONDS + 40)); }"})
+        if got != 1 or wanted not in said or (SWITCHOVER in said) != switches or "accepts" in said:
+            yield f"{wanted}: {got}: {said[-900:]}"
+
+
+def a_cluster_that_may_take_hours_to_begin_is_not_waited_for():
+    for more in {"site": {"role": "standby"}}, {"holder": "192.0.2.11", "reign": {"reign": 1}}:
+        got, said = hawser_on_a_swarm(TWO, "deploy", AFTER=cluster(
+            None, declaration={"primary": "192.0.2.11"}, **more))
+        if got != 0 or "does not serve yet" not in said:
+            yield f"{more}: {got}: {said[-900:]}"
+
+
+def status_and_declare_ask_no_swarm():
+    for words in "status", "declare node2":
+        got, said = hawser_on_a_swarm(TWO, *words.split(), **RUNNING, JSON=cluster(1), LOST="1")
+        if got != 0 or "Swarm" in said:
+            yield f"{words}: {got}: {said}"
+
+
+def a_question_to_a_lost_leader_is_repeated_aloud():
+    got, said = hawser_on_a_swarm(TWO, "secrets", HANGS="1")
+    if got != 0 or "... waiting for the leader of the Swarm" not in said:
+        yield f"{got}: {said}"
+
+
+def what_a_node_lacks_stops_only_what_is_new():
+    image, ipvs = 'Rejected|node2|"No such image: x"', 'Failed|node2|"task: non-zero exit (96)"'
+    for answer, words, stack, status, wanted in (
+            (image, "deploy", {}, 1, "node2 lacks the image hawser-database"),
+            (image, "check --ssh-user ann", {}, 1, "ssh-copy-id ann@192.0.2.12"),
+            (image, "check", RUNNING, 0, "note: node2 lacks the image"),
+            (image, "deploy", RUNNING | {"IMAGE": "older"}, 1, "node2 lacks the image"),
+            (image.replace("2", "3"), "deploy", {}, 0, "note: node3 lacks the image"),
+            (ipvs, "check", {}, 1, "PGPOOL_PUBLISH_MODE=host PGPOOL_ENDPOINT_MODE=dnsrr"),
+            (ipvs, "deploy", {}, 0, "note: node2 has no IPVS"),
+            (ipvs, "check", RUNNING, 0, "note: node2 has no IPVS"),
+            (ipvs.replace("96", "66"), "deploy", {}, 1, "=7420: that port is taken on node2"),
+            (ipvs.replace("96", "127"), "check", {}, 0, "node2 is not checked")):
+        got, said = hawser_on_a_swarm(TWO, *words.split(), **stack, PROBED=answer, DEPLOYED="out!")
+        if got != status or wanted not in said or (status and "out!" in said):
+            yield f"{answer}, {words}: {got}: {said[-900:]}"
+
+
+CHECKS = (a_repeated_file_brings_its_primary_back_by_a_switchover,
+          a_deployment_after_the_loss_is_not_planned, a_primary_that_stays_another_is_a_failure,
+          status_and_declare_ask_no_swarm, a_question_to_a_lost_leader_is_repeated_aloud,
+          a_cluster_that_may_take_hours_to_begin_is_not_waited_for,
+          what_a_node_lacks_stops_only_what_is_new)
