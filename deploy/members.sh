@@ -37,13 +37,19 @@ changes_declaration() {
 
 count() { sorted "$@" | wc -w; }
 
-# Where no cluster answers, or the image is older than 0.3.0, only the two lists tell.
-loss_by_lists() {
+leaving_members() {
     local address
     for address in $(running_members); do
         # shellcheck disable=SC2086 # one word an address
-        contains "$address" ${HA_MEMBERS//,/ } ||
-            echo "$address leaves, and it is not known what the cluster loses with it: $(me status)"
+        contains "$address" ${HA_MEMBERS//,/ } || echo "$address"
+    done
+}
+
+# Where no cluster answers, or the image is older than 0.3.0, only the two lists tell.
+loss_by_lists() {
+    local address
+    for address in $(leaving_members); do
+        echo "$address leaves, and it is not known what the cluster loses with it: $(me status)"
     done
     if [ "$(count "$PRIMARY_IP" "$REPLICAS_IP")" -lt 2 ] ||
         [ "$(count "$PRIMARY_IP" "$REPLICAS_IP" "${WITNESS_IPS:-}")" -lt 3 ]; then
@@ -54,6 +60,15 @@ loss_by_lists() {
 say_loss() {
     local line
     while IFS= read -r line; do [ -z "$line" ] || say "note: $line"; done <<<"$loss"
+} >&2
+
+# It is not started here: each rotation restarts all tasks, and clients need the new values.
+offer_rotation() {
+    local leaving
+    leaving=$(leaving_members | xargs)
+    [ -z "$leaving" ] || say "note: ${leaving// /, } had the cluster's secrets. Unless you wipe what is removed," \
+        "rotate them afterwards: '$(me rotate cluster)', and likewise" \
+        "$(cut -d ' ' -f 1 <<<"$SECRET_TABLE" | grep -vx cluster | xargs)"
 } >&2
 
 # A script may have a terminal at which nobody sits, and 0.2.0 asked nothing. So silence lets the

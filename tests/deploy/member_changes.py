@@ -41,6 +41,8 @@ def a_removal_says_what_is_lost_and_a_script_goes_on():
         if (got != 0 or "is deployed" not in said or "Really" in said or len(lines) != len(wanted)
                 or any(w not in x for w, x in zip(wanted, lines))):
             yield f"{text}{wanted}: {got}: {lines}: {said[-600:]}"
+        if ("hawser rotate cluster" in said) == ("READER_IPS" in text):  # a reader stays a member
+            yield f"{text}the offer of a rotation: {said[-600:]}"
 
 
 def at_a_terminal(typed, words, before=(1, 2, 3)):
