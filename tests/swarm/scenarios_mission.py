@@ -251,7 +251,10 @@ def secrets_are_mounted_and_nowhere_else(stack, _note, _is_full):
             except OSError:
                 continue
     check(n > 40, f"only {n} processes were looked at")
-    found = [where for where, text in told.items() if stacks.leaks(text)]
+    secrets = [stack.in_container(node, "cat", f"/run/secrets/{name}").stdout.strip()
+               for name in stacks.SECRETS]
+    found = [where for where, text in told.items()
+             if stacks.leaks(text) or any(secret in text for secret in secrets)]
     check(not found, f"a secret is shown in {found}")
     inside = stack.in_container(node, "cat", "/run/secrets/superadmin_pass").stdout
     check(stacks.leaks(inside), "the secret is mounted")
