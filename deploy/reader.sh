@@ -72,6 +72,12 @@ read_with() {
             "services=$services" < <(cat "$scratch/env"; printf '\0'; cat "$scratch/env.py")
 }
 
+# The limit is that of hadeploy. A dump that was named by mistake is not copied first.
+copy_within_limit() {
+    head -c $((2 ** 20 + 1)) <"$1" >"$2"
+    [ "$(wc -c <"$2")" -le $((2 ** 20)) ] || die "$1: too big; allowed: 1 MB"
+}
+
 read_files() {
     local image name stack services=''
     doing "reading ${env_file##*/}"
@@ -79,8 +85,8 @@ read_files() {
     [ -r "${env_py:-/dev/null}" ] || die "--env-py $env_py: not readable"
     [ ! -d "$env_file" ] || die "--env $env_file: a directory; allowed: a file such as hawser.env"
     [ ! -d "$env_py" ] || die "--env-py $env_py: a directory; allowed: a file such as env.py"
-    cat "$env_file" >"$scratch/env"
-    cat "${env_py:-/dev/null}" >"$scratch/env.py"
+    copy_within_limit "$env_file" "$scratch/env"
+    copy_within_limit "${env_py:-/dev/null}" "$scratch/env.py"
     image=$(peek HAWSER_DATABASE_IMAGE) image=${image:-hawser-database}
     ! contains "${words[0]}" deploy check rotate secrets distribute || pull "$image" || true
     stack=$(peek STACK) stack=${stack:-hawser}

@@ -307,8 +307,11 @@ def an_env_py_is_read_and_not_run():
             f.write(text)
             f.flush()
             said = hawser(RIGHT + "PORT_DATABASE=5433\n", "check", "--env-py", f.name)[1]
-        if wanted not in said or (wanted != PASSED and PASSED in said):
+        goes_on = re.search(f"{PASSED}|already set|not read there|is [0-9]+ here", wanted)
+        if wanted not in said or (PASSED in said) != bool(goes_on):
             yield f"{text!r}: {said}"
+    if "too big; allowed: 1 MB" not in (said := hawser(RIGHT, "check", "--env-py", "/dev/zero")[1]):
+        yield f"a file without an end: {said}"
 
 
 def files_are_read_as_people_save_them():

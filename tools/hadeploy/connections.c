@@ -78,9 +78,20 @@ check_pgbouncers(unsigned long of_pgpools, unsigned long most)
     }
 }
 
+/* A file from before PGPOOL_REPLICAS keeps its size where a larger one would add up over nodes. */
+static void
+keep_former_default(void)
+{
+    if (strcmp(get("PGPOOL_DEPLOY_MODE"), "global") == 0 && *get("PGPOOL_REPLICAS") == '\0' &&
+        *get("PGPOOL_NUM_INIT_CHILDREN") == '\0') {
+        set("PGPOOL_NUM_INIT_CHILDREN", "32");
+    }
+}
+
 void
 check_connections(const char *conf_file)
 {
+    keep_former_default();
     const unsigned long most = max_connections(conf_file);
     const unsigned long n = number("n_pgpools", 0);
     const unsigned long children = number("PGPOOL_NUM_INIT_CHILDREN", CHILDREN_DEFAULT);

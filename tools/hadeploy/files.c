@@ -1,5 +1,5 @@
 /*
- * hawser.env and env.py. They are read, never run. A name that nobody would use is refused.
+ * hawser.env. It is read, never run. A name that nobody would use is refused.
  */
 #include <ctype.h>
 #include <jansson.h>
@@ -13,44 +13,23 @@
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
 
-#define OF_ENV_PY "POSTGRES_PRIMARY_NODE STACK PORT_DATABASE"
-#define FAULT(path, line, fmt, ...) TELL("fault %s line %u: " fmt, path, line, __VA_ARGS__)
+#define FILE_BYTES_MAX ((size_t)1 << 20) /* deploy/reader.sh has it too */
 
 static const char *settable = ""; /* the names that hawser.env may set */
-
-/* The name of the list that is written most like `name`, with `limit` letters at most changed. */
-static const char *
-nearest(const char *name, size_t limit, const char *list)
-{
-    char *upper = format("%s", name);
-    const char *found = NULL;
-
-    for (char *c = upper; *c != '\0'; c++) {
-        *c = (char)toupper((unsigned char)*c);
-    }
-    for (char **item = items(list); *item != NULL; item++) {
-        const size_t distance = config_distance(upper, strlen(upper), *item);
-
-        if (distance < limit + (found == NULL)) {
-            limit = distance;
-            found = *item;
-        }
-    }
-    return found;
-}
 
 /* Why the stack does not take a variable that the agent or a gateway knows; NULL for others. */
 static const char *
 why_not(const char *name)
 {
     const int stem = (int)strlen(name) - (matches(name, "._FILE$") ? 5 : 0);
+    const char *both = format("%s %.*s", name, stem, name);
     size_t n;
 
     if (matches(name, "_OTHER_FILE$")) {
         return "deploy/hawser rotate provides the second generation";
     }
     for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
-        if (v->why_not != NULL && names_contain(format("%s %.*s", name, stem, name), v->name)) {
+        if (v->why_not != NULL && names_contain(both, v->name)) {
             return v->why_not;
         }
     }
@@ -99,6 +78,25 @@ take(const char *path, const struct envfile *f)
     TELL("place %s=%s line %u", f->name, path, f->line);
 }
 
+/* Another program's value without quotes, such as a colour, is passed on whole, as 0.1.0 did. */
+static bool
+unquote(const char *path, struct envfile *f, bool is_verbatim, bool is_ours)
+{
+    char *whole = format("%s", f->value);
+    struct err err;
+
+    if (envfile_unquote(f->value, is_verbatim, &err) == HA_OK) {
+        return true;
+    }
+    if (is_ours || whole[0] == '"' || whole[0] == '\'') {
+        FAULT(path, f->line, "%s: %s", f->name, err.text);
+        return false;
+    }
+    NOTE(path, f->line, "%s is taken as it stands, but %s", f->name, err.text);
+    f->value = whole;
+    return true;
+}
+
 /* What the caller's environment has comes first. */
 static void
 read_env(const char *path, struct envfile f, json_t *lines)
@@ -118,18 +116,16 @@ read_env(const char *path, struct envfile f, json_t *lines)
 
         /* No fault: 0.1.0 took it as it stands, and it may be meant for a command's shell. */
         if (rc == HA_OK && !is_verbatim && matches(f.value, "^([^'\"#][^#]*)?\\$[{A-Z]")) {
-            TELL("note %s line %u: %s: nothing is expanded, so the $ is part of the value; if "
-                 "that is meant, put the value in single quotes",
-                 path,
+            NOTE(path,
                  f.line,
+                 "%s: nothing is expanded, so the $ is part of the value; if "
+                 "that is meant, put the value in single quotes",
                  f.name);
         }
         if (rc != HA_OK) {
             FAULT(path, f.line, "%s", err.text);
-        } else if (!is_first(lines, path, &f)) {
+        } else if (!is_first(lines, path, &f) || !unquote(path, &f, is_verbatim, is_ours)) {
             continue;
-        } else if (envfile_unquote(f.value, is_verbatim, &err) != HA_OK) {
-            FAULT(path, f.line, "%s: %s", f.name, err.text);
         } else if (!is_ours) {
             (void)json_object_set_new(others, f.name, json_string_nocheck(f.value));
         } else if (*get(f.name) == '\0') {
@@ -165,103 +161,6 @@ read_env(const char *path, struct envfile f, json_t *lines)
     }
 }
 
-/* Either value may be the one that is meant, and a wrong STACK aims at somebody's services. */
-static void
-compare_files(const char *path, const struct envfile *f, const json_t *env_lines)
-{
-    const json_int_t line = json_integer_value(json_object_get(env_lines, f->name));
-    const char *other = get(f->name);
-
-    if (*other == '\0' || strcmp(other, f->value) == 0) {
-        return;
-    }
-    FAULT(path,
-          f->line,
-          "%s is %s here, and %s in %s; allowed: one value",
-          f->name,
-          f->value,
-          other,
-          line != 0 ? format("line %lld of %s", line, get("env_file")) : "the environment");
-}
-
-/* The name of ours that the statement may give a value, or NULL. */
-static const char *
-target_of(const char *code)
-{
-    for (char **name = items(OF_ENV_PY); *name != NULL; name++) {
-        if (matches(code,
-                    format("(^|[:;,=])[ \t]*%s[ \t]*(,[A-Za-z0-9_, ]*)?[-+]?=[^=]|"
-                           "\\b(del|import|as|for) ([A-Za-z0-9_, ]*[, ])?%s\\b",
-                           *name,
-                           *name))) {
-            return *name;
-        }
-    }
-    return NULL;
-}
-
-/* Other programs' settings are left alone, unless their names look like ours. */
-static void
-check_other(const char *path, const struct envfile *f)
-{
-    const char *like = nearest(f->name, strlen(f->name) > 8 ? 2 : 1, OF_ENV_PY);
-
-    if (matches(f->name, "^(HA|HAWSER|PGPOOL|PGBOUNCER)_")) {
-        FAULT(path, f->line, "%s: not read there; allowed: in hawser.env", f->name);
-    } else if (like != NULL && !matches(f->name, "^[a-z_]*$")) {
-        FAULT(path, f->line, "%s: is %s meant? allowed: " OF_ENV_PY, f->name, like);
-    }
-}
-
-static void
-read_env_py(const char *path, char *text, size_t size, const json_t *env_lines)
-{
-    json_t *lines = json_object();
-    const char *variables = "None True False"; /* words that do not stand for themselves */
-    struct python p = {.at = text};
-    struct err err;
-
-    if (envfile_clean(text, size, &err) != HA_OK) {
-        TELL("fault %s %s", path, err.text);
-        return;
-    }
-    while (python_next(&p)) {
-        struct envfile f = {.at = p.text, .end = p.text + p.len, .line = p.line - 1};
-        const int rc = envfile_next(&f, &err);
-        const bool is_ours = rc != HA_ENOTFOUND && names_contain(OF_ENV_PY, f.name);
-        const char *name = is_ours ? f.name : target_of(p.code);
-
-        if (p.fault != NULL) {
-            FAULT(path, p.line, "%s", p.fault);
-        } else if (name == NULL) {
-            if (rc == HA_OK) {
-                check_other(path, &f);
-                variables = format("%s %s", variables, f.name);
-            }
-        } else if (!is_ours || rc != HA_OK || p.is_in_block || names_contain(variables, f.value) ||
-                   !matches(f.value, "^('[^'\\]*'|\"[^\"\\]*\"|[A-Za-z0-9_.-]+)$")) {
-            FAULT(path,
-                  p.line,
-                  "%s: the file is parsed, not executed; allowed: %s = 'value'%s",
-                  name,
-                  name,
-                  p.is_in_block ? ", outside of any block" : "");
-        } else if (is_first(lines, path, &f)) {
-            if (matches(f.value, "^['\"]")) {
-                f.value[strlen(f.value) - 1] = '\0';
-                f.value++;
-            }
-            if (f.value[0] != '\0') {
-                compare_files(path, &f, env_lines);
-                take(path, &f);
-            }
-        }
-    }
-    if (*get("POSTGRES_PRIMARY_NODE") == '\0') {
-        TELL("fault --env-py %s: no POSTGRES_PRIMARY_NODE = '...' in it", path);
-    }
-}
-
 void
 read_files(char *text, size_t size)
 {
@@ -270,6 +169,11 @@ read_files(char *text, size_t size)
     size_t n;
 
     REQUIRE(env_size < size && text[env_size] == 0, "a NUL is between the files");
+    if (env_size > FILE_BYTES_MAX || size - env_size - 1 > FILE_BYTES_MAX) {
+        TELL("die %s: too big; allowed: 1 MB",
+             get(env_size > FILE_BYTES_MAX ? "env_file" : "env_py"));
+        return;
+    }
     for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
         if (v->why_not == NULL) {
             settable = format("%s %s", settable, v->name);

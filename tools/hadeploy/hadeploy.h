@@ -10,6 +10,7 @@
 #ifndef HA_HADEPLOY_HADEPLOY_H
 #define HA_HADEPLOY_HADEPLOY_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -18,6 +19,15 @@
 
 /* Writes a record; the format begins with its word. */
 #define TELL(...) ((void)printf(__VA_ARGS__), (void)putchar('\0'))
+
+/* Of a line in a file. The arguments are evaluated only for what is told. */
+#define FAULT(path, line, fmt, ...)                                                                \
+    (may_tell(true) ? TELL("fault %s line %u: " fmt, path, line, __VA_ARGS__) : (void)0)
+#define NOTE(path, line, fmt, ...)                                                                 \
+    (may_tell(false) ? TELL("note %s line %u: " fmt, path, line, __VA_ARGS__) : (void)0)
+
+/* Counts a fault or a note. The wrong file would give one for each of its lines. */
+bool may_tell(bool is_fault);
 
 char *format(const char *fmt, ...) HA_PRINTF(1, 2);
 
@@ -30,6 +40,9 @@ char **items(const char *list);
 
 /* `pattern` is an extended regular expression. */
 bool matches(const char *text, const char *pattern);
+
+/* The name of the list that is written most like `name`, with `limit` letters at most changed. */
+const char *nearest(const char *name, size_t limit, const char *list);
 
 /* A statement of a Python file. The caller sets `at` to a text whose lines end with LF. */
 struct python {
@@ -45,6 +58,9 @@ struct python {
 };
 
 bool python_next(struct python *p);
+
+/* `env_lines` has the line of each name in hawser.env. */
+void read_env_py(const char *path, char *text, size_t size, const json_t *env_lines);
 
 /* hawser.env, of `env_size` bytes, and behind it an env.py. */
 void read_files(char *text, size_t size);

@@ -76,7 +76,7 @@ python_next(struct python *p)
         const bool begins_line = *p->at != ';';
 
         p->n_ends += *p->at == '\n';
-        p->at += strspn(p->at, ";\n") > 0;
+        p->at += *p->at == ';' || *p->at == '\n';
         const size_t indent = strspn(p->at, BLANKS);
 
         p->at += indent;

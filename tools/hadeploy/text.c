@@ -1,13 +1,29 @@
 /*
  * Texts, lists and the script's variables.
  */
+#include <ctype.h>
 #include <regex.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/config/config_value.h"
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
+
+#define TOLD_MAX 50
+#define NAME_MAX_BYTES 64
+
+bool
+may_tell(bool is_fault)
+{
+    static unsigned counts[2];
+
+    if (++counts[is_fault] == TOLD_MAX + 1) {
+        TELL("note only the first %d %s are shown", TOLD_MAX, is_fault ? "faults" : "notes");
+    }
+    return counts[is_fault] <= TOLD_MAX;
+}
 
 char *
 format(const char *fmt, ...)
@@ -50,11 +66,53 @@ items(const char *list)
     return all;
 }
 
+/* A pattern is compiled once, because that costs far more than a line of a file. */
 bool
 matches(const char *text, const char *pattern)
 {
-    regex_t compiled;
+    static struct known {
+        struct known *next;
+        const char *pattern;
+        regex_t compiled;
+        bool is_valid;
+    } * all;
+    struct known *k = all;
 
-    return regcomp(&compiled, pattern, REG_EXTENDED) == 0 &&
-           regexec(&compiled, text, 0, NULL, 0) == 0;
+    while (k != NULL && strcmp(k->pattern, pattern) != 0) {
+        k = k->next;
+    }
+    if (k == NULL) {
+        k = malloc(sizeof *k);
+        REQUIRE(k != NULL, "memory");
+        *k = (struct known){.next = all, .pattern = format("%s", pattern)};
+        k->is_valid = regcomp(&k->compiled, pattern, REG_EXTENDED | REG_NOSUB) == 0;
+        all = k;
+    }
+    return k->is_valid && regexec(&k->compiled, text, 0, NULL, 0) == 0;
+}
+
+const char *
+nearest(const char *name, size_t limit, const char *list)
+{
+    const size_t name_len = strlen(name);
+    const char *found = NULL;
+    char upper[NAME_MAX_BYTES] = "";
+    char item[NAME_MAX_BYTES];
+
+    if (name_len >= sizeof upper) {
+        return NULL;
+    }
+    for (size_t i = 0; i < name_len; i++) {
+        upper[i] = (char)toupper((unsigned char)name[i]);
+    }
+    for (size_t len; (len = names_next(&list)) > 0; list += len) {
+        (void)snprintf(item, sizeof item, "%.*s", (int)len, list);
+        const size_t distance = config_distance(upper, name_len, item);
+
+        if (distance < limit + (found == NULL)) {
+            limit = distance;
+            found = format("%s", item);
+        }
+    }
+    return found;
 }
