@@ -201,6 +201,11 @@ warn_of_ignored_options(struct config *out)
             config_warn(out, "%s has no effect: with HA_BACKUP, Hawser decides that", name);
         }
     }
+    if (config_env_has("PGBACKREST_REPO1_RETENTION_FULL") && config_env("HA_BACKUP_KEEP") == NULL) {
+        config_warn(out,
+                    "PGBACKREST_REPO1_RETENTION_FULL decides which backups expire, but 1 counts as "
+                    "2 without HA_BACKUP_KEEP=1");
+    }
 }
 
 int

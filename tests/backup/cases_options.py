@@ -74,6 +74,17 @@ def nothing_expires_while_two_options_say_how_much_is_kept(run):
 
 
 @only_full
+def a_forgotten_option_does_not_leave_a_single_backup(run):
+    lab = run.backed_up(nodes=1, PGBACKREST_REPO1_RETENTION_FULL="1")
+    check("1 counts as 2" in lab.nodes[0].log_text(), "no warning names the option")
+    run.hactl("backup", "--full")
+    check(full_backups(run.repository) == 2, "a backup has expired")
+    run.hactl("settings", "set", "HA_BACKUP_KEEP=1")
+    run.hactl("backup", "--full")
+    check(full_backups(run.repository) == 1, "more are kept than both options say")
+
+
+@only_full
 def the_primarys_port_is_opened_again_for_a_standbys_backup(run):
     n1 = run.backed_up(nodes=2).nodes[0]
     failures = n1.log_text().count("HA_BACKUP_PORT ended")

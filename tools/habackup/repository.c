@@ -137,8 +137,10 @@ repository_set_retention(const char *keep, struct err *err)
     const bool is_days = strchr(keep, 'd') != NULL;
     const unsigned long n = strtoul(keep[0] == '\0' ? KEEP_USUAL : keep, NULL, 10);
     char name[NAME_MAX_BYTES];
+    /* 0.1.0 ignored the option, so a forgotten one must not expire a backup that was kept then. */
+    const bool is_too_few = chosen == 1 && keep[0] == '\0' && !is_own_days && strcmp(own, "1") == 0;
 
-    if (own[0] == '\0') {
+    if (own[0] == '\0' || is_too_few) {
         option_set(name_of(chosen, "RETENTION_FULL", name), "%lu", n);
         option_set(name_of(chosen, "RETENTION_FULL_TYPE", name), is_days ? "time" : "count");
     } else if (chosen == 1 && keep[0] != '\0' &&
