@@ -365,7 +365,7 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 ## Configure
 
-*settings* [list|set|unset|edit|show|apply|adopt|history|revert ...]
+*settings* [list|set|unset|edit|show|apply|import|adopt|history|revert ...]
 	settings [list [NAME...]]: List the settings that the servers run with, where each comes
 	from, and what waits for a restart. Members that differ get separate rows. Exit 1 if a
 	member's settings are missing or not in force.
@@ -379,6 +379,10 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	declared; change it in an editor; or take it from a file (- is standard input). The
 	differences are checked and shown, and made after a question, or at once with *--force*. A
 	text that was not accepted is kept.
+
+	settings import FILE: Declare what fits of a patroni.yml, or of the output of patronictl
+	show-config. List what is taken, what is left out and why, and which values slow this
+	cluster down.
 
 	settings history, settings revert VERSION: List who changed what, and when; make a new
 	version with the entries of an earlier one.

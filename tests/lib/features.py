@@ -32,6 +32,7 @@ TESTS = {
     "replication slots": ["rejoin slots_outlive_a_switchover"],
     "settings": ["settings a_change_reaches_every_server_by_reload",
                  "settings a_change_has_a_version_and_can_be_reverted"],
+    "import of settings": ["settings one_command_imports_each_configuration_of_patroni"],
     "sizing": ["settings sizes_follow_the_machine_unless_they_are_given"],
     "access rules": ["settings wrong_lines_are_refused_and_right_ones_cannot_touch_hawsers_roles"],
     "roles": ["settings roles_and_databases_that_are_dropped_or_altered_by_hand_come_back"],

@@ -7,54 +7,16 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
+#include "agent/api/patroni/patroni_keys.h"
 #include "agent/api/patroni/patroni_node.h"
 #include "agent/api/settings/api_document.h"
 #include "store/document/document_mask.h"
 #include "store/state/pins.h"
 #include "store/state/sync.h"
 
-#define NUMBER_MAX 32
 #define KEY_MAX 64
 #define MODE "synchronous_mode"
 #define STRICT "synchronous_mode_strict"
-
-/* Patroni's numbers that are a variable here, which is `factor` times as much. */
-static const struct number {
-    const char *key;
-    const char *variable;
-    json_int_t factor;
-    json_int_t least;
-} NUMBERS[] = {
-    {"ttl", "HA_LEASE_MS", 1000, 1},
-    {"maximum_lag_on_failover", "HA_MAX_LAG", 1, 0},
-    {"synchronous_node_count", "HA_SYNC_COUNT", 1, 1},
-    {"member_slots_ttl", "HA_SLOT_TTL", 1, 1}, /* 0 is "at once" there, and "never" here */
-};
-
-/* Patroni's keys that cannot be set. Where Hawser behaves as one value says, that one passes. */
-static const struct {
-    const char *key;
-    json_type passes;
-    const char *why;
-} FIXED[] = {
-    {"loop_wait", JSON_NULL, "agents act on events, and derive their intervals from ttl"},
-    {"retry_timeout", JSON_NULL, "agents act on events, and derive their intervals from ttl"},
-    {"maximum_lag_on_syncnode", JSON_NULL, "a commit waits for the fastest synchronous standbys"},
-    {"max_timelines_history", JSON_NULL, "the last 64 reigns are kept"},
-    {"primary_start_timeout", JSON_NULL, "see HA_ON_CRASH and HA_START_TIMEOUT_MS"},
-    {"master_start_timeout", JSON_NULL, "see HA_ON_CRASH and HA_START_TIMEOUT_MS"},
-    {"primary_stop_timeout", JSON_NULL, "a primary that does not stop is fenced by its lease"},
-    {"master_stop_timeout", JSON_NULL, "a primary that does not stop is fenced by its lease"},
-    {"failsafe_mode", JSON_FALSE, "there is no separate DCS that could fail"},
-    {"check_timeline", JSON_TRUE, "timelines are always checked"},
-    {"standby_cluster", JSON_NULL, "see STANDBY_OF and hactl promote-cluster"},
-    {"slots", JSON_NULL, "create replication slots with SQL"},
-    {"ignore_slots", JSON_NULL, "the agents drop no slot on the primary but their own"},
-    {"postgresql.use_slots", JSON_TRUE, "every standby has a slot"},
-    {"postgresql.recovery_conf", JSON_NULL, "put these settings into postgresql.parameters"},
-    {"postgresql.remove_data_directory_on_rewind_failure", JSON_TRUE, "see HA_KEEP_OLD"},
-    {"postgresql.remove_data_directory_on_diverged_timelines", JSON_TRUE, "see HA_KEEP_OLD"},
-};
 
 /* ---- the view ---- */
 
@@ -245,10 +207,10 @@ refuse(struct translation *t, const char *key, const char *allowed)
 
 /* A value that holds already is not declared, so that a later deployment can still change it. */
 static int
-translate_number(struct translation *t, const struct number *n, const json_t *value)
+translate_number(struct translation *t, const struct patroni_number *n, const json_t *value)
 {
     const json_int_t number = json_integer_value(value);
-    char text[NUMBER_MAX];
+    char text[PATRONI_NUMBER_MAX];
 
     if (value == NULL || json_equal(value, json_object_get(t->shown, n->key))) {
         return HA_OK;
@@ -346,20 +308,12 @@ unmask(const struct document *doc, uint8_t section, const char *name, const char
 static int
 translate_parameter(struct translation *t, const char *name, const json_t *value)
 {
-    char number[NUMBER_MAX];
-    const char *text = number;
+    char number[PATRONI_NUMBER_MAX];
+    const char *text = patroni_value_text(name, value, number);
 
-    if (json_is_string(value)) {
-        text = unmask(t->doc, DOCUMENT_POSTGRES, name, json_string_value(value));
-    } else if (json_is_boolean(value)) {
-        text = json_is_true(value) ? "on" : "off";
-    } else if (json_is_integer(value)) {
-        (void)snprintf(number, sizeof number, "%lld", (long long)json_integer_value(value));
-    } else if (json_is_real(value)) {
-        (void)snprintf(number, sizeof number, "%.15g", json_real_value(value));
-    } else if (json_is_null(value)) {
-        text = NULL;
-    } else {
+    if (text != NULL) {
+        text = unmask(t->doc, DOCUMENT_POSTGRES, name, text);
+    } else if (!json_is_null(value)) {
         return refuse(t, name, "a text, a number, true, false");
     }
     set(t, DOCUMENT_POSTGRES, name, text);
@@ -441,10 +395,10 @@ check_rest(struct translation *t, const char *prefix, json_t *object)
         char key[KEY_MAX];
 
         (void)snprintf(key, sizeof key, "%s%s", prefix, name);
-        for (size_t i = 0; i < HA_COUNT_OF(FIXED); i++) {
-            if (strcmp(FIXED[i].key, key) == 0) {
-                why = FIXED[i].why;
-                passes |= json_typeof(value) == FIXED[i].passes;
+        for (size_t i = 0; i < HA_COUNT_OF(PATRONI_FIXED); i++) {
+            if (strcmp(PATRONI_FIXED[i].key, key) == 0) {
+                why = PATRONI_FIXED[i].why;
+                passes |= json_typeof(value) == PATRONI_FIXED[i].passes;
             }
         }
         if (!passes) {
@@ -512,8 +466,8 @@ translate(struct translation *t, json_t *body)
     if (rc == HA_OK) {
         rc = translate_sync(t, mode, strict);
     }
-    for (size_t i = 0; rc == HA_OK && i < HA_COUNT_OF(NUMBERS); i++) {
-        rc = translate_number(t, &NUMBERS[i], take(t, body, NUMBERS[i].key));
+    for (size_t i = 0; rc == HA_OK && i < HA_COUNT_OF(PATRONI_NUMBERS); i++) {
+        rc = translate_number(t, &PATRONI_NUMBERS[i], take(t, body, PATRONI_NUMBERS[i].key));
     }
     if (rc == HA_OK) {
         rc = translate_postgresql(t, take(t, body, "postgresql"));

@@ -206,17 +206,19 @@ a_text_is_read_as_postgresql_would_and_a_fault_has_its_line(void **unused)
 static void
 quotes_and_keywords_give_the_clean_result_or_a_cause(void **unused)
 {
-    static const char *const REFUSED[][2] = {
+    static const char *const DOUBTED[][2] = {
         {"[database]\na = extension=b,c", "line 2: a comma"},
         {"[database]\na = owner='b'", "line 2: a comma or single quotes"},
-        {"[role]\n\"a = login", "line 2: a quoted name"},
+        {"[role]\n\"a = login", "line 2: the quote is part"},
         {"[role]\n\302\240a = login", "line 2: a typographic"},
         {"[postgres]\na = \"%m [%p] \"", "line 2: the double quotes"},
         {"[postgres]\na = \"%m # \"", "line 2: the double quotes"},
         {"[postgres]\na = \342\200\230b\342\200\231", "line 2: a typographic"},
+    };
+    static const char *const REFUSED[][2] = {
         {"# a\n\n", "it is empty"},
         {"#\na = 1\nb = 2\n", "line 2: a section such as [postgres] must come first. This looks"},
-        {"ttl: 30\n", "edit-config --apply"},
+        {"ttl: 30\n", "settings import"},
         {"local all all peer\n", "hba load"},
     };
 
@@ -232,6 +234,14 @@ quotes_and_keywords_give_the_clean_result_or_a_cause(void **unused)
     for (size_t i = 0; i < HA_COUNT_OF(REFUSED); i++) {
         assert_int_equal(apply_text(page(), REFUSED[i][0]), HA_EINVAL);
         assert_non_null(strstr(said, REFUSED[i][1]));
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(DOUBTED); i++) {
+        json_t *read = NULL;
+
+        assert_int_equal(document_parse(DOUBTED[i][0], strlen(DOUBTED[i][0]), &read, NULL), HA_OK);
+        assert_int_equal(json_array_size(json_object_get(read, "entries")), 1);
+        assert_non_null(strstr(json_string_value(json_object_get(read, "warning")), DOUBTED[i][1]));
+        json_decref(read);
     }
 }
 

@@ -8,7 +8,8 @@
 #define DEPTH_MAX 16 /* no page is nearly as deep */
 
 /* The length of the control character at the start of valid UTF-8, or 0: C0, DEL, C1, the line
- * separators, and those that have no width or change the direction of writing. */
+ * separators, and those that have no width or change the direction of writing. The two joiners
+ * are none: Persian words and emoji are spelled with them. */
 static size_t
 control_length(const unsigned char *c)
 {
@@ -22,8 +23,8 @@ control_length(const unsigned char *c)
         return 0;
     }
     const unsigned code = 0x2000U | (c[1] & 0x3fU) << 6 | (c[2] & 0x3fU);
-    return (code >= 0x200b && code <= 0x200f) || (code >= 0x2028 && code <= 0x202e) ||
-                   (code >= 0x2060 && code <= 0x206f)
+    return code == 0x200b || code == 0x200e || code == 0x200f ||
+                   (code >= 0x2028 && code <= 0x202e) || (code >= 0x2060 && code <= 0x206f)
                ? 3
                : 0;
 }

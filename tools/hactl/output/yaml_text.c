@@ -7,6 +7,7 @@
 #include <yaml.h>
 
 #define DEPTH_MAX 16
+#define ALIASED_BYTES_MAX 65536 /* aliases of aliases grow exponentially */
 
 /* What a scalar without quotes means; NULL if it is not UTF-8. */
 static json_t *
@@ -135,11 +136,13 @@ struct reader {
     json_t *open[DEPTH_MAX]; /* borrowed from the root */
     size_t depth;
     char *key; /* in the innermost mapping, which waits for its value */
+    json_t *anchors;
+    size_t aliased_bytes;
 };
 
 /* Takes the value. Returns what is wrong, or NULL. */
 static const char *
-attach(struct reader *r, json_t *value)
+attach(struct reader *r, json_t *value, const yaml_char_t *anchor)
 {
     json_t *parent = r->depth == 0 ? NULL : r->open[r->depth - 1];
     const bool opens = json_is_object(value) || json_is_array(value);
@@ -161,6 +164,9 @@ attach(struct reader *r, json_t *value)
     }
     free(r->key);
     r->key = NULL;
+    if (anchor != NULL) {
+        (void)json_object_set(r->anchors, (const char *)anchor, value);
+    }
     if (opens) {
         r->open[r->depth++] = value;
     }
@@ -179,7 +185,27 @@ take_scalar(struct reader *r, const yaml_event_t *event)
     }
     return attach(r,
                   event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE ? plain_value(text)
-                                                                      : json_string(text));
+                                                                      : json_string(text),
+                  event->data.scalar.anchor);
+}
+
+static const char *
+take_alias(struct reader *r, const char *anchor)
+{
+    const json_t *value = json_object_get(r->anchors, anchor);
+    const size_t depth = r->depth;
+
+    if (value == NULL) {
+        return "no value before this alias has its anchor";
+    }
+    r->aliased_bytes += json_dumpb(value, NULL, 0, JSON_ENCODE_ANY | JSON_COMPACT);
+    if (r->aliased_bytes > ALIASED_BYTES_MAX) {
+        return "all aliases together may stand for 64 kB";
+    }
+    const char *fault = attach(r, json_deep_copy(value), NULL);
+
+    r->depth = depth; /* the copy is complete */
+    return fault;
 }
 
 static const char *
@@ -188,19 +214,23 @@ take_event(struct reader *r, const yaml_event_t *event)
     if (event->type == YAML_SCALAR_EVENT) {
         return take_scalar(r, event);
     }
-    if (event->type == YAML_MAPPING_START_EVENT || event->type == YAML_SEQUENCE_START_EVENT) {
-        return attach(r, event->type == YAML_MAPPING_START_EVENT ? json_object() : json_array());
+    if (event->type == YAML_MAPPING_START_EVENT) {
+        return attach(r, json_object(), event->data.mapping_start.anchor);
+    }
+    if (event->type == YAML_SEQUENCE_START_EVENT) {
+        return attach(r, json_array(), event->data.sequence_start.anchor);
     }
     if (event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT) {
         r->depth--;
     }
-    return event->type == YAML_ALIAS_EVENT ? "aliases are not allowed" : NULL;
+    return event->type == YAML_ALIAS_EVENT ? take_alias(r, (const char *)event->data.alias.anchor)
+                                           : NULL;
 }
 
 int
 yaml_text_parse(const char *text, size_t len, json_t **out, struct err *err)
 {
-    struct reader r = {0};
+    struct reader r = {.anchors = json_object()};
     yaml_parser_t parser;
     const char *fault = NULL;
     size_t line = 0;
@@ -222,6 +252,7 @@ yaml_text_parse(const char *text, size_t len, json_t **out, struct err *err)
     }
     yaml_parser_delete(&parser);
     free(r.key);
+    json_decref(r.anchors);
     *out = fault != NULL ? NULL : r.root != NULL ? r.root : json_null();
     if (fault == NULL) {
         return HA_OK;

@@ -9,6 +9,7 @@
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_faults.h"
+#include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
@@ -243,6 +244,10 @@ change_lines(struct change *ch, int64_t version, size_t n_lines)
 
         status = json_array_size(numbers) > 0 ? refuse_file(ch, text, numbers)
                                               : document_refuse(ch, text);
+    }
+    if (status == EXIT_YES && json_array_size(numbers) > 0 &&
+        document_leaves_default_rule(json_object_get(body, "changes"))) {
+        (void)fputs("hactl: warning: " DOCUMENT_DEFAULT_RULE "\n", ch->context->err);
     }
     json_decref(numbers);
     if (status == EXIT_YES) {

@@ -10,6 +10,7 @@
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/yaml_text.h"
 #include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/patroni_file.h"
 #include "tools/hactl/verbs.h"
 
 #define PATH "/config"
@@ -113,32 +114,13 @@ patch_of(const struct config_edit *edit)
     return patch;
 }
 
-/* A mapping, to be released; NULL after a message. */
-static json_t *
-read_yaml(const char *path, FILE *err_out)
-{
-    struct err err = {.text = "allowed: a mapping, as hactl show-config prints it"};
-    json_t *value = NULL;
-    size_t len = 0;
-    char *text = editor_read(path, &len, err_out);
-
-    if (text != NULL &&
-        (yaml_text_parse(text, len, &value, &err) != HA_OK || json_object_size(value) == 0)) {
-        (void)fprintf(err_out, "hactl: %s: %s\n", path, err.text);
-        json_decref(value);
-        value = NULL;
-    }
-    free(text);
-    return value;
-}
-
 /* Every `patronictl show-config` has these, and nothing is lost without them. */
 static json_t *
 read_patronis(const char *path, FILE *err_out)
 {
     static const char *const TIMERS[] = {"loop_wait", "retry_timeout"};
     static const char *const ALWAYS_ON[] = {"hot_standby", "wal_log_hints"};
-    json_t *config = read_yaml(path, err_out);
+    json_t *config = patroni_file_load(path, err_out);
     json_t *parameters = json_object_get(json_object_get(config, "postgresql"), "parameters");
 
     for (size_t i = 0; i < HA_COUNT_OF(TIMERS); i++) {
@@ -314,6 +296,19 @@ keep_spellings(const json_t *page, json_t *wanted)
     }
 }
 
+static void
+warn_of_ttl(const json_t *page, const json_t *wanted, FILE *err)
+{
+    char ttl[32];
+
+    (void)snprintf(ttl, sizeof ttl, "%llds", (long long)picture_int(wanted, "ttl"));
+    const char *cost = patroni_file_cost("HA_LEASE_MS", ttl);
+
+    if (cost != NULL && picture_int(wanted, "ttl") > picture_int(page, "ttl")) {
+        (void)fprintf(err, "hactl: warning: ttl=%s: %s\n", ttl, cost);
+    }
+}
+
 static enum exit_status
 change_to(struct change *ch, const json_t *page, json_t *wanted, json_t *origin)
 {
@@ -326,6 +321,7 @@ change_to(struct change *ch, const json_t *page, json_t *wanted, json_t *origin)
     if (!c->options.is_quiet) {
         print_diff(page, wanted, c->options.is_json ? c->err : c->out);
     }
+    warn_of_ttl(page, wanted, c->err);
     if (!change_confirm(ch, "Apply these changes?")) {
         return EXIT_NO;
     }
@@ -352,9 +348,14 @@ verb_edit_config(struct context *c)
     if (o->n_edits > 0 || o->apply_file != NULL || o->replace_file != NULL) {
         wanted = wanted_by_options(c, page);
     } else if (editor_run(page, yaml_text_print, ".yaml", path, c->err)) {
-        wanted = read_yaml(path, c->err);
+        wanted = patroni_file_load(path, c->err);
     }
     status = wanted == NULL ? EXIT_USAGE : change_to(&ch, page, wanted, origin);
+    if (status == EXIT_REFUSED && (o->apply_file != NULL || o->replace_file != NULL)) {
+        (void)fprintf(c->err,
+                      "hactl: to take what fits and list the rest: hactl settings import %s\n",
+                      o->apply_file != NULL ? o->apply_file : o->replace_file);
+    }
     if (path[0] != 0 && status == EXIT_YES) {
         (void)unlink(path);
     } else if (path[0] != 0) {

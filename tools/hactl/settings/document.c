@@ -13,9 +13,9 @@
 #define PATH "/hawser/document"
 #define AGAIN_MS 100
 #define REQUEST_BYTES_MAX ((size_t)2 * 1024 * 1024) /* what an agent takes */
-#define TOO_BIG "the declared settings would be full: they hold at most 4096 entries and 480 kB"
 
-_Static_assert(DOCUMENT_ENTRIES_MAX == 4096 && DOCUMENT_BYTES_MAX == 480 * 1024, "TOO_BIG is true");
+_Static_assert(DOCUMENT_ENTRIES_MAX == 4096 && DOCUMENT_BYTES_MAX == 480 * 1024,
+               "as the message says");
 
 /* Nobody had the page. One that refuses says more than one that is silent. */
 static enum exit_status
@@ -172,7 +172,7 @@ request_fault(const json_t *body)
     }
     return n_put > DOCUMENT_ENTRIES_MAX ||
                    json_dumpb(body, NULL, 0, JSON_COMPACT) > REQUEST_BYTES_MAX
-               ? TOO_BIG
+               ? DOCUMENT_TOO_BIG
                : NULL;
 }
 

@@ -10,6 +10,8 @@
 #include "tools/hactl/common/change.h"
 
 #define DOCUMENT_ANY_VERSION (-1)
+#define DOCUMENT_TOO_BIG                                                                           \
+    "the declared settings would be full: they hold at most 4096 entries and 480 kB"
 
 /*
  * The page of the agent that has the newest version, to be released. Of "/hawser/document" it is

@@ -138,16 +138,14 @@ struct search {
     json_t *faults;
 };
 
-/* Why an agent finds these changes wrong, to be released; or NULL. */
-static json_t *
-refusal_of(const struct search *s, json_t *changes)
+json_t *
+document_faults_ask(struct change *ch, int64_t version, json_t *changes)
 {
     json_t *body = json_pack("{s:O, s:b}", "changes", changes, "dry_run", true);
     json_t *answer = NULL;
     json_t *text = NULL;
 
-    if (json_array_size(changes) > 0 &&
-        document_ask(s->ch, s->version, body, &answer) == EXIT_REFUSED &&
+    if (json_array_size(changes) > 0 && document_ask(ch, version, body, &answer) == EXIT_REFUSED &&
         picture_int(answer, "code") == HA_EINVAL) {
         text = json_string(picture_text(answer, "text"));
     }
@@ -217,7 +215,7 @@ take_culprits(const struct search *s, json_t *changes, const json_t *refusal)
     for (size_t i = 0; i < json_array_size(changes) && json_array_size(s->faults) < FAULTS_MAX;) {
         json_t *one = json_pack("[O]", json_array_get(changes, i));
         const bool is_suspect = is_named(refusal, json_array_get(one, 0));
-        json_t *own = is_suspect ? refusal_of(s, one) : NULL;
+        json_t *own = is_suspect ? document_faults_ask(s->ch, s->version, one) : NULL;
 
         first = is_suspect && first == n ? i : first;
         if (own != NULL) {
@@ -241,7 +239,8 @@ search_names(const struct search *s, json_t *changes)
 {
     bool has_more = true;
 
-    for (json_t *refusal; has_more && (refusal = refusal_of(s, changes)) != NULL;) {
+    for (json_t *refusal;
+         has_more && (refusal = document_faults_ask(s->ch, s->version, changes)) != NULL;) {
         if (json_array_size(s->faults) >= FAULTS_MAX) {
             add(s->faults, INT32_MAX, json_string("there are more faults"));
             has_more = false;
@@ -273,7 +272,7 @@ document_faults_renumber(const char *text, const json_t *numbers, FILE *to)
 static void
 search_rules(const struct search *s, json_t *changes, const json_t *numbers)
 {
-    json_t *refusal = refusal_of(s, changes);
+    json_t *refusal = document_faults_ask(s->ch, s->version, changes);
     char *said = NULL;
     size_t len = 0;
 

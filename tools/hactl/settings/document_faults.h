@@ -15,6 +15,9 @@
 /* Replaces names of members by addresses, and takes out the entries below a wrong head. */
 void document_faults_of_heads(struct change *ch, json_t *page, json_t *faults);
 
+/* Why an agent finds these changes wrong in a dry run, to be released; or NULL. */
+json_t *document_faults_ask(struct change *ch, int64_t version, json_t *changes);
+
 /* Adds why agents refuse the changes that were made from the page for that version. */
 void document_faults_of_changes(
     struct change *ch, int64_t version, const json_t *page, const json_t *changes, json_t *faults);

@@ -24,6 +24,32 @@ document_is_of_lines(const char *section)
     return strcmp(section, "hba") == 0 || strcmp(section, "ident") == 0;
 }
 
+bool
+document_leaves_default_rule(const json_t *changes)
+{
+    bool has_rules = false;
+    bool has_tls = false;
+    bool has_plain = false;
+
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const json_t *change = json_array_get(changes, i);
+        char type[16];
+        char address[16];
+
+        if (strcmp(picture_text(change, "section"), "hba") != 0 ||
+            strcmp(picture_text(change, "op"), "add") != 0) {
+            continue;
+        }
+        has_rules = true;
+        if (sscanf(picture_text(change, "value"), "%15s all all %15s", type, address) == 2 &&
+            strcmp(address, "all") == 0) {
+            has_tls |= names_contain("host hostssl", type);
+            has_plain |= names_contain("host hostnossl", type);
+        }
+    }
+    return has_rules && !(has_tls && has_plain);
+}
+
 static bool
 is_of_options(const char *section)
 {
@@ -47,8 +73,8 @@ is_exported(const char *name)
 }
 
 #define TYPOGRAPHIC                                                                                \
-    "a typographic quote or a no-break space would be part of the text; allowed: plain single "    \
-    "quotes around it"
+    "a typographic quote or a no-break space is part of the text; only plain single quotes are "   \
+    "taken off"
 
 static const char *
 doubt_of_name(const char *name)
@@ -59,7 +85,7 @@ doubt_of_name(const char *name)
         }
     }
     return name[0] == '\'' || name[0] == '"'
-               ? "a quoted name ends with its closing quote; a quote inside it is written twice"
+               ? "the quote is part of the name, because the name does not end with its closing one"
                : NULL;
 }
 
@@ -72,7 +98,7 @@ doubt_of_options(const char *at)
             return TYPOGRAPHIC;
         }
         if (!is_in_quotes && (*at == ',' || strncmp(at, "='", 2) == 0)) {
-            return "a comma or single quotes would be part of a name; allowed: options such as "
+            return "a comma or single quotes are part of a name; options are written as in "
                    "extension=a extension=b owner=\"c, d\"";
         }
     }
@@ -95,7 +121,7 @@ doubt_of_value(const char *section, const char *name, const char *value)
         n++;
     }
     return value[0] == '"' && (n == len || (n + 1 == len && !names_contain(LISTS, name)))
-               ? "the double quotes would be part of the value; allowed: single quotes around it"
+               ? "the double quotes are part of the value; only single quotes are taken off"
                : NULL;
 }
 
@@ -305,7 +331,17 @@ struct reader {
     json_int_t line;
     json_int_t head;  /* the line of the section */
     bool is_headless; /* it has been said that a section must come first */
+    struct err doubts;
 };
+
+/* No fault: 0.1.0 printed and read such texts as they stand. */
+static void
+note_doubt(struct reader *r, const char *doubt)
+{
+    if (doubt != NULL) {
+        (void)err_add(&r->doubts, doubt, "line %lld", r->line);
+    }
+}
 
 static const char *
 read_head(struct reader *r, char *line)
@@ -333,23 +369,22 @@ read_head(struct reader *r, char *line)
 }
 
 static const char *
-read_name(const char *section, char **name)
+read_name(struct reader *r, char **name)
 {
     char *text = trim(*name);
 
     text = is_exported(text) ? trim(text + 6) : text;
     *name = text;
-    const char *doubt = unquote(text, '\'') || unquote(text, '"') ? NULL : doubt_of_name(text);
-
-    if (strcmp(section, "postgres") == 0) {
+    note_doubt(r, unquote(text, '\'') || unquote(text, '"') ? NULL : doubt_of_name(text));
+    if (strcmp(r->section, "postgres") == 0) {
         (void)fold(text);
     }
-    return doubt == NULL && text[0] == 0 ? "expected NAME = VALUE" : doubt;
+    return text[0] == 0 ? "expected NAME = VALUE" : NULL;
 }
 
 /* A '#' begins a comment as in postgresql.conf: anywhere outside a quoted value. */
 static const char *
-read_value(const char *section, const char *name, char **value)
+read_value(struct reader *r, const char *name, char **value)
 {
     char *text = trim(*value);
     const size_t n = quoted_length(text, '\'');
@@ -360,10 +395,9 @@ read_value(const char *section, const char *name, char **value)
     if (text[0] == '\'' && (n == 0 || text[n] != 0)) {
         return "a quoted value ends with its closing quote; a quote inside it is written twice";
     }
-    const char *doubt = unquote(text, '\'') ? NULL : doubt_of_value(section, name, text);
-
-    document_fold_keywords(section, name, text);
-    return doubt;
+    note_doubt(r, unquote(text, '\'') ? NULL : doubt_of_value(r->section, name, text));
+    document_fold_keywords(r->section, name, text);
+    return NULL;
 }
 
 #define HEADLESS "a section such as [postgres] must come first"
@@ -376,8 +410,7 @@ guess_kind(const char *line)
     const bool is_assigned = line[n + strspn(line + n, BLANKS)] == '=';
 
     if (line[n] == ':' || line[0] == '{' || strncmp(line, "---", 3) == 0) {
-        return HEADLESS ". This looks like Patroni's YAML; for the output of patronictl "
-                        "show-config, type: hactl edit-config --apply FILE";
+        return HEADLESS ". This looks like Patroni's YAML; type: hactl settings import FILE";
     }
     if (!is_assigned && (strncmp(line, "host", 4) == 0 || strncmp(line, "local", 5) == 0)) {
         return HEADLESS ". This looks like a pg_hba.conf; type: hactl hba load FILE";
@@ -408,10 +441,10 @@ read_entry(struct reader *r, char *line)
             return "expected NAME = VALUE";
         }
         *value++ = 0;
-        const char *fault = read_name(r->section, &line);
+        const char *fault = read_name(r, &line);
 
         name = line;
-        fault = fault != NULL ? fault : read_value(r->section, name, &value);
+        fault = fault != NULL ? fault : read_value(r, name, &value);
         if (fault != NULL) {
             return fault;
         }
@@ -489,6 +522,7 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
                       "it is empty but for comments; to remove all that is declared, apply a file "
                       "with only the line [postgres]");
     }
+    (void)json_object_set_new(r.page, "warning", json_string(r.doubts.text));
     free(copy);
     json_decref(r.seen);
     *page = r.page;

@@ -21,6 +21,13 @@
 
 #define DOCUMENT_TWICE "this name stands in its section already"
 
+#define DOCUMENT_DEFAULT_RULE                                                                      \
+    "clients that none of these rules matches, remote ones too, still log in with a password; to " \
+    "refuse them: hactl hba add 'host all all all reject'"
+
+/* Whether the changes add rules to [hba], and none of those is for every client. */
+bool document_leaves_default_rule(const json_t *changes);
+
 /* True for hba and ident, whose entries are lines without names. */
 bool document_is_of_lines(const char *section);
 
@@ -34,6 +41,7 @@ void document_print_diff(const json_t *diff, const char *indent, FILE *to);
  * Reads what document_print() wrote and a person changed, as a page that is to be released. It has
  * no "version" if the text names none. Its "places" have the "line" of each entry, and that of its
  * "head". HA_EINVAL names the wrong lines, and never quotes them; the page then has the others.
+ * Its "warning" names the lines that are taken as they stand, but may be meant otherwise.
  */
 int document_parse(const char *text, size_t len, json_t **page, struct err *err) HA_MUST_CHECK;
 

@@ -11,6 +11,7 @@
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/settings/settings_edit.h"
+#include "tools/hactl/settings/settings_import.h"
 #include "tools/hactl/settings/settings_list.h"
 #include "tools/hactl/settings/settings_restart.h"
 #include "tools/hactl/verbs.h"
@@ -182,6 +183,7 @@ static const struct {
     {"unset", "NAME...", 1, HACTL_WORDS_MAX, true, set_or_unset},
     {"edit", "", 0, 0, false, settings_edit},
     {"apply", "FILE", 1, 1, false, settings_apply},
+    {"import", "FILE", 1, 1, false, settings_import},
     {"adopt", "[NAME...]", 0, HACTL_WORDS_MAX, true, adopt_run},
     {"history", "", 0, 0, false, history},
     {"revert", "VERSION", 1, 1, false, revert},

@@ -24,8 +24,38 @@ read_file(const struct context *c, const char *path, json_t **page)
     if (text != NULL && rc != HA_OK) {
         (void)fprintf(c->err, "hactl: %s: %s\n", path, err.text);
     }
+    if (picture_text(*page, "warning")[0] != 0) {
+        (void)fprintf(c->err, "hactl: warning: %s: %s\n", path, picture_text(*page, "warning"));
+    }
     free(text);
     return rc == HA_OK ? EXIT_YES : EXIT_USAGE;
+}
+
+static bool
+has_section(const json_t *entries, const char *section)
+{
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        if (strcmp(picture_text(json_array_get(entries, i), "section"), section) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The author of a text from another cluster has not seen what is declared here, so that stays. Only
+ * rules are replaced, because their order counts. */
+static void
+keep_unnamed(const json_t *entries, json_t *changes)
+{
+    for (size_t i = json_array_size(changes); i > 0; i--) {
+        const json_t *change = json_array_get(changes, i - 1);
+        const char *op = picture_text(change, "op");
+
+        if (strcmp(op, "unset") == 0 ||
+            (strcmp(op, "remove") == 0 && !has_section(entries, picture_text(change, "section")))) {
+            (void)json_array_remove(changes, i - 1);
+        }
+    }
 }
 
 /* Fills `changes` for the newest version, and says which that is. */
@@ -40,7 +70,7 @@ find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *
     enum exit_status status = document_fetch(ch, PAGE, &newest);
 
     *version = picture_int(newest, "version");
-    if (status == EXIT_YES && named != NULL && json_integer_value(named) != *version) {
+    if (status == EXIT_YES && named != NULL && json_integer_value(named) < *version) {
         (void)snprintf(path, sizeof path, PAGE "?version=%lld", json_integer_value(named));
         status = document_fetch(ch, path, &base);
     }
@@ -57,6 +87,13 @@ find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *
                     err.text,
                     json_integer_value(named));
         status = change_report(ch, EXIT_REFUSED, "");
+    }
+    if (status == EXIT_YES && json_integer_value(named) > *version) {
+        (void)fprintf(ch->context->err,
+                      "hactl: warning: this cluster never had version %lld, so what the text does "
+                      "not name stays declared\n",
+                      json_integer_value(named));
+        keep_unnamed(json_object_get(wanted, "entries"), changes);
     }
     json_decref(newest);
     json_decref(base);

@@ -1,0 +1,361 @@
+#include "tools/hactl/settings/settings_import.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/names.h"
+#include "store/document/document.h"
+#include "tools/hactl/common/printable.h"
+#include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/document_faults.h"
+#include "tools/hactl/settings/document_text.h"
+#include "tools/hactl/settings/patroni_file.h"
+#include "tools/hactl/settings/settings_restart.h"
+
+#define LIBRARIES_MAX 64
+#define REFUSED_LINES_MAX 50
+
+struct import {
+    struct change *ch;
+    struct patroni_file file;
+    json_t *page; /* the document before */
+    json_t *changes;
+    json_t *warnings;
+};
+
+/* Why an agent refuses the changes, or NULL. It takes their reference. */
+static json_t *
+refusal_of(const struct import *im, json_t *changes)
+{
+    json_t *refusal = document_faults_ask(im->ch, DOCUMENT_ANY_VERSION, changes);
+
+    json_decref(changes);
+    return refusal;
+}
+
+/* One library that the image lacks does not cost the others. Each is tried behind those before it,
+ * which it may need. */
+static void
+sift_libraries(const struct import *im, const char *setting)
+{
+    json_t *change = json_object_get(im->file.settings, setting);
+    json_t *all = json_string(picture_text(change, "value"));
+    json_t *kept = NULL;
+    const char *at = json_string_value(all);
+
+    for (size_t len, n = 0; (len = names_next(&at)) > 0; at += len) {
+        len = ++n < LIBRARIES_MAX ? len : strlen(at);
+        json_t *more = kept == NULL
+                           ? json_stringn(at, len)
+                           : json_sprintf("%s,%.*s", json_string_value(kept), (int)len, at);
+        json_t *key = json_sprintf("%.*s in %s", (int)len, at, setting);
+
+        (void)json_object_set_new(change, "value", more);
+        json_t *refusal = refusal_of(im, json_pack("[O]", change));
+
+        if (refusal != NULL) {
+            (void)json_object_set_new(im->file.left_out, json_string_value(key), refusal);
+        } else {
+            json_decref(kept);
+            kept = json_incref(more);
+        }
+        json_decref(key);
+    }
+    if (json_object_set_new(change, "value", kept) != 0) {
+        (void)json_object_del(im->file.settings, setting);
+    }
+    json_decref(all);
+}
+
+/* The search for faults goes by lines, so each setting gets a number. A fault that names no setting
+ * stays, and refuses the whole import. */
+static void
+sift_settings(const struct import *im)
+{
+    json_t *page = json_pack("{s:[], s:[]}", "entries", "places");
+    json_t *entries = json_object_get(page, "entries");
+    json_t *places = json_object_get(page, "places");
+    json_t *faults = json_array();
+    const char *key;
+    json_t *item;
+    size_t i;
+
+    json_object_foreach(im->file.settings, key, item)
+    {
+        (void)json_array_append(entries, item);
+        (void)json_array_append_new(
+            places, json_pack("{s:i, s:s}", "line", (int)json_array_size(entries), "key", key));
+    }
+    document_faults_of_changes(im->ch, DOCUMENT_ANY_VERSION, page, entries, faults);
+    json_array_foreach(faults, i, item)
+    {
+        key = picture_text(json_array_get(places, (size_t)picture_int(item, "line") - 1), "key");
+        if (json_object_del(im->file.settings, key) == 0) {
+            (void)json_object_set(im->file.left_out, key, json_object_get(item, "text"));
+        }
+    }
+    json_decref(faults);
+    json_decref(page);
+}
+
+static void
+take_settings(const struct import *im)
+{
+    const char *key;
+    json_t *change;
+
+    sift_libraries(im, "shared_preload_libraries");
+    sift_libraries(im, "session_preload_libraries");
+    sift_settings(im);
+    json_object_foreach(im->file.settings, key, change)
+    {
+        const char *name = picture_text(change, "name");
+        const char *value = picture_text(change, "value");
+        const char *cost = patroni_file_cost(name, value);
+
+        (void)json_array_append(im->changes, change);
+        if (cost != NULL) {
+            (void)json_array_append_new(
+                im->warnings,
+                json_sprintf("%s%s%s=%s: %s. To undo it: hactl settings unset %s",
+                             strcmp(key, name) != 0 ? key : "",
+                             strcmp(key, name) != 0 ? " becomes " : "",
+                             name,
+                             value,
+                             cost,
+                             name));
+        }
+    }
+}
+
+/* The changes that add `n` of the lines, less comments and those that are declared. */
+static json_t *
+additions(const struct import *im, const char *section, size_t first, size_t n)
+{
+    const json_t *lines = json_object_get(im->file.lines, section);
+    const json_t *declared = json_object_get(im->page, "entries");
+    json_t *changes = json_array();
+
+    for (size_t i = first; i < first + n && i < json_array_size(lines); i++) {
+        const char *line = picture_text(json_array_get(lines, i), "");
+
+        line += strspn(line, " \t");
+        bool is_new = line[0] != '\0' && line[0] != '#';
+
+        for (size_t k = 0; is_new && k < json_array_size(declared); k++) {
+            const json_t *entry = json_array_get(declared, k);
+
+            is_new = strcmp(picture_text(entry, "value"), line) != 0 ||
+                     strcmp(picture_text(entry, "scope"), "all") != 0;
+        }
+        if (is_new) {
+            (void)json_array_append_new(changes, document_change("add", section, NULL, NULL, line));
+        }
+    }
+    return changes;
+}
+
+/* Without a rule, its clients get the default one, which lets them in with a password. That is
+ * stricter only than `trust`, so any other refused rule stops the import. */
+static enum exit_status
+leave_line(const struct import *im, const char *section, size_t i, json_t *refusal)
+{
+    const char *line =
+        picture_text(json_array_get(json_object_get(im->file.lines, section), i), "");
+    const char *method = line;
+    char key[64];
+
+    for (size_t len; (len = names_next(&line)) > 0 && *line != '#'; line += len) {
+        method = line;
+    }
+    (void)snprintf(key, sizeof key, "rule %zu of pg_%s", i + 1, section);
+    (void)json_object_set(im->file.left_out, key, refusal);
+    return strcmp(section, "ident") == 0 || strncmp(method, "trust", 5) == 0
+               ? EXIT_YES
+               : change_fail(im->ch,
+                             EXIT_REFUSED,
+                             "without %s its clients could log in with a password; correct or "
+                             "remove it: %.240s",
+                             key,
+                             json_string_value(refusal));
+}
+
+/* Lines are tried in runs, which are halved until a refused line stands alone. */
+static enum exit_status
+take_lines(const struct import *im, const char *section)
+{
+    const size_t size = json_array_size(json_object_get(im->file.lines, section));
+    enum exit_status status = EXIT_YES;
+
+    for (size_t i = 0, n = size, n_refused = 0; i < size && status == EXIT_YES;) {
+        json_t *some = additions(im, section, i, n);
+        json_t *refusal = n_refused < REFUSED_LINES_MAX ? refusal_of(im, json_incref(some)) : NULL;
+
+        if (refusal == NULL) {
+            (void)json_array_extend(im->changes, some);
+            i += n;
+            n *= 2;
+        } else if (n > 1) {
+            n /= 2;
+        } else {
+            status = leave_line(im, section, i++, refusal);
+            n_refused++;
+        }
+        json_decref(refusal);
+        json_decref(some);
+    }
+    return status;
+}
+
+/* Why the file is not worth a dry run, or NULL. */
+static const char *
+fault_of(const struct patroni_file *file)
+{
+    size_t n = json_object_size(file->settings);
+    const json_t *lines;
+    const char *section;
+
+    json_object_foreach(file->lines, section, lines)
+    {
+        bool is_list = json_is_array(lines);
+
+        for (size_t i = 0; i < json_array_size(lines); i++, n++) {
+            is_list = is_list && json_is_string(json_array_get(lines, i));
+        }
+        if (!is_list) {
+            return "allowed for pg_hba and pg_ident: a list of texts";
+        }
+    }
+    return n == 0 ? "it has nothing to take; allowed: a patroni.yml, or the output of patronictl "
+                    "show-config"
+           : n > DOCUMENT_ENTRIES_MAX ? DOCUMENT_TOO_BIG
+                                      : NULL;
+}
+
+static void
+warn(const struct import *im, bool is_due, const char *text)
+{
+    if (is_due) {
+        (void)json_array_append_new(im->warnings, json_string(text));
+    }
+}
+
+static enum exit_status
+read_config(const struct import *im, json_t *config)
+{
+    const struct context *c = im->ch->context;
+    struct answers answers;
+    const json_t *picture = change_look(im->ch, &answers, false);
+
+    if (picture == NULL) {
+        return change_report(im->ch, EXIT_UNREACHABLE, "");
+    }
+    patroni_file_read(config, picture_text(picture, "declaration.sync"), &im->file);
+    warn(im,
+         json_object_get(config, "bootstrap") != NULL,
+         "Patroni read bootstrap.dcs only once; for later changes, import the output of patronictl "
+         "show-config too");
+    warn(im,
+         strcmp(picture_text(picture, "declaration.failover"), "declared") == 0,
+         "Patroni fails over by itself, and this cluster waits for you; see HA_FAILOVER=auto");
+    answers_free(&answers);
+    const char *fault = fault_of(&im->file);
+
+    if (fault != NULL) {
+        (void)fprintf(c->err, "hactl: %s: %s\n", c->options.words[1], fault);
+    }
+    return fault == NULL ? EXIT_YES : EXIT_USAGE;
+}
+
+/* Neighbours with one reason share a line. */
+static void
+print_plan(const struct import *im, const json_t *diff)
+{
+    const struct context *c = im->ch->context;
+    FILE *to = c->options.is_json ? c->err : c->out;
+    json_t *left_out = printable_copy(im->file.left_out);
+    const char *before = "  ";
+
+    (void)fputs(json_array_size(diff) > 0 ? "Taken:\n" : "", to);
+    document_print_diff(diff, "", to);
+    (void)fputs(json_object_size(left_out) > 0 ? "Left out:\n" : "", to);
+    for (void *at = json_object_iter(left_out); at != NULL;) {
+        const json_t *why = json_object_iter_value(at);
+
+        (void)fprintf(to, "%s%s", before, json_object_iter_key(at));
+        at = json_object_iter_next(left_out, at);
+        before = ", ";
+        if (!json_equal(why, json_object_iter_value(at))) {
+            (void)fprintf(to, ": %s\n", json_string_value(why));
+            before = "  ";
+        }
+    }
+    (void)fflush(to);
+    for (size_t i = 0; i < json_array_size(im->warnings); i++) {
+        (void)fprintf(
+            c->err, "hactl: warning: %s\n", json_string_value(json_array_get(im->warnings, i)));
+    }
+    json_decref(left_out);
+}
+
+static enum exit_status
+declare(const struct import *im)
+{
+    const struct context *c = im->ch->context;
+    const int64_t version = picture_int(im->page, "version");
+    json_t *body = json_pack("{s:O, s:b}", "changes", im->changes, "dry_run", true);
+    json_t *answer = NULL;
+
+    change_restart_clock(im->ch);
+    enum exit_status status = document_post(im->ch, version, body, &answer);
+
+    warn(im, document_leaves_default_rule(im->changes), DOCUMENT_DEFAULT_RULE);
+    if (status == EXIT_YES) {
+        print_plan(im, json_object_get(answer, "diff"));
+    }
+    if (json_array_size(json_object_get(answer, "diff")) > 0 && !c->options.is_dry_run) {
+        const bool is_wanted = change_confirm(im->ch, "Make these changes?");
+
+        json_decref(answer);
+        answer = NULL;
+        (void)json_object_del(body, "dry_run");
+        change_restart_clock(im->ch);
+        status = is_wanted ? document_post(im->ch, version, body, &answer) : EXIT_NO;
+    }
+    if (status == EXIT_YES) {
+        (void)json_object_set(answer, "left_out", im->file.left_out);
+        (void)json_object_set(answer, "warnings", im->warnings);
+        document_report(c, answer, false);
+        settings_restart_tell(im->ch, answer);
+    }
+    json_decref(answer);
+    json_decref(body);
+    return status;
+}
+
+enum exit_status
+settings_import(struct change *ch)
+{
+    struct import im = {.ch = ch,
+                        .file = {json_object(), json_object(), json_object()},
+                        .changes = json_array(),
+                        .warnings = json_array()};
+    json_t *config = patroni_file_load(ch->context->options.words[1], ch->context->err);
+    enum exit_status status = config == NULL ? EXIT_USAGE : read_config(&im, config);
+
+    status = status == EXIT_YES ? document_fetch(ch, "/hawser/document", &im.page) : status;
+    status = status == EXIT_YES ? take_lines(&im, "hba") : status;
+    status = status == EXIT_YES ? take_lines(&im, "ident") : status;
+    if (status == EXIT_YES) {
+        take_settings(&im);
+        status = declare(&im);
+    }
+    json_decref(im.file.settings);
+    json_decref(im.file.lines);
+    json_decref(im.file.left_out);
+    json_decref(im.page);
+    json_decref(im.changes);
+    json_decref(im.warnings);
+    json_decref(config);
+    return status;
+}
