@@ -13,6 +13,13 @@ LEVEL_5 = "12ec0e0c"
 FIRST = "a9e51624"
 
 
+def export(commit, place, *paths):
+    if labs.run("git", "-C", ROOT, "cat-file", "-e", commit, check=False).returncode != 0:
+        raise Missing(f"this clone lacks the release {commit}: git fetch --unshallow")
+    labs.run("bash", "-o", "pipefail", "-c", 'git -C "$1" archive "${@:3}" | tar -x -C "$2"',
+             "bash", ROOT, str(place), commit, *paths)
+
+
 def tree(commit=COMMIT):
     """Its checkout, with the programs in build/."""
     place = pathlib.Path(engines.CACHE, f"release-{commit}")
@@ -20,12 +27,9 @@ def tree(commit=COMMIT):
     with open(f"{place}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (place / "is-built").exists():
-            if labs.run("git", "-C", ROOT, "cat-file", "-e", commit, check=False).returncode != 0:
-                raise Missing(f"this clone lacks the release {commit}: git fetch --unshallow")
             shutil.rmtree(place, ignore_errors=True)
             place.mkdir()
-            labs.run("bash", "-o", "pipefail", "-c", 'git -C "$1" archive "$2" | tar -x -C "$3"',
-                     "bash", ROOT, commit, str(place))
+            export(commit, place)
             builds.set_up(place / "build", place, {"tests": "false", "werror": "true"})
             builds.ninja(place / "build")
             (place / "is-built").touch()
