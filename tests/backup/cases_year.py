@@ -12,6 +12,8 @@ from clusters import labs
 from harness import check, only_full, read, wait_for
 
 RATIO_MAX = 1.2
+# Raft's log, the audit, the events and the old versions are far from full after ten events.
+STATE_KB_MAX = 1024
 FREEZE_AGE = 100_000  # the least that PostgreSQL allows
 SETTINGS = (f"autovacuum_freeze_max_age={FREEZE_AGE}", "autovacuum_naptime=2s",
             "wal_keep_size=192MB", "min_wal_size=32MB", "max_wal_size=64MB")
@@ -88,10 +90,9 @@ def wait_clean(lab):
 
 def agent_sizes(node):
     proc = f"/proc/{node.agent.pid}"
-    state = labs.run("du", "-sk", f"{node.dir}/data/state", check=False).stdout
     return {"memory, kB": int(read(f"{proc}/status").split("VmRSS:")[1].split()[0]),
             "descriptors": len(os.listdir(f"{proc}/fd")),
-            "state directory, kB": int(state.split()[0])}
+            "files of the state": len(os.listdir(f"{node.dir}/data/state"))}
 
 
 def server_sizes(server):
@@ -131,3 +132,5 @@ def a_compressed_year_leaves_nothing_behind(run):
         run.note(f"{what}: {size} against {wanted[what]}, {size / wanted[what]:.2f}")
     grown = [what for what, size in found.items() if size > RATIO_MAX * wanted[what]]
     check(not grown, f"more than {RATIO_MAX} times as large: {grown}")
+    kb = labs.run("du", "-sk", f"{lab.nodes[2].dir}/data/state", check=False).stdout.split()[0]
+    check(int(kb) <= STATE_KB_MAX, f"the state directory has {kb} kB")

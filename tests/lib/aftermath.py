@@ -8,7 +8,7 @@ import json
 import os
 import weakref
 
-from harness import LabError, read, wait_for
+from harness import LabError, read, stretch, wait_for
 import lab as labs
 import polling
 
@@ -87,7 +87,7 @@ class Inspection:
 
     def ask(self, node, text):
         session = self.sessions[node]
-        answer = session.process.returncode is None and session.ask(text, ANSWER_S)
+        answer = session.process.returncode is None and session.ask(text, ANSWER_S * stretch())
         if not answer:
             raise NoVerdict(f"{node.name} does not answer {text[:24]}...")
         return answer
