@@ -12,7 +12,8 @@
 
 static emit_log_hook_type prev_emit_log = NULL;
 
-/* The pipe is open only for a moment, so no session inherits it. A message's further lines are libpq's advice. */
+/* The pipe is open only for a moment, so no session inherits it. A message's further lines are
+ * libpq's advice. */
 static void
 send_note(enum note_kind kind, const char *text)
 {
