@@ -231,8 +231,10 @@ def an_older_deployment_never_wins(stack, _note, _is_full):
     """HA_DECLARATION in hawser.env: of two people that deploy, who has the older file loses."""
     old = stack.wait_healthy()
     stack.deploy(primary=old, HA_DECLARATION="7")
-    done = stack.script("deploy", "--wait", PRIMARY_IP=other(stack, old).ip, HA_DECLARATION="6")
-    check("no change" in done.stdout, f"it says that it changed nothing: {done.stdout}")
+    done = stack.script("deploy", "--wait", PRIMARY_IP=other(stack, old).ip, HA_DECLARATION="6",
+                        check_status=False)
+    check(done.returncode == 1 and "HA_DECLARATION=6: the cluster has recorded 7" in done.stderr,
+          done.stdout + done.stderr)
     check(stack.wait_primary() is old, "the older words moved the primary")
     stack.deploy(HA_DECLARATION="7")
     stack.wait_healthy(old)
