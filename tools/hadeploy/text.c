@@ -17,7 +17,7 @@
 bool
 may_tell(bool is_fault)
 {
-    static unsigned counts[2];
+    static unsigned counts[2] = {0};
 
     if (++counts[is_fault] == TOLD_MAX + 1) {
         TELL("note only the first %d %s are shown", TOLD_MAX, is_fault ? "faults" : "notes");

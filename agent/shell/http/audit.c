@@ -221,7 +221,10 @@ audit_rebuild_end(struct agent *agent, const char *what, int rc, const char *tex
     if (failure->outcome[0] == 0 || !is_same_but_for_numbers(failure->outcome, r.outcome)) {
         add(agent, AUDIT_AGENT, &r);
     }
-    *failure = rc == HA_OK ? (struct audit_record){0} : r;
+    *failure = r;
+    if (rc == HA_OK) {
+        failure->outcome[0] = 0;
+    }
 }
 
 void
