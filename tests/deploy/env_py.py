@@ -5,7 +5,7 @@ import subprocess
 from harness import ROOT
 
 HADEPLOY = f"{ROOT}/build/tools/hadeploy/hadeploy"
-LIMIT = 1 << 10
+LIMIT = 1 << 20
 FIRST = "POSTGRES_PRIMARY_NODE = 'n1'\n"
 # What is repeated up to a size. Each has been, or could be, quadratic.
 SHAPES = {"settings": "SETTING_{} = 'value'\n", "blank lines": "\n", "one list": "A,STACK,",
