@@ -22,7 +22,7 @@
 static bool
 find_in(const char *dir, const char *name, int mode, char out[CONFIG_PATH_MAX])
 {
-    char path[CONFIG_PATH_MAX];
+    char path[CONFIG_PATH_MAX] = "";
     const int len = snprintf(path, sizeof path, "%s/%s", dir, name);
 
     if (len < 0 || (size_t)len >= sizeof path || access(path, mode) != 0) {
@@ -64,7 +64,7 @@ static void
 find_pg_bin(struct config *out, long wanted)
 {
     char version[16];
-    char dir[CONFIG_PATH_MAX];
+    char dir[CONFIG_PATH_MAX] = "";
     long data;
 
     data_version(out->pgdata, version);
