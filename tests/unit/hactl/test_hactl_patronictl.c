@@ -147,7 +147,7 @@ the_doctor_says_what_to_type_when_the_primary_is_lost(void **state)
 static void
 yaml_that_is_no_plain_data_is_refused(void **state)
 {
-    static const char *const rows[] = {"a: &x 1\nb: *x",
+    static const char *const rows[] = {"a: &x 1\nb: *y",
                                        "a: 1\n---\nb: 2",
                                        "[1]: 2",
                                        "a: [",
