@@ -1,7 +1,7 @@
 /*
  * manual.h - links from warnings to their entries in docs/troubleshooting.md.
  *
- * An entry is named by the anchor of its heading. tests/docs checks that each one exists.
+ * An entry is named by the anchor of its heading. tests/static/docs checks that each one exists.
  */
 #ifndef HA_BASE_MANUAL_H
 #define HA_BASE_MANUAL_H

@@ -2,7 +2,8 @@
  * metrics_page.h - writes Prometheus' text format 0.0.4.
  *
  * Every sample gets the labels `scope` and `name`. Names follow Prometheus' conventions: a counter
- * ends in _total, and times are in seconds. `promtool check metrics` verifies that in tests/docs.
+ * ends in _total, and times are in seconds. `promtool check metrics` verifies that in
+ * tests/static/docs.
  *
  * Memory: the page grows as needed, and metrics_close() hands its text to the caller.
  * Errors: only a lack of memory, which metrics_open() or metrics_close() reports.

@@ -221,7 +221,7 @@ apply_member_turn(struct state *s, const struct command *c)
 /* Either the holder leased under the newest members, so it never again counts an older set; or
  * nobody holds a lease at all. Either way the old set has no voice any more. A vacant reign alone
  * does not say that: one that nobody opened leaves the reign before it alive, which may renew in
- * the old set unseen (tests/model: settle-unopened). */
+ * the old set unseen (tests/sim/model: settle-unopened). */
 int
 apply_settle(struct state *s, const struct command *c)
 {

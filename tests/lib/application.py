@@ -11,7 +11,7 @@ import time
 from harness import ROOT, read
 import lab as labs
 
-PROGRAM = f"{ROOT}/tests/gateway/drivers/django_workers.py"
+PROGRAM = f"{ROOT}/tests/cluster/gateway/drivers/django_workers.py"
 TABLE = "CREATE TABLE IF NOT EXISTS orders (id uuid DEFAULT gen_random_uuid())"
 WORKERS = ("long1", "long2", "kept1", "kept2", "request")
 

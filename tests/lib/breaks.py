@@ -23,7 +23,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 
 # What runs on a node, and its clients.
 ON_NODES = ("agent/shell/haagent", "fence/haguard", "tools/hactl/hactl", "tests/lib/writer",
-            "tests/fence/lease_stub", "tests/fence/ackload", "tools/hapool/hapool",
+            "tests/cluster/fence/lease_stub", "tests/cluster/fence/ackload", "tools/hapool/hapool",
             "tools/habackup/habackup", "fence/hainit")
 
 

@@ -1,6 +1,6 @@
 /*
  * fake_member - somebody with the cluster's secret who tells one lie to a real agent, again and
- * again, until it is killed. For tests/security.
+ * again, until it is killed. For tests/cluster/security.
  *
  *     fake_member SELF TO STATE_DIR KEY LIE ID NUMBER
  *

@@ -3,7 +3,7 @@
  *
  * The ledger is told what clients and an operator see, in the order of time. It includes nothing of
  * Hawser and links with nothing of it, so that it cannot share a mistake with the core. The
- * simulator and tests/chaos both feed it. docs/internals/testing.md has its rules.
+ * simulator and tests/cluster/chaos both feed it. docs/internals/testing.md has its rules.
  *
  * Clock:  microseconds of one clock, the caller's.
  * Memory: a ledger grows with its commits, until ledger_free().

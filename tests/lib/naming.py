@@ -2,10 +2,6 @@
 import re
 
 
-def suite_of(nodeid):
-    return nodeid.split("/")[1]
-
-
 def label_of(nodeid):
     """file.name of a scenario, the name of a C program, or the function with its parameters."""
     own = re.sub(r"(\[again\d+\]|-again\d+(?=\]))", "", nodeid.partition("::")[2])

@@ -1,6 +1,6 @@
 """Breaks the agent on purpose, one way at a time; a scenario on real nodes must die of it.
 
-    tests/SUITE/prove [--only NAME ...] [--tree DIR] [--broken-only]
+    tests/cluster/SUBJECT/prove [--only NAME ...] [--tree DIR] [--broken-only]
 
 Each entry of `breaks` is applied to a scratch copy of the tree and built there; the scenario that
 it names must fail, and its reason must match the entry's pattern: dead for another reason is not
@@ -8,8 +8,10 @@ noticed. Before, the same scenario must pass on the unbroken copy (not with --br
 takes a copy that is set up and may be broken, and keeps it. The last line counts: passed = noticed.
 A minute an entry; it is no part of ./test.
 """
+import pathlib
 import re
 import subprocess
+import sys
 
 import breaks
 
@@ -47,5 +49,5 @@ def main(suite):
     parser.add_argument("--broken-only", action="store_true")
     args = parser.parse_args()
     passed = None if args.broken_only else set()
-    return breaks.prove(args, f"{breaks.ROOT}/tests/{suite}/breaks",
+    return breaks.prove(args, pathlib.Path(sys.argv[0]).with_name("breaks"),
                         lambda tree, entry: try_one(suite, tree, entry, passed))

@@ -9,8 +9,8 @@ from xdist.workermanage import NodeManager
 
 import enclosure
 import harness
-from naming import label_of, suite_of
-from suites import SUITES
+from naming import label_of
+from suites import SUITES, suite_of
 
 # A test whose name begins so waits for no clock. These follow each other in one process, on the
 # processor time that the clusters leave.

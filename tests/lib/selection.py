@@ -7,8 +7,8 @@ import features
 import sequel
 import slices
 from harness import ROOM
-from naming import label_of, name_of, suite_of
-from suites import SUITES
+from naming import label_of, name_of
+from suites import SUITES, suite_of
 
 TIERS = ("quick", "default", "wide", "full")
 PASSED = "hawser/passed-at-full-size"  # a key of pytest's cache

@@ -1,8 +1,7 @@
 """Divides a tier into slices of a few minutes, so that each run of CI can take another one."""
 import itertools
 
-from naming import suite_of
-from suites import SUITES
+from suites import SUITES, suite_of
 
 
 def divide(nodeids):

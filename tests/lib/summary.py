@@ -12,8 +12,9 @@ import pytest
 
 import harness
 import sequel
-from naming import name_of, suite_of
+from naming import name_of
 from selection import PASSED
+from suites import suite_of
 
 LOGS = pathlib.Path(harness.ROOT, "build/test-logs")
 OUTCOMES = ("passed", "failed", "skipped")

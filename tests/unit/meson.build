@@ -131,7 +131,7 @@ unit_tests = {
   'store/durable': [store_disk_dep, fs_mem_dep],
   'store/first_release': [store_disk_dep, fs_mem_dep, golden_dep],
   'store/form': [store_disk_dep, fs_mem_dep, golden_dep],
-  'store/history': [store_dep, golden_dep, declare_dependency(sources: '../fuzz/story.c')],
+  'store/history': [store_dep, golden_dep, declare_dependency(sources: 'fuzz/story.c')],
   'store/lock': [store_disk_dep],
   'store/members': [store_dep],
   'store/snapshot': [store_dep],

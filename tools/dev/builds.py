@@ -16,14 +16,14 @@ WERROR = {"werror": "true"}
 VARIANTS = {
     "build": ("cc", WERROR),
     "build-next": ("cc", {**WERROR, "test_next_level": "true"}),
-    "build-raft": ("cc", WERROR),  # made under tests/raft/with-0.22
+    "build-raft": ("cc", WERROR),  # made under tests/sim/raft/with-0.22
     # One build serves clang's warnings, the sanitizers and libFuzzer.
     "build-clang": ("clang", {**WERROR, "optimization": "1", "b_sanitize": "address,undefined",
                               "b_lundef": "false", "c_args": "-fsanitize=fuzzer-no-link"}),
 }
 # Stands for the targets that tests on real servers need: all but those below these folders.
 FOR_SERVERS = "--for-servers"
-WITHOUT_SERVERS = re.compile(r"tests/(unit|fuzz|sim|raft)/")
+WITHOUT_SERVERS = re.compile(r"tests/(unit|sim)/")
 
 
 class BuildError(Exception):

@@ -5,7 +5,7 @@
     ./test wide                      the other ordinary tests
     ./test slice [--slice N]         a few wide and long tests, chosen by the commit
     ./test --full [--resume]         everything at full size; takes hours
-    ./test fence gateway             those suites; --list names all
+    ./test fence gateway             those suites, by name or folder; --list has all
     ./test integration agent_frozen  one test; `./test integration --list` names all
 
 The suites fence, integration, gateway and backup run last, in a Debian 13 like the default image.
@@ -25,7 +25,7 @@ import builds
 import debian13
 import enclosure
 import sequel
-from suites import SUITES, TIERS
+from suites import BY_FOLDER, SUITES, TIERS, suite_of
 
 GROUPS = ("quick", "default", "wide", "full")  # of packages.txt; each needs those before it
 QUICK = ("tidy", "sim", "unit")
@@ -64,6 +64,7 @@ def parse() -> argparse.Namespace:
     if args.repeat < 1 or (args.jobs is not None and args.jobs < 1):
         parser.error("--repeat and --jobs need a number from 1 on")
     words = ["images" if args.compose and word == "swarm" else word for word in args.words]
+    words = [BY_FOLDER.get(word.rstrip("/"), word) for word in words]
     for word in words:
         if word not in TIERS and word not in SUITES and "_" not in word:
             nearest = difflib.get_close_matches(word, [*TIERS, *SUITES], 1, 0)[0]
@@ -97,6 +98,11 @@ def group_of_packages(args: argparse.Namespace) -> str:
     return "wide" if args.names else "default"
 
 
+def files_of(suite: str) -> list[str]:
+    """pytest would take a folder with the suites that lie below the folder."""
+    return sorted(map(str, Path("tests", SUITES[suite].folder).glob("test_*.py")))
+
+
 def pytest_command(args: argparse.Namespace, suites: Sequence[str], *more: str) -> list[str]:
     # Clusters mostly wait, so more tests run at a time than there are processors.
     jobs = args.jobs or (1 if args.names or args.only else len(os.sched_getaffinity(0)) + 2)
@@ -111,7 +117,7 @@ def pytest_command(args: argparse.Namespace, suites: Sequence[str], *more: str) 
     elif jobs > 1:
         words += [f"--numprocesses={min(jobs, 8)}", "--dist=loadscope"]
     return [sys.executable, "-m", "pytest", "-q", "--durations=10", *words, *args.pytest,
-            *(f"tests/{name}" for name in suites)]
+            *(file for name in suites for file in files_of(name))]
 
 
 def prepare(args: argparse.Namespace) -> None:
@@ -123,7 +129,7 @@ def prepare(args: argparse.Namespace) -> None:
 
 
 def run_on_debian_13(args: argparse.Namespace, tests: Sequence[str], env: dict[str, str]) -> int:
-    suites = [name for name in SUITES if any(test.startswith(f"tests/{name}/") for test in tests)]
+    suites = [name for name in SUITES if name in map(suite_of, tests)]
     print(f"{len(tests)} more in a Debian 13, with the versions of the default image", flush=True)
     try:
         debian13.prepare(group_of_packages(args))
@@ -182,8 +188,10 @@ def main() -> int:
     os.chdir(builds.ROOT)
     args = parse()
     if args.list and not args.words:
-        for name, what in [*TIERS.items(), *((name, s.what) for name, s in SUITES.items())]:
+        for name, what in TIERS.items():
             print(f"{name:12} {what}")
+        for name, suite in sorted(SUITES.items(), key=lambda row: row[1].folder):
+            print(f"{name:12} {suite.what} (tests/{suite.folder})")
         return 0
     enclosure.adopt_orphans()
     enclosure.interrupt_on_signals()

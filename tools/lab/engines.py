@@ -1,4 +1,4 @@
-"""Real Docker engines on one machine, joined into a Swarm, for tests/swarm.
+"""Real Docker engines on one machine, joined into a Swarm, for tests/platform/swarm.
 
 Each node is a set of namespaces (network, PID, mount, UTS, IPC) with an engine of
 its own in it: its containerd, its data root, its control groups. The nodes hang on

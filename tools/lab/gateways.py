@@ -174,7 +174,7 @@ class GatewayLab(labs.Lab):
         self.pgpool_env = dict(pgpool_env or {})
         build = os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
         self.hapool = f"{build}/tools/hapool/hapool"
-        self.pcp_ask = f"{build}/tests/gateway/pcp_ask"
+        self.pcp_ask = f"{build}/tests/cluster/gateway/pcp_ask"
         self.traffic_path = f"{build}/tests/lib/traffic"
         self.last_number = max(20, len(self.nodes))  # of the members
         self.first = list(self.databases)  # whom the gateways' environment names

@@ -481,7 +481,7 @@ follow_members(struct core *core, struct effect_list *fx)
 }
 
 /* After a force, new members could open a reign without the survivor's grant while the old holder
- * still has a lease that rests on it (tests/model: force-outvoted). */
+ * still has a lease that rests on it (tests/sim/model: force-outvoted). */
 static bool
 is_bound_by_old_era(const struct core *core)
 {

@@ -56,7 +56,7 @@ move(struct core *core, struct effect_list *fx, enum recover_state to)
     }
 }
 
-/* A lease that rests on a dead member's grant must have run out (tests/model: force-too-soon). */
+/* A lease that rests on a dead member's grant must have run out (Spin: force-too-soon). */
 static int64_t
 silent_ms(const struct core *core)
 {
@@ -65,7 +65,7 @@ silent_ms(const struct core *core)
     return promise > SILENT_MS ? promise : SILENT_MS;
 }
 
-/* They could renew the old holder's lease without this member (tests/model: force-quorum-lives). */
+/* They could renew the old holder's lease without this member (Spin: force-quorum-lives). */
 static bool
 do_enough_others_live(const struct core *core)
 {

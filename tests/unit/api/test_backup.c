@@ -1,7 +1,8 @@
 /*
  * Goal:   backups are made when they are due, by one member, and no failure stays silent or is
  *         repeated without a pause.
- * Method: pictures of a primary's core (core_scenes.h) over days. tests/backup has real ones.
+ * Method: pictures of a primary's core (core_scenes.h) over days. tests/cluster/backup has real
+ *         ones.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * Goal:   a switchover through Patroni's API is answered truly however it ends, and Patroni's keys
  *         become the right variables.
  * Method: pictures of a core (core_scenes.h) for the endings that a real cluster seldom has;
- *         tests/api has the ordinary ones.
+ *         tests/cluster/api has the ordinary ones.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,8 @@
  * Goal:   a schedule happens once whoever leads Raft at each step, never early, and never silently
  *         not at all.
  * Method: pictures of a core (core_scenes.h) with a document, at the moments that a real cluster
- *         passes too quickly or reaches after ten minutes. tests/api has the ordinary course.
+ *         passes too quickly or reaches after ten minutes. tests/cluster/api has the ordinary
+ *         course.
  */
 #include <setjmp.h>
 #include <stdarg.h>

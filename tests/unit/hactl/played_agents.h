@@ -3,7 +3,7 @@
  * and hactl in this process.
  *
  * They serve golden pages and check signatures, as agents of level 1 do: TLS and roles are tested
- * on real agents, in tests/security. Included by the test's own source, after cmocka.h.
+ * on real agents, in tests/cluster/security. Included by the test's own source, after cmocka.h.
  */
 #ifndef HA_TESTS_PLAYED_AGENTS_H
 #define HA_TESTS_PLAYED_AGENTS_H

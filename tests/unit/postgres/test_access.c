@@ -1,7 +1,8 @@
 /*
  * Goal:   an operator's lines keep their numbers and cannot hide what Hawser refuses; the lines
  *         for HA_CLIENT_NETWORKS reject exactly the addresses outside; declarations are read right.
- * Method: tables of texts, and a sweep over addresses. PostgreSQL's part is in tests/settings.
+ * Method: tables of texts, and a sweep over addresses. PostgreSQL's part is in
+ *         tests/cluster/settings.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /*
  * Goal:   half a segment of a new timeline is completed with the WAL of its own history, and with
- *         no other. tests/rejoin brings such a file about on real servers.
+ *         no other. tests/cluster/rejoin brings such a file about on real servers.
  * Method: WAL is made in memory, and parts of it are put into files of several timelines.
  */
 #include <fcntl.h>

@@ -1,6 +1,7 @@
 /*
  * Goal:   the end of a dead server's WAL is that of its last whole record, and its pieces continue
- *         a standby's files or change nothing. tests/integration does the same with real servers.
+ *         a standby's files or change nothing. tests/cluster/integration does the same with real
+ *         servers.
  * Method: WAL is made in memory, damaged there, and put into two directories.
  */
 #include <fcntl.h>

@@ -16,7 +16,7 @@
 #include "store/commands/apply.h"
 #include "store/commands/snapshot.h"
 #include "store/state/pins.h"
-#include "tests/fuzz/story.h"
+#include "tests/unit/fuzz/story.h"
 #include "tests/unit/golden.h"
 
 #define CRC_BYTES 4

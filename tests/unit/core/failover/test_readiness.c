@@ -2,7 +2,8 @@
  * Goal:   "ready" is never said where the loss of the primary would not end well, and "not ready"
  *         names the cause.
  * Method: the healthy picture with one thing changed, judged by each of its members. That a real
- *         cluster does take over whenever it says "ready" is what every case of tests/field shows.
+ *         cluster does take over whenever it says "ready" is what every case of
+ *         tests/cluster/everyday shows.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,153 @@
+"""A release's hawser.env, and the examples in it and in its manual, give that release's stack.
+
+The release's own deploy/hawser says what that stack is. Today's must accept the same files, with
+the real haagent and hapool as judges, on an empty Swarm and on one that runs the release's stack.
+"""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+
+import pytest
+import yaml
+
+import release
+from harness import ROOT, Missing, stretch
+
+RELEASES = (release.FIRST, release.LEVEL_5, release.COMMIT)
+ENV_PY = "STACK='inv'\nPOSTGRES_PRIMARY_NODE='node2'\nPORT_DATABASE='5433'\nFQDN='example.org'\n"
+# Examples that need files or nodes which are not here, or are not of a hawser.env.
+ELSEWHERE = re.compile(r"\w+_(FILE|DIR|IPS|SCRIPTS|HOOKS|NODE)$|VIP_|POSTGRES_HOST$|HA_LISTEN")
+# These exclude other examples, so they are tried apart.
+APART = ("STANDBY_OF", "HA_SOURCE_", "HA_RESTORE_")
+S3 = {"PGBACKREST_REPO1_S3_ENDPOINT": "s3.example.org", "PGBACKREST_REPO1_S3_REGION": "eu"}
+UNUSED = {("pgpool", "HA_PEER_PORT", "7420")}  # a gateway is no peer
+
+
+def assignments(text, before=" *"):
+    return dict(re.findall(rf"^{before}([A-Z]\w+)=(.*)$", text, re.M))
+
+
+def examples(tree):
+    """Blocks of the manual that have no name in common share a file, because a check is slow."""
+    shown = assignments((tree / "deploy/hawser.env").read_text(), "#")
+    yield {n: v for n, v in shown.items() if not n.startswith(APART)} | {"HA_SYNC": "on"} | S3
+    yield {n: v for n, v in shown.items() if n.startswith("HA_RESTORE_")} | S3
+    files = []
+    for page in sorted({*tree.glob("docs/**/*.md")} - {*tree.glob("docs/reference/*")}):
+        for block in re.findall(r"(?:^ *[A-Z]\w+=.*\n)+(?=\n| *```)", page.read_text(), re.M):
+            lines = {n: v for n, v in assignments(block).items() if v}
+            if any(name.startswith(APART) for name in lines):
+                # The members here have the addresses of the manual's first site.
+                yield {n: v.replace("192.0.2.", "198.51.100.") for n, v in lines.items()}
+            elif lines.keys() & shown.keys():
+                files.append({})
+                next(f for f in files if not f.keys() & lines.keys()).update(lines)
+    yield from files
+
+
+def render(tree, place, words, **env):
+    done = subprocess.run(
+        [f"{tree}/deploy/hawser", "check", "--env", place / "hawser.env", *words], text=True,
+        stdin=subprocess.DEVNULL, capture_output=True, check=False, timeout=120 * stretch(),
+        env={"PATH": f"{place}:{os.environ['PATH']}", "BUILD": f"{ROOT}/build", "PLACE": place,
+             "CLIENT": shutil.which("docker"), **env})
+    assert done.returncode == 0, f"{tree}: {done.stderr}\n{(place / 'hawser.env').read_text()}"
+    return yaml.safe_load(re.sub(r"^hawser: .*", "", done.stdout, flags=re.M))
+
+
+def facts(stack):
+    """What clients, data and the programs in the tasks depend on."""
+    for name, service in stack["services"].items():
+        yield name, service["deploy"].get("mode"), service["deploy"].get("replicas")
+        yield from ((name, p["published"], p.get("mode")) for p in service.get("ports", ()))
+        yield from ((name, v["source"], v["target"]) for v in service.get("volumes", ())
+                    if v["type"] != "tmpfs")
+        yield from ((name, n, v) for n, v in service.get("environment", {}).items()
+                    if v and not n.endswith("_FILE") and "{{" not in v)
+    yield from (("secret", secret["name"]) for secret in stack["secrets"].values())
+
+
+def let_run(stack, stack_name, place):
+    """Each file answers the questions of `docker service inspect` that have its name."""
+    for name, service in stack["services"].items():
+        folder = place / "services" / f"{stack_name}_{name}"
+        folder.mkdir()
+        labels = service["deploy"].get("labels", {})
+        for part, lines in {
+                "Spec.Env": [f"{n}={v}" for n, v in (service["environment"] | labels).items()],
+                "hawser.stack": [labels.get("hawser.stack", "")],
+                "Replicated": [service["deploy"].get("replicas", 1)],
+                "File.Name": [f"{s['target']} {stack['secrets'][s['source']]['name']}"
+                              for s in service.get("secrets", ()) if "target" in s]}.items():
+            (folder / part).write_text("".join(f"{line}\n" for line in lines))
+
+
+def resolved(stack):
+    """Swarm fills some variables from the service's labels."""
+    for service in stack["services"].values():
+        labels = service["deploy"].get("labels", {})
+        for name, value in service.get("environment", {}).items():
+            service["environment"][name] = labels.get(f"hawser.{name}", value)
+    return stack
+
+
+def compare(commit, tree, lines, env_py=""):
+    if not shutil.which("docker"):
+        raise Missing("it needs Docker's client")
+    with tempfile.TemporaryDirectory() as name:
+        place = pathlib.Path(name)
+        place.chmod(0o755)  # PostgreSQL judges settings as its own user
+        (place / "services").mkdir()
+        (place / "docker").symlink_to(f"{ROOT}/tests/cluster/old-releases/either-engine")
+        (place / "ssh").symlink_to(shutil.which("false"))
+        lines = assignments((tree / "deploy/hawser.env").read_text()) | lines
+        (place / "hawser.env").write_text("".join(f"{n}={v}\n" for n, v in lines.items()))
+        (place / "env.py").write_text(env_py)
+        words = ["--env-py", place / "env.py"] if env_py else []
+        old = resolved(render(tree, place, words + ["--print"] * (commit != release.FIRST),
+                              RELEASE=tree))
+        for is_running in False, True:
+            if is_running:
+                let_run(old, "inv" if env_py else lines["STACK"], place)
+            new = resolved(render(ROOT, place, [*words, "--print"]))
+            lost = set(facts(old)) - set(facts(new)) - UNUSED
+            if lines.get("PGPOOL_DEPLOY_MODE") != "global":
+                lost -= {("pgpool", "PGPOOL_NUM_INIT_CHILDREN", "32")}  # a single gateway has 40
+            assert not lost, f"{lost} with {lines}; the stack runs: {is_running}"
+            for variable in "HA_STANDBY_READS", "PGPOOL_READ_PORT":
+                assert variable in lines or not any(variable in fact for fact in facts(new))
+
+
+@pytest.fixture
+def tree(commit, tmp_path):
+    """From 0.2.0 on, the script needs a program of its release."""
+    if commit == release.COMMIT:
+        return pathlib.Path(release.tree(commit))
+    release.export(commit, tmp_path, "deploy", "docs")
+    return tmp_path
+
+
+@pytest.mark.parametrize("commit", [release.COMMIT, *(
+    pytest.param(commit, marks=pytest.mark.full) for commit in RELEASES[:2])])
+def test_the_shipped_file_gives_the_stack_of_its_release(commit, tree):
+    compare(commit, tree, {})
+
+
+@pytest.mark.parametrize("commit", [release.LEVEL_5, pytest.param(release.FIRST,
+                                                                  marks=pytest.mark.full)])
+def test_what_only_earlier_releases_accepted_gives_their_stack(commit, tree):
+    compare(commit, tree, {"PGPOOL_NUM_INIT_CHILDREN": "100"}, ENV_PY)
+    compare(commit, tree, {"PGPOOL_DEPLOY_MODE": "global", "AWS_TAG": "#fff"})
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("commit", RELEASES)
+def test_the_examples_give_the_stack_of_their_release(commit, tree):
+    found = {tuple((n, v) for n, v in lines.items() if not ELSEWHERE.match(n))
+             for lines in examples(tree)}
+    assert max(map(len, found)) > 20
+    for lines in sorted(found - {()}, key=len, reverse=True):
+        compare(commit, tree, dict(lines))

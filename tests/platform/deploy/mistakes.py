@@ -1,0 +1,93 @@
+"""Honest mistakes in the shipped hawser.env: deploy/hawser check names the line of each.
+
+The real haagent and hapool of the build judge the values; only Docker is stood in for (no-engine).
+"""
+from concurrent.futures import ThreadPoolExecutor
+import os
+import re
+import subprocess
+import tempfile
+
+import harness
+from harness import ROOT
+
+# The line as it was typed, and what the message must say. "note:" is a warning, all others refuse.
+MISTAKES = (
+    ("PRIMARY_IP=10.9.9.9", "10.9.9.9 is no node that runs a database; allowed: 192.0.2.11"),
+    ("PRIMARY_IP=node1", "node1 is no node that runs a database; allowed: 192.0.2.11"),
+    ("PRIMARY_IP=192.0.2.11:5432", "allowed: 192.0.2.11 "),
+    ("PRIMARY_IP=192.0.2.11/24", "allowed: 192.0.2.11 "),
+    ("REPLICAS_IP=192.0.2.12;192.0.2.13", "is no node that runs a database"),
+    ("REPLICAS_IP=192.0.2.11,192.0.2.12,192.0.2.13", "192.0.2.11 is listed twice"),
+    ("REPLICAS_IP=192.0.2.12", "note: node 192.0.2.13 is not listed"),
+    ("WITNESS_IPS=192.0.2.14", "note: .* this stack runs no witness"),
+    ("READER_IPS=192.0.2.13", "192.0.2.13 is the primary or in REPLICAS_IP as well"),
+    ("WITNESS_IPS=192.0.2.13", "192.0.2.13 is listed in another variable as well"),
+    ("WITNESS_IPS=192.0.2.14,192.0.2.14", "192.0.2.14 is listed twice"),
+    ("HAWSER_NETWORKS=absent", "absent: no network of this Swarm"),
+    ("HAWSER_VOLUME=/srv/data", "allowed: the name of a Docker volume"),
+    ("READER_IPS=10.9.9.9", "10.9.9.9 is no node that runs a database"),
+    ("POSTGRES_PRIMARY_NODE=node4", "no node of this Swarm; allowed: node1"),
+    ("STACK=My Stack", "allowed: a-z"),
+    ("HA_FAILOVR=auto", "is HA_FAILOVER meant"),
+    ("HA_FAILOVER: auto", "allowed: NAME=value"),
+    ('HA_FAILOVER="auto', "the quote is not closed"),
+    ("HA_FAILOVER=#auto", "may begin a comment or belong to the value"),
+    ("HA_FAILOVER=automatic", "declared"),
+    ("HA_SYNC=remote_apply", "quorum"),
+    ("HA_LEASE_MS=2", "500"),
+    ("HA_LEASE_MS=2s", "500"),
+    ("HA_MAX_LAG=10s", "HA_MAX_LAG"),
+    ("HA_LOG_LEVEL=verbose", "debug"),
+    ("HA_CLIENT_NETWORKS=10.0.0.*", "HA_CLIENT_NETWORKS"),
+    ("HA_HBA_FILE=/etc/postgresql/pg_hba.conf", "is empty or cannot be read"),
+    ("POSTGRES_PASSWORD=hUsH", "its name in SUPERADMIN_PASS_SECRET"),
+    ("SUPERADMIN_PASS_SECRET=absent", "no such secret"),
+    ("POSTGRES_USER=repuser", "REPLICATION_USER"),
+    ("POSTGRESQL_CONF=shared_bufers=1GB", "shared_bufers"),
+    ("POSTGRESQL_CONF=work_mem=8mb", "work_mem"),
+    ("POSTGRESQL_CONF=work_mem=8MB,max_connections=200", "work_mem"),
+    ("POSTGRESQL_CONF=shared_buffers=900GB", "shared_buffers"),
+    ("POSTGRESQL_CONF=port=5433", "port"),
+    ("PGDATA=/data", "not in the volume"),
+    ("PORT_DATABASE=9999", "PGPOOL_PORT is the same"),
+    ("PGPOOL_PORT=99999", "allowed: 1 to 65535"),
+    ("PGPOOL_NUM_INIT_CHILDREN=many", "PGPOOL_NUM_INIT_CHILDREN=many"),
+    ("TZ=Europe/Madird", "no such time zone"),
+    ("HAWSER_DATABASE_IMAGE=absent", "no such image"))
+
+
+def check_with(line):
+    """-> the number of that line in the file, the exit status, and the output"""
+    lines = harness.read(f"{ROOT}/deploy/hawser.env").splitlines()
+    name = re.match(r"\w*", line)[0]
+    at = next((i for i, x in enumerate(lines) if re.match(rf"#?{name}=", x)), len(lines))
+    lines[at:at + 1] = [line]
+    with tempfile.TemporaryDirectory() as place:
+        os.chmod(place, 0o755)  # PostgreSQL judges settings as its own user
+        os.symlink(f"{ROOT}/tests/platform/deploy/no-engine", f"{place}/docker")
+        with open(f"{place}/hawser.env", "w", encoding="utf-8") as f:
+            f.write("\n".join(lines))
+        done = subprocess.run(
+            [f"{ROOT}/deploy/hawser", "check", "--env", f.name], check=False, text=True,
+            capture_output=True, timeout=120 * harness.stretch(),
+            env={"PATH": f"{place}:{os.environ['PATH']}", "BUILD": f"{ROOT}/build", "PLACE": place})
+    return at + 1, done.returncode, done.stdout + done.stderr
+
+
+def every_honest_mistake_is_reported_with_its_line():
+    if os.geteuid() != 0 or not os.path.exists(f"{ROOT}/build/agent/shell/haagent"):
+        raise harness.Missing("it needs root, and a build")
+    _, status, said = check_with("")
+    if status != 0 or "note" in said:
+        yield f"the file as it is shipped: {status}: {said}"
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        outcomes = pool.map(check_with, [line for line, _ in MISTAKES])
+    for (line, wanted), (number, status, said) in zip(MISTAKES, outcomes):
+        named = [x for x in said.splitlines() if f"hawser.env line {number}:" in x]
+        if (status != (not wanted.startswith("note:")) or "hUsH" in said
+                or not any(re.search(wanted, x) for x in named)):
+            yield f"line {number}, {line}: status {status}: {said}"
+
+
+CHECKS = (every_honest_mistake_is_reported_with_its_line,)

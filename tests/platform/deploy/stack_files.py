@@ -1,0 +1,572 @@
+"""The files of deploy/ agree with each other and the programs; wrong variables are refused.
+
+Goal:   nothing that a person writes into hawser.env is without effect and without a word.
+Method: deploy/hawser itself with small files, and the hadeploy of the build. A few lines of shell
+        answer in Docker's place; where the nodes do not count, what is right comes as far as "no
+        manager of a Swarm". What the agent and the gateway know is read from their sources. No
+        engine, no network, a few seconds.
+"""
+import glob
+import json
+import os
+import re
+import subprocess
+import tempfile
+
+import harness
+from harness import ROOT
+
+RIGHT = "PRIMARY_IP=192.0.2.11\n"
+PASSED = "this engine is no manager of a Swarm"
+# What makes the declaration, and what whoever leads Raft goes by: a witness must have them too.
+# Three nodes; node3 was joined anew, so its old self is there as well.
+DOCKER = """#!/bin/bash
+. tests/platform/deploy/in-image.sh
+case "$1 $2" in
+"node ls") [[ -z ${HANGS:-} || -e $0.hung ]] || { : >"$0.hung"; exec sleep 100; }
+    [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; } ;;
+"node inspect")
+    cat >/dev/null
+    [[ $* != *'range $k, $v := .Spec.Labels'* ]] || { printf '%s' "${LABELS:-}"; exit; }
+    printf 'node%s w 192.0.2.1%s \\n' 1 1 2 2 3 3 3 3 ;;
+"service ls") [ "${SILENT:-}" != ls ] || exit 1; printf '%s' "${SERVICES:-}" ;;
+"service inspect")
+    [[ -z ${UPDATED:-} || ( $* != *running* && $* != *UpdateStatus* ) ]] || exit 0
+    [ "${SILENT:-}" != inspect ] || exit 1
+    [ -n "${SERVICES:-}" ] || exit 1
+    case "$*" in
+    *hawser.stack*) echo "${LEVEL:-}" ;;
+    *.SecretName*.File*) ;;
+    *.File.Name*) printf '%s' "${SECRETS:-}" ;;
+    *JobIteration*) echo "${RUN:-0}" ;;
+    *.Mounts*) echo "${VOLUME:-}" ;;
+    *.Image}}\\ *) echo "${IMAGE:-}" ;;
+    *.Env*) printf '%s' "${SETTINGS:-}" ;;
+    *) exit 1 ;;
+    esac ;;
+"secret inspect") [[ ! "${NO_SECRETS:-}" =~ $3 ]] ;;
+"service ps") [[ $* != *_check_*_database ]] || { echo "${PROBED:-Complete}"; exit; }
+    [[ $* != *_check_* ]] || { echo Complete; exit; }
+    echo 'node2: "port is already allocated"' ;;
+"stack --help") echo "  config " ;;
+"stack config") echo "# the tasks name $MEMBERS_PRIMARY_IP"
+    for word in "$@"; do [ ! -f "$word" ] || cat "$word"; done ;;
+"service logs") echo "${LOG:-$*}" ;;
+"ps -q" | "ps -a") echo "${MEMBER:-}" ;;
+"inspect --format" | "image inspect") printf '%s' "${SETTINGS:-}" ;;
+"inspect --type") [[ $* != *JobIteration* ]] || echo "1 complete" ;;
+"logs --tail") echo "$*" ;;
+"network inspect") [[ $* = *absent ]] || echo swarm ;;
+"service update") echo "$*" >&2 ;;
+"stack deploy") printf '%s' "${DEPLOYED:-}" >&2; echo "planned: $HACTL_PLANNED"
+    echo "${AFTER:-$(as_deployed)}" >"$0.status" ;;
+"stack ps") printf '%s' "${TASKS:-}" ;;
+"run --rm" | "exec -e" | "exec c1")
+    [[ $* != *"HA_URL=http://${DEAD:-}:8008 "* && $* != *"HA_URL= "* ]] || exit 3
+    [[ $* != *--json ]] || { cat "$0.status" 2>/dev/null || echo "${JSON:-}"; exit; }
+    [[ $* != *switchover* ]] || { echo "$*" >>"$0.typed"; echo "${MOVED:-$AFTER}" >"$0.status"; }
+    echo "$*"; printf '%s' "${STATUS:-}"
+    [ -z "${LABELS:-}" ] || echo "labels: $HA_NODE_LABELS."
+    exit "${ANSWER:-0}" ;;
+esac
+"""
+OF_ALL_AGENTS = {"PRIMARY_IP", "REPLICAS_IP", "WITNESS_IPS", "READER_IPS",
+                 "HA_FAILOVER", "HA_LEASE_MS",
+                 "HA_MAX_LAG", "HA_SYNC", "HA_SYNC_COUNT", "HA_BOOT_GRACE_MS",
+                 "HA_LEVEL_PAUSE_MS"}
+
+
+def read(path):
+    with open(os.path.join(ROOT, path), encoding="utf-8") as f:
+        return f.read()
+
+
+def hawser_on_a_swarm(text, *words, terminal=None, **environment):
+    """What deploy/hawser says to a file of variables: status and text."""
+    with tempfile.NamedTemporaryFile(suffix=".env") as f, tempfile.TemporaryDirectory() as d:
+        f.write(text if isinstance(text, bytes) else text.encode())
+        f.flush()
+        for name, program in ("docker", DOCKER), ("ssh", "#!/bin/sh\nexit 255\n"):
+            with open(f"{d}/{name}", "w", encoding="utf-8") as stand_in:
+                stand_in.write(program)
+            os.chmod(f"{d}/{name}", 0o755)
+        done = subprocess.run(
+            ["deploy/hawser", *(words or ["check"]), "--env", f.name], cwd=ROOT, check=False,
+            stdin=terminal, stdout=subprocess.PIPE, stderr=terminal or subprocess.PIPE,
+            text=True, timeout=60 * harness.stretch(),
+            env={"PATH": f"{d}:{os.environ['PATH']}"} | environment)
+        typed = harness.read(f"{d}/docker.typed")
+    return done.returncode, done.stdout + (done.stderr or "") + typed
+
+
+def hawser(text, *words, **environment):
+    return hawser_on_a_swarm(text, *words, LOST="1", **environment)
+
+
+def names(text, pattern):
+    return set(re.findall(pattern, text, re.M))
+
+
+def the_table_has_every_variable_and_every_one_is_used():
+    table = names(read("agent/config/variables.def"), r'^(?:VARIABLE|OTHER)\("(\w+)"')
+    settable = names(read("deploy/hawser.env"), r"^#?([A-Z]\w+)=")
+    of_gateways, of_files, of_scripts = set(), set(), set()
+    for path in glob.glob("tools/hapool/**/*.c", root_dir=ROOT, recursive=True):
+        of_gateways |= names(read(path), r'env_\w+\(\s*"([A-Z]\w+)"')
+    for path in glob.glob("deploy/*", root_dir=ROOT):
+        found = names(read(path), r"\$\{?([A-Z][A-Z0-9_]*)")
+        (of_files if path.endswith(".yml") else of_scripts).update(found)
+    of_scripts |= names(read("deploy/configs.sh"), r"(\w+_FILE) \S+ 04")
+    of_scripts |= names(read("tools/hadeploy/members.c"), r'get\("(\w+)"')
+    if len(of_gateways) < 8 or len(of_files) < 50:
+        yield f"only {len(of_gateways)} and {len(of_files)} variables were found"
+    yield from (f"{n}: hapool reads it, and the table lacks it" for n in of_gateways - table)
+    yield from (f"{n}: nothing in deploy/ uses it" for n in settable - of_files - of_scripts)
+    scripts = "".join(map(read, ["deploy/hawser", *glob.glob("deploy/*.sh", root_dir=ROOT)]))
+    yield from (f"{n}: a stack file has it, and neither hawser.env nor deploy/hawser sets it"
+                for n in of_files - settable if not re.search(rf"\b{n}=", scripts))
+
+
+def the_check_gets_the_defaults_of_the_stack():
+    """They differ from the agent's: with POSTGRES_USER=repuser no task would start."""
+    for text, wanted in (("", "-e REPLICATION_USER=repuser "),
+                         ("REPLICATION_USER=r\n", "-e REPLICATION_USER ")):
+        said = hawser_on_a_swarm(RIGHT + text)[1]
+        if wanted not in said:
+            yield f"{text}: {said}"
+
+
+def files_become_configs_that_are_named_by_their_content():
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8") as f:
+        text = f"{RIGHT}HA_HBA_FILE={os.path.basename(f.name)}\nROLE_SECRETS=app, backup\n"
+        if "is empty or cannot be read" not in (said := hawser(text)[1]):
+            yield f"an empty file: {said}"
+        seen = set()
+        for line in ("host all a all reject", "host all b all reject"):
+            print(line, file=f, flush=True)
+            said = hawser_on_a_swarm(text, "check", "--print")[1]
+            seen |= names(said, r"name: (hawser_pg_hba.conf_\w{12}),")
+            yield from (f"there is no {wanted}: {said}" for wanted in (
+                "-e HA_HBA_FILE=/tmp/configs/pg_hba.conf ", "HA_HBA_FILE: /run/configs/pg_hba.conf",
+                "target: roles/app, mode: 0400", "target: roles/backup, mode: 0400")
+                if wanted not in said)
+        if len(seen) != 2:
+            yield f"two contents have the names {seen}"
+        said = hawser_on_a_swarm(text, NO_SECRETS="backup")[1]
+        if "ROLE_SECRETS: no such secret: backup" not in said:
+            yield f"a missing secret: {said}"
+    if "allowed: names of Docker secrets" not in (said := hawser(RIGHT + "ROLE_SECRETS=../x")[1]):
+        yield f"a path as a secret's name: {said}"
+
+
+def the_file_of_settings_is_checked_and_deployed():
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8") as f:
+        print("work_mem = 8MB", file=f, flush=True)
+        said = hawser_on_a_swarm(f"{RIGHT}POSTGRESQL_CONF_FILE={f.name}\n", "check", "--print")[1]
+    yield from (f"there is no {wanted}: {said}" for wanted in (
+        "-e POSTGRESQL_CONF_FILE=/tmp/configs/postgresql.conf ",
+        "POSTGRESQL_CONF_FILE: /run/configs/postgresql.conf") if wanted not in said)
+
+
+def the_clients_ca_is_a_certificate_that_postgresql_can_read():
+    with tempfile.TemporaryDirectory() as place:
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes",
+                        "-subj", "/CN=ca", "-keyout", "key", "-out", "ca"],
+                       cwd=place, check=True, capture_output=True)
+        for name, text in (("both", read(f"{place}/ca") + read(f"{place}/key")), ("text", "ca")):
+            with open(f"{place}/{name}", "w", encoding="ascii") as f:
+                f.write(text)
+            said = hawser(f"{RIGHT}CLIENT_CA_FILE={f.name}\n")[1]
+            if "has a private key, or no certificate" not in said:
+                yield f"{name}: {said}"
+        said = hawser_on_a_swarm(f"{RIGHT}CLIENT_CA_FILE={place}/ca\n", "check", "--print")[1]
+    if "target: /run/configs/client-ca.crt, mode: 0444" not in said:
+        yield f"it is not where docs/guide/settings.md says: {said}"
+
+
+def a_witness_declares_what_the_databases_declare():
+    def environment(path, service):
+        text = read(path)
+        body = text[text.index(f"\n  {service}:"):]
+        return dict(re.findall(r"^ +([A-Z][A-Z0-9_]*): (.+)$", body.split("secrets:")[0], re.M))
+    witness = environment("deploy/witness.yml", "witness")
+    database = environment("deploy/stack.yml", "database")
+    for name in sorted(OF_ALL_AGENTS):
+        told, wanted = witness.get(name), database.get(name)
+        if told is None or told != wanted:
+            yield f"{name}: {told} for the witness, {wanted} for the databases"
+
+
+def mounts(text):
+    """Service -> source and target of each of its mounts; a tmpfs has no source."""
+    for body in re.split(r"^  (?=\w+:$)", text, flags=re.M)[1:]:
+        found = re.search(r"^    volumes:\n((?:      .*\n)+)", body, re.M)
+        if found:
+            yield body.split(":")[0], [
+                (source, target or bound) for target, source, bound in re.findall(
+                    r"^ +- (?:\{type: tmpfs, target: ([^,}]+).*|(\w+):(.+))$", found[1], re.M)]
+
+
+def mounts_stand_as_docker_service_update_writes_them():
+    """In another order the next deploy would replace every task."""
+    n_found = 0
+    for path in sorted(os.listdir(f"{ROOT}/deploy")):
+        for service, found in mounts(read(f"deploy/{path}")) if path.endswith(".yml") else ():
+            n_found += len(found)
+            if found != sorted(found):
+                yield f"{path}, {service}: {found}; allowed: {sorted(found)}"
+    if n_found < 3:
+        yield f"only {n_found} mounts were found"
+
+
+WRONG = (
+    ("HA_FAILOVR=auto", "line 2: HA_FAILOVR: no such variable; is HA_FAILOVER meant?"),
+    ("POSTGRESQL_CONFIG=a=1", "no such variable; is POSTGRESQL_CONF meant?"),
+    ("LD_PRELOAD=/x.so", "line 2: LD_PRELOAD: no such variable; allowed: "),
+    ("PRIMARY_IP=192.0.2.12", "line 2: PRIMARY_IP is already set in line 1"),
+    ("HA_PRIORITY=200", "line 2: HA_PRIORITY: the stack does not support it; it is for a single"),
+    ("POSTGRES_PASSWORD=hUsH", "its name in SUPERADMIN_PASS_SECRET"),
+    ('HA_SYNC="hUsH', "line 2: HA_SYNC: the quote is not closed"),
+    ("BASH_ENV=/x.sh", "line 2: BASH_ENV: no such variable"),
+    ("DOCKER_HOST=tcp://192.0.2.66", "line 2: DOCKER_HOST: no such variable"),
+    ("scratch=/nowhere", "line 2: scratch: no such variable"),
+    ("HA_POOLER_SECRET=hUsH", "its name in POOLER_SECRET"),
+    ("POOLER_SECRET=hUsH --mount x", "POOLER_SECRET: not the name of a Docker secret"),
+    ("HA_SYNC on", "line 2: allowed: NAME=value"),
+    ('AWS_KEY="hUsH$1"', "line 2: AWS_KEY: a shell would replace"),
+    ("ha_sync=on", "ha_sync: no such variable; is HA_SYNC meant?"),
+    ("HA_BACKUP_DRILL_SQL=SELECT 5 # 3", "line 2: HA_BACKUP_DRILL_SQL: the # may begin a comment"),
+    ("PGPOOL_PORT=99999", "PGPOOL_PORT=99999: no port; allowed: 1 to 65535"),
+    ("HA_PEER_PORT=5432", "HA_PEER_PORT=5432: PORT_DATABASE is the same"),
+    ("PGPOOL_PUBLISH_MODE=hst", "PGPOOL_PUBLISH_MODE=hst: allowed: ingress, host"),
+    ("PGPOOL_DEPLOY_MODE=globl", "PGPOOL_DEPLOY_MODE=globl: allowed: replicated, global"),
+    ("PGDATA=/data", "PGDATA=/data: not in the volume"),
+    ("PGDATA=/var/lib/postgresql", "PGDATA=/var/lib/postgresql: not in the volume"),
+    ("STACK=Big Name", "STACK=Big Name: allowed: a-z"),
+    ("PGPOOL_ENDPOINT_MODE=dnsrr", "PGPOOL_ENDPOINT_MODE=dnsrr: Swarm's mesh needs vip"))
+
+
+def what_is_wrong_in_hawser_env_is_refused_by_name():
+    for line, wanted in WRONG:
+        status, said = hawser(RIGHT + line + "\n")
+        if status != 1 or wanted not in said or PASSED in said or "hUsH" in said:
+            yield f"{line}: {status}: {said}"
+    together = "".join(f"{line}\n" for line, _ in WRONG[:5])
+    said = hawser(RIGHT + together)[1]
+    yield from (f"not reported with the others: {line}" for line, _ in WRONG[:5]
+                if f": {line.split('=')[0]}" not in said)
+
+
+def what_is_right_goes_on_to_docker():
+    # The files that the examples name are not there.
+    shown = re.sub(r"^#(?=[A-Z][A-Z0-9_]*(?<!_FILE)=)", "", read("deploy/hawser.env"), flags=re.M)
+    for text in (read("deploy/hawser.env"), shown,
+                 "\ufeff# a comment\r\n\r\nHA_SYNC= on \r\nSTACK=a",
+                 "POSTGRESQL_CONF=log_line_prefix=%m # \n"):
+        status, said = hawser(text)
+        if status != 1 or said.count("\n") - said.count("hawser: ... ") != 1 or PASSED not in said:
+            yield f"{text[:60]!r}...: {said}"
+    said = hawser(RIGHT + "HA_FAILOVR=auto\n", "status")[1]
+    if "HA_FAILOVR" not in said or "hactl status" not in said:
+        yield f"a mistyped name keeps from asking for the state: {said}"
+
+
+def the_callers_environment_wins_with_a_note():
+    data = "/var/lib/postgresql/x"
+    said = hawser(RIGHT + "HA_SYNC=on\n", HA_SYNC="off", HA_SYNCC="on", PGDATA=data)[1]
+    for wanted in ("note: HA_SYNC=off in the environment takes precedence over line 2 of ", PASSED,
+                   f"note: PGDATA={data} comes from the environment; ",
+                   "note: in the environment, HA_SYNCC: no such variable; is HA_SYNC meant?"):
+        if wanted not in said:
+            yield f"{wanted!r} is not in {said}"
+
+
+def an_env_py_is_read_and_not_run():
+    rows = (("POSTGRES_PRIMARY_NODE = 'n1'  # the boss\nFQDN='x'\nDATASHARE = f(1)\n"
+             "PORT_DATABASE=5433\n", PASSED),
+            ("POSTGRES_PRIMARY_NOD = 'n1'\n", "line 1: POSTGRES_PRIMARY_NOD: is POSTGRES_PRIM"),
+            ("STACK='a'\nPOSTGRES_PRIMARY_NODE='n1'\nSTACK='b'\n", "line 3: STACK is already set"),
+            ("POSTGRES_PRIMARY_NODE='n1'\nHA_SYNC='on'\n", "line 2: HA_SYNC: not read there"),
+            ("POSTGRES_PRIMARY_NODE=node()\n", "_PRIMARY_NODE: the file is parsed, not executed"),
+            ("POSTGRES_PRIMARY_NODE='n1'\nSTACK: str = 'a'\n", "line 2: STACK: the file is parsed"),
+            ("POSTGRES_PRIMARY_NODE='n1'\nPORT_DATABASE='5434'\n",
+             "line 2: PORT_DATABASE is 5434 here, and 5433 in line 2 of /"),
+            ("STACK='a'\n", "no POSTGRES_PRIMARY_NODE = '...' in it"))
+    rows += tuple(("POSTGRES_PRIMARY_NODE='n1'\n" + text, wanted) for text, wanted in (
+        ('"""\nPORT_DATABASE=1\n"""\nA = dict(\n  PORT_DATABASE=1)  # it\'s\nB="#;\\""\n'
+         "if STACK_X == 1:\n  C = STACK\n\nPORT_DATABASE = \\\n '5433';\n", PASSED),
+        ("'''\n'''\nFQDN='x'; PORT_DATABASE=1\n", "line 4: PORT_DATABASE is 1 here"),
+        ("if False:\n    A=1\n# c\n    STACK='old'\n", "line 5: STACK: the file is parsed"),
+        ("if False: STACK='old'\n", "line 2: STACK: the file is parsed"),
+        ("A = STACK = 'a'\n", "line 2: STACK: the file is parsed"),
+        ("A = 'a'\nSTACK = A\n", "line 3: STACK: the file is parsed"),
+        ("\xa0STACK='inv'\n", "line 2: Python takes no typographic"),
+        ('"""\nSTACK="a"\n', "line 2: the quotes are not closed")))
+    for text, wanted in rows:
+        with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8") as f:
+            f.write(text)
+            f.flush()
+            said = hawser(RIGHT + "PORT_DATABASE=5433\n", "check", "--env-py", f.name)[1]
+        goes_on = re.search(f"{PASSED}|already set|not read there|is [0-9]+ here", wanted)
+        if wanted not in said or (PASSED in said) != bool(goes_on):
+            yield f"{text!r}: {said}"
+    if "too big; allowed: 1 MB" not in (said := hawser(RIGHT, "check", "--env-py", "/dev/zero")[1]):
+        yield f"a file without an end: {said}"
+
+
+def files_are_read_as_people_save_them():
+    text = ("\ufeffexport STACK = 'shop'\r\n PRIMARY_IP=192.0.2.11 # ours\r\nAWS_KEY=a # b\r\n"
+            'HAWSER_DATABASE_IMAGE="mine" # new\r\n')
+    got, said = hawser_on_a_swarm(text, "check", "--print")
+    if got != 0 or "\"AWS_KEY\": 'a # b'" not in said or " mine sh -c" not in said:
+        yield f"{got}: {said[:900]}"
+    for value, is_told in (("${STACK}_db", True), ("'${STACK}_db'", False), ("a # $B", False)):
+        said = hawser(f"{RIGHT}POSTGRES_DB={value}\n")[1]
+        if ("line 2: POSTGRES_DB: nothing is expanded" in said) != is_told or PASSED not in said:
+            yield f"{value}: {said}"
+    if "deploy: a directory" not in (said := hawser(RIGHT, "check", "--env-py", "deploy")[1]):
+        yield said
+    if "line 1: UTF-16" not in (said := hawser(RIGHT.encode("utf-16"))[1]) or PASSED in said:
+        yield said
+    with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8-sig") as f:
+        print("STACK = 'py'\r\nPOSTGRES_PRIMARY_NODE = 'node1'", file=f, flush=True)
+        if "py_database" not in (said := hawser_on_a_swarm(text, "logs", "--env-py", f.name)[1]):
+            yield f"an env.py with a byte order mark: {said}"
+
+
+def the_image_of_the_last_release_has_no_reader():
+    former = "\ufeffSTACK='shop'\r\nHAWSER_DATABASE_IMAGE=former\r\n"
+    running = {"SERVICES": "shop_database", "SETTINGS": "PRIMARY_IP=192.0.2.12\n", "NEWEST": ""}
+    for text, verb, environment, status, wanted in (
+            (RIGHT, "deploy", {}, 0, " former sh -c"),
+            (RIGHT, "deploy", {"NEWEST": ""}, 1, "no other one to read"),
+            (RIGHT, "status", {"NEWEST": ""}, 0, "HA_URL=http://192.0.2.11:8008 "),
+            ("POSTGRES_PRIMARY_NODE=node2", "status", running, 0, "HA_URL=http://192.0.2.12:8008 "),
+            (RIGHT, "logs", {"NEWEST": ""}, 0, "--tail 200 shop_database")):
+        got, said = hawser_on_a_swarm(former + text, verb, **environment)
+        if got != status or wanted not in said:
+            yield f"{verb}, {environment}: {got}: {said}"
+
+
+ON_A_SWARM = (
+    ("PRIMARY_IP=192.0.2.11,192.0.2.12", "PRIMARY_IP=192.0.2.11,192.0.2.12: allowed: one address"),
+    ("PRIMARY_IP=10.0.0.1\nPOSTGRES_PRIMARY_NODE=node2", "its address 192.0.2.12 is not in"),
+    ("PRIMARY_IP=192.0.2.10", "192.0.2.10 is no node that runs a database"),
+    ("POSTGRES_PRIMARY_NODE=node9", "node9: no node of this Swarm; allowed: node1 node2"),
+    ("POSTGRES_PRIMARY_NODE=node2", "primary 192.0.2.12, replicas 192.0.2.11,192.0.2.13, "),
+    ("POSTGRES_PRIMARY_NODE=node2\nWITNESS_IPS=192.0.2.14", "runs no witness"))
+
+
+def the_members_are_nodes_of_the_swarm():
+    for text, wanted in ON_A_SWARM:
+        said = hawser_on_a_swarm(text)[1]
+        if wanted not in said:
+            yield f"{text}: {said}"
+
+
+def the_state_is_told_whoever_is_lost():
+    """Most managers, no agent that answers, a witness that leads."""
+    three = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12\nWITNESS_IPS=192.0.2.13\n"
+    asked = "HA_URL=http://192.0.2.11:8008,http://192.0.2.12:8008,http://192.0.2.13:8008"
+    for environment, status, wanted in (
+            ({}, 0, ""), ({"ANSWER": "1"}, 1, ""), ({"LOST": "1"}, 0, ""),
+            ({"LOST": "1", "ANSWER": "3"}, 3, "does not have a leader"),
+            ({"ANSWER": "3"}, 3, 'node2: "port is already allocated"')):
+        got, said = hawser_on_a_swarm(three, "status", **environment)
+        if got != status or asked not in said or wanted not in said:
+            yield f"{environment}: {got}: {said}"
+
+
+def a_file_that_would_move_the_primary_is_drift():
+    text = RIGHT + "REPLICAS_IP=192.0.2.12,192.0.2.13\n"
+    advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13."
+    for leader, wanted, unwanted in (("11", "Ready", "Warning"),
+                                     ("12", advice, "PRIMARY_IP=192.0.2.11")):
+        status = "Ready\n"
+        got, said = hawser_on_a_swarm(text, "status", STATUS=status, JSON=json.dumps(
+            {"leader": f"192.0.2.{leader}", "declaration": {"primary": "192.0.2.13"}}))
+        if got != 0 or wanted not in said or unwanted in said:
+            yield f"{leader} serves: {got}: {said}"
+
+
+def a_changed_declaration_names_the_primary_of_the_file():
+    """Tasks with another HA_FAILOVER declare their whole environment, its primary included."""
+    running = ("PRIMARY_IP=192.0.2.12\nREPLICAS_IP=192.0.2.11\nHA_FAILOVER=declared\n"
+               "HA_LEASE_MS=2000\nHA_MAX_LAG=16MB\nHA_SYNC=off\n")
+    for line, wanted in (("", "192.0.2.12"), ("TZ=UTC", "192.0.2.12"),
+                         ("HA_FAILOVER=auto", "192.0.2.11"), ("HA_SYNC_COUNT=1", "192.0.2.11")):
+        said = hawser_on_a_swarm(f"{RIGHT}REPLICAS_IP=192.0.2.12\n{line}\n", "check", "--print",
+                                 **THERE, SETTINGS=running)[1]
+        if f"# the tasks name {wanted}\n" not in said:
+            yield f"{line}: {said[:600]}"
+
+
+def agents_are_asked_as_they_demand():
+    strict = "HA_HTTP_CLIENT_CERT=required\n"
+    for text, words, member, wanted in (
+            ("HA_HTTP_TLS=required\n", "status", "", "HA_URL=https://192.0.2.11:8008"),
+            (strict, "status", "c1\nc2", "c1 hactl status"),
+            (strict, "status", "", "no member runs on this node"),
+            (strict, "deploy", "c1", "c1 hactl declare 192.0.2.11 --number 0 --wait"),
+            (strict, "declare node1", "c1", "c1 hactl declare 192.0.2.11 --force --wait")):
+        said = hawser_on_a_swarm(RIGHT + text, *words.split(), MEMBER=member)[1]
+        if wanted not in said:
+            yield f"{text}{words}: {said}"
+
+
+def the_alerts_know_every_state_that_stays_bad():
+    """Of rules that do not end by themselves, and of metrics that there are."""
+    alerts = read("deploy/alerts.yml")
+    for metric in names(alerts, r"\b((?:hawser|patroni)_\w+)"):
+        if f"# TYPE {metric} " not in read("tests/golden/metrics_primary.txt"):
+            yield f"{metric}: no agent has that metric"
+    told = names(alerts, r"hawser_rule == (\d+)")
+    for rule in sorted({"148", "149", "150", "151", "379", "324", "329", "332", "333", "334",
+                        "318", "340", "341", "342", "346", "373", "377", "388", "661", "662",
+                        "663", "690", "787"} ^ told):
+        yield f"rule {rule}: no alert, or one without need"
+
+
+THERE = {"SERVICES": "hawser_database\nhawser_pgpool\n", "LEVEL": "2",
+         "VOLUME": "hawser_database /var/lib/postgresql",
+         "SECRETS": "ha_secret hawser_ha_secret\nsuperadmin_pass hawser_superadmin_pass\n"}
+OF_ANOTHER_VERSION = (
+    ({}, 0, "everything is valid", "older deploy/hawser"),
+    ({"LEVEL": "3"}, 1, "was deployed by a newer deploy/hawser (stack level 3, this one knows 2)",
+     "everything is valid"),
+    ({"SILENT": "ls"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
+    ({"SILENT": "inspect"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
+    ({"LEVEL": "", "SETTINGS": "HA_HTTP_PORT=8008\n"}, 0,
+     "an older deploy/hawser deployed hawser_database hawser_pgpool;", "newer"),
+    ({"LEVEL": "", "SETTINGS": "PRIMARY_IP=192.0.2.11\n"}, 1,
+     "these services are not Hawser's: hawser_database hawser_pgpool; nothing was", "older"),
+    ({"SERVICES": "hawser_database\nhawser_backup\n"}, 0,
+     "hawser_backup is not known to these files and stays as it is", "hawser_database is not"),
+    ({"SETTINGS": "HA_SYNC=on\nHA_OF_OLD=1\nHA_HBA_FILE=/x\nTZ=UTC\n"}, 0,
+     "hawser_database has settings that these files do not know, and a deployment ends them: "
+     "HA_OF_OLD\n", "them: HA_SYNC"),
+    ({"VOLUME": "hawser_data /var/lib/postgresql/data"}, 1,
+     "keeps its data in the volume hawser_data, these files in hawser_database", "is valid"),
+    ({"SECRETS": "ha_secret old_secret\n"}, 0,
+     "hawser_database gets the secret hawser_ha_secret instead of old_secret", "no such secret"),
+    ({"SECRETS": "ha_secret old_secret\n", "NO_SECRETS": "hawser_ha_secret"}, 1,
+     "runs with old_secret; allowed: CLUSTER_SECRET=old_secret in ", "create the missing ones"))
+
+
+def a_stack_of_another_version_is_refused_or_told_about():
+    for changes, status, wanted, unwanted in OF_ANOTHER_VERSION:
+        got, said = hawser_on_a_swarm(RIGHT, **THERE | changes)
+        if got != status or wanted not in said or unwanted in said:
+            yield f"{changes}: {got}: {said}"
+    got, said = hawser_on_a_swarm(RIGHT, "check", "--replace", **THERE | {"LEVEL": ""})
+    if got != 0 or "a deployment replaces hawser_database hawser_pgpool" not in said:
+        yield f"--replace: {got}: {said}"
+    for words in (["deploy"], ["declare", "node2"], ["secrets"]):
+        got, said = hawser_on_a_swarm(RIGHT, *words, **THERE | {"LEVEL": "3"})
+        if got != 1 or "newer deploy/hawser" not in said:
+            yield f"{words}: {got}: {said}"
+    got, said = hawser_on_a_swarm(RIGHT, "secrets", **THERE | {
+        "SECRETS": "ha_secret old_secret\n", "NO_SECRETS": "hawser_ha_secret"})
+    if got != 1 or "created the secret" in said:
+        yield f"a second cluster secret is made beside the one in use: {got}: {said}"
+
+
+def an_own_pki_reaches_the_services_that_the_stack_has():
+    for gateway, wanted in ("pgpool", {"pgpool"}), ("both", {"pgpool", "pgbouncer"}):
+        got, said = hawser_on_a_swarm(f"{RIGHT}HA_TLS_DIR=/etc/tls\n", "check", "--print",
+                                      "--gateway", gateway)
+        if got != 0 or names(said, r"^  (\w+):\s+\{?volumes: \*") != wanted | {"database"}:
+            yield f"{gateway}: {got}: {said[-600:]}"
+    for line in "HA_TLS_DIR=tls", "HA_TLS_CA_FILE=/ca.crt":
+        got, said = hawser_on_a_swarm(f"{RIGHT}{line}\n")
+        if got != 1 or "HA_TLS_DIR" not in said:
+            yield f"{line}: {got}: {said[-600:]}"
+
+
+def every_service_says_the_level_of_its_files():
+    level = re.search(r"^STACK_LEVEL=(\d+)$", read("deploy/before.sh"), re.M)[1]
+    for path in sorted(os.listdir(f"{ROOT}/deploy")):
+        is_of_stack = path.endswith(".yml") and path not in ("monitoring.yml", "compose.yml")
+        text = read(f"deploy/{path}") if is_of_stack else ""
+        for body in re.split(r"^  (?=\w+:$)", text, flags=re.M)[1:]:
+            if re.search(r"^    image:", body, re.M) and not re.search(
+                    rf'hawser\.stack: "{level}"|labels: \*level', body):
+                yield f"{path}, {body.split(':')[0]}: no label hawser.stack of level {level}"
+
+
+def the_stack_has_the_poolers_that_were_chosen():
+    for options, running, wanted in (
+            ([], "", {"pgpool"}), (["--gateway", "pgbouncer"], "", {"pgbouncer"}),
+            (["--gateway", "both"], "", {"pgpool", "pgbouncer"}),
+            ([], "hawser_pgbouncer", {"pgbouncer"}),
+            ([], "hawser_pgbouncer\nhawser_pgpool", {"pgpool", "pgbouncer"})):
+        got, said = hawser_on_a_swarm(RIGHT, "check", "--print", *options, SERVICES=running,
+                                      LEVEL="2")
+        if (got != 0 or names(said, r"^  (pg\w+):$") != wanted
+                or names(said, r"hawser-(\w+) /usr/sbin/hapool --check") != wanted
+                or ("PGPOOL_HOSTS:" in said) != ("pgpool" in wanted)):
+            yield f"{options}, {running}: {got}: {said[-600:]}"
+    for line in ("PGBOUNCER_READ_PORT=6432", "PGBOUNCER_REPLICAS=0", "PGBOUNCER_PUBLISH_MODE=mesh",
+                 "PGBOUNCER_ENDPOINT_MODE=dnsrr",
+                 "PGBOUNCER_REPLICAS=4\nPGBOUNCER_PUBLISH_MODE=host"):
+        got, said = hawser_on_a_swarm(f"{RIGHT}{line}\n", "check", "--gateway", "pgbouncer")
+        if got != 1 or f"{line.split()[0]}: " not in said:
+            yield f"{line}: {got}: {said[-600:]}"
+
+
+def labels_of_nodes_reach_the_check_and_the_job_alone():
+    text = RIGHT + "REPLICAS_IP=192.0.2.12\n"
+    for labels, status, wanted in (
+            ("node2 database.upstream=node1\nnode2 zone=a\nnode1 database=true\n"
+             "node1 database.dc=a=b\n", 0,
+             "labels: 192.0.2.11/dc=a=b 192.0.2.12/upstream=192.0.2.11."),
+            ("node1 zone=a\n", 0, "labels: none."),
+            ("node3 database.dc=a\n", 0, "node3 is no member: its label database.dc=a is not"),
+            ("node2 database.upstream=node9\n", 1, "database.upstream=node9: no node of this"),
+            ("node2 database.dc=a b\n", 1, "database.dc=a b: allowed: a value, without spaces"),
+            ("node2 database.nofailover=\n", 1, "database.nofailover=: allowed: a value")):
+        got, said = hawser_on_a_swarm(text, LABELS=labels)
+        if got != status or wanted not in said:
+            yield f"{labels}: {got}: {said[-600:]}"
+    if "-e HA_NODE_LABELS" not in hawser_on_a_swarm(text, LABELS="node1 database.dc=a\n")[1]:
+        yield "haagent --check does not get the labels"
+    has_them = [path for path in glob.glob("deploy/*.yml", root_dir=ROOT)
+                if "HA_NODE_LABELS" in read(path)]
+    if has_them != ["deploy/declare.yml"]:
+        yield f"a label would restart the tasks of {has_them}"
+
+
+def an_upgrade_is_asked_for_in_a_members_container():
+    for words in (["17", "--check"], ["17", "--mode", "copy", "--hold"], ["--undo"], []):
+        status, said = hawser_on_a_swarm(RIGHT, "upgrade", *words, MEMBER="c1", ANSWER="4",
+                                         UPDATED="1")
+        if status != 4 or " ".join(["exec c1 hactl upgrade", *words]) + "\n" not in said:
+            yield f"upgrade {words}: {status} {said}"
+    said = hawser_on_a_swarm(RIGHT, "upgrade", "--finish", MEMBER="c1", UPDATED="1")[1]
+    if "hactl upgrade --finish" not in said or "next, set HAWSER_DATABASE_IMAGE" not in said:
+        yield f"upgrade --finish: {said}"
+    if "no member runs on this node" not in (said := hawser_on_a_swarm(RIGHT, "upgrade")[1]):
+        yield f"without a member: {said}"
+    if "option of upgrade alone" not in (said := hawser(RIGHT, "deploy", "--check")[1]):
+        yield f"deploy --check would deploy: {said}"
+
+
+CHECKS = (the_table_has_every_variable_and_every_one_is_used,
+          the_check_gets_the_defaults_of_the_stack,
+          files_become_configs_that_are_named_by_their_content,
+          labels_of_nodes_reach_the_check_and_the_job_alone,
+          the_file_of_settings_is_checked_and_deployed,
+          the_clients_ca_is_a_certificate_that_postgresql_can_read,
+          a_witness_declares_what_the_databases_declare,
+          an_own_pki_reaches_the_services_that_the_stack_has,
+          mounts_stand_as_docker_service_update_writes_them,
+          what_is_wrong_in_hawser_env_is_refused_by_name, what_is_right_goes_on_to_docker,
+          the_callers_environment_wins_with_a_note, an_env_py_is_read_and_not_run,
+          files_are_read_as_people_save_them, the_image_of_the_last_release_has_no_reader,
+          the_alerts_know_every_state_that_stays_bad, agents_are_asked_as_they_demand,
+          a_stack_of_another_version_is_refused_or_told_about,
+          every_service_says_the_level_of_its_files, the_stack_has_the_poolers_that_were_chosen,
+          a_file_that_would_move_the_primary_is_drift,
+          a_changed_declaration_names_the_primary_of_the_file,
+          an_upgrade_is_asked_for_in_a_members_container,
+          the_members_are_nodes_of_the_swarm, the_state_is_told_whoever_is_lost)

@@ -1,0 +1,25 @@
+"""The fence, the pulse page and what rests on them, with each major version but the host's.
+
+Each test runs a part of the suites fence and field under `with`, which runs any other part too.
+"""
+import pytest
+
+import lab as labs
+import majors
+import programs
+
+SUPPORTED = range(13, 19)
+# One for each thing that the module reads or hooks, and that differs between the versions.
+FIELD = ("no_session_at_rest", "postmaster_killed", "replay_paused", "query_in_the_way",
+         "restore_command_hangs", "restore_command_hangs_at_a_start", "standby_names_emptied",
+         "owned_setting_refused", "replicator_with_another_password", "logins_locked", "data_moved")
+PARTS = {"fence": ("--only", "matrix"), "field": FIELD}
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("suite", PARTS)
+@pytest.mark.parametrize("major", [major for major in SUPPORTED if major != labs.PG_MAJOR])
+def test_with_postgresql(major, suite, record_property):
+    majors.provide(major)
+    programs.run_counting(record_property, "tests/platform/postgres-majors/with", str(major),
+                          "./test", "--no-build", "--jobs=2", suite, *PARTS[suite])

@@ -1,0 +1,216 @@
+/*
+ * Goal:   whatever a client or a server sends, pgpool_tls.so passes it on unchanged or ends the
+ *         process, never shows Pgpool a password without its NUL, and follows a server's messages
+ *         alike however they are cut.
+ * Method: the bytes are steps: a letter, a length, and data. The library is linked in, and the test
+ *         plays Pgpool above it and OpenSSL below it. meson.build renames dlsym() and exit(), so
+ *         that the library calls those of this file.
+ */
+#include <dlfcn.h>
+#include <setjmp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/require.h"
+#include "tests/unit/fuzz/fuzz.h"
+#include "tools/hapool/pgpool/preload.h"
+
+#define SEED(text)                                                                                 \
+    {                                                                                              \
+        text, sizeof text - 1                                                                      \
+    }
+#define STARTUP "\0\0\0\020\0\3\0\0user\0a\0\0"
+#define CANCEL "\0\0\0\020\4\322\026\056pid.key."
+#define ASK_PASSWORD "R\0\0\0\010\0\0\0\3"
+
+const unsigned fuzz_n_random = 2000;
+
+static SSL *client;
+static SSL *server;
+static int sockets[2];
+static jmp_buf on_exit_called;
+static const uint8_t *arriving;
+
+size_t
+fuzz_seed(unsigned n, uint8_t *out, size_t size)
+{
+    static const struct {
+        const char *bytes;
+        size_t len;
+    } SEEDS[] = {
+        SEED("c\020" STARTUP "C\5R\0\0\0\3c\010p\0\0\0\7pw\0C\5R\0\0\0\012"
+             "C\035R\0\0\0\013r=hapoolx,s=c2FsdA==,i=1"
+             "C\010R\0\0\0\014v=aC\5R\0\0\0\0"),
+        SEED("S\020" STARTUP "S\5E\0\0\0\4S\021Q\0\0\0\020DISCARD ALL\0"
+             "s\021C\0\0\0\020DISCARD ALL\0s\6Z\0\0\0\5I"),
+        SEED("o\020" CANCEL "o\030\0\0\0\010\4\322\026\060" CANCEL "o\020" STARTUP "c\020" CANCEL),
+        SEED("p\0\0\0\013secret\0"),
+    };
+
+    if (n >= HA_COUNT_OF(SEEDS)) {
+        return 0;
+    }
+    memcpy(out, SEEDS[n].bytes, MIN(size, SEEDS[n].len));
+    return SEEDS[n].len;
+}
+
+/* ---- below the library ---- */
+
+static int
+read_below(SSL *ssl, void *buf, int n)
+{
+    (void)ssl;
+    memcpy(buf, arriving, (size_t)n);
+    return n;
+}
+
+static int
+write_below(SSL *ssl, const void *buf, int n)
+{
+    (void)ssl;
+    (void)buf;
+    return n;
+}
+
+static int
+pending_below(const SSL *ssl)
+{
+    (void)ssl;
+    return 0;
+}
+
+void *
+dlsym(void *restrict handle, const char *restrict name)
+{
+    (void)handle;
+    return __extension__(strcmp(name, "SSL_read") == 0      ? (void *)read_below
+                         : strcmp(name, "SSL_write") == 0   ? (void *)write_below
+                         : strcmp(name, "SSL_pending") == 0 ? (void *)pending_below
+                                                            : NULL);
+}
+
+void
+exit(int status)
+{
+    REQUIRE(status == EXIT_AND_RESTART, "Pgpool starts another child");
+    longjmp(on_exit_called, 1);
+}
+
+/* ---- above it ---- */
+
+static void
+receive(SSL *from, const uint8_t *data, size_t n)
+{
+    static uint8_t buffer[FUZZ_INPUT_MAX];
+    uint8_t *got = buffer + sizeof buffer - n; /* a sanitizer sees a read beyond it */
+
+    while (SSL_pending(from) > 0) {
+        REQUIRE(SSL_read(from, buffer, 7) > 0, "the library's own answer can be read");
+    }
+    arriving = data;
+    REQUIRE(SSL_read(from, got, (int)n) == (int)n && memcmp(got, data, n) == 0,
+            "bytes arrive unchanged");
+}
+
+/* Pgpool's own messages have their true length. The first byte is the type. */
+static void
+tell_client(const uint8_t *data, size_t n)
+{
+    uint8_t message[UINT8_MAX + 4] = {data[0], 0, 0, (uint8_t)((n + 3) >> 8), (uint8_t)(n + 3)};
+
+    memcpy(message + 5, data + 1, n - 1);
+    for (size_t i = 5; i + 3 < n + 4; i++) { /* few iterations of SCRAM, or one input takes hours */
+        if (memcmp(message + i, "i=", 2) == 0) {
+            message[i + 3] = ',';
+        }
+    }
+    REQUIRE(SSL_write(client, message, (int)n + 4) == (int)n + 4, "the whole message is taken");
+}
+
+static void
+open_with(const uint8_t *data, size_t n)
+{
+    static uint8_t got[FUZZ_INPUT_MAX];
+
+    REQUIRE(write(sockets[0], data, n) == (ssize_t)n, "only a server's socket is guarded");
+    REQUIRE(cancel_peek(sockets[1]) != OPENING_DONE, "no relay has taken the request");
+    REQUIRE(recv(sockets[1], got, n, MSG_DONTWAIT) == (ssize_t)n, "all is left for Pgpool");
+}
+
+static void
+take_step(uint8_t letter, const uint8_t *data, size_t n, bool is_bytewise)
+{
+    if (letter == 'c' || letter == 's') {
+        receive(letter == 'c' ? client : server, data, n);
+    } else if (letter == 'C') {
+        tell_client(data, n);
+    } else if (letter == 'o') {
+        open_with(data, n);
+    } else {
+        for (size_t at = 0, part = is_bytewise ? 1 : n; at < n; at += part) {
+            REQUIRE(SSL_write(server, data + at, (int)part) == (int)part, "all is written");
+        }
+    }
+}
+
+static void
+take_steps(const uint8_t *data, size_t len, bool is_bytewise)
+{
+    for (size_t at = 0, n; at + 2 < len; at += 2 + n) {
+        n = MIN(data[at + 1], len - at - 2);
+        if (n > 0) {
+            take_step(data[at], data + at + 2, n, is_bytewise);
+        }
+    }
+    fuzz_was_read = true;
+}
+
+static bool
+ends_with_early_reset(const uint8_t *data, size_t len, bool is_bytewise)
+{
+    cache_forget(server);
+    cache_add(server);
+    login_begin(client);
+    if (setjmp(on_exit_called) == 0) {
+        take_steps(data, len, is_bytewise);
+    }
+    return cache_is_reset_early();
+}
+
+static void
+log_in_with(const uint8_t *data, size_t len)
+{
+    login_begin(client);
+    if (setjmp(on_exit_called) == 0) {
+        (void)SSL_write(client, ASK_PASSWORD, sizeof ASK_PASSWORD - 1);
+        receive(client, data, len);
+        tell_client((const uint8_t *)"R\0\0\0\0", 5);
+        REQUIRE(len > 5 && preload_number_at(data + 1) < len &&
+                    data[preload_number_at(data + 1)] == 0,
+                "who is let in has sent a whole password");
+    }
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+{
+    if (client == NULL) {
+        client = SSL_new(SSL_CTX_new(TLS_server_method()));
+        server = SSL_new(SSL_CTX_new(TLS_client_method()));
+        (void)setenv("HAPOOL_CANCEL", "/dev/null/none", 1);
+        REQUIRE(client != NULL && server != NULL &&
+                    socketpair(AF_UNIX, SOCK_STREAM, 0, sockets) == 0,
+                "there is room for a test");
+    }
+    if (len > 0 && len <= FUZZ_INPUT_MAX) {
+        const bool is_early = ends_with_early_reset(data, len, false);
+
+        REQUIRE(ends_with_early_reset(data, len, true) == is_early, "packets do not matter");
+        open_with(data, len);
+        log_in_with(data, len);
+    }
+    return 0;
+}

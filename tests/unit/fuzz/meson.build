@@ -1,0 +1,69 @@
+# Each target is replayed over its seeds and its corpus with any compiler. tests/unit/fuzz/run
+# fuzzes, in a tree that clang built with -fsanitize=fuzzer-no-link.
+fuzz_lib = static_library('fuzz', 'scratch.c', 'story.c', 'vary.c', dependencies: store_dep,
+  include_directories: root_inc)
+log_files_lib = static_library('log_files', 'log_files.c',
+  dependencies: [raft_node_dep, fs_mem_dep], include_directories: root_inc)
+log_files_dep = declare_dependency(link_with: log_files_lib,
+  dependencies: [raft_node_dep, fs_mem_dep])
+fuzz_targets = {
+  'access': [pg_dep],
+  'agent_message': [core_dep],
+  'api_request': [api_dep, audit_dep, corelab_dep],
+  'apply': [store_dep],
+  'backup': [api_dep, habackup_catalog_dep],
+  'certificate': [trust_dep],
+  'core': [corelab_dep],
+  'death': [lease_dep],
+  'document': [store_dep],
+  'document_edit': [api_dep, hactl_dep],
+  'durable': [store_disk_dep, fs_mem_dep],
+  'hapool_voices': [hapool_dep],
+  'hactl_answer': [hactl_dep],
+  'http_auth': [net_auth_dep],
+  'http_parser': [net_dep],
+  'log': [log_files_dep],
+  'patroni': [api_dep],
+  'pcp_wire': [pcp_wire_dep],
+  'peer_frame': [net_dep],
+  'peer_identity': [net_dep],
+  'pgbouncer_preload': [base_dep, openssl, threads,
+    declare_dependency(sources: pgbouncer_preload_sources)],
+  'pgpool_preload': [base_dep, openssl, threads, declare_dependency(sources: pgpool_preload_sources,
+    compile_args: ['-Ddlsym=fuzz_dlsym', '-Dexit=fuzz_exit'])],
+  'pool_hba': [hapool_dep],
+  'pool_users': [hapool_dep],
+  'pg_conf': [pg_dep],
+  'pg_control': [pg_dep],
+  'pg_history': [pg_dep],
+  'pg_record': [pg_dep],
+  'pg_wal_end': [pg_dep, wal_writer_dep],
+  'pooler_word': [api_dep],
+  'peer_proof': [net_dep],
+  'pooler_settings': [hapool_dep],
+  'pulse_page': [lease_dep],
+  'raft_disk': [log_files_dep, raft_alone_dep],
+  'raft_message': [raft_node_dep],
+  'self_request': [shell_dep],
+  'snapshot': [store_dep],
+  'state_cache': [store_disk_dep, fs_mem_dep],
+}
+if is_variable('fence_messages_dep')
+  fuzz_targets += {'fence_messages': [base_dep, fence_messages_dep]}
+endif
+checksummed = ['durable', 'log', 'raft_disk', 'snapshot', 'state_cache']
+can_fuzz = get_option('c_args').contains('-fsanitize=fuzzer-no-link')
+foreach name, deps : fuzz_targets
+  sources = ['fuzz_' + name + '.c']
+  if name in checksummed
+    sources += 'no_crc.c'
+  endif
+  exe = executable('replay_' + name, sources, 'replay.c',
+    dependencies: deps, link_with: fuzz_lib, include_directories: root_inc)
+  corpus = meson.current_source_dir() / 'corpus-' + name
+  test('fuzz_' + name, exe, args: [corpus], suite: 'fuzz', timeout: 120)
+  if can_fuzz
+    executable('fuzz_' + name, sources, 'mutate.c', dependencies: deps,
+      link_with: fuzz_lib, include_directories: root_inc, link_args: ['-fsanitize=fuzzer'])
+  endif
+endforeach
