@@ -56,6 +56,8 @@ def make() -> None:
     shutil.rmtree(part, ignore_errors=True)
     os.mkdir(part, 0o755)
     subprocess.run(["tar", "-C", part, "--numeric-owner", "-xf", base], check=True)
+    # The base has no manual pages, and Java's package fails without the folder for its own.
+    os.makedirs(f"{part}/usr/share/man/man1", exist_ok=True)
     os.rename(part, SYSTEM)
 
 
