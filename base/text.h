@@ -8,6 +8,7 @@
 #define HA_BASE_TEXT_H
 
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/require.h"
@@ -21,5 +22,11 @@ void text_vformat(char *out, size_t size, const char *fmt, va_list args) HA_PRIN
 /* How many letters must be changed, added or left out to make `name` of the `len` bytes of `text`.
  * SIZE_MAX for a name of more than 63 letters. */
 size_t text_distance(const char *text, size_t len, const char *name);
+
+/* Puts '?' in place of each byte that is not printable ASCII: for a foreign text in a log line. */
+void text_make_printable(char *text);
+
+/* Whether a byte of the text is an ASCII control character. Other UTF-8 passes. */
+bool text_has_control(const char *text);
 
 #endif

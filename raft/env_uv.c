@@ -1,9 +1,9 @@
 #include "raft/env_uv.h"
 
 #include <sys/random.h>
-#include <time.h>
 
 #include "base/require.h"
+#include "base/system/clock.h"
 
 static bool
 env_send(struct raft_env *env, const char *to, uint8_t type, const void *body, size_t len)
@@ -96,11 +96,8 @@ on_check(uv_check_t *check)
 static int64_t
 env_now_ms(struct raft_env *env)
 {
-    struct timespec ts;
-
     (void)env;
-    (void)clock_gettime(CLOCK_BOOTTIME, &ts);
-    return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
+    return clock_ms();
 }
 
 static uint32_t

@@ -8,6 +8,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/memory.h"
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "store/disk/fs_replace.h"
 
 #define PAUSE_S 2 /* before a failed write is repeated, and between writes that can wait */
@@ -78,27 +81,17 @@ keep(struct journal *j, uint64_t number, char *take_line)
 static void
 path_of(const struct audit_trail *trail, size_t source, char out[PATH_MAX])
 {
-    (void)snprintf(out, PATH_MAX, "%s/%s", trail->dir, trail->files[source].name);
+    (void)path_format(out, PATH_MAX, "%s/%s", trail->dir, trail->files[source].name);
 }
 
 /* ---- the writer ---- */
-
-static time_t
-steady_s(void)
-{
-    struct timespec now = {0};
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
-}
 
 static char *
 join_lines(const struct journal *j, size_t first, size_t *len)
 {
     char *text = NULL;
-    FILE *out = open_memstream(&text, len);
+    FILE *out = MUST(open_memstream(&text, len));
 
-    REQUIRE(out != NULL, "there is memory");
     for (size_t i = first; i < j->n; i++) {
         (void)fprintf(out, "%s\n", entry_at(j, i)->line);
     }
@@ -148,7 +141,7 @@ write_journal(struct audit_trail *trail, size_t source)
     (void)pthread_mutex_lock(&trail->mutex);
     j->err = err;
     j->err.code = rc;
-    j->due_s = rc != HA_OK || trail->files[source].can_wait ? steady_s() + PAUSE_S : 0;
+    j->due_s = rc != HA_OK || trail->files[source].can_wait ? clock_ms() / 1000 + PAUSE_S : 0;
     if (rc != HA_OK) {
         j->file_bytes = 0;
         return;
@@ -189,7 +182,7 @@ writer_main(void *data)
         for (size_t i = 0; i < trail->n_files; i++) {
             const struct journal *j = &trail->journals[i];
 
-            if (j->n_written < j->n && (is_last || j->due_s <= steady_s())) {
+            if (j->n_written < j->n && (is_last || j->due_s <= clock_ms() / 1000)) {
                 write_journal(trail, i);
             }
         }
@@ -249,11 +242,10 @@ struct audit_trail *
 audit_trail_open_files(
     struct fs *fs, const char *dir, const struct audit_file *files, size_t n, size_t *n_damaged)
 {
-    struct audit_trail *trail = calloc(1, sizeof *trail);
+    struct audit_trail *trail = MUST(calloc(1, sizeof *trail));
     sigset_t all;
     sigset_t before;
 
-    REQUIRE(trail != NULL, "there is memory");
     REQUIRE(n <= AUDIT_SOURCE_COUNT, "there is a journal for each file");
     trail->fs = fs;
     trail->files = files;
@@ -357,9 +349,8 @@ audit_trail_page(const struct audit_trail *trail, const char *address, uint64_t 
     const char *before = "";
     char *text = NULL;
     size_t len = 0;
-    FILE *out = open_memstream(&text, &len);
+    FILE *out = MUST(open_memstream(&text, &len));
 
-    REQUIRE(out != NULL, "there is memory");
     (void)fprintf(out, "{\"agent\":\"%s\",\"records\":[", address);
     while ((entry = take_next(trail, n_taken)) != NULL) {
         if (entry->number > after) {

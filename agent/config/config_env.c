@@ -10,6 +10,7 @@
 #include "agent/config/spelling.h"
 #include "base/names.h"
 #include "base/system/notify.h"
+#include "base/text.h"
 #include "trust/secrets/key.h"
 
 #define NAME_WITH_FILE_MAX 64
@@ -210,7 +211,7 @@ check_name(const char *name, size_t len, struct err *err)
         }
     }
     for (v = CONFIG_VARIABLES; best > 0 && v->name != NULL; v++) {
-        const size_t distance = config_distance(name, stem, v->name);
+        const size_t distance = text_distance(name, stem, v->name);
 
         if (distance < best && !v->is_other) {
             best = distance;

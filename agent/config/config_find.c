@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "fence/lease_page.h"
 #include "fence/pulse_page.h"
 
@@ -326,7 +327,7 @@ read_scripts(struct config *out, struct err *err)
                        "HA_INITDB_SCRIPTS=%s: not absolute; allowed: a path from /",
                        out->initdb_scripts);
     }
-    (void)snprintf(inside, sizeof inside, "%s/.", out->initdb_scripts);
+    (void)PATH_FORMAT(inside, "%s/.", out->initdb_scripts);
     if (out->initdb_scripts[0] != 0 && access(inside, R_OK | X_OK) != 0) {
         return err_set(err,
                        HA_EINVAL,

@@ -8,7 +8,9 @@
 #include "agent/config/config_internal.h"
 #include "agent/config/config_tags.h"
 #include "base/envfile.h"
+#include "base/memory.h"
 #include "base/system/small_file.h"
+#include "base/text.h"
 #include "store/state/pins.h"
 
 #define FILE_BYTES_MAX 65536
@@ -29,7 +31,7 @@ find_live(const char *name, size_t len, struct err *err)
     size_t best = 3;
 
     for (const struct config_variable *v = all; v < all + n; v++) {
-        const size_t distance = config_distance(name, len, v->name);
+        const size_t distance = text_distance(name, len, v->name);
 
         if (distance == 0 && v->live != LIVE_NEVER) {
             return v;
@@ -128,11 +130,10 @@ check_value(const struct envfile *line, struct err *err)
 int
 config_live_read_file(const char *path, struct config_file *out, struct err *err)
 {
-    char *const text = malloc(FILE_BYTES_MAX + 1);
+    char *const text = MUST(malloc(FILE_BYTES_MAX + 1));
     struct err faults = {0};
     struct err fault;
 
-    REQUIRE(text != NULL, "there is memory");
     const ssize_t len = small_file_read(text, FILE_BYTES_MAX + 1, "%s", path);
 
     if (len < 0 || len == FILE_BYTES_MAX) {

@@ -7,6 +7,7 @@
 #include "agent/config/config_value.h"
 #include "agent/core/view/tags.h"
 #include "base/label.h"
+#include "base/text.h"
 #include "store/document/tag.h"
 #include "store/state/pins.h"
 
@@ -103,7 +104,7 @@ check_name(const char *name, struct err *err)
         }
     }
     for (size_t i = 0; i < HA_COUNT_OF(KNOWN); i++) {
-        const size_t distance = config_distance(name, len, KNOWN[i]);
+        const size_t distance = text_distance(name, len, KNOWN[i]);
 
         if (distance != 0 && distance <= (strlen(KNOWN[i]) < 8 ? 1U : 2U)) {
             return err_set(err,

@@ -141,29 +141,3 @@ config_parse_networks(const char *name, const char *value, char *out, size_t siz
     }
     return HA_OK;
 }
-
-size_t
-config_distance(const char *text, size_t len, const char *name)
-{
-    const size_t n = strlen(name);
-    size_t row[64] = {0};
-
-    if (n >= HA_COUNT_OF(row)) {
-        return SIZE_MAX;
-    }
-    for (size_t j = 0; j <= n; j++) {
-        row[j] = j;
-    }
-    for (size_t i = 0; i < len; i++) {
-        size_t corner = row[0]++;
-
-        for (size_t j = 1; j <= n; j++) {
-            const size_t changed = corner + (text[i] != name[j - 1]);
-            const size_t moved = (row[j] < row[j - 1] ? row[j] : row[j - 1]) + 1;
-
-            corner = row[j];
-            row[j] = changed < moved ? changed : moved;
-        }
-    }
-    return row[n];
-}

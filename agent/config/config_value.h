@@ -31,8 +31,4 @@ int config_parse_addresses(const char *name,
 int config_parse_networks(
     const char *name, const char *value, char *out, size_t size, struct err *err) HA_MUST_CHECK;
 
-/* How many letters must be changed, added or left out to make `name` of the `len` bytes of `text`.
- * SIZE_MAX for a name of more than 63 letters. */
-size_t config_distance(const char *text, size_t len, const char *name);
-
 #endif

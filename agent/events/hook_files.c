@@ -8,6 +8,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/path.h"
+
 #define PRE_PROMOTE "pre_promote"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.+-"
 
@@ -27,7 +29,7 @@ add(const char *dir, const char *name, struct hook_files *out)
 
     if (name[strspn(name, NAME_CHARACTERS)] != 0 ||
         snprintf(file.name, sizeof file.name, "%s", name) >= (int)sizeof file.name ||
-        snprintf(file.path, sizeof file.path, "%s/%s", dir, name) >= (int)sizeof file.path) {
+        !PATH_FORMAT(file.path, "%s/%s", dir, name)) {
         return "not the name of a hook; allowed: up to 63 letters, digits and _.+-";
     }
     if (stat(file.path, &st) != 0 || !S_ISREG(st.st_mode) || (st.st_mode & 0111) == 0) {

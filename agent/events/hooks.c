@@ -8,6 +8,7 @@
 #include "agent/events/hook_files.h"
 #include "agent/events/webhook.h"
 #include "base/log_level.h"
+#include "base/memory.h"
 #include "base/require.h"
 
 #define RETRY_FIRST_MS 1000
@@ -320,9 +321,8 @@ hooks_check(const struct hooks_config *config, struct err *err)
 int
 hooks_open(const struct hooks_config *config, struct hooks **out, struct err *err)
 {
-    struct hooks *hooks = calloc(1, sizeof *hooks);
+    struct hooks *hooks = MUST(calloc(1, sizeof *hooks));
 
-    REQUIRE(hooks != NULL, "there is memory");
     const int rc = read_config(config, hooks, err);
 
     if (rc != HA_OK) {

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
 #include "base/require.h"
 
 #define KEY_PREFIX "whsec_"
@@ -123,9 +124,8 @@ webhook_request(const struct webhook *webhook, const char *id, const char *body,
 {
     char *text = NULL;
     size_t len = 0;
-    FILE *out = open_memstream(&text, &len);
+    FILE *out = MUST(open_memstream(&text, &len));
 
-    REQUIRE(out != NULL, "there is memory");
     (void)fprintf(out,
                   "silent\nshow-error\ngloboff\noutput = /dev/null\n"
                   "write-out = \"%%{http_code}\\n\"\n"

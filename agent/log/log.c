@@ -1,7 +1,6 @@
 #include "agent/log/log.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -13,6 +12,8 @@
 
 #include "agent/core/io/effect.h"
 #include "agent/log/log_recent.h"
+#include "base/system/clock.h"
+#include "base/system/small_file.h"
 
 #define SHARE_SLOTS 4096
 #define CROWDED_SLOTS 2048 /* of a share of PostgreSQL, which has SHARE_SLOTS above them */
@@ -74,43 +75,14 @@ share_of(const char *event)
 
 /* ---- the writer ---- */
 
-/* False when nobody reads any more. */
-static bool
-write_all(int fd, const char *bytes, size_t len)
-{
-    while (len > 0) {
-        const ssize_t n = write(fd, bytes, len);
-
-        if (n > 0) {
-            bytes += n;
-            len -= (size_t)n;
-        } else if (n < 0 && errno == EAGAIN) {
-            struct pollfd p = {.fd = fd, .events = POLLOUT};
-
-            (void)poll(&p, 1, 1000);
-        } else if (n == 0 || errno != EINTR) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static int64_t
-now_ms(void)
-{
-    struct timespec t = {0};
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000 + 1;
-}
-
 /* In pieces, so that a reader that is slow is not taken for one that has stalled. */
 static void
 write_batch(struct ring *r, size_t len)
 {
     for (size_t at = 0; at < len; at += BATCH_BYTES) {
-        r->writing_since_ms = now_ms();
-        (void)write_all(r->fd, r->batch + at, len - at < BATCH_BYTES ? len - at : BATCH_BYTES);
+        r->writing_since_ms = clock_ms();
+        (void)small_file_write(
+            r->fd, r->batch + at, len - at < BATCH_BYTES ? len - at : BATCH_BYTES);
     }
     r->writing_since_ms = 0;
 }
@@ -296,7 +268,7 @@ write_directly(const struct log_line *line)
 {
     char bytes[LOG_LINE_MAX];
 
-    (void)write_all(STDERR_FILENO, bytes, log_format_line(line, 0, "", bytes, sizeof bytes));
+    (void)small_file_write(STDERR_FILENO, bytes, log_format_line(line, 0, "", bytes, sizeof bytes));
 }
 
 static void HA_PRINTF(4, 0)
@@ -378,7 +350,7 @@ log_has_room(void)
     (void)pthread_mutex_unlock(&r->mutex);
     const int64_t since = r->writing_since_ms;
 
-    return !is_crowded || (since != 0 && now_ms() - since > LOG_STALL_MS);
+    return !is_crowded || (since != 0 && clock_ms() - since > LOG_STALL_MS);
 }
 
 bool

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/config/config.h"
+#include "base/memory.h"
 #include "base/require.h"
 
 struct kept_line {
@@ -83,9 +84,8 @@ log_recent_page(const char *node, const char *after, bool with_postgres)
     char process[24];
     char *text = NULL;
     size_t len = 0;
-    FILE *out = open_memstream(&text, &len);
+    FILE *out = MUST(open_memstream(&text, &len));
 
-    REQUIRE(out != NULL, "there is memory");
     (void)pthread_mutex_lock(&mutex);
     (void)snprintf(process, sizeof process, "%016llx-", (unsigned long long)first_ns);
     const char *own = strstr(after, process);

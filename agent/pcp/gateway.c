@@ -8,6 +8,7 @@
 #include "agent/pcp/pcp.h"
 #include "agent/pcp/pcp_facts.h"
 #include "base/log_level.h"
+#include "base/memory.h"
 #include "base/system/beat_timers.h"
 
 #define NAMES_MAX 8
@@ -197,11 +198,7 @@ make(const struct gateways_config *config, struct err *err)
         (void)err_set(err, HA_ETOOBIG, "PCP_USER or its password is too long");
         return NULL;
     }
-    g = calloc(1, sizeof *g);
-    if (g == NULL) {
-        (void)err_set(err, HA_ENOMEM, "no memory for the gateways");
-        return NULL;
-    }
+    g = MUST(calloc(1, sizeof *g));
     g->config = *config;
     memcpy(g->user, config->user, strlen(config->user));
     if (read_names(g, config->hosts, err) != HA_OK) {

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
+
 #define READ_BYTES 2048
 
 struct pcp {
@@ -172,10 +174,7 @@ pcp_begin(const struct pcp_config *config,
     if (parse_address(config->address, config->port, &address) != HA_OK) {
         return err_set(err, HA_EINVAL, "%s: not an IP address", config->address);
     }
-    p = calloc(1, sizeof *p);
-    if (p == NULL) {
-        return err_set(err, HA_ENOMEM, "no memory for a PCP session");
-    }
+    p = MUST(calloc(1, sizeof *p));
     pcp_session_init(&p->session, config->user, config->password, ops, n_ops);
     p->done = config->done;
     p->data = config->data;

@@ -6,6 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/system/small_file.h"
+
 static int kept = -1;
 
 void
@@ -15,7 +17,7 @@ again_keep_environment(void)
     for (char **at = environ; kept >= 0 && *at != NULL; at++) {
         const size_t size = strlen(*at) + 1;
 
-        if (write(kept, *at, size) != (ssize_t)size) {
+        if (!small_file_write(kept, *at, size)) {
             (void)close(kept);
             kept = -1;
         }

@@ -23,15 +23,15 @@
 #include "agent/shell/journal.h"
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings/document_edit.h"
+#include "base/memory.h"
 #include "raft/election.h"
 
 static void
 send_piece(struct agent *agent, const struct effect *e)
 {
     const size_t size = MESSAGE_BYTES_MAX + (size_t)e->send.message.mile_piece.len;
-    uint8_t *bytes = malloc(size);
+    uint8_t *bytes = MUST(malloc(size));
 
-    REQUIRE(bytes != NULL, "an agent without memory ends, and its database with it");
     const size_t len = agent_message_encode(&e->send.message, bytes, size);
 
     (void)peer_send(agent->link, e->send.to, MESSAGE_MILE_PIECE, bytes, len);

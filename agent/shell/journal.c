@@ -4,6 +4,7 @@
 
 #include "agent/events/detector.h"
 #include "agent/shell/http/audit.h"
+#include "base/memory.h"
 
 #define EVENTS_KEPT 300
 #define CLOSE_PATIENCE_S 1
@@ -96,10 +97,9 @@ journal_open(struct agent *agent, struct err *err)
 {
     static const struct audit_file FILE_OF_EVENTS = {"events.jsonl", EVENTS_KEPT, false};
     struct hooks_config hooks = hooks_config_of(&agent->config);
-    struct agent_journal *j = calloc(1, sizeof *j);
+    struct agent_journal *j = MUST(calloc(1, sizeof *j));
     size_t n_damaged = 0;
 
-    REQUIRE(j != NULL, "there is memory");
     agent->journal = j;
     j->trail =
         audit_trail_open_files(fs_posix(), agent->config.state_dir, &FILE_OF_EVENTS, 1, &n_damaged);

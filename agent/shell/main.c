@@ -21,7 +21,6 @@
 #include "agent/shell/again.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/beat.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/membership/certificates.h"
@@ -33,6 +32,8 @@
 #include "agent/shell/settings/document_consumers.h"
 #include "agent/shell/stall.h"
 #include "base/level.h"
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "store/disk/durable.h"
 #include "store/disk/first_release.h"
 #include "store/disk/lock.h"
@@ -135,10 +136,10 @@ lock_real_volume(struct agent *agent, struct err *err)
     int rc = pg_place_follow(agent->config.pgdata, real, err);
 
     if (pg_place_is_mount(agent->config.pgdata)) {
-        (void)snprintf(path, sizeof path, "%s/.", agent->config.pgdata);
+        (void)PATH_FORMAT(path, "%s/.", agent->config.pgdata);
     } else if (real[0] != '\0') {
         /* Nor does a copy replace a directory beside which nothing can be made. */
-        (void)snprintf(path, sizeof path, "%s/..", real);
+        (void)PATH_FORMAT(path, "%s/..", real);
         const char *behind = access(path, W_OK) == 0 ? ".lock" : "";
 
         (void)snprintf(path, sizeof path, "%s%s", real, behind);
@@ -157,7 +158,7 @@ lock_volumes(struct agent *agent, struct err *err)
     char path[CONFIG_PATH_MAX + 16];
     int rc;
 
-    (void)snprintf(path, sizeof path, "%s/" AGENT_LOCK_FILE, agent->config.state_dir);
+    (void)PATH_FORMAT(path, "%s/" AGENT_LOCK_FILE, agent->config.state_dir);
     rc = take_lock(agent, path, &agent->lock_fds[0], err);
     if (rc == HA_OK) {
         agent->n_locks = 1;
@@ -365,8 +366,8 @@ make_lease_directory(struct agent *agent, struct err *err)
     if (len < 0 || (size_t)len >= sizeof path) {
         return err_set(err, HA_EINVAL, "HA_RUN_DIR=%s is too long", agent->config.run_dir);
     }
-    (void)snprintf(agent->lease_path, sizeof agent->lease_path, "%s/lease", path);
-    (void)snprintf(agent->pulse_path, sizeof agent->pulse_path, "%s/pulse", path);
+    (void)PATH_FORMAT(agent->lease_path, "%s/lease", path);
+    (void)PATH_FORMAT(agent->pulse_path, "%s/pulse", path);
     return make_directory(path, 0755, err);
 }
 

@@ -1,6 +1,5 @@
 # The agent's own parts: configuration, log, loop.
 shell_lib = static_library('shell', config_sources, log_sources,
-  'clock.c',
   'own_dir.c',
   'place.c',
   'membership/identity.c',

@@ -14,6 +14,7 @@
 #include "agent/config/config.h"
 #include "agent/log/log.h"
 #include "agent/shell/own_dir.h"
+#include "base/path.h"
 #include "base/require.h"
 
 /* deploy/stack.yml gives these, and two that the agent can do without. */
@@ -165,7 +166,7 @@ place_secure(const struct config *config, struct err *err)
     if (own_dir_secure(config->state_dir, config->uid, config->gid, err) != HA_OK) {
         return err_prefix(err, "HA_STATE_DIR");
     }
-    (void)snprintf(fence, sizeof fence, "%s/fence", config->run_dir);
+    (void)PATH_FORMAT(fence, "%s/fence", config->run_dir);
     if (own_dir_secure(fence, config->uid, config->gid, err) != HA_OK) {
         return err_prefix(err, "HA_RUN_DIR");
     }

@@ -6,8 +6,9 @@
 
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/core/schedule/schedule_step.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/http/audit.h"
+#include "base/memory.h"
+#include "base/system/clock.h"
 
 #define BUSY_MS 100      /* between two looks while something is due, or a request waits */
 #define IDLE_MS 10000    /* otherwise, because the wall clock may be set */
@@ -48,8 +49,7 @@ static struct agent_schedule *
 schedule_of(struct agent *agent)
 {
     if (agent->schedule == NULL) {
-        agent->schedule = calloc(1, sizeof *agent->schedule);
-        REQUIRE(agent->schedule != NULL, "there is memory");
+        agent->schedule = MUST(calloc(1, sizeof *agent->schedule));
         REQUIRE(uv_timer_init(&agent->loop, &agent->schedule->timer) == 0, "a timer can be made");
         agent->schedule->timer.data = agent;
     }
@@ -247,9 +247,8 @@ agent_schedule_on_request(struct agent *agent,
         schedule_change_refuse(change, 503, "another schedule is being changed", &answer);
     } else {
         const struct api_view view = agent->streams.view(agent);
-        struct document *trial = malloc(sizeof *trial);
+        struct document *trial = MUST(malloc(sizeof *trial));
 
-        REQUIRE(trial != NULL, "there is memory");
         document_copy(trial, view.document);
         if (schedule_change_make(&view, change, false, trial, &answer)) {
             audit_received(agent, &agent->asked);

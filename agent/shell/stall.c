@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "agent/shell/agent.h"
-#include "agent/shell/clock.h"
+#include "base/system/clock.h"
 #include "base/system/small_file.h"
 #include "base/system/span.h"
 #include "fence/urgency.h"

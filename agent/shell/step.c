@@ -5,9 +5,10 @@
 #include "agent/core/io/rules.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/beat.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/failover/diverged.h"
 #include "agent/shell/slots_lost.h"
+#include "base/memory.h"
+#include "base/system/clock.h"
 #include "base/system/notify.h"
 #include "base/system/span.h"
 
@@ -25,9 +26,8 @@ struct queued_event {
 static void
 enqueue(struct agent *agent, const struct event *event)
 {
-    struct queued_event *q = calloc(1, sizeof *q);
+    struct queued_event *q = MUST(calloc(1, sizeof *q));
 
-    REQUIRE(q != NULL, "an agent without memory ends, and its database with it");
     q->event = *event;
     REQUIRE(event->type != EVENT_MILE && (event->type != EVENT_MESSAGE ||
                                           event->message.message->type != MESSAGE_MILE_PIECE),

@@ -8,8 +8,9 @@
 #include <stdint.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "base/system/clock.h"
 
 #define LOOK_MS 100 /* for the program's end, while a child of it keeps the pipe open */
 
@@ -67,26 +68,17 @@ has_ended(pid_t pid)
     return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
 }
 
-static int64_t
-now_ms(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
-
 /* Until the program has ended or the time is up. What has no room in `said` is read all the same,
  * because a program that cannot write does not end. */
 static void
 read_to_end(pid_t pid, int fd, unsigned limit_ms, char *said, size_t size)
 {
-    const int64_t until_ms = now_ms() + limit_ms;
+    const int64_t until_ms = clock_ms() + limit_ms;
     struct pollfd readable = {.fd = fd, .events = POLLIN};
     char rest[256];
     size_t len = 0;
 
-    while (now_ms() < until_ms) {
+    while (clock_ms() < until_ms) {
         const bool is_over = has_ended(pid);
         const bool has_room = len + 1 < size;
         /* A program ends a moment after its pipe. poll() ignores a negative descriptor. */

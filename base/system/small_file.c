@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -50,17 +51,21 @@ small_file_read(char *out, size_t size, const char *path_format, ...)
     return small_file_read_fd(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY), out, size);
 }
 
-static bool
-write_all(int fd, const char *data, size_t len)
+bool
+small_file_write(int fd, const void *data, size_t len)
 {
-    while (len > 0) {
-        const ssize_t n = write(fd, data, len);
+    for (size_t done = 0; done < len;) {
+        const ssize_t n = write(fd, (const char *)data + done, len - done);
 
-        if (n < 0 && errno != EINTR) {
+        if (n > 0) {
+            done += (size_t)n;
+        } else if (n < 0 && errno == EAGAIN) {
+            struct pollfd p = {.fd = fd, .events = POLLOUT};
+
+            (void)poll(&p, 1, 1000);
+        } else if (n == 0 || errno != EINTR) {
             return false;
         }
-        data += n > 0 ? n : 0;
-        len -= n > 0 ? (size_t)n : 0;
     }
     return true;
 }
@@ -78,7 +83,7 @@ small_file_replace(int dir, const char *name, const struct small_file *file)
         return false;
     }
     const bool is_done = (geteuid() != 0 || fchown(fd, file->uid, file->gid) == 0) &&
-                         write_all(fd, file->data, file->len) &&
+                         small_file_write(fd, file->data, file->len) &&
                          (!file->is_synced || fsync(fd) == 0) &&
                          renameat(dir, temp, dir, name) == 0;
     const int why = errno;

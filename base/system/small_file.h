@@ -19,6 +19,9 @@ ssize_t small_file_read(char *out, size_t size, const char *path_format, ...) HA
 /* The same from a descriptor, which it closes. With -1 from a failed open(), errno is kept. */
 ssize_t small_file_read_fd(int fd, char *out, size_t size);
 
+/* Writes all bytes to a descriptor, and waits for a pipe that is full. */
+bool small_file_write(int fd, const void *data, size_t len);
+
 struct small_file {
     const void *data;
     size_t len;

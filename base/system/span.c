@@ -2,7 +2,8 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
+
+#include "base/system/clock.h"
 
 #define NOTED_MS 50
 
@@ -12,10 +13,7 @@ static _Thread_local int64_t longest_begun;
 int64_t
 span_begin(void)
 {
-    struct timespec t = {0};
-
-    (void)clock_gettime(CLOCK_BOOTTIME, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+    return clock_ms();
 }
 
 void

@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/system/clock.h"
+
 #define RETRY_MS 20
 #define FILE_MODE 0600
 #define HOLDER_TEXT_MAX 32
@@ -25,17 +27,6 @@ fail(struct err *err, const char *path, const char *what)
                    path,
                    what,
                    strerror_r(number, buf, sizeof buf));
-}
-
-/* Only the lock waits by itself here, before the event loop runs; hence a clock of its own. */
-static int64_t
-now_ms(void)
-{
-    struct timespec ts = {0};
-    const int rc = clock_gettime(CLOCK_BOOTTIME, &ts);
-
-    ENSURE(rc == 0, "every Linux has CLOCK_BOOTTIME");
-    return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
 }
 
 /* The digits that the holder left in the file, or "unknown". Only for people. */
@@ -69,7 +60,7 @@ write_holder(int fd)
 static int
 wait_for_lock(int fd, const char *path, int64_t wait_ms, struct err *err)
 {
-    const int64_t until = now_ms() + wait_ms;
+    const int64_t until = clock_ms() + wait_ms;
     char holder[HOLDER_TEXT_MAX];
 
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
@@ -79,7 +70,7 @@ wait_for_lock(int fd, const char *path, int64_t wait_ms, struct err *err)
         if (errno != EWOULDBLOCK) {
             return fail(err, path, "flock");
         }
-        if (now_ms() >= until) {
+        if (clock_ms() >= until) {
             read_holder(fd, holder, sizeof holder);
             return err_set(err,
                            HA_EBUSY,

@@ -7,6 +7,9 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "base/memory.h"
+#include "base/system/clock.h"
+#include "base/text.h"
 #include "tools/client/call_tls.h"
 #include "tools/client/greeting.h"
 
@@ -54,15 +57,6 @@ struct call {
     char curl_error[CURL_ERROR_SIZE];
     struct call_result result;
 };
-
-static int64_t
-now_ms(void)
-{
-    struct timespec t = {0};
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 static char *
 copy(const char *text)
@@ -132,12 +126,7 @@ static void
 fail(struct call *call, const char *text, const char *advice)
 {
     (void)snprintf(call->result.error, CALL_ERROR_MAX, "%.180s%.130s", text, advice);
-    /* libcurl quotes names from a certificate. */
-    for (char *c = call->result.error; *c != 0; c++) {
-        if (*c < ' ' || *c > '~') {
-            *c = '?';
-        }
-    }
+    text_make_printable(call->result.error); /* libcurl quotes names from a certificate */
     forget_answer(call);
     finish(call);
 }
@@ -162,7 +151,7 @@ deliver_lines(struct call *call)
             json_decref(line);
         }
         at += len + 1;
-        call->until_ms = now_ms() + call->request.timeout_ms;
+        call->until_ms = clock_ms() + call->request.timeout_ms;
         call->caller->has_news = true;
     }
     call->len -= at;
@@ -204,7 +193,7 @@ open_socket(void *user, curlsocktype type, struct curl_sockaddr *to)
 
     (void)type;
     call->socket = socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
-    call->connect_until_ms = now_ms() + CONNECT_MS;
+    call->connect_until_ms = clock_ms() + CONNECT_MS;
     return call->socket;
 }
 
@@ -215,11 +204,11 @@ is_late(struct call *call)
     struct sockaddr peer;
     socklen_t len = sizeof peer;
 
-    if (call->connect_until_ms != 0 && now_ms() >= call->connect_until_ms) {
+    if (call->connect_until_ms != 0 && clock_ms() >= call->connect_until_ms) {
         call->connect_until_ms = 0;
         return getpeername(call->socket, &peer, &len) != 0 && errno == ENOTCONN;
     }
-    return now_ms() >= call->until_ms;
+    return clock_ms() >= call->until_ms;
 }
 
 static const char *
@@ -253,9 +242,8 @@ begin(struct call *call, enum step step)
 {
     char greeting[GREETING_TARGET_MAX];
     char url[URL_MAX];
-    CURL *curl = curl_easy_init();
+    CURL *curl = MUST(curl_easy_init());
 
-    REQUIRE(curl != NULL, "curl has memory");
     drop_transfer(call);
     forget_answer(call);
     call->curl = curl;
@@ -423,7 +411,7 @@ end_awaiting(struct call *call)
 {
     if (has_ca(call->caller)) {
         begin_verified(call);
-    } else if (now_ms() >= call->await_until_ms || !is_anybody_learning(call->caller)) {
+    } else if (clock_ms() >= call->await_until_ms || !is_anybody_learning(call->caller)) {
         begin(call, STEP_LEARN);
     }
 }
@@ -468,8 +456,7 @@ caller_open(const struct caller_config *config)
 
     REQUIRE(caller != NULL && code == CURLE_OK, "libcurl starts");
     caller->config = config;
-    caller->multi = curl_multi_init();
-    REQUIRE(caller->multi != NULL, "curl has memory");
+    caller->multi = MUST(curl_multi_init());
     return caller;
 }
 
@@ -499,7 +486,7 @@ caller_poll(struct caller *caller, struct pollfd *fds, size_t n_fds, int timeout
         const int64_t step_ms =
             call->step == STEP_AWAIT ? call->await_until_ms : call->connect_until_ms;
         const int64_t left_ms =
-            (step_ms != 0 && step_ms < call->until_ms ? step_ms : call->until_ms) - now_ms();
+            (step_ms != 0 && step_ms < call->until_ms ? step_ms : call->until_ms) - clock_ms();
 
         if (call->step != STEP_DONE && left_ms < wait_ms) {
             wait_ms = left_ms;
@@ -517,9 +504,8 @@ caller_poll(struct caller *caller, struct pollfd *fds, size_t n_fds, int timeout
 struct call *
 call_start(struct caller *caller, const struct call_request *request)
 {
-    struct call *call = calloc(1, sizeof *call);
+    struct call *call = MUST(calloc(1, sizeof *call));
 
-    REQUIRE(call != NULL, "there is memory");
     call->caller = caller;
     call->next = caller->calls;
     caller->calls = call;
@@ -527,12 +513,12 @@ call_start(struct caller *caller, const struct call_request *request)
     call->request.url = call->url = copy(request->url);
     call->request.target = call->target = copy(request->target);
     call->request.body = call->body = copy(request->body);
-    call->until_ms = now_ms() + request->timeout_ms;
+    call->until_ms = clock_ms() + request->timeout_ms;
     if (request->is_signed && caller->config->keys.n == 0) {
         fail(call, "there is no secret to sign the request with", "");
     } else if (!has_ca(caller) && can_learn(call) && is_anybody_learning(caller)) {
         call->step = STEP_AWAIT;
-        call->await_until_ms = now_ms() + AWAIT_MS;
+        call->await_until_ms = clock_ms() + AWAIT_MS;
     } else if (!has_ca(caller) && can_learn(call)) {
         begin(call, STEP_LEARN);
     } else if (!has_ca(caller) && is_tls(call) && !caller->config->allows_unverified) {

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "tools/habackup/copy.h"
 #include "tools/habackup/recovery.h"
 
@@ -16,7 +17,7 @@ cases_waiting(const struct task *task)
     static char dir[TASK_PATH_MAX];
     struct task waiting = *task;
 
-    (void)snprintf(dir, sizeof dir, "%s/diverged-waiting", task->run_dir);
+    (void)PATH_FORMAT(dir, "%s/diverged-waiting", task->run_dir);
     (void)mkdir(dir, 0700);
     waiting.cases = dir;
     return waiting;
@@ -25,7 +26,7 @@ cases_waiting(const struct task *task)
 const char *
 cases_path(const struct task *task, const char *id, const char *name, char out[CASES_PATH_MAX])
 {
-    (void)snprintf(out, CASES_PATH_MAX, "%s/%s/%s", task->cases, id, name);
+    (void)path_format(out, CASES_PATH_MAX, "%s/%s/%s", task->cases, id, name);
     return out;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/postgres/wal/pg_wal.h"
+#include "base/memory.h"
 
 #define SEGMENT_DIGITS 24
 #define SEGMENT_BYTES_USUAL (16U << 20)
@@ -173,8 +174,7 @@ catalog_read_backups(struct catalog *c, const char *info, const char *cluster, s
     int rc = stanza != NULL ? HA_OK : json_is_array(all) ? err->code : HA_ECORRUPT;
 
     free(text);
-    c->backups = calloc(json_array_size(backups) + 1, sizeof *c->backups);
-    REQUIRE(c->backups != NULL, "there is memory");
+    c->backups = MUST(calloc(json_array_size(backups) + 1, sizeof *c->backups));
     if (rc == HA_OK &&
         !copy_name(text_of(get(stanza, "name", NULL)), c->cluster, CATALOG_NAME_MAX)) {
         rc = HA_ECORRUPT;
@@ -226,8 +226,7 @@ catalog_read_segments(struct catalog *c, const struct catalog_backup *of, const 
     c->newest_timeline = of->timeline;
     free(c->segments);
     c->n_segments = 0;
-    c->segments = calloc(strlen(paths) / SEGMENT_DIGITS + 1, sizeof *c->segments);
-    REQUIRE(c->segments != NULL, "there is memory");
+    c->segments = MUST(calloc(strlen(paths) / SEGMENT_DIGITS + 1, sizeof *c->segments));
     for (const char *line = paths; *line != '\0'; line += strspn(line, "\n")) {
         const size_t len = strcspn(line, "\n");
         uint32_t parts[3];
@@ -246,10 +245,9 @@ catalog_read_segments(struct catalog *c, const struct catalog_backup *of, const 
 int
 catalog_read_history(struct catalog *c, uint32_t timeline, const char *text, struct err *err)
 {
-    char *rest = strdup(text);
+    char *rest = MUST(strdup(text));
     int rc = HA_OK;
 
-    REQUIRE(rest != NULL, "there is memory");
     for (c->n_history = 0; rc == HA_OK && timeline != 0 && c->n_history < CATALOG_TIMELINES_MAX;) {
         struct pg_history h = {0};
         size_t len = 0;

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
+#include "base/path.h"
 #include "tools/habackup/cases.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/process.h"
@@ -59,7 +61,7 @@ ask(const struct task *task, const char *database, const char *sql)
     struct err err = {0};
     char *value = NULL;
 
-    (void)snprintf(program, sizeof program, "%s/psql", task->bin_dir);
+    (void)PATH_FORMAT(program, "%s/psql", task->bin_dir);
     REQUIRE(setenv("PGDATABASE", database, 1) == 0 && setenv("PGCLIENTENCODING", "UTF8", 1) == 0 &&
                 setenv("PGCONNECT_TIMEOUT", "2", 1) == 0 &&
                 setenv("PGOPTIONS", "-c search_path=pg_catalog -c statement_timeout=2s", 1) == 0,
@@ -80,9 +82,8 @@ name_relations(const struct task *task, json_t *relations, const char *first, js
     char *sql = NULL;
     size_t len = 0;
     char question[96];
-    FILE *to = open_memstream(&sql, &len);
+    FILE *to = MUST(open_memstream(&sql, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     (void)fputs("SELECT json_object_agg(r, concat(quote_ident(current_database()), '.',"
                 " pg_filenode_relation(split_part(r, '/', 1)::oid, split_part(r, '/', 3)::oid)))"
                 " FROM unnest('{0/0/0",
@@ -250,7 +251,7 @@ archive_case(const struct task *task, json_t *summary, void *data, struct err *e
         return err_set(err, HA_EIO, "%s: %s", dir, strerror(errno));
     }
     for (int i = 0; i < n; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", dir, files[i]->d_name);
+        (void)PATH_FORMAT(path, "%s/%s", dir, files[i]->d_name);
         rc = rc != HA_OK || driver_has(task, files[i]->d_name) ? rc : driver_push(path, err);
         free(files[i]);
     }

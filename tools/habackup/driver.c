@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/postgres/wal/pg_wal.h"
+#include "base/path.h"
 #include "tools/habackup/key.h"
 #include "tools/habackup/option.h"
 #include "tools/habackup/process.h"
@@ -117,7 +118,7 @@ driver_has(const struct task *task, const char *name)
     const char *const argv[] = {TOOL, "--no-archive-async", "archive-get", name, path, NULL};
     struct err err = {0};
 
-    (void)snprintf(path, sizeof path, "%s/fetched", task->cases);
+    (void)PATH_FORMAT(path, "%s/fetched", task->cases);
     const bool is_there = process_run(argv, NULL, &err) == HA_OK;
 
     (void)unlink(path);
@@ -140,7 +141,7 @@ driver_push_history(const struct task *task, struct err *err)
     char path[TASK_PATH_MAX];
 
     pg_history_name((uint32_t)strtoul(task->timeline, NULL, 10), name);
-    (void)snprintf(path, sizeof path, "%s/pg_wal/%s", task->pgdata, name);
+    (void)PATH_FORMAT(path, "%s/pg_wal/%s", task->pgdata, name);
     return access(path, F_OK) != 0 ? HA_OK : driver_push(path, err);
 }
 
@@ -365,7 +366,7 @@ remove_recovery_settings(const char *data, struct err *err)
     off_t mark = -1;
     ssize_t len;
 
-    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", data);
+    (void)PATH_FORMAT(path, "%s/postgresql.auto.conf", data);
     FILE *file = fopen(path, "r+e");
 
     if (file == NULL) {

@@ -8,6 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
+#include "base/path.h"
+
 #define NAME_LEN (PG_SEGMENT_NAME_MAX - 1)
 
 /* XLogLongPageHeaderData, in PostgreSQL 13 to 18. */
@@ -36,8 +39,7 @@ struct lineage {
 static void
 add_stretch(struct lineage *l, uint32_t timeline, uint64_t end_lsn)
 {
-    l->at = reallocarray(l->at, l->n + 1, sizeof *l->at);
-    REQUIRE(l->at != NULL, "there is memory");
+    l->at = MUST(reallocarray(l->at, l->n + 1, sizeof *l->at));
     l->at[l->n++] = (struct stretch){timeline, end_lsn};
 }
 
@@ -108,7 +110,7 @@ list_segments(const struct task *task, struct fork *f, struct err *err)
     char path[2 * TASK_PATH_MAX];
     int rc = HA_OK;
 
-    (void)snprintf(path, sizeof path, "%s/pg_wal", task->pgdata);
+    (void)PATH_FORMAT(path, "%s/pg_wal", task->pgdata);
     DIR *dir = opendir(path);
 
     if (dir == NULL) {
@@ -122,8 +124,7 @@ list_segments(const struct task *task, struct fork *f, struct err *err)
             rc = err_set(err, HA_EIO, "%s/%s: %s", path, e->d_name, strerror(errno));
         } else if (bytes > 0) {
             f->segment_bytes = (uint32_t)bytes;
-            f->segments = reallocarray(f->segments, f->n_segments + 1, sizeof s);
-            REQUIRE(f->segments != NULL, "there is memory");
+            f->segments = MUST(reallocarray(f->segments, f->n_segments + 1, sizeof s));
             f->segments[f->n_segments++] = s;
         }
     }
@@ -149,7 +150,7 @@ read_own_lineage(const struct task *task, struct fork *f, struct lineage *own)
             f->timeline = t < below && t > f->timeline ? t : f->timeline;
         }
         pg_history_name(f->timeline, name);
-        (void)snprintf(path, sizeof path, "%s/pg_wal/%s", task->pgdata, name);
+        (void)PATH_FORMAT(path, "%s/pg_wal/%s", task->pgdata, name);
         if (read_lineage(path, f->timeline, own)) {
             return;
         }

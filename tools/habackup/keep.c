@@ -10,6 +10,7 @@
 
 #include "base/crc32c.h"
 #include "base/lsn.h"
+#include "base/path.h"
 #include "tools/habackup/cases.h"
 #include "tools/habackup/commits.h"
 #include "tools/habackup/copy.h"
@@ -51,8 +52,8 @@ link_segments(const struct keeping *k, const char *dir, struct err *err)
     (void)mkdir(dir, 0700);
     for (size_t i = 0; i < f->n_segments; i++) {
         pg_segment_name(f->timeline, f->segments[i].lsn, f->segment_bytes, name);
-        (void)snprintf(from, sizeof from, "%s/pg_wal/%s", k->task->pgdata, f->segments[i].name);
-        (void)snprintf(to, sizeof to, "%s/%s", dir, name);
+        (void)PATH_FORMAT(from, "%s/pg_wal/%s", k->task->pgdata, f->segments[i].name);
+        (void)PATH_FORMAT(to, "%s/%s", dir, name);
         if (symlink(from, to) != 0) {
             return err_set(err, HA_EIO, "%s: %s", to, strerror(errno));
         }
@@ -76,7 +77,7 @@ dump(struct keeping *k, const char *dir, uint64_t from_lsn, uint64_t to_lsn, str
     char to[LSN_TEXT_MAX];
     const char *const argv[] = {program, "-p", dir, "-t", timeline, "-s", from, "-e", to, NULL};
 
-    (void)snprintf(program, sizeof program, "%s/pg_waldump", k->task->bin_dir);
+    (void)PATH_FORMAT(program, "%s/pg_waldump", k->task->bin_dir);
     (void)snprintf(timeline, sizeof timeline, "%u", (unsigned)k->fork.timeline);
     lsn_format(from_lsn, from);
     lsn_format(to_lsn, to);
@@ -93,7 +94,7 @@ count(struct keeping *k, struct err *err)
     const struct fork *f = &k->fork;
     char dir[TASK_PATH_MAX];
 
-    (void)snprintf(dir, sizeof dir, "%s/diverged-wal", k->task->run_dir);
+    (void)PATH_FORMAT(dir, "%s/diverged-wal", k->task->run_dir);
     REQUIRE(setenv("TZ", "UTC", 1) == 0 && setenv("LC_ALL", "C", 1) == 0, "there is memory");
     int rc = link_segments(k, dir, err);
 
@@ -173,14 +174,14 @@ copy_all(struct keeping *k, bool is_saving, struct err *err)
         return err_set(err, HA_EIO, "%s: %s", dir, strerror(errno));
     }
     for (size_t i = 0; rc == HA_OK && i < f->n_segments; i++) {
-        (void)snprintf(from, sizeof from, "%s/pg_wal/%s", k->task->pgdata, f->segments[i].name);
-        (void)snprintf(to, sizeof to, "%s/%s", dir, f->segments[i].name);
+        (void)PATH_FORMAT(from, "%s/pg_wal/%s", k->task->pgdata, f->segments[i].name);
+        (void)PATH_FORMAT(to, "%s/%s", dir, f->segments[i].name);
         rc = copy_segment(from, is_saving ? to : NULL, f->segments[i].lsn, &k->wal_bytes, err);
     }
     if (rc == HA_OK && f->timeline > 1) {
         pg_history_name(f->timeline, history);
-        (void)snprintf(from, sizeof from, "%s/pg_wal/%s", k->task->pgdata, history);
-        (void)snprintf(to, sizeof to, "%s/%s", dir, history);
+        (void)PATH_FORMAT(from, "%s/pg_wal/%s", k->task->pgdata, history);
+        (void)PATH_FORMAT(to, "%s/%s", dir, history);
         rc = copy_data(from, is_saving ? to : NULL, &k->wal_bytes, err);
     }
     rc = rc == HA_OK && is_saving ? copy_sync(dir, err) : rc;
@@ -367,7 +368,7 @@ is_discarded(const struct task *task, const char *id)
 {
     char path[CASES_PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s/%s.discarded", task->cases, id);
+    (void)PATH_FORMAT(path, "%s/%s.discarded", task->cases, id);
     return access(path, F_OK) == 0;
 }
 

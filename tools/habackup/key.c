@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
+
 #define SEED_BYTES 64
 
 static EVP_PKEY *
@@ -46,7 +48,7 @@ key_write(const struct task *task, char path[TASK_PATH_MAX], struct err *err)
     X509 *cert = X509_new();
     int rc = HA_OK;
 
-    (void)snprintf(path, TASK_PATH_MAX, "%s/backup.pem", task->run_dir);
+    (void)path_format(path, TASK_PATH_MAX, "%s/backup.pem", task->run_dir);
     (void)unlink(path);
     if (key == NULL || cert == NULL || !sign(cert, key, task->primary)) {
         rc = err_set(err, HA_EINVAL, "no key can be made of the standard input");

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/memory.h"
 #include "base/system/program.h"
 
 #define PASSED_ON_MAX 8192
@@ -107,9 +108,8 @@ static char *
 read_text(int fd)
 {
     const size_t size = size_of(fd);
-    char *text = calloc(1, size + 1);
+    char *text = MUST(calloc(1, size + 1));
 
-    REQUIRE(text != NULL, "there is memory");
     ENSURE(pread(fd, text, size, 0) == (ssize_t)size, "a file in memory can be read");
     return text;
 }
@@ -203,9 +203,8 @@ follow(struct process *p,
 
     REQUIRE(pipe2(ends, O_CLOEXEC) == 0, "there are descriptors");
     const int rc = start(p, argv, confine, ends[1], err);
-    FILE *from = fdopen(ends[0], "r");
+    FILE *from = MUST(fdopen(ends[0], "r"));
 
-    REQUIRE(from != NULL, "there is memory");
     (void)close(ends[1]);
     while (getline(&line, &size, from) > 0) {
         on_line(data, line);

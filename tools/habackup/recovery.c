@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "base/system/small_file.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/session.h"
@@ -70,7 +71,7 @@ put_file(const char *dir, const char *name, const char *text, struct err *err)
 {
     char path[2 * TASK_PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    (void)PATH_FORMAT(path, "%s/%s", dir, name);
     FILE *file = fopen(path, "we");
     const bool is_written = file != NULL && fputs(text, file) >= 0;
 
@@ -120,7 +121,7 @@ recovery_open(struct recovery *r, struct err *err)
             return err->code;
         }
     }
-    (void)snprintf(spool, sizeof spool, "%s/" SPOOL, r->data);
+    (void)PATH_FORMAT(spool, "%s/" SPOOL, r->data);
     driver_work_in(r->scratch, spool);
     return HA_OK;
 }
@@ -131,7 +132,7 @@ prepare_files(struct recovery *r, struct err *err)
     const bool is_standby = r->task->conninfo[0] != '\0' || r->read_timeline != 0;
     char signal_path[TASK_PATH_MAX];
 
-    (void)snprintf(signal_path, sizeof signal_path, "%s/recovery.signal", r->data);
+    (void)PATH_FORMAT(signal_path, "%s/recovery.signal", r->data);
     (void)unlink(signal_path); /* pgBackRest's; a standby would keep it */
     if (put_file(r->scratch, "empty.conf", "", err) != HA_OK ||
         put_file(r->scratch, "hba.conf", "local all all trust\n", err) != HA_OK ||
@@ -148,7 +149,7 @@ read_control(const struct recovery *r, char **out, struct err *err)
     char program[TASK_PATH_MAX];
     const char *const argv[] = {"env", "LC_ALL=C", program, r->data, NULL};
 
-    (void)snprintf(program, sizeof program, "%s/pg_controldata", r->task->bin_dir);
+    (void)PATH_FORMAT(program, "%s/pg_controldata", r->task->bin_dir);
     return process_run(argv, out, err);
 }
 
@@ -365,7 +366,7 @@ remove_spool(const struct recovery *r)
 {
     char spool[2 * TASK_PATH_MAX];
 
-    (void)snprintf(spool, sizeof spool, "%s/" SPOOL, r->data);
+    (void)PATH_FORMAT(spool, "%s/" SPOOL, r->data);
     recovery_empty(spool);
     (void)rmdir(spool);
 }
@@ -434,7 +435,7 @@ recovery_ask(
     const char *const argv[] = {program, "-XAtqw", "-d", database, "-c", sql, NULL};
 
     set_login(r);
-    (void)snprintf(program, sizeof program, "%s/psql", r->task->bin_dir);
+    (void)PATH_FORMAT(program, "%s/psql", r->task->bin_dir);
     const int rc = process_run(argv, out, err);
 
     if (rc == HA_OK) {
@@ -456,7 +457,7 @@ recovery_read(struct recovery *r, struct err *err)
     if (recovery_open(r, err) != HA_OK || prepare_files(r, err) != HA_OK) {
         return err->code;
     }
-    (void)snprintf(pid_file, sizeof pid_file, "%s/postmaster.pid", r->data);
+    (void)PATH_FORMAT(pid_file, "%s/postmaster.pid", r->data);
     (void)unlink(pid_file); /* of the last one, which was killed: it still says "ready" */
     r->confine->links = CONFINE_LINKS_SKIPPED;
     int rc = replay(r, location, err);
@@ -480,11 +481,11 @@ recovery_check(const struct recovery *r, struct err *err)
     const char *const dump[] = {program, "--no-sync", "--file=/dev/null", NULL};
 
     set_login(r);
-    (void)snprintf(program, sizeof program, "%s/pg_amcheck", r->task->bin_dir);
+    (void)PATH_FORMAT(program, "%s/pg_amcheck", r->task->bin_dir);
     if (access(program, X_OK) == 0) {
         return process_run(check, NULL, err);
     }
-    (void)snprintf(program, sizeof program, "%s/pg_dumpall", r->task->bin_dir);
+    (void)PATH_FORMAT(program, "%s/pg_dumpall", r->task->bin_dir);
     return process_run(dump, NULL, err);
 }
 

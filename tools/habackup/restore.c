@@ -8,6 +8,7 @@
 
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/lsn.h"
+#include "base/path.h"
 #include "base/system/timestamp.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/recovery.h"
@@ -99,7 +100,7 @@ check_major(const struct task *task, const struct catalog_backup *backup, struct
     const char *const argv[] = {program, "--version", NULL};
     char *text = NULL;
 
-    (void)snprintf(program, sizeof program, "%s/postgres", task->bin_dir);
+    (void)PATH_FORMAT(program, "%s/postgres", task->bin_dir);
     if (process_run(argv, &text, err) != HA_OK) {
         return err->code;
     }
@@ -424,8 +425,8 @@ restore_drill(const struct task *task, struct err *said)
 
     of_archive.timeline = ""; /* as a restore would find it, with no cluster left to ask */
     p.known_timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
-    (void)snprintf(data, sizeof data, "%s/data", task->into);
-    (void)snprintf(tablespaces, sizeof tablespaces, "%s/tablespaces", task->into);
+    (void)PATH_FORMAT(data, "%s/data", task->into);
+    (void)PATH_FORMAT(tablespaces, "%s/tablespaces", task->into);
     recovery_empty(task->into);
     int rc = make_plan(&of_archive, "latest", &p, said);
 

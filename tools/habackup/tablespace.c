@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
+
 bool
 tablespace_stray(const char *data,
                  const struct confine *c,
@@ -17,7 +19,7 @@ tablespace_stray(const char *data,
     char path[2 * TASK_PATH_MAX];
     bool is_found = false;
 
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", data);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc", data);
     DIR *dir = opendir(path);
 
     if (dir == NULL) {
@@ -67,7 +69,7 @@ is_empty(const char *parent, const char *name)
     char path[2 * TASK_PATH_MAX];
     size_t n = 0;
 
-    (void)snprintf(path, sizeof path, "%s/%s", parent, name);
+    (void)PATH_FORMAT(path, "%s/%s", parent, name);
     DIR *dir = opendir(path);
 
     if (dir == NULL) {
@@ -113,7 +115,7 @@ tablespace_each(const char *data, unsigned major, void (*empty)(const char *dir)
     char pattern[2 * TASK_PATH_MAX];
     glob_t found;
 
-    (void)snprintf(pattern, sizeof pattern, "%s/pg_tblspc/*/PG_%u_*", data, major);
+    (void)PATH_FORMAT(pattern, "%s/pg_tblspc/*/PG_%u_*", data, major);
     if (glob(pattern, 0, NULL, &found) == 0) {
         for (size_t i = 0; i < found.gl_pathc; i++) {
             empty(found.gl_pathv[i]);

@@ -9,6 +9,7 @@
 
 #include "agent/config/config_value.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "tools/hadeploy/hadeploy.h"
 
 #define TOLD_MAX 50
@@ -107,7 +108,7 @@ nearest(const char *name, size_t limit, const char *list)
     }
     for (size_t len; (len = names_next(&list)) > 0; list += len) {
         (void)snprintf(item, sizeof item, "%.*s", (int)len, list);
-        const size_t distance = config_distance(upper, name_len, item);
+        const size_t distance = text_distance(upper, name_len, item);
 
         if (distance < limit + (found == NULL)) {
             limit = distance;

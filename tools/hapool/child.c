@@ -1,27 +1,18 @@
 /*
  * Programs that hapool runs: the pooler, and small ones whose output it reads.
  */
+#include "base/text.h"
 #include "tools/hapool/hapool.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/system/program.h"
 #include "tools/hapool/pooler_log.h"
 
 #define CAPTURE_MS 5000
-
-int64_t
-hapool_now_ms(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 void
 hapool_say(const char *event, const char *fmt, ...)
@@ -32,11 +23,7 @@ hapool_say(const char *event, const char *fmt, ...)
     va_start(args, fmt);
     (void)vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
-    for (char *c = text; *c != 0; c++) { /* parts of it come from the network */
-        if (*c < ' ' || *c > '~') {
-            *c = '?';
-        }
-    }
+    text_make_printable(text); /* parts of it come from the network */
     (void)printf("hapool: %s: %s\n", event, text);
     (void)fflush(stdout);
 }

@@ -2,7 +2,7 @@
  * driver.h - what hapool needs of a pooler. A process has one driver, chosen by HA_GATEWAY.
  *
  * Order: read and check; then health alone, or start and any number of the others.
- * Clock: hapool_now_ms().
+ * Clock: clock_ms().
  */
 #ifndef HA_HAPOOL_DRIVER_H
 #define HA_HAPOOL_DRIVER_H

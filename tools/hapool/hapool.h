@@ -95,7 +95,7 @@ struct hapool_fact {
     bool is_opened;                      /* the primary lets clients in */
     bool has_standby_leader;             /* instead: the cluster follows another one */
     uint64_t hold_id;                    /* 0 = no hold is asked for */
-    int64_t hold_until;                  /* hapool_now_ms() */
+    int64_t hold_until;                  /* clock_ms() */
     bool is_standby[HAPOOL_NODES_MAX];   /* streams, close enough; or the standby leader */
     bool is_harmful[HAPOOL_NODES_MAX];   /* a primary that is none, or it hangs: never attached */
     bool is_away[HAPOOL_NODES_MAX];      /* who leads Raft wants it detached; it may be gone */
@@ -144,7 +144,5 @@ pid_t hapool_spawn(const char *const argv[], int death_signal, struct err *err) 
 
 /* child.c: a line of the log. */
 void hapool_say(const char *event, const char *fmt, ...) HA_PRINTF(2, 3);
-
-int64_t hapool_now_ms(void);
 
 #endif

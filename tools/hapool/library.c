@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
 #include "base/system/program.h"
 
 #define PRELOAD "LD_PRELOAD="
@@ -111,11 +112,8 @@ check_symbols(enum library library, const struct hapool_config *config, struct e
                                 NULL};
     char *const env[] = {NULL};
     const char *path = preload + strlen(PRELOAD);
-    char *trace = calloc(1, TRACE_MAX);
+    char *trace = MUST(calloc(1, TRACE_MAX));
 
-    if (trace == NULL) {
-        return err_set(err, HA_EFAILED, "out of memory");
-    }
     library_variable(library, config, preload);
     const int status =
         program_run(&(struct program){.argv = argv, .env = env}, TRACE_MS, trace, TRACE_MAX);

@@ -17,6 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "base/system/notify.h"
 #include "fence/refusal_log.h"
 #include "tools/hapool/env.h"
@@ -87,16 +89,16 @@ wait_signal(struct hapool *h, int ms)
                          {.fd = h->wake.fd, .events = POLLIN}};
     struct signalfd_siginfo info;
 
-    if (notify_is_due(hapool_now_ms())) {
-        notify_alive(hapool_now_ms(),
+    if (notify_is_due(clock_ms())) {
+        notify_alive(clock_ms(),
                      (uint64_t)STANDSTILL_S * 1000,
                      h->child != 0 ? "the pooler runs" : "waits for a primary");
     }
     h->has_news = hapool_agents_poll(h->agents, p, h->wake.fd < 0 ? 3 : 4, ms);
     if (p[1].revents != 0 || p[2].revents != 0) {
-        pooler_log_forward(hapool_now_ms());
+        pooler_log_forward(clock_ms());
     }
-    pooler_log_report(hapool_now_ms());
+    pooler_log_report(clock_ms());
     if (p[3].revents != 0) {
         h->wake.at = 0;
     }
@@ -161,8 +163,8 @@ keep_files(struct hapool *h, bool is_new)
     const bool has_news = h->driver->ask != NULL && h->driver->ask(h->agents, &h->fact);
     struct err err = {0};
 
-    if (is_new || has_news || hapool_now_ms() >= h->files_at) {
-        h->files_at = hapool_now_ms() + FILES_MS;
+    if (is_new || has_news || clock_ms() >= h->files_at) {
+        h->files_at = clock_ms() + FILES_MS;
         REQUIRE(!h->is_root || seteuid(0) == 0, "the saved user can be taken again");
         if (read_files(h, &is_new, &err) != HA_OK && strcmp(err.text, h->files_err.text) != 0) {
             hapool_say("reload", "%s; the old files stay", err.text);
@@ -230,7 +232,7 @@ serves_reads_only(const struct hapool *h)
 static bool
 wait_primary(struct hapool *h)
 {
-    int64_t say_at = hapool_now_ms() + FILES_MS;
+    int64_t say_at = clock_ms() + FILES_MS;
 
     do {
         learn(h);
@@ -246,8 +248,8 @@ wait_primary(struct hapool *h)
             hapool_say("start", "a standby cluster: reads only, until it is promoted");
             return true;
         }
-        if (hapool_now_ms() >= say_at) {
-            say_at = hapool_now_ms() + WAIT_SAID_MS;
+        if (clock_ms() >= say_at) {
+            say_at = clock_ms() + WAIT_SAID_MS;
             hapool_say("wait",
                        h->fact.reign == 0 ? "no agent answers yet on port %u"
                        : !h->fact.is_opened && !serves_reads_only(h)
@@ -279,13 +281,13 @@ static int
 stay(struct hapool *h)
 {
     for (;;) {
-        const int64_t left = h->wake.at - hapool_now_ms();
+        const int64_t left = h->wake.at - clock_ms();
         const int number = wait_signal(h, left > 0 ? (int)left : 0);
         const int status = reap(h);
 
         if (h->child == 0) {
-            pooler_log_forward(hapool_now_ms());
-            pooler_log_report(hapool_now_ms() + REFUSALS_REPORT_MS);
+            pooler_log_forward(clock_ms());
+            pooler_log_report(clock_ms() + REFUSALS_REPORT_MS);
             hapool_say("end", "%s ended with %d", h->driver->title, status);
             return h->is_stopping ? 0 : status == 0 ? 1 : status;
         }
@@ -294,10 +296,10 @@ stay(struct hapool *h)
             h->driver->stop(&h->config, h->child);
             h->wake.at = 0;
         }
-        if (h->has_news || hapool_now_ms() >= h->wake.at) {
+        if (h->has_news || clock_ms() >= h->wake.at) {
             learn(h);
         }
-        if (hapool_now_ms() >= h->wake.at) {
+        if (clock_ms() >= h->wake.at) {
             h->wake = h->driver->follow(&h->config, &h->fact);
             hapool_agents_say_quiet(h->agents, h->wake.hold_id, h->wake.is_quiet);
             hapool_agents_say_drained(h->agents, &h->fact, h->wake.drained);
@@ -357,7 +359,7 @@ health(const struct hapool *h)
     char socket[HAPOOL_PATH_MAX + 32];
     struct stat dir;
 
-    (void)snprintf(socket, sizeof socket, "%s/.s.PGSQL.%u", config->run_dir, config->port);
+    (void)PATH_FORMAT(socket, "%s/.s.PGSQL.%u", config->run_dir, config->port);
     if (access(socket, F_OK) != 0) { /* not started yet; when it ends, so does hapool */
         (void)printf("waits for a primary\n");
         return 1;

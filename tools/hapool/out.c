@@ -8,12 +8,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
+
 int
 out_open(struct out *o, const char *dir, const char *name, struct err *err)
 {
     int fd;
 
-    (void)snprintf(o->path, sizeof o->path, "%s/%s", dir, name);
+    (void)PATH_FORMAT(o->path, "%s/%s", dir, name);
     (void)snprintf(o->next, sizeof o->next, "%s.new", o->path);
     (void)unlink(o->next);
     fd = open(o->next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -42,7 +44,7 @@ out_note(const char *dir, const char *name, const char *text)
     struct out o;
 
     if (text == NULL) {
-        (void)snprintf(o.path, sizeof o.path, "%s/%s", dir, name);
+        (void)PATH_FORMAT(o.path, "%s/%s", dir, name);
         (void)unlink(o.path);
         return;
     }
@@ -60,7 +62,7 @@ out_read_note(const char *dir, const char *name, char *text, size_t size)
 {
     struct out o;
 
-    (void)snprintf(o.path, sizeof o.path, "%s/%s", dir, name);
+    (void)PATH_FORMAT(o.path, "%s/%s", dir, name);
     text[0] = 0;
     o.f = fopen(o.path, "re");
     if (o.f == NULL) {

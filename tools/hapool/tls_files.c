@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/system/clock.h"
 #include "tools/hapool/agents/page.h"
 #include "tools/hapool/env.h"
 #include "tools/hapool/out.h"
@@ -139,7 +140,7 @@ tls_files_keep(struct tls_files *t,
                struct hapool_agents *agents,
                const struct hapool_fact *fact)
 {
-    const int64_t now = hapool_now_ms();
+    const int64_t now = clock_ms();
     struct err err = {0};
     bool is_written = false;
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/api/api_json.h"
+#include "base/memory.h"
 
 #define NUMBER_MAX (INT64_C(1) << 40) /* of counters and times, so that no sum overflows */
 
@@ -131,11 +132,10 @@ backup_record_store(struct document *doc, const struct backup_record *record, st
                 put_int(o, f->key, number);
             }
         }
-        char *value = json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS);
+        char *value = MUST(json_dumps(o, JSON_COMPACT | JSON_SORT_KEYS));
         const struct document_entry entry = {
             DOCUMENT_TAG, DOCUMENT_SCOPE_ALL, PARTS[i].name, value};
 
-        REQUIRE(value != NULL, "there is memory");
         rc = document_set(doc, &entry, err);
         free(value);
         json_decref(o);

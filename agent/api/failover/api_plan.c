@@ -7,6 +7,7 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
+#include "base/memory.h"
 
 #define PATH_MAX_BYTES 32
 
@@ -38,12 +39,8 @@ parse_plan(const struct api_view *view,
     }
     (void)snprintf(path, sizeof path, "/hawser/%s", what);
     (void)json_object_del(body, "request");
-    text = json_dumps(body, JSON_COMPACT);
+    text = MUST(json_dumps(body, JSON_COMPACT));
     json_decref(body);
-    if (text == NULL) {
-        api_answer_error(refusal, 500, "no memory");
-        return false;
-    }
     inner.path = path;
     inner.body = text;
     inner.body_len = strlen(text);

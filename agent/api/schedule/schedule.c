@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/api_json.h"
+#include "base/memory.h"
 #include "base/system/timestamp.h"
 
 #define NAME_PREFIX "scheduled "
@@ -130,10 +131,9 @@ int
 schedule_store(struct document *doc, const struct schedule *schedule, struct err *err)
 {
     json_t *o = value_json(schedule);
-    char *value = json_dumps(o, JSON_COMPACT);
+    char *value = MUST(json_dumps(o, JSON_COMPACT));
     char name[DOCUMENT_NAME_MAX];
 
-    REQUIRE(value != NULL, "there is memory");
     name_entry(schedule, name);
     const struct document_entry entry = {DOCUMENT_TAG, DOCUMENT_SCOPE_ALL, name, value};
     const int rc = document_set(doc, &entry, err);
@@ -182,9 +182,8 @@ schedule_step_of(const struct picture *p,
     struct schedule one;
 
     for (size_t at = 0; schedule_next(doc, &at, &one);) {
-        struct schedule *more = realloc(all, (facts.n + 1) * sizeof *all);
+        struct schedule *more = MUST(realloc(all, (facts.n + 1) * sizeof *all));
 
-        REQUIRE(more != NULL, "there is memory");
         all = more;
         all[facts.n++] = one;
     }

@@ -12,6 +12,7 @@
 #include "agent/core/backup/backup_record.h"
 #include "base/label.h"
 #include "base/level.h"
+#include "base/memory.h"
 #include "base/system/address.h"
 #include "store/document/document_mask.h"
 #include "store/document/tag.h"
@@ -131,11 +132,10 @@ recall(const struct document_store *store, uint64_t version, struct document *ou
 static void
 answer_version(const struct document_store *store, const char *query, struct api_answer *out)
 {
-    struct document *doc = malloc(sizeof *doc);
+    struct document *doc = MUST(malloc(sizeof *doc));
     struct err err = {0};
     char number[19];
 
-    REQUIRE(doc != NULL, "there is memory");
     if (!http_query_get(query, "version", number, sizeof number) || number[0] == 0 ||
         number[strspn(number, "0123456789")] != 0) {
         api_answer_error(out, 400, "allowed: ?version= with a number, or no query");
@@ -451,9 +451,8 @@ has_same_entries(const struct document *a, const struct document *b)
 static bool
 is_made_already(const struct document_store *store, const struct api_edit *edit)
 {
-    struct document *made = malloc(sizeof *made);
+    struct document *made = MUST(malloc(sizeof *made));
 
-    REQUIRE(made != NULL, "there is memory");
     const bool is_made = !edit->is_dry_run &&
                          document_store_at(store, edit->candidate.version, made) &&
                          has_same_entries(made, &edit->candidate);
@@ -483,11 +482,10 @@ is_label(const struct document_entry *e)
 static int
 keep_labels(const struct document *now, struct document *reverted, struct err *err)
 {
-    struct document *old = malloc(sizeof *old);
+    struct document *old = MUST(malloc(sizeof *old));
     struct document_entry e;
     int rc = HA_OK;
 
-    REQUIRE(old != NULL, "there is memory");
     document_copy(old, reverted);
     for (size_t at = 0; document_next(old, &at, &e);) {
         if (is_label(&e)) {

@@ -17,6 +17,7 @@
 #include "agent/net/http/http_head.h"
 #include "agent/net/http/http_tls.h"
 #include "agent/net/socket/listen.h"
+#include "base/memory.h"
 #include "base/system/address.h"
 
 #define SWEEP_MS 100
@@ -277,8 +278,7 @@ http_open(const struct http_config *config, struct http_server **out, struct err
     if (rc != HA_OK) {
         return rc;
     }
-    struct http_server *server = calloc(1, sizeof *server);
-    REQUIRE(server != NULL, "memory for the server");
+    struct http_server *server = MUST(calloc(1, sizeof *server));
     /* A write to a connection that the client closed must be an error, not the end. */
     (void)signal(SIGPIPE, SIG_IGN);
     server->config = *config;

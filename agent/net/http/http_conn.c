@@ -7,6 +7,7 @@
 
 #include "agent/net/http/http_head.h"
 #include "agent/net/http/http_tls.h"
+#include "base/memory.h"
 
 #define TURN_MS 5
 #define LINGER_MS 1000    /* for a client to read the answer while it still sends */
@@ -66,9 +67,8 @@ http_conn_note(struct http_exchange *exchange, enum http_refusal kind, const cha
 struct http_exchange *
 http_conn_new(struct http_server *server)
 {
-    struct http_exchange *exchange = calloc(1, sizeof *exchange);
+    struct http_exchange *exchange = MUST(calloc(1, sizeof *exchange));
 
-    REQUIRE(exchange != NULL, "memory for a connection");
     const int rc = uv_tcp_init(server->config.loop, &exchange->tcp);
     ENSURE(rc == 0, "a handle without a socket cannot fail");
     exchange->server = server;

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/x509.h>
 
+#include "base/memory.h"
 #include "trust/subject.h"
 
 #define CLIENT_CHAIN_BYTES_MAX 16384
@@ -23,9 +24,8 @@ SSL_CTX *
 http_tls_context(void)
 {
     char groups[] = "X25519:P-256:P-384";
-    SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+    SSL_CTX *context = MUST(SSL_CTX_new(TLS_server_method()));
 
-    REQUIRE(context != NULL, "memory for TLS");
     /* TLS 1.2 is for load balancers and monitors that have nothing newer. */
     const bool is_set = SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
                         SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;

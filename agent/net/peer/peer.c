@@ -14,6 +14,7 @@
 #include "agent/net/peer/peer_tls.h"
 #include "agent/net/socket/door.h"
 #include "agent/net/socket/listen.h"
+#include "base/memory.h"
 #include "base/system/beat_timers.h"
 #include "trust/secrets/key.h"
 
@@ -446,13 +447,10 @@ start_handles(struct peer_link *link, uv_loop_t *loop, int fd)
 int
 peer_open(const struct peer_config *config, struct peer_link **out, struct err *err)
 {
-    struct peer_link *link = calloc(1, sizeof *link);
+    struct peer_link *link = MUST(calloc(1, sizeof *link));
     int fd = -1;
 
     REQUIRE(config->callbacks.on_message != NULL, "somebody reads");
-    if (link == NULL) {
-        return err_set(err, HA_ENOMEM, "no memory for the peer link");
-    }
     const int rc = prepare(link, config, &fd, err);
     if (rc != HA_OK) {
         peer_tls_context_free(link->tls);

@@ -12,6 +12,7 @@
 #include "agent/net/peer/peer_proof.h"
 #include "agent/net/socket/listen.h"
 #include "base/death.h"
+#include "base/memory.h"
 
 #define KEEPALIVE_S 2
 #define USER_TIMEOUT_MS 2500 /* unacknowledged for so long: the way is gone */
@@ -25,9 +26,8 @@ struct write_request {
 struct peer_conn *
 peer_conn_new(struct peer_conn_env *env, const char *to)
 {
-    struct peer_conn *conn = calloc(1, sizeof *conn);
+    struct peer_conn *conn = MUST(calloc(1, sizeof *conn));
 
-    REQUIRE(conn != NULL, "memory for a connection");
     conn->env = env;
     conn->is_outgoing = to != NULL;
     conn->state = to != NULL ? PEER_CONN_CONNECTING : PEER_CONN_HANDSHAKE;

@@ -10,10 +10,11 @@
 #include "agent/core/backup/backup_step.h"
 #include "agent/postgres/backup/pg_backup.h"
 #include "agent/shell/backup/backup_run.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
 #include "base/level.h"
+#include "base/memory.h"
+#include "base/system/clock.h"
 
 #define EVERY_MS 1000
 #define BUSY_MS 100
@@ -527,8 +528,7 @@ agent_backup_follow(struct agent *agent, const struct document *doc, struct docu
 
     (void)place;
     if (is_first) {
-        agent->backup = calloc(1, sizeof *agent->backup);
-        REQUIRE(agent->backup != NULL, "there is memory");
+        agent->backup = MUST(calloc(1, sizeof *agent->backup));
         REQUIRE(uv_timer_init(&agent->loop, &agent->backup->timer) == 0, "a timer can be made");
         agent->backup->timer.data = agent;
         agent->backup->needs_cleaning = true;

@@ -16,6 +16,7 @@
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "base/lsn.h"
+#include "base/path.h"
 #include "trust/secrets/key.h"
 #include "trust/secrets/secret_derive.h"
 
@@ -55,7 +56,7 @@ on_gone(void *data, int status)
 void
 backup_run_drill_path(const struct config *config, char out[BACKUP_DRILL_PATH_MAX])
 {
-    (void)snprintf(out, BACKUP_DRILL_PATH_MAX, "%s/hawser-drill", config->backup.drill_dir);
+    (void)path_format(out, BACKUP_DRILL_PATH_MAX, "%s/hawser-drill", config->backup.drill_dir);
 }
 
 static int
@@ -140,7 +141,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
         return err->code;
     }
     lsn_format(order->lsn, lsn);
-    (void)snprintf(cases, sizeof cases, "%s/" PG_DIVERGED_DIR, c->state_dir);
+    (void)PATH_FORMAT(cases, "%s/" PG_DIVERGED_DIR, c->state_dir);
     (void)snprintf(numbers[0], sizeof numbers[0], "%016llx", (unsigned long long)s->cluster_id);
     (void)snprintf(numbers[1], sizeof numbers[1], "%u", (unsigned)c->port_database);
     (void)snprintf(numbers[2], sizeof numbers[2], "%u", (unsigned)c->backup.port);

@@ -10,6 +10,7 @@
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
+#include "base/memory.h"
 
 #define ID_MAX 16
 #define ARCHIVE_PAUSE_MS 2000
@@ -41,8 +42,7 @@ static struct agent_diverged *
 state_of(struct agent *agent)
 {
     if (agent->diverged == NULL) {
-        agent->diverged = calloc(1, sizeof *agent->diverged);
-        REQUIRE(agent->diverged != NULL, "there is memory");
+        agent->diverged = MUST(calloc(1, sizeof *agent->diverged));
     }
     return agent->diverged;
 }

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "agent/core/replication/successor.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/settings/tuning.h"
+#include "base/system/clock.h"
 
 /* After a veto the member stands aside, and twice as long after each further one, because each
  * appointment uses up the number of a timeline. */

@@ -5,9 +5,9 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/membership/api_ca.h"
 #include "agent/api/patroni/patroni_config.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/http/audit.h"
 #include "base/level.h"
+#include "base/system/clock.h"
 #include "store/state/admission.h"
 #include "trust/requests/http_access.h"
 

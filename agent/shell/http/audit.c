@@ -7,7 +7,7 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/api/settings/api_document.h"
-#include "agent/shell/clock.h"
+#include "base/system/clock.h"
 
 #define CLOSE_PATIENCE_S 1
 

@@ -6,7 +6,7 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/gateway/api_hold.h"
 #include "agent/api/status/api_status.h"
-#include "agent/shell/clock.h"
+#include "base/system/clock.h"
 
 #define BEAT_MS 950 /* the next step sends it */
 

@@ -7,8 +7,8 @@
 #include "agent/api/api_json.h"
 #include "agent/api/gateway/api_hold.h"
 #include "agent/api/status/api_status.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/journal.h"
+#include "base/system/clock.h"
 
 #define BEAT_MS 950 /* the next step sends it */
 #define PLACES_PER_ADDRESS 4

@@ -22,7 +22,6 @@
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/failover/diverged.h"
 #include "agent/shell/http/access.h"
 #include "agent/shell/http/audit.h"
@@ -36,6 +35,8 @@
 #include "agent/shell/settings/document_edit.h"
 #include "agent/shell/settings/settings.h"
 #include "agent/ui/ui.h"
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "base/system/span.h"
 #include "trust/requests/http_access.h"
 
@@ -98,7 +99,7 @@ restart_waits(const struct agent *agent)
     char *text = NULL;
     struct stat st;
 
-    (void)snprintf(path, sizeof path, "%s/restart-waits", agent->config.run_dir);
+    (void)PATH_FORMAT(path, "%s/restart-waits", agent->config.run_dir);
     if (lstat(path, &st) != 0 || st.st_uid != 0 ||
         (int64_t)(clock_wall_ms() / 1000) - st.st_mtime > RESTART_NOTE_S ||
         pg_file_read(path, &text, NULL) != HA_OK) {

@@ -6,9 +6,9 @@
 #include "agent/core/io/rules.h"
 #include "agent/net/http/liveness.h"
 #include "agent/postgres/access/pg_tls.h"
-#include "agent/shell/clock.h"
 #include "base/level.h"
 #include "base/system/beat_timers.h"
+#include "base/system/clock.h"
 #include "base/system/span.h"
 
 #define LOOK_MS 1000

@@ -4,6 +4,7 @@
 
 #include "agent/log/log.h"
 #include "agent/shell/agent.h"
+#include "base/path.h"
 #include "trust/secrets/key.h"
 
 #define KEY_LABEL_DEATH "hawser death v1"
@@ -33,7 +34,7 @@ agent_death_prepare(struct agent *agent)
     if (c->core.kind != MEMBER_DATABASE) {
         return;
     }
-    (void)snprintf(lock, sizeof lock, "%s/" AGENT_LOCK_FILE, c->state_dir);
+    (void)PATH_FORMAT(lock, "%s/" AGENT_LOCK_FILE, c->state_dir);
     if (death_file_create(
             &agent->death, agent->lease_path, lock, c->core.address, c->port_peer, &err) != HA_OK) {
         log_write(LOG_LEVEL_WARN,

@@ -7,6 +7,7 @@
 #include "agent/core/membership/rules_admission.h"
 #include "agent/core/view/readers.h"
 #include "agent/shell/agent.h"
+#include "base/path.h"
 
 static void
 add_member(struct agent *agent, const char *address)
@@ -36,7 +37,7 @@ publish_members(struct agent *agent)
     if (!agent->core.state.is_listed || agent->members_published == members_digest(d)) {
         return;
     }
-    (void)snprintf(path, sizeof path, "%s/members", agent->config.run_dir);
+    (void)PATH_FORMAT(path, "%s/members", agent->config.run_dir);
     (void)snprintf(next, sizeof next, "%s.new", path);
     (void)unlink(next);
     const int fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);

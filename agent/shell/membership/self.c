@@ -13,9 +13,9 @@
 
 #include "agent/core/core.h"
 #include "agent/net/socket/listen.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/membership/self_request.h"
 #include "base/system/address.h"
+#include "base/system/clock.h"
 
 #define ASK_MS 2000
 #define GUESTS_MAX 64
@@ -44,12 +44,6 @@ struct asking {
     struct guest guests[GUESTS_MAX];
     size_t n_greeted;
 };
-
-static int64_t
-now_ms(void)
-{
-    return clock_mono().ms;
-}
 
 static void
 make_word(char out[SELF_WORD_CHARS + 1])
@@ -350,7 +344,7 @@ is_settled(const struct asking *a)
 int
 self_ask(const struct self_question *question, size_t *index, struct err *err)
 {
-    const int64_t until = now_ms() + ASK_MS;
+    const int64_t until = clock_ms() + ASK_MS;
     struct asking a = {.q = question};
     int rc = open_doors(&a, err);
 
@@ -365,7 +359,7 @@ self_ask(const struct self_question *question, size_t *index, struct err *err)
         make_word(a.ways[i].word);
         a.ways[i].fd = begin_connect(question->addresses[i], question->port);
     }
-    for (int64_t left = ASK_MS; !is_settled(&a) && left > 0; left = until - now_ms()) {
+    for (int64_t left = ASK_MS; !is_settled(&a) && left > 0; left = until - clock_ms()) {
         turn(&a, (int)left);
     }
     end_asking(&a);

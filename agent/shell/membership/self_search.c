@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "agent/log/log.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/membership/identity.h"
 #include "agent/shell/membership/self.h"
+#include "base/system/clock.h"
 
 #define WAIT_SAID_MS 15000 /* "it waits" is said so often */
 #define WHY_LOOKING "this agent looks for its own address among the listed ones"

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "store/disk/document_file.h"
 
 #define ALL_SECTIONS (DOCUMENT_BIT(DOCUMENT_SECTION_COUNT) - 1)
@@ -43,9 +44,8 @@ agent_document_consumers(const struct agent *agent)
 int
 agent_document_open(struct agent *agent, const struct document_consumer *consumers, struct err *err)
 {
-    struct agent_document *d = calloc(1, sizeof *d);
+    struct agent_document *d = MUST(calloc(1, sizeof *d));
 
-    REQUIRE(d != NULL, "there is memory");
     agent->document = d;
     d->consumers = consumers;
     d->unheard = ALL_SECTIONS;

@@ -7,9 +7,10 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/api/settings/api_document.h"
-#include "agent/shell/clock.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/settings/document.h"
+#include "base/memory.h"
+#include "base/system/clock.h"
 
 struct agent_edit {
     struct agent_asked asked;
@@ -153,9 +154,8 @@ begin_edit(struct agent *agent,
            struct http_exchange *exchange,
            struct api_answer *answer)
 {
-    struct agent_edit *edit = malloc(sizeof *edit);
+    struct agent_edit *edit = MUST(malloc(sizeof *edit));
 
-    REQUIRE(edit != NULL, "there is memory");
     memset(edit, 0, offsetof(struct agent_edit, change));
     const bool is_new = api_edit_parse(
         &agent->core.state, agent_document_store(agent), request, &edit->change, answer);

@@ -8,9 +8,11 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base/path.h"
 #include "base/text.h"
 
 #define ROOM 48
@@ -60,12 +62,42 @@ a_copy_is_cut_off_and_ends_with_nul(void **unused)
     assert_string_equal(out, "");
 }
 
+static void
+only_printable_ascii_is_left_of_a_foreign_text(void **unused)
+{
+    char text[] = "a \033[2J\n\177\303\244~";
+
+    (void)unused;
+    text_make_printable(text);
+    assert_string_equal(text, "a ?[2J????~");
+    assert_false(text_has_control("m\303\244x ~"));
+    assert_true(text_has_control("a\tb"));
+    assert_true(text_has_control("a\177"));
+}
+
+static void
+a_path_that_does_not_fit_names_no_file(void **unused)
+{
+    char path[sizeof PATH_TOO_LONG];
+    char below[64];
+
+    (void)unused;
+    assert_true(PATH_FORMAT(path, "%s/%s", "/var/lib/postgresql", "old"));
+    assert_string_equal(path, "/var/lib/postgresql/old");
+    assert_false(PATH_FORMAT(path, "%s/%s", "/var/lib/postgresql", "data"));
+    assert_true(PATH_FORMAT(below, "%s/..", path));
+    assert_int_equal(access(path, F_OK), -1);
+    assert_int_equal(access(below, F_OK), -1);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_format_gives_what_printf_gives),
         cmocka_unit_test(a_copy_is_cut_off_and_ends_with_nul),
+        cmocka_unit_test(only_printable_ascii_is_left_of_a_foreign_text),
+        cmocka_unit_test(a_path_that_does_not_fit_names_no_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

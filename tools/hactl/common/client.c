@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/memory.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/printable.h"
 #include "trust/authority.h"
@@ -78,9 +79,8 @@ choose_keys(struct client *client, enum http_role needed)
 int
 client_open(struct agents *agents, FILE *warnings, struct err *err)
 {
-    struct client *client = calloc(1, sizeof *client);
+    struct client *client = MUST(calloc(1, sizeof *client));
 
-    REQUIRE(client != NULL, "there is memory");
     agents->client = client;
     client->warnings = warnings;
     client->config.allows_unverified = true;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/config/spelling.h"
+#include "base/path.h"
 #include "tools/client/call.h"
 #include "trust/files.h"
 #include "trust/secrets/secrets.h"
@@ -92,7 +93,7 @@ follow_own_agent(struct agents *out, const char *port)
     const char *dir = get("HA_RUN_DIR");
     bool is_ours = false;
 
-    (void)snprintf(text, sizeof text, "%s/members", dir != NULL ? dir : "/run/hawser");
+    (void)PATH_FORMAT(text, "%s/members", dir != NULL ? dir : "/run/hawser");
     FILE *file = fopen(text, "re");
 
     if (file == NULL) {

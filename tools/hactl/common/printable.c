@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "base/require.h"
 
 #define DEPTH_MAX 16 /* no page is nearly as deep */
@@ -32,10 +33,9 @@ control_length(const unsigned char *c)
 static char *
 clean(const char *text)
 {
-    char *out = malloc(strlen(text) + 1);
+    char *out = MUST(malloc(strlen(text) + 1));
     size_t len = 0;
 
-    REQUIRE(out != NULL, "there is memory");
     while (*text != 0) {
         const size_t n = control_length((const unsigned char *)text);
 

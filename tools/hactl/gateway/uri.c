@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/level.h"
+#include "base/memory.h"
 #include "base/system/address.h"
 #include "tools/hactl/common/picture.h"
 
@@ -241,9 +242,8 @@ uri_add_port(const char *hosts, int64_t port)
 {
     char *text = NULL;
     size_t len = 0;
-    FILE *to = open_memstream(&text, &len);
+    FILE *to = MUST(open_memstream(&text, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     do {
         const int n = (int)strcspn(hosts, ",");
 
@@ -328,9 +328,8 @@ list_hosts(const json_t *picture)
     const char *before = "";
     char *text = NULL;
     size_t len = 0;
-    FILE *to = open_memstream(&text, &len);
+    FILE *to = MUST(open_memstream(&text, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
         char address[HA_ADDRESS_MAX];
@@ -381,9 +380,8 @@ uri_make(const json_t *picture, const struct uri_options *o, bool is_read_only)
 
     REQUIRE(format != NULL && u.ssl_mode != NULL, "the options are checked");
     if (u.hosts[0] != 0) {
-        FILE *to = open_memstream(&text, &len);
+        FILE *to = MUST(open_memstream(&text, &len));
 
-        REQUIRE(to != NULL, "there is memory");
         format->write(&u, to);
         (void)fclose(to);
     }

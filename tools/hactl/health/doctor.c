@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/memory.h"
 #include "base/system/timestamp.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/printable.h"
@@ -71,9 +72,8 @@ find_lines(struct doctor *d,
     char *text = NULL;
     char *rest = NULL;
     size_t len = 0;
-    FILE *to = open_memstream(&text, &len);
+    FILE *to = MUST(open_memstream(&text, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     if (of_picture != NULL) {
         of_picture(d->picture, to);
     } else {

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 
+#include "base/memory.h"
 #include "base/require.h"
 #include "store/document/document_mask.h"
 #include "tools/hactl/common/environment.h"
@@ -77,8 +78,7 @@ add_section(json_t *report,
     char *text = NULL;
     size_t len = 0;
 
-    inner.out = open_memstream(&text, &len);
-    REQUIRE(inner.out != NULL, "there is memory");
+    inner.out = MUST(open_memstream(&text, &len));
     inner.err = inner.out;
     inner.has_color = false;
     inner.last_seen = NULL;

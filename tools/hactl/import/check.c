@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/gateway/query.h"
@@ -245,11 +246,11 @@ take_library(struct checker *k, const json_t *row)
     char path[2 * PATH_BYTES];
     const char *dir = name[0] == '/' ? "" : k->lib_dir;
 
-    (void)snprintf(path, sizeof path, "%s/%.900s", dir, name);
+    (void)PATH_FORMAT(path, "%s/%.900s", dir, name);
     if (access(path, R_OK) == 0) {
         return;
     }
-    (void)snprintf(path, sizeof path, "%s/%.900s.so", dir, name);
+    (void)PATH_FORMAT(path, "%s/%.900s.so", dir, name);
     if (access(path, R_OK) != 0) {
         find(k, "change", "install the library %s on every member (no file %s)", name, path);
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/gateway/query.h"
 #include "tools/hactl/import/check.h"
@@ -24,9 +25,8 @@ static enum exit_status
 print_sql(struct context *c, struct source *source, const json_t *picture)
 {
     const json_t *members = json_object_get(json_object_get(picture, "declaration"), "members");
-    char *verifier = query_verifier(source->role, source_password(source));
+    char *verifier = MUST(query_verifier(source->role, source_password(source)));
 
-    REQUIRE(verifier != NULL, "there is memory");
     (void)fputs("-- Put these lines first in pg_hba.conf on each server of the source:\n", c->out);
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);

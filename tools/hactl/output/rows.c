@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/table.h"
@@ -58,9 +59,8 @@ put_cell(struct table *t, size_t column, json_t *value)
 {
     char *text = NULL;
     size_t len = 0;
-    FILE *to = open_memstream(&text, &len);
+    FILE *to = MUST(open_memstream(&text, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     print_value(value, to);
     (void)fclose(to);
     table_cell(t, column, "%s", text);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "store/document/document.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/output/json.h"
@@ -179,9 +180,8 @@ refuse_file(struct change *ch, const char *text, const json_t *numbers)
 {
     char *said = NULL;
     size_t len = 0;
-    FILE *to = open_memstream(&said, &len);
+    FILE *to = MUST(open_memstream(&said, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     (void)fprintf(to, "%s: ", ch->context->options.words[1]);
     document_faults_renumber(text, numbers, to);
     REQUIRE(fclose(to) == 0, "there is memory");

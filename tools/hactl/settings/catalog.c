@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/memory.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
@@ -124,9 +125,8 @@ join_options(const struct context *c, const char *section)
     struct err err = {0};
     char *value = NULL;
     size_t len;
-    FILE *to = open_memstream(&value, &len);
+    FILE *to = MUST(open_memstream(&value, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     for (int i = 2; i < o->n_words && err.code == HA_OK; i++) {
         (void)fputs(i > 2 ? " " : "", to);
         if (strncasecmp(o->words[i], VERIFIER_FILE, strlen(VERIFIER_FILE)) == 0) {

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
@@ -177,9 +178,8 @@ lines_of(const json_t *value)
     char *text = NULL;
     char *rest = NULL;
     size_t len = 0;
-    FILE *to = open_memstream(&text, &len);
+    FILE *to = MUST(open_memstream(&text, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     yaml_text_print(value, to);
     (void)fclose(to);
     for (char *line = strtok_r(text, "\n", &rest); line != NULL;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "base/names.h"
 #include "base/system/address.h"
 #include "tools/hactl/settings/document.h"
@@ -279,9 +280,8 @@ search_rules(const struct search *s, json_t *changes, const json_t *numbers)
     if (refusal == NULL) {
         return;
     }
-    FILE *to = open_memstream(&said, &len);
+    FILE *to = MUST(open_memstream(&said, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     document_faults_renumber(json_string_value(refusal), numbers, to);
     REQUIRE(fclose(to) == 0, "there is memory");
     char *rest = strstr(said, ": line ");
@@ -335,9 +335,8 @@ document_faults_refuse(struct change *ch, const char *path, const json_t *faults
 {
     char *said = NULL;
     size_t len = 0;
-    FILE *to = open_memstream(&said, &len);
+    FILE *to = MUST(open_memstream(&said, &len));
 
-    REQUIRE(to != NULL, "there is memory");
     for (size_t i = 0; i < json_array_size(faults); i++) {
         const int64_t line = picture_int(json_array_get(faults, i), "line");
         const char *text = picture_text(json_array_get(faults, i), "text");

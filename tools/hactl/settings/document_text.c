@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "agent/config/spelling.h"
+#include "base/memory.h"
 #include "base/names.h"
 #include "store/document/tag.h"
 #include "tools/hactl/common/picture.h"
@@ -492,11 +493,10 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
 {
     struct reader r = {.page = json_pack("{s:[], s:[]}", "entries", "places"),
                        .seen = json_object()};
-    char *const copy = strndup(text, len);
+    char *const copy = MUST(strndup(text, len));
     struct err faults = {0};
     bool has_text = false;
 
-    REQUIRE(copy != NULL, "there is memory");
     const bool has_nul = strlen(copy) < len;
 
     for (char *rest = copy; rest != NULL;) {

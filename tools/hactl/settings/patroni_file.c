@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/patroni/patroni_keys.h"
+#include "base/memory.h"
 #include "base/names.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/output/yaml_text.h"
@@ -163,9 +164,8 @@ read_parameters(const struct patroni_file *f, json_t *parameters)
     json_object_foreach(parameters, key, value)
     {
         char number[PATRONI_NUMBER_MAX];
-        char *name = strdup(key);
+        char *name = MUST(strdup(key));
 
-        REQUIRE(name != NULL, "there is memory");
         for (char *c = name; *c != '\0'; c++) {
             *c = (char)tolower((unsigned char)*c);
         }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/memory.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/adopt.h"
@@ -33,10 +34,9 @@ is_version(const char *word)
 static json_t *
 change_of(const char *op, const char *scope, const char *word)
 {
-    char *name = strdup(word);
+    char *name = MUST(strdup(word));
     json_t *change = NULL;
 
-    REQUIRE(name != NULL, "there is memory");
     char *value = strchr(name, '=');
     const char *section = strncmp(name, "HA_", 3) == 0 ? "agent" : "postgres";
 

@@ -5,6 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "tools/hapool/agents/hold.h"
 #include "tools/hapool/agents/page.h"
 #include "tools/hapool/env.h"
@@ -83,10 +86,9 @@ post(struct hapool_agents *a,
      struct call_request request,
      json_t *take_body)
 {
-    char *body = json_dumps(take_body, JSON_COMPACT);
+    char *body = MUST(json_dumps(take_body, JSON_COMPACT));
     struct call *call;
 
-    REQUIRE(body != NULL, "there is memory for a request");
     request.body = body;
     call = start(a, to->address, request);
     free(body);
@@ -113,7 +115,7 @@ hear(void *data, const json_t *picture)
     /* An agent forgets the answer of a gateway whose stream has ended. */
     line->word.is_due |= was_silent && picture != NULL;
     a->has_news |= picture != NULL || !was_silent || !line->voice->was_asked;
-    voice_hear(line->voice, picture, hapool_now_ms());
+    voice_hear(line->voice, picture, clock_ms());
 }
 
 static void
@@ -217,7 +219,7 @@ keep_word(struct line *line, int64_t now)
 static void
 keep_calls(struct hapool_agents *a)
 {
-    const int64_t now = hapool_now_ms();
+    const int64_t now = clock_ms();
 
     for (size_t i = 0; i < VOICES_MAX; i++) {
         keep_line(&a->lines[i], now);
@@ -229,19 +231,18 @@ keep_calls(struct hapool_agents *a)
 static const char *
 copy_of(struct hapool_agents *a, size_t i, const char *variable, const char *name)
 {
-    (void)snprintf(a->files[i], sizeof a->files[i], "%s/%s", a->config->run_dir, name);
+    (void)PATH_FORMAT(a->files[i], "%s/%s", a->config->run_dir, name);
     return env_get(variable) == NULL ? NULL : a->files[i];
 }
 
 struct hapool_agents *
 hapool_agents_open(const struct hapool_config *config)
 {
-    struct hapool_agents *a = calloc(1, sizeof *a);
+    struct hapool_agents *a = MUST(calloc(1, sizeof *a));
     char host[256] = "";
     char nonce[HTTP_AUTH_NONCE_SIZE];
     struct hapool_fact none;
 
-    REQUIRE(a != NULL, "there is memory at the start");
     a->config = config;
     a->caller_config.ca_file = copy_of(a, 0, "HA_TLS_CA_FILE", "ca.crt");
     a->caller_config.cert_file = copy_of(a, 1, "HA_TLS_CERT_FILE", "gateway.crt");
@@ -284,7 +285,7 @@ hapool_agents_poll(struct hapool_agents *agents, struct pollfd *fds, unsigned n,
 void
 hapool_agents_fact(struct hapool_agents *agents, struct hapool_fact *out)
 {
-    const int64_t now = hapool_now_ms();
+    const int64_t now = clock_ms();
 
     agents->believed = voices_weigh(&agents->voices, agents->config, now, out);
     hold_follow(&agents->hold, agents->believed, now, out);

@@ -4,7 +4,7 @@
  * A stream is kept open to every agent; one that has no stream to give is polled. Each answer comes
  * over TLS, from a certificate for the address that was asked. voices.h decides what is believed.
  *
- * Clock:  hapool_now_ms().
+ * Clock:  clock_ms().
  * Memory: `config` stays the caller's, and may change between calls (new nodes, new secrets).
  * Errors: an agent that cannot be asked says nothing, and is asked again.
  */

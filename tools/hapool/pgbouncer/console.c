@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/system/clock.h"
+
 #define ANSWER_MS 2000
 
 void
@@ -48,11 +50,11 @@ open_console(struct console *console, struct err *err)
 static int
 wait_result(struct console *console, int ms, struct err *err)
 {
-    const int64_t end = hapool_now_ms() + ms;
+    const int64_t end = clock_ms() + ms;
 
     while (PQisBusy(console->conn)) {
         struct pollfd p = {.fd = PQsocket(console->conn), .events = POLLIN};
-        const int64_t left = end - hapool_now_ms();
+        const int64_t left = end - clock_ms();
 
         if (poll(&p, 1, left > 0 ? (int)left : 0) == 0) {
             return err_set(err, HA_ETIMEOUT, "the console does not answer");

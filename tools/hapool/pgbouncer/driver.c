@@ -1,6 +1,7 @@
 /*
  * PgBouncer behind driver.h. The process of the writers is "the pooler": hapool ends with it.
  */
+#include "base/system/clock.h"
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 
 #include <signal.h>
@@ -47,7 +48,7 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     if (!config->can_hold) {
         hapool_say("config", "pool_mode=session: a planned switchover ends the clients' sessions");
     }
-    aim_update(&gateway.aims, config, fact, hapool_now_ms());
+    aim_update(&gateway.aims, config, fact, clock_ms());
     if (gateway.aims.primary == 0 && !fact->has_standby_leader) {
         return err_set(err, HA_ENOTFOUND, "the primary %s is not among the nodes", fact->primary);
     }
@@ -96,7 +97,7 @@ revive(const struct hapool_config *config, enum aim_side side)
     struct err err = {0};
 
     if (port == 0 || is_running(pool) || aim->is_paused ||
-        hapool_now_ms() - pool->started_at < RESTART_MS) {
+        clock_ms() - pool->started_at < RESTART_MS) {
         return;
     }
     hapool_say("start", "the PgBouncer of port %u has ended; starting another", port);
@@ -119,7 +120,7 @@ is_drained(struct pool *pool, bool is_closing)
 static void
 drain(const struct hapool_config *config)
 {
-    const int64_t periods = (hapool_now_ms() - gateway.stopped_at) / config->drain_ms;
+    const int64_t periods = (clock_ms() - gateway.stopped_at) / config->drain_ms;
     bool is_done = true;
 
     for (unsigned i = 0; periods < 2 && i < AIM_SIDES; i++) {
@@ -149,7 +150,7 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
     struct hapool_wake wake = {.fd = -1, .is_quiet = true};
     int64_t ms = RESTART_MS;
 
-    aim_update(&gateway.aims, config, fact, hapool_now_ms());
+    aim_update(&gateway.aims, config, fact, clock_ms());
     if (gateway.stopped_at != 0) {
         drain(config);
         ms = DRAIN_LOOK_MS;
@@ -173,8 +174,7 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
         }
     }
     wake.drained = drained_standbys(config);
-    wake.at =
-        hapool_now_ms() + (wake.drained == gateway.aims.draining ? ms : MIN(ms, DRAIN_LOOK_MS));
+    wake.at = clock_ms() + (wake.drained == gateway.aims.draining ? ms : MIN(ms, DRAIN_LOOK_MS));
     wake.hold_id = gateway.aims.hold_id;
     if (wake.hold_id != 0) {
         wake.at = MIN(wake.at, fact->hold_until);
@@ -187,7 +187,7 @@ stop(const struct hapool_config *config, pid_t pooler)
 {
     (void)pooler;
     if (gateway.stopped_at == 0) {
-        gateway.stopped_at = hapool_now_ms();
+        gateway.stopped_at = clock_ms();
         hapool_say("drain", "clients have %u ms to leave", config->drain_ms);
     }
 }

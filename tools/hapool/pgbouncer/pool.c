@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "tools/hapool/library.h"
 #include "tools/hapool/pgbouncer/drop.h"
 #include "tools/hapool/pgbouncer/ini.h"
@@ -33,7 +35,7 @@ pool_start(struct pool *pool,
 
     console_close(&pool->console);
     console_close(&pool->pauser);
-    *pool = (struct pool){.started_at = hapool_now_ms(),
+    *pool = (struct pool){.started_at = clock_ms(),
                           .console = console,
                           .pauser = console,
                           .is = {.hosts = aim->hosts, .wait_ms = aim->wait_ms},
@@ -41,7 +43,7 @@ pool_start(struct pool *pool,
     if (ini_write(config, port, aim, err) != HA_OK) {
         return err->code;
     }
-    (void)snprintf(path, sizeof path, "%s/" INI_NAME, config->run_dir, port);
+    (void)PATH_FORMAT(path, "%s/" INI_NAME, config->run_dir, port);
     library_variable(LIBRARY_PGBOUNCER, config, preload);
     /* Without hapool nobody would end a pause. */
     pool->pid = hapool_spawn(argv, SIGKILL, err);
@@ -65,13 +67,13 @@ settle(struct pool *pool, const struct aim *aim, struct err *err)
             console_run(&pool->console, "SET reserve_pool_size = 0", NULL, err) != HA_OK) {
             return err->code;
         }
-        pool->settle_until = hapool_now_ms() + SETTLE_MS;
+        pool->settle_until = clock_ms() + SETTLE_MS;
     }
     n = console_count(&pool->console, "sv_login", err);
     if (n < 0) {
         return n;
     }
-    return n > 0 && hapool_now_ms() < pool->settle_until ? HA_EBUSY : HA_OK;
+    return n > 0 && clock_ms() < pool->settle_until ? HA_EBUSY : HA_OK;
 }
 
 /* PAUSE is answered when no transaction runs. If that answer is lost, they are counted. */
@@ -227,7 +229,7 @@ pool_steer(struct pool *pool, const struct hapool_config *config, const struct a
         return rc == HA_OK ? LOOK_MS : SETTLE_LOOK_MS;
     }
     /* A process that has just been started has no console yet. */
-    if (!pool->is_failing && hapool_now_ms() - pool->started_at > LOOK_MS) {
+    if (!pool->is_failing && clock_ms() - pool->started_at > LOOK_MS) {
         pool->is_failing = true;
         hapool_say("console", "port %u: %s; trying again", pool->console.port, err.text);
     }

@@ -1,6 +1,8 @@
 /*
  * Pgpool-II behind driver.h.
  */
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 #include <errno.h>
@@ -104,8 +106,8 @@ link_passfile(const struct hapool_config *config)
         strlen(home) >= HAPOOL_PATH_MAX) {
         return;
     }
-    (void)snprintf(path, sizeof path, "%s/.pcppass", home);
-    (void)snprintf(to, sizeof to, "%s/pcppass", config->run_dir);
+    (void)PATH_FORMAT(path, "%s/.pcppass", home);
+    (void)PATH_FORMAT(to, "%s/pcppass", config->run_dir);
     if (symlink(to, path) != 0 && errno != EEXIST) {
         hapool_say(
             "pcppass", "%s: %s; the pcp_* tools need PCPPASSFILE=%s", path, strerror(errno), to);
@@ -171,12 +173,12 @@ drain(const struct hapool_config *config)
 {
     const bool is_used = count_clients(config->port) + count_clients(config->port_read) > 0;
 
-    if (draining.pooler != 0 && (!is_used || hapool_now_ms() >= draining.until)) {
+    if (draining.pooler != 0 && (!is_used || clock_ms() >= draining.until)) {
         read_port_signal(SIGINT);
         (void)kill(draining.pooler, SIGINT);
         draining.pooler = 0;
     }
-    return (struct hapool_wake){.at = hapool_now_ms() + DRAIN_LOOK_MS, .fd = -1};
+    return (struct hapool_wake){.at = clock_ms() + DRAIN_LOOK_MS, .fd = -1};
 }
 
 static struct hapool_wake
@@ -199,7 +201,7 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
     if (text[0] != 0) {
         hapool_say("repair", "%s", text);
     }
-    return (struct hapool_wake){.at = hapool_now_ms() + ms, .fd = -1};
+    return (struct hapool_wake){.at = clock_ms() + ms, .fd = -1};
 }
 
 static void
@@ -207,7 +209,7 @@ stop(const struct hapool_config *config, pid_t pooler)
 {
     if (draining.until == 0) {
         draining.pooler = pooler;
-        draining.until = hapool_now_ms() + config->drain_ms;
+        draining.until = clock_ms() + config->drain_ms;
         hapool_say("drain", "clients have %u ms to leave", config->drain_ms);
     }
 }
@@ -222,7 +224,7 @@ hapool_answers(const struct hapool_config *config, char *text, size_t size)
     char port[8];
     char other[256];
 
-    (void)snprintf(passfile, sizeof passfile, "%s/pgpass", config->run_dir);
+    (void)PATH_FORMAT(passfile, "%s/pgpass", config->run_dir);
     (void)snprintf(port, sizeof port, "%u", config->port);
     for (size_t i = 0; i < HA_COUNT_OF(databases); i++) {
         const char *const argv[] = {"psql",

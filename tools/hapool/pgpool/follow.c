@@ -2,6 +2,7 @@
  * Beside Pgpool: what it sees is compared with what the agents say, and repaired when none of them
  * does. What to tell it is decided where the agents decide it: agent/core/view/gateway_plan.c.
  */
+#include "base/system/clock.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 #include <stdio.h>
@@ -199,7 +200,7 @@ close_without_primary(const struct hapool_config *config,
                       const struct gateway_facts *view)
 {
     static int64_t since; /* 0 = it has a primary */
-    const int64_t now = hapool_now_ms();
+    const int64_t now = clock_ms();
     /* An agent that is cut off knows no primary either, so that takes the word of Raft's leader. */
     const bool is_lacking = fact->primary[0] == 0
                                 ? fact->led_term != 0 && !fact->has_standby_leader
@@ -237,12 +238,12 @@ hapool_follow(const struct hapool_config *config,
     pcp_take_nodes(&session, &view);
     view.is_one_server = pgpool_is_one_server(config, fact);
     view.read_port = config->port_read;
-    if (hapool_next(patience, config, fact, &view, hapool_now_ms(), &plan)) {
+    if (hapool_next(patience, config, fact, &view, clock_ms(), &plan)) {
         tell(config, fact, &plan, text, size);
     }
     if (close_without_primary(config, fact, &view) && fact->primary[0] != 0) {
-        return hapool_now_ms() - patience->since < GATEWAY_TELL_AGAIN_MS ? LOOK_CLOSED_MS
-                                                                         : LOOK_CLOSELY_MS;
+        return clock_ms() - patience->since < GATEWAY_TELL_AGAIN_MS ? LOOK_CLOSED_MS
+                                                                    : LOOK_CLOSELY_MS;
     }
     return plan.n > 0 || fact->reach == HAPOOL_REACH_NOT ? LOOK_CLOSELY_MS : LOOK_MS;
 }

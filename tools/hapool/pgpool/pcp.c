@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/system/clock.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 #define SESSION_MS 2000
@@ -14,12 +15,12 @@
 static int
 converse(int fd, struct pcp_session *s)
 {
-    const int64_t end = hapool_now_ms() + SESSION_MS;
+    const int64_t end = clock_ms() + SESSION_MS;
     uint8_t bytes[2048];
 
     for (;;) {
         struct pollfd p = {.fd = fd, .events = POLLIN};
-        const int64_t left = end - hapool_now_ms();
+        const int64_t left = end - clock_ms();
         ssize_t n;
         int rc;
 

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "base/system/clock.h"
 #include "tools/hapool/out.h"
 #include "tools/hapool/pgbouncer/aim.h"
 #include "tools/hapool/pgpool/pgpool.h"
@@ -37,8 +38,8 @@ read_port_keep_running(const struct hapool_config *config)
         hapool_say("start", "the Pgpool of port %u has ended; starting another", config->port_read);
         (void)kill(-reader.pid, SIGKILL); /* its children would keep the port */
         reader.pid = 0;
-    } else if (config->port_read != 0 && reader.pid <= 0 && hapool_now_ms() >= reader.start_at) {
-        reader.start_at = hapool_now_ms() + RESTART_MS;
+    } else if (config->port_read != 0 && reader.pid <= 0 && clock_ms() >= reader.start_at) {
+        reader.start_at = clock_ms() + RESTART_MS;
         out_note(config->run_dir, RELAY_DIR "/pgpool.pid", NULL);
         reader.pid = pgpool_spawn(config, PGPOOL_READ_PORT, &err);
         if (reader.pid < 0) {
@@ -68,7 +69,7 @@ read_port_follow(const struct hapool_config *config, const struct hapool_fact *f
     const struct aim *aim = &aims.of[AIM_READ];
     struct relay_routes routes = {0};
 
-    aim_update(&aims, config, fact, hapool_now_ms());
+    aim_update(&aims, config, fact, clock_ms());
     /* A standby that has only begun to lag keeps its sessions, but new ones go to the others. */
     for (unsigned i = 0; i < config->n_nodes; i++) {
         routes.preferred |= fact->is_standby[i] ? aim->hosts & 1U << i : 0;

@@ -16,6 +16,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/memory.h"
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "tools/hapool/pgpool/request.h"
 
 #define ANSWER_MS 2000       /* then the next server is tried */
@@ -54,7 +57,7 @@ is_ready(int fd, short events, int64_t until)
 {
     struct pollfd p = {.fd = fd, .events = events};
 
-    for (int64_t left = until - hapool_now_ms(); left > 0; left = until - hapool_now_ms()) {
+    for (int64_t left = until - clock_ms(); left > 0; left = until - clock_ms()) {
         if (poll(&p, 1, (int)left) > 0) {
             return true;
         }
@@ -81,7 +84,7 @@ static int
 ask(const char *address, const char *port, const void *request, size_t len, int ms)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
-    const int64_t until = hapool_now_ms() + ms;
+    const int64_t until = clock_ms() + ms;
     const int on = 1;
     struct addrinfo *to;
     int fd;
@@ -137,7 +140,7 @@ cancel_at_peer(void *data)
     const struct cancel_copy packet = {htonl(head), htonl(GSS_REQUEST), *c->request};
     const int fd =
         ask(c->address, relay.peer_port, &packet, head + ntohl(c->request->length), ANSWER_MS);
-    const int64_t until = hapool_now_ms() + ANSWER_MS + (int64_t)c->n_nodes * PGPOOL_CANCEL_MS;
+    const int64_t until = clock_ms() + ANSWER_MS + (int64_t)c->n_nodes * PGPOOL_CANCEL_MS;
     char answer;
 
     if (fd >= 0) {
@@ -304,7 +307,7 @@ join(struct session *s, const struct request *request)
     }
     /* The child has read the link when it begins the handshake. */
     const bool has_begun = recv(server, &answer, 1, 0) == 1 && send_all(s->pgpool, &answer, 1) &&
-                           is_ready(s->pgpool, POLLIN, hapool_now_ms() + LAST_ANSWER_MS);
+                           is_ready(s->pgpool, POLLIN, clock_ms() + LAST_ANSWER_MS);
 
     (void)unlink(path);
     if (has_begun && pthread_create(&other, NULL, copy_to_server, s) == 0) {
@@ -366,9 +369,8 @@ accept_all(void *data)
             (void)poll(NULL, 0, ACCEPT_PAUSE_MS); /* until a descriptor is free */
             continue;
         }
-        struct session *s = malloc(sizeof *s);
+        struct session *s = MUST(malloc(sizeof *s));
 
-        REQUIRE(s != NULL, "there is memory");
         *s = (struct session){.pgpool = fd, .server = -1, .node = NO_NODE};
         if (pthread_create(&thread, NULL, serve, s) == 0) {
             (void)pthread_detach(thread);
@@ -392,7 +394,7 @@ relay_start(const struct hapool_config *config, struct err *err)
     }
     (void)snprintf(relay.port, sizeof relay.port, "%u", config->port_database);
     (void)snprintf(relay.peer_port, sizeof relay.peer_port, "%u", config->port);
-    (void)snprintf(relay.dir, sizeof relay.dir, "%s/" RELAY_DIR, config->run_dir);
+    (void)PATH_FORMAT(relay.dir, "%s/" RELAY_DIR, config->run_dir);
     (void)mkdir(relay.dir, 0700);
     (void)unlink(at.sun_path);
     relay.listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

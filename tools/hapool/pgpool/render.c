@@ -1,6 +1,7 @@
 /*
  * Pgpool's files. Each setting that is not Pgpool's default says why it is not.
  */
+#include "base/path.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 #include <errno.h>
@@ -114,7 +115,7 @@ put_read_port(FILE *f, const struct hapool_config *c)
 {
     char dir[HAPOOL_PATH_MAX + 8];
 
-    (void)snprintf(dir, sizeof dir, "%s/" RELAY_DIR, c->run_dir);
+    (void)PATH_FORMAT(dir, "%s/" RELAY_DIR, c->run_dir);
     (void)fputs("# The read port. Its one server is hapool's relay, so nobody needs its PCP.\n"
                 "load_balance_mode = off\n"
                 "backend_port0 = " RELAY_PORT "\n"
@@ -284,7 +285,7 @@ append_file(FILE *to, const char *dir, const char *name, struct err *err)
     char path[HAPOOL_PATH_MAX + 16];
     FILE *from;
 
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    (void)PATH_FORMAT(path, "%s/%s", dir, name);
     from = fopen(path, "re");
     if (from == NULL) {
         return err_set(err, HA_EIO, "%s: %s", path, strerror(errno));

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "base/path.h"
 #include "tools/hapool/library.h"
 #include "tools/hapool/pgpool/pgpool.h"
 #include "tools/hapool/pgpool/preload.h"
@@ -69,7 +70,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
                                 NULL};
 
     for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
-        (void)snprintf(files[i], sizeof files[i], "%s/%s", config->run_dir, names[i]);
+        (void)PATH_FORMAT(files[i], "%s/%s", config->run_dir, names[i]);
     }
     (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
     (void)snprintf(wait,

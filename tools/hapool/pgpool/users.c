@@ -10,7 +10,11 @@
 #include <string.h>
 
 #include "base/envfile.h"
+#include "base/memory.h"
+#include "base/path.h"
+#include "base/system/clock.h"
 #include "base/system/small_file.h"
+#include "base/text.h"
 #include "tools/hapool/agents/page.h"
 #include "tools/hapool/env.h"
 
@@ -49,12 +53,12 @@ users_ask(struct hapool_agents *agents, const struct hapool_fact *fact)
         declared.version = (uint64_t)int_of(result->json, "document_version");
     }
     if (result != NULL) {
-        declared.ask_at = hapool_now_ms() + (result->status > 401 ? REFUSED_AGAIN_MS : AGAIN_MS);
+        declared.ask_at = clock_ms() + (result->status > 401 ? REFUSED_AGAIN_MS : AGAIN_MS);
         call_end(declared.call);
         declared.call = NULL;
     }
     if (declared.call == NULL && fact->reign != 0 && fact->document_version != declared.version &&
-        hapool_now_ms() >= declared.ask_at) {
+        clock_ms() >= declared.ask_at) {
         declared.call = hapool_agents_get(agents, "/hawser/logins");
     }
     return is_answered;
@@ -74,12 +78,8 @@ has_user(const struct users *users, const char *name)
 static bool
 is_name(const char *name)
 {
-    for (const char *at = name; *at != 0; at++) {
-        if (*at == '"' || iscntrl((unsigned char)*at)) {
-            return false;
-        }
-    }
-    return name[0] != 0 && strlen(name) < HAPOOL_NAME_MAX;
+    return name[0] != 0 && strlen(name) < HAPOOL_NAME_MAX && strchr(name, '"') == NULL &&
+           !text_has_control(name);
 }
 
 /* What is wrong with it, or NULL when it was added. */
@@ -203,9 +203,8 @@ add_lines(struct users *users, char *text, struct err *err)
 static int
 add_file(struct users *users, const char *path, struct err *err)
 {
-    char *const text = malloc(FILE_BYTES_MAX + 1);
+    char *const text = MUST(malloc(FILE_BYTES_MAX + 1));
 
-    REQUIRE(text != NULL, "there is memory");
     const ssize_t len = small_file_read(text, FILE_BYTES_MAX + 1, "%s", path);
     int rc = len < 0                 ? err_set(err, HA_EINVAL, "%s", strerror(errno))
              : len == FILE_BYTES_MAX ? err_set(err, HA_EINVAL, "too long; allowed: less than 1 MB")
@@ -228,7 +227,7 @@ add_secret(struct users *users, const char *role, const char *file, struct err *
     if (file == NULL || strchr(file, '/') != NULL) {
         return err_set(err, HA_EINVAL, "the agent names no file");
     }
-    (void)snprintf(path, sizeof path, "%s/%s", dir != NULL ? dir : "/run/secrets/roles", file);
+    (void)PATH_FORMAT(path, "%s/%s", dir != NULL ? dir : "/run/secrets/roles", file);
     if (secret_text_read("password", NULL, path, &password, err) != HA_OK) {
         return HA_EINVAL;
     }

@@ -1,4 +1,4 @@
-#include "agent/shell/clock.h"
+#include "base/system/clock.h"
 
 #include <time.h>
 
@@ -13,10 +13,16 @@ read_ms(clockid_t id)
     return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
 }
 
+int64_t
+clock_ms(void)
+{
+    return read_ms(CLOCK_BOOTTIME);
+}
+
 struct mono
 clock_mono(void)
 {
-    return mono_ms(read_ms(CLOCK_BOOTTIME));
+    return mono_ms(clock_ms());
 }
 
 uint64_t
