@@ -74,6 +74,7 @@ nav:
       - Bounds on vacuum and disks: reference/bounds.md
       - Rules: reference/rules.md
       - HTTP API: reference/http-api.md
+      - Refusals: reference/refusals.md
       - Patroni's API: reference/patroni-api.md
       - What gateways change: reference/gateway-differences.md
       - Performance: performance.md

@@ -1,7 +1,6 @@
 #include "base/err.h"
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,11 +27,50 @@ err_set(struct err *err, int code, const char *fmt, ...)
         va_list args;
 
         err->code = code;
+        err->reason = 0;
+        err->n_parts = 0;
         va_start(args, fmt);
         (void)vsnprintf(err->text, sizeof err->text, fmt, args);
         va_end(args);
     }
     return code;
+}
+
+/* Text was inserted at `from`. A part that this has pushed over the end loses its piece. */
+static void
+move_parts(struct err *err, size_t from, size_t by)
+{
+    for (size_t i = 0; i < err->n_parts && i < HA_ERR_PARTS_MAX; i++) {
+        struct err_part *part = &err->parts[i];
+        const size_t at = part->at + (part->at >= from ? by : 0);
+
+        part->at = (uint16_t)(at + part->len < sizeof err->text ? at : 0);
+        part->len = at + part->len < sizeof err->text ? part->len : 0;
+    }
+}
+
+void
+err_add_part(struct err *err, unsigned number, const char *piece)
+{
+    if (err == NULL || err->n_parts == UINT16_MAX || err->n_parts++ >= HA_ERR_PARTS_MAX) {
+        return;
+    }
+    const char *found = strstr(err->text, piece);
+
+    err->parts[err->n_parts - 1] =
+        (struct err_part){.number = (uint16_t)number,
+                          .at = (uint16_t)(found == NULL ? 0 : found - err->text),
+                          .len = (uint16_t)(found == NULL ? 0 : strlen(piece))};
+}
+
+bool
+err_part_text(const struct err *err, size_t i, char out[HA_ERR_TEXT_MAX])
+{
+    if (i >= err->n_parts || i >= HA_ERR_PARTS_MAX || err->parts[i].at >= strlen(err->text)) {
+        return false;
+    }
+    (void)snprintf(out, HA_ERR_TEXT_MAX, "%.*s", err->parts[i].len, err->text + err->parts[i].at);
+    return out[0] != '\0';
 }
 
 int
@@ -52,6 +90,7 @@ err_prefix(struct err *err, const char *fmt, ...)
     if (len >= 0 && (size_t)len < sizeof err->text) {
         (void)snprintf(err->text + len, sizeof err->text - (size_t)len, ": %s", old);
     }
+    move_parts(err, 0, (size_t)len + strlen(": "));
     return err->code;
 }
 
@@ -60,6 +99,7 @@ err_prefix(struct err *err, const char *fmt, ...)
 #define PLACES_MAX 440
 #define ALSO "; also "
 #define MORE "; more faults: "
+#define FULL "; and more"
 
 /* Where the text has ": cause" as the whole cause of a fault, or NULL. */
 static char *
@@ -99,10 +139,11 @@ err_add(struct err *err, const char *cause, const char *place_fmt, ...)
     const size_t room = sizeof err->text - len;
 
     if (len + n > PLACES_MAX) {
-        (void)snprintf(end, room, "%s", strstr(err->text, "; and more") ? "" : "; and more");
+        (void)snprintf(end, room, "%s", strstr(err->text, FULL) ? "" : FULL);
     } else if (same != NULL) {
         memmove(same + n, same, strlen(same) + 1);
         memcpy(same, place, n);
+        move_parts(err, (size_t)(same - err->text), n);
     } else if (!has_more && len + n + strlen(cause) <= CAUSES_MAX) {
         (void)snprintf(end, room, ALSO "%s: %s", name, cause);
     } else {

@@ -10,6 +10,10 @@
 #ifndef HA_BASE_ERR_H
 #define HA_BASE_ERR_H
 
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
 #include "base/require.h"
 
 /* code, text */
@@ -39,9 +43,21 @@ enum ha_error { HA_OK = 0, HA_ERR_LIST(HA_ERR_ENUM) };
 
 #define HA_ERR_TEXT_MAX 512
 
+#define HA_ERR_PARTS_MAX 16
+
+/* A piece of the text that a client needs by itself. The reason says what it is (reasons.def). */
+struct err_part {
+    uint16_t number; /* of the line or the option that is wrong */
+    uint16_t at;     /* the cause, or the loss */
+    uint16_t len;    /* 0 = the text had no room for it */
+};
+
 struct err {
     int code;                   /* HA_OK or an HA_E* */
     char text[HA_ERR_TEXT_MAX]; /* a sentence for a person, never a secret */
+    uint8_t reason;             /* enum reason (reason.h); 0 = the code says all */
+    uint16_t n_parts;           /* it also counts those that `parts` has no room for */
+    struct err_part parts[HA_ERR_PARTS_MAX];
 };
 
 /* The constant text of a code; "unknown error" for one that is not in the list. */
@@ -58,5 +74,11 @@ int err_prefix(struct err *err, const char *fmt, ...) HA_PRINTF(2, 3);
  * cause share it, and when room is short only the place is added. Returns HA_EINVAL.
  */
 int err_add(struct err *err, const char *cause, const char *place_fmt, ...) HA_PRINTF(3, 4);
+
+/* Notes a part: `piece`, if the text has it. `err` may be NULL. */
+void err_add_part(struct err *err, unsigned number, const char *piece);
+
+/* False if there is no such part, or the text had no room for it. */
+bool err_part_text(const struct err *err, size_t i, char out[HA_ERR_TEXT_MAX]);
 
 #endif

@@ -9,6 +9,7 @@ base_lib = static_library('base',
   'names.c',
   'number.c',
   'path.c',
+  'reason.c',
   'require.c',
   'text.c',
   include_directories: root_inc)

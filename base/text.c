@@ -75,6 +75,12 @@ text_distance(const char *text, size_t len, const char *name)
     return row[n];
 }
 
+bool
+text_begins(const char *text, const char *beginning)
+{
+    return strncmp(text, beginning, strlen(beginning)) == 0;
+}
+
 void
 text_make_printable(char *text)
 {

@@ -23,6 +23,8 @@ void text_vformat(char *out, size_t size, const char *fmt, va_list args) HA_PRIN
  * SIZE_MAX for a name of more than 63 letters. */
 size_t text_distance(const char *text, size_t len, const char *name);
 
+bool text_begins(const char *text, const char *beginning);
+
 /* Puts '?' in place of each byte that is not printable ASCII: for a foreign text in a log line. */
 void text_make_printable(char *text);
 

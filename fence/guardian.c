@@ -50,6 +50,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/guardian_marks.h"
 #include "base/require.h"
 #include "fence/death_file.h"
 #include "fence/death_send.h"
@@ -98,7 +99,7 @@ struct guard {
 static void HA_PRINTF(1, 2) say(const char *fmt, ...)
 {
     struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
-    char line[512] = "haguard: ";
+    char line[512] = GUARDIAN_PREFIX;
     const size_t prefix = strlen(line);
     va_list args;
     int len;
@@ -140,7 +141,7 @@ cgroup_write(const struct guard *g, const char *file, const char *text)
     (void)snprintf(path, sizeof path, "%s/%s", g->cgroup, file);
     fd = open(path, O_WRONLY | O_CLOEXEC);
     if (fd < 0 || write(fd, text, strlen(text)) < 0) {
-        say("cannot write %s: %s", path, strerror(errno));
+        say(GUARDIAN_CANNOT " write %s: %s", path, strerror(errno));
     }
     if (fd >= 0) {
         (void)close(fd);
@@ -176,7 +177,7 @@ guard_end(struct guard *g, const char *why)
      * docs/internals/protocol.md). */
     (void)kill(g->postmaster, SIGQUIT);
     guard_wake_in(g, g->quit_ms);
-    say("ends the server: %s (reign %llu)", why, (unsigned long long)g->reign);
+    say(GUARDIAN_ENDS ": %s (reign %llu)", why, (unsigned long long)g->reign);
 }
 
 /* The postmaster gets the signal too, and survives it only if it has ha_fence. */
@@ -186,7 +187,7 @@ guard_cut(struct guard *g)
     if (lease_view_has_expired_again(&g->view, &g->cut_for)) {
         (void)kill(g->postmaster, LEASE_CUT_SIGNAL);
         proc_tree_signal_children(g->postmaster, LEASE_CUT_SIGNAL);
-        say("the lease expired (reign %llu): clients are cut", (unsigned long long)g->reign);
+        say(GUARDIAN_EXPIRED " (reign %llu): clients are cut", (unsigned long long)g->reign);
     }
     guard_wake_in(g, LAPSE_LOOK_MS);
 }
@@ -346,7 +347,7 @@ child_drop(const struct guard *g)
     user = getpwuid(g->uid);
     if ((user != NULL ? initgroups(user->pw_name, g->gid) : setgroups(0, NULL)) != 0 ||
         setgid(g->gid) != 0 || setuid(g->uid) != 0) {
-        say("cannot become user %d: %s", (int)g->uid, strerror(errno));
+        say(GUARDIAN_CANNOT " become user %d: %s", (int)g->uid, strerror(errno));
         _exit(1);
     }
 }
@@ -366,7 +367,7 @@ child_exec(const struct guard *g, pid_t guard_pid, char *const *command)
     (void)signal(SIGPIPE, SIG_DFL);
     (void)sigprocmask(SIG_SETMASK, &g->old_mask, NULL);
     (void)execv(command[0], command);
-    say("cannot execute %s: %s", command[0], strerror(errno));
+    say(GUARDIAN_CANNOT " execute %s: %s", command[0], strerror(errno));
     _exit(1);
 }
 
@@ -506,7 +507,7 @@ main(int argc, char **argv)
         return 2;
     }
     if (guard_start(&g, argv + optind) != 0) {
-        say("cannot start: %s", strerror(errno));
+        say(GUARDIAN_CANNOT " start: %s", strerror(errno));
         return 1;
     }
     stderr_nowait(); /* only now: the server must not inherit that */

@@ -127,8 +127,8 @@ bool api_parse_request(const struct api_view *view,
 void
 api_plan(const struct api_view *view, const struct http_request *request, struct api_answer *out);
 
-/* The answer to a request that came to an end with `rc` (EFFECT_REPLY, http_auth_check()). */
-void api_reply(int rc, const char *text, struct api_answer *out);
+/* The answer to a request that came to an end so (EFFECT_REPLY, http_auth_check()). */
+void api_reply(const struct err *outcome, struct api_answer *out);
 
 void api_answer_free(struct api_answer *answer);
 

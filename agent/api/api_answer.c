@@ -40,19 +40,41 @@ api_answer_json(struct api_answer *out, int status, json_t *take_json)
     json_decref(take_json);
 }
 
-void
-api_answer_error(struct api_answer *out, int status, const char *fmt, ...)
+static void HA_PRINTF(4, 0)
+    refuse(struct api_answer *out, int status, enum reason reason, const char *fmt, va_list args)
 {
     json_t *o = json_object();
     char text[256];
+
+    (void)vsnprintf(text, sizeof text, fmt, args);
+    put_int(o, "code", status == 404 ? HA_ENOTFOUND : HA_EINVAL);
+    put_text(o, "reason", reason_code(reason));
+    put_text(o, "text", text);
+    api_answer_json(out, status, o);
+}
+
+void
+api_answer_error(struct api_answer *out, int status, const char *fmt, ...)
+{
+    const enum reason reason = status == 404   ? REASON_NOT_FOUND
+                               : status == 405 ? REASON_WRONG_METHOD
+                               : status == 422 ? REASON_INVALID
+                                               : REASON_BAD_REQUEST;
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    refuse(out, status, reason, fmt, args);
     va_end(args);
-    put_int(o, "code", status == 404 ? HA_ENOTFOUND : HA_EINVAL);
-    put_text(o, "text", text);
-    api_answer_json(out, status, o);
+}
+
+void
+api_answer_refuse(struct api_answer *out, int status, enum reason reason, const char *fmt, ...)
+{
+    va_list args;
+
+    va_start(args, fmt);
+    refuse(out, status, reason, fmt, args);
+    va_end(args);
 }
 
 void
@@ -96,4 +118,73 @@ api_answer_send(struct http_exchange *exchange, struct api_answer *take_answer)
 {
     http_answer(exchange, &take_answer->http);
     api_answer_free(take_answer);
+}
+
+/* What a client makes of an outcome: hactl's exit code hangs on it. */
+static int
+http_status(int rc)
+{
+    switch ((enum ha_error)rc) {
+    case HA_OK:
+        return 200;
+    case HA_EAUTH:
+        return 401;
+    case HA_EINVAL:
+        return 422;
+    case HA_EREFUSED:
+    case HA_EEXIST:
+        return 409;
+    case HA_EBUSY:
+    case HA_ENOTLEADER:
+    case HA_EUNREACHABLE:
+        return 503;
+    case HA_EUNKNOWN:
+    case HA_ETIMEOUT:
+        return 504;
+    case HA_EIO:
+    case HA_ENOSPC:
+    case HA_ECORRUPT:
+    case HA_ENOTFOUND:
+    case HA_ETOOBIG:
+    case HA_ENOMEM:
+    case HA_EVERSION:
+    case HA_ECANCELED:
+    case HA_EFAILED:
+    default:
+        return 500;
+    }
+}
+
+void
+api_reply_with(const struct err *outcome, json_t *take_fields, struct api_answer *out)
+{
+    json_t *o = json_object();
+    char loss[HA_ERR_TEXT_MAX];
+
+    put_int(o, "code", outcome->code);
+    if (outcome->code != HA_OK) {
+        put_text(o, "reason", reason_code(reason_of(outcome)));
+    }
+    put_text(o, "text", outcome->code == HA_OK ? "done" : outcome->text);
+    if (outcome->reason == REASON_NEEDS_FORCE && err_part_text(outcome, 0, loss)) {
+        put_text(o, "loss", loss);
+    }
+    (void)json_object_update(o, take_fields);
+    json_decref(take_fields);
+    api_answer_json(out, http_status(outcome->code), o);
+}
+
+void
+api_reply(const struct err *outcome, struct api_answer *out)
+{
+    api_reply_with(outcome, NULL, out);
+}
+
+void
+api_reply_busy(enum reason reason, const char *text, struct api_answer *out)
+{
+    struct err err;
+
+    (void)reason_set(&err, HA_EBUSY, reason, "%s", text);
+    api_reply(&err, out);
 }

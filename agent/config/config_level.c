@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/reason.h"
 #include "base/require.h"
 
 /* What has become valid since level 5, the first that a release with the document had. */
@@ -63,5 +64,7 @@ config_level_check(uint8_t level,
             (void)err_add(&faults, why, "%s=%.40s", entry.name, entry.value);
         }
     }
-    return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
+    return faults.code == HA_OK
+               ? HA_OK
+               : reason_set(err, HA_EINVAL, REASON_LEVEL_TOO_LOW, "%s", faults.text);
 }

@@ -127,25 +127,22 @@ config_parse_text(const char *name, const char *value, char *out, size_t size, s
 static int
 parse_in_range(const struct config_variable *v, const char *value, uint64_t *out, struct err *err)
 {
-    char words[2][24];
+    const char *const words[2] = {v->least, v->most};
     uint64_t bounds[2] = {0};
 
     if ((v->type == VARIABLE_BYTES ? parse_bytes(v->name, value, out, err)
                                    : parse_whole(v->name, value, v->range, out, err)) != HA_OK) {
         return HA_EINVAL;
     }
-    if (v->range == NULL || (*out == 0 && strstr(v->range, ", or 0") != NULL)) {
+    if (v->least == NULL || (*out == 0 && v->allows_zero)) {
         return HA_OK;
     }
-    const int n = sscanf(v->range, "%23s to %23[^,]", words[0], words[1]);
-
     for (size_t i = 0; i < 2; i++) {
         const bool is_read =
-            n == 2 &&
             (v->type == VARIABLE_BYTES ? parse_bytes("", words[i], &bounds[i], NULL)
                                        : parse_whole("", words[i], "", &bounds[i], NULL)) == HA_OK;
 
-        REQUIRE(is_read, "a range reads LEAST to MOST");
+        REQUIRE(is_read, "the bounds are values");
     }
     return *out >= bounds[0] && *out <= bounds[1] ? HA_OK
                                                   : out_of_bounds(v->name, value, v->range, err);

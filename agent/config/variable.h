@@ -62,8 +62,11 @@ struct config_variable {
     const char *name;
     const char *fallback; /* what holds when it is not set */
     const char *help;
-    uint8_t type; /* enum variable_type */
-    const char *range;
+    uint8_t type;      /* enum variable_type */
+    const char *range; /* for people */
+    const char *least; /* the bounds of a number, written as values are */
+    const char *most;
+    bool allows_zero;      /* also below `least` */
     const char *words;     /* values that may have any letter case, with ", " between them */
     const char *otherwise; /* the default as a value, where `fallback` is prose; "" = zero */
     unsigned scale;        /* the field gets so many times the number */

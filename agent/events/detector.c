@@ -9,6 +9,7 @@
 #include "agent/core/view/readers.h"
 #include "agent/events/outage.h"
 #include "base/require.h"
+#include "store/state/reign_cause.h"
 
 #define LOOK_MS 250
 #define READINESS_EVERY 4 /* looks: it is a dry run of a failover */
@@ -160,13 +161,9 @@ report_reign(struct detector *d, const struct core *core, const struct reign_row
         e.kind = HAPPENED_PRIMARY_BACK;
         report(d, &e, "%s is the primary again, on timeline %u", name, row->timeline);
     } else {
-        /* The row has nothing but its reason to tell the two apart; governor.c writes it. */
-        const bool is_planned =
-            strcmp(row->why, "handover") == 0 || strstr(row->why, "planned shutdown") != NULL;
-
-        /* A forced recovery has a row of its own, just before that of the appointment. */
+        const bool is_planned = reign_cause_of(row) == REIGN_CAUSE_PLANNED;
         const bool is_forced = row > core->state.history &&
-                               strncmp(row[-1].why, "forced", strlen("forced")) == 0 &&
+                               reign_cause_of(&row[-1]) == REIGN_CAUSE_FORCED &&
                                row[-1].reign > d->reign;
 
         e.kind = is_planned ? HAPPENED_SWITCHOVER_END : HAPPENED_FAILOVER;

@@ -10,8 +10,10 @@
 
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
+#include "base/guardian_marks.h"
 #include "base/log_level.h"
 #include "base/require.h"
+#include "base/text.h"
 
 #define LINES_LOGGED 20
 #define READS_MAX 4096 /* of at most 8 kB each; then it blocks in its write until the deadline */
@@ -27,7 +29,7 @@ on_line(void *data, const char *line)
     }
     /* What haguard says when it is asked to end a program is meant for PostgreSQL. */
     if (run->name == NULL || run->n_lines > LINES_LOGGED ||
-        strncmp(line, "haguard: ends the server", strlen("haguard: ends the server")) == 0) {
+        text_begins(line, GUARDIAN_PREFIX GUARDIAN_ENDS)) {
         run->n_lines += run->n_lines == 0;
         return;
     }

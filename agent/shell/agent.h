@@ -179,7 +179,7 @@ struct agent {
     struct hooks *hooks;           /* NULL on a witness */
     struct agent_promotion promotion;
 
-    void (*access_verdict)(struct agent *agent, int rc, const char *text); /* declared.c */
+    void (*access_verdict)(struct agent *agent, const struct err *verdict); /* declared.c */
 
     struct trust_keeper trust; /* certificates.c */
     struct err trust_err;      /* why PostgreSQL has not got them */
@@ -265,7 +265,7 @@ void agent_watch_space(struct agent *agent);
 /* ---- web.c ---- */
 
 int agent_web_open(struct agent *agent, struct err *err) HA_MUST_CHECK;
-void agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text);
+void agent_web_reply(struct agent *agent, uint64_t token, const struct err *outcome);
 
 /* After each step: answers those who wait for the end of a switchover. */
 void agent_web_follow(struct agent *agent);

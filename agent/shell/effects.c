@@ -24,6 +24,7 @@
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings/document_edit.h"
 #include "base/memory.h"
+#include "base/reason.h"
 #include "raft/election.h"
 
 static void
@@ -436,10 +437,14 @@ run_raft_change(struct agent *agent, const struct effect *e)
 static void
 run_reply(struct agent *agent, const struct effect *e)
 {
+    struct err outcome = {.parts = {e->reply.loss}};
+
+    (void)reason_set(&outcome, e->reply.rc, (enum reason)e->reply.reason, "%s", e->reply.text);
+    outcome.n_parts = e->reply.loss.len > 0;
     if (e->reply.token == AGENT_TOKEN_SIGNAL) {
         agent_signal_reply(e->reply.rc, e->reply.text);
     } else if (e->reply.token == AGENT_TOKEN_DOCUMENT) {
-        document_on_reply(agent, e->reply.rc, e->reply.text);
+        document_on_reply(agent, &outcome);
     } else if (e->reply.token == AGENT_TOKEN_SCHEDULE) {
         agent_schedule_on_proposed(agent, e->reply.rc);
     } else if (e->reply.token == AGENT_TOKEN_BACKUP) {
@@ -447,7 +452,7 @@ run_reply(struct agent *agent, const struct effect *e)
     } else if (e->reply.token == AGENT_TOKEN_SCHEDULED_RESTART) {
         agent_schedule_on_restarted(agent, e->reply.rc, e->reply.text);
     } else {
-        agent_web_reply(agent, e->reply.token, e->reply.rc, e->reply.text);
+        agent_web_reply(agent, e->reply.token, &outcome);
     }
 }
 

@@ -214,6 +214,7 @@ serve(struct agent *agent, const struct api_view *view)
     } else if (is_over) {
         schedule_change_refuse(&r->change,
                                r->was_proposed ? 504 : 503,
+                               r->was_proposed ? REASON_OUTCOME_UNKNOWN : REASON_NO_MAJORITY,
                                r->was_proposed ? "no majority has confirmed it; it may still take "
                                                  "effect: see hactl status"
                                                : "an earlier change waits for a majority",
@@ -244,7 +245,8 @@ agent_schedule_on_request(struct agent *agent,
     struct api_answer answer = {0};
 
     if (s->request.change.kind != SCHEDULE_NO_CHANGE) {
-        schedule_change_refuse(change, 503, "another schedule is being changed", &answer);
+        schedule_change_refuse(
+            change, 503, REASON_BUSY, "another schedule is being changed", &answer);
     } else {
         const struct api_view view = agent->streams.view(agent);
         struct document *trial = MUST(malloc(sizeof *trial));

@@ -333,7 +333,7 @@ apply_admission(struct state *state, const struct command *command)
         admission_readmit(state, command->address);
         return HA_OK;
     }
-    if (admission_expel_fault(state, command->address) != NULL) {
+    if (admission_expel_fault(state, command->address, NULL) != HA_OK) {
         return HA_EREFUSED;
     }
     admission_expel(state, command->address);

@@ -8,6 +8,7 @@
 #include "store/commands/apply_history.h"
 #include "store/state/admission.h"
 #include "store/state/position.h"
+#include "store/state/reign_cause.h"
 #include "store/state/voters.h"
 
 #define TIMELINE_MAX (UINT32_MAX / 2) /* later numbers must not wrap around */
@@ -22,7 +23,7 @@ history_note(struct state *s, const struct command *c, const struct member *surv
     row->holder = s->holder;
     row->wall_ms = c->recover.wall_ms;
     memcpy(row->holder_address, survivor->address, sizeof row->holder_address);
-    (void)snprintf(row->why, sizeof row->why, "forced, named dead:");
+    (void)snprintf(row->why, sizeof row->why, REIGN_STORED_FORCED);
     for (uint32_t i = 0; i < c->recover.n_dead; i++) {
         len = strlen(row->why);
         if (len + 1 + strlen(c->recover.dead[i]) < sizeof row->why) {

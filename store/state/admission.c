@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/level.h"
+#include "base/reason.h"
 #include "store/state/voters.h"
 
 bool
@@ -63,24 +64,28 @@ admission_wants_voter(const struct state *state, const char *address)
            !declaration_lists_reader(&state->declaration, address);
 }
 
-const char *
-admission_expel_fault(const struct state *state, const char *address)
+int
+admission_expel_fault(const struct state *state, const char *address, struct err *err)
 {
     size_t n_left = 0;
     size_t n_databases = 0;
 
     if (state->level < LEVEL_VERIFIED) {
-        return "it needs level 2: finish the update (hactl level)";
+        return reason_refuse(
+            err, REASON_LEVEL_TOO_LOW, "it needs level 2: finish the update (hactl level)");
     }
     if (admission_is_expelled(state, address)) {
-        return NULL;
+        return HA_OK;
     }
     if (state_member_at(state, address) == NULL &&
         !declaration_lists(&state->declaration, address)) {
-        return "it is neither a member nor declared";
+        return reason_refuse(err, REASON_UNKNOWN_MEMBER, "it is neither a member nor declared");
     }
     if (admission_count_expelled(state) == HA_EXPELLED_MAX) {
-        return "too many addresses are expelled: readmit one that is no longer declared";
+        return reason_refuse(
+            err,
+            REASON_TOO_MANY_EXPELLED,
+            "too many addresses are expelled: readmit one that is no longer declared");
     }
     for (size_t i = 0; i < state_slots(state); i++) {
         const struct member *m = &state->members[i];
@@ -92,11 +97,14 @@ admission_expel_fault(const struct state *state, const char *address)
         }
     }
     if (n_databases == 0) {
-        return "no other member has a database";
+        return reason_refuse(err, REASON_NO_DATABASE, "no other member has a database");
     }
     return n_left > state_count_voters(state) / 2
-               ? NULL
-               : "the others are no majority: cut it off, use hactl recover, then expel it";
+               ? HA_OK
+               : reason_refuse(
+                     err,
+                     REASON_NO_MAJORITY,
+                     "the others are no majority: cut it off, use hactl recover, then expel it");
 }
 
 void

@@ -6,6 +6,7 @@
 #ifndef HA_STORE_ADMISSION_H
 #define HA_STORE_ADMISSION_H
 
+#include "base/err.h"
 #include "store/state/state.h"
 
 bool member_key_is_set(const struct member_key *key);
@@ -20,8 +21,8 @@ bool admission_wants(const struct state *state, const char *address);
 /* The same, and not as a reader. */
 bool admission_wants_voter(const struct state *state, const char *address);
 
-/* Why that address cannot be expelled, or NULL. */
-const char *admission_expel_fault(const struct state *state, const char *address);
+/* HA_EREFUSED if that address cannot be expelled. */
+int admission_expel_fault(const struct state *state, const char *address, struct err *err);
 
 /* Afterwards the address is not expelled. */
 void admission_readmit(struct state *state, const char *address);

@@ -14,6 +14,7 @@ unit_tests = {
   'api/schedule': [api_dep],
   'base/codec': [base_dep],
   'base/envfile': [base_dep],
+  'base/reason': [base_dep],
   'base/system': [system_dep],
   'base/text': [base_dep],
   # The tests of the configuration play the host themselves.
@@ -81,6 +82,7 @@ unit_tests = {
   'hactl/hactl_patronictl': [hactl_dep, net_dep, threads, golden_dep],
   'hactl/hactl_uri': [hactl_dep, libpq],
   'hactl/hactl_versions': [hactl_dep, net_dep, threads, golden_dep],
+  'hactl/older_codes': [hactl_dep],
   'hapool/hapool': [hapool_dep, jansson],
   'hapool/hapool_aim': [hapool_dep],
   'hapool/hapool_follow': [hapool_dep],

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/reason.h"
+
 #define LABEL_ROLE "hawser http v2"
 #define HMAC_BYTES 32
 #define TIME_SIZE 24
@@ -309,7 +311,8 @@ remember(
         if (nonces[i].until_s < now_s) {
             room = &nonces[i];
         } else if (strcmp(nonces[i].text, text) == 0) {
-            return err_set(err, HA_EAUTH, "this request was received before");
+            return reason_set(
+                err, HA_EAUTH, REASON_SIGNATURE_STALE, "this request was received before");
         }
     }
     if (room == NULL) {
@@ -333,16 +336,21 @@ check_fresh(struct http_auth *auth,
     const int64_t time_s = strtoll(parts->time, NULL, 10);
 
     if (llabs(now_s - time_s) > window_s) {
-        return err_set(err,
-                       HA_EAUTH,
-                       "signed %lld s %s by this agent's clock, %d are accepted: synchronize the "
-                       "clocks (NTP), or sign with the time of /hawser/ca",
-                       llabs(now_s - time_s),
-                       time_s > now_s ? "in the future" : "ago",
-                       window_s);
+        return reason_set(
+            err,
+            HA_EAUTH,
+            REASON_SIGNATURE_STALE,
+            "signed %lld s %s by this agent's clock, %d are accepted: synchronize the "
+            "clocks (NTP), or sign with the time of /hawser/ca",
+            llabs(now_s - time_s),
+            time_s > now_s ? "in the future" : "ago",
+            window_s);
     }
     if (is_old && time_s < auth->started_s) {
-        return err_set(err, HA_EAUTH, "signed before this agent started; sign it again");
+        return reason_set(err,
+                          HA_EAUTH,
+                          REASON_SIGNATURE_STALE,
+                          "signed before this agent started; sign it again");
     }
     return remember(auth->nonces[role], parts->nonce, time_s + window_s, now_s, err);
 }
@@ -357,7 +365,8 @@ refuse_recipient(const char *own, const char *named, struct err *err)
     for (size_t i = 0; own[i] != 0 && own[i] == named[i] && part < 2; i++) {
         part += own[i] == '/';
     }
-    return err_set(err, HA_EAUTH, "signed for %s (%s)", others[part], named);
+    return reason_set(
+        err, HA_EAUTH, REASON_SIGNATURE_STALE, "signed for %s (%s)", others[part], named);
 }
 
 int

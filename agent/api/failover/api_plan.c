@@ -81,7 +81,7 @@ api_plan(const struct api_view *view, const struct http_request *request, struct
     const struct member *leader = state_member(&core->state, core->raft.leader);
     struct event event;
     struct plan plan;
-    char text[128];
+    struct err err;
     int rc;
 
     if (!parse_plan(view, request, &event, out)) {
@@ -92,11 +92,12 @@ api_plan(const struct api_view *view, const struct http_request *request, struct
         api_answer_json(out, 200, plan_json(&plan));
         return;
     }
-    (void)snprintf(text,
-                   sizeof text,
-                   rc != HA_ENOTLEADER ? "the cluster would refuse it"
-                   : leader == NULL    ? "no agent leads Raft at the moment"
-                                       : "the agent that leads Raft judges, and that is %s",
-                   leader == NULL ? "" : leader->address);
-    api_reply(rc, text, out);
+    (void)reason_set(&err,
+                     rc,
+                     rc == HA_ENOTLEADER && leader == NULL ? REASON_NO_MAJORITY : REASON_NONE,
+                     rc != HA_ENOTLEADER ? "the cluster would refuse it"
+                     : leader == NULL    ? "no agent leads Raft at the moment"
+                                         : "the agent that leads Raft judges, and that is %s",
+                     leader == NULL ? "" : leader->address);
+    api_reply(&err, out);
 }

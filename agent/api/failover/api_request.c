@@ -71,9 +71,12 @@ parse_declare(const struct api_view *view,
     if (view->core->durable.id != 0 &&
         (m == NULL || (m->kind != MEMBER_DATABASE &&
                        !declaration_may_lead(&view->core->state.declaration, m->address)))) {
-        api_answer_error(
+        api_answer_refuse(
             refusal,
             422,
+            m == NULL                  ? REASON_UNKNOWN_MEMBER
+            : m->kind == MEMBER_READER ? REASON_NOT_ELIGIBLE
+                                       : REASON_NO_DATABASE,
             m == NULL ? "%s is not a member of this cluster"
             : m->kind == MEMBER_READER
                 ? "%s is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
@@ -138,7 +141,11 @@ parse_address(const json_t *body, struct event *out, struct api_answer *refusal)
         return false;
     }
     if (!address_normalise(address, out->request.address)) {
-        api_answer_error(refusal, 422, "%.60s is neither a member nor an IP address", address);
+        api_answer_refuse(refusal,
+                          422,
+                          REASON_UNKNOWN_MEMBER,
+                          "%.60s is neither a member nor an IP address",
+                          address);
         return false;
     }
     return true;
@@ -157,12 +164,13 @@ parse_restart(const struct api_view *view, const json_t *body, struct api_answer
     }
     if (conditions_read(body, &conditions, &err) != HA_OK ||
         conditions_judge(view->core, view->server.version, &conditions, &err) != HA_OK) {
-        api_answer_error(refusal,
-                         err.code == HA_EINVAL     ? 400
-                         : err.code == HA_EREFUSED ? 412
-                                                   : 409,
-                         "%s",
-                         err.text);
+        api_answer_refuse(refusal,
+                          err.code == HA_EINVAL     ? 400
+                          : err.code == HA_EREFUSED ? 412
+                                                    : 409,
+                          err.code == HA_EINVAL ? REASON_BAD_REQUEST : reason_of(&err),
+                          "%s",
+                          err.text);
         return false;
     }
     return true;
@@ -219,49 +227,4 @@ api_parse_request(const struct api_view *view,
     }
     json_decref(body);
     return is_good;
-}
-
-/* What a client makes of an outcome: hactl's exit code hangs on it. */
-static int
-http_status(int rc)
-{
-    switch ((enum ha_error)rc) {
-    case HA_OK:
-        return 200;
-    case HA_EAUTH:
-        return 401;
-    case HA_EINVAL:
-        return 422;
-    case HA_EREFUSED:
-    case HA_EEXIST:
-        return 409;
-    case HA_EBUSY:
-    case HA_ENOTLEADER:
-    case HA_EUNREACHABLE:
-        return 503;
-    case HA_EUNKNOWN:
-    case HA_ETIMEOUT:
-        return 504;
-    case HA_EIO:
-    case HA_ENOSPC:
-    case HA_ECORRUPT:
-    case HA_ENOTFOUND:
-    case HA_ETOOBIG:
-    case HA_ENOMEM:
-    case HA_EVERSION:
-    case HA_ECANCELED:
-    case HA_EFAILED:
-    default:
-        return 500;
-    }
-}
-
-void
-api_reply(int rc, const char *text, struct api_answer *out)
-{
-    json_t *o = json_object();
-
-    put_int(o, "code", rc);
-    put_text(o, "text", rc == HA_OK ? "done" : text);
-    api_answer_json(out, http_status(rc), o);
 }

@@ -17,13 +17,11 @@ api_certificate(const struct trust_keeper *keeper,
     const char *names;
     char *cert = NULL;
     struct err err = {0};
-    int rc;
 
     if (json_unpack(body, "{s:s,s:s}", "public_key", &public_key, "names", &names) != 0) {
         api_answer_error(out, 400, "allowed: an object with the texts public_key and names");
-    } else if ((rc = trust_keeper_issue_gateway(keeper, public_key, names, now, &cert, &err)) !=
-               HA_OK) {
-        api_reply(rc, err.text, out);
+    } else if (trust_keeper_issue_gateway(keeper, public_key, names, now, &cert, &err) != HA_OK) {
+        api_reply(&err, out);
     } else {
         api_answer_json(out, 200, json_pack("{s:s,s:s}", "certificate", cert, "ca", ca));
     }

@@ -102,11 +102,14 @@ api_members_parse(const struct state *state,
         return false;
     }
     if (state->cluster_id == 0) {
-        api_answer_error(refusal, 503, "this agent belongs to no cluster yet");
+        api_answer_refuse(refusal, 503, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
         return false;
     }
     if (state->level < LEVEL_POSITION) {
-        api_answer_error(refusal, 409, "it needs level 6: finish the update (hactl level)");
+        api_answer_refuse(refusal,
+                          409,
+                          REASON_LEVEL_TOO_LOW,
+                          "it needs level 6: finish the update (hactl level)");
         return false;
     }
     if (read_list(state, body, &out->request.list, &err) != HA_OK) {

@@ -530,7 +530,7 @@ patroni_config_read(const struct state *state,
     } else if (json_object_size(body) == 0) {
         api_answer_error(refusal, 400, "the body is not a JSON object with at least one key");
     } else if (read_body(&t, body, state->is_paused, out) != HA_OK) {
-        api_edit_refuse(t.err.code, t.err.text, refusal);
+        api_edit_refuse(&t.err, refusal);
     }
     json_decref(t.taken);
     json_decref(t.changes);

@@ -15,13 +15,14 @@
 void
 schedule_change_refuse(const struct schedule_change *change,
                        int status,
+                       enum reason reason,
                        const char *text,
                        struct api_answer *out)
 {
     if (change->is_plain) {
         api_answer_plain(out, status, "%s", text);
     } else {
-        api_answer_error(out, status, "%s", text);
+        api_answer_refuse(out, status, reason, "%s", text);
     }
 }
 
@@ -31,7 +32,7 @@ schedule_change_done(const struct schedule_change *change, struct api_answer *ou
     const bool is_restart = change->schedule.action == SCHEDULE_RESTART;
 
     if (!change->is_plain) {
-        api_reply(HA_OK, "", out);
+        api_reply(&(struct err){0}, out);
     } else if (change->kind == SCHEDULE_FLUSH) {
         api_answer_plain(
             out, 200, "scheduled %s deleted", schedule_action_name(change->schedule.action));
@@ -43,10 +44,9 @@ schedule_change_done(const struct schedule_change *change, struct api_answer *ou
 /* ---- reading ---- */
 
 static bool
-refuse(struct err *why, int status, const char *text, const char *about)
+refuse(struct err *why, int status, enum reason reason, const char *text, const char *about)
 {
-    why->code = status;
-    (void)snprintf(why->text, sizeof why->text, "%s%.100s", text, about);
+    (void)reason_set(why, status, reason, "%s%.100s", text, about);
     return false;
 }
 
@@ -58,13 +58,22 @@ read_time(const struct picture *p, const char *text, struct schedule *s, struct 
 
     timestamp_format((int64_t)(p->view->wall_ms / 1000), now);
     if (kind == TIMESTAMP_INVALID) {
-        return refuse(why, 422, "Unable to parse scheduled timestamp; allowed: ISO 8601, as ", now);
+        return refuse(why,
+                      422,
+                      REASON_INVALID,
+                      "Unable to parse scheduled timestamp; allowed: ISO 8601, as ",
+                      now);
     }
     if (kind == TIMESTAMP_LOCAL) {
-        return refuse(why, 400, "Timezone information is mandatory, as in ", now);
+        return refuse(
+            why, 400, REASON_BAD_REQUEST, "Timezone information is mandatory, as in ", now);
     }
     return s->at_s * 1000 > (int64_t)p->view->wall_ms ||
-           refuse(why, 422, "Cannot schedule in the past: this agent's clock says ", now);
+           refuse(why,
+                  422,
+                  REASON_TIME_PASSED,
+                  "Cannot schedule in the past: this agent's clock says ",
+                  now);
 }
 
 static bool
@@ -78,10 +87,12 @@ read_restart(const struct picture *p,
 
     if (conditions_read(asked->conditions, &s->conditions, why) != HA_OK) {
         why->code = 400;
+        why->reason = REASON_BAD_REQUEST;
         return false;
     }
     if (m == NULL || !kind_has_database(m->kind)) {
-        return refuse(why, 412, "only a member with a database can be restarted", "");
+        return refuse(
+            why, 412, REASON_UNKNOWN_MEMBER, "only a member with a database can be restarted", "");
     }
     (void)snprintf(s->member, sizeof s->member, "%s", m->address);
     return true;
@@ -98,21 +109,27 @@ read_switchover(const struct picture *p,
         asked->candidate == NULL ? NULL : conditions_member(p, asked->candidate);
 
     if (asked->member == NULL && asked->candidate == NULL) {
-        return refuse(why, 400, "a switchover needs a leader or a candidate", "");
+        return refuse(
+            why, 400, REASON_BAD_REQUEST, "a switchover needs a leader or a candidate", "");
     }
     if (asked->member != NULL &&
         (p->leader == NULL || conditions_member(p, asked->member) != p->leader)) {
         return refuse(why,
                       412,
+                      REASON_NOT_PRIMARY,
                       "leader name does not match: the primary is ",
                       p->leader == NULL ? "no member" : p->leader->name);
     }
     if (asked->candidate != NULL && (to == NULL || to->kind != MEMBER_DATABASE)) {
-        return refuse(why, 412, "candidate does not exist, or has no database", "");
+        return refuse(
+            why, 412, REASON_UNKNOWN_MEMBER, "candidate does not exist, or has no database", "");
     }
     if (to != NULL && (to == p->leader || to->status.is_nofailover)) {
-        return refuse(
-            why, 412, "the candidate ", to == p->leader ? "is the primary" : "has nofailover");
+        return refuse(why,
+                      412,
+                      to == p->leader ? REASON_IS_PRIMARY : REASON_NOT_ELIGIBLE,
+                      "the candidate ",
+                      to == p->leader ? "is the primary" : "has nofailover");
     }
     (void)snprintf(
         s->member, sizeof s->member, "%s", asked->member == NULL ? "" : p->leader->address);
@@ -133,16 +150,16 @@ schedule_change_read(const struct picture *p,
     out->kind = asked->replaces ? SCHEDULE_REPLACE : SCHEDULE_ADD;
     *s = (struct schedule){.action = asked->action};
     if (p->view->core->state.is_paused) {
-        why.code = is_restart && out->is_plain ? 500 : 400;
-        (void)snprintf(why.text,
-                       sizeof why.text,
-                       "Can't schedule %s in the paused state",
-                       schedule_action_name(asked->action));
+        (void)reason_set(&why,
+                         is_restart && out->is_plain ? 500 : 400,
+                         REASON_PAUSED,
+                         "Can't schedule %s in the paused state",
+                         schedule_action_name(asked->action));
     } else if (read_time(p, asked->at, s, &why) &&
                (is_restart ? read_restart : read_switchover)(p, asked, s, &why)) {
         return true;
     }
-    schedule_change_refuse(out, why.code, why.text, refusal);
+    schedule_change_refuse(out, why.code, reason_of(&why), why.text, refusal);
     return false;
 }
 
@@ -211,24 +228,31 @@ may_change(const struct core *core,
     const bool is_restart = change->schedule.action == SCHEDULE_RESTART;
 
     if (core->raft.leader == 0) {
-        return refuse(why, 503, "this agent reaches no majority of the members", "");
+        return refuse(
+            why, 503, REASON_NO_MAJORITY, "this agent reaches no majority of the members", "");
     }
     if (old == NULL && change->kind == SCHEDULE_FLUSH) {
-        return refuse(
-            why, 404, is_restart ? "no restarts are scheduled" : "no switchover is scheduled", "");
+        return refuse(why,
+                      404,
+                      REASON_NOT_FOUND,
+                      is_restart ? "no restarts are scheduled" : "no switchover is scheduled",
+                      "");
     }
     if (core->state.level < LEVEL_DOCUMENT) {
-        return refuse(why, 409, "a schedule needs level 3: see hactl level", "");
+        return refuse(
+            why, 409, REASON_LEVEL_TOO_LOW, "a schedule needs level 3: see hactl level", "");
     }
     if (old != NULL && old->phase == SCHEDULE_BEGUN) {
         return refuse(why,
                       409,
+                      REASON_ALREADY_SCHEDULED,
                       is_restart ? "the scheduled restart" : "the scheduled switchover",
                       " has begun");
     }
     if (old != NULL && old->phase == SCHEDULE_WAITING && change->kind == SCHEDULE_ADD) {
         return refuse(why,
                       409,
+                      REASON_ALREADY_SCHEDULED,
                       is_restart ? "Another restart" : "Another switchover",
                       " is already scheduled");
     }
@@ -256,19 +280,22 @@ schedule_change_make(const struct api_view *view,
     /* It may have been carried out and removed already, and must not happen a second time. */
     if (was_proposed && change->kind != SCHEDULE_FLUSH &&
         s->at_s * 1000 <= (int64_t)view->wall_ms) {
-        schedule_change_refuse(
-            change, 504, "its time has come without a confirmation: see hactl audit", out);
+        schedule_change_refuse(change,
+                               504,
+                               REASON_OUTCOME_UNKNOWN,
+                               "its time has come without a confirmation: see hactl audit",
+                               out);
         return false;
     }
     if (!may_change(view->core, change, has_old ? &old : NULL, &why)) {
-        schedule_change_refuse(change, why.code, why.text, out);
+        schedule_change_refuse(change, why.code, reason_of(&why), why.text, out);
         return false;
     }
     if (change->kind == SCHEDULE_FLUSH) {
         schedule_remove(doc, s);
     } else if (schedule_store(doc, s, &why) != HA_OK ||
                document_check_size(doc->bytes, doc->len, view->core->state.level, &why) != HA_OK) {
-        schedule_change_refuse(change, 409, why.text, out);
+        schedule_change_refuse(change, 409, REASON_REFUSED, why.text, out);
         return false;
     }
     return true;

@@ -7,6 +7,7 @@
 #define HA_NET_SCHEDULE_CHANGE_H
 
 #include "agent/api/schedule/schedule.h"
+#include "base/reason.h"
 
 struct schedule_change {
     enum { SCHEDULE_NO_CHANGE = 0, SCHEDULE_ADD, SCHEDULE_REPLACE, SCHEDULE_FLUSH } kind;
@@ -55,6 +56,7 @@ void schedule_change_done(const struct schedule_change *change, struct api_answe
 /* Any other answer, in the form that the client expects. */
 void schedule_change_refuse(const struct schedule_change *change,
                             int status,
+                            enum reason reason,
                             const char *text,
                             struct api_answer *out);
 

@@ -13,6 +13,7 @@
 #include "base/label.h"
 #include "base/level.h"
 #include "base/memory.h"
+#include "base/reason.h"
 #include "base/system/address.h"
 #include "store/document/document_mask.h"
 #include "store/document/tag.h"
@@ -140,7 +141,7 @@ answer_version(const struct document_store *store, const char *query, struct api
         number[strspn(number, "0123456789")] != 0) {
         api_answer_error(out, 400, "allowed: ?version= with a number, or no query");
     } else if (recall(store, strtoull(number, NULL, 10), doc, &err) != HA_OK) {
-        api_reply(err.code, err.text, out);
+        api_reply(&err, out);
     } else {
         api_answer_json(out, 200, document_json(doc));
     }
@@ -176,15 +177,29 @@ api_edit_put_masked(json_t *object, const char *key, const char *text)
 }
 
 void
-api_edit_refuse(int rc, const char *text, struct api_answer *out)
+api_edit_refuse(const struct err *err, struct api_answer *out)
 {
     json_t *o = json_object();
+    char cause[HA_ERR_TEXT_MAX];
 
-    api_edit_put_masked(o, "text", text);
-    const char *shown = json_string_value(json_object_get(o, "text"));
+    api_edit_put_masked(o, "text", err->text);
+    if (err->reason == REASON_INVALID_OPTION) {
+        put_int(o, "option", err->parts[0].number);
+    } else if (err->reason == REASON_INVALID_RULES) {
+        json_t *faults = json_array();
 
-    api_reply(rc, shown != NULL ? shown : "", out);
-    json_decref(o);
+        for (size_t i = 0; i < err->n_parts && i < HA_ERR_PARTS_MAX; i++) {
+            json_t *fault = json_pack("{s:i}", "line", err->parts[i].number);
+
+            if (err_part_text(err, i, cause)) {
+                api_edit_put_masked(fault, "text", cause);
+            }
+            (void)json_array_append_new(faults, fault);
+        }
+        (void)json_object_set_new(o, "faults", faults);
+        put_int(o, "fault_count", err->n_parts);
+    }
+    api_reply_with(err, o, out);
 }
 
 void
@@ -426,17 +441,17 @@ static int
 check_member(const struct state *state, uint64_t known, uint64_t wanted, struct err *err)
 {
     if (state->cluster_id == 0) {
-        return err_set(err, HA_EBUSY, "this agent belongs to no cluster yet");
+        return reason_set(err, HA_EBUSY, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
     }
     if (wanted > known) {
         return err_set(err, HA_EBUSY, "this agent does not have version %" PRIu64 " yet", wanted);
     }
     if (state->level < LEVEL_DOCUMENT) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "it needs level 3, and the cluster is at level %u: finish the update, "
-                       "then type: hactl level release",
-                       state->level);
+        return reason_refuse(err,
+                             REASON_LEVEL_TOO_LOW,
+                             "it needs level 3, and the cluster is at level %u: finish the update, "
+                             "then type: hactl level release",
+                             state->level);
     }
     return HA_OK;
 }
@@ -464,12 +479,13 @@ is_made_already(const struct document_store *store, const struct api_edit *edit)
 static int
 conflict(const struct document_store *store, const struct asked *a, struct err *err)
 {
-    return err_set(err,
-                   HA_EEXIST,
-                   "this change is for version %lld, but somebody has made version %" PRIu64
-                   " meanwhile",
-                   (long long)a->version,
-                   store->current.version);
+    return reason_set(err,
+                      HA_EEXIST,
+                      REASON_VERSION_REPLACED,
+                      "this change is for version %lld, but somebody has made version %" PRIu64
+                      " meanwhile",
+                      (long long)a->version,
+                      store->current.version);
 }
 
 static bool
@@ -560,7 +576,8 @@ api_edit_parse(const struct state *state,
     json_decref(body);
     if (rc != HA_OK) {
         document_copy(&edit->candidate, &edit->before);
-        api_edit_refuse(rc, err.text, out);
+        err.code = rc;
+        api_edit_refuse(&err, out);
         return false;
     }
     if (edit->before.version != store->current.version ||

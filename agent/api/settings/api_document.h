@@ -45,7 +45,7 @@ void api_edit_done(const struct api_edit *edit, const char *warning, struct api_
 void api_edit_put_masked(json_t *object, const char *key, const char *text);
 
 /* api_reply() for a text that may quote a value. */
-void api_edit_refuse(int rc, const char *text, struct api_answer *out);
+void api_edit_refuse(const struct err *err, struct api_answer *out);
 
 /* `asked` (method and path) and the differences in one line, for the audit; cut with "...". */
 void api_edit_summarize(const struct api_edit *edit, const char *asked, char *out, size_t size);

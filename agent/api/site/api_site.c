@@ -60,6 +60,9 @@ api_site_put(json_t *status, const struct picture *p)
         put_lsn(o, "last_lsn", s->site.last_lsn);
         if (core->vacate.final_lsn == s->site.last_lsn) {
             put_text(o, "step_down", core->vacate.why);
+            if (core->site.unarchived_lsn != 0) {
+                put_lsn(o, "unarchived_lsn", core->site.unarchived_lsn);
+            }
         }
     }
     if (core->site.wish.is_asked) {

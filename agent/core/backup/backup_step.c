@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/level.h"
+#include "base/reason.h"
 
 /* A runner that sees no primary ends its job after the first; the primary gives the job of a runner
  * that it does not see to another after the second. */
@@ -299,20 +300,26 @@ backup_finish(struct backup_record *r,
     }
 }
 
-const char *
-backup_ask(struct backup_record *r, enum backup_kind kind)
+int
+backup_ask(struct backup_record *r, enum backup_kind kind, struct err *err)
 {
     if (r->repository == 0) {
-        return "the primary has no HA_BACKUP, or this cluster has no primary: see "
-               "docs/guide/backup-and-recovery.md";
+        return reason_refuse(err,
+                             REASON_NO_REPOSITORY,
+                             "the primary has no HA_BACKUP, or this cluster has no primary: see "
+                             "docs/guide/backup-and-recovery.md");
     }
     if ((kind == BACKUP_NONE) == (r->job.kind == BACKUP_NONE)) {
-        return kind == BACKUP_NONE ? "no job is running"
-                                   : "another job is running; hactl backups cancel ends it";
+        return kind == BACKUP_NONE
+                   ? reason_refuse(err, REASON_NO_JOB, "no job is running")
+                   : reason_refuse(err,
+                                   REASON_JOB_RUNNING,
+                                   "another job is running; hactl backups cancel ends it");
     }
     if (backup_topic_of(kind) != TOPIC_BACKUP && r->sysid == 0) {
-        return "there is no backup yet; hactl backup makes one";
+        return reason_refuse(
+            err, REASON_NO_BACKUP, "there is no backup yet; hactl backup makes one");
     }
     begin_job(r, kind);
-    return NULL;
+    return HA_OK;
 }

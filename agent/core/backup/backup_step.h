@@ -10,6 +10,7 @@
 #include "agent/core/backup/backup_plan.h"
 #include "agent/core/backup/backup_record.h"
 #include "agent/core/view/picture.h"
+#include "base/err.h"
 
 /* The primary, as far as backups are concerned. */
 struct backup_primary {
@@ -77,7 +78,7 @@ void backup_finish(struct backup_record *r,
                    const char *text,
                    int64_t now_s);
 
-/* An operator's job; BACKUP_NONE cancels the present one. Returns why not, or NULL. */
-const char *backup_ask(struct backup_record *r, enum backup_kind kind);
+/* An operator's job; BACKUP_NONE cancels the present one. HA_OK or HA_EREFUSED. */
+int backup_ask(struct backup_record *r, enum backup_kind kind, struct err *err);
 
 #endif

@@ -19,6 +19,7 @@
 #include "agent/core/view/machine.h"
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/server.h"
+#include "base/reason.h"
 #include "base/require.h"
 #include "store/state/sync.h"
 
@@ -165,45 +166,46 @@ rebuild_is_due(const struct core *core)
             !core->pg.has_old && !core->pg.is_fresh_copy);
 }
 
-/* Why these data cannot be replaced on request, or NULL. */
-static const char *
-refusal(const struct core *core)
+/* Whether these data can be replaced on request. */
+static int
+refusal(const struct core *core, struct err *err)
 {
     if (core->config.kind != MEMBER_DATABASE) {
-        return "a witness has no data";
+        return reason_refuse(err, REASON_NO_DATABASE, "a witness has no data");
     }
     if (core_self(core) == NULL) {
-        return "this agent belongs to no cluster yet";
+        return reason_refuse(err, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
     }
     if (core_is_holder(core) && !core_is_standby_leader(core)) {
-        return "it is the primary: declare another one first";
+        return reason_refuse(
+            err, REASON_IS_PRIMARY, "it is the primary: declare another one first");
     }
     if (!rebuild_sees_primary(core)) {
-        return "there is no primary to copy from";
+        return reason_refuse(err, REASON_NO_PRIMARY, "there is no primary to copy from");
     }
     if (core->state.handover != 0) {
-        return "a switchover is under way";
+        return reason_refuse(err, REASON_SWITCHOVER_RUNNING, "a switchover is under way");
     }
     /* One that does not start is being started whenever somebody asks. */
     if ((core->server.op != PG_OP_NONE && core->server.op != PG_OP_START_STANDBY) ||
         core->restart.machine.state != RESTART_NONE || core->survey.token != 0 ||
         (is_due_here(core) && !rebuild_is_put_off(core))) {
-        return "an operation on its PostgreSQL is under way";
+        return reason_refuse(
+            err, REASON_OPERATION_RUNNING, "an operation on its PostgreSQL is under way");
     }
-    return NULL;
+    return HA_OK;
 }
 
 /* The token is not that of the survey any more. */
 void
 rebuild_on_surveyed(struct core *core, struct effect_list *fx, uint64_t token, const char *why)
 {
-    const char *hinders = why != NULL ? why : refusal(core);
-    struct effect *e = effect_push(fx, EFFECT_REPLY);
+    struct err err = {.text = "done"};
+    const int rc =
+        why != NULL ? reason_refuse(&err, REASON_CANNOT_COPY, "%s", why) : refusal(core, &err);
 
-    e->reply.token = token;
-    e->reply.rc = hinders == NULL ? HA_OK : HA_EREFUSED;
-    (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", hinders == NULL ? "done" : hinders);
-    if (hinders == NULL) {
+    effect_reply(fx, token, &err);
+    if (rc == HA_OK) {
         rebuild_make_due(core, fx, "an operator asked for it");
         core->rebuild.is_wished = true;
         core->rebuild.after = core->now;
@@ -330,10 +332,10 @@ waits_for_source(const struct core *core, const char *primary)
 void
 rebuild_on_request(struct core *core, struct effect_list *fx, uint64_t token)
 {
-    const char *why = refusal(core);
+    struct err err = {0};
 
-    if (why != NULL) {
-        rebuild_on_surveyed(core, fx, token, why);
+    if (refusal(core, &err) != HA_OK) {
+        effect_reply(fx, token, &err);
     } else {
         const struct member *holder = state_member(&core->state, core->state.holder);
         const char *primary = core_is_standby_leader(core) ? site_source(core) : holder->address;

@@ -137,17 +137,13 @@ static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
     static const char WHY[] = "the source does not answer";
-    struct effect *e;
 
     if (from != SURVEY_ASKED) {
         return;
     }
     survey_note_obstacle(core, HA_ETIMEOUT, WHY);
     if (core->survey.token != 0) {
-        e = effect_push(fx, EFFECT_REPLY);
-        e->reply.token = core->survey.token;
-        e->reply.rc = HA_ETIMEOUT;
-        (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", WHY);
+        effect_reply_text(fx, core->survey.token, HA_ETIMEOUT, REASON_CANNOT_COPY, WHY);
         core->survey.token = 0;
     }
 }

@@ -29,6 +29,7 @@
 #include "agent/core/wal/governor_mile.h"
 #include "base/level.h"
 #include "base/require.h"
+#include "store/state/reign_cause.h"
 #include "store/state/voters.h"
 
 #define MOST_WAL "the primary is gone; this one has the most WAL"
@@ -337,7 +338,7 @@ why_planned(const struct state *s)
     if (s->site.follows_from == 0 && !site_wrote_last(s) && s->site.changes != 0) {
         return "the cluster is promoted";
     }
-    return s->handover != 0 ? "handover" : "planned shutdown of the primary";
+    return s->handover != 0 ? REIGN_STORED_HANDOVER : REIGN_STORED_PLANNED_STOP;
 }
 
 static void

@@ -8,6 +8,7 @@
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
+#include "base/reason.h"
 #include "base/require.h"
 
 #define LOSS_TEXT_MAX 200
@@ -47,42 +48,62 @@ is_better_one_here(const struct core *core, uint32_t timeline)
     return timeline < core->state.timeline && candidate_best(core, list, n) != NULL;
 }
 
-static const char *
-refusal(const struct core *core, uint32_t timeline)
+static int
+refusal(const struct core *core, uint32_t timeline, struct err *err)
 {
     if (core_self(core) == NULL || core->state.opened_reign == 0) {
-        return "this agent knows no cluster with data: use hactl switchover";
+        return reason_refuse(
+            err, REASON_NO_CLUSTER, "this agent knows no cluster with data: use hactl switchover");
     }
     if (core->raft.leader == 0) {
-        return "there is no majority: start the other members, or use hactl failover --force first";
+        return reason_refuse(
+            err,
+            REASON_NO_MAJORITY,
+            "there is no majority: start the other members, or use hactl failover --force first");
     }
     if (core_self(core)->kind == MEMBER_READER) {
-        return "it is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
-               "hactl members add";
+        return reason_refuse(err,
+                             REASON_NOT_ELIGIBLE,
+                             "it is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
+                             "hactl members add");
     }
     if (core->state.is_paused) {
-        return "the cluster is paused: hactl resume";
+        return reason_refuse(err, REASON_PAUSED, "the cluster is paused: hactl resume");
     }
     if (core_is_holder(core) || !is_primary_lost(core)) {
-        return "the primary is not lost: use hactl switchover";
+        return reason_refuse(
+            err, REASON_PRIMARY_ALIVE, "the primary is not lost: use hactl switchover");
     }
     if (timeline == 0) {
-        return "this member has no data of this cluster that could be started";
+        return reason_refuse(err,
+                             REASON_UNUSABLE_DATA,
+                             "this member has no data of this cluster that could be started");
     }
     if (core->status.is_nofailover) {
-        return "its tags or HA_NOFAILOVER keep this member from taking over: see hactl tags";
+        return reason_refuse(
+            err,
+            REASON_NOT_ELIGIBLE,
+            "its tags or HA_NOFAILOVER keep this member from taking over: see hactl tags");
     }
     if (core->server.op != PG_OP_NONE || core_is_stopping(core)) {
-        return "an operation on its PostgreSQL is under way: try again in a moment";
+        return reason_refuse(err,
+                             REASON_OPERATION_RUNNING,
+                             "an operation on its PostgreSQL is under way: try again in a moment");
     }
     if (is_better_one_here(core, timeline)) {
-        return "a standby on the newest timeline is here and would be rewound: accept that one";
+        return reason_refuse(
+            err,
+            REASON_BETTER_CANDIDATE,
+            "a standby on the newest timeline is here and would be rewound: accept that one");
     }
     if (wrote_on_anothers_timeline(core, timeline)) {
-        return "it was started as a primary by hand, without a promotion: save its data with "
-               "pg_dump";
+        return reason_refuse(
+            err,
+            REASON_UNUSABLE_DATA,
+            "it was started as a primary by hand, without a promotion: save its data with "
+            "pg_dump");
     }
-    return NULL;
+    return HA_OK;
 }
 
 /* The WAL that this member's data, running or not, are known to lack. */
@@ -149,7 +170,7 @@ propose(struct core *core, struct effect_list *fx, uint32_t timeline, const stru
 
 /* --force answers the figure that was shown before. A refusal shows the new figure in its turn. */
 static bool
-has_loss_grown(struct core *core, bool is_forced, char text[LOSS_TEXT_MAX])
+has_loss_grown(struct core *core, bool is_forced, struct err *err)
 {
     const struct accept_part before = core->accept;
     const uint64_t bytes = lost_bytes(core);
@@ -158,12 +179,13 @@ has_loss_grown(struct core *core, bool is_forced, char text[LOSS_TEXT_MAX])
     if (!is_forced || before.shown_reign != core->state.reign || bytes <= before.shown_bytes) {
         return false;
     }
-    (void)snprintf(text,
-                   LOSS_TEXT_MAX,
-                   "the loss has grown from %llu to at least %llu bytes of WAL since it was shown; "
-                   "to agree to that, repeat the command",
-                   (unsigned long long)before.shown_bytes,
-                   (unsigned long long)bytes);
+    (void)reason_refuse(
+        err,
+        REASON_LOSS_GROWN,
+        "the loss has grown from %llu to at least %llu bytes of WAL since it was shown; "
+        "to agree to that, repeat the command",
+        (unsigned long long)before.shown_bytes,
+        (unsigned long long)bytes);
     return true;
 }
 
@@ -171,27 +193,24 @@ void
 accept_on_request(struct core *core, struct effect_list *fx, const struct event *event)
 {
     const uint32_t timeline = rejoin_timeline(&core->state, &core->pg);
-    const char *why = refusal(core, timeline);
     char loss[LOSS_TEXT_MAX];
-    struct effect *e;
+    struct err err = {0};
 
     describe_loss(core, timeline, loss);
-    if (why == NULL && has_loss_grown(core, event->request.is_forced, loss)) {
-        why = loss;
+    if (refusal(core, timeline, &err) != HA_OK ||
+        has_loss_grown(core, event->request.is_forced, &err)) {
+        effect_reply(fx, event->request.token, &err);
+    } else if (!event->request.is_forced) {
+        (void)reason_refuse(&err, REASON_NEEDS_FORCE, "add --force, and %s", loss);
+        err_add_part(&err, 0, loss);
+        effect_reply(fx, event->request.token, &err);
+    } else if (propose(core, fx, timeline, event)) {
+        effect_log_rule(fx, "accept", RULE_ACCEPTED, loss);
+    } else {
+        effect_reply_text(fx,
+                          event->request.token,
+                          HA_EREFUSED,
+                          REASON_BUSY,
+                          "another change is under way: try again in a moment");
     }
-    if (why == NULL && event->request.is_forced) {
-        if (propose(core, fx, timeline, event)) {
-            effect_log_rule(fx, "accept", RULE_ACCEPTED, loss);
-            return;
-        }
-        why = "another change is under way: try again in a moment";
-    }
-    e = effect_push(fx, EFFECT_REPLY);
-    e->reply.token = event->request.token;
-    e->reply.rc = HA_EREFUSED;
-    (void)snprintf(e->reply.text,
-                   sizeof e->reply.text,
-                   "%s%s",
-                   why != NULL ? "" : "add --force, and ",
-                   why != NULL ? why : loss);
 }

@@ -18,6 +18,7 @@
 #include "agent/core/io/pg_sync.h"
 #include "agent/core/io/site_facts.h"
 #include "agent/core/io/upgrade_facts.h"
+#include "base/err.h"
 #include "base/log_level.h"
 #include "base/mono.h"
 #include "store/commands/command.h"
@@ -114,6 +115,8 @@ struct effect {
         struct {
             uint64_t token;
             int rc;
+            uint8_t reason;       /* enum reason; 0 with HA_OK */
+            struct err_part loss; /* of REASON_NEEDS_FORCE */
             char text[240];
         } reply;
         struct {

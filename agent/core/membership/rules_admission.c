@@ -126,45 +126,44 @@ admission_refuses(struct core *core, struct effect_list *fx, const struct event 
     return true;
 }
 
-static const char *
-expel_fault(const struct core *core, const char *address)
+static int
+expel_fault(const struct core *core, const char *address, struct err *err)
 {
     struct candidate list[HA_MEMBER_SLOTS];
     const size_t n = candidates_list(core, list);
-    const char *fault = admission_expel_fault(&core->state, address);
+    const int rc = admission_expel_fault(&core->state, address, err);
     unsigned n_here = 0;
 
     for (size_t i = 0; i < n; i++) {
         n_here += list[i].is_fresh && strcmp(list[i].member->address, address) != 0;
     }
-    return fault == NULL && n_here < core_majority(core)
-               ? "no majority answers without it: start the other members first"
-               : fault;
+    return rc == HA_OK && n_here < core_majority(core)
+               ? reason_refuse(err,
+                               REASON_NO_MAJORITY,
+                               "no majority answers without it: start the other members first")
+               : rc;
 }
 
 void
 admission_on_request(struct core *core, struct effect_list *fx, const struct event *event)
 {
     const char *address = event->request.address;
-    const char *fault = NULL;
-    struct effect *e;
+    struct err err = {0};
 
     if (event->request.type == REQUEST_EXPEL) {
-        fault = expel_fault(core, address);
+        (void)expel_fault(core, address, &err);
     } else if (!admission_is_expelled(&core->state, address)) {
-        fault = "it is not expelled";
+        (void)reason_refuse(&err, REASON_NOT_EXPELLED, "it is not expelled");
     }
-    if (fault == NULL && strcmp(address, core->config.address) == 0) {
-        fault = "ask the agent of another member";
+    if (err.code == HA_OK && strcmp(address, core->config.address) == 0) {
+        (void)reason_refuse(&err, REASON_ASK_ANOTHER, "ask the agent of another member");
     }
-    if (fault == NULL) {
+    if (err.code == HA_OK) {
         proposer_on_request(core, fx, event);
         return;
     }
-    e = effect_push(fx, EFFECT_REPLY);
-    e->reply.token = event->request.token;
-    e->reply.rc = HA_EREFUSED;
-    (void)snprintf(e->reply.text, sizeof e->reply.text, "%s: %s", address, fault);
+    (void)err_prefix(&err, "%s", address);
+    effect_reply(fx, event->request.token, &err);
 }
 
 void

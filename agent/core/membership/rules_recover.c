@@ -94,100 +94,104 @@ is_named(const struct event *event, const char *address)
     return false;
 }
 
-static const char *
-why_member_hinders(const struct core *core, const struct event *event, const struct member *m)
+static int
+check_member(const struct core *core,
+             const struct event *event,
+             const struct member *m,
+             struct err *err)
 {
     const struct peer_view *p = core_peer(core, m->id);
     const bool is_it = p != NULL && p->is_heard && p->status.id == m->id;
+    const char *who = m->address;
 
     if (m->id == core->durable.id) {
-        return is_named(event, m->address) ? "is named dead, but is the member that was asked"
-                                           : NULL;
+        return is_named(event, who)
+                   ? reason_refuse(err,
+                                   REASON_MEMBER_ALIVE,
+                                   "%s is named dead, but is the member that was asked",
+                                   who)
+                   : HA_OK;
     }
-    if (is_named(event, m->address)) {
+    if (is_named(event, who)) {
         if (!is_it || mono_sub(core->now, p->heard_at) >= silent_ms(core)) {
-            return NULL;
+            return HA_OK;
         }
-        return peer_is_fresh(core, p) ? "is named dead, but is alive"
-                                      : "spoke a moment ago: if it is dead, try again in a few "
-                                        "seconds";
+        return peer_is_fresh(core, p)
+                   ? reason_refuse(err, REASON_MEMBER_ALIVE, "%s is named dead, but is alive", who)
+                   : reason_refuse(
+                         err,
+                         REASON_TOO_EARLY,
+                         "%s spoke a moment ago: if it is dead, try again in a few seconds",
+                         who);
     }
     if (!is_it || !peer_is_fresh(core, p)) {
-        return member_votes(m) ? "does not answer and is not named dead" : NULL;
+        return member_votes(m)
+                   ? reason_refuse(
+                         err, REASON_MEMBER_SILENT, "%s does not answer and is not named dead", who)
+                   : HA_OK;
     }
     return p->status.raft_applied > core->state_index
-               ? "has a newer log: force that one; if it is no member any more, stop it and name "
-                 "it dead"
-               : NULL;
+               ? reason_refuse(err,
+                               REASON_BETTER_CANDIDATE,
+                               "%s has a newer log: force that one; if it is no member any more, "
+                               "stop it and name it dead",
+                               who)
+               : HA_OK;
 }
 
 /* Forcing a member breaks A + R > N, so everything that speaks against it counts: a majority that
  * is here, a dead member that is alive, another one with a newer log. */
-static bool
-is_refused(const struct core *core, const struct event *event, char text[160])
+static int
+refusal(const struct core *core, const struct event *event, struct err *err)
 {
     const struct state *s = &core->state;
     const bool is_failover = event->request.is_failover;
-    const char *why = NULL;
 
-    text[0] = 0;
     if (core_self(core) == NULL || core->durable.id == 0) {
-        why = "this agent belongs to no cluster";
-    } else if (core->durable.is_recovering || core_is_stopping(core)) {
-        why = "it is being forced or stopped already";
-    } else if (core->raft.leader != 0 && !core_lacks_grants(core)) {
-        why = "a majority is here: use a declaration instead";
-    } else if (mono_sub(core->now, core->started_at) < silent_ms(core)) {
-        why = "this agent started a moment ago: try again in a few seconds";
-    } else if (is_failover && core->config.kind != MEMBER_DATABASE) {
-        why = "a witness cannot be the primary";
-    } else if (is_failover && !declaration_may_lead(&s->declaration, core->config.address) &&
-               !declaration_lists_reader(&s->declaration, core->config.address)) {
-        why = "this member is not declared, or as a witness";
+        return reason_refuse(err, REASON_NO_CLUSTER, "this agent belongs to no cluster");
     }
-    if (why != NULL) {
-        (void)snprintf(text, 160, "%s", why);
-        return true;
+    if (core->durable.is_recovering || core_is_stopping(core)) {
+        return reason_refuse(
+            err, REASON_OPERATION_RUNNING, "it is being forced or stopped already");
     }
-    for (size_t i = 0; i < HA_MEMBER_SLOTS && text[0] == 0; i++) {
-        const struct member *m = &s->members[i];
-
-        why = member_is_current(m) ? why_member_hinders(core, event, m) : NULL;
-        if (why != NULL) {
-            (void)snprintf(text, 160, "%s %s", m->address, why);
+    if (core->raft.leader != 0 && !core_lacks_grants(core)) {
+        return reason_refuse(
+            err, REASON_MAJORITY_ALIVE, "a majority is here: use a declaration instead");
+    }
+    if (mono_sub(core->now, core->started_at) < silent_ms(core)) {
+        return reason_refuse(
+            err, REASON_TOO_EARLY, "this agent started a moment ago: try again in a few seconds");
+    }
+    if (is_failover && core->config.kind != MEMBER_DATABASE) {
+        return reason_refuse(err, REASON_NO_DATABASE, "a witness cannot be the primary");
+    }
+    if (is_failover && !declaration_may_lead(&s->declaration, core->config.address) &&
+        !declaration_lists_reader(&s->declaration, core->config.address)) {
+        return reason_refuse(
+            err, REASON_NOT_ELIGIBLE, "this member is not declared, or as a witness");
+    }
+    for (const struct member *m = s->members; m < s->members + HA_MEMBER_SLOTS; m++) {
+        if (member_is_current(m) && check_member(core, event, m, err) != HA_OK) {
+            return HA_EREFUSED;
         }
     }
-    for (uint32_t i = 0; i < event->request.n_dead && text[0] == 0; i++) {
+    for (uint32_t i = 0; i < event->request.n_dead; i++) {
         if (state_member_at(s, event->request.dead[i]) == NULL) {
-            (void)snprintf(text, 160, "%s is not a member", event->request.dead[i]);
+            return reason_refuse(
+                err, REASON_UNKNOWN_MEMBER, "%s is not a member", event->request.dead[i]);
         }
     }
-    if (text[0] == 0 && do_enough_others_live(core)) {
-        (void)snprintf(text,
-                       160,
-                       "%s",
-                       core_self(core)->kind == MEMBER_READER
-                           ? "voters answer: use one of them, or stop them and name them dead"
-                       : !member_is_current(core_self(core))
-                           ? "this member is being removed: use one that stays"
-                           : "a majority answers: wait for its election, then use a declaration");
+    if (!do_enough_others_live(core)) {
+        return HA_OK;
     }
-    return text[0] != 0;
-}
-
-static void
-reply(struct core *core, struct effect_list *fx, int rc, const char *text)
-{
-    struct effect *e;
-
-    if (core->recover.token == 0) {
-        return;
-    }
-    e = effect_push(fx, EFFECT_REPLY);
-    e->reply.token = core->recover.token;
-    e->reply.rc = rc;
-    (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", text);
-    core->recover.token = 0;
+    return reason_refuse(err,
+                         REASON_MAJORITY_ALIVE,
+                         "%s",
+                         core_self(core)->kind == MEMBER_READER
+                             ? "voters answer: use one of them, or stop them and name them dead"
+                         : !member_is_current(core_self(core))
+                             ? "this member is being removed: use one that stays"
+                             : "a majority answers: wait for its election, then use a declaration");
 }
 
 /* Newer than every one of before; two that are forced apart are ordered by chance. */
@@ -203,14 +207,10 @@ next_era(const struct core *core)
 void
 recover_on_request(struct core *core, struct effect_list *fx, const struct event *event)
 {
-    char text[160];
+    struct err err = {0};
 
-    if (is_refused(core, event, text)) {
-        struct effect *e = effect_push(fx, EFFECT_REPLY);
-
-        e->reply.token = event->request.token;
-        e->reply.rc = HA_EREFUSED;
-        (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", text);
+    if (refusal(core, event, &err) != HA_OK) {
+        effect_reply(fx, event->request.token, &err);
         return;
     }
     core->recover.token = event->request.token;
@@ -220,11 +220,14 @@ recover_on_request(struct core *core, struct effect_list *fx, const struct event
 }
 
 static void
-finish(struct core *core, struct effect_list *fx, int rc, const char *text)
+finish(struct core *core, struct effect_list *fx, int rc, enum reason reason, const char *text)
 {
     durable_recovered(core);
     move(core, fx, RECOVER_NONE);
-    reply(core, fx, rc, text);
+    if (core->recover.token != 0) {
+        effect_reply_text(fx, core->recover.token, rc, reason, text);
+        core->recover.token = 0;
+    }
 }
 
 static void
@@ -267,7 +270,7 @@ rules_recover(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->state.era == core->durable.era) {
-        finish(core, fx, HA_OK, "done");
+        finish(core, fx, HA_OK, REASON_NONE, "done");
         return;
     }
     if (core->is_raft_started &&
@@ -290,7 +293,7 @@ recover_outlived(struct core *core, struct effect_list *fx, const char *by)
         return;
     }
     core_explain(core, fx, RULE_LEFT_OUT_OF_RECOVERY, by);
-    finish(core, fx, HA_EREFUSED, "another member was forced before");
+    finish(core, fx, HA_EREFUSED, REASON_FORCED_ELSEWHERE, "another member was forced before");
     removed_forget(core);
     durable_set_must_copy(core, true);
     ENSURE(!core_is_holder(core), "S1: a member that was left out has no lease from this step on");

@@ -16,6 +16,7 @@
 #include "agent/core/view/server.h"
 #include "base/level.h"
 #include "base/lsn.h"
+#include "base/reason.h"
 #include "base/require.h"
 #include "store/state/upgrade.h"
 
@@ -144,8 +145,11 @@ vacate_demoted(struct core *core, struct effect_list *fx)
     char why[HA_WHY_MAX] = "the cluster is demoted";
     char lsn[LSN_TEXT_MAX];
 
-    if (core->vacate.reign != core->state.reign && left != 0 &&
-        (last == 0 || last >= left + SEGMENT_BYTES_MIN)) {
+    if (core->vacate.reign == core->state.reign) {
+        return;
+    }
+    core->site.unarchived_lsn = last == 0 || last >= left + SEGMENT_BYTES_MIN ? left : 0;
+    if (core->site.unarchived_lsn != 0) {
         lsn_format(left, lsn);
         (void)snprintf(
             why, sizeof why, "the cluster is demoted; its archive lacks the WAL from %s on", lsn);
@@ -268,32 +272,36 @@ static int
 judge_any(const struct core *core, struct err *err)
 {
     if (core_self(core) == NULL || core->raft.leader == 0) {
-        return err_set(err, HA_EBUSY, "there is no majority: start the other members");
+        return reason_set(
+            err, HA_EBUSY, REASON_NO_MAJORITY, "there is no majority: start the other members");
     }
     if (core->state.level < LEVEL_LIFE) {
-        return err_set(err, HA_EREFUSED, "a second site needs level 4: see hactl level");
+        return reason_refuse(
+            err, REASON_LEVEL_TOO_LOW, "a second site needs level 4: see hactl level");
     }
     if (upgrade_is_live(&core->state)) {
-        return err_set(err, HA_EREFUSED, "a major upgrade is under way");
+        return reason_refuse(err, REASON_UPGRADE_RUNNING, "a major upgrade is under way");
     }
-    return core->state.is_paused ? err_set(err, HA_EREFUSED, "the cluster is paused: hactl resume")
-                                 : HA_OK;
+    return core->state.is_paused
+               ? reason_refuse(err, REASON_PAUSED, "the cluster is paused: hactl resume")
+               : HA_OK;
 }
 
 static int
 judge_demotion(const struct core *core, const struct event *event, struct err *err)
 {
     if (!core->config.has_other_site && !core->config.is_standby_of) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "no other site is named: deploy with HA_OTHER_SITE, the addresses of its "
-                       "database members");
+        return reason_refuse(
+            err,
+            REASON_NO_OTHER_SITE,
+            "no other site is named: deploy with HA_OTHER_SITE, the addresses of its "
+            "database members");
     }
     if (core->state.sysid == 0 && core->state.site.follows_from == 0 && !event->request.is_forced) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "no data are recorded here: add --force, and those of the other site "
-                       "replace what there is");
+        return reason_refuse(err,
+                             REASON_NEEDS_FORCE,
+                             "no data are recorded here: add --force, and those of the other site "
+                             "replace what there is");
     }
     return HA_OK;
 }
@@ -309,33 +317,42 @@ judge_after(const struct core *core, const struct event *event, struct err *err)
     lsn_format(pg->replay_lsn, own);
     /* Both sites have this record, and only one of them may go on from it. */
     if (after == core->state.site.last_lsn && event->request.timeline == core->state.timeline) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "that is this site's own last record: type it at the other site, or call "
-                       "the switchover off with --force");
+        return reason_refuse(
+            err,
+            REASON_WRONG_LAST_RECORD,
+            "that is this site's own last record: type it at the other site, or call "
+            "the switchover off with --force");
     }
     if (!core_has_lease(core) || !core->state.is_opened || pg->run != PG_RUN_UP ||
         !pg->is_in_recovery) {
-        return err_set(err, HA_EBUSY, "this member is no standby leader whose PostgreSQL runs");
+        return reason_set(err,
+                          HA_EBUSY,
+                          REASON_NOT_PRIMARY,
+                          "this member is no standby leader whose PostgreSQL runs");
     }
     if (core->state.timeline > event->request.timeline ||
         (pg->timeline == event->request.timeline && pg->lsn > after + LAST_RECORD_BYTES)) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "the WAL here goes on to %u:%s: that is not the other site's last record",
-                       core->state.timeline,
-                       own);
+        return reason_refuse(
+            err,
+            REASON_WRONG_LAST_RECORD,
+            "the WAL here goes on to %u:%s: that is not the other site's last record",
+            core->state.timeline,
+            own);
     }
     if (pg->timeline != event->request.timeline || pg->timeline != core->state.timeline ||
         pg->replay_lsn <= after) {
-        return err_set(err,
-                       HA_EBUSY,
-                       "this cluster has replayed up to %u:%s only (%s)",
-                       pg->timeline,
-                       own,
-                       core->why);
+        return reason_set(err,
+                          HA_EBUSY,
+                          REASON_NOT_REPLAYED,
+                          "this cluster has replayed up to %u:%s only (%s)",
+                          pg->timeline,
+                          own,
+                          core->why);
     }
-    return site_sees_primary(core) ? err_set(err, HA_EBUSY, "the other site still has a primary")
+    return site_sees_primary(core) ? reason_set(err,
+                                                HA_EBUSY,
+                                                REASON_OTHER_SITE_HAS_PRIMARY,
+                                                "the other site still has a primary")
                                    : HA_OK;
 }
 
@@ -388,25 +405,27 @@ judge_force(const struct core *core, uint32_t timeline, struct err *err)
     const struct candidate *best = candidate_best(core, list, candidates_list(core, list));
 
     if (leader_sees_primary(core)) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "the other site has a primary: run hactl demote-cluster there, or stop it");
+        return reason_refuse(
+            err,
+            REASON_OTHER_SITE_HAS_PRIMARY,
+            "the other site has a primary: run hactl demote-cluster there, or stop it");
     }
     if (timeline == 0 || pg->is_fresh_copy || core->status.is_nofailover ||
         core->server.op == PG_OP_CLONE || core->server.op == PG_OP_REWIND ||
         (pg->run == PG_RUN_STOPPED && pg->was_primary &&
          rejoin_judge(&core->state, pg, core->config.address, &why) == REJOIN_CLONE)) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "the data of %s cannot be promoted: name another member with --candidate, "
-                       "or promote the other site again",
-                       core->config.address);
+        return reason_refuse(
+            err,
+            REASON_UNUSABLE_DATA,
+            "the data of %s cannot be promoted: name another member with --candidate, "
+            "or promote the other site again",
+            core->config.address);
     }
     if (best != NULL && timeline < core->state.timeline) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "%s is on a later timeline: name it with --candidate",
-                       best->member->address);
+        return reason_refuse(err,
+                             REASON_BETTER_CANDIDATE,
+                             "%s is on a later timeline: name it with --candidate",
+                             best->member->address);
     }
     return HA_OK;
 }
@@ -418,8 +437,10 @@ judge_promotion(const struct core *core, const struct event *event, char *loss, 
 
     if (!state_is_following(&core->state)) {
         return state_is_demoting(&core->state)
-                   ? err_set(err, HA_EBUSY, "the cluster is being demoted")
-                   : err_set(err, HA_EREFUSED, "this cluster follows no other one");
+                   ? reason_set(
+                         err, HA_EBUSY, REASON_NOT_STANDBY_CLUSTER, "the cluster is being demoted")
+                   : reason_refuse(
+                         err, REASON_NOT_STANDBY_CLUSTER, "this cluster follows no other one");
     }
     if (event->request.timeline != 0) {
         (void)snprintf(loss, LOSS_TEXT_MAX, "it has the other site's last record");
@@ -429,7 +450,12 @@ judge_promotion(const struct core *core, const struct event *event, char *loss, 
     if (judge_force(core, timeline, err) != HA_OK) {
         return err->code;
     }
-    return event->request.is_forced ? HA_OK : err_set(err, HA_EREFUSED, "with --force %s", loss);
+    if (event->request.is_forced) {
+        return HA_OK;
+    }
+    (void)reason_refuse(err, REASON_NEEDS_FORCE, "with --force %s", loss);
+    err_add_part(err, 0, loss);
+    return HA_EREFUSED;
 }
 
 static bool
@@ -462,7 +488,6 @@ site_on_request(struct core *core, struct effect_list *fx, const struct event *e
 {
     char loss[LOSS_TEXT_MAX] = "";
     struct err err = {0};
-    struct effect *e;
     int rc = judge_any(core, &err);
 
     if (rc == HA_OK) {
@@ -473,11 +498,7 @@ site_on_request(struct core *core, struct effect_list *fx, const struct event *e
         if (propose(core, fx, event, loss)) {
             return;
         }
-        rc = err_set(&err, HA_EBUSY, "another change is under way");
+        (void)err_set(&err, HA_EBUSY, "another change is under way");
     }
-    e = effect_push(fx, EFFECT_REPLY);
-    e->reply.token = event->request.token;
-    e->reply.rc = rc;
-    (void)snprintf(
-        e->reply.text, sizeof e->reply.text, "%.*s", (int)sizeof e->reply.text - 1, err.text);
+    effect_reply(fx, event->request.token, &err);
 }

@@ -7,6 +7,7 @@
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/view/tags.h"
+#include "base/reason.h"
 
 #define UNMET "restart conditions are not satisfied: "
 
@@ -165,20 +166,26 @@ conditions_judge(const struct core *core,
     }
     if (conditions->role[0] != '\0' &&
         (strcmp(conditions->role, "replica") == 0) != pg->is_in_recovery) {
-        return err_set(
-            err, HA_EREFUSED, UNMET "this is %s", pg->is_in_recovery ? "a replica" : "the primary");
+        return reason_refuse(err,
+                             REASON_CONDITION_UNMET,
+                             UNMET "this is %s",
+                             pg->is_in_recovery ? "a replica" : "the primary");
     }
     if (conditions->version[0] != '\0' &&
         (running == 0 || running >= conditions_version(conditions->version))) {
-        return err_set(err,
-                       running == 0 ? HA_EBUSY : HA_EREFUSED,
-                       UNMET "PostgreSQL is not known to be older than %s",
-                       conditions->version);
+        return reason_set(err,
+                          running == 0 ? HA_EBUSY : HA_EREFUSED,
+                          REASON_CONDITION_UNMET,
+                          UNMET "PostgreSQL is not known to be older than %s",
+                          conditions->version);
     }
     if (!conditions->is_pending || pg->settings.pending[0] != '\0') {
         return HA_OK;
     }
     return pg->settings.is_read
-               ? err_set(err, HA_EREFUSED, UNMET "no restart is pending")
-               : err_set(err, HA_EBUSY, UNMET "PostgreSQL is still reading its settings");
+               ? reason_refuse(err, REASON_CONDITION_UNMET, UNMET "no restart is pending")
+               : reason_set(err,
+                            HA_EBUSY,
+                            REASON_CONDITION_UNMET,
+                            UNMET "PostgreSQL is still reading its settings");
 }

@@ -12,6 +12,7 @@
 #include "agent/core/view/machine.h"
 #include "agent/core/view/server.h"
 #include "base/err.h"
+#include "base/reason.h"
 #include "base/require.h"
 
 #define OVER MACHINE_BIT(RESTART_NONE)
@@ -47,25 +48,14 @@ move(struct core *core, struct effect_list *fx, enum restart_state to)
 }
 
 static void
-answer(struct core *core, struct effect_list *fx, uint64_t token, int rc, const char *text)
-{
-    struct effect *e = effect_push(fx, EFFECT_REPLY);
-
-    (void)core;
-    e->reply.token = token;
-    e->reply.rc = rc;
-    (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", text);
-}
-
-static void
-finish(struct core *core, struct effect_list *fx, int rc, const char *text)
+finish(struct core *core, struct effect_list *fx, int rc, enum reason reason, const char *text)
 {
     if (core->restart.machine.state != RESTART_NONE) {
         move(core, fx, RESTART_NONE);
     }
     effect_log(fx, LOG_LEVEL_INFO, 0, "restart", "%s", rc == HA_OK ? "PostgreSQL is back" : text);
     if (!core->restart.is_stop_only) {
-        answer(core, fx, core->restart.token, rc, text);
+        effect_reply_text(fx, core->restart.token, rc, reason, text);
     }
 }
 
@@ -76,32 +66,33 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
     finish(core,
            fx,
            HA_ETIMEOUT,
+           REASON_OUTCOME_UNKNOWN,
            from == RESTART_CHECKPOINT ? "the checkpoint takes too long; nothing was stopped"
            : from == RESTART_QUIET    ? "PostgreSQL could not be stopped"
                                       : "PostgreSQL did not come back in time; see its log");
 }
 
-/* Why PostgreSQL cannot be touched now, or NULL. */
-static const char *
-refusal(const struct core *core)
+/* Whether PostgreSQL can be touched now. */
+static int
+refusal(const struct core *core, struct err *err)
 {
     if (core->config.kind != MEMBER_DATABASE) {
-        return "a witness has no PostgreSQL";
+        return reason_refuse(err, REASON_NO_DATABASE, "a witness has no PostgreSQL");
     }
     if (core_self(core) == NULL || core->pg.run != PG_RUN_UP) {
-        return "its PostgreSQL does not run";
+        return reason_refuse(err, REASON_NOT_RUNNING, "its PostgreSQL does not run");
     }
     if (core_is_stopping(core) || core->server.is_killing ||
         core->restart.machine.state != RESTART_NONE) {
-        return "it is stopping or starting already";
+        return reason_refuse(err, REASON_OPERATION_RUNNING, "it is stopping or starting already");
     }
     if (core->handover.machine.state != HANDOVER_NONE || core->state.handover != 0) {
-        return "a switchover is under way";
+        return reason_refuse(err, REASON_SWITCHOVER_RUNNING, "a switchover is under way");
     }
     if (core->server.op != PG_OP_NONE) {
-        return "another operation on it is under way";
+        return reason_refuse(err, REASON_OPERATION_RUNNING, "another operation on it is under way");
     }
-    return NULL;
+    return HA_OK;
 }
 
 /* It would finish no checkpoint and no transaction. If it does not stop either, it is killed. */
@@ -127,16 +118,25 @@ stop_when_quiet(struct core *core, struct effect_list *fx)
     enum hold_verdict verdict;
 
     if (core->pg.run != PG_RUN_UP || core->server.is_killing) {
-        finish(core, fx, HA_ECANCELED, "PostgreSQL ended before it was stopped");
+        finish(
+            core, fx, HA_ECANCELED, REASON_NOT_RUNNING, "PostgreSQL ended before it was stopped");
         return;
     }
     if (hold_is_in_the_way(core)) {
-        finish(core, fx, HA_ECANCELED, "the primary is changing; nothing was stopped");
+        finish(core,
+               fx,
+               HA_ECANCELED,
+               REASON_SWITCHOVER_RUNNING,
+               "the primary is changing; nothing was stopped");
         return;
     }
     verdict = hold_judge(core, fx, core->config.on_busy == ON_BUSY_CALL_OFF && !is_hung(core));
     if (verdict == HOLD_CALL_OFF) {
-        finish(core, fx, HA_EREFUSED, "a transaction outlasts HA_PAUSE_MS; nothing was stopped");
+        finish(core,
+               fx,
+               HA_EREFUSED,
+               REASON_TRANSACTION_OPEN,
+               "a transaction outlasts HA_PAUSE_MS; nothing was stopped");
     } else if (verdict == HOLD_GO) {
         stop(core, fx);
     }
@@ -162,7 +162,7 @@ begin_checkpoint(struct core *core, struct effect_list *fx)
 bool
 restart_stop_only(struct core *core, struct effect_list *fx)
 {
-    if (refusal(core) != NULL) {
+    if (refusal(core, NULL) != HA_OK) {
         return false;
     }
     core->restart.is_stop_only = true;
@@ -173,10 +173,10 @@ restart_stop_only(struct core *core, struct effect_list *fx)
 void
 restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bool is_reload)
 {
-    const char *why = refusal(core);
+    struct err err = {0};
 
-    if (why != NULL) {
-        answer(core, fx, token, HA_EREFUSED, why);
+    if (refusal(core, &err) != HA_OK) {
+        effect_reply(fx, token, &err);
         return;
     }
     if (is_reload) {
@@ -198,13 +198,13 @@ void
 restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
 {
     if (op == PG_OP_RELOAD && core->restart.reload_token != 0) {
-        answer(core, fx, core->restart.reload_token, rc, err_code_text(rc));
+        effect_reply_text(fx, core->restart.reload_token, rc, REASON_NONE, err_code_text(rc));
         core->restart.reload_token = 0;
     } else if (op == PG_OP_CHECKPOINT && core->restart.machine.state == RESTART_CHECKPOINT) {
         if (server_may_stop_after(core, rc)) {
             begin_quiet(core, fx);
         } else {
-            finish(core, fx, rc, "the checkpoint failed; nothing was stopped");
+            finish(core, fx, rc, REASON_FAILED, "the checkpoint failed; nothing was stopped");
         }
     } else if (op == PG_OP_STOP_FAST && core->restart.machine.state == RESTART_STOP) {
         move(core, fx, core->restart.is_stop_only ? RESTART_NONE : RESTART_START);
@@ -219,7 +219,7 @@ tell_failed_start(struct core *core, struct effect_list *fx)
 
     (void)snprintf(
         text, sizeof text, "PostgreSQL does not start again: %s", core->server.start_why);
-    finish(core, fx, HA_EFAILED, text);
+    finish(core, fx, HA_EFAILED, REASON_START_FAILED, text);
 }
 
 void
@@ -230,12 +230,12 @@ restart_step(struct core *core, struct effect_list *fx)
     }
     if (core->restart.machine.state == RESTART_START && core->pg.run == PG_RUN_UP &&
         core->server.op == PG_OP_NONE) {
-        finish(core, fx, HA_OK, "");
+        finish(core, fx, HA_OK, REASON_NONE, "");
     } else if (core->restart.machine.state == RESTART_START &&
                core->server.start_failures >= START_FAILURES_MAX) {
         tell_failed_start(core, fx);
     } else if (core_is_stopping(core)) {
-        finish(core, fx, HA_ECANCELED, "the agent is stopping");
+        finish(core, fx, HA_ECANCELED, REASON_CANCELED, "the agent is stopping");
     } else if (core->restart.machine.state == RESTART_QUIET) {
         stop_when_quiet(core, fx);
     }

@@ -16,6 +16,7 @@
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/server.h"
 #include "base/level.h"
+#include "base/reason.h"
 #include "base/require.h"
 #include "store/state/upgrade.h"
 #include "store/state/voters.h"
@@ -381,29 +382,42 @@ upgrade_on_state(const struct core *core, struct effect_list *fx, const struct s
 
 /* ---- what an operator asks for ---- */
 
-static const char *
-refuse_begin(const struct core *core, const struct upgrade_plan *plan)
+static int
+refuse_begin(const struct core *core, const struct upgrade_plan *plan, struct err *err)
 {
     const struct upgrade_record *r = &core->state.upgrade;
 
     if (core->state.site.follows_from != 0) {
-        return "this is a standby cluster: upgrade the other site, then deploy this one again";
+        return reason_refuse(
+            err,
+            REASON_IS_STANDBY_CLUSTER,
+            "this is a standby cluster: upgrade the other site, then deploy this one again");
     }
     if (upgrade_is_live(&core->state)) {
-        return "an upgrade is under way: hactl upgrade shows it";
+        return reason_refuse(
+            err, REASON_UPGRADE_RUNNING, "an upgrade is under way: hactl upgrade shows it");
     }
     if (r->keeps_old || r->needs_tending) {
-        return "the last upgrade is not finished: hactl upgrade shows what is left";
+        return reason_refuse(err,
+                             REASON_UPGRADE_RUNNING,
+                             "the last upgrade is not finished: hactl upgrade shows what is left");
     }
     if (!serves(core)) {
-        return "this member is not the primary, or does not accept writes now";
+        return reason_refuse(err,
+                             REASON_NOT_PRIMARY,
+                             "this member is not the primary, or does not accept writes now");
     }
     if (plan->to <= core->pg.version) {
-        return "the primary runs this major version already, or a later one";
+        return reason_refuse(err,
+                             REASON_VERSION_NOT_NEWER,
+                             "the primary runs this major version already, or a later one");
     }
-    return is_installed(core, plan->to) ? NULL
-                                        : "the primary lacks that major version or its ha_fence, "
-                                          "or HA_PG_BIN is set: deploy an image with both";
+    return is_installed(core, plan->to)
+               ? HA_OK
+               : reason_refuse(err,
+                               REASON_VERSION_MISSING,
+                               "the primary lacks that major version or its ha_fence, "
+                               "or HA_PG_BIN is set: deploy an image with both");
 }
 
 static bool
@@ -421,53 +435,62 @@ is_everybody_upgraded(const struct core *core)
     return true;
 }
 
-static const char *
-refusal(const struct core *core, const struct event *event)
+static int
+refusal(const struct core *core, const struct event *event, struct err *err)
 {
     const struct upgrade_command *asked = &event->request.upgrade;
     const uint8_t phase = upgrade_phase(&core->state);
 
     if (core->state.level < LEVEL_LIFE) {
-        return "an upgrade needs level 4: update all members, then hactl level release";
+        return reason_refuse(
+            err,
+            REASON_LEVEL_TOO_LOW,
+            "an upgrade needs level 4: update all members, then hactl level release");
     }
     if (asked->step == UPGRADE_STEP_BEGIN) {
-        return refuse_begin(core, &asked->plan);
+        return refuse_begin(core, &asked->plan, err);
     }
     if (asked->step == UPGRADE_STEP_SWITCH) {
         return is_own_attempt(core) && phase == UPGRADE_CONVERTED &&
                        core->upgrade.disk.stage == STAGE_CONVERTED
-                   ? NULL
-                   : "this member holds no converted data that wait";
+                   ? HA_OK
+                   : reason_refuse(err,
+                                   REASON_WRONG_UPGRADE_STEP,
+                                   "this member holds no converted data that wait");
     }
     if (asked->step == UPGRADE_STEP_UNDO && phase == UPGRADE_DONE) {
-        return "the way back is closed: the new version may have acknowledged writes";
+        return reason_refuse(
+            err,
+            REASON_NO_WAY_BACK,
+            "the way back is closed: the new version may have acknowledged writes");
     }
     if (asked->step == UPGRADE_STEP_UNDO) {
-        return upgrade_is_live(&core->state) || phase == UPGRADE_UNDONE ? NULL
-                                                                        : "no upgrade is under way";
+        return upgrade_is_live(&core->state) || phase == UPGRADE_UNDONE
+                   ? HA_OK
+                   : reason_refuse(err, REASON_WRONG_UPGRADE_STEP, "no upgrade is under way");
     }
     if (core->state.upgrade.done_number == 0) {
-        return "no upgrade was done, so no old data are kept";
+        return reason_refuse(
+            err, REASON_WRONG_UPGRADE_STEP, "no upgrade was done, so no old data are kept");
     }
     return event->request.is_forced || is_everybody_upgraded(core)
-               ? NULL
-               : "not every member runs the new version yet; --force removes the old data anyway";
+               ? HA_OK
+               : reason_refuse(err,
+                               REASON_NEEDS_FORCE,
+                               "not every member runs the new version yet; --force removes the old "
+                               "data anyway");
 }
 
 void
 upgrade_on_request(struct core *core, struct effect_list *fx, const struct event *event)
 {
     const struct upgrade_record *r = &core->state.upgrade;
-    const char *why = refusal(core, event);
+    struct err err = {0};
     struct event completed = *event;
     struct upgrade_command *c = &completed.request.upgrade;
 
-    if (why != NULL) {
-        struct effect *e = effect_push(fx, EFFECT_REPLY);
-
-        e->reply.token = event->request.token;
-        e->reply.rc = HA_EREFUSED;
-        (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", why);
+    if (refusal(core, event, &err) != HA_OK) {
+        effect_reply(fx, event->request.token, &err);
         return;
     }
     c->number = c->step == UPGRADE_STEP_FINISH ? r->done_number

@@ -20,6 +20,28 @@ effect_push(struct effect_list *fx, uint8_t type)
 }
 
 void
+effect_reply(struct effect_list *fx, uint64_t token, const struct err *outcome)
+{
+    struct effect *e = effect_push(fx, EFFECT_REPLY);
+
+    e->reply.token = token;
+    e->reply.rc = outcome->code;
+    e->reply.reason = (uint8_t)reason_of(outcome);
+    e->reply.loss = outcome->n_parts > 0 ? outcome->parts[0] : (struct err_part){0};
+    (void)text_copy(e->reply.text, sizeof e->reply.text, outcome->text);
+}
+
+void
+effect_reply_text(
+    struct effect_list *fx, uint64_t token, int rc, enum reason reason, const char *text)
+{
+    struct err outcome;
+
+    (void)reason_set(&outcome, rc, reason, "%s", text);
+    effect_reply(fx, token, &outcome);
+}
+
+void
 effect_send(struct effect_list *fx, const char *to, const struct message *message)
 {
     struct effect *e = effect_push(fx, EFFECT_SEND);

@@ -6,10 +6,18 @@
 
 #include "agent/core/io/rules.h"
 #include "agent/core/view/view.h"
+#include "base/reason.h"
 
 struct effect *effect_push(struct effect_list *fx, uint8_t type);
 
 void effect_send(struct effect_list *fx, const char *to, const struct message *message);
+
+/* Answers the request with that token. */
+void effect_reply(struct effect_list *fx, uint64_t token, const struct err *outcome);
+
+/* The same with a constant text; REASON_NONE takes the general reason of `rc`. */
+void effect_reply_text(
+    struct effect_list *fx, uint64_t token, int rc, enum reason reason, const char *text);
 
 void effect_log(
     struct effect_list *fx, uint8_t level, uint16_t rule, const char *event, const char *fmt, ...)

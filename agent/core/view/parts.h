@@ -235,6 +235,7 @@ struct site {
     struct mono primary_at;    /* when a primary last answered there, */
     uint64_t primary_lsn;      /* and how far it was */
     uint64_t checkpoint_reign; /* whose primary has made the checkpoint before its demotion */
+    uint64_t unarchived_lsn;   /* that demotion left the WAL from here on out of the archive */
 };
 
 struct settings {

@@ -162,8 +162,6 @@ proposer_on_done(struct core *core, struct effect_list *fx, uint64_t counter, in
     /* A follower's own log may be a moment behind the answer; a failure deserves a longer pause. */
     core->proposer.after = mono_add(core->now, rc == HA_OK ? 20 : 100);
     if (core->proposer.token != 0) {
-        struct effect *e;
-
         /* By a later try of an accept or a promotion, the primary may be back. */
         if ((rc == HA_EUNKNOWN || rc == HA_ENOTLEADER) &&
             core->proposer.command.type != COMMAND_ACCEPT &&
@@ -171,10 +169,7 @@ proposer_on_done(struct core *core, struct effect_list *fx, uint64_t counter, in
             ask_again(core);
             return;
         }
-        e = effect_push(fx, EFFECT_REPLY);
-        e->reply.token = core->proposer.token;
-        e->reply.rc = rc;
-        (void)snprintf(e->reply.text, sizeof e->reply.text, "%s", err_code_text(rc));
+        effect_reply_text(fx, core->proposer.token, rc, REASON_NONE, err_code_text(rc));
         core->proposer.token = 0;
     }
 }
@@ -220,16 +215,18 @@ proposer_on_request(struct core *core, struct effect_list *fx, const struct even
     if (core->durable.id == 0 && event->request.type == REQUEST_DECLARE) {
         core->is_named_primary = strcmp(event->request.primary, core->config.address) == 0;
     }
-    if (core->proposer.request.is_set || core->proposer.token != 0 || core_self(core) == NULL) {
-        struct effect *e = effect_push(fx, EFFECT_REPLY);
-
-        e->reply.token = event->request.token;
-        e->reply.rc = HA_EBUSY; /* the client asks the next agent */
-        (void)snprintf(e->reply.text,
-                       sizeof e->reply.text,
-                       "%s",
-                       core_self(core) == NULL ? "this agent belongs to no cluster yet"
-                                               : "another request is under way");
+    /* With HA_EBUSY the client asks the next agent. */
+    if (core_self(core) == NULL) {
+        effect_reply_text(fx,
+                          event->request.token,
+                          HA_EBUSY,
+                          REASON_NO_CLUSTER,
+                          "this agent belongs to no cluster yet");
+        return;
+    }
+    if (core->proposer.request.is_set || core->proposer.token != 0) {
+        effect_reply_text(
+            fx, event->request.token, HA_EBUSY, REASON_BUSY, "another request is under way");
         return;
     }
     proposer_command(event, &core->proposer.request.command);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/net/http/http.h"
+#include "base/reason.h"
 
 /* The health check learns nothing. Gateways have only a key, with which they sign these. */
 static bool
@@ -23,16 +24,21 @@ is_open_without_certificate(const char *path)
     return false;
 }
 
-const char *
-http_demands_unmet(const struct http_demands *demands, const struct http_request *request)
+int
+http_demands_check(const struct http_demands *demands,
+                   const struct http_request *request,
+                   struct err *err)
 {
     if (demands->needs_tls && !request->is_tls) {
-        return "HA_HTTP_TLS=required: use https://";
+        return reason_refuse(err, REASON_TLS_REQUIRED, "HA_HTTP_TLS=required: use https://");
     }
     if (demands->needs_certificate && request->client_name[0] == '\0' &&
         !(request->is_tls && is_open_without_certificate(request->path))) {
-        return "HA_HTTP_CLIENT_CERT=required: use https:// and a valid client certificate of a CA "
-               "in the agent's HA_TLS_CA_FILE";
+        return reason_refuse(
+            err,
+            REASON_CERTIFICATE_REQUIRED,
+            "HA_HTTP_CLIENT_CERT=required: use https:// and a valid client certificate of a CA "
+            "in the agent's HA_TLS_CA_FILE");
     }
-    return NULL;
+    return HA_OK;
 }

@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include "base/err.h"
+
 struct http_request;
 
 struct http_demands {
@@ -13,8 +15,9 @@ struct http_demands {
     bool needs_certificate; /* and so TLS */
 };
 
-/* NULL when the request may go on; else a constant text for its client. */
-const char *http_demands_unmet(const struct http_demands *demands,
-                               const struct http_request *request);
+/* HA_EREFUSED unless the request may go on. */
+int http_demands_check(const struct http_demands *demands,
+                       const struct http_request *request,
+                       struct err *err);
 
 #endif

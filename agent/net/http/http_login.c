@@ -7,6 +7,7 @@
 
 #include "agent/net/http/http.h"
 #include "base/names.h"
+#include "base/reason.h"
 #include "trust/secrets/secret_text.h"
 
 #define BASIC "Basic "
@@ -129,21 +130,24 @@ http_login_check(const struct http_keys *keys,
     REQUIRE(http_login_is_offered(names, request), "there is a login to check");
     *key = NULL;
     if (!request->is_tls) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "basic authentication needs https://. This password has crossed the network "
-                       "in clear: if it is a secret of this cluster, rotate it");
+        return reason_refuse(
+            err,
+            REASON_TLS_REQUIRED,
+            "basic authentication needs https://. This password has crossed the network "
+            "in clear: if it is a secret of this cluster, rotate it");
     }
     if (is_from_another_site(request)) {
-        return err_set(err, HA_EREFUSED, "a page of another site has caused this request");
+        return reason_refuse(
+            err, REASON_CROSS_SITE, "a page of another site has caused this request");
     }
     if (!http_role_includes(HTTP_ROLE_OPERATOR, needed)) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "this request must be signed with %s: no password or certificate gives the "
-                       "role %s",
-                       http_role_variable(needed),
-                       http_role_name(needed));
+        return reason_refuse(
+            err,
+            REASON_ROLE_TOO_LOW,
+            "this request must be signed with %s: no password or certificate gives the "
+            "role %s",
+            http_role_variable(needed),
+            http_role_name(needed));
     }
     *key = header != NULL ? key_of_basic(keys, header)
                           : key_of_certificate(names, request->client_name);

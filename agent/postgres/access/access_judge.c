@@ -118,7 +118,7 @@ take_verdict(char *answer, const char *lines, struct err *err)
         if (may_hold_secret(lines, number) && strstr(why, " requires argument ") == NULL) {
             why[strcspn(why, ":\"")] = '\0';
         }
-        (void)err_add(err, plain(why + strspn(why, " ")), "line %lu", number);
+        access_lines_add_fault(err, (unsigned)number, plain(why + strspn(why, " ")));
     }
 }
 
@@ -180,5 +180,8 @@ access_judge(const struct postgres *pg,
         ask_server(pg, dir, kind, out->data, &faults, &failure) != HA_OK && rc == HA_OK) {
         faults = failure;
     }
-    return faults.code == HA_OK ? HA_OK : err_set(err, faults.code, "%s", faults.text);
+    if (faults.code != HA_OK) {
+        *err = faults;
+    }
+    return faults.code;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/envfile.h"
+#include "base/reason.h"
 
 #define LINE_BYTES_MAX 4096
 #define OLD_TOKEN_MAX 255 /* what PostgreSQL 13 and 14 read of a name */
@@ -191,6 +192,14 @@ take_line(const char **at, struct line *line, unsigned *n_taken)
     return NULL;
 }
 
+void
+access_lines_add_fault(struct err *faults, unsigned line, const char *cause)
+{
+    (void)err_add(faults, cause, "line %u", line);
+    faults->reason = REASON_INVALID_RULES;
+    err_add_part(faults, line, cause);
+}
+
 int
 access_lines_read(
     enum access_kind kind, const char *text, unsigned major, struct pg_text *out, struct err *err)
@@ -209,7 +218,7 @@ access_lines_read(
 
         fault = fault != NULL ? fault : fault_of(kind, &line, major);
         if (fault != NULL) {
-            (void)err_add(&faults, fault, "line %u", number);
+            access_lines_add_fault(&faults, number, fault);
         }
         if (fault != NULL || line.n_tokens == 0) {
             continue;
@@ -220,7 +229,8 @@ access_lines_read(
         pg_text_add(out, "%.*s\n", (int)(line.comment - line.text), line.text);
     }
     if (faults.code != HA_OK) {
-        return err_set(err, HA_EINVAL, "%s", faults.text);
+        *err = faults;
+        return HA_EINVAL;
     }
     return out->has_failed ? err_set(err, HA_ENOMEM, "%s", err_code_text(HA_ENOMEM)) : HA_OK;
 }

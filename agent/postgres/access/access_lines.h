@@ -30,4 +30,7 @@ int access_lines_read(enum access_kind kind,
                       struct pg_text *out,
                       struct err *err) HA_MUST_CHECK;
 
+/* Adds a wrong line to the faults of one text, which begin as a zeroed struct. */
+void access_lines_add_fault(struct err *faults, unsigned line, const char *cause);
+
 #endif

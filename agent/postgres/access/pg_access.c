@@ -377,7 +377,7 @@ on_done(uv_work_t *work, int status)
     a->is_busy = false;
     if (!pg->closing.is_begun && a->is_judging) {
         a->verdict = NULL;
-        verdict(pg->config.callbacks.data, a->err.code, a->err.text);
+        verdict(pg->config.callbacks.data, &a->err);
     } else if (!pg->closing.is_begun) {
         put_in_force(pg);
         plan_retry(a);
@@ -463,7 +463,9 @@ pg_access_judge(struct postgres *pg, const struct document *doc, pg_access_verdi
     struct pg_access *a = pg->access;
 
     if (a->verdict != NULL) {
-        verdict(pg->config.callbacks.data, HA_EBUSY, "an earlier change is still being checked");
+        verdict(
+            pg->config.callbacks.data,
+            &(struct err){.code = HA_EBUSY, .text = "an earlier change is still being checked"});
         return;
     }
     copy_lines(doc, a->candidate);

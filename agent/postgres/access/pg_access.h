@@ -22,7 +22,7 @@ struct document;
 struct postgres;
 
 /* HA_OK; HA_EINVAL: a line is wrong; HA_EBUSY: it is not known. */
-typedef void (*pg_access_verdict_fn)(void *data, int rc, const char *text);
+typedef void (*pg_access_verdict_fn)(void *data, const struct err *verdict);
 
 /* Before anything is started. Fails unless HA_HBA_FILE is unset or is accepted, or an earlier
  * version of it is. Blocks. */

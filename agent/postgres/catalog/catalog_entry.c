@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/postgres/sql/pg_way.h"
+#include "base/reason.h"
 #include "trust/secrets/pooler_login.h"
 
 #define ROLE (1U << DOCUMENT_ROLE)
@@ -151,7 +152,14 @@ refuse_unknown(const struct catalog_entry *entry, struct err *err)
             ENSURE(len < sizeof known, "the names of all options fit");
         }
     }
-    return err_set(err, HA_EINVAL, "option %zu is unknown; allowed:%s", entry->n + 1, known);
+    (void)reason_set(err,
+                     HA_EINVAL,
+                     REASON_INVALID_OPTION,
+                     "option %zu is unknown; allowed:%s",
+                     entry->n + 1,
+                     known);
+    err_add_part(err, (unsigned)entry->n + 1, "");
+    return HA_EINVAL;
 }
 
 static int
@@ -251,7 +259,13 @@ catalog_entry_read(const struct document_entry *from,
 
         at = unquote(at, option);
         if (at == NULL) {
-            return err_set(err, HA_EINVAL, "option %zu: a quote is not closed", out->n + 1);
+            (void)reason_set(err,
+                             HA_EINVAL,
+                             REASON_INVALID_OPTION,
+                             "option %zu: a quote is not closed",
+                             out->n + 1);
+            err_add_part(err, (unsigned)out->n + 1, "");
+            return HA_EINVAL;
         }
         if (add_option(out, option, err) != HA_OK) {
             return HA_EINVAL;

@@ -390,9 +390,7 @@ pg_catalog_judge(const struct postgres *pg, const struct document_entry *entry, 
 {
     struct catalog_entry read;
 
-    return read_entry(pg, entry, &read, err) == HA_OK
-               ? HA_OK
-               : err_prefix(err, "%s \"%s\"", document_section_name(entry->section), entry->name);
+    return read_entry(pg, entry, &read, err);
 }
 
 const struct document *

@@ -26,7 +26,7 @@ void pg_catalog_follow(struct postgres *pg,
 /* Looks at everything again: a password file may have changed. */
 void pg_catalog_reload(struct postgres *pg);
 
-/* HA_EINVAL for a role or database that must not be declared like this. */
+/* HA_EINVAL for a role or database that must not be declared like this; `err` does not name it. */
 int pg_catalog_judge(const struct postgres *pg,
                      const struct document_entry *entry,
                      struct err *err) HA_MUST_CHECK;

@@ -8,6 +8,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/log/pg_reader.h"
+#include "base/guardian_marks.h"
 #include "store/document/document_mask.h"
 
 #define PASSWORD_PART 6 /* so many bytes in a row of a password are not shown */
@@ -34,8 +35,8 @@ tells_much(const char *line)
                                         "HINT:",
                                         "DETAIL:",
                                         "haagent:",
-                                        "haguard: cannot",
-                                        "haguard: ends",
+                                        (GUARDIAN_PREFIX GUARDIAN_CANNOT),
+                                        (GUARDIAN_PREFIX GUARDIAN_ENDS),
                                         "invalid",
                                         "could not",
                                         "unrecognized",

@@ -147,16 +147,17 @@ serve_change(struct agent *agent, struct mono now)
 
     if (mono_reached(now, b->change.deadline)) {
         b->is_of_request = false;
-        api_answer_error(&answer, 504, "no majority has confirmed it; see hactl status");
+        api_answer_refuse(
+            &answer, 504, REASON_OUTCOME_UNKNOWN, "no majority has confirmed it; see hactl status");
         finish(agent, &b->change, &answer);
     } else if (!b->is_proposing) {
-        const char *why = backup_ask(&record, b->wanted);
+        struct err err = {0};
 
-        if (why == NULL) {
+        if (backup_ask(&record, b->wanted, &err) == HA_OK) {
             propose(agent, &record, true);
             return;
         }
-        api_answer_error(&answer, 409, "%s", why);
+        api_answer_refuse(&answer, 409, reason_of(&err), "%s", err.text);
         finish(agent, &b->change, &answer);
     }
 }
@@ -175,9 +176,9 @@ on_listed(struct agent *agent, int status)
     if (status == 0 && asprintf(&text, "{\"backups\":[%s]}\n", rows) >= 0) {
         api_answer_text(&answer, 200, "application/json", text);
     } else if (mono_reached(clock_mono(), b->listing.deadline)) {
-        api_answer_error(&answer, 504, "the repository does not answer in time");
+        api_answer_refuse(&answer, 504, REASON_FAILED, "the repository does not answer in time");
     } else {
-        api_answer_error(&answer, 502, "%s", b->list.said);
+        api_answer_refuse(&answer, 502, REASON_FAILED, "%s", b->list.said);
     }
     finish(agent, &b->listing, &answer);
 }
@@ -193,10 +194,12 @@ agent_backup_on_request(struct agent *agent,
     struct api_answer answer = {0};
 
     if (w->is_set) {
-        api_answer_error(&answer, 503, "this agent works on another such request");
+        api_answer_refuse(&answer, 503, REASON_BUSY, "this agent works on another such request");
     } else if (!is_change && agent->config.backup.repository[0] == '\0') {
-        api_answer_error(
-            &answer, 503, "this member has no HA_BACKUP: see docs/guide/backup-and-recovery.md");
+        api_answer_refuse(&answer,
+                          503,
+                          REASON_NO_REPOSITORY,
+                          "this member has no HA_BACKUP: see docs/guide/backup-and-recovery.md");
     } else if (is_change && !backup_read_request(request, &b->wanted)) {
         api_answer_error(
             &answer, 400, "allowed: POST {\"action\": incr, full, verify, drill, init or cancel}");
@@ -563,9 +566,12 @@ agent_backup_judge(struct agent *agent,
     for (size_t at = 0;
          agent->backup->record.repository != 0 && document_next(candidate, &at, &e);) {
         if (e.section == DOCUMENT_POSTGRES && pg_backup_owns(e.name) && !document_has(before, &e)) {
-            verdict(agent, HA_EINVAL, "HA_BACKUP sets archive_mode and archive_command itself");
+            verdict(
+                agent,
+                &(struct err){.code = HA_EINVAL,
+                              .text = "HA_BACKUP sets archive_mode and archive_command itself"});
             return;
         }
     }
-    verdict(agent, HA_OK, "");
+    verdict(agent, &(struct err){0});
 }

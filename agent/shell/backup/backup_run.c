@@ -15,14 +15,15 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
+#include "base/guardian_marks.h"
 #include "base/lsn.h"
 #include "base/path.h"
+#include "base/text.h"
 #include "trust/secrets/key.h"
 #include "trust/secrets/secret_derive.h"
 
 #define SAYS "habackup: "
 #define ROW "{\""
-#define GUARDIAN_SAYS "haguard: ends the server"
 
 static void
 on_line(void *data, const char *line)
@@ -37,7 +38,7 @@ on_line(void *data, const char *line)
             run->on_row(run->agent);
         }
     } else if (!pg_progress_take(&run->progress, line, uv_now(&run->agent->loop)) &&
-               strncmp(line, GUARDIAN_SAYS, strlen(GUARDIAN_SAYS)) != 0) {
+               !text_begins(line, GUARDIAN_PREFIX GUARDIAN_ENDS)) {
         log_write(LOG_LEVEL_INFO, "backup_output", "%.400s", line);
     }
 }

@@ -99,7 +99,7 @@ finish(struct agent *agent, const struct backup_run *run, json_t *take_page)
     if (take_page != NULL) {
         api_answer_json(&answer, 200, take_page);
     } else {
-        api_answer_error(&answer, 409, "%s", run->said);
+        api_answer_refuse(&answer, 409, REASON_FAILED, "%s", run->said);
     }
     if (d->is_change) {
         audit_answered(agent, &d->asked, &answer);
@@ -207,14 +207,18 @@ may_begin(struct agent *agent, const char *action, const char *id, struct api_an
 
     json_decref(found);
     if (found == NULL) {
-        api_answer_error(refusal, 409, "this member has no such case; hactl diverged lists them");
+        api_answer_refuse(refusal,
+                          409,
+                          REASON_NOT_FOUND,
+                          "this member has no such case; hactl diverged lists them");
     } else if (d->is_waiting) {
-        api_answer_error(refusal, 503, "this agent still works on case %s", d->id);
+        api_answer_refuse(refusal, 503, REASON_BUSY, "this agent still works on case %s", d->id);
     } else if ((is_open && !is_this_open && strcmp(action, "open") == 0) ||
                (is_this_open && strcmp(action, "discard") == 0)) {
-        api_answer_error(refusal, 409, "a case is open: hactl diverged close %s", d->open_id);
+        api_answer_refuse(
+            refusal, 409, REASON_CASE_OPEN, "a case is open: hactl diverged close %s", d->open_id);
     } else if (!is_this_open && strcmp(action, "close") == 0) {
-        api_answer_error(refusal, 409, "case %s is not open", id);
+        api_answer_refuse(refusal, 409, REASON_CASE_NOT_OPEN, "case %s is not open", id);
     } else {
         return true;
     }

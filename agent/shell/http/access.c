@@ -7,6 +7,7 @@
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/shell/http/audit.h"
 #include "base/level.h"
+#include "base/reason.h"
 #include "base/system/clock.h"
 #include "store/state/admission.h"
 #include "trust/requests/http_access.h"
@@ -94,7 +95,11 @@ identify(struct agent *agent,
     const struct http_login_names *names = &agent->config.http_names;
 
     if (admission_is_expelled(&agent->core.state, request->remote)) {
-        (void)err_set(err, HA_EAUTH, "%s is expelled: ask from another machine", request->remote);
+        (void)reason_set(err,
+                         HA_EAUTH,
+                         REASON_CLIENT_EXPELLED,
+                         "%s is expelled: ask from another machine",
+                         request->remote);
         return HA_EAUTH;
     }
     if (http_login_is_offered(names, request)) {
@@ -128,16 +133,20 @@ is_allowed(struct agent *agent,
         return true;
     }
     if (rc == HA_OK && http_login_is_offered(&agent->config.http_names, request)) {
-        (void)err_set(&err, HA_EAUTH, "an observer changes nothing: this needs the role operator");
+        (void)reason_set(&err,
+                         HA_EAUTH,
+                         REASON_ROLE_TOO_LOW,
+                         "an observer changes nothing: this needs the role operator");
     } else if (rc == HA_OK) {
-        (void)err_set(&err,
-                      HA_EAUTH,
-                      "signed with %s, but this needs the role %s: set %s_FILE",
-                      http_role_variable(key->role),
-                      http_role_name(needed),
-                      http_role_variable(needed));
+        (void)reason_set(&err,
+                         HA_EAUTH,
+                         REASON_ROLE_TOO_LOW,
+                         "signed with %s, but this needs the role %s: set %s_FILE",
+                         http_role_variable(key->role),
+                         http_role_name(needed),
+                         http_role_variable(needed));
     }
-    api_reply(err.code, err.text, refusal);
+    api_reply(&err, refusal);
     if (rc == HA_OK || rc == HA_EREFUSED) {
         refusal->http.status = 403;
     } else if (rc == HA_EAUTH) {

@@ -7,7 +7,9 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/patroni/patroni_config.h"
 #include "agent/api/settings/api_document.h"
+#include "base/guardian_marks.h"
 #include "base/system/clock.h"
+#include "base/text.h"
 
 #define CLOSE_PATIENCE_S 1
 
@@ -244,13 +246,9 @@ audit_decision(struct agent *agent, const struct effect *log)
 void
 audit_postgres_line(struct agent *agent, const char *event, const char *text)
 {
-    static const char *const fences[] = {"haguard: ends the server", "haguard: the lease expired"};
-    bool is_fence = strcmp(event, "started_by_hand") == 0 || strcmp(event, "promoted_by_hand") == 0;
-
-    for (size_t i = 0; i < HA_COUNT_OF(fences); i++) {
-        is_fence |= strncmp(text, fences[i], strlen(fences[i])) == 0;
-    }
-    if (is_fence) {
+    if (strcmp(event, "started_by_hand") == 0 || strcmp(event, "promoted_by_hand") == 0 ||
+        text_begins(text, GUARDIAN_PREFIX GUARDIAN_ENDS) ||
+        text_begins(text, GUARDIAN_PREFIX GUARDIAN_EXPIRED)) {
         audit_act(agent, "fence", "agent", text, "");
     }
 }

@@ -132,7 +132,7 @@ open_stream(struct agent *agent,
         old = strcmp(all->at[i].gateway, stream.gateway) == 0 ? i : old;
     }
     if (old == POOLERS_MAX) {
-        api_answer_error(refusal, 503, "too many streams; allowed: %d", POOLERS_MAX);
+        api_answer_refuse(refusal, 503, REASON_BUSY, "too many streams; allowed: %d", POOLERS_MAX);
         return false;
     }
     if (http_stream_open(exchange, "application/x-ndjson", &stream.ticket)) {
@@ -170,7 +170,7 @@ stream_on_quiet(struct agent *agent,
         if (!agent->is_ending) {
             agent_event(agent, &e);
         }
-        api_reply(HA_OK, "", &answer);
+        api_reply(&(struct err){0}, &answer);
     }
     api_answer_send(exchange, &answer);
 }

@@ -119,12 +119,13 @@ watch_on_request(struct agent *agent,
 
     memcpy(watcher.address, request->remote, sizeof watcher.address);
     if (!has_place(all, watcher.address)) {
-        api_answer_error(&refusal,
-                         503,
-                         "too many watchers; allowed: %d, and %d from one address; ask "
-                         "/hawser/status instead",
-                         AGENT_WATCHERS_MAX,
-                         PLACES_PER_ADDRESS);
+        api_answer_refuse(&refusal,
+                          503,
+                          REASON_BUSY,
+                          "too many watchers; allowed: %d, and %d from one address; ask "
+                          "/hawser/status instead",
+                          AGENT_WATCHERS_MAX,
+                          PLACES_PER_ADDRESS);
         api_answer_send(exchange, &refusal);
     } else if (http_stream_open(exchange, "application/x-ndjson", &watcher.ticket)) {
         all->at[all->n++] = watcher;

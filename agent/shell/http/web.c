@@ -181,7 +181,7 @@ ask_core(struct agent *agent,
     struct api_answer answer = {0};
 
     if (place < 0) {
-        api_reply(HA_EBUSY, "too many requests wait for an answer", &answer);
+        api_reply_busy(REASON_BUSY, "too many requests wait for an answer", &answer);
         audit_and_send(agent, exchange, &answer);
         return;
     }
@@ -447,16 +447,16 @@ meets_demands(struct agent *agent,
               const struct http_request *request,
               struct http_exchange *exchange)
 {
-    const char *why = http_demands_unmet(&agent->config.http_demands, request);
     struct api_answer answer = {0};
+    struct err err;
 
-    if (why == NULL) {
+    if (http_demands_check(&agent->config.http_demands, request, &err) == HA_OK) {
         return true;
     }
     if (log_limit_passes(&agent->http_refused, uv_now(&agent->loop))) {
-        log_write(LOG_LEVEL_WARN, "http_refused", "from %s: %s", request->remote, why);
+        log_write(LOG_LEVEL_WARN, "http_refused", "from %s: %s", request->remote, err.text);
     }
-    api_answer_error(&answer, 403, "%s", why);
+    api_answer_refuse(&answer, 403, reason_of(&err), "%s", err.text);
     if (api_is_change(request)) {
         audit_identify(agent, request, NULL, false);
         audit_answered(agent, &agent->asked, &answer);
@@ -549,7 +549,7 @@ finish(struct agent *agent, struct agent_reply *reply, struct api_answer *take_a
 }
 
 void
-agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text)
+agent_web_reply(struct agent *agent, uint64_t token, const struct err *outcome)
 {
     struct api_answer answer = {0};
     struct agent_reply *reply;
@@ -560,11 +560,11 @@ agent_web_reply(struct agent *agent, uint64_t token, int rc, const char *text)
         return;
     }
     if (reply->patroni.verb == PATRONI_NONE) {
-        api_reply(rc, text, &answer);
+        api_reply(outcome, &answer);
     } else {
         const struct api_view view = view_now(agent);
 
-        if (!patroni_verb_reply(&view, &reply->patroni, rc, text, &answer)) {
+        if (!patroni_verb_reply(&view, &reply->patroni, outcome->code, outcome->text, &answer)) {
             return;
         }
     }

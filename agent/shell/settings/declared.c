@@ -8,6 +8,7 @@
 #include "agent/postgres/access/pg_access.h"
 #include "agent/postgres/catalog/catalog_entry.h"
 #include "agent/postgres/catalog/pg_catalog.h"
+#include "base/reason.h"
 #include "store/document/document_history.h"
 
 /* Roles and databases are the same on all servers. Lines that came with a promotion would be judged
@@ -19,19 +20,18 @@ check_scope(const struct document_entry *entry, struct err *err)
                ? HA_OK
                : err_set(err,
                          HA_EINVAL,
-                         "%s: an entry for %s only; allowed: for all members",
-                         document_section_name(entry->section),
+                         "an entry for %s only; allowed: for all members",
                          entry->scope);
 }
 
 /* --- access --- */
 
 static void
-on_access_verdict(void *data, int rc, const char *text)
+on_access_verdict(void *data, const struct err *verdict)
 {
     struct agent *agent = data;
 
-    agent->access_verdict(agent, rc, text);
+    agent->access_verdict(agent, verdict);
 }
 
 void
@@ -46,7 +46,8 @@ agent_access_judge(struct agent *agent,
     (void)before;
     for (size_t at = 0; document_next(candidate, &at, &e);) {
         if (document_section_is_ordered(e.section) && check_scope(&e, &err) != HA_OK) {
-            verdict(agent, err.code, err.text);
+            (void)err_prefix(&err, "%s", document_section_name(e.section));
+            verdict(agent, &err);
             return;
         }
     }
@@ -86,16 +87,23 @@ agent_catalog_judge(struct agent *agent,
         const struct document_entry *e = &edit.entry;
         struct err fault = {0};
 
-        if (edit.is_added && (e->section == DOCUMENT_ROLE || e->section == DOCUMENT_DATABASE) &&
-            (check_scope(e, &fault) != HA_OK ||
-             pg_catalog_judge(agent->postgres, e, &fault) != HA_OK)) {
-            const char *cause = strstr(fault.text, ": ");
+        if (!edit.is_added || (e->section != DOCUMENT_ROLE && e->section != DOCUMENT_DATABASE)) {
+            continue;
+        }
+        if (check_scope(e, &fault) != HA_OK) {
+            (void)err_add(&err, fault.text, "%s", document_section_name(e->section));
+        } else if (pg_catalog_judge(agent->postgres, e, &fault) != HA_OK) {
+            const bool is_first = err.code == HA_OK;
 
-            REQUIRE(cause != NULL, "a fault begins with its entry");
-            (void)err_add(&err, cause + 2, "%.*s", (int)(cause - fault.text), fault.text);
+            (void)err_add(
+                &err, fault.text, "%s \"%s\"", document_section_name(e->section), e->name);
+            if (is_first && fault.reason == REASON_INVALID_OPTION) {
+                err.reason = fault.reason;
+                err_add_part(&err, fault.parts[0].number, fault.text);
+            }
         }
     }
-    verdict(agent, err.code, err.text);
+    verdict(agent, &err);
 }
 
 static void

@@ -16,7 +16,7 @@
 /* Ends a judgement. HA_EINVAL: the change is wrong. HA_EBUSY: this member cannot tell now, and
  * hactl asks the next one. With HA_OK the text is a warning, or "". It is copied, and shown to the
  * operator without its secrets. */
-typedef void (*document_verdict)(struct agent *agent, int rc, const char *text);
+typedef void (*document_verdict)(struct agent *agent, const struct err *verdict);
 
 struct document_consumer {
     unsigned sections; /* DOCUMENT_BIT()s */

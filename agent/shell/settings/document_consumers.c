@@ -14,9 +14,9 @@ check_level(struct agent *agent,
             document_verdict verdict)
 {
     struct err err = {0};
-    const int rc = config_level_check(agent->core.state.level, before, candidate, &err);
 
-    verdict(agent, rc, err.text);
+    err.code = config_level_check(agent->core.state.level, before, candidate, &err);
+    verdict(agent, &err);
 }
 
 const struct document_consumer DOCUMENT_CONSUMERS[] = {

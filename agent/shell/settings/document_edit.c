@@ -23,18 +23,18 @@ struct agent_edit {
 };
 
 static void
-finish(struct agent *agent, int rc, const char *text)
+finish(struct agent *agent, const struct err *outcome)
 {
     struct agent_edit *edit = agent->edit;
     struct api_answer answer = {0};
 
-    if (rc == HA_OK) {
+    if (outcome->code == HA_OK) {
         api_edit_done(&edit->change, edit->warning, &answer);
     } else {
-        api_edit_refuse(rc, text, &answer);
+        api_edit_refuse(outcome, &answer);
     }
     audit_answered(agent, &edit->asked, &answer);
-    if (edit->is_config && rc == HA_OK) {
+    if (edit->is_config && outcome->code == HA_OK) {
         api_answer_free(&answer);
         patroni_config_done(&agent->core.state, &edit->change.candidate, edit->warning, &answer);
     }
@@ -87,16 +87,18 @@ is_concerned(const struct document_consumer *consumer, const struct api_edit *ch
 
 /* The verdict of one judge, which asks the next; after the last one the change is proposed. */
 static void
-on_verdict(struct agent *agent, int rc, const char *text)
+on_verdict(struct agent *agent, const struct err *verdict)
 {
+    static const struct err STOPPING = {.code = HA_EBUSY, .text = "this agent is stopping"};
     struct agent_edit *edit = agent->edit;
+    const char *text = verdict->text;
 
     REQUIRE(edit != NULL, "a judge gives one verdict");
-    if (rc != HA_OK || agent->is_ending) {
-        finish(agent, rc != HA_OK ? rc : HA_EBUSY, rc != HA_OK ? text : "this agent is stopping");
+    if (verdict->code != HA_OK || agent->is_ending) {
+        finish(agent, verdict->code != HA_OK ? verdict : &STOPPING);
         return;
     }
-    if (text != NULL && text[0] != 0) {
+    if (text[0] != 0) {
         const size_t len = strlen(edit->warning);
 
         (void)snprintf(
@@ -111,22 +113,21 @@ on_verdict(struct agent *agent, int rc, const char *text)
         }
     }
     if (edit->change.is_dry_run) {
-        finish(agent, HA_OK, "");
+        finish(agent, verdict);
     } else {
         propose(agent);
     }
 }
 
 void
-document_on_reply(struct agent *agent, int rc, const char *text)
+document_on_reply(struct agent *agent, const struct err *outcome)
 {
+    static const struct err OVERTAKEN = {
+        .code = HA_EBUSY, .text = "another change came first, or this agent is not a member"};
+
     REQUIRE(agent->edit != NULL, "the core answers what it was asked");
     /* Asked again, this agent knows by then whose change came first. */
-    if (rc == HA_EREFUSED) {
-        finish(agent, HA_EBUSY, "another change came first, or this agent is not a member");
-    } else {
-        finish(agent, rc, text);
-    }
+    finish(agent, outcome->code == HA_EREFUSED ? &OVERTAKEN : outcome);
 }
 
 /* False: `answer` says why this agent does not work on the request. */
@@ -134,15 +135,15 @@ static bool
 may_edit(const struct agent *agent, struct api_answer *answer)
 {
     if (agent->postgres == NULL) {
-        api_reply(HA_EBUSY,
-                  "this agent has no PostgreSQL to check a change with: ask a database member",
-                  answer);
+        api_reply_busy(REASON_NO_DATABASE,
+                       "this agent has no PostgreSQL to check a change with: ask a database member",
+                       answer);
     } else if (agent->edit != NULL) {
-        api_reply(HA_EBUSY,
-                  agent->edit->command.type == COMMAND_DOCUMENT
-                      ? "an earlier change waits for a majority of the members"
-                      : "another change is being checked",
-                  answer);
+        api_reply_busy(REASON_BUSY,
+                       agent->edit->command.type == COMMAND_DOCUMENT
+                           ? "an earlier change waits for a majority of the members"
+                           : "another change is being checked",
+                       answer);
     }
     return answer->http.status == 0;
 }
@@ -174,7 +175,7 @@ begin_edit(struct agent *agent,
     edit->ticket = http_defer(exchange);
     edit->next = agent_document_consumers(agent);
     agent->edit = edit;
-    on_verdict(agent, HA_OK, "");
+    on_verdict(agent, &(struct err){0});
     return true;
 }
 

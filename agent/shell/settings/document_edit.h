@@ -22,6 +22,6 @@ void document_on_config(struct agent *agent,
                         struct http_exchange *exchange);
 
 /* What became of the proposal: EFFECT_REPLY with AGENT_TOKEN_DOCUMENT. */
-void document_on_reply(struct agent *agent, int rc, const char *text);
+void document_on_reply(struct agent *agent, const struct err *outcome);
 
 #endif

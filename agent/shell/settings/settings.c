@@ -8,6 +8,7 @@
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_running.h"
 #include "agent/shell/http/audit.h"
+#include "base/reason.h"
 #include "store/document/document_mask.h"
 
 /* --- the document --- */
@@ -17,7 +18,10 @@ static document_verdict awaited; /* changes are judged one at a time */
 static void
 on_judged(void *agent, int rc, const char *text)
 {
-    awaited(agent, rc, text);
+    struct err verdict;
+
+    (void)err_set(&verdict, rc, "%s", text != NULL ? text : "");
+    awaited(agent, &verdict);
 }
 
 void
@@ -27,7 +31,7 @@ settings_judge(struct agent *agent,
                document_verdict verdict)
 {
     if (!document_section_differs(before, candidate, DOCUMENT_POSTGRES)) {
-        verdict(agent, HA_OK, "");
+        verdict(agent, &(struct err){0});
         return;
     }
     awaited = verdict;
@@ -119,11 +123,11 @@ settings_on_adopted(struct agent *agent,
 {
     struct api_answer answer = {0};
     struct err err = {0};
-    const int rc = agent->postgres == NULL
-                       ? err_set(&err, HA_EREFUSED, "a witness has no PostgreSQL")
-                       : pg_running_drop_adopted(agent->postgres, &err);
 
     (void)request;
-    api_reply(rc, err.text, &answer);
+    err.code = agent->postgres == NULL
+                   ? reason_refuse(&err, REASON_NO_DATABASE, "a witness has no PostgreSQL")
+                   : pg_running_drop_adopted(agent->postgres, &err);
+    api_reply(&err, &answer);
     audit_and_send(agent, exchange, &answer);
 }

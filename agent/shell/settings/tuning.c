@@ -4,6 +4,7 @@
 
 #include "agent/config/config_live.h"
 #include "agent/config/config_tags.h"
+#include "base/reason.h"
 #include "store/state/pins.h"
 
 void
@@ -16,12 +17,11 @@ tuning_judge(struct agent *agent,
     struct err err = {0};
 
     if (deployed.n_members == 0) {
-        verdict(agent, HA_EBUSY, "this agent belongs to no cluster yet");
-        return;
+        (void)reason_set(&err, HA_EBUSY, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
+    } else if (config_live_judge(&agent->config, &deployed, before, candidate, &err) == HA_OK) {
+        err = (struct err){0}; /* a text would count as a warning */
     }
-    const int rc = config_live_judge(&agent->config, &deployed, before, candidate, &err);
-
-    verdict(agent, rc, rc == HA_OK ? "" : err.text);
+    verdict(agent, &err);
 }
 
 /* The HTTP server reads its networks from the configuration itself. */

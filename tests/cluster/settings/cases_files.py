@@ -152,7 +152,7 @@ def apply_names_every_fault_with_its_line_and_takes_any_case(run):
         said = run.hactl("settings", "apply", path, status=status)
         lines = [int(n) for n in re.findall(re.escape(path) + r": line (\d+): ", said)]
         check(lines == [26] * bool(more) + [2, 3, 4, 5, 9, 10, 14, 15, 18, 19, 20, 25], said)
-        check("option 2 (superusr) is unknown" in said and "hunter2" not in said, said)
+        check("line 14: superusr: " in said and "hunter2" not in said, said)
     run.hactl("settings", "apply", "--force", put(run, "right", "[postgres n2]\nwork_mem=9MB\n"))
     run.hactl("settings", "set", "HA_LOG_LEVEL=INFO")
     has_all(run.hactl("settings", "show"), f"[postgres {lab.nodes[1].ip}]", "HA_LOG_LEVEL = info")

@@ -18,6 +18,7 @@
 
 #include "agent/api/api.h"
 #include "agent/api/metrics/api_figures.h"
+#include "base/reason.h"
 #include "store/commands/apply.h"
 #include "tests/unit/core/core_scenes.h"
 #include "tests/unit/golden.h"
@@ -590,15 +591,28 @@ what_is_no_request_is_refused_and_told_why(void **state)
 static void
 an_outcome_has_its_status_code(void **state)
 {
-    static const int rows[][2] = {
-        {HA_OK, 200}, {HA_EREFUSED, 409}, {HA_EBUSY, 503}, {HA_EAUTH, 401}, {HA_EUNKNOWN, 504}};
+    static const struct {
+        struct err outcome;
+        int status;
+        const char *body;
+    } rows[] = {
+        {{.code = HA_OK}, 200, "{\"code\":0,\"text\":\"done\"}"},
+        {{.code = HA_EREFUSED, .reason = REASON_PAUSED}, 409, "\"reason\":\"paused\""},
+        {{.code = HA_EBUSY}, 503, "\"reason\":\"busy\""},
+        {{.code = HA_EAUTH}, 401, "\"reason\":\"unauthenticated\""},
+        {{.code = HA_EUNKNOWN}, 504, "\"reason\":\"outcome_unknown\""},
+        {{HA_EREFUSED, "force: 8 bytes", REASON_NEEDS_FORCE, 1, {{0, 7, 7}}},
+         409,
+         "\"loss\":\"8 bytes\""},
+    };
 
     (void)state;
     for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
         struct api_answer answer;
 
-        api_reply(rows[i][0], "why", &answer);
-        assert_int_equal(answer.http.status, rows[i][1]);
+        api_reply(&rows[i].outcome, &answer);
+        assert_int_equal(answer.http.status, rows[i].status);
+        assert_non_null(strstr(answer.memory, rows[i].body));
         api_answer_free(&answer);
     }
 }

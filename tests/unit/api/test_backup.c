@@ -15,6 +15,7 @@
 #include "agent/api/backup/backup_json.h"
 #include "agent/api/schedule/schedule.h"
 #include "agent/core/backup/backup_step.h"
+#include "base/reason.h"
 #include "tests/unit/core/core_scenes.h"
 
 #define HOUR_S INT64_C(3600)
@@ -45,6 +46,15 @@ lead(int64_t at_s)
         assert_true(schedule_is_entry(&entry));
     }
     return record.job.kind;
+}
+
+static enum reason
+refusal_of(struct backup_record copy, enum backup_kind kind)
+{
+    struct err err = {0};
+
+    (void)backup_ask(&copy, kind, &err);
+    return reason_of(&err);
 }
 
 static void
@@ -97,8 +107,8 @@ static void
 a_job_moves_only_with_its_runner_or_its_reign(void **state)
 {
     (void)state;
-    assert_null(backup_ask(&record, BACKUP_DRILL));
-    assert_non_null(backup_ask(&record, BACKUP_FULL));
+    assert_int_equal(backup_ask(&record, BACKUP_DRILL, NULL), HA_OK);
+    assert_int_equal(refusal_of(record, BACKUP_FULL), REASON_JOB_RUNNING);
     (void)lead(4 * HOUR_S);
     const int64_t attempt = record.job.attempt;
 
@@ -168,7 +178,7 @@ another_system_or_repository_begins_with_a_full_backup(void **state)
     assert_int_equal(lead(4 * HOUR_S), BACKUP_INIT);
     me.repository = "";
     assert_int_equal(lead(9 * DAY_S), BACKUP_NONE);
-    assert_non_null(backup_ask(&record, BACKUP_FULL));
+    assert_int_equal(refusal_of(record, BACKUP_FULL), REASON_NO_REPOSITORY);
 }
 
 int

@@ -672,7 +672,6 @@ every_row_has_what_its_options_need(void **state)
 
     (void)state;
     for (const struct config_variable *v = all; v < all + n; v++) {
-        char most[24];
 
         if (v->live != LIVE_NEVER && v->field.size == 0) {
             fail_msg("%s can change, but has no FIELD() to be put in force", v->name);
@@ -682,8 +681,7 @@ every_row_has_what_its_options_need(void **state)
         }
         /* It ends the program where the field is too small. */
         if (v->type == VARIABLE_NUMBER) {
-            assert_int_equal(sscanf(v->range, "%*s to %23[0-9]", most), 1);
-            assert_int_equal(variable_read(v, most, &config, v->field, NULL, &err), HA_OK);
+            assert_int_equal(variable_read(v, v->most, &config, v->field, NULL, &err), HA_OK);
         }
     }
 }

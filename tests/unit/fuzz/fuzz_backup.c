@@ -52,7 +52,7 @@ read_record(const char *value)
     (void)backup_problems(&view, problems);
     backup_record_read(&doc, &record);
     backup_finish(&record, BACKUP_FAILED, "n", value, 1800000000);
-    (void)backup_ask(&record, BACKUP_FULL);
+    (void)backup_ask(&record, BACKUP_FULL, NULL);
 }
 
 int

@@ -96,7 +96,7 @@ begin(struct change *ch, const char *action, int64_t *number)
             change_restart_clock(ch);
         }
         status = change_ask(ch, PATH, body, &reply);
-        if (status != EXIT_REFUSED || strstr(ch->text, "another job") == NULL) {
+        if (status != EXIT_REFUSED || ch->reason != REASON_JOB_RUNNING) {
             break;
         }
         client_sleep_ms(LOOK_AGAIN_MS);

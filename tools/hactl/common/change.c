@@ -11,6 +11,7 @@
 #include "agent/core/io/rules.h"
 #include "base/level.h"
 #include "tools/hactl/common/stranger.h"
+#include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
 
 #define TIMEOUT_MS 60000
@@ -110,6 +111,8 @@ change_ask(struct change *ch, const char *path, const json_t *body, json_t **rep
         ch->may_take_effect =
             a.status != 200 && (ch->may_take_effect || a.status == 0 || a.status == 504);
         change_note(ch, "%s: %s", a.url, a.json != NULL ? picture_text(a.json, "text") : a.error);
+        ch->reason = answer_reason(a.json);
+        (void)snprintf(ch->loss, sizeof ch->loss, "%s", picture_text(a.json, "loss"));
         if (a.status == 200) {
             status = EXIT_YES;
             if (reply != NULL) {
@@ -362,6 +365,15 @@ print_failure(const struct change *ch, enum exit_status status)
     plain_printf(c->last_seen, c->err, "%s\n", ch->text);
 }
 
+void
+change_print_json(const struct change *ch, json_t *take_outcome)
+{
+    if (ch->reason != REASON_NONE && !picture_bool(take_outcome, "done")) {
+        (void)json_object_set_new(take_outcome, "reason", json_string(reason_code(ch->reason)));
+    }
+    render_json_new(take_outcome, ch->context->out);
+}
+
 enum exit_status
 change_report(struct change *ch, enum exit_status status, const char *done)
 {
@@ -381,9 +393,7 @@ change_report(struct change *ch, enum exit_status status, const char *done)
                               "ms",
                               (json_int_t)(client_now_ms() - ch->begun_ms));
 
-        (void)json_dumpf(o, c->out, JSON_INDENT(2));
-        (void)fputc('\n', c->out);
-        json_decref(o);
+        change_print_json(ch, o);
     } else if (status == EXIT_YES) {
         print_done(c, done);
     }
@@ -599,6 +609,7 @@ change_note(struct change *ch, const char *fmt, ...)
 {
     va_list args;
 
+    ch->reason = REASON_NONE;
     va_start(args, fmt);
     (void)vsnprintf(ch->text, sizeof ch->text, fmt, args);
     va_end(args);

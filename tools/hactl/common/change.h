@@ -11,9 +11,11 @@ struct change {
     int64_t begun_ms;
     int64_t until_ms;
     int64_t
-        insists_after; /* a failover after this reign makes it declare once more; 0 = none does */
-    char text[384];    /* what the last agent said */
-    long http_status;  /* and with which status; 0 = it did not answer */
+        insists_after;  /* a failover after this reign makes it declare once more; 0 = none does */
+    char text[384];     /* what the last agent said */
+    long http_status;   /* and with which status; 0 = it did not answer */
+    enum reason reason; /* why it refused, */
+    char loss[240];     /* and for REASON_NEEDS_FORCE what the force would lose */
     bool may_take_effect; /* an agent may have the last request, and has not told its outcome */
     bool is_planned;      /* the primary has served since the command was typed: no consent */
     size_t first;         /* the agent that is asked first */
@@ -51,7 +53,10 @@ enum exit_status change_switch_over(struct change *ch, const char *to, int64_t r
 /* Says what came of it, and ends the change. */
 enum exit_status change_report(struct change *ch, enum exit_status status, const char *done);
 
-/* Sets ch->text, for a later change_report(). */
+/* Prints {"done", ...} for --json, with the agent's reason if one has refused. */
+void change_print_json(const struct change *ch, json_t *take_outcome);
+
+/* Sets ch->text, for a later change_report(), and forgets the reason of the text before. */
 void change_note(struct change *ch, const char *fmt, ...) HA_PRINTF(2, 3);
 
 /* Both at once, for a failure. */

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "tools/hactl/common/environment.h"
+#include "tools/hactl/common/older_codes.h"
 #include "tools/hactl/common/printable.h"
 #include "trust/authority.h"
 #include "trust/requests/http_access.h"
@@ -149,15 +150,22 @@ client_issue(const struct client *client, const char *name, struct err *err)
     return pem;
 }
 
+enum reason
+answer_reason(const json_t *json)
+{
+    const char *code = json_string_value(json_object_get(json, "reason"));
+
+    return code == NULL ? REASON_NONE : reason_from_code(code);
+}
+
 /* True, once, when an agent demands a client certificate and one could be made. It is not shown
  * unasked, because an agent with a company's own PKI would refuse it. */
 static bool
 makes_certificate(struct client *client, const struct answer *answer)
 {
-    const char *text = json_string_value(json_object_get(answer->json, "text"));
     struct err err = {0};
 
-    if (answer->status != 403 || text == NULL || strstr(text, "HA_HTTP_CLIENT_CERT") == NULL ||
+    if (answer_reason(answer->json) != REASON_CERTIFICATE_REQUIRED ||
         client->config.cert_file != NULL || client->certificate != NULL) {
         return false;
     }
@@ -202,6 +210,7 @@ take(struct client *client, const char *url, struct call *call, struct answer *o
         out->status = result->is_key_unknown ? 401 : result->status;
         out->is_verified = result->is_verified;
         out->json = printable_copy(result->json);
+        older_add_codes(out->json);
         out->cas = json_is_string(ca)
                        ? trust_certs_parse(json_string_value(ca), json_string_length(ca))
                        : NULL;

@@ -7,6 +7,7 @@
 #ifndef HA_TOOLS_CLIENT_H
 #define HA_TOOLS_CLIENT_H
 
+#include "base/reason.h"
 #include "tools/client/call.h"
 #include "tools/hactl/common/hactl.h"
 #include "trust/files.h"
@@ -73,6 +74,9 @@ void client_send(const struct agents *agents,
 enum exit_status hactl_unreachable(const struct context *context, const struct answers *answers);
 
 void answer_free(struct answer *answer);
+
+/* Why an agent has refused; REASON_NONE if it has not, or for a reason of a later version. */
+enum reason answer_reason(const json_t *json);
 void answers_free(struct answers *answers);
 
 #endif

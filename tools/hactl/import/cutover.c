@@ -75,7 +75,7 @@ rehearse(struct change *ch)
     const enum exit_status status = site_post_promotion(ch, body);
 
     json_decref(body);
-    return strstr(ch->text, "has a primary") != NULL || strstr(ch->text, "with --force") != NULL
+    return ch->reason == REASON_OTHER_SITE_HAS_PRIMARY || ch->reason == REASON_NEEDS_FORCE
                ? EXIT_YES
                : status;
 }

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/memory.h"
 #include "store/document/document.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/output/json.h"
@@ -176,18 +175,15 @@ load(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
 }
 
 static enum exit_status
-refuse_file(struct change *ch, const char *text, const json_t *numbers)
+refuse_file(struct change *ch, const json_t *refusal, const json_t *numbers)
 {
-    char *said = NULL;
-    size_t len = 0;
-    FILE *to = MUST(open_memstream(&said, &len));
+    json_t *faults = json_array();
 
-    (void)fprintf(to, "%s: ", ch->context->options.words[1]);
-    document_faults_renumber(text, numbers, to);
-    REQUIRE(fclose(to) == 0, "there is memory");
-    const enum exit_status status = document_refuse(ch, said);
+    document_faults_of_rules(refusal, numbers, faults);
+    const enum exit_status status =
+        document_faults_refuse(ch, ch->context->options.words[1], faults);
 
-    free(said);
+    json_decref(faults);
     return status;
 }
 
@@ -240,10 +236,8 @@ change_lines(struct change *ch, int64_t version, size_t n_lines)
         status = document_ask(ch, is_add ? DOCUMENT_ANY_VERSION : version, body, &answer);
     }
     if (status == EXIT_REFUSED && answer != NULL) {
-        const char *text = picture_text(answer, "text");
-
-        status = json_array_size(numbers) > 0 ? refuse_file(ch, text, numbers)
-                                              : document_refuse(ch, text);
+        status = json_array_size(numbers) > 0 ? refuse_file(ch, answer, numbers)
+                                              : document_refuse(ch, picture_text(answer, "text"));
     }
     if (status == EXIT_YES && json_array_size(numbers) > 0 &&
         document_leaves_default_rule(json_object_get(body, "changes"))) {

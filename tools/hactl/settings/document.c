@@ -181,7 +181,7 @@ enum exit_status
 document_refuse(struct change *ch, const char *text)
 {
     if (ch->context->options.is_json) {
-        render_json_new(json_pack("{s:b, s:s}", "done", false, "text", text), ch->context->out);
+        change_print_json(ch, json_pack("{s:b, s:s}", "done", false, "text", text));
     }
     (void)fprintf(ch->context->err, "hactl: refused: %s\n", text);
     return EXIT_REFUSED;
@@ -318,6 +318,7 @@ document_ask(struct change *ch, int64_t version, json_t *body, json_t **answer)
         answer_free(&a);
     }
     *answer = json_incref(a.json);
+    ch->reason = answer_reason(a.json);
     status = a.status == 200 ? EXIT_YES : EXIT_REFUSED;
     answer_free(&a);
     return status;

@@ -11,6 +11,7 @@
 #include "tools/hactl/settings/document_text.h"
 
 #define FAULTS_MAX 50 /* each costs a dry run, which the audit records */
+#define MORE_FAULTS "there are more faults"
 
 /* What is judged together. */
 static const char *const GROUPS[] = {"postgres", "hba", "ident", "role", "database", "tag agent"};
@@ -139,19 +140,29 @@ struct search {
     json_t *faults;
 };
 
-json_t *
-document_faults_ask(struct change *ch, int64_t version, json_t *changes)
+/* The agent's answer if it finds these changes wrong in a dry run, to be released; or NULL. */
+static json_t *
+ask(struct change *ch, int64_t version, json_t *changes)
 {
     json_t *body = json_pack("{s:O, s:b}", "changes", changes, "dry_run", true);
     json_t *answer = NULL;
-    json_t *text = NULL;
 
-    if (json_array_size(changes) > 0 && document_ask(ch, version, body, &answer) == EXIT_REFUSED &&
-        picture_int(answer, "code") == HA_EINVAL) {
-        text = json_string(picture_text(answer, "text"));
+    if (json_array_size(changes) == 0 || document_ask(ch, version, body, &answer) != EXIT_REFUSED ||
+        picture_int(answer, "code") != HA_EINVAL) {
+        json_decref(answer);
+        answer = NULL;
     }
-    json_decref(answer);
     json_decref(body);
+    return answer;
+}
+
+json_t *
+document_faults_ask(struct change *ch, int64_t version, json_t *changes)
+{
+    json_t *answer = ask(ch, version, changes);
+    json_t *text = answer == NULL ? NULL : json_string(picture_text(answer, "text"));
+
+    json_decref(answer);
     return text;
 }
 
@@ -164,7 +175,7 @@ is_of_a_name(char c)
 static bool
 is_named(const json_t *refusal, const json_t *change)
 {
-    const char *text = json_string_value(refusal);
+    const char *text = picture_text(refusal, "text");
     const char *name = picture_text(change, "name");
 
     for (const char *at = text; name[0] != 0 && (at = strcasestr(at, name)) != NULL; at++) {
@@ -177,11 +188,10 @@ is_named(const json_t *refusal, const json_t *change)
 
 /* An agent names an option only by its number, as it may be a password. A plain word is none. */
 static json_t *
-with_option(const char *text, const char *options)
+with_option(const json_t *refusal, const char *options)
 {
-    const char *at = strstr(text, ": option ");
-    char *end = NULL;
-    long number = at == NULL ? 0 : strtol(at + 9, &end, 10);
+    const char *text = picture_text(refusal, "text");
+    int64_t number = picture_int(refusal, "option");
 
     for (bool is_in_quotes = false; number > 1 && *options != 0; options++) {
         is_in_quotes ^= *options == '"';
@@ -190,7 +200,7 @@ with_option(const char *text, const char *options)
     const int len = (int)strspn(options, "abcdefghijklmnopqrstuvwxyz_-");
 
     return number == 1 && len > 0 && len <= 20 && strchr("= ", options[len]) != NULL
-               ? json_sprintf("%.*s (%.*s)%s", (int)(end - text), text, len, options, end)
+               ? json_sprintf("%.*s: %s", len, options, text)
                : json_string(text);
 }
 
@@ -201,7 +211,7 @@ add_for(const struct search *s, const json_t *change, const json_t *refusal)
 
     add(s->faults,
         json_integer_value(json_object_get(s->lines, json_string_value(key))),
-        with_option(json_string_value(refusal), picture_text(change, "value")));
+        with_option(refusal, picture_text(change, "value")));
     json_decref(key);
 }
 
@@ -216,7 +226,7 @@ take_culprits(const struct search *s, json_t *changes, const json_t *refusal)
     for (size_t i = 0; i < json_array_size(changes) && json_array_size(s->faults) < FAULTS_MAX;) {
         json_t *one = json_pack("[O]", json_array_get(changes, i));
         const bool is_suspect = is_named(refusal, json_array_get(one, 0));
-        json_t *own = is_suspect ? document_faults_ask(s->ch, s->version, one) : NULL;
+        json_t *own = is_suspect ? ask(s->ch, s->version, one) : NULL;
 
         first = is_suspect && first == n ? i : first;
         if (own != NULL) {
@@ -240,13 +250,12 @@ search_names(const struct search *s, json_t *changes)
 {
     bool has_more = true;
 
-    for (json_t *refusal;
-         has_more && (refusal = document_faults_ask(s->ch, s->version, changes)) != NULL;) {
+    for (json_t *refusal; has_more && (refusal = ask(s->ch, s->version, changes)) != NULL;) {
         if (json_array_size(s->faults) >= FAULTS_MAX) {
-            add(s->faults, INT32_MAX, json_string("there are more faults"));
+            add(s->faults, INT32_MAX, json_string(MORE_FAULTS));
             has_more = false;
         } else if (!take_culprits(s, changes, refusal)) {
-            add(s->faults, 0, json_incref(refusal));
+            add(s->faults, 0, json_string(picture_text(refusal, "text")));
             has_more = false;
         }
         json_decref(refusal);
@@ -254,41 +263,42 @@ search_names(const struct search *s, json_t *changes)
 }
 
 void
-document_faults_renumber(const char *text, const json_t *numbers, FILE *to)
+document_faults_of_rules(const json_t *refusal, const json_t *numbers, json_t *faults)
 {
-    for (const char *at; (at = strstr(text, "line ")) != NULL;) {
-        char *end;
-        const json_t *number = json_array_get(numbers, strtoul(at + 5, &end, 10) - 1);
+    const json_t *wrong = json_object_get(refusal, "faults");
 
-        (void)fprintf(to, "%.*s", (int)(at + 5 - text), text);
-        text = number != NULL ? end : at + 5;
-        if (number != NULL) {
-            (void)fprintf(to, "%lld", json_integer_value(number));
-        }
+    if (wrong == NULL) {
+        const bool is_older =
+            json_object_get(refusal, "reason") == NULL && picture_int(refusal, "code") == HA_EINVAL;
+
+        add(faults,
+            0,
+            json_sprintf("%s%s",
+                         picture_text(refusal, "text"),
+                         is_older ? " (this agent's numbers leave out blank lines and comments)"
+                                  : ""));
     }
-    (void)fputs(text, to);
+    for (size_t i = 0; i < json_array_size(wrong); i++) {
+        const json_t *fault = json_array_get(wrong, i);
+        const char *cause = picture_text(fault, "text");
+
+        add(faults,
+            json_integer_value(json_array_get(numbers, (size_t)picture_int(fault, "line") - 1)),
+            json_string(cause[0] != 0 ? cause : "this rule is wrong, too"));
+    }
+    if (picture_int(refusal, "fault_count") > (int64_t)json_array_size(wrong)) {
+        add(faults, INT32_MAX, json_string(MORE_FAULTS));
+    }
 }
 
-/* One refusal has all wrong rules, and begins with the first. */
 static void
 search_rules(const struct search *s, json_t *changes, const json_t *numbers)
 {
-    json_t *refusal = document_faults_ask(s->ch, s->version, changes);
-    char *said = NULL;
-    size_t len = 0;
+    json_t *refusal = ask(s->ch, s->version, changes);
 
-    if (refusal == NULL) {
-        return;
+    if (refusal != NULL) {
+        document_faults_of_rules(refusal, numbers, s->faults);
     }
-    FILE *to = MUST(open_memstream(&said, &len));
-
-    document_faults_renumber(json_string_value(refusal), numbers, to);
-    REQUIRE(fclose(to) == 0, "there is memory");
-    char *rest = strstr(said, ": line ");
-    const long line = rest == NULL ? 0 : strtol(rest + 7, &rest, 10);
-
-    add(s->faults, line, json_string(line == 0 ? said : rest + strspn(rest, ": ")));
-    free(said);
     json_decref(refusal);
 }
 
@@ -343,9 +353,7 @@ document_faults_refuse(struct change *ch, const char *path, const json_t *faults
 
         (void)fprintf(to, "%s%s: ", i == 0 ? "" : "\n  ", path);
         if (line > 0 && line < INT32_MAX) {
-            /* Rules with one cause: "line 7 and line 8: ..." */
-            (void)fprintf(
-                to, "line %lld%s ", (long long)line, strncmp(text, "and line ", 9) == 0 ? "" : ":");
+            (void)fprintf(to, "line %lld: ", (long long)line);
         }
         (void)fputs(text, to);
     }

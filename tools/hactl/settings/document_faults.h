@@ -25,7 +25,8 @@ void document_faults_of_changes(
 /* document_refuse() with a line for each fault. */
 enum exit_status document_faults_refuse(struct change *ch, const char *path, const json_t *faults);
 
-/* An agent counts rules, and the user the lines of a file. `numbers` has one for each rule. */
-void document_faults_renumber(const char *text, const json_t *numbers, FILE *to);
+/* Adds the wrong rules that a refusal lists. An agent counts rules, and the user the lines of a
+ * file: `numbers` has the line of each rule. */
+void document_faults_of_rules(const json_t *refusal, const json_t *numbers, json_t *faults);
 
 #endif

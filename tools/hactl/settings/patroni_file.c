@@ -17,14 +17,14 @@
 #define ON "on true yes 1 True"
 #define OFF "off false no 0 False"
 
-struct reason {
+struct key_note {
     const char *names;
     const char *why;
 };
 
 /* clang-format off */
 /* The rest of a patroni.yml. */
-static const struct reason KEYS[] = {
+static const struct key_note KEYS[] = {
     {"etcd etcd3 consul zookeeper exhibitor kubernetes raft namespace", "the agents need no DCS"},
     {"scope name log restapi ctl postgresql.name postgresql.listen postgresql.connect_address "
      "postgresql.data_dir postgresql.bin_dir postgresql.config_dir postgresql.pgpass "
@@ -42,7 +42,7 @@ static const struct reason KEYS[] = {
 
 /* PostgreSQL accepts these, and then fills the disk, does not start, or writes into the archive of
  * the old cluster. */
-static const struct reason OF_OLD_MACHINES[] = {
+static const struct key_note OF_OLD_MACHINES[] = {
     {"archive_mode archive_command archive_library archive_timeout restore_command",
      "the archive and its programs are the old cluster's; see HA_BACKUP"},
     {"logging_collector log_destination log_directory log_filename log_file_mode log_rotation_* "
@@ -135,7 +135,7 @@ patroni_file_cost(const char *name, const char *value)
 }
 
 static const char *
-reason_for(const struct reason *r, const char *name)
+reason_for(const struct key_note *r, const char *name)
 {
     while (r->names != NULL && !names_contain(r->names, name)) {
         r++;

@@ -138,6 +138,7 @@ check(struct change *ch, const char *path, json_t *wanted, json_t *body, json_t 
         document_faults_of_changes(ch, version, wanted, changes, faults);
     }
     if (json_array_size(faults) > 0 && *answer != NULL) {
+        ch->reason = REASON_INVALID; /* of the file as a whole, not of the last dry run */
         status = document_faults_refuse(ch, path, faults);
     } else if (status != EXIT_YES && *answer != NULL) {
         status = document_refuse(ch, picture_text(*answer, "text"));

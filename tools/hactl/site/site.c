@@ -95,14 +95,14 @@ static void
 warn_of_archive(const struct answers *answers, FILE *to)
 {
     for (size_t i = 0; i < answers->n; i++) {
-        const char *lack =
-            strstr(picture_text(answers->at[i].json, "site.step_down"), "archive lacks");
+        const char *lsn = picture_text(answers->at[i].json, "site.unarchived_lsn");
 
-        if (lack != NULL) {
-            (void)fprintf(to,
-                          "hactl: warning: this cluster's %s. No restore reaches its last writes "
-                          "until the other site has made a backup\n",
-                          lack);
+        if (lsn[0] != 0) {
+            (void)fprintf(
+                to,
+                "hactl: warning: this cluster's archive lacks the WAL from %s on. No restore "
+                "reaches its last writes until the other site has made a backup\n",
+                lsn);
         }
     }
 }
@@ -279,7 +279,6 @@ site_wait_promoted(struct change *ch, uint64_t last_lsn, const char *loss, char 
 enum exit_status
 verb_promote_cluster(struct context *c)
 {
-    static const char OFFER[] = "with --force ";
     const struct options *o = &c->options;
     json_t *after = o->after == NULL ? NULL : after_json(o->after);
     const uint64_t last_lsn = (uint64_t)picture_int(after, "after");
@@ -306,8 +305,8 @@ verb_promote_cluster(struct context *c)
                        o->after);
     }
     status = ask_to_promote(&ch, after != NULL ? after : json_pack("{s:b}", "force", false));
-    if (status == EXIT_REFUSED && o->is_forced && strstr(ch.text, OFFER) != NULL) {
-        (void)snprintf(loss, sizeof loss, "%s", strstr(ch.text, OFFER) + strlen(OFFER));
+    if (status == EXIT_REFUSED && o->is_forced && ch.reason == REASON_NEEDS_FORCE) {
+        (void)snprintf(loss, sizeof loss, "%s", ch.loss);
         status = ask_to_promote(&ch, json_pack("{s:b}", "force", true));
     }
     return change_report(

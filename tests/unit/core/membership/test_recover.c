@@ -19,6 +19,7 @@
 #include "agent/core/membership/rules_recover.h"
 #include "agent/core/rules_postgres.h"
 #include "base/level.h"
+#include "base/reason.h"
 #include "store/commands/apply.h"
 #include "tests/unit/core/governor_scenes.h"
 
@@ -84,15 +85,13 @@ the(uint8_t type)
 }
 
 static void
-assert_refused(const char *words)
+assert_refused(enum reason reason, const char *member)
 {
     fx.n = 0;
     recover_on_request(&core, &fx, &force);
     assert_int_equal(the(EFFECT_REPLY)->reply.rc, HA_EREFUSED);
-    if (strstr(the(EFFECT_REPLY)->reply.text, words) == NULL) {
-        print_error("%s\n", the(EFFECT_REPLY)->reply.text);
-    }
-    assert_non_null(strstr(the(EFFECT_REPLY)->reply.text, words));
+    assert_string_equal(reason_code(the(EFFECT_REPLY)->reply.reason), reason_code(reason));
+    assert_non_null(strstr(the(EFFECT_REPLY)->reply.text, member));
     assert_false(core.durable.is_recovering);
     assert_int_equal(core.durable.era, 0);
 }
@@ -103,45 +102,45 @@ it_is_refused_while_anything_says_that_it_is_wrong(void **state)
     (void)state;
     begin();
     core.raft.leader = core.state.members[N2].id;
-    assert_refused("a majority is here");
+    assert_refused(REASON_MAJORITY_ALIVE, "");
     begin();
     scene_peer(&core, N1)->heard_at = mono_ms(core.now.ms - 4999);
-    assert_refused("10.0.0.1 spoke a moment ago");
+    assert_refused(REASON_TOO_EARLY, "10.0.0.1");
     begin();
     scene_peer(&core, N1)->heard_at = core.now;
-    assert_refused("10.0.0.1 is named dead, but is alive");
+    assert_refused(REASON_MEMBER_ALIVE, "10.0.0.1");
     begin();
     force.request.n_dead = 2; /* nobody said anything of w */
-    assert_refused("10.0.0.9 does not answer and is not named dead");
+    assert_refused(REASON_MEMBER_SILENT, "10.0.0.9");
     begin();
     force.request.n_dead = 2;
     scene_peer(&core, W)->heard_at = core.now;
     scene_peer(&core, W)->status.raft_applied = core.state_index + 1;
-    assert_refused("10.0.0.9 has a newer log");
+    assert_refused(REASON_BETTER_CANDIDATE, "10.0.0.9");
     begin();
     name_dead(N3);
-    assert_refused("10.0.0.3 is named dead, but is the member");
+    assert_refused(REASON_MEMBER_ALIVE, "10.0.0.3");
     begin();
     SCENE_TEXT(force.request.dead[3], "10.0.0.77");
     force.request.n_dead = 4;
-    assert_refused("10.0.0.77 is not a member");
+    assert_refused(REASON_UNKNOWN_MEMBER, "10.0.0.77");
     begin();
     core.started_at = mono_ms(core.now.ms - 4999);
-    assert_refused("started a moment ago");
+    assert_refused(REASON_TOO_EARLY, "");
     begin();
     core.state.declaration.lease_ms = 10000; /* a grant of the dead may still count */
-    assert_refused("spoke a moment ago");
+    assert_refused(REASON_TOO_EARLY, "");
     begin();
     force.request.n_dead = 0;
     scene_peer(&core, N1)->heard_at = scene_peer(&core, N2)->heard_at =
         scene_peer(&core, W)->heard_at = core.now;
-    assert_refused("a majority answers");
+    assert_refused(REASON_MAJORITY_ALIVE, "");
     begin();
     core.config.kind = MEMBER_WITNESS;
-    assert_refused("a witness");
+    assert_refused(REASON_NO_DATABASE, "");
     begin();
     core.durable.id = 0;
-    assert_refused("no cluster");
+    assert_refused(REASON_NO_CLUSTER, "");
 }
 
 /* Its agent lives, and is another member than the one that is dead. */
