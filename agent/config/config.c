@@ -256,6 +256,17 @@ read_members(struct config *out, struct err *err)
     return config_read_members(out, out->ask, err);
 }
 
+/* The kind of this member is known by now, and a witness reads none of these rows. */
+static int
+read_backup(struct config *out, struct err *err)
+{
+    if (out->core.kind != MEMBER_DATABASE) {
+        return HA_OK;
+    }
+    return config_read_rows(ROWS_OF_DATABASE, out, err) == HA_OK ? config_read_backup(out, err)
+                                                                 : HA_EINVAL;
+}
+
 /* ---- the table ---- */
 
 #define FIELD(member) .field = VARIABLE_FIELD(struct config, member)

@@ -213,11 +213,7 @@ config_read_backup(struct config *out, struct err *err)
 {
     struct config_backup *b = &out->backup;
 
-    if (out->core.kind != MEMBER_DATABASE) {
-        return HA_OK;
-    }
-    if (config_read_rows(ROWS_OF_DATABASE, out, err) != HA_OK ||
-        read_repository("HA_BACKUP", b->repository, err) != HA_OK ||
+    if (read_repository("HA_BACKUP", b->repository, err) != HA_OK ||
         read_restore(b, err) != HA_OK) {
         return HA_EINVAL;
     }

@@ -18,10 +18,20 @@
 
 extern char **environ;
 
+/* The rows without their functions, which use this file. */
+#define FIELD(member) .field = VARIABLE_FIELD(struct config, member)
+#define GATEWAY_FIELD(member) .gateway_field = {.size = 0}
+#define THEN(function) .then = NULL
+#define BY(function) .by = NULL
+static const struct config_variable ROWS[] = {
+#include "agent/config/variables.def"
+    {.name = NULL},
+};
+
 static const struct config_variable *
 find_variable(const char *name, size_t len)
 {
-    return variable_find(CONFIG_VARIABLES, name, len);
+    return variable_find(ROWS, name, len);
 }
 
 /* An empty variable counts as one that is not set: stack files leave many empty. */
@@ -210,7 +220,7 @@ check_name(const char *name, size_t len, struct err *err)
             best = stem < LONG_NAME ? 2 : 3;
         }
     }
-    for (v = CONFIG_VARIABLES; best > 0 && v->name != NULL; v++) {
+    for (v = ROWS; best > 0 && v->name != NULL; v++) {
         const size_t distance = text_distance(name, stem, v->name);
 
         if (distance < best && !v->is_other) {
@@ -326,7 +336,7 @@ forget_libpq(void)
 void
 config_env_clean(void)
 {
-    for (const struct config_variable *v = CONFIG_VARIABLES; v->name != NULL; v++) {
+    for (const struct config_variable *v = ROWS; v->name != NULL; v++) {
         if (v->is_secret) {
             forget(v->name);
         }

@@ -8,11 +8,10 @@
 
 #include "tools/hactl/common/nearest.h"
 #include "tools/hactl/common/options.h"
-#include "tools/hactl/verbs.h"
 
 static const struct verb VERBS[] = {
 #define GROUP(title) {.group = (title), .name = ""},
-#define VERB(...) {NULL, __VA_ARGS__},
+#define VERB(function, ...) {NULL, __VA_ARGS__},
 #include "tools/hactl/verbs.def"
 #undef VERB
 #undef GROUP

@@ -9,6 +9,21 @@
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/verbs.h"
 
+/* Beside the table of args.c, which help and completion read. */
+static enum exit_status (*const FUNCTIONS[])(struct context *context) = {
+#define GROUP(title) NULL,
+#define VERB(function, ...) function,
+#include "tools/hactl/verbs.def"
+#undef VERB
+#undef GROUP
+};
+
+static enum exit_status
+call(const struct verb *verb, struct context *c)
+{
+    return FUNCTIONS[verb - args_verb_at(0)](c);
+}
+
 /* For a verb whose only argument is patronictl's name of the cluster. A script that names another
  * cluster must not change this one. */
 static enum exit_status
@@ -38,14 +53,14 @@ run_verb(struct context *c, const struct verb *verb)
     const struct options *o = &c->options;
     const bool is_screen = o->format <= FORMAT_PRETTY && strcmp(verb->name, "query") != 0;
     const int64_t begun = client_now_ms();
-    enum exit_status status = verb->run(c);
+    enum exit_status status = call(verb, c);
 
     while (o->watch_ms > 0 && status != EXIT_USAGE &&
            (o->timeout_ms == 0 || client_now_ms() - begun < o->timeout_ms)) {
         (void)fflush(c->out);
         client_sleep_ms(o->watch_ms);
         (void)fputs(!is_screen ? "" : c->has_color ? "\x1b[H\x1b[2J" : "\n", c->out);
-        status = verb->run(c);
+        status = call(verb, c);
     }
     return status;
 }
@@ -116,8 +131,8 @@ hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
         return EXIT_USAGE;
     }
     const struct verb *verb = args_verb(c.options.verb);
-    const bool asks_nobody = verb->run == verb_help || verb->run == verb_completion;
-    const enum exit_status status = asks_nobody ? verb->run(&c) : ask_agents(&c, verb);
+    const bool asks_nobody = verb == args_verb("help") || verb == args_verb("completion");
+    const enum exit_status status = asks_nobody ? call(verb, &c) : ask_agents(&c, verb);
 
     if (status == EXIT_USAGE && c.options.n_words > 0) {
         offer_word(&c, verb);

@@ -2,6 +2,7 @@
 object files of build/ define and what they call.
 """
 
+import ctypes
 import json
 import os
 import re
@@ -11,11 +12,12 @@ import tempfile
 
 from rules import CODE_FOLDERS
 
-# Each has a table whose rows name functions, and these may look into the table.
-TABLES = ("agent/config/config.c", "tools/hactl/args.c")
-# Each hides functions of libc or OpenSSL, so its neighbours' calls of those look like calls of it.
-PRELOADED = ("tools/hapool/pgpool/tls_preload.c", "tools/hapool/pgpool/login_preload.c",
-             "tools/hapool/pgbouncer/login_preload.c")
+LIBC = ctypes.CDLL(None)
+
+
+def is_foreign(symbol):
+    """A preloaded library hides functions of libc and OpenSSL. Who calls one means the original."""
+    return symbol.startswith("SSL_") or hasattr(LIBC, symbol)
 
 
 def objects(root):
@@ -53,7 +55,8 @@ def arrows(files):
     homes = {}
     for source, (defined, _) in seen.items():
         for symbol in defined:
-            homes.setdefault(symbol, []).append(source)
+            if not is_foreign(symbol):
+                homes.setdefault(symbol, []).append(source)
     found = {}
     for source, (_, wanted) in seen.items():
         found[source] = {}
@@ -100,7 +103,7 @@ def check_circles(tally, root):
     if stale or not files:
         tally.fail(f"circles: build/ lacks {', '.join(stale[:3]) or 'all'}: ninja -C build")
         return
-    graph = {**arrows(files), **{table: {} for table in TABLES + PRELOADED}}
+    graph = arrows(files)
     bad = circles(graph)
     for circle in bad:
         report(graph, circle)

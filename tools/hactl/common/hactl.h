@@ -136,7 +136,6 @@ struct context {
 /* An entry of verbs.def, which explains the fields. Of a GROUP, only `group` is set. */
 struct verb {
     const char *group;
-    enum exit_status (*run)(struct context *context);
     const char *name;
     const char *args;
     int words_min;

@@ -6,10 +6,12 @@
 #ifndef HA_HAPOOL_PGPOOL_PRELOAD_H
 #define HA_HAPOOL_PGPOOL_PRELOAD_H
 
+#include <dlfcn.h>
 #include <openssl/ssl.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/select.h>
 #include <time.h>
 
@@ -39,8 +41,18 @@ preload_number_at(const uint8_t *at)
     return (size_t)at[0] << 24 | (size_t)at[1] << 16 | (size_t)at[2] << 8 | at[3];
 }
 
-/* tls_preload.c: stores in `*call`, once, the function of that name that the library hides. */
-void preload_find(const char *name, void *call);
+/* Stores in `*call`, once, the function of that name that the library hides. */
+static inline void
+preload_find(const char *name, void *call)
+{
+    const void *found;
+
+    memcpy(&found, call, sizeof found); /* ISO C has no cast between data and a function */
+    if (found == NULL) {
+        found = dlsym(RTLD_NEXT, name);
+        memcpy(call, &found, sizeof found);
+    }
+}
 
 /* cache_preload.c: the connections of this process to servers. Between two clients they are its
  * cache, which no further client gets once it has expired. */

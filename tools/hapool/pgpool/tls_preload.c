@@ -7,7 +7,6 @@
  * - A server's certificate must name the address that Pgpool connected to.
  * - Clients get the certificate that is in the file now. Pgpool reads it at its start only.
  */
-#include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
 #include <netdb.h>
@@ -100,18 +99,6 @@ read(int fd, void *buf, size_t nbytes)
 {
     return watch_is_opening(fd) ? watch_read_opening(fd, buf, nbytes)
                                 : syscall(SYS_read, fd, buf, nbytes);
-}
-
-void
-preload_find(const char *name, void *call)
-{
-    const void *found;
-
-    memcpy(&found, call, sizeof found); /* ISO C has no cast between data and a function */
-    if (found == NULL) {
-        found = dlsym(RTLD_NEXT, name);
-        memcpy(call, &found, sizeof found);
-    }
 }
 
 static int
