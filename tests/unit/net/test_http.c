@@ -528,11 +528,19 @@ streams_are_bounded_and_their_end_is_told(void **state)
 }
 
 static void
+on_closed(void *data)
+{
+    (void)data;
+    is_closed = true;
+}
+
+/* The last of the group: it closes the server. */
+static void
 closing_drops_everybody(void **state)
 {
-    /* The group's tear-down closes the server while these are open. */
-    static struct client c[3];
+    static struct client c[3]; /* one is idle, one waits for its answer, one is being answered */
     const uint64_t ticket_before = ticket.number;
+    size_t len[3] = {0};
 
     (void)state;
     for (int i = 0; i < 3; i++) {
@@ -541,13 +549,17 @@ closing_drops_everybody(void **state)
     client_send(&c[1], "GET /later HTTP/1.1\r\nHost: x\r\n\r\n");
     client_send(&c[2], "GET /big HTTP/1.1\r\nHost: x\r\n\r\n");
     RUN_UNTIL(ticket.number != ticket_before);
-}
-
-static void
-on_closed(void *data)
-{
-    (void)data;
-    is_closed = true;
+    http_close(server, on_closed, NULL);
+    server = NULL;
+    RUN_UNTIL(is_closed);
+    for (int i = 0; i < 3; i++) {
+        RUN_UNTIL(client_takes_rest(&c[i], &len[i]));
+        client_close(&c[i]);
+    }
+    /* A connection that was left to its timeout would have been told so. */
+    assert_int_equal(len[0], 0);
+    assert_int_equal(len[1], 0);
+    assert_true(len[2] < BIG_LEN);
 }
 
 static int
@@ -572,7 +584,9 @@ static int
 tear_down(void **state)
 {
     (void)state;
-    http_close(server, on_closed, NULL);
+    if (server != NULL) {
+        http_close(server, on_closed, NULL);
+    }
     while (!is_closed) {
         (void)uv_run(&loop, UV_RUN_ONCE);
     }

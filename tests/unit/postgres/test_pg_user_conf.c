@@ -1,6 +1,6 @@
 /*
  * Goal:   POSTGRESQL_CONF and its file mean what their author wrote, or an error names the place.
- * Method: tables of texts; then every prefix and every one-byte change of a text, for crashes.
+ * Method: tables of texts; then every prefix and every one-byte change of a text.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -222,7 +222,7 @@ too_many_settings_are_refused(void **state)
 }
 
 static void
-no_text_makes_it_stumble(void **state)
+every_text_is_read_or_refused_with_a_reason(void **state)
 {
     static const char SEED[] =
         "work_mem=32MB|a='it''s'|b.c = 'x=y' |shared_preload_libraries='p,q'";
@@ -232,12 +232,21 @@ no_text_makes_it_stumble(void **state)
     for (size_t at = 0; at < sizeof SEED - 1; at++) {
         for (int c = 0; c < 256; c++) {
             struct pg_user_conf conf;
+            struct err err = {0};
 
             memcpy(text, SEED, sizeof SEED);
             text[at] = (char)c;
-            if (pg_syntax_split(text, &conf, NULL) == HA_OK) {
-                pg_user_conf_free(&conf);
+            if (pg_syntax_split(text, &conf, &err) != HA_OK) {
+                assert_int_equal(err.code, HA_EINVAL);
+                assert_string_not_equal(err.text, "");
+                assert_string_not_equal(text, SEED);
+                continue;
             }
+            /* A change behind the first setting leaves that one alone. */
+            if (at > strcspn(SEED, "|")) {
+                assert_string_equal(pg_user_conf_get(&conf, "work_mem"), "32MB");
+            }
+            pg_user_conf_free(&conf);
         }
     }
 }
@@ -255,7 +264,7 @@ main(void)
         cmocka_unit_test(a_wrong_line_is_refused_with_its_number),
         cmocka_unit_test(two_sets_differ_in_what_is_changed_added_or_removed),
         cmocka_unit_test(too_many_settings_are_refused),
-        cmocka_unit_test(no_text_makes_it_stumble),
+        cmocka_unit_test(every_text_is_read_or_refused_with_a_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

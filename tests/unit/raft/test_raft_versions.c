@@ -281,12 +281,32 @@ snapshot_goes_out_with_its_own_term(void **unused)
 }
 
 static void
+note_closed(void *data)
+{
+    ++*(unsigned *)data;
+}
+
+/* The node must outlive the job on the disk, which points into it. */
+static void
 close_with_snapshots_under_way_is_clean(void **unused)
 {
     uint64_t term = 0;
     struct alone *a = leader_whose_disk_reads_a_newer_snapshot(&term);
+    struct raft_disk_job *job = a->job;
+    struct raft_message m;
+    unsigned n_closed = 0;
 
     (void)unused;
+    raft_node_close(a->node, note_closed, &n_closed);
+    assert_int_equal(n_closed, 0);
+    a->job = NULL;
+    job->was_canceled = true;
+    job->done(job);
+    raft_node_turn(a->node);
+    a->node = NULL;
+    assert_int_equal(n_closed, 1);
+    assert_false(a->has_failed);
+    assert_false(alone_last_sent(a, 3, RAFT_IO_INSTALL_SNAPSHOT, &m));
     alone_free(a);
 }
 
