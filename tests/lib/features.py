@@ -58,6 +58,8 @@ TESTS = {
     "API": ["api patronis_steps_for_a_primary_and_a_replica",
             "api pages_and_metrics_agree_with_sql",
             "api passwords_and_certificates_give_their_role_and_no_more"],
+    "codes of refusals": ["api each_refusal_has_its_code",
+                          "api wrong_rules_and_options_are_found_by_their_fields"],
     "schedules": ["api schedules_are_shown_survive_a_revert_and_can_be_flushed"],
     "hooks and the webhook": [
         "events a_switchover_is_announced_once_although_receivers_fail_hang_and_flood"],

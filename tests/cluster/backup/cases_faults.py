@@ -1,4 +1,5 @@
 """Repositories that are damaged, full or gone; and what an operator may get wrong."""
+import concurrent.futures
 import glob
 import os
 import shutil
@@ -150,3 +151,22 @@ def an_empty_cluster_expires_nothing_and_a_new_system_continues_the_repository(r
     check([b["label"] == old for b in run.listed()] == [True, False], f"{run.listed()}")
     run.says("no hole", "backups", "verify")
     run.hactl("backups", "drill")
+
+
+@scenario
+def a_backup_waits_for_the_job_before_it(run):
+    lab = run.backed_up()
+    first = run.result()["job"]
+    run.close_gate(*lab.nodes)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        try:
+            jobs = [pool.submit(run.hactl, "backup", "--full")]
+            run.wait_held()
+            jobs.append(pool.submit(run.hactl, "backup", "--full"))
+            wait_for("the second to be refused",
+                     lambda: any(" -> 409 " in n.log_text() for n in lab.nodes))
+        finally:
+            run.open_gate(*lab.nodes)
+        for job in jobs:
+            job.result()
+    check(run.result()["job"] == first + 2, run.backups())

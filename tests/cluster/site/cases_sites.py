@@ -13,7 +13,7 @@ import lab as labs
 from bouncers import READ_PORT
 from gateways import GatewayLab
 from harness import check, only_full, scenario, wait_for
-from sites import (LOSS, Sites, hactl, mark, marks, on, switch,
+from sites import (LOSS, Sites, hactl, mark, marks, on, reason, switch,
                    takes_no_writes, wait_following, wait_rule)
 
 REWOUND = "ev=postgres_done rewind"
@@ -53,9 +53,9 @@ def sites_change_roles(run):
     check(leader.metric("patroni_standby_leader") == 1, "patroni_standby_leader")
     check("a standby cluster" in hactl(s.b, "status", status=5), "hactl status")  # two members
     hactl(s.b, "leader", status=1)
-    check("has a primary" in hactl(s.b, "promote-cluster", "--force", status=4), "two primaries")
-    check("not the other site's last record" in
-          hactl(s.b, "promote-cluster", "--after", "1:0/100", status=4), "a made-up last record")
+    check(reason(s.b, "promote-cluster", "--force") == "other_site_has_primary", "two primaries")
+    check(reason(s.b, "promote-cluster", "--after", "1:0/100") == "wrong_last_record",
+          "a made-up last record")
 
     writers = run.writers(s.a, threads=2)
     promoted = switch(s.a, s.b)
@@ -173,7 +173,7 @@ def strangers_are_refused(run):
     primary.start(HA_OTHER_SITE="")
     s.a.wait_primary()
     leader.start()  # only the first of its problems in a row is logged
-    check("no other site is named" in hactl(s.a, "demote-cluster", status=4), "demoted for nobody")
+    check(reason(s.a, "demote-cluster") == "no_other_site", "demoted for nobody")
 
     def says(text):
         wait_for(text, lambda: text in s.b.hactl("status").stdout, every=0.3,
@@ -281,7 +281,7 @@ def backups_gateways_and_a_reader_go_through_a_demotion(run):
     s.a.start_gateways()
     wait_following(s.b, primary)
     wait_backup(primary)
-    check("has no primary" in hactl(s.b, "backup", status=4), "a backup of a standby cluster")
+    check(reason(s.b, "backup") == "no_repository", "a backup of a standby cluster")
     mark(primary, "first")
 
     primary.process("archiver").kill(signal.SIGSTOP)
@@ -383,3 +383,16 @@ def no_restart_is_pending_for_a_value_of_the_other_site(run):
     hactl(both.b, "settings", "set", "max_connections=301")
     hactl(both.b, "restart", "--pending")
     check(both.b.nodes[0].sql("SHOW max_connections") == "301", "a higher value was not pending")
+
+
+@only_full
+def a_promotion_goes_by_the_codes_of_its_refusals(run):
+    """It reads no sentence, so tests/cluster/api/reworded can run it."""
+    s, primary, leader = following(run, 1, 1)
+    check(reason(s.b, "promote-cluster", "--force") == "other_site_has_primary", "two primaries")
+    primary.power_off()
+    wait_rule(s.b, 778)
+    check(reason(s.b, "promote-cluster") == "needs_force", "no --force is asked for")
+    said = hactl(s.b, "promote-cluster", "--force")
+    check(re.search(r" 1:[0-9A-F]+/[0-9A-F]+; ", said), f"the loss is not said: {said}")
+    mark(leader, "second")

@@ -1,4 +1,5 @@
 """Two clusters, each on a switch of its own, and a long line between them (chaos/wire.c)."""
+import json
 import os
 import re
 import shutil
@@ -84,6 +85,12 @@ def hactl(lab, *args, status=0):
     said = done.stdout + done.stderr
     check(done.returncode == status, f"hactl {' '.join(args)}: {done.returncode}: {said}")
     return said
+
+
+def reason(lab, *args):
+    """Why an agent refuses that command."""
+    said = hactl(lab, *args, "--json", status=4)
+    return json.JSONDecoder().raw_decode(said)[0].get("reason")
 
 
 def rules(lab):

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from source import Tree, functions, includes
 from rule_invariants import rule_invariants  # noqa: F401
+from rule_wording import rule_wording  # noqa: F401
 
 C = (".c", ".h")
 
@@ -105,6 +106,8 @@ EXCEPTIONS = {
     ("parameters", "fence/ha_fence/replicator.c"): "the same hook",
     ("parameters", "raft/io_load.c"): "libraft's raft_io.load has seven",
     ("contract", "fence/ha_fence/ha_fence.c"): "PostgreSQL wants its postgres.h first",
+    ("wording", "tools/hactl/status/advice.c"): "it searches its own advice",
+    ("wording", "agent/ui/page/judge.js"): "it searches the agent's advice",
 }
 
 CODE_FOLDERS = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools/")
