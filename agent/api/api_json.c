@@ -75,3 +75,11 @@ put_id(json_t *object, const char *key, uint64_t id)
     (void)snprintf(text, sizeof text, "%016llx", (unsigned long long)id);
     put_text_or_null(object, key, id == 0 ? NULL : text);
 }
+
+const char *
+get_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text != NULL ? text : "";
+}

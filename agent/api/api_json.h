@@ -22,4 +22,7 @@ void put_bool(json_t *object, const char *key, bool value);
 void put_lsn(json_t *object, const char *key, uint64_t lsn);
 void put_id(json_t *object, const char *key, uint64_t id); /* 16 hex digits, or null for 0 */
 
+/* "" unless the object has a text under that key. */
+const char *get_text(const json_t *object, const char *key);
+
 #endif

@@ -5,9 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/names.h"
 #include "base/system/address.h"
-
-#define SEPARATORS ", \t\r\n"
 
 /* True for an address that one host can have. */
 static bool
@@ -43,16 +42,11 @@ config_parse_address(const char *name, const char *value, char out[HA_ADDRESS_MA
 static bool
 next_word(const char **at, char *word, size_t size)
 {
-    size_t len;
+    const size_t len = names_next(at);
 
-    *at += strspn(*at, SEPARATORS);
-    len = strcspn(*at, SEPARATORS);
-    if (len == 0) {
-        return false;
-    }
     (void)snprintf(word, size, "%.*s", (int)len, *at);
     *at += len;
-    return true;
+    return len > 0;
 }
 
 int

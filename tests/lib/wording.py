@@ -8,7 +8,7 @@ API_VALUES = {"standby leader", "data gone", "disk low", "disk silent", "not str
               "not watched", "creating replica", "initializing new cluster", "commits wait",
               "less than wanted", "as it is", "in archive recovery", "Logs, hooks"}
 COMPARISONS = {"strcmp", "strncmp", "strcasecmp", "strncasecmp", "strstr", "strcasestr", "memmem",
-               "memcmp", "sscanf", "text_begins", "begins"}
+               "memcmp", "sscanf", "text_begins"}
 # Whatever these get is for people, in every folder.
 SAYINGS = re.compile(r"err_(set|prefix|add)|reason_(set|refuse)|api_answer_(error|refuse|plain)|"
                      r"api_reply_busy|effect_(reply_text|log|exit)|log_write(_rule)?|"

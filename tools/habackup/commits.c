@@ -7,6 +7,7 @@
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/crc32c.h"
 #include "base/require.h"
+#include "base/text.h"
 
 #define DIGITS "0123456789"
 #define XID_MAX 12
@@ -25,12 +26,6 @@ struct record {
     char lsn[20];
     const char *what;
 };
-
-static bool
-begins(const char *text, const char *with)
-{
-    return strncmp(text, with, strlen(with)) == 0;
-}
 
 /* rmgr: Heap  len (rec/tot): 59/ 59, tx: 735, lsn: 0/03000148, prev 0/03000110, desc: INSERT ... */
 static bool
@@ -165,10 +160,10 @@ count(struct commits *c, const struct record *r, const char *kind, json_t *chang
 static void
 take_end(struct commits *c, struct record *r)
 {
-    const bool is_prepare = begins(r->what, "PREPARE");
-    const bool is_commit = begins(r->what, "COMMIT");
+    const bool is_prepare = text_begins(r->what, "PREPARE");
+    const bool is_commit = text_begins(r->what, "COMMIT");
 
-    if (!is_prepare && !is_commit && !begins(r->what, "ABORT")) {
+    if (!is_prepare && !is_commit && !text_begins(r->what, "ABORT")) {
         return;
     }
     (void)sscanf(r->what, "%*[A-Z]_PREPARED %11[0-9]", r->xid);
@@ -194,16 +189,16 @@ take_end(struct commits *c, struct record *r)
 static bool
 is_canary_message(const char *what)
 {
-    return begins(what, "MESSAGE transactional, prefix \"hawser\"; payload (0 bytes)") ||
-           begins(what, "MESSAGE transactional message size 0 bytes");
+    return text_begins(what, "MESSAGE transactional, prefix \"hawser\"; payload (0 bytes)") ||
+           text_begins(what, "MESSAGE transactional message size 0 bytes");
 }
 
 /* The module's own, which needs no transaction. */
 static bool
 is_canary_record(const char *what)
 {
-    return begins(what, "MESSAGE non-transactional, prefix \"hawser\"; payload (0 bytes)") ||
-           begins(what, "MESSAGE nontransactional message size 0 bytes");
+    return text_begins(what, "MESSAGE non-transactional, prefix \"hawser\"; payload (0 bytes)") ||
+           text_begins(what, "MESSAGE nontransactional message size 0 bytes");
 }
 
 /* Any user chooses the prefix of a logical message, and pg_waldump prints its line feeds as they
@@ -242,7 +237,7 @@ commits_take_line(struct commits *c, const char *line)
     c->message_rest = strcmp(r.manager, "LogicalMessage") == 0 ? rest_of_message(line) : 0;
     if (strcmp(r.manager, "Transaction") == 0) {
         take_end(c, &r);
-    } else if (strcmp(r.manager, "Storage") == 0 && begins(r.what, "CREATE ")) {
+    } else if (strcmp(r.manager, "Storage") == 0 && text_begins(r.what, "CREATE ")) {
         if (c->record_lsn >= c->from_lsn) {
             note_file(c->created, r.what + strlen("CREATE "));
         }
@@ -251,9 +246,9 @@ commits_take_line(struct commits *c, const char *line)
     } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_record(r.what)) {
         c->canary_lsn = c->record_lsn;
         c->restart_lsn = 0;
-    } else if (strcmp(r.manager, "XLOG") == 0 && begins(r.what, "CHECKPOINT_SHUTDOWN")) {
+    } else if (strcmp(r.manager, "XLOG") == 0 && text_begins(r.what, "CHECKPOINT_SHUTDOWN")) {
         c->restart_lsn = c->restart_lsn != 0 ? c->restart_lsn : c->record_lsn;
-    } else if (begins(r.manager, "Heap") && strcmp(r.xid, "0") != 0) {
+    } else if (text_begins(r.manager, "Heap") && strcmp(r.xid, "0") != 0) {
         take_change(c, &r);
     }
 }

@@ -6,6 +6,7 @@
 #include <getopt.h>
 #include <string.h>
 
+#include "base/names.h"
 #include "tools/hactl/common/nearest.h"
 #include "tools/hactl/common/options.h"
 
@@ -201,26 +202,16 @@ read_arguments(struct parser *p, int argc, char **argv, struct options *out, str
     return rc;
 }
 
-static bool
-is_among(const char *word, const char *words)
-{
-    const char *at = words;
-    const size_t len = strlen(word);
-
-    while ((at = strstr(at + 1, word)) != NULL && (at[-1] != ' ' || at[len] != ' ')) {
-    }
-    return at != NULL;
-}
-
 /* The first release took each of its options with each of its verbs, and scripts may still. */
 static bool
 was_ignored(const char *verb, const char *option)
 {
-    return is_among(option, " wait number watch read-only dead ") &&
-           is_among(verb,
-                    " leader status members topology history explain declare switchover failover "
-                    "recover plan restart reload reinit guarantee pause resume gateway dsn uri "
-                    "version ");
+    return names_contain("wait number watch read-only dead", option) &&
+           names_contain(
+               "leader status members topology history explain declare switchover failover "
+               "recover plan restart reload reinit guarantee pause resume gateway dsn uri "
+               "version",
+               verb);
 }
 
 int

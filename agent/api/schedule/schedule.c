@@ -39,14 +39,6 @@ name_entry(const struct schedule *s, char out[DOCUMENT_NAME_MAX])
     }
 }
 
-static const char *
-text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text == NULL ? "" : text;
-}
-
 static bool
 read_entry(const struct document_entry *entry, struct schedule *out)
 {
@@ -59,15 +51,15 @@ read_entry(const struct document_entry *entry, struct schedule *out)
         .reign = (uint64_t)json_integer_value(json_object_get(o, "reign")),
         .boots = (uint64_t)json_integer_value(json_object_get(o, "boots"))};
     while (out->phase < SCHEDULE_PHASE_COUNT &&
-           strcmp(schedule_phase_name(out->phase), text_of(o, "phase")) != 0) {
+           strcmp(schedule_phase_name(out->phase), get_text(o, "phase")) != 0) {
         out->phase++;
     }
-    (void)snprintf(out->member, sizeof out->member, "%s", text_of(o, "member"));
-    (void)snprintf(out->candidate, sizeof out->candidate, "%s", text_of(o, "candidate"));
-    (void)snprintf(out->why, sizeof out->why, "%s", text_of(o, "why"));
+    (void)snprintf(out->member, sizeof out->member, "%s", get_text(o, "member"));
+    (void)snprintf(out->candidate, sizeof out->candidate, "%s", get_text(o, "candidate"));
+    (void)snprintf(out->why, sizeof out->why, "%s", get_text(o, "why"));
     name_entry(out, name);
     const bool is_good = out->phase < SCHEDULE_PHASE_COUNT && strcmp(name, entry->name) == 0 &&
-                         timestamp_parse(text_of(o, "at"), &out->at_s) == TIMESTAMP_ZONED &&
+                         timestamp_parse(get_text(o, "at"), &out->at_s) == TIMESTAMP_ZONED &&
                          conditions_read(o, &out->conditions, NULL) == HA_OK;
 
     json_decref(o);

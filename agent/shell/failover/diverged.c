@@ -47,14 +47,6 @@ state_of(struct agent *agent)
     return agent->diverged;
 }
 
-static const char *
-text_of(const json_t *o, const char *key)
-{
-    const char *text = json_string_value(json_object_get(o, key));
-
-    return text == NULL ? "" : text;
-}
-
 static json_t *
 list_cases(struct agent *agent)
 {
@@ -66,7 +58,7 @@ list_cases(struct agent *agent)
 
         put_text(c, "node", agent->core.config.name);
         put_bool(
-            c, "is_open", d->server.child != NULL && strcmp(text_of(c, "id"), d->open_id) == 0);
+            c, "is_open", d->server.child != NULL && strcmp(get_text(c, "id"), d->open_id) == 0);
     }
     return list;
 }
@@ -79,7 +71,7 @@ find_case(struct agent *agent, const char *id)
     json_t *found = NULL;
 
     for (size_t i = 0; found == NULL && i < json_array_size(list); i++) {
-        if (strcmp(text_of(json_array_get(list, i), "id"), id) == 0) {
+        if (strcmp(get_text(json_array_get(list, i), "id"), id) == 0) {
             found = json_incref(json_array_get(list, i));
         }
     }
@@ -240,9 +232,9 @@ read_request(const struct http_request *request, char id[ID_MAX])
     json_t *body = api_request_object(request);
 
     for (size_t i = 0; json_object_size(body) == 2 && i < HA_COUNT_OF(ACTIONS); i++) {
-        action = strcmp(text_of(body, "action"), ACTIONS[i]) == 0 ? ACTIONS[i] : action;
+        action = strcmp(get_text(body, "action"), ACTIONS[i]) == 0 ? ACTIONS[i] : action;
     }
-    (void)snprintf(id, ID_MAX, "%s", text_of(body, "id"));
+    (void)snprintf(id, ID_MAX, "%s", get_text(body, "id"));
     json_decref(body);
     return action;
 }
@@ -304,7 +296,7 @@ on_archived(struct agent *agent, int status)
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *c = json_array_get(list, i);
 
-        if (text_of(c, "archive_after")[0] != '\0' &&
+        if (get_text(c, "archive_after")[0] != '\0' &&
             json_is_false(json_object_get(c, "is_archived"))) {
             d->archive_at_ms = uv_now(&agent->loop) + d->archive_pause_ms;
         }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/memory.h"
+#include "base/system/clock.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/older_codes.h"
 #include "tools/hactl/common/printable.h"
@@ -29,10 +30,7 @@ struct client {
 int64_t
 client_now_ms(void)
 {
-    struct timespec t;
-
-    REQUIRE(clock_gettime(CLOCK_MONOTONIC, &t) == 0, "there is a clock");
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+    return clock_ms();
 }
 
 void

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/names.h"
 #include "base/number.h"
 #include "base/system/timestamp.h"
 
@@ -257,15 +258,13 @@ options_row(size_t i)
 bool
 options_is_for(const struct option_row *row, const struct verb *verb)
 {
-    char names[512];
     char wanted[64];
 
     if (row->variant == ALL || verb == NULL) {
         return row->variant == ALL;
     }
-    (void)snprintf(names, sizeof names, " %s ", verb->options);
-    (void)snprintf(wanted, sizeof wanted, " %s%s ", row->name, row->variant);
-    return strstr(names, wanted) != NULL;
+    (void)snprintf(wanted, sizeof wanted, "%s%s", row->name, row->variant);
+    return names_contain(verb->options, wanted);
 }
 
 int
