@@ -84,7 +84,7 @@ a_path_that_does_not_fit_names_no_file(void **unused)
     (void)unused;
     assert_true(PATH_FORMAT(path, "%s/%s", "/var/lib/postgresql", "old"));
     assert_string_equal(path, "/var/lib/postgresql/old");
-    assert_false(PATH_FORMAT(path, "%s/%s", "/var/lib/postgresql", "data"));
+    assert_false(PATH_FORMAT(path, "%s/x", "/./././././././././././.")); /* cut off, it is "/" */
     assert_true(PATH_FORMAT(below, "%s/..", path));
     assert_int_equal(access(path, F_OK), -1);
     assert_int_equal(access(below, F_OK), -1);
