@@ -179,8 +179,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 ## Move the primary
 
 *switchover* [CLUSTER] [TO]
-	Move the primary to TO, or to the standby with the most WAL, whatever was declared before,
-	and wait until it accepts writes. This also works while there is no primary. With *--at*,
+	Move the primary to TO, or to the agents' successor, whatever was declared before, and
+	wait until it accepts writes. This also works while there is no primary. With *--at*,
 	schedule it.
 
 	*--candidate* NODE

@@ -1,8 +1,9 @@
-/* A person who knows only what the status shows, and does what a rule says once it has stood for
- * 30 s. Machines that are gone are brought back only where the rules name nothing else. */
+/* A person who knows only what the status shows, and follows its advice once a rule has stood for
+ * 30 s. Machines that are gone are brought back only where the advice names nothing else. */
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/advice/advice.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rejoin.h"
@@ -139,25 +140,6 @@ advises(uint16_t rule, const char *words)
     return strcasestr(rule_to_do(rule), words) != NULL;
 }
 
-/* Of these rules the text begins or ends with the member that their advice is about. */
-static struct sim_node *
-find_named(struct sim_node *governor, uint16_t rule)
-{
-    const char *why = governor->core.governor_why;
-    char address[HA_ADDRESS_MAX];
-
-    if (rule == RULE_ONLY_READER_FIT || rule == RULE_ONLY_OTHER_TIMELINE) {
-        return sim_node_at(governor->sim, strrchr(why, ' ') + 1);
-    }
-    if (rule == RULE_LAGS_TOO_MUCH || rule == RULE_SOURCE_CLOSED || rule == RULE_LAG_UNKNOWN ||
-        rule == RULE_NEEDS_CONSENT || rule == RULE_LOSS_HAS_GROWN ||
-        rule == RULE_LAST_RECORD_MISSING) {
-        (void)snprintf(address, sizeof address, "%.*s", (int)strcspn(why, " "), why);
-        return sim_node_at(governor->sim, address);
-    }
-    return NULL;
-}
-
 static void
 remove_tags(struct sim *sim)
 {
@@ -169,42 +151,78 @@ remove_tags(struct sim *sim)
     }
 }
 
-/* The command is read from the rule's advice: one that names a wrong command, or none, does not
- * help. */
+static void
+type_accept(struct sim_node *at)
+{
+    struct event e = {.request.is_anew = true};
+
+    type(at, "accept", &e, REQUEST_ACCEPT);
+    e.request.is_forced = true; /* as it says after it has shown what is lost */
+    type(at, "accept --force", &e, REQUEST_ACCEPT);
+}
+
+/* False for a step that this person cannot take. */
+static bool
+take_step(const struct person *person, struct sim_node *governor, const struct advice_step *step)
+{
+    struct sim *sim = governor->sim;
+    struct sim_node *member = step->member == NULL ? NULL : sim_node_at(sim, step->member);
+    const bool is_move = step->action == ACTION_SWITCHOVER || step->action == ACTION_ACCEPT;
+
+    if (step->action == ACTION_DEPLOY_PRIMARY) {
+        if (!lasting_bring_back(sim) || sim->seed % 4 == 1) {
+            faults_declare_reader(sim, member);
+        }
+    } else if (member == NULL || step->action == ACTION_REPAIR) {
+        return false;
+    } else if (person->has_only_hactl && !sim->is_member[member->self]) {
+        faults_add_member(sim, member);
+    } else if (!declaration_may_lead(&governor->core.state.declaration, member->address)) {
+        if (person->has_only_hactl || !lasting_bring_back(sim)) {
+            faults_list_again(sim, member); /* `accept` tells a reader so, too */
+        }
+    } else if (step->action == ACTION_ACCEPT) {
+        type_accept(member);
+    } else if (is_move) {
+        operator_switch_over(governor, member);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* Advice that names a wrong command or a wrong member does not help. Where the status names no
+ * command, the rule's own text in `hactl explain` is left. */
 static void
 help_cluster(const struct person *person, struct sim_node *governor, uint16_t rule)
 {
-    struct sim_node *named = find_named(governor, rule);
-    struct sim_node *best = named != NULL ? named : find_best(governor, false);
+    static struct picture picture;
+    struct sim_node *best = find_best(governor, false);
     struct sim_node *reader = find_best(governor, true);
     struct event e = {.request.is_anew = true};
+    struct advice advice;
 
-    if (advises(rule, "`hactl resume`")) {
+    if (advises(rule, "`hactl resume`")) { /* also beside a primary */
         type(governor, "resume", &e, REQUEST_RESUME);
-    } else if (advises(rule, "make that reader the PRIMARY_IP")) {
-        if (!lasting_bring_back(governor->sim) || governor->sim->seed % 4 == 1) {
-            faults_declare_reader(governor->sim, named);
-        }
-    } else if (person->has_only_hactl && best != NULL && !best->sim->is_member[best->self]) {
-        faults_add_member(best->sim, best); /* the status puts `hactl members add` first */
-    } else if (best == NULL ||
-               !declaration_may_lead(&governor->core.state.declaration, best->address)) {
-        if (!person->has_only_hactl && lasting_bring_back(governor->sim)) {
+        return;
+    }
+    picture_of_core(&picture, &governor->core, governor->core.now, governor->core.wall_ms);
+    core_advise(&picture, false, &advice);
+    for (size_t i = 0; i < advice.n_steps; i++) {
+        if (take_step(person, governor, &advice.steps[i])) {
             return;
         }
-        if (best != NULL && advises(rule, "put it back into `REPLICAS_IP`")) {
-            faults_list_again(governor->sim, best);
-        } else if (best == NULL && reader != NULL && advises(rule, "`hactl accept NODE`")) {
-            faults_list_again(governor->sim, reader); /* as accept tells a reader */
-        } else if (advises(rule, "`hactl tags`")) {
-            remove_tags(governor->sim);
-        }
-    } else if (advises(rule, "`hactl accept NODE`")) {
-        type(best, "accept", &e, REQUEST_ACCEPT);
-        e.request.is_forced = true; /* as it says after it has shown what is lost */
-        type(best, "accept --force", &e, REQUEST_ACCEPT);
-    } else if (advises(rule, "declare ") || advises(rule, "`hactl switchover NODE`")) {
-        operator_switch_over(governor, best);
+    }
+    if (best != NULL && advises(rule, "`hactl accept NODE`")) {
+        const struct advice_step step = {.action = ACTION_ACCEPT, .member = best->address};
+
+        (void)take_step(person, governor, &step);
+    } else if (!person->has_only_hactl && lasting_bring_back(governor->sim)) {
+        return;
+    } else if (best == NULL && reader != NULL && advises(rule, "`hactl accept NODE`")) {
+        faults_list_again(governor->sim, reader);
+    } else if (advises(rule, "`hactl tags`")) {
+        remove_tags(governor->sim);
     }
 }
 

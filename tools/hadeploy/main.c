@@ -10,6 +10,7 @@
 #include "tools/hactl/membership/members.h"
 #include "tools/hactl/membership/members_loss.h"
 #include "tools/hactl/output/progress.h"
+#include "tools/hactl/status/older.h"
 #include "tools/hadeploy/hadeploy.h"
 
 /* The addresses of one list of members that the other lacks. */
@@ -159,9 +160,7 @@ pick(const json_t *status)
     }
     json_array_foreach(json_object_get(status, "drift"), i, item)
     {
-        if (picture_bool(item, "is_undeployed")) {
-            TELL("seen is_undeployed=1");
-        } else if (strstr(picture_text(item, "what"), TEXT_OF_RULE_RESTORE_IGNORED) != NULL) {
+        if (picture_int(item, "rule") == RULE_RESTORE_IGNORED || older_says_restore_ignored(item)) {
             TELL("seen is_restore_ignored=1");
         }
     }

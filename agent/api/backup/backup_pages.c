@@ -114,17 +114,24 @@ result_json(const struct backup_result *result)
     return o;
 }
 
+bool
+backup_is_restoring(const struct picture *p)
+{
+    const uint16_t rule = p->self == NULL ? 0 : p->self->status.rule;
+
+    return p->view->restore_failure != NULL && (rule == RULE_INITDB || rule == RULE_INITDB_FAILS);
+}
+
 void
 backup_put_status(json_t *object, const struct picture *p)
 {
-    const uint16_t rule = p->self == NULL ? 0 : p->self->status.rule;
     struct backup_record r;
 
     backup_record_read(p->view->document, &r);
     if (r.origin[0] != '\0') {
         put_text(object, "restored", r.origin);
     }
-    if (p->view->restore_failure != NULL && (rule == RULE_INITDB || rule == RULE_INITDB_FAILS)) {
+    if (backup_is_restoring(p)) {
         json_t *restore = json_object();
 
         put_text(restore, "failure", p->view->restore_failure);

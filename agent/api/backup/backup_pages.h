@@ -32,4 +32,7 @@ void backup_put_metrics(struct metrics_page *page, const struct api_view *view);
 /* Reads {"action": ...}; cancel is BACKUP_NONE. False for any other body. */
 bool backup_read_request(const struct http_request *request, enum backup_kind *out);
 
+/* This member makes the cluster's first data from a backup. */
+bool backup_is_restoring(const struct picture *p);
+
 #endif

@@ -12,7 +12,7 @@
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/api/settings/api_declared.h"
 #include "agent/api/site/api_site.h"
-#include "agent/api/status/api_drift.h"
+#include "agent/api/status/api_advice.h"
 #include "agent/api/upgrade/api_upgrade.h"
 #include "store/state/admission.h"
 #include "store/state/sync.h"

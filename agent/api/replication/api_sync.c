@@ -179,6 +179,7 @@ put_guarantee(json_t *o, const struct picture *p)
 
     if (say_overridden(p, text, sizeof text)) {
         put_text(o, "guarantee", text);
+        put_bool(o, "is_overridden", true);
         return;
     }
     loss_judge(p->view->core, NULL, false, &loss);
@@ -194,23 +195,6 @@ put_guarantee(json_t *o, const struct picture *p)
         say_asynchronous(p, "asynchronous: ", text, sizeof text);
     }
     put_text(o, "guarantee", text);
-}
-
-void
-api_sync_put_risk(json_t *o, const struct picture *p)
-{
-    const struct core *core = p->view->core;
-    struct candidate list[HA_MEMBER_SLOTS];
-    const size_t n = candidates_list(core, list);
-    struct loss loss;
-
-    loss_judge(core, candidate_best(core, list, n), p->leader != NULL, &loss);
-    if (loss.text[0] != 0 && !state_is_following(&core->state)) {
-        put_text(o, "at_risk", loss.text);
-        if (loss.commits == LOSS_NEWEST) {
-            put_u64(o, "at_risk_bytes", loss.bytes);
-        }
-    }
 }
 
 json_t *

@@ -12,7 +12,4 @@
 
 json_t *api_sync_json(const struct picture *picture);
 
-/* `at_risk`, where a change of the primary would lose something now. */
-void api_sync_put_risk(json_t *o, const struct picture *p);
-
 #endif

@@ -1,34 +1,13 @@
 #include "agent/api/settings/api_settings.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "agent/api/api_json.h"
-
-void
-api_settings_fault(const struct pg_settings_facts *facts, char out[API_SETTINGS_FAULT_MAX])
-{
-    const uint16_t rule = health_settings_rule(facts);
-    const char *text = rule_text(rule);
-
-    out[0] = '\0';
-    if (rule !=
-        RULE_NONE) { /* each of these texts ends with the place for the names, or has none */
-        (void)snprintf(out,
-                       API_SETTINGS_FAULT_MAX,
-                       "%.*s%s (rule %u)",
-                       (int)strcspn(text, "%"),
-                       text,
-                       facts->faulty,
-                       rule);
-    }
-}
+#include "agent/core/advice/warnings.h"
 
 void
 api_settings_put(json_t *member, const struct pg_settings_facts *facts)
 {
     const uint16_t rule = health_settings_rule(facts);
-    char fault[API_SETTINGS_FAULT_MAX];
+    char fault[SETTINGS_FAULT_MAX];
     json_t *o;
 
     if (!facts->is_read && rule == RULE_NONE && facts->pending[0] == '\0') {
@@ -40,7 +19,7 @@ api_settings_put(json_t *member, const struct pg_settings_facts *facts)
     put_text_or_null(o, "pending_restart", facts->pending);
     put_bool(o, "only_lowers", facts->only_lowers);
     if (rule != RULE_NONE) {
-        api_settings_fault(facts, fault);
+        warnings_settings_fault(facts, fault);
         put_int(o, "rule", rule);
         put_text(o, "why", fault);
         put_text(o, "do", rule_to_do(rule));

@@ -8,11 +8,6 @@
 
 #include "agent/api/api.h"
 
-#define API_SETTINGS_FAULT_MAX 160
-
-/* The fault as a sentence with the number of its rule; "" when there is none. */
-void api_settings_fault(const struct pg_settings_facts *facts, char out[API_SETTINGS_FAULT_MAX]);
-
 /* Adds "settings" to a member of /hawser/status, unless nothing is known. */
 void api_settings_put(json_t *member, const struct pg_settings_facts *facts);
 

@@ -13,16 +13,16 @@
 #include "agent/api/gateway/api_gateways.h"
 #include "agent/api/gateway/api_hold.h"
 #include "agent/api/health/api_outlook.h"
-#include "agent/api/membership/api_admission.h"
 #include "agent/api/replication/api_reads.h"
 #include "agent/api/replication/api_sync.h"
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/api/settings/api_settings.h"
 #include "agent/api/site/api_site.h"
-#include "agent/api/status/api_drift.h"
-#include "agent/api/status/api_manual.h"
+#include "agent/api/status/api_advice.h"
 #include "agent/api/status/api_tags.h"
 #include "agent/api/upgrade/api_upgrade.h"
+#include "agent/core/advice/warning.h"
+#include "agent/core/failover/loss.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/upgrade/governor_level.h"
@@ -313,7 +313,7 @@ put_rule(json_t *o, uint16_t rule, const char *why)
     put_text(o, "why", why);
     if (rule_to_do(rule)[0] != 0) {
         put_text(o, "do", rule_to_do(rule));
-        put_text(o, "see", api_manual_link(rule));
+        put_text(o, "see", warning_link_of(rule));
     }
 }
 
@@ -386,7 +386,9 @@ member_json(const struct picture *p, const struct picture_member *m)
     if (kind_has_database(m->kind) && !m->is_leader) {
         put_text_or_null(o, "unfit", core_why_unfit(p->view->core, m->id));
     }
+    api_ranks_put(o, p->core, m->id);
     put_rule(o, st->rule, st->why);
+    put_if_true(o, "needs_attention", warning_asks_attention(st->rule));
     return o;
 }
 
@@ -435,6 +437,36 @@ api_readiness_json(const struct picture *p)
     return o;
 }
 
+static void
+put_risk(json_t *o, const struct picture *p)
+{
+    struct loss loss;
+
+    loss_now(p->core, p->leader != NULL, &loss);
+    if (loss.text[0] != 0) {
+        put_text(o, "at_risk", loss.text);
+    }
+    if (loss.commits == LOSS_NEWEST) {
+        put_u64(o, "at_risk_bytes", loss.bytes);
+    }
+}
+
+static void
+put_expelled(json_t *o, const struct state *s)
+{
+    if (admission_count_expelled(s) == 0) {
+        return;
+    }
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+        if (s->expelled[i][0] != 0) {
+            (void)json_array_append_new(list, json_string(s->expelled[i]));
+        }
+    }
+    (void)json_object_set_new(o, "expelled", list);
+}
+
 json_t *
 api_status_json(const struct picture *p)
 {
@@ -471,13 +503,15 @@ api_status_json(const struct picture *p)
     (void)json_object_set_new(o, "sync", api_sync_json(p));
     (void)json_object_set_new(o, "standby_reads", api_reads_json(p));
     (void)json_object_set_new(o, "readiness", api_readiness_json(p));
-    api_sync_put_risk(o, p);
+    put_risk(o, p);
+    (void)json_object_set_new(o, "advice", api_advice_json(p));
     for (size_t i = 0; i < p->n; i++) {
         (void)json_array_append_new(members, member_json(p, &p->members[i]));
     }
     (void)json_object_set_new(o, "members", members);
     (void)json_object_set_new(o, "drift", api_drift_json(p));
-    api_admission_put(o, core);
+    (void)json_object_set_new(o, "alerts", api_alerts_json(p));
+    put_expelled(o, s);
     api_outlook_put(o, p);
     api_upgrade_put(o, core);
     (void)json_object_set_new(o, "gateways", api_gateways_json(p));

@@ -61,7 +61,8 @@ awaits_newer(struct core *core,
         }
     }
     if (newest != d) {
-        governor_explain(core, fx, RULE_NEWER_DATA_ELSEWHERE, newest->member->address);
+        governor_explain_member(
+            core, fx, newest, RULE_NEWER_DATA_ELSEWHERE, newest->member->address);
     } else if (unseen != NULL && is_early) {
         governor_explain(core, fx, RULE_BOOT_GRACE);
     }
@@ -112,11 +113,12 @@ governor_choose_first(struct core *core,
         }
         if (all[i].is_fresh && kind_has_database(all[i].member->kind) &&
             all[i].status->pg.data != PG_DATA_EMPTY && all[i].status->pg.data != PG_DATA_UNKNOWN) {
-            governor_explain(core,
-                             fx,
-                             RULE_DATA_ELSEWHERE,
-                             all[i].member->address,
-                             "has data, the declared primary has none");
+            governor_explain_member(core,
+                                    fx,
+                                    &all[i],
+                                    RULE_DATA_ELSEWHERE,
+                                    all[i].member->address,
+                                    "has data, the declared primary has none");
             return NULL;
         }
     }

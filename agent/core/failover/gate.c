@@ -203,6 +203,7 @@ gate_explain(struct core *core,
         governor_explain(core, fx, RULE_NEEDS_CONSENT, address);
         break;
     }
+    governor_name_member(core, to->member->id);
 }
 
 /* PostgreSQL flushes and sends WAL up to the end of a record or of a page. At the end of a page

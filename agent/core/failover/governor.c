@@ -126,16 +126,9 @@ proven_successor(const struct core *core, const struct candidate *list, size_t n
         (d->lack != LACK_OWN || s->declaration.failover != FAILOVER_AUTO)) {
         return d;
     }
-    to = NULL;
-    for (size_t i = 0; s->declaration.failover == FAILOVER_AUTO && i < n; i++) {
-        if (list[i].unfit == NULL && list[i].member->id != s->holder &&
-            list[i].status->pg.replay_lsn > s->final_lsn &&
-            (to == NULL ||
-             (list[i].is_listed != to->is_listed ? list[i].is_listed : list[i].lack < to->lack))) {
-            to = &list[i];
-        }
-    }
-    return to;
+    return s->declaration.failover == FAILOVER_AUTO
+               ? candidate_first_past(core, list, n, s->final_lsn)
+               : NULL;
 }
 
 /* HA_FAILOVER=auto prefers a member that stays to one that is to be removed, whatever either has:
@@ -143,7 +136,7 @@ proven_successor(const struct core *core, const struct candidate *list, size_t n
 static const struct candidate *
 choice(const struct core *core, const struct candidate *list, size_t n)
 {
-    const struct candidate *listed = candidate_best_listed(core, list, n);
+    const struct candidate *first = candidate_first(core, list, n, OCCASION_FAILOVER);
     const bool is_patient = mono_sub(core->now, core->governor.freeze_at) < FETCH_PATIENCE_MS;
     const struct candidate *d = candidate_declared(core, list, n);
 
@@ -151,7 +144,7 @@ choice(const struct core *core, const struct candidate *list, size_t n)
     if (d != NULL && d->unfit == NULL && gate_consent_for(core, d) > CONSENT_POLICY) {
         return d;
     }
-    return listed != NULL && is_patient ? listed : candidate_best(core, list, n);
+    return first != NULL && first->is_listed && is_patient ? first : candidate_best(core, list, n);
 }
 
 /* For how long `to` has got nothing of what it fetches. */
@@ -191,14 +184,14 @@ fetches(struct core *core,
     }
     if (most->status->pg.lacks_snapshot) { /* it refuses WAL senders, too */
         core->governor.fetch_member = 0;
-        governor_explain(core, fx, RULE_SOURCE_CLOSED, most->member->address);
+        governor_explain_member(core, fx, most, RULE_SOURCE_CLOSED, most->member->address);
         return true;
     }
     core->governor.fetch_member = to->member->id;
     core->governor.fetch_from = most->member->id;
     core->governor.fetch_lsn = most->status->pg.lsn;
     if (still_ms > FETCH_PATIENCE_MS) {
-        governor_explain(core, fx, RULE_BEST_COPY_STUCK, most->member->address);
+        governor_explain_member(core, fx, most, RULE_BEST_COPY_STUCK, most->member->address);
     } else {
         governor_explain(
             core, fx, RULE_SUCCESSOR_FETCHES, to->member->address, most->member->address);

@@ -145,7 +145,7 @@ may_go_back(struct core *core,
     const struct candidate *most;
 
     if ((!is_auto && !has_declared) || (s->sync_count != 0 && may_lack_confirmed_wal(s, to))) {
-        governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, to->member->address);
+        governor_explain_member(core, fx, to, RULE_ONLY_OTHER_TIMELINE, to->member->address);
         return false;
     }
     /* A commit on a later timeline would be on one of those that were heard (INV-9). */
@@ -159,7 +159,7 @@ may_go_back(struct core *core,
         (verdict.consent != CONSENT_POLICY || is_newest_gone(core, list, n, to))) {
         return true;
     }
-    governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, to->member->address);
+    governor_explain_member(core, fx, to, RULE_ONLY_OTHER_TIMELINE, to->member->address);
     return false;
 }
 
@@ -192,16 +192,10 @@ explain_nobody_fit(struct core *core, struct effect_list *fx)
 {
     struct candidate all[HA_MEMBER_SLOTS];
     const size_t n = candidates_list_all(core, all);
-    const struct candidate *best = NULL;
+    const struct candidate *best = candidate_first(core, all, n, OCCASION_READER);
 
-    for (const struct candidate *c = all; c < all + n; c++) {
-        if (!member_votes(c->member) && candidate_can_send(core, c) && !c->status->is_nofailover &&
-            (best == NULL || candidate_has_more(&c->status->pg, &best->status->pg))) {
-            best = c;
-        }
-    }
     if (best != NULL && mono_sub(core->now, core->governor.freeze_at) >= PATIENCE_MS) {
-        governor_explain(core, fx, RULE_ONLY_READER_FIT, best->member->address);
+        governor_explain_member(core, fx, best, RULE_ONLY_READER_FIT, best->member->address);
     } else {
         governor_explain(core, fx, RULE_NO_STANDBY_FIT);
     }
@@ -223,7 +217,8 @@ governor_go_back(struct core *core, struct effect_list *fx, const struct candida
         (timeline == core->state.timeline && newest->status->pg.lineage == core->state.lineage)) {
         explain_nobody_fit(core, fx);
     } else if (to == NULL) {
-        governor_explain(core, fx, RULE_ONLY_OTHER_TIMELINE, newest->member->address);
+        governor_explain_member(
+            core, fx, newest, RULE_ONLY_OTHER_TIMELINE, newest->member->address);
     } else if (may_go_back(core, fx, list, n, to)) {
         go_back(core, fx, to);
     }

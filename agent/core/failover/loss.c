@@ -186,3 +186,15 @@ loss_judge(const struct core *core,
     }
     describe(core, out);
 }
+
+void
+loss_now(const struct core *core, bool has_primary, struct loss *out)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+
+    memset(out, 0, sizeof *out);
+    if (!state_is_following(&core->state)) {
+        loss_judge(core, candidate_best(core, list, n), has_primary, out);
+    }
+}

@@ -42,6 +42,10 @@ void loss_judge(const struct core *core,
                 bool is_switchover,
                 struct loss *out);
 
+/* If any standby took over now: it would first fetch the WAL of the best one. A cluster that
+ * follows another site loses nothing. */
+void loss_now(const struct core *core, bool has_primary, struct loss *out);
+
 /* Under synchronous commits a successor could not replay all that it had confirmed, and `to`, which
  * may be NULL, lacks that WAL too. Acknowledged commits may be in it, so no declaration helps. */
 bool loss_lacks_confirmed_wal(const struct core *core, const struct candidate *to);

@@ -227,7 +227,7 @@ static bool
 say_sick_primary(const struct cluster *cl, struct readiness *out)
 {
     const struct candidate *h = cl->holder;
-    const struct candidate *to = candidate_best_listed(cl->core, cl->list, cl->n);
+    const struct candidate *to = candidate_first(cl->core, cl->list, cl->n, OCCASION_FAILOVER);
 
     if (!is_serving(cl) || !health_bars_writes(h->status->health)) {
         return false;
@@ -236,7 +236,7 @@ say_sick_primary(const struct cluster *cl, struct readiness *out)
     if (h->status->health == HEALTH_HUNG) {
         say(out, "; type: hactl restart %s", name_of(h));
     }
-    if (to != NULL && !cl->core->state.is_paused) {
+    if (to != NULL && to->is_listed && !cl->core->state.is_paused) {
         say(out, "; to replace it, type: hactl switchover %s", name_of(to));
     }
     return true;

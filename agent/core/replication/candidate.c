@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/view/tags.h"
 #include "base/require.h"
@@ -108,6 +109,19 @@ candidates_list_all(const struct core *core, struct candidate out[HA_MEMBER_SLOT
     return list_members(core, out, true);
 }
 
+size_t
+candidates_list_successors(const struct core *core, struct candidate out[HA_MEMBER_SLOTS])
+{
+    const size_t n = list_members(core, out, true);
+
+    for (struct candidate *c = out; c < out + n && !core->state.is_vacant; c++) {
+        if (c->member->id == core->state.holder && c->unfit == NULL) {
+            c->unfit = "it holds the reign";
+        }
+    }
+    return n;
+}
+
 /* A machine that only restarts is not given up. A leader that was elected a moment ago has not
  * listened long enough to tell. */
 bool
@@ -146,6 +160,28 @@ candidate_why_held_up(const struct pg_facts *pg)
     return pg->run == PG_RUN_UP && pg->is_streaming ? NULL : "it does not stream";
 }
 
+/* A switchover stops the primary until the successor has replayed everything: a standby that is far
+ * behind would make clients wait for that. */
+const char *
+candidate_why_not_close(const struct core *core,
+                        const struct candidate *holder,
+                        const struct candidate *c)
+{
+    const char *why = candidate_why_held_up(&c->status->pg);
+
+    if (why != NULL) {
+        return why;
+    }
+    if (c->status->health > HEALTH_WELL) {
+        return "it is sick";
+    }
+    const bool is_close =
+        holder != NULL && holder->is_fresh &&
+        holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag_or_default(core);
+
+    return is_close ? NULL : "it lags";
+}
+
 const char *
 core_why_unfit(const struct core *core, uint64_t id)
 {
@@ -166,40 +202,6 @@ bool
 candidate_has_more(const struct pg_facts *a, const struct pg_facts *b)
 {
     return a->timeline != b->timeline ? a->timeline > b->timeline : a->lsn > b->lsn;
-}
-
-/* True when `a` goes before `b`. Each line decides only when the lines above tie. */
-static bool
-goes_before(const struct core *core, const struct candidate *a, const struct candidate *b)
-{
-    const char *declared = core->state.declaration.primary;
-    const bool a_declared = strcmp(a->member->address, declared) == 0;
-    const bool b_declared = strcmp(b->member->address, declared) == 0;
-
-    /* 1 */
-    if (candidate_has_more(&a->status->pg, &b->status->pg)) {
-        return true;
-    }
-    if (candidate_has_more(&b->status->pg, &a->status->pg)) {
-        return false;
-    }
-    /* 2: a disk that is nearly full, what only a later version knows, or missing files. */
-    if ((a->status->health > HEALTH_WELL) != (b->status->health > HEALTH_WELL)) {
-        return b->status->health > HEALTH_WELL;
-    }
-    if (a->lack != b->lack) {
-        return a->lack < b->lack;
-    }
-    /* 3 */
-    if (a_declared != b_declared) {
-        return a_declared;
-    }
-    /* 4 */
-    if (a->status->priority != b->status->priority) {
-        return a->status->priority > b->status->priority;
-    }
-    /* 5 */
-    return strcmp(a->member->address, b->member->address) < 0;
 }
 
 uint64_t
@@ -223,34 +225,134 @@ count_attempts(const struct state *s, const struct candidate *c)
     return n;
 }
 
-/* What kept a member from opening its reign may do so again: the others have their turn first.
- * Writes wait until the successor has replayed all that it has. It is faster to fetch the last
- * records from a standby with a backlog than to wait for that standby. */
-static bool
-is_better_successor(const struct core *core, const struct candidate *a, const struct candidate *b)
-{
-    const bool is_a_late = candidate_backlog(&a->status->pg) != 0;
-    const bool is_b_late = candidate_backlog(&b->status->pg) != 0;
+/* ---- the ranking ---- */
 
-    if (count_attempts(&core->state, a) != count_attempts(&core->state, b)) {
-        return count_attempts(&core->state, a) < count_attempts(&core->state, b);
+enum criterion {
+    BY_ADDRESS = 0, /* ends each order, so that no two members tie */
+    BY_LISTED,      /* a member that is about to be removed would have to hand over again */
+    BY_REQUIRED,    /* HA_FAILOVER=declared appoints only the declared primary */
+    BY_ATTEMPTS,    /* what kept a member from opening its reign may do so again */
+    BY_CLOSE,       /* a switchover to this standby can begin now */
+    BY_OWN_FILES,   /* it has all extensions and libraries that the primary has */
+    BY_FILES,       /* the same, and also those that the primary lacks */
+    BY_BACKLOG,     /* fetching the last records is faster than replaying a backlog */
+    BY_DATA,        /* the timeline of its data, also while its server is stopped */
+    BY_WAL,
+    BY_HEALTH, /* such as a disk that is nearly full, or what only a later version knows */
+    BY_DECLARED,
+    BY_PRIORITY,
+};
+
+#define CRITERIA_MAX 10
+
+/* Each criterion decides only where those before it tie. candidate.h has the reasons. */
+/* clang-format off */
+static const uint8_t ORDERS[][CRITERIA_MAX] = {
+    [OCCASION_MOST_WAL]   = {BY_WAL, BY_HEALTH, BY_FILES, BY_DECLARED, BY_PRIORITY},
+    [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_FILES, BY_BACKLOG,
+                             BY_WAL, BY_HEALTH, BY_DECLARED, BY_PRIORITY},
+    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_OWN_FILES, BY_DECLARED, BY_FILES,
+                             BY_PRIORITY, BY_WAL},
+    [OCCASION_READER]     = {BY_WAL},
+    [OCCASION_ANY_DATA]   = {BY_DATA, BY_LISTED, BY_WAL, BY_DECLARED, BY_PRIORITY},
+};
+/* clang-format on */
+
+struct ranking {
+    const struct core *core;
+    const struct candidate *holder; /* or NULL */
+    enum occasion occasion;
+};
+
+/* The higher, the better. */
+static int64_t
+score(const struct ranking *r, enum criterion by, const struct candidate *c)
+{
+    const struct state *s = &r->core->state;
+    const struct pg_facts *pg = &c->status->pg;
+    const bool is_declared = strcmp(c->member->address, s->declaration.primary) == 0;
+
+    switch (by) {
+    case BY_LISTED:
+        return c->is_listed;
+    case BY_REQUIRED:
+        return is_declared && s->declaration.failover == FAILOVER_DECLARED;
+    case BY_ATTEMPTS:
+        return -(int64_t)count_attempts(s, c);
+    case BY_CLOSE:
+        return candidate_why_not_close(r->core, r->holder, c) == NULL;
+    case BY_OWN_FILES:
+        return c->lack != LACK_OWN;
+    case BY_FILES:
+        return -(int64_t)c->lack;
+    case BY_BACKLOG:
+        return candidate_backlog(pg) == 0;
+    case BY_DATA:
+        return s->sysid == 0 ? pg->control_timeline : rejoin_timeline(s, pg);
+    case BY_HEALTH:
+        return c->status->health <= HEALTH_WELL;
+    case BY_DECLARED:
+        return is_declared;
+    case BY_PRIORITY:
+        return c->status->priority;
+    case BY_WAL: /* goes_before() compares these two pairwise */
+    case BY_ADDRESS:
+    default:
+        return 0;
     }
-    /* A member that cannot run the database gives its WAL to one that can. */
-    if (a->lack != b->lack) {
-        return a->lack < b->lack;
-    }
-    return is_a_late != is_b_late ? is_b_late : goes_before(core, a, b);
 }
 
-static const struct candidate *
-best_of(const struct core *core, const struct candidate *list, size_t n, bool is_any)
+static bool
+goes_before(const struct ranking *r, const struct candidate *a, const struct candidate *b)
 {
+    for (const uint8_t *by = ORDERS[r->occasion]; *by != BY_ADDRESS; by++) {
+        const int64_t lead = *by == BY_WAL ? candidate_has_more(&a->status->pg, &b->status->pg) -
+                                                 candidate_has_more(&b->status->pg, &a->status->pg)
+                                           : score(r, *by, a) - score(r, *by, b);
+
+        if (lead != 0) {
+            return lead > 0;
+        }
+    }
+    return strcmp(a->member->address, b->member->address) < 0;
+}
+
+static bool
+is_eligible(const struct ranking *r, const struct candidate *c)
+{
+    switch (r->occasion) {
+    case OCCASION_SWITCHOVER:
+        return c->unfit == NULL && c != r->holder && c->status->pg.is_streaming;
+    case OCCASION_READER:
+        return !member_votes(c->member) && candidate_can_send(r->core, c) &&
+               !c->status->is_nofailover;
+    case OCCASION_ANY_DATA:
+        return c->is_fresh && kind_has_database(c->member->kind);
+    case OCCASION_MOST_WAL:
+    case OCCASION_FAILOVER:
+    default:
+        return c->unfit == NULL;
+    }
+}
+
+static struct ranking
+ranking_for(const struct core *core, const struct candidate *list, size_t n, enum occasion occasion)
+{
+    return (struct ranking){core, candidate_find(list, n, core->state.holder), occasion};
+}
+
+const struct candidate *
+candidate_first(const struct core *core,
+                const struct candidate *list,
+                size_t n,
+                enum occasion occasion)
+{
+    const struct ranking r = ranking_for(core, list, n, occasion);
     const struct candidate *best = NULL;
 
-    for (size_t i = 0; i < n; i++) {
-        if (list[i].unfit == NULL && (is_any || list[i].is_listed) &&
-            (best == NULL || (is_any ? goes_before : is_better_successor)(core, &list[i], best))) {
-            best = &list[i];
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (is_eligible(&r, c) && (best == NULL || goes_before(&r, c, best))) {
+            best = c;
         }
     }
     ENSURE(best == NULL || best->is_fresh, "a member that does not answer is not chosen");
@@ -260,14 +362,47 @@ best_of(const struct core *core, const struct candidate *list, size_t n, bool is
 const struct candidate *
 candidate_best(const struct core *core, const struct candidate *list, size_t n)
 {
-    return best_of(core, list, n, true);
+    return candidate_first(core, list, n, OCCASION_MOST_WAL);
 }
 
 const struct candidate *
-candidate_best_listed(const struct core *core, const struct candidate *list, size_t n)
+candidate_first_past(const struct core *core,
+                     const struct candidate *list,
+                     size_t n,
+                     uint64_t last_lsn)
 {
-    return best_of(core, list, n, false);
+    const struct ranking r = ranking_for(core, list, n, OCCASION_SWITCHOVER);
+    const struct candidate *best = NULL;
+
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (c->unfit == NULL && c != r.holder && c->status->pg.replay_lsn > last_lsn &&
+            (best == NULL || goes_before(&r, c, best))) {
+            best = c;
+        }
+    }
+    return best;
 }
+
+unsigned
+candidate_rank(const struct core *core,
+               const struct candidate *list,
+               size_t n,
+               enum occasion occasion,
+               const struct candidate *c)
+{
+    const struct ranking r = ranking_for(core, list, n, occasion);
+    unsigned rank = 1;
+
+    if (c == NULL || !is_eligible(&r, c)) {
+        return 0;
+    }
+    for (const struct candidate *other = list; other < list + n; other++) {
+        rank += is_eligible(&r, other) && goes_before(&r, other, c);
+    }
+    return rank;
+}
+
+/* ---- the members and the holder ---- */
 
 const struct candidate *
 candidate_find(const struct candidate *list, size_t n, uint64_t id)

@@ -23,6 +23,9 @@ size_t candidates_list(const struct core *core, struct candidate out[HA_MEMBER_S
 /* The same with the readers, none of which is fit. */
 size_t candidates_list_all(const struct core *core, struct candidate out[HA_MEMBER_SLOTS]);
 
+/* The same for people, who ask for another member: a holder that is in recovery is not fit. */
+size_t candidates_list_successors(const struct core *core, struct candidate out[HA_MEMBER_SLOTS]);
+
 /* The candidate with that id, or NULL. */
 const struct candidate *candidate_find(const struct candidate *list, size_t n, uint64_t id);
 
@@ -47,15 +50,47 @@ bool candidates_may_freeze_early(const struct core *core, const struct candidate
 /* The Raft leader has not heard of it for a minute. */
 bool candidate_is_long_gone(const struct core *core, const struct candidate *c);
 
-/* The candidate with the most WAL among the fit; ties: declared primary, then priority,
- * then address. */
+/* What a member is chosen for. One ranking serves all; the occasion says who is eligible, and in
+ * which order the criteria count. */
+enum occasion {
+    /* The fit standby that has the most WAL: what it lacks is what a failover loses (S2). */
+    OCCASION_MOST_WAL,
+    /* The fit standby that replaces a lost primary. It first fetches the WAL that others have more,
+     * so whether it can serve soon counts before its WAL. Its WAL counts before its priority,
+     * because the member to fetch from may be lost, too. */
+    OCCASION_FAILOVER,
+    /* The fit, streaming standby that a serving primary hands over to: by command, by schedule, or
+     * because it stops. It gets all WAL anyway, so the operator's wishes count before its WAL. */
+    OCCASION_SWITCHOVER,
+    /* The reader that could take over if it had a vote. */
+    OCCASION_READER,
+    /* Any member with a database that answers: before the first reign, and where nobody is fit. */
+    OCCASION_ANY_DATA,
+};
+
+/* The best candidate for that occasion; NULL if nobody is eligible. */
+const struct candidate *candidate_first(const struct core *core,
+                                        const struct candidate *list,
+                                        size_t n,
+                                        enum occasion occasion);
+
+/* The same for OCCASION_MOST_WAL. */
 const struct candidate *
 candidate_best(const struct core *core, const struct candidate *list, size_t n);
 
-/* The same among those that the declaration lists, but one that has failed to open its reign, or
- * has a backlog, comes last; NULL when none of them is fit. */
-const struct candidate *
-candidate_best_listed(const struct core *core, const struct candidate *list, size_t n);
+/* The same for a switchover from a primary that has stopped already: among the fit standbys that
+ * have replayed its last record, which begins at `last_lsn`. */
+const struct candidate *candidate_first_past(const struct core *core,
+                                             const struct candidate *list,
+                                             size_t n,
+                                             uint64_t last_lsn);
+
+/* The place of `c` in the ranking, from 1; 0 if `c` is NULL or not eligible. */
+unsigned candidate_rank(const struct core *core,
+                        const struct candidate *list,
+                        size_t n,
+                        enum occasion occasion,
+                        const struct candidate *c);
 
 /* Bytes of WAL that a standby has yet to replay; 0 if they are too few to matter. */
 uint64_t candidate_backlog(const struct pg_facts *pg);
@@ -68,6 +103,11 @@ bool candidate_can_send(const struct core *core, const struct candidate *c);
 
 /* Why a standby would not replay the primary's next record at once; NULL = it would. */
 const char *candidate_why_held_up(const struct pg_facts *pg);
+
+/* Why a switchover from `holder` to the fit standby `c` cannot begin now; NULL = it can. */
+const char *candidate_why_not_close(const struct core *core,
+                                    const struct candidate *holder,
+                                    const struct candidate *c);
 
 /* Why that member could not take the reign over now, as far as this one knows; NULL = it could. */
 const char *core_why_unfit(const struct core *core, uint64_t id);

@@ -178,11 +178,11 @@ copies_are_awaited(struct core *core, struct effect_list *fx, const struct candi
             continue;
         }
         if (is_stuck_with_more(core, c, to) || is_astray_with_more(core, c, to)) {
-            governor_explain(core, fx, RULE_BEST_COPY_STUCK, c->member->address);
+            governor_explain_member(core, fx, c, RULE_BEST_COPY_STUCK, c->member->address);
             return true;
         }
         if (is_on_its_way(core, c, to)) {
-            governor_explain(core, fx, RULE_AWAITS_COPY, c->member->address);
+            governor_explain_member(core, fx, c, RULE_AWAITS_COPY, c->member->address);
             return true;
         }
     }

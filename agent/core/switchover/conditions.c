@@ -5,8 +5,6 @@
 #include <string.h>
 
 #include "agent/core/replication/candidate.h"
-#include "agent/core/replication/max_lag.h"
-#include "agent/core/view/tags.h"
 #include "base/reason.h"
 
 #define UNMET "restart conditions are not satisfied: "
@@ -18,42 +16,28 @@
 const char *
 conditions_why_no_candidate(const struct picture *p, const struct picture_member *m)
 {
-    const struct core *core = p->core;
-    const char *why = m == p->leader ? "it is the primary already" : core_why_unfit(core, m->id);
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(p->core, list);
+    const char *why = m == p->leader ? "it is the primary already" : core_why_unfit(p->core, m->id);
 
     if (why != NULL || p->leader == NULL) {
         return why;
     }
-    why = candidate_why_held_up(&m->status.pg);
-    if (why == NULL && m->status.health > HEALTH_WELL) {
-        return "it is sick";
-    }
-    return why == NULL && m->replay_lag > max_lag_or_default(core) ? "it lags" : why;
+    return candidate_why_not_close(
+        p->core, candidate_find(list, n, p->leader->id), candidate_find(list, n, m->id));
 }
 
-/* The same choice as when a primary leaves by itself. */
 const struct picture_member *
 conditions_best_candidate(const struct picture *p)
 {
-    const struct picture_member *best = NULL;
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list_successors(p->core, list);
+    const bool is_served = p->leader != NULL || p->standby_leader != NULL;
+    const struct candidate *c =
+        candidate_first(p->core, list, n, is_served ? OCCASION_SWITCHOVER : OCCASION_FAILOVER);
+    const struct picture_member *m = c == NULL ? NULL : picture_member_at(p, c->member->address);
 
-    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
-        if (conditions_why_no_candidate(p, m) != NULL) {
-            continue;
-        }
-        if (best != NULL &&
-            tags_lack(p->core, &m->status.pg) != tags_lack(p->core, &best->status.pg)) {
-            best =
-                tags_lack(p->core, &m->status.pg) < tags_lack(p->core, &best->status.pg) ? m : best;
-            continue;
-        }
-        if (best == NULL || m->status.priority > best->status.priority ||
-            (m->status.priority == best->status.priority &&
-             candidate_has_more(&m->status.pg, &best->status.pg))) {
-            best = m;
-        }
-    }
-    return best;
+    return m != NULL && conditions_why_no_candidate(p, m) == NULL ? m : NULL;
 }
 
 /* Why it has not happened yet: the governor's words where this agent has them. */

@@ -39,7 +39,7 @@ struct restart_conditions {
 /* Why that member could not take over now, or NULL. */
 const char *conditions_why_no_candidate(const struct picture *p, const struct picture_member *m);
 
-/* Of those that could, the one with the highest priority, and then the most WAL; or NULL. */
+/* The first of the ranking (candidate.h), if that member could take over now; or NULL. */
 const struct picture_member *conditions_best_candidate(const struct picture *p);
 
 /* How it has ended. Unless it is pending, `text` says so to a person. */

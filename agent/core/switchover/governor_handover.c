@@ -2,10 +2,8 @@
 
 #include <string.h>
 
-#include "agent/core/replication/max_lag.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
-#include "agent/core/view/tags.h"
 #include "base/require.h"
 
 static void
@@ -24,25 +22,6 @@ hand_over(struct core *core, struct effect_list *fx, uint64_t to, const char *ad
             governor_explain(core, fx, RULE_SWITCHOVER_CANCELED, address);
         }
     }
-}
-
-/* A switchover stops the primary until the successor has replayed everything: a standby that is far
- * behind would make clients wait for that. */
-static bool
-is_close(const struct core *core, const struct candidate *holder, const struct candidate *c)
-{
-    const uint64_t max_lag = max_lag_or_default(core);
-
-    return candidate_why_held_up(&c->status->pg) == NULL && c->status->health <= HEALTH_WELL &&
-           holder->is_fresh && holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag;
-}
-
-static const char *
-why_not_close(const struct candidate *c)
-{
-    const char *why = candidate_why_held_up(&c->status->pg);
-
-    return why != NULL ? why : c->status->health > HEALTH_WELL ? "it is sick" : "it lags";
 }
 
 /* In a rolling update the others were started a moment ago. The successor would have no lease until
@@ -89,45 +68,16 @@ is_too_soon(const struct core *core, bool is_urgent)
     return !mono_reached(core->now, mono_add(g->handover_after, more * HANDOVER_PAUSE_MS));
 }
 
-/* Either gets all of it before it takes over: the priority counts more than a moment's lag. One
- * that is about to be removed would have to hand over again. */
-static bool
-goes_first(const struct candidate *a, const struct candidate *b)
-{
-    if (a->is_listed != b->is_listed) {
-        return a->is_listed;
-    }
-    if (a->lack != b->lack) {
-        return a->lack < b->lack;
-    }
-    if (a->status->priority != b->status->priority) {
-        return a->status->priority > b->status->priority;
-    }
-    return candidate_has_more(&a->status->pg, &b->status->pg);
-}
-
-/* The successor of a holder that leaves: the declared primary, else the highest priority, else the
- * most WAL. */
+/* The successor of a holder that leaves; NULL while no switchover can begin. */
 static const struct candidate *
 successor_of(const struct core *core,
              const struct candidate *list,
              size_t n,
              const struct candidate *holder)
 {
-    const struct candidate *best = candidate_declared(core, list, n);
+    const struct candidate *to = candidate_first(core, list, n, OCCASION_SWITCHOVER);
 
-    if (best != NULL && best->unfit == NULL && best->lack != LACK_OWN &&
-        is_close(core, holder, best)) {
-        return best;
-    }
-    best = NULL;
-    for (size_t i = 0; i < n; i++) {
-        if (list[i].unfit == NULL && is_close(core, holder, &list[i]) &&
-            (best == NULL || goes_first(&list[i], best))) {
-            best = &list[i];
-        }
-    }
-    return best;
+    return to != NULL && candidate_why_not_close(core, holder, to) == NULL ? to : NULL;
 }
 
 /* The holder wants to step down, because its agent is stopping or its server is sick. Nothing is
@@ -225,15 +175,13 @@ governor_keep_or_hand_over(struct core *core,
         }
         return; /* one was called off a moment ago */
     }
-    if (!s->is_opened || s->is_paused || to->unfit != NULL || !is_close(core, holder, to)) {
-        governor_explain(core,
-                         fx,
-                         RULE_SWITCHOVER_WAITS,
-                         to->member->address,
-                         s->is_paused    ? "the cluster is paused"
-                         : !s->is_opened ? "the reign is not open yet"
-                         : to->unfit     ? to->unfit
-                                         : why_not_close(to));
+    const char *obstacle = s->is_paused        ? "the cluster is paused"
+                           : !s->is_opened     ? "the reign is not open yet"
+                           : to->unfit != NULL ? to->unfit
+                                               : candidate_why_not_close(core, holder, to);
+
+    if (obstacle != NULL) {
+        governor_explain(core, fx, RULE_SWITCHOVER_WAITS, to->member->address, obstacle);
         return;
     }
     begin(core, fx, list, n, to);
@@ -248,7 +196,7 @@ governor_take_vacancy(struct core *core,
 {
     const struct state *s = &core->state;
     const struct peer_view *holder = core_peer(core, s->holder);
-    const struct candidate *to = NULL;
+    const struct candidate *to;
     struct command c = {.type = COMMAND_VACATE, .vacate.why = "the primary needs a newer version"};
 
     if (s->is_vacant || s->is_paused || !s->is_opened || holder == NULL ||
@@ -256,12 +204,7 @@ governor_take_vacancy(struct core *core,
         holder->status.vacated_lsn == 0) {
         return false;
     }
-    for (size_t i = 0; i < n; i++) {
-        if (list[i].unfit == NULL && list[i].status->pg.replay_lsn > holder->status.vacated_lsn &&
-            (to == NULL || goes_first(&list[i], to))) {
-            to = &list[i];
-        }
-    }
+    to = candidate_first_past(core, list, n, holder->status.vacated_lsn);
     if (to == NULL) {
         return false;
     }

@@ -135,9 +135,16 @@ governor_say(struct core *core, struct effect_list *fx, uint16_t rule, const cha
     va_start(args, fmt);
     is_news = explain(&core->governor_rule, core->governor_why, rule, fmt, args);
     va_end(args);
+    core->governor_member = 0;
     if (is_news) {
         effect_log(fx, rule_level(rule), rule, "governor", "%s", core->governor_why);
     }
+}
+
+void
+governor_name_member(struct core *core, uint64_t id)
+{
+    core->governor_member = id;
 }
 
 void

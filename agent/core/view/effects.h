@@ -43,6 +43,11 @@ void core_say(struct core *core, struct effect_list *fx, uint16_t rule, const ch
 void governor_say(struct core *core, struct effect_list *fx, uint16_t rule, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 
+/* The same for a rule that names the member which an operator has to choose or to repair. */
+#define governor_explain_member(core, fx, candidate, ...)                                          \
+    (governor_explain(core, fx, __VA_ARGS__), governor_name_member(core, (candidate)->member->id))
+void governor_name_member(struct core *core, uint64_t id);
+
 /* The next reason of the governor is logged even if it is the one before. */
 void governor_explain_again(struct core *core);
 

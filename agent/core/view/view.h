@@ -201,6 +201,7 @@ struct core {
     char why[HA_WHY_MAX];
     uint16_t governor_rule; /* what it would decide while it leads Raft: effects.c */
     char governor_why[HA_WHY_MAX];
+    uint64_t governor_member; /* whom the advice for that rule is about; 0 = nobody: effects.c */
 };
 
 /* The own entry among the members, or NULL while this member belongs to no cluster. */

@@ -4,7 +4,7 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
-#include "agent/api/settings/api_settings.h"
+#include "agent/core/advice/warnings.h"
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_running.h"
 #include "agent/shell/http/audit.h"
@@ -84,12 +84,12 @@ static json_t *
 node_json(const struct agent *agent)
 {
     const struct pg_facts *facts = &agent->core.pg;
-    char fault[API_SETTINGS_FAULT_MAX];
+    char fault[SETTINGS_FAULT_MAX];
     char refusal[2 * HA_ERR_TEXT_MAX] = "";
     json_t *o = json_object();
     json_t *list = json_array();
 
-    api_settings_fault(&facts->settings, fault);
+    warnings_settings_fault(&facts->settings, fault);
     if (agent->postgres != NULL) {
         document_mask_text(pg_running_refusal(agent->postgres), refusal, sizeof refusal);
         pg_running_walk(agent->postgres, add_row, list);

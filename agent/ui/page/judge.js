@@ -15,6 +15,14 @@ const ENTRIES_OF_AGENT = {
     settings_problem: entry("a-setting-is-refused"),
 };
 
+// The codes of the agent's advice. Absent members have notices of their own.
+const PROBLEMS = {
+    no_majority: ["Writes wait", "there-is-no-primary"],
+    no_primary: ["Writes wait", "there-is-no-primary"],
+    commits_wait: ["Commits wait", "commits-wait"],
+    primary_sick: ["Writes fail", "sick-stuck-or-writes-fail"],
+};
+
 export function memberAt(status, address) {
     return status.members.find((m) => m.address === address);
 }
@@ -52,30 +60,14 @@ export function levelOf(member) {
     return STATES_AT_REST.includes(member.state) ? "good" : "warn";
 }
 
-// Standbys that could take over, the one with the most WAL first.
-export function candidates(status) {
-    return status.members
-        .filter((m) => m.role === "replica" && m.is_fresh && m.unfit === null)
-        .sort((a, b) => (a.lag ?? 0) - (b.lag ?? 0));
-}
-
-function away(status) {
-    return status.members.filter((m) => !m.is_fresh && !m.is_reader);
-}
-
 function hasMajority(status) {
-    return away(status).length * 2 < status.members.filter((m) => !m.is_reader).length;
+    return status.advice?.code !== "no_majority";
 }
 
 // A switchover that has lost one of its two members is an outage like any other.
 function isSwitching(status) {
     return hasMajority(status) &&
         [status.reign.holder, status.reign.handover].every((a) => memberAt(status, a)?.is_fresh);
-}
-
-// The agent's advice begins with "Nothing" where the cluster helps itself.
-function asksOperator(said) {
-    return said?.do && !said.do.startsWith("Nothing");
 }
 
 function ruleNotice(who, said, level = "warn") {
@@ -100,20 +92,16 @@ function memberNotices(status, m) {
     }
     const lacksPrimary = !status.leader && ["replica", "reader"].includes(m.role) &&
         m.state === "not streaming";
-    const isAmiss = asksOperator(m) || !(STATES_AT_REST.includes(m.state) || lacksPrimary);
+    const isAmiss = m.needs_attention || !(STATES_AT_REST.includes(m.state) || lacksPrimary);
     return [
         isAmiss && ruleNotice(m.name, m, levelOf(m) === "bad" ? "bad" : "warn"),
-        isSick(m) && { level: "bad", text: `${m.name} is sick: ${m.health}`,
-            see: entry("sick-stuck-or-writes-fail") },
-        m.stuck_processes > 0 && { level: "warn",
-            text: `${m.name}: ${m.stuck_processes} of PostgreSQL's processes are stuck`,
-            see: entry("sick-stuck-or-writes-fail") },
+        (status.alerts ?? [])
+            .filter((a) => a.address === m.address && !(isAmiss && a.rule === m.rule))
+            .map((a) => ({ level: "bad", text: `${a.title}: ${a.name}: ${withoutRules(a.what)}`,
+                see: a.see })),
         m.has_local_warnings && !m.is_self && { level: "warn",
             text: `${m.name} warns about its disks or its vacuum`,
             advice: ["Open the page of ", pageOf(status, m), "."], see: entry("disks-and-vacuum") },
-        m.is_state_disk_low && { level: "bad", text: `${m.name}: the state disk is nearly full`,
-            advice: prose("Its agent ends when the disk of `HA_STATE_DIR` is full."),
-            see: entry("state-disk-low") },
         m.settings?.why && ruleNotice(m.name, { ...m.settings, see: entry("a-setting-is-refused") }),
     ];
 }
@@ -130,49 +118,30 @@ function agentNotices({ agent }) {
         .map(([text, see]) => ({ level: "warn", text: `${agent.node}: ${text}`, see }));
 }
 
-// This agent cannot tell dead members from a broken network, so the forced way comes with a check.
-function minorityNotice(status) {
-    const self = memberAt(status, status.agent.address);
-    const dead = away(status);
-    const canLead = self?.kind === "database";
-    return {
-        level: "bad",
-        see: entry("there-is-no-primary"),
-        text: `${status.agent.node} reaches no majority: only ` +
-            `${status.members.length - dead.length} of ${status.members.length} members`,
-        advice: ["It may be cut off while the others go on: look at ",
-            listOf(dead.map((m) => pageOf(status, m)), "and"),
-            prose(", or type `hactl status`. If they are off, start them."),
-            canLead && " Only if they are permanently lost, go on without them. That can lose " +
-                "acknowledged writes, and makes a second primary if they still run:"],
-        command: canLead &&
-            `hactl failover ${self.address} --force --dead ${dead.map((m) => m.address).join(",")}`,
-    };
+// Other agents may know more than this one: those that it cannot reach, or Raft's leader.
+function secondOpinion(status) {
+    const { absent } = status.advice;
+    const governor = !status.governor.is_here && memberAt(status, status.raft.leader);
+    if (!hasMajority(status)) {
+        return ["It may be cut off while the others go on: look at ",
+            listOf(absent.map((address) => pageOf(status, memberAt(status, address))), "and"),
+            prose(", or type `hactl status`. ")];
+    }
+    return !status.leader && governor &&
+        ["For details, open the page of ", pageOf(status, governor), ". "];
 }
 
-// Only the agent on Raft's leader knows why no primary is appointed.
-function vacancyNotice(status) {
-    const holder = memberAt(status, status.reign.holder);
-    const [best] = candidates(status);
-    const isDeclared = status.declaration.failover === "declared";
-    const command = isDeclared && holder && !holder.is_fresh && best && !status.is_paused &&
-        `hactl switchover ${best.address}`;
-    const risk = ` At risk: ${withNames(status, status.at_risk ?? "no acknowledged commit")}.`;
-    const notice = governorNotice(status, "bad");
-    if (notice) {
-        return /declare another primary/.test(status.governor.do)
-            ? { ...notice, advice: [notice.advice, command && risk], command } : notice;
-    }
-    const governor = memberAt(status, status.raft.leader);
-    const details = governor && [", or open the page of ", pageOf(status, governor)];
+// The risk comes before the command, which gets a line of its own.
+function adviceNotice(status) {
+    const { code, why, risk, do: toDo, command } = status.advice;
+    const [title, anchor] = PROBLEMS[code];
+    const lead = command && toDo.endsWith(command) ? toDo.slice(0, -command.length) : `${toDo}.`;
     return {
         level: "bad",
-        see: entry("there-is-no-primary"),
-        text: command ? `Writes wait for ${holder.name} to return, or for your decision`
-            : "No primary is open yet",
-        advice: [prose("For details, run `hactl status`"), details, ".",
-            command && `${risk} To let ${best.name} take over:`],
+        text: `${title}: ${withoutRules(withNames(status, why))}`,
+        advice: [secondOpinion(status), `${withNames(status, risk)}. `, lead],
         command,
+        see: entry(anchor),
     };
 }
 
@@ -188,23 +157,20 @@ function switchoverNotice(status) {
 }
 
 function clusterNotice(status) {
-    if (status.cluster_id && !hasMajority(status)) {
-        return minorityNotice(status);
-    }
     if (isSwitching(status)) {
         return null;
     }
-    if (status.site?.standby_leader) {
-        return null;
+    if (status.advice?.code in PROBLEMS) {
+        return adviceNotice(status);
     }
-    return status.leader ? switchoverNotice(status) : vacancyNotice(status);
+    return status.leader && switchoverNotice(status);
 }
 
 // Drift that a member's rule explains has its notice already.
 function driftNotice(status) {
     const names = (status.drift ?? []).filter((d) => {
         const m = memberAt(status, d.address);
-        return !(asksOperator(m) && d.what === m.why) && d.what !== m?.settings?.why;
+        return !d.rule || ![m?.rule, m?.settings?.rule].includes(d.rule);
     }).map((d) => d.name);
     return names.length > 0 && { level: "warn",
         text: `Warnings about ${[...new Set(names)].join(", ")}`, advice: "See the list below." };
@@ -246,7 +212,7 @@ export function notices(status) {
             command: "hactl restart --pending",
             see: entry("pending-restart") },
         driftNotice(status),
-    ].flat(2).filter(Boolean);
+    ].flat(3).filter(Boolean);
 }
 
 function verdictWithoutPrimary(status) {
@@ -295,8 +261,8 @@ export function verdict(status, found) {
 // What the verdict leaves open: [question, level, short answer, the agent's sentence].
 export function promises(status) {
     const { readiness, sync } = status;
-    const isHeld = sync.count > 0 && !sync.guarantee.startsWith("NOT ");
-    const isChosen = sync.mode === "off" && !sync.guarantee.startsWith("NOT ");
+    const isHeld = sync.count > 0 && !sync.is_overridden;
+    const isChosen = sync.mode === "off" && !sync.is_overridden;
     const failover = !readiness.is_ready ? ["warn", "Not ready"]
         : readiness.needs_operator ? ["unknown", "It waits for you"] : ["good", "Ready"];
     return [

@@ -1,7 +1,7 @@
 // Who streams from whom. The primary is on the left, and a line is drawn only where WAL flows.
 
 import { bytes, duration, h } from "./dom.js";
-import { candidates, isSick, isUnwatched, levelOf, memberAt, nameAt } from "./judge.js";
+import { isSick, isUnwatched, levelOf, memberAt, nameAt } from "./judge.js";
 
 const ROLES = { primary: "Primary", holder: "Next primary", replica: "Standby", witness: "Witness",
     reader: "Reader" };
@@ -53,7 +53,7 @@ function card(status, m, maySwitch) {
     const word = m.role === "holder" && m.state === "running" ? "takes no writes"
         : STATES[m.state] ?? m.state;
     const state = isSick(m) && m.is_fresh ? `${word}, ${m.health}` : word;
-    const canTakeOver = maySwitch && candidates(status).includes(m);
+    const canTakeOver = maySwitch && m.failover_rank > 0;
     const role = m.role === "holder" && status.reign.is_opened ? "Last primary" : ROLES[m.role];
     return h("article.card.member", { "data-name": m.name, "data-role": m.role,
         "data-level": levelOf(m) },

@@ -169,14 +169,31 @@ def a_switchover_is_answered_when_the_candidate_takes_writes(run):
           f"the timeline forked at {fork}: {row}")
 
 
-@only_full
-def a_switchover_without_a_candidate_goes_by_priority(run):
+def move_by_stop(primary):
+    primary.stop_agent()
+    primary.start()
+
+
+@scenario
+def every_switchover_without_a_name_goes_to_the_successor_of_the_status(run):
+    """The priority favours the standby that would lose a tie."""
     lab = run.shared()
-    primary, a, b = roles(lab)
-    run.hactl("tags", "set", b.name, "priority=200")
-    wait_page(a, "/hawser/status", lambda p: any(m.get("priority") == 200 for m in p["members"]))
-    change(a, "POST", "/switchover", {"leader": primary.name}, 200, b.name)
-    run.hactl("tags", "unset", b.name, "priority")
+    for move in (lambda _: run.hactl("switchover"),
+                 lambda _: run.hactl("switchover", "--at", f"+{round(2 * labs.stretch())}s"),
+                 lambda old: change(old, "POST", "/switchover", {"leader": old.name}, 200, "Succ"),
+                 move_by_stop):
+        primary = clusters.wait_settled(lab)
+        run.hactl("switchover", primary.name)  # a declared standby would go before the priority
+        favoured = [n for n in lab.nodes if n is not primary][-1]
+        run.hactl("tags", "set", favoured.name, "priority=200")
+        for node in lab.nodes:
+            wait_page(node, "/hawser/status", lambda p, name=favoured.name: any(
+                (m["name"], m.get("priority"), m.get("switchover_rank")) == (name, 200, 1)
+                for m in p["members"]))
+        move(primary)
+        check(lab.wait_successor(primary) is favoured, f"{favoured.name} was passed over")
+        clusters.wait_settled(lab)
+        run.hactl("tags", "unset", favoured.name, "priority")
 
 
 @only_full

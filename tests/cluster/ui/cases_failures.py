@@ -1,4 +1,5 @@
 """The page when things go wrong. What it says to type is typed, and has to work."""
+import json
 import signal
 
 import clusters
@@ -65,6 +66,9 @@ def lose_the_primary(run, primary):
     run.wait_verdict("No primary")
     run.page.wait_text("#notices pre", "hactl switchover")
     run.picture("no-primary", "#topology")
+    members = json.loads(run.lab.hactl("status", "--json").stdout)["members"]
+    named = next(m["address"] for m in members if m.get("failover_rank") == 1)
+    run.page.wait_text("#notices pre", f"hactl switchover {named}")
     type_its_command(run, "hactl switchover")
     successor = run.lab.wait_successor(primary)
     run.page.wait_text("#verdict", f"{successor.name} is the primary")

@@ -2,7 +2,11 @@
  * Whatever an agent says of what is at risk must be true (S2). "Nothing" is compared with the disks
  * at once. "Nothing that was acknowledged" is a promise, and is judged when the next reign opens.
  * A member that has not got the newest record yet speaks of the past, and is not judged.
+ *
+ * Without a primary there must be advice, and an operator must be able to follow each step of it.
  */
+#include "agent/core/advice/advice.h"
+#include "agent/core/advice/warnings.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/failover/readiness.h"
 #include "tests/lib/sim/sim.h"
@@ -61,6 +65,63 @@ judge_loss(struct sim_node *n, const struct candidate *to)
     }
 }
 
+/* Why nobody could follow that step, or NULL. */
+static const char *
+why_impossible(const struct picture *p, const struct advice *advice, const struct advice_step *step)
+{
+    const struct picture_member *m =
+        step->member == NULL ? NULL : picture_member_at(p, step->member);
+
+    if (step->action == ACTION_START && advice->n_absent == 0) {
+        return "all members answer";
+    }
+    if (step->action != ACTION_SWITCHOVER && step->action != ACTION_ACCEPT &&
+        step->action != ACTION_FORCE) {
+        return NULL;
+    }
+    if (m == NULL || !m->is_fresh || m->kind == MEMBER_WITNESS) {
+        return "that is no database member that answers";
+    }
+    if (step->action == ACTION_SWITCHOVER && m->is_leader) {
+        return "that member is the primary";
+    }
+    const bool has_majority = advice->problem != PROBLEM_NO_MAJORITY &&
+                              advice->problem != PROBLEM_COMMITS_WAIT &&
+                              p->core->governor_rule != RULE_GRANTS_MISSING;
+
+    return step->action == ACTION_FORCE && has_majority ? "a majority needs no force" : NULL;
+}
+
+static void
+note_warning(void *context, const struct warning *w)
+{
+    struct sim_node *n = context;
+
+    if (w->what[0] == 0 || w->to_do[0] == 0) {
+        sim_violation(n->sim, n, "the warning %s (rule %u) says nothing", w->code, w->rule);
+    }
+}
+
+static void
+judge_advice(struct sim_node *n)
+{
+    static struct picture p;
+    static struct advice advice;
+
+    picture_of_core(&p, &n->core, n->core.now, n->core.wall_ms);
+    core_warnings(&(struct warning_sink){&p, note_warning, n});
+    core_advise(&p, false, &advice);
+    if (p.leader == NULL && p.standby_leader == NULL && advice.n_steps == 0) {
+        sim_violation(n->sim, n, "sees no primary, and has no advice");
+    }
+    for (const struct advice_step *s = advice.steps; s < advice.steps + advice.n_steps; s++) {
+        if (why_impossible(&p, &advice, s) != NULL) {
+            sim_violation(
+                n->sim, n, "advises \"%s\", but %s", s->text, why_impossible(&p, &advice, s));
+        }
+    }
+}
+
 void
 words_after_step(struct sim_node *n)
 {
@@ -70,6 +131,7 @@ words_after_step(struct sim_node *n)
     if (sim->n_steps % EVERY_STEPS == 0) {
         struct readiness r;
 
+        judge_advice(n);
         core_readiness(&n->core, &r);
         if (r.is_lossless && is_judged(n)) {
             note_promise(n, "the first line of the status");

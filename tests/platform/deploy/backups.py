@@ -11,8 +11,9 @@ import harness
 from harness import check
 import rotations
 
-IGNORED = {"drift": [{"what": "nothing was restored from HA_RESTORE_FROM, because this cluster had "
-                              "data already"}]}
+IGNORED = {"drift": [{"code": "rule", "rule": 734, "what": "in any words"}]}
+IGNORED_BY_OLDER = {"drift": [{"what": "nothing was restored from HA_RESTORE_FROM, because this "
+                                       "cluster had data already"}]}
 RESTORED = {"restored": "backup", "leader": "192.0.2.11", "declaration": {"primary": "192.0.2.11"}}
 FAILS = {"members": [{"is_fresh": True, "rule": 390, "why": "initdb fails: restore: x"}]}
 
@@ -30,6 +31,7 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
         swarm.hawser("deploy --latest", "only for restore")
         swarm.hawser("restore --from /mnt/old --latest", "founds a new cluster")
         for status, refusal in ((IGNORED, "have data already"), (FAILS, "initdb fails: restore: x"),
+                                (IGNORED_BY_OLDER, "have data already"),
                                 ({"restore": {"failure": "y"}}, "Restore fails: y"),
                                 (RESTORED, None)):
             shutil.rmtree(f"{swarm.dir}/services")

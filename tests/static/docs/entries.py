@@ -25,9 +25,10 @@ def check_entries(anchors):
         yield from (f"deploy/alerts.yml: {rule['alert']} has no runbook_url to its entry"
                     for rule in group["rules"]
                     if not re.search(LINK, rule["annotations"].get("runbook_url", "")))
-    warned, linked = (set(re.findall(r"RULE_\w+", read(f"agent/api/status/api_{name}.c")))
-                      for name in ("drift", "manual"))
-    yield from (f"agent/api/status/api_manual.c: the warning of {rule} has no entry"
+    warned, linked = (set(re.findall(r"RULE_\w+", "".join(
+        read(f"agent/core/advice/{name}.c") for name in names)))
+        for names in (("warnings", "warnings_membership"), ("warning",)))
+    yield from (f"agent/core/advice/warning.c: the warning of {rule} has no entry"
                 for rule in sorted(warned - linked - {"RULE_NONE"}))
     yield from (f"{PAGE}: users do not see `{number}`: quote the message"
                 for number in re.findall(r"\brules?\s\d+|\(\d{3}\)", read(PAGE)))

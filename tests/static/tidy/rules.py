@@ -106,8 +106,6 @@ EXCEPTIONS = {
     ("parameters", "fence/ha_fence/replicator.c"): "the same hook",
     ("parameters", "raft/io_load.c"): "libraft's raft_io.load has seven",
     ("contract", "fence/ha_fence/ha_fence.c"): "PostgreSQL wants its postgres.h first",
-    ("wording", "tools/hactl/status/advice.c"): "it searches its own advice",
-    ("wording", "agent/ui/page/judge.js"): "it searches the agent's advice",
 }
 
 CODE_FOLDERS = ("base/", "trust/", "store/", "raft/", "agent/", "fence/", "tools/")

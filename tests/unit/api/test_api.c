@@ -379,9 +379,9 @@ a_switchover_is_drift_until_it_is_deployed(void **state)
         declare("10.0.0.2", number, false);
         check_to_do("");
         declare("10.0.0.1", 0, true);
-        check_to_do("deploy with PRIMARY_IP=10.0.0.1");
+        check_to_do("name 10.0.0.1 as the primary in the file");
         declare("10.0.0.3", 0, true); /* and it is lost: the first one serves */
-        check_to_do("deploy with PRIMARY_IP=10.0.0.1");
+        check_to_do("name 10.0.0.1 as the primary in the file");
         declare("10.0.0.1", number, false);
         check_to_do("");
     }

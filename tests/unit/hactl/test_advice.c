@@ -1,6 +1,7 @@
 /*
  * Goal:   without a primary a person reads why, and what to type to have one again.
- * Method: one golden picture, changed row by row: who is here, what the governor says.
+ * Method: one scene of a core, changed row by row: who is here, what the governor says. Its status
+ *         goes through the API to hactl.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,8 +10,10 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/golden.h"
+#include "agent/api/status/api_status.h"
+#include "tests/unit/core/core_scenes.h"
 #include "tools/hactl/status/advice.h"
+#include "tools/hactl/status/render.h"
 
 #define START_N1                                                                                   \
     "Start 10.0.0.1 again (if it runs, check its network; else on that machine: systemctl start "  \
@@ -65,7 +68,6 @@ static const struct row ROWS[] = {
      "It goes on by itself; if it does not, type: hactl switchover 10.0.0.2"},
     {" n1 n2 w ", 200, 324, false, N1_WAITS "(rule 324)", "Type: hactl switchover 10.0.0.2"},
     {" n1 n2 w ", 200, 329, false, N1_WAITS "(rule 329)", MEND_N1 "10.0.0.2"},
-    {" n1 n3 w ", 200, 390, false, N1_WAITS "(rule 390)", MEND_N1 "10.0.0.3"}, /* it has no data */
     {" n1 n2 w ", 230, 346, false, N1_WAITS "(rule 346)", "Type: hactl switchover 10.0.0.2"},
     {" n1 n3 w ",
      230,
@@ -94,96 +96,152 @@ static const struct row ROWS[] = {
      "10.0.0.1,10.0.0.3,10.0.0.9"},
 };
 
-static json_t *
+static struct core core;
+static struct answers answers;
+static struct advice advice;
+
+static void
 arrange(const struct row *row)
 {
-    char *text = golden_read("status_primary_lost.json");
-    json_t *status = json_loads(text, 0, NULL);
-    json_t *governor = json_object_get(status, "governor");
-    json_t *members = json_object_get(status, "members");
+    scene_primary_lost(&core);
+    core.state.is_paused = row->is_paused;
+    core.raft.is_ready = row->rule != 0;
+    core.raft.leader = row->rule != 0 ? core.raft.leader : 0;
+    core.governor_rule = (uint16_t)row->rule;
+    SCENE_TEXT(core.governor_why, "its words");
+    scene_peer(&core, 0)->status.rule = (uint16_t)row->holder_rule;
+    scene_peer(&core, 0)->status.lease_left_ms = 0;
+    for (unsigned i = 0; i < 4; i++) {
+        if (i != 1) {
+            const bool is_here = strstr(row->here, SCENE_NAMES[i]) != NULL;
 
-    free(text);
-    (void)json_object_del(status, "at_risk");
-    (void)json_object_set_new(status, "is_paused", json_boolean(row->is_paused));
-    (void)json_object_set_new(governor, "rule", json_integer(row->rule));
-    (void)json_object_set_new(governor, "why", json_string("its words"));
-    (void)json_object_set_new(governor, "is_here", json_boolean(row->rule != 0));
-    (void)json_object_set_new(json_array_get(members, 0), "rule", json_integer(row->holder_rule));
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        json_t *m = json_array_get(members, i);
-        char name[64];
-
-        (void)snprintf(name, sizeof name, " %s ", picture_text(m, "name"));
-        (void)json_object_set_new(m, "is_fresh", json_boolean(strstr(row->here, name) != NULL));
+            scene_peer(&core, i)->heard_at = mono_ms(SCENE_NOW_MS - (is_here ? 50 : 9000));
+        }
     }
-    return status;
+    if (strstr(row->here, "n2") == NULL) { /* n3 is asked instead, and n2 is silent */
+        struct peer_view *slot = scene_peer(&core, 2);
+        const struct status n2 = core.status;
+
+        core.status = slot->status;
+        core.pg = core.status.pg;
+        core.durable.id = core.status.id;
+        SCENE_TEXT(core.config.address, SCENE_IPS[2]);
+        SCENE_TEXT(slot->address, SCENE_IPS[1]);
+        slot->status = n2;
+        slot->heard_at = mono_ms(SCENE_NOW_MS - 9000);
+    }
+}
+
+static json_t *
+status_of_core(void)
+{
+    const struct api_view view = {.core = &core, .now = core.now};
+    struct picture picture;
+
+    picture_make(&picture, &view);
+    return api_status_json(&picture);
+}
+
+/* True if nobody takes writes. */
+static bool
+ask(void)
+{
+    json_decref(answers.at[0].json);
+    answers.n = 1;
+    answers.at[0].status = 200;
+    answers.at[0].json = status_of_core();
+    return advice_read(&answers, picture_best(&answers), &advice);
 }
 
 static void
-a_member_that_is_no_longer_listed_is_listed_again_first(void **state)
+check_act(const char *wanted)
 {
-    static const struct advice_words words = {.hactl = "hactl"};
-    static const struct row row = {.here = " n1 n2 n3 w ", .rule = 231, .holder_rule = 340};
-    struct answers answers = {.n = 1, .at = {{.status = 200, .json = arrange(&row)}}};
-    json_t *declaration = json_object_get(answers.at[0].json, "declaration");
-    struct advice advice;
-
-    (void)state;
-    (void)json_array_remove(json_object_get(declaration, "members"), 1);
-    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
-    assert_string_equal(
-        advice.act,
-        "Put 10.0.0.2 back into REPLICAS_IP, deploy, and type: hactl switchover 10.0.0.2");
-    json_decref(answers.at[0].json);
-}
-
-static void
-what_a_switchover_would_lose_stands_before_its_command(void **state)
-{
-    static const struct advice_words words = {.hactl = "hactl"};
-    struct answers answers = {.n = 1, .at = {{.status = 200, .json = arrange(&ROWS[0])}}};
-    struct advice advice;
-
-    (void)state;
-    (void)json_object_set_new(answers.at[0].json, "at_risk", json_string("these commits"));
-    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
-    assert_string_equal(advice.cost, "At risk in a switchover: these commits");
-    assert_string_equal(advice.act, ROWS[0].act);
-    (void)json_object_del(answers.at[0].json, "at_risk");
-    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
-    assert_string_equal(advice.cost, "At risk in a switchover: no acknowledged commit");
-    (void)json_object_del(answers.at[0].json, "level"); /* an older agent, which does not say */
-    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
-    assert_string_equal(advice.cost, "At risk in a switchover: what only the last primary has");
-    json_decref(answers.at[0].json);
+    assert_true(ask());
+    assert_string_equal(advice.act, wanted);
 }
 
 static void
 each_reason_has_its_words_and_its_commands(void **state)
 {
-    static const struct advice_words words = {.hactl = "hactl"};
-
     (void)state;
     for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
-        struct answers answers = {.n = 1, .at = {{.status = 200, .json = arrange(&ROWS[i])}}};
-        struct advice advice;
-
-        assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
+        arrange(&ROWS[i]);
+        check_act(ROWS[i].act);
         assert_string_equal(advice.why, ROWS[i].why);
-        assert_string_equal(advice.act, ROWS[i].act);
-        (void)json_object_set_new(answers.at[0].json, "leader", json_string("10.0.0.2"));
-        (void)json_object_set_new(
-            json_object_get(answers.at[0].json, "sync"), "is_closed", json_false());
-        assert_false(advice_make(&answers, picture_best(&answers), &words, &advice));
-        json_decref(answers.at[0].json);
     }
+    scene_healthy(&core, 1);
+    assert_false(ask());
+    assert_string_equal(advice.code, "");
+}
+
+static void
+a_member_that_is_no_longer_listed_is_listed_again_first(void **state)
+{
+    (void)state;
+    arrange(&(struct row){.here = " n1 n2 n3 w ", .rule = 231, .holder_rule = 340});
+    SCENE_TEXT(core.state.declaration.members[1].address, "10.0.0.7");
+    check_act("Put 10.0.0.2 back into REPLICAS_IP, deploy, and type: hactl switchover 10.0.0.2");
+    core.state.is_listed = true;
+    check_act("Type: hactl members add 10.0.0.2 --wait && hactl switchover 10.0.0.2");
+    assert_string_equal(picture_text(answers.at[0].json, "advice.command"),
+                        "hactl members add 10.0.0.2 --wait && hactl switchover 10.0.0.2");
+}
+
+static void
+what_a_switchover_would_lose_stands_before_its_command(void **state)
+{
+    (void)state;
+    arrange(&ROWS[0]);
+    check_act(ROWS[0].act);
+    assert_string_equal(advice.cost,
+                        "At risk in a switchover: what only 10.0.0.1 has, and no standby received "
+                        "(at least 256 bytes of WAL)");
+    core.state.sync_set = 6;
+    core.state.sync_count = 1;
+    check_act(ROWS[0].act);
+    assert_string_equal(advice.cost, "At risk in a switchover: no acknowledged commit");
+}
+
+/* The governor's sentence is "its words", and names nobody. */
+static void
+the_member_of_a_rule_is_not_read_from_its_sentence(void **state)
+{
+    (void)state;
+    arrange(&(struct row){.here = " n1 n2 n3 w ", .rule = RULE_ONLY_OTHER_TIMELINE});
+    core.governor_member = core.state.members[2].id;
+    check_act("Type: hactl accept 10.0.0.3");
+    core.governor_rule = RULE_BEST_COPY_STUCK;
+    check_act(
+        "Look at PostgreSQL on 10.0.0.3; only to give up its WAL, type: hactl accept 10.0.0.2");
+}
+
+static void
+older_data_are_offered_last(void **state)
+{
+    (void)state;
+    arrange(&ROWS[0]);
+    core.status.pg.timeline = 1;
+    core.status.pg.lineage = 1;
+    check_act(START_N1 "; only if that is impossible, type: hactl switchover 10.0.0.2");
+    core.status.is_nofailover = true;
+    check_act(START_N1);
+}
+
+static void
+an_agent_that_does_not_lead_raft_promises_nothing(void **state)
+{
+    (void)state;
+    arrange(&ROWS[0]);
+    core.raft.is_ready = false;
+    check_act(ROWS[0].act);
+    core.state.declaration.failover = FAILOVER_AUTO;
+    check_act(EXPLAIN);
 }
 
 /* The cluster is agreed on, and has no data yet: nobody is fit, and all may begin. */
 static void
 before_there_are_data_no_command_makes_it_worse(void **state)
 {
-    static const struct advice_words words = {.hactl = "hactl"};
     static const struct row rows[] = {
         {" n2 n3 w ",
          201,
@@ -201,44 +259,151 @@ before_there_are_data_no_command_makes_it_worse(void **state)
          "Restore the data directory of 10.0.0.1, or move it away"},
         {" n1 n2 n3 w ", 203, 0, false, "", "Type: hactl switchover 10.0.0.2"},
         {" n2 n3 w ", 203, 0, false, "", START_N1},
+        {" n1 n3 w ", 200, 390, false, "", MEND_N1 "10.0.0.3"},
     };
 
     (void)state;
     for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
-        json_t *status = arrange(&rows[i]);
-        struct answers answers = {.n = 1, .at = {{.status = 200, .json = status}}};
-        json_t *n1 = json_array_get(json_object_get(status, "members"), 0);
-        struct advice advice;
-
-        (void)json_object_set_new(status, "sysid", json_null());
-        (void)json_object_del(n1, "timeline"); /* no data */
-        (void)json_object_del(n1, "lsn");
-        assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
-        assert_string_equal(advice.act, rows[i].act);
-        json_decref(status);
+        arrange(&rows[i]);
+        core.state.sysid = 0;
+        scene_peer(&core, 0)->status.pg = (struct pg_facts){.data = PG_DATA_EMPTY};
+        if (rows[i].rule == 203 && strstr(rows[i].here, "n1") != NULL) {
+            core.governor_member = core.state.members[1].id;
+        }
+        check_act(rows[i].act);
     }
 }
 
 static void
 a_primary_that_lets_nobody_in_is_none(void **state)
 {
-    static const struct advice_words words = {.hactl = "hactl"};
-    static const struct row row = {" n1 n3 w ", 200, 332, false, "", ""};
-    json_t *status = arrange(&row);
-    struct answers answers = {.n = 1, .at = {{.status = 200, .json = status}}};
-    json_t *n1 = json_array_get(json_object_get(status, "members"), 0);
-    struct advice advice;
+    (void)state;
+    arrange(&(struct row){.here = " n1 n3 w ", .rule = 200, .holder_rule = 332});
+    scene_peer(&core, 0)->status.lease_left_ms = 1700;
+    scene_peer(&core, 0)->status.is_closed = true;
+    check_act("Start 10.0.0.2 again (if it runs, check its network; else on that machine: "
+              "systemctl start docker)");
+    assert_string_equal(advice.why, N1_WAITS "(rule 332)");
+}
+
+static void
+a_primary_that_cannot_commit_has_advice_too(void **state)
+{
+    (void)state;
+    scene_sync(&core, SYNC_PHASE_WAITING);
+    core.state.declaration.sync = SYNC_STRICT;
+    core.pg.is_streaming = false;
+    assert_false(ask());
+    assert_string_equal(advice.code, "commits_wait");
+    assert_string_equal(advice.act, "Fix that on 10.0.0.2, or type: hactl settings set HA_SYNC=on");
+    scene_peer(&core, 0)->status.health = HEALTH_HUNG;
+    (void)setenv("HACTL_AS", "./demo hactl", 1);
+    assert_false(ask());
+    (void)unsetenv("HACTL_AS");
+    assert_string_equal(advice.code, "primary_sick");
+    assert_string_equal(advice.act,
+                        "Type: ./demo hactl restart 10.0.0.1; to replace it, type: ./demo hactl "
+                        "switchover 10.0.0.2");
+}
+
+static void
+check_dissent(const char *wanted)
+{
+    char text[512] = "";
+    FILE *to = fmemopen(text, sizeof text, "w");
+
+    answers.n = 2;
+    answers.at[1] = (struct answer){.status = 200, .json = status_of_core()};
+    advice_print_dissent(&answers, picture_best(&answers), to);
+    (void)fclose(to);
+    json_decref(answers.at[1].json);
+    assert_string_equal(text, wanted);
+}
+
+static void
+agents_that_disagree_are_each_shown(void **state)
+{
+    (void)state;
+    scene_healthy(&core, 0);
+    assert_false(ask());
+    scene_healthy(&core, 1);
+    check_dissent("");
+    arrange(&(struct row){.here = " n2 "});
+    check_dissent("As 10.0.0.2 sees it, nobody takes writes: only 1 of 4 members answer, which is "
+                  "no majority; no answer from 10.0.0.1,10.0.0.3,10.0.0.9\n");
+    assert_true(ask());
+    arrange(&(struct row){.here = " n3 "});
+    check_dissent("As 10.0.0.3 sees it, nobody takes writes: only 1 of 4 members answer, which is "
+                  "no majority; no answer from 10.0.0.1,10.0.0.2,10.0.0.9\n");
+}
+
+static void
+an_older_agent_gets_no_command_by_a_guess(void **state)
+{
+    json_t *status;
 
     (void)state;
-    (void)json_object_set_new(status, "leader", json_string("10.0.0.1"));
-    (void)json_object_set_new(n1, "role", json_string("primary"));
-    (void)json_object_set_new(json_object_get(status, "sync"), "is_closed", json_true());
-    assert_true(advice_make(&answers, picture_best(&answers), &words, &advice));
-    assert_string_equal(advice.why, N1_WAITS "(rule 332)");
-    assert_string_equal(advice.act,
-                        "Start 10.0.0.2 again (if it runs, check its network; else on that "
-                        "machine: systemctl start docker)");
-    json_decref(status);
+    arrange(&ROWS[0]);
+    assert_true(ask());
+    status = answers.at[0].json;
+    (void)json_object_del(status, "advice");
+    (void)json_object_del(status, "alerts");
+    (void)json_object_del(json_array_get(json_object_get(status, "members"), 1), "failover_rank");
+    assert_true(advice_read(&answers, status, &advice));
+    assert_string_equal(advice.why, "its words (rule 230)");
+    assert_string_equal(advice.act, EXPLAIN);
+    assert_string_equal(picture_text(advice_successor(status, false), "name"), "n2");
+}
+
+static void
+check_alert(const char *wanted)
+{
+    char text[512] = "";
+    FILE *to = fmemopen(text, sizeof text, "w");
+
+    render_sick(answers.at[0].json, to);
+    (void)fclose(to);
+    text[strcspn(text, "\n")] = 0;
+    assert_string_equal(text, wanted);
+}
+
+static void
+a_server_or_disk_that_fails_has_a_line(void **state)
+{
+    static const struct {
+        struct status said;
+        const char *line;
+    } rows[] = {
+        {{.health = HEALTH_WELL}, ""},
+        {{.rule = RULE_CANNOT_COPY},
+         "Cannot be rebuilt: n3: its words (its log says how to fix it)"},
+        {{.rule = RULE_COPY_FAILED}, "Not rebuilt yet: n3: its words"},
+        {{.rule = RULE_KILL_HANGS}, "Stuck: n3: its words"},
+        {{.n_stuck = 2}, "Stuck: n3: 2 of PostgreSQL's processes are stopped or blocked"},
+        {{.is_state_disk_low = true},
+         "State disk low: n3: its agent ends when the disk of HA_STATE_DIR is full; free space "
+         "there (rule 152)"},
+        {{.health = HEALTH_HUNG}, "Sick: n3: hung"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
+        scene_healthy(&core, 1);
+        scene_peer(&core, 2)->status = rows[i].said;
+        SCENE_TEXT(scene_peer(&core, 2)->status.why, "its words");
+        assert_false(ask());
+        check_alert(rows[i].line);
+    }
+    (void)json_object_del(answers.at[0].json, "alerts"); /* an older agent */
+    check_alert("Sick: n3: hung");
+}
+
+static int
+finish(void **state)
+{
+    (void)state;
+    json_decref(answers.at[0].json);
+    return 0;
 }
 
 int
@@ -250,7 +415,14 @@ main(void)
         cmocka_unit_test(a_member_that_is_no_longer_listed_is_listed_again_first),
         cmocka_unit_test(what_a_switchover_would_lose_stands_before_its_command),
         cmocka_unit_test(each_reason_has_its_words_and_its_commands),
+        cmocka_unit_test(the_member_of_a_rule_is_not_read_from_its_sentence),
+        cmocka_unit_test(an_agent_that_does_not_lead_raft_promises_nothing),
+        cmocka_unit_test(a_primary_that_cannot_commit_has_advice_too),
+        cmocka_unit_test(a_server_or_disk_that_fails_has_a_line),
+        cmocka_unit_test(older_data_are_offered_last),
+        cmocka_unit_test(agents_that_disagree_are_each_shown),
+        cmocka_unit_test(an_older_agent_gets_no_command_by_a_guess),
     };
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, NULL, finish);
 }

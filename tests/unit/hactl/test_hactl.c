@@ -78,7 +78,12 @@ the_commands_are_those_of_whoever_calls_hactl(void **state)
     show(&agents[0], NULL);
     show(&agents[1], "status_primary_lost.json");
     (void)pthread_mutex_lock(&mutex);
+    json_t *steps = json_object_get(json_object_get(agents[1].status, "advice"), "steps");
+
     (void)json_object_set_new(agents[1].status, "is_paused", json_false());
+    (void)json_object_set_new(json_array_get(steps, 0), "action", json_string("start"));
+    (void)json_object_set_new(
+        json_array_get(steps, 1), "text", json_string(", or type: hactl switchover 10.0.0.2"));
     (void)pthread_mutex_unlock(&mutex);
     (void)setenv("HACTL_AS", "./demo hactl", 1);
     (void)setenv("HACTL_START", "./demo poweron", 1);
@@ -305,7 +310,7 @@ a_plan_is_what_the_raft_leader_says(void **state)
 }
 
 static void
-switchover_goes_to_the_standby_with_the_most_wal(void **state)
+switchover_goes_to_the_successor_of_the_agents(void **state)
 {
     struct said said;
 
@@ -567,34 +572,6 @@ gateways_are_shown_beside_the_cluster_and_mismatches_are_marked(void **state)
     check_status(&said, EXIT_UNREACHABLE);
 }
 
-/* A member whose data must be replaced and cannot be: one line says who, why and what to do. */
-static void
-a_copy_that_cannot_be_made_is_in_the_status(void **state)
-{
-    struct said said;
-    json_t *n2;
-
-    (void)state;
-    show(&agents[0], "status_healthy.json");
-    show(&agents[1], NULL);
-    (void)pthread_mutex_lock(&mutex);
-    n2 = json_array_get(json_object_get(agents[0].status, "members"), 1);
-    (void)json_object_set_new(n2, "rule", json_integer(377));
-    (void)json_object_set_new(n2, "why", json_string("tablespace x lies in PGDATA: drop it"));
-    (void)pthread_mutex_unlock(&mutex);
-    ASK(&said, "status");
-    assert_non_null(strstr(said.out,
-                           "\nCannot be rebuilt: n2: tablespace x lies in PGDATA: drop it (its log "
-                           "says how to fix it)\n"));
-    (void)pthread_mutex_lock(&mutex);
-    (void)json_object_set_new(n2, "rule", json_integer(378));
-    (void)json_object_set_new(n2, "why", json_string("pg_basebackup ended with 1"));
-    (void)pthread_mutex_unlock(&mutex);
-    ASK(&said, "status");
-    assert_null(strstr(said.out, "Cannot be rebuilt"));
-    assert_non_null(strstr(said.out, "\nNot rebuilt yet: n2: pg_basebackup ended with 1\n"));
-}
-
 static void
 sentences_have_names_and_one_format_for_times(void **state)
 {
@@ -682,25 +659,6 @@ tables_look_like_the_golden_ones(void **state)
 }
 
 static void
-a_server_that_does_not_end_is_told(void **state)
-{
-    char text[8192] = "";
-    FILE *to = fmemopen(text, sizeof text, "w");
-    char *golden = golden_read("status_healthy.json");
-    json_t *picture = json_loads(golden, 0, NULL);
-    json_t *n1 = json_array_get(json_object_get(picture, "members"), 0);
-
-    (void)state;
-    (void)json_object_set_new(n1, "rule", json_integer(346));
-    (void)json_object_set_new(n1, "why", json_string("it does not end"));
-    plain_status(picture, to);
-    (void)fclose(to);
-    assert_non_null(strstr(text, "Stuck: n1: it does not end\n"));
-    json_decref(picture);
-    free(golden);
-}
-
-static void
 an_lsn_is_a_number(void **state)
 {
     (void)state;
@@ -723,7 +681,7 @@ main(int argc, char **argv)
         cmocka_unit_test(refused_and_not_done_are_told_apart),
         cmocka_unit_test(a_restart_goes_to_the_agent_of_that_node),
         cmocka_unit_test(a_plan_is_what_the_raft_leader_says),
-        cmocka_unit_test(switchover_goes_to_the_standby_with_the_most_wal),
+        cmocka_unit_test(switchover_goes_to_the_successor_of_the_agents),
         cmocka_unit_test(switchover_means_it_though_it_was_said_before),
         cmocka_unit_test(a_caller_that_counts_on_the_primary_gives_no_consent),
         cmocka_unit_test(waiting_has_an_end),
@@ -731,12 +689,10 @@ main(int argc, char **argv)
         cmocka_unit_test(addresses_for_clients),
         cmocka_unit_test(agents_are_found_in_the_environment),
         cmocka_unit_test(gateways_are_shown_beside_the_cluster_and_mismatches_are_marked),
-        cmocka_unit_test(a_copy_that_cannot_be_made_is_in_the_status),
         cmocka_unit_test(sentences_have_names_and_one_format_for_times),
         cmocka_unit_test(no_standby_is_shown_ahead_of_its_primary),
         cmocka_unit_test(the_lag_includes_what_waits_for_replay),
         cmocka_unit_test(tables_look_like_the_golden_ones),
-        cmocka_unit_test(a_server_that_does_not_end_is_told),
         cmocka_unit_test(an_lsn_is_a_number),
     };
 

@@ -227,24 +227,24 @@ a_page_that_an_agent_does_not_know_is_no_silence(void **state)
     }
 }
 
-/* Nobody can tell whether the reason of tomorrow ends by itself. */
 static void
-an_unknown_rule_is_no_promise(void **state)
+advice_of_a_later_version_is_shown_as_it_is(void **state)
 {
     struct said said;
 
     (void)state;
     show(&agents[0], NULL);
     show(&agents[1], "status_primary_lost.json");
-    set(&agents[1], NULL, "is_paused", json_false());
-    set(&agents[1], "governor", "rule", json_integer(999));
-    set(&agents[1], "governor", "why", json_string("a reason of tomorrow"));
-    set(&agents[1], "governor", "is_here", json_true());
+    set(&agents[1], "advice", "code", json_string("of_tomorrow"));
+    set(&agents[1], "advice", "why", json_string("a reason of tomorrow"));
+    set(&agents[1],
+        "advice",
+        "steps",
+        json_pack("[{s:s, s:s}]", "action", "new", "text", "Do this"));
     ASK(&said, "leader");
     check_status(&said, EXIT_NO);
     assert_non_null(strstr(said.err, "a reason of tomorrow\n"));
-    assert_null(strstr(said.err, "by itself"));
-    assert_non_null(strstr(said.err, "hactl explain"));
+    assert_non_null(strstr(said.err, "\nDo this\n"));
 }
 
 int
@@ -257,7 +257,7 @@ main(void)
         cmocka_unit_test(a_page_without_what_counts_is_refused_with_both_versions),
         cmocka_unit_test(a_request_that_an_agent_does_not_know_goes_to_the_next),
         cmocka_unit_test(a_page_that_an_agent_does_not_know_is_no_silence),
-        cmocka_unit_test(an_unknown_rule_is_no_promise),
+        cmocka_unit_test(advice_of_a_later_version_is_shown_as_it_is),
     };
 
     played_environment();

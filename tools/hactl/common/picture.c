@@ -204,7 +204,8 @@ add_document_versions(json_t *best, const struct answers *answers)
         (void)json_object_set_new(m, "document_version", json_integer(version));
         if (version < newest && picture_text(said, "cluster_id")[0] != 0) {
             /* clang-format off */
-            (void)json_array_append_new(json_object_get(best, "drift"), json_pack("{s:s, s:s, s:o, s:s}",
+            (void)json_array_append_new(json_object_get(best, "drift"), json_pack("{s:s, s:s, s:s, s:o, s:s}",
+                "code", "document_behind",
                 "address", picture_text(m, "address"), "name", picture_text(m, "name"), "what",
                 json_sprintf("it has version %lld of the declared settings, not %lld", version,
                              newest),
@@ -214,7 +215,7 @@ add_document_versions(json_t *best, const struct answers *answers)
     }
 }
 
-/* Only the member that restores a backup knows of it. */
+/* Only the member that restores a backup knows of it, and so what to advise. */
 static void
 add_restore(json_t *best, const struct answers *answers)
 {
@@ -223,6 +224,10 @@ add_restore(json_t *best, const struct answers *answers)
 
         if (restore != NULL && answers->at[i].json != best) {
             (void)json_object_set(best, "restore", restore);
+            if (strcmp(picture_text(best, "advice.code"), "no_primary") == 0) {
+                (void)json_object_set(
+                    best, "advice", json_object_get(answers->at[i].json, "advice"));
+            }
         }
     }
 }
@@ -341,7 +346,7 @@ picture_lsn_bytes(const char *text)
 }
 
 const json_t *
-picture_best_standby(const json_t *picture)
+picture_standby_to_read(const json_t *picture)
 {
     const json_t *members = json_object_get(picture, "members");
     const json_t *best = NULL;
@@ -356,70 +361,6 @@ picture_best_standby(const json_t *picture)
             !picture_bool(m, "is_nofailover") && (best == NULL || lsn > best_lsn)) {
             best = m;
             best_lsn = lsn;
-        }
-    }
-    return best;
-}
-
-bool
-picture_is_listed(const json_t *picture, const json_t *member)
-{
-    const json_t *listed = json_object_get(json_object_get(picture, "declaration"), "members");
-
-    for (size_t i = 0; i < json_array_size(listed); i++) {
-        if (strcmp(picture_text(json_array_get(listed, i), "address"),
-                   picture_text(member, "address")) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* True when `a` has more than `b`; of equals the declared one goes first, as with the governor.
- * Only a listed member can be declared, and it fetches what one that is not listed has more. */
-static bool
-goes_before(const json_t *picture, const json_t *a, const json_t *b)
-{
-    const uint64_t lsn_a = picture_lsn_bytes(picture_text(a, "lsn"));
-    const uint64_t lsn_b = picture_lsn_bytes(picture_text(b, "lsn"));
-    const int64_t line_a = picture_int(a, "timeline");
-    const int64_t line_b = picture_int(b, "timeline");
-    const char *declared = picture_text(picture, "declaration.primary");
-
-    if (line_a != line_b) {
-        return line_a > line_b;
-    }
-    if (picture_is_listed(picture, a) != picture_is_listed(picture, b)) {
-        return picture_is_listed(picture, a);
-    }
-    if (lsn_a != lsn_b) {
-        return lsn_a > lsn_b;
-    }
-    if (strcmp(picture_text(b, "address"), declared) == 0) {
-        return false;
-    }
-    return strcmp(picture_text(a, "address"), declared) == 0 ||
-           picture_int(a, "priority") > picture_int(b, "priority");
-}
-
-const json_t *
-picture_successor(const json_t *picture)
-{
-    const json_t *members = json_object_get(picture, "members");
-    const bool is_first = picture_text(picture, "sysid")[0] == 0;
-    const json_t *best = NULL;
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-        const bool is_fit = is_first || (picture_text(m, "unfit")[0] == 0 &&
-                                         strcmp(picture_text(m, "role"), "holder") != 0 &&
-                                         strcmp(picture_text(m, "role"), "standby leader") != 0 &&
-                                         strcmp(picture_text(m, "role"), "primary") != 0);
-
-        if (is_fit && picture_bool(m, "is_fresh") && !picture_bool(m, "is_reader") &&
-            strcmp(picture_text(m, "kind"), "database") == 0 &&
-            (best == NULL || goes_before(picture, m, best))) {
-            best = m;
         }
     }
     return best;

@@ -52,15 +52,8 @@ const json_t *picture_member(const json_t *picture, const char *who);
 /* For a message about `who`, which names no member: see nearest_hint(). */
 const char *picture_member_hint(const json_t *picture, const char *who);
 
-/* The standby to switch over to: it streams and has the most WAL; NULL when there is none. */
-const json_t *picture_best_standby(const json_t *picture);
-
-/* False for a member that the declaration no longer lists, and that is not removed yet. */
-bool picture_is_listed(const json_t *picture, const json_t *member);
-
-/* Who takes over best while there is no primary: fit, and the most WAL; before the first reign,
- * who has data. NULL when there is nobody. */
-const json_t *picture_successor(const json_t *picture);
+/* The standby to read from: it streams and has the most WAL; NULL when there is none. */
+const json_t *picture_standby_to_read(const json_t *picture);
 
 /* The byte position behind "0/3000060"; 0 for anything else. */
 uint64_t picture_lsn_bytes(const char *text);

@@ -167,7 +167,7 @@ static const json_t *
 any_standby(const json_t *picture)
 {
     const json_t *members = json_object_get(picture, "members");
-    const json_t *best = picture_best_standby(picture);
+    const json_t *best = picture_standby_to_read(picture);
 
     for (size_t i = 0; best == NULL && i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);

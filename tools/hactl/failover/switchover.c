@@ -5,6 +5,7 @@
 
 #include "tools/hactl/maintenance/schedule.h"
 #include "tools/hactl/membership/members.h"
+#include "tools/hactl/status/advice.h"
 #include "tools/hactl/verbs.h"
 
 struct move {
@@ -38,8 +39,7 @@ choose(struct change *ch, const json_t *picture, struct move *move)
         picture_text(picture, "leader")[0] != 0 || picture_head(picture)[0] != 0;
     const json_t *m = move->to[0] != 0 ? picture_member(picture, move->to)
                       : who != NULL    ? picture_member(picture, who)
-                      : has_primary    ? picture_best_standby(picture)
-                                       : picture_successor(picture);
+                                       : advice_successor(picture, has_primary);
 
     if (o->n_words - first + (o->candidate != NULL) > 1) {
         change_note(ch,

@@ -106,13 +106,11 @@ is_live_database(const json_t *m)
 static void
 check_primary(struct doctor *d)
 {
-    struct advice_words words;
     struct advice advice;
     char when[PLAIN_TIME_MAX];
     const char *why = picture_word(d->picture, "reign.why");
 
-    environment_words(&words);
-    if (advice_make(&d->statuses, d->picture, &words, &advice)) {
+    if (advice_read(&d->statuses, d->picture, &advice)) {
         find(d,
              PROBLEM,
              "there is none, and writes wait: %s. %s. %s",
@@ -121,7 +119,7 @@ check_primary(struct doctor *d)
              advice.act);
         return;
     }
-    if (advice_for_commits(d->picture, &words, &advice)) {
+    if (strcmp(advice.code, "commits_wait") == 0) {
         find(d, PROBLEM, "commits wait: %s. %s. %s", advice.why, advice.cost, advice.act);
         return;
     }

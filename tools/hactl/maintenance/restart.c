@@ -257,7 +257,8 @@ find_successor(const struct rolling *r, const json_t *primary)
         if (was_pending != NULL && strcmp(was_pending, pending_of(primary)) == 0 &&
             is_live_database(m) && pending_of(m)[0] == 0 && picture_bool(m, "is_streaming") &&
             picture_text(m, "unfit")[0] == 0 && !picture_bool(m, "is_nofailover") &&
-            (best == NULL || picture_int(m, "priority") > picture_int(best, "priority"))) {
+            (best == NULL ||
+             picture_int(m, "switchover_rank") < picture_int(best, "switchover_rank"))) {
             best = m;
         }
     }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/status/advice.h"
 #include "tools/hactl/verbs.h"
 
 #define AGAIN_MS 100
@@ -195,7 +196,7 @@ member_to_ask(const struct options *o, const json_t *best)
 {
     const char *who =
         o->candidate != NULL ? o->candidate : picture_text(best, "site.standby_leader");
-    const json_t *m = who[0] != 0 ? picture_member(best, who) : picture_successor(best);
+    const json_t *m = who[0] != 0 ? picture_member(best, who) : advice_successor(best, false);
 
     if (m == NULL && o->candidate == NULL) { /* it says why not */
         m = picture_member(best, picture_text(best, "agent.address"));

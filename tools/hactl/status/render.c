@@ -7,6 +7,7 @@
 #include "base/manual.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/table.h"
+#include "tools/hactl/status/older.h"
 
 #define TOPOLOGY_LINES_MAX 80
 #define TITLE_MAX 160
@@ -385,55 +386,23 @@ render_pending(const json_t *picture, FILE *to)
     }
 }
 
-/* What a person must look at. */
 void
 render_sick(const json_t *picture, FILE *to)
 {
-    const json_t *members = list_of(picture, "members");
+    json_t *alerts = older_is_author(picture) ? older_alerts(picture)
+                                              : json_incref(json_object_get(picture, "alerts"));
 
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-        const char *health = picture_text(m, "health");
-        const long long stuck = (long long)picture_int(m, "stuck_processes");
+    for (size_t i = 0; i < json_array_size(alerts); i++) {
+        const json_t *a = json_array_get(alerts, i);
 
-        if (!picture_bool(m, "is_fresh")) {
-            continue;
-        }
-        if (health[0] != 0 && strcmp(health, "well") != 0 && strcmp(health, "unknown") != 0) {
-            (void)fprintf(to, "Sick: %s: %s\n", picture_word(m, "name"), health);
-            (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), to);
-        }
-        if (picture_bool(m, "is_state_disk_low")) {
-            (void)fprintf(to,
-                          "State disk low: %s: its agent ends when the disk of HA_STATE_DIR is "
-                          "full; free space there (rule %d)\n",
-                          picture_word(m, "name"),
-                          RULE_STATE_DISK_LOW);
-            (void)fputs(MANUAL_LINE("state-disk-low"), to);
-        }
-        if (picture_int(m, "rule") == RULE_CANNOT_COPY) {
-            (void)fprintf(to,
-                          "Cannot be rebuilt: %s: %s (its log says how to fix it)\n",
-                          picture_word(m, "name"),
-                          picture_text(m, "why"));
-            (void)fputs(MANUAL_LINE("a-copy-that-cannot-be-made"), to);
-        } else if (picture_int(m, "rule") == RULE_COPY_FAILED) {
-            (void)fprintf(
-                to, "Not rebuilt yet: %s: %s\n", picture_word(m, "name"), picture_text(m, "why"));
-            (void)fputs(MANUAL_LINE("a-copy-that-cannot-be-made"), to);
-        }
-        if (stuck != 0) {
-            (void)fprintf(to,
-                          "Stuck: %s: %lld of PostgreSQL's processes are stopped or blocked\n",
-                          picture_word(m, "name"),
-                          stuck);
-            (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), to);
-        }
-        if (picture_int(m, "rule") == RULE_KILL_HANGS) {
-            (void)fprintf(to, "Stuck: %s: %s\n", picture_word(m, "name"), picture_text(m, "why"));
-            (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), to);
-        }
+        (void)fprintf(to,
+                      "%s: %s: %s\n" MANUAL_SEE "%s\n",
+                      picture_word(a, "title"),
+                      picture_word(a, "name"),
+                      picture_word(a, "what"),
+                      picture_word(a, "see"));
     }
+    json_decref(alerts);
 }
 
 void

@@ -34,16 +34,6 @@ tell_waiting(const struct context *c, const struct answers *answers)
     }
 }
 
-/* Why there is no primary, and what to type; false when there is one. */
-static bool
-advise(const struct answers *answers, const json_t *best, struct advice *out)
-{
-    struct advice_words words;
-
-    environment_words(&words);
-    return advice_make(answers, best, &words, out);
-}
-
 /* Text that is gathered, to be printed in plain words. */
 struct draft {
     char *text;
@@ -99,7 +89,7 @@ no_primary(const struct context *c, const struct answers *answers, const json_t 
 {
     struct advice advice;
 
-    if (advise(answers, best, &advice)) {
+    if (advice_read(answers, best, &advice)) {
         print_outage(c, best, "hactl: no primary, writes wait", &advice, c->err);
     } else {
         (void)fputs("hactl: no primary: this cluster follows another one\n", c->err);
@@ -139,7 +129,9 @@ verb_leader(struct context *c)
             struct advice advice;
             json_t *o;
 
-            (void)advise(&answers, best, &advice); /* empty texts where there is a primary */
+            if (!advice_read(&answers, best, &advice)) {
+                advice = (struct advice){0};
+            }
             o = json_pack("{s:o, s:I, s:I, s:o, s:s}",
                           "leader",
                           leader[0] == 0 ? json_null() : json_string(leader),
@@ -163,25 +155,20 @@ verb_leader(struct context *c)
 
 /* What if the primary died now? An agent of an earlier version does not say. */
 static void
-print_readiness(const struct context *c, const json_t *best)
+print_readiness(const struct context *c, const json_t *best, const struct advice *advice)
 {
     const json_t *readiness = json_object_get(best, "readiness");
     const bool is_bad = json_is_false(json_object_get(readiness, "is_ready"));
     const bool is_colored = is_bad && c->has_color;
-    struct advice_words words;
-    struct advice advice;
     struct draft d;
 
-    environment_words(&words);
-    if (advice_for_sick_primary(best, &words, &advice)) {
-        print_outage(c, best, "Writes fail", &advice, c->out);
+    if (strcmp(advice->code, "primary_sick") == 0) {
+        print_outage(c, best, "Writes fail", advice, c->out);
         (void)fputs(MANUAL_LINE("sick-stuck-or-writes-fail"), c->out);
         return;
     }
-    const bool is_waiting = advice_for_commits(best, &words, &advice);
-
-    if (is_waiting) {
-        print_outage(c, best, "Commits wait", &advice, c->out);
+    if (strcmp(advice->code, "commits_wait") == 0) {
+        print_outage(c, best, "Commits wait", advice, c->out);
         (void)fputs(MANUAL_LINE("commits-wait"), c->out);
     }
     if (!is_bad && !picture_bool(readiness, "is_ready")) {
@@ -194,8 +181,8 @@ print_readiness(const struct context *c, const json_t *best)
                   is_bad ? "NOT READY" : "Ready",
                   picture_word(readiness, "text"),
                   is_colored ? "\x1b[0m" : "");
-    if (!is_waiting && advice_for_absent(best, &words, &advice)) {
-        (void)fprintf(d.file, "%s\n", advice.act);
+    if (strcmp(advice->code, "members_absent") == 0) {
+        (void)fprintf(d.file, "%s\n", advice->act);
     }
     if (is_bad) {
         (void)fputs(MANUAL_LINE("not-ready-for-a-failover"), d.file);
@@ -208,9 +195,6 @@ print_status(const struct context *c, const json_t *best)
 {
     struct draft d;
 
-    if (picture_head(best)[0] != 0) {
-        print_readiness(c, best);
-    }
     render_table(best, c->has_color, c->options.is_verbose, c->out);
     render_summary(best, c->options.is_verbose, draft_open(&d));
     draft_print(&d, c, best, c->out);
@@ -251,10 +235,11 @@ show_cluster(struct context *c,
     enum exit_status status = EXIT_UNREACHABLE;
     struct answers answers;
     struct advice advice;
+    struct draft d;
     const json_t *best = picture_ask(c, &answers);
 
     if (best != NULL) {
-        const bool is_lost = advise(&answers, best, &advice);
+        const bool is_lost = advice_read(&answers, best, &advice);
         const json_t *is_ready = json_object_get(json_object_get(best, "readiness"), "is_ready");
 
         status = is_lost                                  ? EXIT_NO
@@ -268,8 +253,12 @@ show_cluster(struct context *c,
             if (is_lost) {
                 print_outage(c, best, NO_PRIMARY, &advice, c->out);
                 (void)fputs(MANUAL_LINE("there-is-no-primary"), c->out);
+            } else if (has_verdict) {
+                print_readiness(c, best, &advice);
             }
             print(c, best);
+            advice_print_dissent(&answers, best, draft_open(&d));
+            draft_print(&d, c, best, c->out);
             print_own_problems(c, &answers, best);
             tell_waiting(c, &answers);
         }
@@ -522,7 +511,7 @@ verb_explain(struct context *c)
         struct advice advice;
         char why[320];
 
-        if (advise(&answers, best, &advice)) {
+        if (advice_read(&answers, best, &advice)) {
             print_outage(c, best, NO_PRIMARY, &advice, c->out);
         }
         render_explain_all(best, c->out);
@@ -594,7 +583,7 @@ verb_dsn(struct context *c)
     const bool is_chosen = c->options.role != NULL || c->options.member != NULL;
     struct err err = {0};
     const json_t *member = is_chosen                 ? selection_one(&c->options, best, &err)
-                           : c->options.is_read_only ? picture_best_standby(best)
+                           : c->options.is_read_only ? picture_standby_to_read(best)
                                                      : NULL;
 
     if (best != NULL && is_chosen && member == NULL) {

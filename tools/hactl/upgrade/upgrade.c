@@ -143,9 +143,9 @@ begin(struct upgrade *u, const json_t *picture)
     const char *sync = picture_text(picture, "declaration.sync");
     const char *goal = o->upgrade.is_check ? "check" : o->upgrade.is_hold ? "hold" : "all";
     /* After --link the primary's old data are of no use: a standby must have a copy of them. */
-    const char *mode = o->upgrade.mode != NULL                 ? o->upgrade.mode
-                       : picture_best_standby(picture) != NULL ? "link"
-                                                               : "copy";
+    const char *mode = o->upgrade.mode != NULL                    ? o->upgrade.mode
+                       : picture_standby_to_read(picture) != NULL ? "link"
+                                                                  : "copy";
 
     if (!o->is_forced && !are_standbys_ready(u, picture)) {
         return EXIT_REFUSED;

@@ -1,54 +1,54 @@
-#include "agent/api/membership/api_changes.h"
+#include "agent/core/advice/warnings_membership.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "agent/api/api_json.h"
+#include "agent/core/io/rules.h"
 #include "agent/core/membership/succession.h"
 #include "base/manual.h"
 #include "store/state/admission.h"
 #include "store/state/voters.h"
 
-#define TEXT_MAX 200
+#define MEMBERS_LINK MANUAL_LINK("a-member-has-not-joined-or-is-no-longer-declared")
+#define IMPOSTOR_RECENT_MS 5000
 
-struct changes {
-    json_t *list;
-    const struct picture *picture;
-    bool is_served;
-};
-
-static void HA_PRINTF(4, 5)
-    add(const struct changes *c, const char *address, const char *to_do, const char *fmt, ...)
+/* A step of a change of members. `to_do` is "" for a step that ends by itself. */
+static void HA_PRINTF(5, 6) add(const struct warning_sink *sink,
+                                const char *code,
+                                const char *address,
+                                const char *to_do,
+                                const char *fmt,
+                                ...)
 {
-    const struct state *s = &c->picture->core->state;
-    const struct picture_member *m = picture_member_at(c->picture, address);
-    json_t *o = json_object();
-    char text[TEXT_MAX];
+    const struct state *s = &sink->picture->core->state;
+    char what[WARNING_TEXT_MAX];
+    char whole[WARNING_TEXT_MAX];
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    (void)vsnprintf(what, sizeof what, fmt, args);
     va_end(args);
-    put_text(o, "address", address);
-    put_text(o, "name", m != NULL ? m->name : address);
-    put_text(o, "what", text);
-    (void)snprintf(text,
-                   sizeof text,
+    (void)snprintf(whole,
+                   sizeof whole,
                    "%s To call the change off, %s",
                    s->is_paused ? "Members change only after `hactl resume`." : to_do,
                    s->is_listed && s->job_listed == 0 ? "type: hactl members cancel"
                                                       : "deploy the former list.");
-    put_text(o, "do", to_do[0] != 0 ? text : "Nothing: it ends by itself.");
-    put_text(o, "see", MANUAL_LINK("a-member-has-not-joined-or-is-no-longer-declared"));
-    put_bool(o, "is_member_change", true);
-    (void)json_array_append_new(c->list, o);
+    warn(sink,
+         (struct warning){.code = code,
+                          .address = address,
+                          .to_do = to_do[0] != 0 ? whole : "",
+                          .see = MEMBERS_LINK,
+                          .flag = "is_member_change"},
+         "%s",
+         what);
 }
 
 static void
-add_learner(const struct changes *c, const struct picture_member *m)
+add_learner(const struct warning_sink *sink, const struct picture_member *m)
 {
     const struct pg_facts *pg = &m->status.pg;
-    char how[TEXT_MAX] = "";
+    char how[WARNING_TEXT_MAX] = "";
 
     if (!m->is_fresh) {
         (void)snprintf(how, sizeof how, "%s", m->is_unwatched ? "" : "; it does not answer");
@@ -64,25 +64,32 @@ add_learner(const struct changes *c, const struct picture_member *m)
     } else {
         (void)snprintf(how, sizeof how, "; %s", m->status.why);
     }
-    add(c, m->address, "Keep its agent running.", "it gets a vote when it has caught up%s", how);
+    add(sink,
+        "member_learns",
+        m->address,
+        "Keep its agent running.",
+        "it gets a vote when it has caught up%s",
+        how);
 }
 
 static void
-add_outgoing(const struct changes *c, const struct member *m)
+add_outgoing(const struct warning_sink *sink, const struct member *m)
 {
-    const struct state *s = &c->picture->core->state;
-    const char *awaited = succession_awaited(c->picture->core, m);
+    const struct state *s = &sink->picture->core->state;
+    const char *awaited = succession_awaited(sink->picture->core, m);
     const char *as = declaration_lists(&s->declaration, m->address) ? " as a voter" : "";
 
     if (awaited != NULL) {
-        add(c,
+        add(sink,
+            "member_leaves",
             m->address,
             "Keep it running.",
             "it is no longer declared%s, and stays until %s has caught up",
             as,
             awaited);
     } else {
-        add(c,
+        add(sink,
+            "member_leaves",
             m->address,
             "Keep it running, and start the members that do not answer.",
             "it is no longer declared%s, and stays until another member is the primary, the "
@@ -105,51 +112,89 @@ votes_in_raft(const struct core *core, uint64_t id)
 /* A machine that is switched off before these steps are over may take the majority with it. Without
  * a primary they wait for the next one, and so nobody must wait for them. */
 static void
-add_last_steps(const struct changes *c)
+add_last_steps(const struct warning_sink *sink)
 {
-    const struct core *core = c->picture->core;
+    const struct core *core = sink->picture->core;
     const struct state *s = &core->state;
+    const bool is_served = sink->picture->leader != NULL || sink->picture->standby_leader != NULL;
 
-    if (!c->is_served || core->raft.leader == 0 || s->members_generation <= 1) {
+    if (!is_served || core->raft.leader == 0 || s->members_generation <= 1) {
         return;
     }
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         if (m->id != 0 && (member_votes(m) != member_voted(s, m) ||
                            member_votes(m) != votes_in_raft(core, m->id))) {
-            add(c, m->address, "", "its vote is being %s", member_votes(m) ? "added" : "removed");
+            add(sink,
+                "vote_changes",
+                m->address,
+                "",
+                "its vote is being %s",
+                member_votes(m) ? "added" : "removed");
         }
     }
     for (uint32_t i = 0; i < core->raft.n_servers; i++) {
         if (core->raft.servers[i].is_voter && state_member(s, core->raft.servers[i].id) == NULL) {
-            add(c, core->raft.servers[i].address, "", "its vote is being removed");
+            add(sink,
+                "vote_changes",
+                core->raft.servers[i].address,
+                "",
+                "its vote is being removed");
+        }
+    }
+}
+
+static void
+add_refused(const struct warning_sink *sink)
+{
+    const struct core *core = sink->picture->core;
+    const struct state *s = &core->state;
+
+    if (core->impostor.n > 0 && mono_sub(core->now, core->impostor.at) <= IMPOSTOR_RECENT_MS) {
+        warn(sink,
+             (struct warning){.address = core->impostor.address, .rule = RULE_FALSE_CLAIM},
+             "an agent at %s speaks for it, but not with its key and id: refused (rule 160)",
+             core->impostor.source);
+    }
+    for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
+        if (s->expelled[i][0] != 0 && declaration_lists(&s->declaration, s->expelled[i])) {
+            warn(sink,
+                 (struct warning){
+                     .code = "expelled",
+                     .address = s->expelled[i],
+                     .to_do =
+                         "Rotate all secrets; then `hactl readmit` it, or take it off the lists.",
+                     .see = MEMBERS_LINK},
+                 "expelled");
         }
     }
 }
 
 void
-api_changes_append(json_t *list, const struct picture *p)
+warnings_of_membership(const struct warning_sink *sink)
 {
+    const struct picture *p = sink->picture;
     const struct state *s = &p->core->state;
-    const struct changes c = {list, p, p->leader != NULL || p->standby_leader != NULL};
 
     for (size_t i = 0; s->cluster_id != 0 && i < s->declaration.n_members; i++) {
         const char *address = s->declaration.members[i].address;
         const struct picture_member *m = picture_member_at(p, address);
 
         if (m == NULL && admission_wants(s, address)) {
-            add(&c,
+            add(sink,
+                "member_missing",
                 address,
                 "Start its agent, and read that log.",
                 "it is declared, and has not joined");
         } else if (m != NULL && m->kind == MEMBER_READER && admission_wants_voter(s, address)) {
-            add_learner(&c, m);
+            add_learner(sink, m);
         }
     }
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         if (member_is_current(m) && succession_is_outgoing(s, m) &&
             !admission_is_expelled(s, m->address)) {
-            add_outgoing(&c, m);
+            add_outgoing(sink, m);
         }
     }
-    add_last_steps(&c);
+    add_last_steps(sink);
+    add_refused(sink);
 }

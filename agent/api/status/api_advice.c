@@ -1,0 +1,124 @@
+#include "agent/api/status/api_advice.h"
+
+#include "agent/api/api_json.h"
+#include "agent/api/backup/backup_pages.h"
+#include "agent/core/advice/advice.h"
+#include "agent/core/advice/warnings.h"
+#include "agent/core/replication/candidate.h"
+
+json_t *
+api_advice_json(const struct picture *p)
+{
+    struct advice advice;
+    char sentence[ADVICE_STEPS_MAX * ADVICE_TEXT_MAX] = "";
+    size_t len = 0;
+
+    core_advise(p, backup_is_restoring(p), &advice);
+    if (advice.problem == PROBLEM_NONE) {
+        return json_null();
+    }
+    json_t *o = json_object();
+    json_t *steps = json_array();
+    json_t *absent = json_array();
+
+    for (const struct advice_step *s = advice.steps; s < advice.steps + advice.n_steps; s++) {
+        json_t *step = json_object();
+
+        put_text(step, "action", advice_action_code(s->action));
+        put_text_or_null(step, "member", s->member);
+        put_text(step, "text", s->text);
+        (void)json_array_append_new(steps, step);
+        len += (size_t)snprintf(sentence + len, sizeof sentence - len, "%s", s->text);
+    }
+    for (size_t i = 0; i < advice.n_absent; i++) {
+        (void)json_array_append_new(absent, json_string(advice.absent[i]));
+    }
+    put_text(o, "code", advice_problem_code(advice.problem));
+    put_text(o, "why", advice.why);
+    put_text_or_null(o, "risk", advice.risk);
+    put_text(o, "do", sentence);
+    put_text_or_null(o, "command", advice.command);
+    (void)json_object_set_new(o, "steps", steps);
+    (void)json_object_set_new(o, "absent", absent);
+    return o;
+}
+
+static void
+append_warning(json_t *list, const struct warning *w)
+{
+    json_t *o = json_object();
+
+    put_text(o, "address", w->address);
+    put_text(o, "name", w->name);
+    put_text(o, "what", w->what);
+    put_text(o, w->title == NULL ? "do" : "title", w->title == NULL ? w->to_do : w->title);
+    put_text(o, "see", w->see);
+    put_text(o, "code", w->code);
+    if (w->rule != RULE_NONE) {
+        put_int(o, "rule", w->rule);
+    }
+    if (w->flag != NULL) {
+        put_bool(o, w->flag, true);
+    }
+    (void)json_array_append_new(list, o);
+}
+
+static void
+take_drift(void *list, const struct warning *w)
+{
+    if (w->title == NULL) {
+        append_warning(list, w);
+    }
+}
+
+static void
+take_alert(void *list, const struct warning *w)
+{
+    if (w->title != NULL) {
+        append_warning(list, w);
+    }
+}
+
+json_t *
+api_drift_json(const struct picture *p)
+{
+    const struct warning_sink sink = {p, take_drift, json_array()};
+    struct backup_problem problems[BACKUP_PROBLEMS_MAX];
+    const size_t n = p->leader == NULL ? 0 : backup_problems(p->view, problems);
+
+    core_warnings(&sink);
+    for (size_t i = 0; i < n; i++) { /* the primary's agent is in charge of the backups */
+        warn(&sink,
+             (struct warning){.address = p->leader->address, .rule = problems[i].rule},
+             "%s",
+             problems[i].text);
+    }
+    return sink.context;
+}
+
+json_t *
+api_alerts_json(const struct picture *p)
+{
+    const struct warning_sink sink = {p, take_alert, json_array()};
+
+    core_warnings(&sink);
+    return sink.context;
+}
+
+void
+api_ranks_put(json_t *member, const struct core *core, uint64_t id)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list_successors(core, list);
+    const struct candidate *c = candidate_find(list, n, id);
+    const unsigned failover = candidate_rank(
+        core, list, n, core->state.sysid == 0 ? OCCASION_ANY_DATA : OCCASION_FAILOVER, c);
+    const unsigned switchover = candidate_rank(core, list, n, OCCASION_SWITCHOVER, c);
+
+    if (failover != 0) {
+        put_int(member, "failover_rank", failover);
+    }
+    if (switchover != 0) {
+        put_int(member, "switchover_rank", switchover);
+    }
+}

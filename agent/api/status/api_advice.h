@@ -1,0 +1,23 @@
+/*
+ * api_advice.h - the core's advice, warnings and ranking as JSON.
+ *
+ * Each JSON is a new reference.
+ */
+#ifndef HA_API_ADVICE_H
+#define HA_API_ADVICE_H
+
+#include <jansson.h>
+
+#include "agent/api/api_picture.h"
+
+/* Null while there is nothing to advise. */
+json_t *api_advice_json(const struct picture *picture);
+
+/* The warnings without a title, and those with one. */
+json_t *api_drift_json(const struct picture *picture);
+json_t *api_alerts_json(const struct picture *picture);
+
+/* Adds "failover_rank" and "switchover_rank" to the object of a member that has them. */
+void api_ranks_put(json_t *member, const struct core *core, uint64_t id);
+
+#endif

@@ -1,0 +1,656 @@
+#include "agent/core/advice/advice.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/failover/loss.h"
+#include "agent/core/io/rules.h"
+#include "agent/core/replication/rejoin.h"
+#include "agent/core/upgrade/governor_level.h"
+#include "base/level.h"
+#include "base/require.h"
+#include "store/state/sync.h"
+#include "store/state/voters.h"
+
+#define LIST_MAX (HA_FIRST_SLOTS * 40)
+#define AND_THEN " && "
+
+static const struct {
+    const char *code;
+    const char *verb; /* of hactl */
+} ACTIONS[ACTION_COUNT] = {
+    [ACTION_START] = {"start", NULL},
+    [ACTION_WAIT] = {"wait", NULL},
+    [ACTION_REPAIR] = {"repair", NULL},
+    [ACTION_UPDATE] = {"update", NULL},
+    [ACTION_LIST_AGAIN] = {"list_again", NULL},
+    [ACTION_DEPLOY_PRIMARY] = {"deploy_primary", NULL},
+    [ACTION_EXPLAIN] = {"explain", NULL},
+    [ACTION_RESUME] = {"resume", "resume"},
+    [ACTION_RESTART] = {"restart", "restart"},
+    [ACTION_ADD_MEMBER] = {"add_member", "members add"},
+    [ACTION_SWITCHOVER] = {"switchover", "switchover"},
+    [ACTION_ACCEPT] = {"accept", "accept"},
+    [ACTION_FORCE] = {"force", "failover"},
+    [ACTION_SYNC_ON] = {"sync_on", "settings set HA_SYNC=on"},
+};
+
+/* What the advice is made from. */
+struct facts {
+    const struct picture *picture;
+    const struct core *core;
+    struct advice *out;
+    struct candidate list[HA_MEMBER_SLOTS];
+    size_t n;
+    const struct picture_member *holder; /* of the newest reign, also of an ended one; or NULL */
+    bool is_holder_here;                 /* then its PostgreSQL is what writes wait for */
+    const struct candidate *successor;   /* or NULL */
+    const struct candidate *named;       /* by the governor's rule; or NULL */
+    uint16_t rule;                       /* of the governor; RULE_NONE = not known here */
+    size_t n_voters;
+    char absent[LIST_MAX];      /* addresses, with commas between */
+    char not_updated[LIST_MAX]; /* those of them that ran the first release last */
+};
+
+static void HA_PRINTF(3, 4) append(char *text, size_t size, const char *fmt, ...)
+{
+    const size_t len = strlen(text);
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(text + len, size - len, fmt, args);
+    va_end(args);
+}
+
+#define SAY(text, ...) append(text, sizeof(text), __VA_ARGS__)
+
+static const char *
+address_of(const struct candidate *c)
+{
+    return c == NULL ? NULL : c->member->address;
+}
+
+static const struct candidate *
+first_for(const struct facts *f, enum occasion occasion)
+{
+    return candidate_first(f->core, f->list, f->n, occasion);
+}
+
+static bool
+has_majority(const struct facts *f)
+{
+    return f->out->n_absent * 2 < f->n_voters;
+}
+
+/* ---- steps ---- */
+
+static struct advice_step *
+add_step(const struct facts *f, enum advice_action action, const char *member)
+{
+    REQUIRE(f->out->n_steps < ADVICE_STEPS_MAX, "a piece of advice has few steps");
+    struct advice_step *step = &f->out->steps[f->out->n_steps++];
+
+    step->action = action;
+    step->member = member;
+    return step;
+}
+
+#define STEP(f, action, member, ...)                                                               \
+    append(add_step(f, action, member)->text, ADVICE_TEXT_MAX, __VA_ARGS__)
+
+/* A command of hactl. `lead` joins it to the steps before; the first step needs none. */
+static void
+type(const struct facts *f, const char *lead, enum advice_action action, const char *member)
+{
+    struct advice *out = f->out;
+    const bool is_first = out->n_steps == 0;
+    const bool is_chained = out->command[0] != 0 && strcmp(lead, AND_THEN) == 0;
+    char line[ADVICE_TEXT_MAX] = "";
+
+    SAY(line, "hactl %s", ACTIONS[action].verb);
+    if (member != NULL) {
+        SAY(line, " %s", member);
+    }
+    if (action == ACTION_FORCE) {
+        SAY(line, " --force --dead %s", f->absent);
+    } else if (action == ACTION_ADD_MEMBER) {
+        SAY(line, " --wait");
+    }
+    STEP(f, action, member, "%s%s", is_first ? "Type: " : lead, line);
+    if (!is_chained) {
+        out->command[0] = 0;
+    }
+    SAY(out->command, "%s%s", is_chained ? AND_THEN : "", line);
+}
+
+/* From here, a machine that is off looks like one that is cut off. */
+static void
+start_absent(const struct facts *f)
+{
+    if (f->out->n_absent > 0) {
+        STEP(f, ACTION_START, NULL, "Start %s again", f->absent);
+    }
+}
+
+static void
+offer_force(const struct facts *f, const char *member)
+{
+    if (member != NULL && f->out->n_absent > 0) {
+        type(f, "; only if they are permanently lost, type: ", ACTION_FORCE, member);
+    }
+}
+
+static void
+offer_accept(const struct facts *f, const char *lead, const struct candidate *to)
+{
+    if (to == NULL) {
+        to = first_for(f, OCCASION_ANY_DATA);
+    }
+    if (to != NULL) {
+        type(f, lead, ACTION_ACCEPT, to->member->address);
+    }
+}
+
+/* ---- without a primary ---- */
+
+/* A command that gives commits up goes on from the standby that has the most WAL. */
+static const struct candidate *
+fullest(const struct facts *f)
+{
+    const struct candidate *best = first_for(f, OCCASION_MOST_WAL);
+
+    return best != NULL && best->is_listed ? best : f->successor;
+}
+
+/* Nobody is fit, such as when all standbys are on an earlier timeline. Under HA_FAILOVER=declared
+ * the governor considers older data only after another member has been declared. */
+static void
+offer_older_data(const struct facts *f)
+{
+    const struct candidate *c = first_for(f, OCCASION_ANY_DATA);
+
+    if (f->rule == RULE_PRIMARY_LOST && !f->is_holder_here && c != NULL && c->is_listed &&
+        !c->status->is_nofailover && rejoin_timeline(&f->core->state, &c->status->pg) != 0) {
+        type(f, "; only if that is impossible, type: ", ACTION_SWITCHOVER, c->member->address);
+    }
+}
+
+static void
+advise_move(const struct facts *f)
+{
+    const struct state *s = &f->core->state;
+    const bool is_reader = f->successor == NULL;
+    const struct candidate *to = is_reader ? first_for(f, OCCASION_READER)
+                                 : f->named != NULL && f->named->unfit == NULL ? f->named
+                                                                               : f->successor;
+
+    start_absent(f);
+    if (to == NULL) {
+        offer_older_data(f);
+        return;
+    }
+    const char *address = to->member->address;
+    const bool is_first = f->out->n_steps == 0;
+    const char *lead = is_reader ? "; only if that is impossible, type: " : ", or type: ";
+
+    if (!is_reader && to->is_listed) {
+        type(f, lead, ACTION_SWITCHOVER, address);
+    } else if (s->is_listed && s->job_listed == 0) { /* no deployment can change the members */
+        type(f, lead, ACTION_ADD_MEMBER, address);
+        type(f, AND_THEN, ACTION_SWITCHOVER, address);
+    } else if (!is_reader) {
+        STEP(f,
+             ACTION_LIST_AGAIN,
+             address,
+             "%s %s back into REPLICAS_IP, deploy",
+             is_first ? "Put" : ", or put",
+             address);
+        type(f, ", and type: ", ACTION_SWITCHOVER, address);
+    } else {
+        STEP(f,
+             ACTION_DEPLOY_PRIMARY,
+             address,
+             "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
+             is_first ? "Set" : "; only if that is impossible, set",
+             address);
+    }
+}
+
+/* The named member has, or may have, more WAL than the successor. */
+static void
+advise_better_copy(const struct facts *f)
+{
+    const struct candidate *fetcher = candidate_find(f->list, f->n, f->core->governor.fetch_member);
+
+    if (f->rule == RULE_AWAITS_COPY || f->named == NULL) {
+        STEP(f, ACTION_WAIT, NULL, "It goes on by itself");
+    } else {
+        const char *address = f->named->member->address;
+
+        STEP(f, ACTION_REPAIR, address, "Look at PostgreSQL on %s", address);
+    }
+    offer_accept(f, "; only to give up its WAL, type: ", fetcher != NULL ? fetcher : fullest(f));
+}
+
+/* False unless the holder is here, and stays as it is without an operator. */
+static bool
+advise_holder(const struct facts *f, bool is_restoring)
+{
+    const uint16_t rule = f->is_holder_here ? f->holder->status.rule : RULE_NONE;
+    const bool fails_to_start = rule == RULE_PRIMARY_DOES_NOT_START || rule == RULE_INITDB_FAILS;
+    const char *repair = rule == RULE_PRIMARY_DATA_UNREADABLE ? "Restore the data directory of"
+                         : fails_to_start                     ? "Fix what it names on"
+                         : rule == RULE_KILL_HANGS
+                             ? "Look at the disks, else restart the machine, of"
+                             : NULL;
+
+    if (rule == RULE_CLIENTS_WAIT && f->out->n_absent > 0) {
+        start_absent(f); /* a standby must have the holder's newest commits first */
+    } else if (is_restoring && rule == RULE_INITDB_FAILS) {
+        STEP(f, ACTION_REPAIR, f->holder->address, "Fix what the line `Restore fails` names");
+    } else if (is_restoring) {
+        STEP(f, ACTION_WAIT, NULL, "Wait: a restore takes as long as its data need");
+    } else if (repair != NULL && f->successor == NULL) {
+        STEP(f, ACTION_REPAIR, f->holder->address, "%s %s", repair, f->holder->address);
+    } else if (repair != NULL) {
+        if (fails_to_start) {
+            STEP(f, ACTION_REPAIR, f->holder->address, "Fix that");
+        }
+        type(f, ", or type: ", ACTION_SWITCHOVER, f->successor->member->address);
+    }
+    return f->out->n_steps > 0;
+}
+
+/* The cluster has no data of its own yet: another primary would begin with empty ones. */
+static void
+advise_first(const struct facts *f)
+{
+    const char *declared = f->core->state.declaration.primary;
+
+    if (f->rule == RULE_FOUNDER_UNREADABLE) {
+        STEP(f,
+             ACTION_REPAIR,
+             declared,
+             "Restore the data directory of %s, or move it away",
+             declared);
+    } else if (f->rule == RULE_DATA_OUTSIDE_PGDATA) {
+        STEP(f,
+             ACTION_REPAIR,
+             NULL,
+             "Set PGDATA to that directory, or move it out of the volume; then start again");
+    } else if (f->named != NULL) { /* it has data, or newer ones */
+        type(f, "", ACTION_SWITCHOVER, f->named->member->address);
+    } else if (f->rule != RULE_FOUNDER_MISSING) {
+        start_absent(f);
+    } else if (f->out->n_absent > 0 && f->successor != NULL) {
+        start_absent(f);
+        type(f,
+             "; or, to begin with an empty database elsewhere, type: ",
+             ACTION_SWITCHOVER,
+             f->successor->member->address);
+    }
+}
+
+static void
+advise_by_rule(const struct facts *f)
+{
+    switch (f->rule) {
+    case RULE_COMMITS_UNACCOUNTED: /* a declaration cannot make up for a commit that is missing */
+    case RULE_COMMITTED_ALONE:
+    case RULE_CONFIRMED_WAL_LOST:
+    case RULE_ONLY_OTHER_TIMELINE:
+        start_absent(f);
+        offer_accept(f,
+                     "; only if that is impossible, type: ",
+                     f->rule == RULE_ONLY_OTHER_TIMELINE ? f->named : fullest(f));
+        return;
+    case RULE_AWAITS_COPY:
+    case RULE_BEST_COPY_STUCK:
+        advise_better_copy(f);
+        return;
+    case RULE_FOUNDER_MISSING:
+    case RULE_FOUNDER_UNREADABLE:
+    case RULE_DATA_ELSEWHERE:
+    case RULE_NEWER_DATA_ELSEWHERE:
+    case RULE_DATA_OUTSIDE_PGDATA:
+        advise_first(f);
+        return;
+    case RULE_NOT_A_MEMBER:
+    case RULE_PRIMARY_LOST:
+    case RULE_DECLARED_UNFIT:
+    case RULE_NO_STANDBY_FIT:
+    case RULE_ONLY_READER_FIT:
+    case RULE_LAGS_TOO_MUCH:
+    case RULE_LAG_UNKNOWN:
+    case RULE_NEEDS_CONSENT:
+    case RULE_LOSS_HAS_GROWN:
+    case RULE_LAST_RECORD_MISSING:
+    case RULE_SOURCE_CLOSED:
+        advise_move(f);
+        return;
+    default:
+        break;
+    }
+    if (f->core->state.cluster_id == 0) {
+        start_absent(f);
+    } else if (f->is_holder_here && f->successor != NULL) {
+        STEP(f, ACTION_WAIT, NULL, "It goes on by itself");
+        type(f, "; if it does not, type: ", ACTION_SWITCHOVER, f->successor->member->address);
+    } else if (f->is_holder_here || f->core->raft.is_ready || f->core->raft.leader == 0) {
+        /* Otherwise only Raft's leader knows whether the wait ends by itself. */
+        STEP(f, ACTION_WAIT, NULL, "It goes on by itself; hactl explain shows details");
+    }
+}
+
+/* The holder lives, so the governor has no objection that would explain the wait. */
+static bool
+waits_for_holder(const struct facts *f)
+{
+    return f->is_holder_here &&
+           (f->rule == RULE_DECLARED_IS_PRIMARY || f->rule == RULE_OTHER_IS_PRIMARY ||
+            f->rule == RULE_NO_RETURN || f->rule == RULE_SWITCHOVER_WAITS ||
+            f->rule == RULE_PRIMARY_LOST || (f->rule == RULE_NONE && f->core->raft.leader != 0));
+}
+
+static void
+explain_outage(const struct facts *f)
+{
+    const struct core *core = f->core;
+    const struct picture_member *h = f->holder;
+    struct advice *out = f->out;
+
+    if (out->problem == PROBLEM_NO_MAJORITY) {
+        SAY(out->why,
+            "only %zu of %zu members answer, which is no majority; no answer from %s",
+            f->n_voters - out->n_absent,
+            f->n_voters,
+            f->absent);
+    } else if (h != NULL && !h->is_fresh &&
+               (f->rule == RULE_PRIMARY_LOST || f->rule == RULE_PAUSED)) {
+        SAY(out->why,
+            "%s (%s), the primary, does not answer%s (rule %u)",
+            h->address,
+            h->name,
+            f->rule == RULE_PAUSED ? ", and the cluster is paused" : "",
+            f->rule);
+    } else if (h != NULL && waits_for_holder(f)) {
+        SAY(out->why,
+            "%s (%s) is to be the primary, and is not ready: %s (rule %u)",
+            h->address,
+            h->name,
+            h->status.why,
+            h->status.rule);
+    } else if (core->raft.is_ready && core->governor_rule != RULE_NONE) {
+        SAY(out->why, "%s (rule %u)", core->governor_why, core->governor_rule);
+    } else if (core->raft.leader == 0) {
+        SAY(out->why, "the agents have no majority%s%s", core->why[0] == 0 ? "" : "; ", core->why);
+    } else {
+        SAY(out->why, "%s (rule %u)", core->why, core->rule);
+    }
+}
+
+static void
+advise_outage(const struct facts *f, bool is_restoring)
+{
+    const struct state *s = &f->core->state;
+    struct advice *out = f->out;
+
+    out->problem =
+        s->cluster_id != 0 && !has_majority(f) ? PROBLEM_NO_MAJORITY : PROBLEM_NO_PRIMARY;
+    if (f->not_updated[0] != 0 && (!has_majority(f) || f->rule == RULE_PRIMARY_NOT_UPDATED)) {
+        /* Those members may well run and take writes, so no force is offered. */
+        SAY(out->why,
+            "this version cannot hear the first release, which is still on %s",
+            f->not_updated);
+        STEP(f,
+             ACTION_UPDATE,
+             NULL,
+             "Start the new version on %s too, and keep all state directories",
+             f->not_updated);
+        return;
+    }
+    explain_outage(f);
+    if (out->problem == PROBLEM_NO_MAJORITY || f->rule == RULE_GRANTS_MISSING) {
+        start_absent(f);
+        offer_force(f,
+                    address_of(fullest(f) != NULL ? fullest(f) : first_for(f, OCCASION_ANY_DATA)));
+    } else if (s->is_paused) {
+        type(f, "", ACTION_RESUME, NULL);
+        if (f->successor != NULL && !f->is_holder_here &&
+            s->declaration.failover != FAILOVER_AUTO) {
+            type(f, AND_THEN, ACTION_SWITCHOVER, f->successor->member->address);
+        }
+    } else if (!advise_holder(f, is_restoring)) {
+        advise_by_rule(f);
+    }
+    if (out->n_steps == 0) {
+        STEP(f, ACTION_EXPLAIN, NULL, "Type: hactl explain, which shows what each agent waits for");
+    }
+}
+
+/* ---- beside a primary ---- */
+
+static void
+advise_sick(const struct facts *f, const struct picture_member *head)
+{
+    f->out->problem = PROBLEM_PRIMARY_SICK;
+    SAY(f->out->why,
+        "%s, the primary, is sick (%s)",
+        head->address,
+        health_text(head->status.health));
+    if (head->status.health == HEALTH_HUNG) {
+        type(f, "", ACTION_RESTART, head->address);
+    } else {
+        STEP(f, ACTION_REPAIR, head->address, "Fix that on %s", head->address);
+    }
+    if (f->successor != NULL && f->successor->is_listed && !f->core->state.is_paused) {
+        type(f, "; to replace it, type: ", ACTION_SWITCHOVER, f->successor->member->address);
+    }
+}
+
+/* A standby that answers, and confirms no commit; NULL if there is none. */
+static const struct picture_member *
+find_idle_standby(const struct picture *p)
+{
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        const uint16_t rule = m->status.rule;
+        const bool streams = m->status.pg.run == PG_RUN_UP && m->status.pg.is_streaming;
+
+        if (m->is_fresh && m->kind == MEMBER_DATABASE && m != p->leader &&
+            (!streams || rule == RULE_REPLAY_PAUSED || rule == RULE_REPLAY_DELAYED ||
+             rule == RULE_REPLAY_BLOCKED)) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+static void
+advise_commits(const struct facts *f, const struct picture_member *primary)
+{
+    const struct picture_member *idle = find_idle_standby(f->picture);
+    const uint8_t mode = f->core->state.declaration.sync;
+    struct advice *out = f->out;
+
+    out->problem = PROBLEM_COMMITS_WAIT;
+    SAY(out->why, "too few synchronous standbys confirm them (HA_SYNC=%s)", sync_mode_text(mode));
+    if (out->n_absent > 0) {
+        SAY(out->why, "; no answer from %s", f->absent);
+        start_absent(f);
+    } else if (idle != NULL) {
+        STEP(f, ACTION_REPAIR, idle->address, "Fix that on %s", idle->address);
+    } else {
+        STEP(f, ACTION_REPAIR, NULL, "Add a standby that has no tag nosync");
+    }
+    if (idle != NULL) {
+        SAY(out->why, "; %s: %s", idle->address, idle->status.why);
+    }
+    /* Two members can record nothing without each other, not even that commits go on alone. */
+    if (!has_majority(f)) {
+        offer_force(f, primary->address);
+    } else if (mode != SYNC_ON) {
+        type(f, ", or type: ", ACTION_SYNC_ON, NULL);
+    } else {
+        STEP(f, ACTION_WAIT, NULL, "; commits go on by themselves within seconds");
+    }
+}
+
+/* ---- what is at risk ---- */
+
+/* Waiting loses nothing, so the risk is that of the step which ends the wait. */
+static void
+weigh(const struct facts *f)
+{
+    struct advice *out = f->out;
+    const struct advice_step *last = &out->steps[out->n_steps - 1];
+    const bool is_switchover = last->action == ACTION_SWITCHOVER;
+    const char *risk = "At risk: nothing while writes wait";
+    struct loss loss;
+
+    if (last->action == ACTION_FORCE) {
+        risk = "At risk with --force: commits that only the missing members have, and two "
+               "primaries if they still run";
+    } else if (out->problem == PROBLEM_COMMITS_WAIT) {
+        risk = "At risk with HA_SYNC=on: new commits are on fewer servers, or on the primary "
+               "alone, until the standbys are back";
+    } else if (out->problem == PROBLEM_PRIMARY_SICK) {
+        SAY(out->risk, "At risk: what only that server has");
+        if (is_switchover) {
+            SAY(out->risk, "; hactl plan %s shows the cost of a switchover", last->member);
+        }
+        return;
+    } else if (last->action == ACTION_ACCEPT) {
+        risk = "At risk with accept: commits that this member lacks; it says which, and acts only "
+               "with --force";
+    } else if (last->action == ACTION_DEPLOY_PRIMARY ||
+               (is_switchover &&
+                picture_member_at(f->picture, last->member)->kind == MEMBER_READER)) {
+        risk = "At risk with the reader as the primary: commits that it has not received";
+    } else if (is_switchover) {
+        loss_now(f->core, f->picture->leader != NULL, &loss);
+        SAY(out->risk, "At risk in a switchover: ");
+        /* Members of earlier versions do not say how far their WAL reached. */
+        risk = loss.text[0] != 0                              ? loss.text
+               : core_common_level(f->core) >= LEVEL_POSITION ? "no acknowledged commit"
+                                                              : "what only the last primary has";
+    }
+    SAY(out->risk, "%s", risk);
+}
+
+/* ---- the facts ---- */
+
+static void
+find_absent(struct facts *f)
+{
+    const struct picture *p = f->picture;
+
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        const struct member *member = state_member(&f->core->state, m->id);
+
+        f->n_voters += m->kind != MEMBER_READER;
+        if (m->kind == MEMBER_READER || m->is_fresh) {
+            continue;
+        }
+        f->out->absent[f->out->n_absent++] = m->address;
+        SAY(f->absent, "%s%s", f->absent[0] == 0 ? "" : ",", m->address);
+        if (member != NULL && member_awaits_update(&f->core->state, member)) {
+            SAY(f->not_updated, "%s%s", f->not_updated[0] == 0 ? "" : ",", m->address);
+        }
+    }
+}
+
+/* A member that does not lead Raft still knows that nobody replaces a lost declared primary. */
+static uint16_t
+find_rule(const struct facts *f)
+{
+    const struct state *s = &f->core->state;
+
+    if (f->core->raft.is_ready) {
+        return f->core->governor_rule;
+    }
+    const bool is_declared_lost = f->holder != NULL && !f->holder->is_fresh && !s->is_vacant &&
+                                  s->declaration.failover == FAILOVER_DECLARED &&
+                                  strcmp(f->holder->address, s->declaration.primary) == 0;
+
+    return is_declared_lost && f->core->raft.leader != 0 ? RULE_PRIMARY_LOST : RULE_NONE;
+}
+
+/* Before the cluster has data nobody is fit, and any voter but the holder can make them. */
+static const struct candidate *
+find_successor(const struct facts *f, struct candidate others[HA_MEMBER_SLOTS])
+{
+    const bool initdb_fails = f->is_holder_here && f->holder->status.rule == RULE_INITDB_FAILS;
+    size_t n = 0;
+
+    if (f->core->state.sysid != 0) {
+        return first_for(f, OCCASION_FAILOVER);
+    }
+    for (const struct candidate *c = f->list; c < f->list + f->n; c++) {
+        if (member_votes(c->member) && !(initdb_fails && c->member->id == f->holder->id)) {
+            others[n++] = *c;
+        }
+    }
+    const struct candidate *first = candidate_first(f->core, others, n, OCCASION_ANY_DATA);
+
+    return first != NULL && f->is_holder_here && first->member->id == f->holder->id ? NULL : first;
+}
+
+void
+core_advise(const struct picture *p, bool is_restoring, struct advice *out)
+{
+    const struct state *s = &p->core->state;
+    const struct reign_row *row = state_reign(s, s->reign);
+    const bool takes_writes = p->leader != NULL && !p->leader->status.is_closed;
+    const struct picture_member *head = takes_writes ? p->leader : p->standby_leader;
+    struct facts f = {.picture = p, .core = p->core, .out = out};
+    struct candidate founders[HA_MEMBER_SLOTS];
+
+    memset(out, 0, sizeof *out);
+    find_absent(&f);
+    f.n = candidates_list_successors(p->core, f.list);
+    f.holder = row == NULL ? NULL : picture_member_at(p, row->holder_address);
+    f.is_holder_here =
+        f.holder != NULL && f.holder->is_fresh && f.holder->id == s->holder && !s->is_vacant;
+    f.rule = find_rule(&f);
+    f.named = p->core->raft.is_ready && f.rule != RULE_NONE
+                  ? candidate_find(f.list, f.n, p->core->governor_member)
+                  : NULL;
+    f.successor = find_successor(&f, founders);
+    if (head == NULL) {
+        advise_outage(&f, is_restoring);
+    } else if (health_bars_writes(head->status.health)) {
+        advise_sick(&f, head);
+    } else if (takes_writes && head->status.sync == SYNC_PHASE_WAITING) {
+        advise_commits(&f, head);
+    } else if (out->n_absent > 0) {
+        out->problem = PROBLEM_MEMBERS_ABSENT;
+        SAY(out->why, "no answer from %s", f.absent);
+        start_absent(&f);
+        return;
+    }
+    if (out->n_steps > 0) {
+        weigh(&f);
+    }
+}
+
+const char *
+advice_problem_code(enum advice_problem problem)
+{
+    static const char *const CODES[PROBLEM_COUNT] = {
+        [PROBLEM_NONE] = "none",
+        [PROBLEM_NO_MAJORITY] = "no_majority",
+        [PROBLEM_NO_PRIMARY] = "no_primary",
+        [PROBLEM_PRIMARY_SICK] = "primary_sick",
+        [PROBLEM_COMMITS_WAIT] = "commits_wait",
+        [PROBLEM_MEMBERS_ABSENT] = "members_absent",
+    };
+
+    return CODES[problem];
+}
+
+const char *
+advice_action_code(enum advice_action action)
+{
+    return ACTIONS[action].code;
+}
