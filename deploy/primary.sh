@@ -42,14 +42,15 @@ edit_to_keep() {
     echo "set PRIMARY_IP=${seen[head]} and REPLICAS_IP=$others"
 }
 
-# For `status`. The agents do not know which primary the file names.
+# For `status`. The agents do not know which primary the file names, or by which variable. The deployment is
+# needed too: under HA_FAILOVER=declared the primary returns by itself to the member that was deployed last.
 tell_drift_of_file() {
     local wanted=${POSTGRES_PRIMARY_NODE:-$PRIMARY_IP}
-    [[ -n ${seen[head]:-} && -n $wanted && -z ${seen[is_undeployed]:-} ]] || return 0
+    [[ -n ${seen[head]:-} && -n $wanted ]] || return 0
     ! contains "$wanted" "${seen[head]}" "${seen[head_name]-${POSTGRES_PRIMARY_NODE:-}}" || return 0
     echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
         "$wanted there, but ${seen[head]} in the cluster; the next deployment can move the primary"
-    echo "  What to do: To keep it where it is, $(edit_to_keep)."
+    echo "  What to do: To keep it where it is, $(edit_to_keep) there, and deploy."
     echo "  See docs/troubleshooting.md#the-deployment-differs-from-the-cluster"
 }
 

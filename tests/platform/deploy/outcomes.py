@@ -63,6 +63,16 @@ def status_and_declare_ask_no_swarm():
             yield f"{words}: {got}: {said}"
 
 
+def the_status_names_the_edit_that_keeps_a_moved_primary():
+    """Also beside the agents' own warning, which cannot know the file's variables."""
+    status = cluster(2, drift=[{"is_undeployed": True}])
+    for settings, edit in ((TWO, "PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11"),
+                           (TWO + "POSTGRES_PRIMARY_NODE=node1\n", "POSTGRES_PRIMARY_NODE=node2")):
+        got, said = hawser_on_a_swarm(settings, "status", **RUNNING, JSON=status)
+        if got != 0 or f"set {edit} there, and deploy." not in said:
+            yield f"{edit}: {got}: {said}"
+
+
 def a_question_to_a_lost_leader_is_repeated_aloud():
     got, said = hawser_on_a_swarm(TWO, "secrets", HANGS="1")
     if got != 0 or "... waiting for the leader of the Swarm" not in said:
@@ -91,4 +101,5 @@ CHECKS = (a_repeated_file_brings_its_primary_back_by_a_switchover,
           a_deployment_after_the_loss_is_not_planned, a_primary_that_stays_another_is_a_failure,
           status_and_declare_ask_no_swarm, a_question_to_a_lost_leader_is_repeated_aloud,
           a_cluster_that_may_take_hours_to_begin_is_not_waited_for,
+          the_status_names_the_edit_that_keeps_a_moved_primary,
           what_a_node_lacks_stops_only_what_is_new)

@@ -379,7 +379,7 @@ def the_state_is_told_whoever_is_lost():
 
 def a_file_that_would_move_the_primary_is_drift():
     text = RIGHT + "REPLICAS_IP=192.0.2.12,192.0.2.13\n"
-    advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13."
+    advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13 there, and deploy."
     for leader, wanted, unwanted in (("11", "Ready", "Warning"),
                                      ("12", advice, "PRIMARY_IP=192.0.2.11")):
         status = "Ready\n"
