@@ -29,3 +29,7 @@ system_lib = static_library('system',
   'system/timestamp.c',
   dependencies: base_dep)
 system_dep = declare_dependency(link_with: system_lib, dependencies: base_dep)
+
+# The only part that needs libuv, and so is not for the tools.
+offload_lib = static_library('offload', 'system/offload.c', dependencies: [base_dep, uv, threads])
+offload_dep = declare_dependency(link_with: offload_lib, dependencies: [base_dep, uv, threads])

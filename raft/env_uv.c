@@ -14,21 +14,21 @@ env_send(struct raft_env *env, const char *to, uint8_t type, const void *body, s
 }
 
 static void
-on_work(uv_work_t *work)
+on_work(void *data)
 {
-    struct env_uv *e = work->data;
+    struct env_uv *e = data;
 
     e->job->run(e->job);
 }
 
 static void
-on_work_done(uv_work_t *work, int status)
+on_work_done(void *data)
 {
-    struct env_uv *e = work->data;
+    struct env_uv *e = data;
     struct raft_disk_job *job = e->job;
 
     e->job = NULL;
-    job->was_canceled = status != 0;
+    job->was_canceled = e->work.was_canceled;
     job->done(job);
 }
 
@@ -39,9 +39,7 @@ env_disk_submit(struct raft_env *env, struct raft_disk_job *job)
 
     REQUIRE(e->job == NULL, "one job at a time");
     e->job = job;
-    e->work.data = e;
-    const int rv = uv_queue_work(e->loop, &e->work, on_work, on_work_done);
-    ENSURE(rv == 0, "uv_queue_work fails without a callback only");
+    offload_start(&e->work, e->loop, on_work, on_work_done, e);
 }
 
 static void

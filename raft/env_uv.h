@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "agent/net/peer/peer.h"
+#include "base/system/offload.h"
 #include "raft/env.h"
 #include "raft/node.h"
 
@@ -20,7 +21,7 @@ struct env_uv {
     uv_timer_t tick;
     uv_idle_t idle;   /* active while a turn is due: the loop does not sleep */
     uv_check_t check; /* runs the turn after the loop has read its sockets */
-    uv_work_t work;
+    struct offload work;
     struct raft_disk_job *job;
     unsigned n_open; /* handles */
     void (*closed)(void *data);

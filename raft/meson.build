@@ -27,6 +27,6 @@ raft_node_dep = declare_dependency(link_with: raft_node_lib,
 consensus_lib = static_library('consensus',
   'consensus.c',
   'env_uv.c',
-  dependencies: [raft_node_dep, net_dep, uv])
+  dependencies: [raft_node_dep, net_dep, offload_dep])
 consensus_dep = declare_dependency(link_with: consensus_lib,
-  dependencies: [raft_node_dep, net_dep, uv])
+  dependencies: [raft_node_dep, net_dep, offload_dep])

@@ -38,6 +38,7 @@ pg_lib = static_library('pg',
   'common/pg_report.c',
   'common/pg_rounds.c',
   'common/pg_slot_name.c',
+  'common/pg_task.c',
   'datadir/pg_control.c',
   'datadir/pg_data.c',
   'datadir/pg_dirs.c',
@@ -110,7 +111,7 @@ pg_lib = static_library('pg',
   'wal/pg_mile_files.c',
   'wal/pg_wal.c',
   'wal/pg_wal_end.c',
-  include_directories: root_inc, dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq, openssl,
+  include_directories: root_inc, dependencies: [base_dep, store_disk_dep, lease_dep, offload_dep, libpq, openssl,
     jansson])
 pg_dep = declare_dependency(link_with: pg_lib, include_directories: root_inc,
-  dependencies: [base_dep, store_disk_dep, lease_dep, uv, libpq, jansson])
+  dependencies: [base_dep, store_disk_dep, lease_dep, offload_dep, libpq, jansson])

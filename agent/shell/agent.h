@@ -27,6 +27,7 @@
 #include "agent/net/peer/peer.h"
 #include "agent/pcp/gateway.h"
 #include "agent/postgres/postgres.h"
+#include "base/system/offload.h"
 #include "fence/death_file.h"
 #include "fence/lease_page.h"
 #include "raft/consensus.h"
@@ -71,8 +72,7 @@ struct agent_reply {
 
 /* A reading of the secrets' files. While it is busy, its results belong to the thread pool. */
 struct agent_rotation {
-    uv_work_t work;
-    bool is_busy;
+    struct offload work;
     bool is_due;                 /* it was asked for again meanwhile */
     char fault[HA_ERR_TEXT_MAX]; /* of the last reading that ended; the loop's */
     struct secrets next;
@@ -82,8 +82,7 @@ struct agent_rotation {
 
 /* tuning.c. While it is busy, `file`, `rc` and `err` belong to the thread pool. */
 struct agent_tuning {
-    uv_work_t work;
-    bool is_busy;
+    struct offload work;
     bool is_due;
     struct config_file file;
     int rc;
@@ -197,15 +196,14 @@ struct agent {
     uv_timer_t beat_timer;
     struct mono beat_at;                    /* of the status that was sent last */
     uv_signal_t signals[AGENT_SIGNALS_MAX]; /* signal n is at n - 1 */
-    uv_work_t persist_work;
+    struct offload persist_work;
     struct durable persist_record;
     int persist_rc;
-    uv_work_t cache_work;
+    struct offload cache_work; /* writes the state, or measures the space */
     struct state cache_state;
     uint64_t cache_index;
     struct state persist_cache; /* the copy that the pool works on */
     uint64_t persist_cache_index;
-    bool is_cache_busy; /* cache_work writes the state, or measures the space */
     bool is_cache_due;
     uv_timer_t space_timer;
     uint64_t space_free_bytes;  /* the pool's result */

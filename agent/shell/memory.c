@@ -15,21 +15,21 @@
 #define SPACE_EVERY_MS 1000
 
 static void
-persist_in_pool(uv_work_t *work)
+persist_in_pool(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
 
     agent->persist_rc =
         durable_save(fs_posix(), agent->config.state_dir, &agent->persist_record, NULL);
 }
 
 static void
-persisted(uv_work_t *work, int status)
+persisted(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
     struct event e = {.type = EVENT_PERSISTED};
 
-    e.persisted.rc = status == 0 ? agent->persist_rc : HA_ECANCELED;
+    e.persisted.rc = agent->persist_rc;
     agent_event(agent, &e);
 }
 
@@ -37,29 +37,25 @@ void
 agent_persist(struct agent *agent, const struct durable *record)
 {
     agent->persist_record = *record;
-    agent->persist_work.data = agent;
-    REQUIRE(uv_queue_work(&agent->loop, &agent->persist_work, persist_in_pool, persisted) == 0,
-            "the pool takes work");
+    offload_start(&agent->persist_work, &agent->loop, persist_in_pool, persisted, agent);
 }
 
 static void cache_start(struct agent *agent);
 
 static void
-cache_in_pool(uv_work_t *work)
+cache_in_pool(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
 
     (void)state_cache_save(
         fs_posix(), agent->config.state_dir, &agent->persist_cache, agent->persist_cache_index);
 }
 
 static void
-cached(uv_work_t *work, int status)
+cached(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
 
-    (void)status;
-    agent->is_cache_busy = false;
     if (agent->is_cache_due) {
         cache_start(agent);
     }
@@ -69,12 +65,9 @@ static void
 cache_start(struct agent *agent)
 {
     agent->is_cache_due = false;
-    agent->is_cache_busy = true;
     agent->persist_cache = agent->cache_state;
     agent->persist_cache_index = agent->cache_index;
-    agent->cache_work.data = agent;
-    REQUIRE(uv_queue_work(&agent->loop, &agent->cache_work, cache_in_pool, cached) == 0,
-            "the pool takes work");
+    offload_start(&agent->cache_work, &agent->loop, cache_in_pool, cached, agent);
 }
 
 void
@@ -83,15 +76,15 @@ agent_remember_state(struct agent *agent, const struct state *state, uint64_t in
     agent->cache_state = *state;
     agent->cache_index = index;
     agent->is_cache_due = true;
-    if (!agent->is_cache_busy) {
+    if (!agent->cache_work.is_running) {
         cache_start(agent);
     }
 }
 
 static void
-measure_in_pool(uv_work_t *work)
+measure_in_pool(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
     struct statvfs fs;
 
     agent->space_total_bytes = 0;
@@ -102,15 +95,15 @@ measure_in_pool(uv_work_t *work)
 }
 
 static void
-measured(uv_work_t *work, int status)
+measured(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
     struct event e = {.type = EVENT_STATE_DISK};
 
     e.state_disk.free_bytes = agent->space_free_bytes;
     e.state_disk.total_bytes = agent->space_total_bytes;
-    cached(work, status);
-    if (status == 0 && e.state_disk.total_bytes != 0 && !agent->is_ending) {
+    cached(agent);
+    if (e.state_disk.total_bytes != 0 && !agent->is_ending) {
         agent_event(agent, &e);
     }
 }
@@ -123,13 +116,10 @@ on_space_timer(uv_timer_t *timer)
     struct agent *agent = timer->data;
 
     audit_watch(agent);
-    if (agent->is_cache_busy || agent->is_ending) {
+    if (agent->cache_work.is_running || agent->is_ending) {
         return;
     }
-    agent->is_cache_busy = true;
-    agent->cache_work.data = agent;
-    REQUIRE(uv_queue_work(&agent->loop, &agent->cache_work, measure_in_pool, measured) == 0,
-            "the pool takes work");
+    offload_start(&agent->cache_work, &agent->loop, measure_in_pool, measured, agent);
 }
 
 void

@@ -13,8 +13,8 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/datadir/pg_dirs.h"
-#include "agent/postgres/process/pg_judge_run.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "store/document/document.h"
@@ -53,17 +53,15 @@ struct pg_access {
     pg_access_verdict_fn verdict; /* NULL = no candidate waits */
     void (*on_problem)(const char *text);
     bool is_due;
-    bool is_busy;
-    bool is_judging; /* the job is for the candidate */
-    bool is_holding; /* the memory of a closed `pg`, until the job has ended */
+    bool is_judging; /* the task is for the candidate */
     bool is_closed;  /* to clients, because no declared line of pg_hba is in force yet */
     uv_timer_t retry;
     uint64_t retry_ms; /* the last pause; 0 = nothing has failed */
     char problem[2 * HA_ERR_TEXT_MAX];
     char dir[PG_PATH_MAX];
 
-    /* While is_busy, these belong to the other thread. */
-    uv_work_t work;
+    /* While the task runs, these belong to the other thread. */
+    struct pg_task task;
     struct pg_text texts[ACCESS_KIND_COUNT];
     struct outcome outcomes[HA_COUNT_OF(SOURCES)];
     struct err err; /* of the candidate */
@@ -177,10 +175,10 @@ take_source(const struct postgres *pg, size_t i)
 }
 
 static void
-take_all(uv_work_t *work)
+take_all(struct postgres *pg)
 {
     for (size_t i = 0; i < HA_COUNT_OF(SOURCES); i++) {
-        take_source(work->data, i);
+        take_source(pg, i);
     }
 }
 
@@ -209,9 +207,8 @@ pg_access_read_hba_file(struct postgres *pg, struct err *err)
 }
 
 static void
-judge_candidate(uv_work_t *work)
+judge_candidate(struct postgres *pg)
 {
-    const struct postgres *pg = work->data;
     struct pg_access *a = pg->access;
 
     a->err = (struct err){0};
@@ -291,7 +288,7 @@ report_closed(struct postgres *pg)
     }
 }
 
-/* Not while is_busy. */
+/* Not while the task runs. */
 static void
 put_in_force(struct postgres *pg)
 {
@@ -367,25 +364,19 @@ plan_retry(struct pg_access *a)
 }
 
 static void
-on_done(uv_work_t *work, int status)
+on_done(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
     struct pg_access *a = pg->access;
     const pg_access_verdict_fn verdict = a->verdict;
 
-    (void)status;
-    a->is_busy = false;
-    if (!pg->closing.is_begun && a->is_judging) {
+    if (a->is_judging) {
         a->verdict = NULL;
         verdict(pg->config.callbacks.data, &a->err);
-    } else if (!pg->closing.is_begun) {
+    } else {
         put_in_force(pg);
         plan_retry(a);
     }
     go_on(pg);
-    if (a->is_holding) {
-        pg_close_release(pg);
-    }
 }
 
 static void
@@ -393,14 +384,15 @@ go_on(struct postgres *pg)
 {
     struct pg_access *a = pg->access;
 
-    if (a->is_busy || pg->closing.is_begun || (!a->is_due && a->verdict == NULL)) {
+    if (pg_task_is_running(&a->task) || pg->closing.is_begun ||
+        (!a->is_due && a->verdict == NULL)) {
         return;
     }
     a->is_judging = !a->is_due;
     a->is_due = false;
-    a->is_busy = true;
     hand_over(a, a->is_judging ? a->candidate : a->declared);
-    pg_judge_queue(pg->config.loop, &a->work, a->is_judging ? judge_candidate : take_all, on_done);
+    a->task.run = a->is_judging ? judge_candidate : take_all;
+    pg_task_start(pg, &a->task);
 }
 
 static void
@@ -437,14 +429,14 @@ pg_access_follow(struct postgres *pg,
         a->declared[i] = lines[i];
     }
     if (is_first) {
-        REQUIRE(!a->is_busy, "nothing is judged before the first document");
+        REQUIRE(!pg_task_is_running(&a->task), "nothing is judged before the first document");
         a->is_due = false;
         hand_over(a, a->declared);
-        take_all(&a->work);
+        take_all(pg);
         uv_update_time(pg->config.loop);
         put_in_force(pg);
         plan_retry(a);
-    } else if (!a->is_busy) {
+    } else if (!pg_task_is_running(&a->task)) {
         put_in_force(pg); /* the server of a new member may start before the verdict */
     }
     go_on(pg);
@@ -482,7 +474,8 @@ pg_access_problem(const struct postgres *pg)
 bool
 pg_access_is_settled(const struct postgres *pg)
 {
-    return !pg->access->is_due && (!pg->access->is_busy || pg->access->is_judging);
+    return !pg->access->is_due &&
+           (!pg_task_is_running(&pg->access->task) || pg->access->is_judging);
 }
 
 int
@@ -490,7 +483,7 @@ pg_access_open(struct postgres *pg, struct err *err)
 {
     (void)err;
     pg->access = pg_parts_new_state(pg, sizeof *pg->access);
-    pg->access->work.data = pg;
+    pg->access->task = (struct pg_task){.done = on_done, .may_hang = true};
     (void)uv_timer_init(pg->config.loop, &pg->access->retry);
     pg->access->retry.data = pg;
     (void)snprintf(pg->access->dir, PG_PATH_MAX, "%s/access-check", pg->config.state_dir);
@@ -501,10 +494,6 @@ void
 pg_access_close(struct postgres *pg)
 {
     pg_close_handle(pg, (uv_handle_t *)&pg->access->retry);
-    if (pg->access->is_busy) {
-        pg->access->is_holding = true;
-        pg_close_hold(pg);
-    }
 }
 
 void

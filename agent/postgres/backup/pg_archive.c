@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "agent/postgres/backup/pg_archive_marks.h"
-#include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/site/pg_site.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -37,11 +37,10 @@ static const char REFUSED_SQL[] =
 
 struct pg_archive {
     struct pg_session *session;
-    uv_work_t work;
+    struct pg_task task;
     struct pg_archive_job asked;
     struct pg_archive_job job; /* with its answer, which stands while the marks are as before */
     uint64_t stamp;
-    bool is_job_running;
     bool is_job_primarys;
     bool is_hole_new; /* found before the promotion, and not noted yet */
     uint64_t at_ms;   /* of the next job */
@@ -78,10 +77,8 @@ on_refused(void *data, const struct pg_answer *answer)
 }
 
 static void
-job_run(uv_work_t *work)
+job_run(struct postgres *pg)
 {
-    const struct postgres *pg = work->data;
-
     if (pg_archive_marks_are_as_before(pg->config.pgdata, &pg->archive->stamp)) {
         return;
     }
@@ -94,17 +91,11 @@ job_run(uv_work_t *work)
 }
 
 static void
-job_done(uv_work_t *work, int status)
+job_done(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
     struct pg_archive *a = pg->archive;
 
-    a->is_job_running = false;
-    if (a->session == NULL) {
-        pg_close_release(pg);
-        return;
-    }
-    if (status != 0 || !a->is_job_primarys || pg->facts.run != PG_RUN_UP) {
+    if (!a->is_job_primarys || pg->facts.run != PG_RUN_UP) {
         return;
     }
     a->is_hole_new = a->is_hole_new && !a->job.has_hole;
@@ -147,7 +138,8 @@ pg_archive_on_look(struct postgres *pg)
     if (is_primary || pg_site_is_following(pg)) {
         a->heard = (struct pg_unarchived){0};
     }
-    if (!is_on(pg) || a->is_job_running || now < a->at_ms || pg_session_is_busy(a->session) ||
+    if (!is_on(pg) || pg_task_is_running(&a->task) || now < a->at_ms ||
+        pg_session_is_busy(a->session) ||
         (!is_primary && (a->heard.lsn == 0 || pg->op.type == PG_OP_PROMOTE))) {
         return;
     }
@@ -162,7 +154,7 @@ pg_archive_on_look(struct postgres *pg)
     }
     a->asked = job;
     a->is_job_primarys = is_primary;
-    a->is_job_running = uv_queue_work(pg->config.loop, &a->work, job_run, job_done) == 0;
+    pg_task_start(pg, &a->task);
 }
 
 void
@@ -197,9 +189,7 @@ pg_archive_inherit(struct postgres *pg)
     if (!is_on(pg) || job.unarchived.lsn == 0) {
         return;
     }
-    if (pg->archive->is_job_running) {
-        (void)uv_cancel((uv_req_t *)&pg->archive->work);
-    }
+    offload_cancel(&pg->archive->task.offload);
     pg->archive->at_ms = 0;
     mark_at_once(pg_archive_marks_follow, &job);
     pg->archive->is_hole_new = job.has_hole;
@@ -234,16 +224,13 @@ pg_archive_close(struct postgres *pg)
 {
     pg_session_close(pg->archive->session);
     pg->archive->session = NULL;
-    if (pg->archive->is_job_running) {
-        pg_close_hold(pg); /* until the pool gives the job back */
-    }
 }
 
 int
 pg_archive_open(struct postgres *pg, struct err *err)
 {
     pg->archive = pg_parts_new_state(pg, sizeof *pg->archive);
-    pg->archive->work.data = pg;
+    pg->archive->task = (struct pg_task){.run = job_run, .done = job_done};
     return pg_postmaster_session(
         pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archive->session, err);
 }

@@ -8,10 +8,10 @@
 
 #include "agent/postgres/backup/pg_archive_marks.h"
 #include "agent/postgres/backup/pg_backup.h"
-#include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
@@ -36,8 +36,7 @@ struct backlog {
 
 struct pg_archiver {
     struct pg_session *session;
-    uv_work_t work;
-    bool is_job_running;
+    struct pg_task task;
     uint64_t at_ms;       /* of the next job */
     uint32_t overdue_s;   /* for the job */
     struct backlog found; /* the job's, while it runs */
@@ -70,9 +69,8 @@ read_backlog(const char *path, struct backlog *b)
 }
 
 static void
-job_run(uv_work_t *work)
+job_run(struct postgres *pg)
 {
-    const struct postgres *pg = work->data;
     struct pg_archiver *a = pg->archiver;
     char path[PG_PATH_MAX + PG_PENDING_MAX + 32];
     struct stat st;
@@ -139,18 +137,12 @@ on_answer(void *data, const struct pg_answer *answer)
 }
 
 static void
-job_done(uv_work_t *work, int status)
+job_done(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
     struct pg_archiver *a = pg->archiver;
     const bool is_same = strcmp(a->found.first, a->known.first) == 0;
 
-    a->is_job_running = false;
-    if (a->session == NULL) {
-        pg_close_release(pg);
-        return;
-    }
-    if (status != 0 || pg->facts.run != PG_RUN_UP) {
+    if (pg->facts.run != PG_RUN_UP) {
         return;
     }
     a->known = a->found;
@@ -172,13 +164,13 @@ pg_archiver_on_look(struct postgres *pg)
     const uint64_t now = uv_now(pg->config.loop);
 
     /* With archive_mode = on a standby has no archiver, and its marks are those of pg_archive.c. */
-    if (a->is_job_running || now < a->at_ms || pg_session_is_busy(a->session) ||
+    if (pg_task_is_running(&a->task) || now < a->at_ms || pg_session_is_busy(a->session) ||
         (pg->facts.is_in_recovery && pg->look.archives_as_primary)) {
         return;
     }
     a->at_ms = now + (pg->look.archives_as_primary ? EVERY_MS : SELDOM_MS);
     a->overdue_s = pg_backup_wal_max_age_s(pg);
-    a->is_job_running = uv_queue_work(pg->config.loop, &a->work, job_run, job_done) == 0;
+    pg_task_start(pg, &a->task);
 }
 
 void
@@ -197,16 +189,13 @@ pg_archiver_close(struct postgres *pg)
 {
     pg_session_close(pg->archiver->session);
     pg->archiver->session = NULL;
-    if (pg->archiver->is_job_running) {
-        pg_close_hold(pg); /* until the pool gives the job back */
-    }
 }
 
 int
 pg_archiver_open(struct postgres *pg, struct err *err)
 {
     pg->archiver = pg_parts_new_state(pg, sizeof *pg->archiver);
-    pg->archiver->work.data = pg;
+    pg->archiver->task = (struct pg_task){.run = job_run, .done = job_done};
     return pg_postmaster_session(
         pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archiver->session, err);
 }

@@ -9,10 +9,10 @@
 
 #include "agent/postgres/catalog/catalog_password.h"
 #include "agent/postgres/catalog/catalog_steps.h"
-#include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_rounds.h"
+#include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
@@ -26,7 +26,6 @@ struct pg_catalog {
     bool has_entries;
     bool is_running; /* a round */
     bool is_settled;
-    bool is_holding; /* the memory of a closed `pg`, until a password file is read */
 
     /* Where the round is. */
     size_t step;
@@ -38,9 +37,8 @@ struct pg_catalog {
     bool is_inside;             /* it is one with the entry's database */
     bool is_found_full;         /* not all failures are in `found` */
 
-    /* While is_reading, the others here belong to the thread pool. */
-    bool is_reading;
-    uv_work_t work;
+    /* While the task runs, the others here belong to the thread pool. */
+    struct pg_task task;
     char path[PG_PATH_MAX];
     char verifier[CATALOG_VERIFIER_MAX];
     struct err err;
@@ -218,31 +216,25 @@ correct(struct postgres *pg, struct pg_text *sql, const struct err *err)
 }
 
 static void
-compare_password(uv_work_t *work)
+compare_password(struct postgres *pg)
 {
-    struct pg_catalog *c = ((struct postgres *)work->data)->catalog;
+    struct pg_catalog *c = pg->catalog;
 
     c->err = (struct err){0};
     c->err.code = catalog_password_compare(c->path, c->verifier, &c->err);
 }
 
 static void
-on_compared(uv_work_t *work, int status)
+on_compared(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
     struct pg_catalog *c = pg->catalog;
     struct pg_text sql = {0};
 
-    (void)status;
-    c->is_reading = false;
     if (c->is_running) {
         if (c->verifier[0] != '\0') {
             catalog_steps_set_verifier(&sql, c->entry.name, c->verifier);
         }
         correct(pg, &sql, &c->err);
-    }
-    if (c->is_holding) {
-        pg_close_release(pg);
     }
 }
 
@@ -262,9 +254,7 @@ on_seen(void *data, const struct pg_answer *answer)
     } else {
         (void)snprintf(c->path, sizeof c->path, "%s/%s", pg->config.role_secrets_dir, c->value);
         (void)snprintf(c->verifier, sizeof c->verifier, "%s", pg_answer_get(answer, 0, 0));
-        c->is_reading = true;
-        REQUIRE(uv_queue_work(pg->config.loop, &c->work, compare_password, on_compared) == 0,
-                "work can be queued");
+        pg_task_start(pg, &c->task);
         return;
     }
     correct(pg, &sql, &err);
@@ -347,7 +337,7 @@ pg_catalog_on_look(struct postgres *pg)
     struct pg_catalog *c = pg->catalog;
 
     pg_rounds_on_look(&c->rounds, pg);
-    if (c->is_running || c->is_reading || (!c->has_entries && c->is_settled) ||
+    if (c->is_running || pg_task_is_running(&c->task) || (!c->has_entries && c->is_settled) ||
         !pg_rounds_is_due(&c->rounds, pg)) {
         return;
     }
@@ -416,20 +406,11 @@ pg_catalog_stop(struct postgres *pg)
     pg_catalog_reload(pg);
 }
 
-void
-pg_catalog_close(struct postgres *pg)
-{
-    if (pg->catalog->is_reading) {
-        pg->catalog->is_holding = true;
-        pg_close_hold(pg);
-    }
-}
-
 int
 pg_catalog_open(struct postgres *pg, struct err *err)
 {
     (void)err;
     pg->catalog = pg_parts_new_state(pg, sizeof *pg->catalog);
-    pg->catalog->work.data = pg;
+    pg->catalog->task = (struct pg_task){.run = compare_password, .done = on_compared};
     return HA_OK;
 }

@@ -42,6 +42,5 @@ bool pg_catalog_is_settled(const struct postgres *pg);
 int pg_catalog_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_catalog_on_look(struct postgres *pg);
 void pg_catalog_stop(struct postgres *pg);
-void pg_catalog_close(struct postgres *pg);
 
 #endif

@@ -27,7 +27,7 @@ void
 pg_close_release(struct postgres *pg)
 {
     pg->closing.n_held--;
-    if (pg->closing.n_held == 0) {
+    if (pg->closing.n_held == 0 && pg->closing.is_begun) {
         const struct pg_closing closing = pg->closing;
 
         pg_close_free(pg);
@@ -52,6 +52,7 @@ pg_close_handle(struct postgres *pg, uv_handle_t *handle)
 void
 pg_close_begin(struct postgres *pg, void (*closed)(void *data), void *data)
 {
+    pg_close_hold(pg); /* until pg_close_step() has closed the parts */
     pg->closing.is_begun = true;
     pg->closing.closed = closed;
     pg->closing.data = data;
@@ -69,4 +70,5 @@ pg_close_step(struct postgres *pg)
     pg_parts_close(pg);
     pg_close_handle(pg, (uv_handle_t *)&pg->report.timer);
     pg_close_handle(pg, (uv_handle_t *)&pg->op.timer);
+    pg_close_release(pg);
 }

@@ -12,7 +12,7 @@ struct postgres;
 
 struct pg_closing {
     bool is_begun;
-    unsigned n_held; /* handles that are closing, and jobs of the thread pool */
+    unsigned n_held; /* handles that are closing, work in other threads, and the close itself */
     void (*closed)(void *data);
     void *data;
 };

@@ -15,6 +15,7 @@
 #include "agent/postgres/sql/pg_text.h"
 #include "base/envfile.h"
 #include "base/require.h"
+#include "base/system/offload.h"
 #include "base/system/small_file.h"
 #include "base/system/span.h"
 
@@ -277,7 +278,7 @@ struct late_file {
 
 /* One at a time: a disk that hangs must not take the threads that Raft's log needs. */
 static struct {
-    uv_work_t work;
+    struct offload work;
     struct late_file *running;
     struct late_file *waiting;
 } late;
@@ -295,13 +296,13 @@ sync_and_close(int fd)
 }
 
 static void
-sync_in_pool(uv_work_t *work)
+sync_in_pool(void *loop)
 {
     struct late_file *f = late.running;
     const char *name;
     const int dir = pg_file_open_parent(f->path, f->owner.of_directory, &name);
 
-    (void)work;
+    (void)loop;
     if (dir < 0) {
         f->error = errno;
         return;
@@ -335,17 +336,15 @@ end_late(struct late_file *take_f)
 }
 
 static void
-sync_next(uv_work_t *work, int status)
+sync_next(void *loop)
 {
-    (void)status;
     if (late.running != NULL) {
         end_late(late.running);
     }
     late.running = late.waiting;
     if (late.running != NULL) {
         late.waiting = late.running->next;
-        REQUIRE(uv_queue_work(work->data, work, sync_in_pool, sync_next) == 0,
-                "the pool takes work");
+        offload_start(&late.work, loop, sync_in_pool, sync_next, loop);
     }
 }
 
@@ -372,8 +371,7 @@ queue_late(const struct postgres *pg, const char *path, struct pg_text *text)
     f->owner = owner_of(pg, path);
     f->callbacks = pg->config.callbacks;
     if (late.running == NULL) {
-        late.work.data = pg->config.loop;
-        sync_next(&late.work, 0);
+        sync_next(pg->config.loop);
     }
 }
 

@@ -20,6 +20,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/health/pg_knock.h"
 #include "agent/postgres/health/pg_probe_host.h"
 #include "agent/postgres/process/pg_child.h"
@@ -45,12 +46,10 @@ struct pg_canary {
     struct pg_session *session;
     char socket[PG_PATH_MAX];
     uv_timer_t timer;
-    uv_work_t work;
+    struct pg_task task;
     struct pg_probe_job job;
     bool is_running;
     bool is_tablespace_full; /* by the last job that has ended */
-    bool is_job_running;
-    bool is_closing;
     bool is_swept;
     bool is_new_session; /* of the question under way */
     bool is_ill;         /* the last question failed, and the log has it */
@@ -284,27 +283,19 @@ ask(struct postgres *pg)
 /* --- the host --- */
 
 static void
-host_run(uv_work_t *work)
+host_run(struct postgres *pg)
 {
-    const struct postgres *pg = work->data;
-
     pg_probe_host_run(&pg->canary->job);
 }
 
 static void
-host_done(uv_work_t *work, int status)
+host_done(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
     struct pg_canary *c = pg->canary;
     const struct pg_probe *probe = &c->job.probe;
 
-    c->is_job_running = false;
     c->is_tablespace_full = probe->is_tablespace_full;
-    if (c->is_closing) {
-        pg_close_release(pg);
-        return;
-    }
-    if (status != 0 || !c->is_running) {
+    if (!c->is_running) {
         return;
     }
     if ((probe->n_stuck != 0) != (c->n_stuck_told != 0)) {
@@ -327,7 +318,8 @@ look_at_host(struct postgres *pg)
 {
     struct pg_canary *c = pg->canary;
 
-    if (c->is_job_running || pg->facts.run != PG_RUN_UP || pg->postmaster.child == NULL) {
+    if (pg_task_is_running(&c->task) || pg->facts.run != PG_RUN_UP ||
+        pg->postmaster.child == NULL) {
         return;
     }
     c->job.root = pg_child_pid(pg->postmaster.child);
@@ -335,7 +327,7 @@ look_at_host(struct postgres *pg)
     c->job.now_ms = uv_now(pg->config.loop);
     c->job.stuck_ms = pg->config.sick_ms < 2 * EVERY_MS ? EVERY_MS : pg->config.sick_ms / 2;
     c->job.ballast_bytes = pg->config.disk_reserve;
-    c->is_job_running = uv_queue_work(pg->config.loop, &c->work, host_run, host_done) == 0;
+    pg_task_start(pg, &c->task);
 }
 
 /* --- life --- */
@@ -362,7 +354,7 @@ pg_canary_start(struct postgres *pg)
     c->is_swept = false;
     c->beats = c->n_done = 0;
     c->done_ms = uv_now(pg->config.loop);
-    if (!c->is_job_running) {
+    if (!pg_task_is_running(&c->task)) {
         c->job.ino = 0;
         c->job.due.n = c->job.due.n_before = 0;
         memset(c->job.suspects, 0, sizeof c->job.suspects);
@@ -387,10 +379,6 @@ pg_canary_close(struct postgres *pg)
     pg_session_close(c->session);
     c->session = NULL;
     pg_knock_end(&c->knock);
-    c->is_closing = true;
-    if (c->is_job_running) {
-        pg_close_hold(pg); /* until the pool gives the job back */
-    }
     pg_close_handle(pg, (uv_handle_t *)&c->timer);
 }
 
@@ -410,7 +398,7 @@ pg_canary_open(struct postgres *pg, struct err *err)
     (void)uv_timer_init(pg->config.loop, &c->timer);
     beat_timers_add(&c->timer, on_timer);
     c->timer.data = pg;
-    c->work.data = pg;
+    c->task = (struct pg_task){.run = host_run, .done = host_done};
     pg->canary = c;
     return HA_OK;
 }

@@ -6,6 +6,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/health/pg_disks.h"
 #include "agent/postgres/health/pg_forecast.h"
 #include "agent/postgres/health/pg_holders.h"
@@ -24,15 +25,13 @@ struct pg_outlook {
     struct outlook known;
     struct pg_session *session;
     uv_timer_t timer;
-    uv_work_t work;
+    struct pg_task task;
     struct pg_disks_job job;
     uint64_t ticks;
     uint64_t content_tick; /* when the files were last counted; 0 = that is due */
     uint64_t lsn;          /* at the last measurement */
     bool is_minute;        /* the job under way adds to the trends */
     bool is_primary;       /* when the question under way was asked */
-    bool is_job_running;
-    bool is_closing;
 };
 
 static uint64_t
@@ -116,26 +115,17 @@ take_disks(struct pg_outlook *o)
 }
 
 static void
-disks_run(uv_work_t *work)
+disks_run(struct postgres *pg)
 {
-    const struct postgres *pg = work->data;
-
     pg_disks_measure(&pg->outlook->job);
 }
 
 static void
-disks_done(uv_work_t *work, int status)
+disks_done(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
-
-    pg->outlook->is_job_running = false;
-    if (pg->outlook->is_closing) {
-        pg_close_release(pg);
-    } else if (status == 0) {
-        take_disks(pg->outlook);
-        report(pg);
-        ask_server(pg);
-    }
+    take_disks(pg->outlook);
+    report(pg);
+    ask_server(pg);
 }
 
 /* A warning is about to begin, or the operator waits for its end. */
@@ -157,7 +147,7 @@ on_tick(uv_timer_t *timer)
     if (now_s(pg) - o->known.server.at_s > STALE_S) {
         pg_outlook_stop(pg);
     }
-    if (o->is_job_running || !(is_minute || is_busy || is_tense(&o->known))) {
+    if (pg_task_is_running(&o->task) || !(is_minute || is_busy || is_tense(&o->known))) {
         return;
     }
     o->lsn = pg->facts.lsn;
@@ -167,7 +157,7 @@ on_tick(uv_timer_t *timer)
     if (o->job.wants_content) {
         o->content_tick = o->ticks;
     }
-    o->is_job_running = uv_queue_work(pg->config.loop, &o->work, disks_run, disks_done) == 0;
+    pg_task_start(pg, &o->task);
 }
 
 int
@@ -179,7 +169,8 @@ pg_outlook_open(struct postgres *pg, struct err *err)
     o->job.pgdata = pg->config.pgdata;
     o->job.state_dir = pg->config.state_dir;
     (void)uv_timer_init(pg->config.loop, &o->timer);
-    o->timer.data = o->work.data = pg;
+    o->timer.data = pg;
+    o->task = (struct pg_task){.run = disks_run, .done = disks_done};
     return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &o->session, err);
 }
 
@@ -204,11 +195,7 @@ pg_outlook_close(struct postgres *pg)
 {
     struct pg_outlook *o = pg->outlook;
 
-    o->is_closing = true;
     pg_session_close(o->session);
-    if (o->is_job_running) {
-        pg_close_hold(pg);
-    }
     pg_close_handle(pg, (uv_handle_t *)&o->timer);
 }
 

@@ -8,6 +8,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/system/beat_timers.h"
 
@@ -19,8 +20,7 @@
 
 struct pg_recovery {
     uv_timer_t timer;
-    uv_work_t work;
-    bool is_job_running;
+    struct pg_task task;
     uint64_t first_lsn; /* that was seen of this start; 0 = none yet */
     uint64_t first_ms;
     unsigned n_told;
@@ -51,9 +51,8 @@ is_written(const char *pgdata, const struct pg_replayed *at, uint64_t lsn)
 }
 
 static void
-find_end(uv_work_t *work)
+find_end(struct postgres *pg)
 {
-    const struct postgres *pg = work->data;
     struct pg_recovery *r = pg->recovery;
 
     if (r->end_lsn <= r->at.lsn) {
@@ -65,21 +64,15 @@ find_end(uv_work_t *work)
 }
 
 static void
-on_end_found(uv_work_t *work, int status)
+on_end_found(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
     struct pg_recovery *r = pg->recovery;
     const double seconds = (double)(uv_now(pg->config.loop) - r->first_ms + 1) / 1000;
     const double rate = (double)(r->at.lsn - r->first_lsn) / MB / seconds;
     const double left = (double)(r->end_lsn - r->at.lsn) / MB;
     char text[PG_PENDING_MAX] = "";
 
-    r->is_job_running = false;
-    if (uv_is_closing((uv_handle_t *)&r->timer) != 0) {
-        pg_close_release(pg);
-        return;
-    }
-    if (status != 0 || r->first_lsn == 0 || pg->facts.run != PG_RUN_STARTING) {
+    if (r->first_lsn == 0 || pg->facts.run != PG_RUN_STARTING) {
         return;
     }
     (void)snprintf(
@@ -100,7 +93,8 @@ on_timer(uv_timer_t *timer)
         (void)uv_timer_stop(timer);
         return;
     }
-    if (r->is_job_running || pg->look.beats == 0 || pg->look.replayed.segment_bytes == 0) {
+    if (pg_task_is_running(&r->task) || pg->look.beats == 0 ||
+        pg->look.replayed.segment_bytes == 0) {
         return;
     }
     r->n_waits = pg->look.replayed.lsn != r->at.lsn ? 0 : r->n_waits + pg->look.replayed.is_at_end;
@@ -111,7 +105,7 @@ on_timer(uv_timer_t *timer)
         r->first_ms = uv_now(pg->config.loop);
         r->end_lsn = 0;
     } else if (r->at.lsn > r->first_lsn) {
-        r->is_job_running = uv_queue_work(pg->config.loop, &r->work, find_end, on_end_found) == 0;
+        pg_task_start(pg, &r->task);
     }
 }
 
@@ -127,9 +121,6 @@ pg_recovery_start(struct postgres *pg)
 void
 pg_recovery_close(struct postgres *pg)
 {
-    if (pg->recovery->is_job_running) {
-        pg_close_hold(pg); /* until the pool gives the job back */
-    }
     pg_close_handle(pg, (uv_handle_t *)&pg->recovery->timer);
 }
 
@@ -141,6 +132,6 @@ pg_recovery_open(struct postgres *pg, struct err *err)
     (void)uv_timer_init(pg->config.loop, &pg->recovery->timer);
     beat_timers_add(&pg->recovery->timer, on_timer);
     pg->recovery->timer.data = pg;
-    pg->recovery->work.data = pg;
+    pg->recovery->task = (struct pg_task){.run = find_end, .done = on_end_found};
     return HA_OK;
 }

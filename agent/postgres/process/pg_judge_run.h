@@ -9,7 +9,6 @@
 #define HA_POSTGRES_PG_JUDGE_RUN_H
 
 #include <stddef.h>
-#include <uv.h>
 
 #include "base/system/program.h"
 
@@ -27,8 +26,5 @@ int pg_judge_run(const struct postgres *pg,
 
 /* The same without input, and with PG_JUDGE_LIMIT_MS. */
 int pg_judge_ask(const struct postgres *pg, const char *const argv[], char *said, size_t size);
-
-/* As uv_queue_work(), but `run` gets a thread of its own. The caller keeps `work` until `done`. */
-void pg_judge_queue(uv_loop_t *loop, uv_work_t *work, uv_work_cb run, uv_after_work_cb done);
 
 #endif

@@ -6,17 +6,15 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/common/pg_task.h"
 
 #define EVERY_MS 10000
 #define REST_FACTOR 200 /* the pause grows by so many times what a search took */
 
 struct pg_unlogged {
-    uv_work_t work;
-    bool is_job_running;
-    bool is_closed;
+    struct pg_task task;
     uint64_t at_ms;   /* of the next job */
     bool is_found;    /* the job's, while it runs, */
     uint64_t took_ns; /* and this */
@@ -59,9 +57,8 @@ search(const char *parent, const char *name, unsigned depth)
 }
 
 static void
-job_run(uv_work_t *work)
+job_run(struct postgres *pg)
 {
-    const struct postgres *pg = work->data;
     const uint64_t began_ns = uv_hrtime();
 
     pg->unlogged->is_found =
@@ -83,18 +80,12 @@ report(struct postgres *pg, bool has_rows)
 }
 
 static void
-job_done(uv_work_t *work, int status)
+job_done(struct postgres *pg)
 {
-    struct postgres *pg = work->data;
     struct pg_unlogged *u = pg->unlogged;
 
-    u->is_job_running = false;
-    if (u->is_closed) {
-        pg_close_release(pg);
-    } else if (status == 0) {
-        u->at_ms += u->took_ns * REST_FACTOR / 1000000;
-        report(pg, u->is_found);
-    }
+    u->at_ms += u->took_ns * REST_FACTOR / 1000000;
+    report(pg, u->is_found);
 }
 
 void
@@ -105,18 +96,9 @@ pg_unlogged_on_look(struct postgres *pg)
 
     if (pg->facts.is_in_recovery) {
         report(pg, false);
-    } else if (!u->is_job_running && now >= u->at_ms) {
+    } else if (!pg_task_is_running(&u->task) && now >= u->at_ms) {
         u->at_ms = now + EVERY_MS;
-        u->is_job_running = uv_queue_work(pg->config.loop, &u->work, job_run, job_done) == 0;
-    }
-}
-
-void
-pg_unlogged_close(struct postgres *pg)
-{
-    pg->unlogged->is_closed = true;
-    if (pg->unlogged->is_job_running) {
-        pg_close_hold(pg); /* until the pool gives the job back */
+        pg_task_start(pg, &u->task);
     }
 }
 
@@ -125,6 +107,6 @@ pg_unlogged_open(struct postgres *pg, struct err *err)
 {
     (void)err;
     pg->unlogged = pg_parts_new_state(pg, sizeof *pg->unlogged);
-    pg->unlogged->work.data = pg;
+    pg->unlogged->task = (struct pg_task){.run = job_run, .done = job_done};
     return HA_OK;
 }

@@ -14,6 +14,5 @@ struct postgres;
 /* As a part: see pg_parts.h. */
 int pg_unlogged_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 void pg_unlogged_on_look(struct postgres *pg);
-void pg_unlogged_close(struct postgres *pg);
 
 #endif

@@ -6,14 +6,15 @@
 #include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
-#include "agent/postgres/process/pg_judge_run.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_fallback.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_wanted.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/memory.h"
 #include "base/require.h"
+#include "base/system/offload.h"
 
 #define START_WAITS_MS 10000 /* for a judge; then the server starts with what was judged before */
 #define NAMES_MAX 512
@@ -154,28 +155,9 @@ pg_declared_try_next(struct postgres *pg)
 
 /* --- jobs in other threads --- */
 
-static void
-queue(struct postgres *pg, uv_work_t *work, uv_work_cb run, uv_after_work_cb done)
-{
-    pg->declared->n_jobs++;
-    pg_judge_queue(pg->config.loop, work, run, done);
-}
-
-/* False when nothing more is to be done; `pg` may be gone then. */
-static bool
-end_job(struct postgres *pg)
-{
-    pg->declared->n_jobs--;
-    if (pg->declared->is_closed) {
-        pg_close_release(pg);
-        return false;
-    }
-    return !pg->closing.is_begun;
-}
-
 /* Judges what holds for this member. The job has its own copy of everything that can change. */
 struct own_job {
-    uv_work_t work;
+    struct offload work;
     struct postgres *pg;
     bool reads_file;
     struct pg_user_conf of_document[PG_DECLARED_ROLES];
@@ -205,9 +187,9 @@ judge_role(struct own_job *job, size_t role)
 }
 
 static void
-own_job_run(uv_work_t *work)
+own_job_run(void *data)
 {
-    struct own_job *job = work->data;
+    struct own_job *job = data;
     struct pg_judged *j = &job->judged;
     struct pg_user_conf deployed = {0};
 
@@ -249,26 +231,25 @@ log_judged(struct postgres *pg, const struct pg_judged *j, bool has_read_file)
 }
 
 static void
-own_job_done(uv_work_t *work, int status)
+own_job_done(void *data)
 {
-    struct own_job *job = work->data;
+    struct own_job *job = data;
     struct postgres *pg = job->pg;
     struct pg_declared *d = pg->declared;
 
-    (void)status;
-    if (!end_job(pg)) {
+    if (pg->closing.is_begun) {
         judged_free(&job->judged);
-        free(job);
-        return;
+    } else {
+        log_judged(pg, &job->judged, job->reads_file);
+        judged_free(&d->judged);
+        d->judged = job->judged;
+        d->is_judging = false;
+        d->is_stale = true;
+        pg_declared_put_in_force(pg);
+        judge_when_due(pg);
     }
-    log_judged(pg, &job->judged, job->reads_file);
-    judged_free(&d->judged);
-    d->judged = job->judged;
     free(job);
-    d->is_judging = false;
-    d->is_stale = true;
-    pg_declared_put_in_force(pg);
-    judge_when_due(pg);
+    pg_close_release(pg);
 }
 
 static void
@@ -282,7 +263,6 @@ judge_when_due(struct postgres *pg)
     }
     job = calloc(1, sizeof *job);
     REQUIRE(job != NULL, "there is memory");
-    job->work.data = job;
     job->pg = pg;
     job->reads_file = d->is_file_due;
     job->judged.version = d->version;
@@ -294,7 +274,8 @@ judge_when_due(struct postgres *pg)
     }
     d->is_due = d->is_file_due = false;
     d->is_judging = true;
-    queue(pg, &job->work, own_job_run, own_job_done);
+    pg_close_hold(pg);
+    offload_start_thread(&job->work, pg->config.loop, own_job_run, own_job_done, job);
 }
 
 void
@@ -334,7 +315,7 @@ pg_declared_read_file(struct postgres *pg)
 
 /* Judges a change that somebody proposes through this member. */
 struct change_job {
-    uv_work_t work;
+    struct offload work;
     struct postgres *pg;
     struct pg_user_conf deployed;
     int rc;
@@ -346,23 +327,23 @@ struct change_job {
 };
 
 static void
-change_job_run(uv_work_t *work)
+change_job_run(void *data)
 {
-    struct change_job *job = work->data;
+    struct change_job *job = data;
 
     job->rc = pg_wanted_judge_change(job->pg, &job->deployed, &job->before, &job->after, &job->err);
 }
 
 static void
-change_job_done(uv_work_t *work, int status)
+change_job_done(void *data)
 {
-    struct change_job *job = work->data;
+    struct change_job *job = data;
 
-    (void)status;
-    if (end_job(job->pg)) {
+    if (!job->pg->closing.is_begun) {
         job->done(job->data, job->rc, job->err.text);
     }
     pg_user_conf_free(&job->deployed);
+    pg_close_release(job->pg);
     free(job);
 }
 
@@ -373,18 +354,17 @@ pg_declared_judge(struct postgres *pg,
                   void (*done)(void *data, int rc, const char *text),
                   void *data)
 {
-    struct change_job *job = malloc(sizeof *job);
+    struct change_job *job = MUST(malloc(sizeof *job));
 
-    REQUIRE(job != NULL && !pg->declared->is_closed, "there is memory, and a PostgreSQL");
     memset(job, 0, offsetof(struct change_job, before));
-    job->work.data = job;
     job->pg = pg;
     document_copy(&job->before, before);
     document_copy(&job->after, after);
     job->done = done;
     job->data = data;
     pg_user_conf_copy(&job->deployed, &pg->declared->judged.deployed);
-    queue(pg, &job->work, change_job_run, change_job_done);
+    pg_close_hold(pg);
+    offload_start_thread(&job->work, pg->config.loop, change_job_run, change_job_done, job);
 }
 
 /* --- life --- */
@@ -416,15 +396,6 @@ pg_declared_read_deployed(struct postgres *pg, struct err *err)
         }
     }
     return rc;
-}
-
-void
-pg_declared_close(struct postgres *pg)
-{
-    pg->declared->is_closed = true;
-    for (unsigned i = 0; i < pg->declared->n_jobs; i++) {
-        pg_close_hold(pg);
-    }
 }
 
 void

@@ -41,8 +41,6 @@ struct pg_declared {
     bool is_due; /* something has changed that is not judged yet */
     bool is_file_due;
     bool is_judging;
-    unsigned n_jobs; /* in other threads */
-    bool is_closed;
 
     bool is_stale;   /* pg->user_conf is not made of `judged` yet */
     bool is_primary; /* the role that it is for */
@@ -84,7 +82,6 @@ void pg_declared_put_in_force(struct postgres *pg);
 void pg_declared_init(struct postgres *pg);
 void pg_declared_on_look(struct postgres *pg);
 void pg_declared_add_settings(const struct postgres *pg, struct pg_text *text);
-void pg_declared_close(struct postgres *pg);
 void pg_declared_free(struct postgres *pg);
 
 #endif

@@ -13,6 +13,6 @@ struct postgres;
 void pg_mile_begin(struct postgres *pg, const struct mile_job *job);
 
 int pg_mile_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
-void pg_mile_close(struct postgres *pg);
+void pg_mile_free(struct postgres *pg);
 
 #endif

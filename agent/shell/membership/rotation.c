@@ -76,9 +76,9 @@ warn(void *data, const char *text)
 }
 
 static void
-read_in_pool(uv_work_t *work)
+read_in_pool(void *data)
 {
-    struct agent_rotation *r = &((struct agent *)work->data)->rotation;
+    struct agent_rotation *r = &((struct agent *)data)->rotation;
 
     r->err = (struct err){0};
     if (secrets_read_again(&r->next, &r->changed, &r->err) == HA_OK) {
@@ -87,16 +87,15 @@ read_in_pool(uv_work_t *work)
 }
 
 static void
-on_read(uv_work_t *work, int status)
+on_read(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
     struct agent_rotation *r = &agent->rotation;
 
-    r->is_busy = false;
     memcpy(r->fault, r->err.text, sizeof r->fault);
     if (r->err.code != HA_OK) {
         log_write(LOG_LEVEL_ERROR, "secrets", "all secrets stay as they were: %s", r->err.text);
-    } else if (status == 0 && !agent->is_ending) {
+    } else if (!agent->is_ending) {
         agent->config.secrets = r->next;
         put_in_force(agent, r->changed);
         log_write(LOG_LEVEL_INFO, "secrets", "the secrets were read again");
@@ -112,14 +111,11 @@ agent_read_secrets(struct agent *agent)
 {
     struct agent_rotation *r = &agent->rotation;
 
-    r->is_due = r->is_busy;
-    if (r->is_busy || agent->is_ending) {
+    r->is_due = r->work.is_running;
+    if (r->work.is_running || agent->is_ending) {
         return;
     }
     key_lock(&r->next, sizeof r->next);
     r->next = agent->config.secrets;
-    r->is_busy = true;
-    r->work.data = agent;
-    REQUIRE(uv_queue_work(&agent->loop, &r->work, read_in_pool, on_read) == 0,
-            "work can be queued");
+    offload_start(&r->work, &agent->loop, read_in_pool, on_read, agent);
 }

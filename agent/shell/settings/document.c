@@ -15,11 +15,10 @@ struct agent_document {
     unsigned unheard; /* DOCUMENT_BIT()s of what the consumers have not been told */
     bool was_primary; /* as they were told */
 
-    /* While it is_saving, `saved` and `save_err` belong to the thread pool. */
-    uv_work_t save_work;
+    /* While `save_work` runs, `saved` and `save_err` belong to the thread pool. */
+    struct offload save_work;
     struct document_memory saved;
     struct err save_err;
-    bool is_saving;
     bool is_save_due;
 };
 
@@ -80,9 +79,9 @@ agent_document_follow(struct agent *agent)
 static void save(struct agent *agent);
 
 static void
-save_in_pool(uv_work_t *work)
+save_in_pool(void *data)
 {
-    const struct agent *agent = work->data;
+    const struct agent *agent = data;
     struct agent_document *d = agent->document;
 
     d->save_err.code =
@@ -90,13 +89,12 @@ save_in_pool(uv_work_t *work)
 }
 
 static void
-saved(uv_work_t *work, int status)
+saved(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
     struct agent_document *d = agent->document;
 
-    d->is_saving = false;
-    if (status == 0 && d->save_err.code != HA_OK) {
+    if (d->save_err.code != HA_OK) {
         log_write(LOG_LEVEL_WARN,
                   "document",
                   "after a restart this member has older settings until it has heard Raft's "
@@ -113,18 +111,15 @@ save(struct agent *agent)
 {
     struct agent_document *d = agent->document;
 
-    d->is_save_due = d->is_saving;
-    if (d->is_saving) {
+    d->is_save_due = d->save_work.is_running;
+    if (d->save_work.is_running) {
         return;
     }
-    d->is_saving = true;
     d->saved.cluster_id = d->memory.cluster_id;
     d->saved.era = d->memory.era;
     d->saved.level = d->memory.level;
     document_store_copy(&d->saved.store, &d->memory.store);
-    d->save_work.data = agent;
-    REQUIRE(uv_queue_work(&agent->loop, &d->save_work, save_in_pool, saved) == 0,
-            "the pool takes work");
+    offload_start(&d->save_work, &agent->loop, save_in_pool, saved, agent);
 }
 
 /* After a start, Raft replays versions that this member has left behind. */

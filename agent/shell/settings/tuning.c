@@ -124,22 +124,21 @@ tuning_follow(struct agent *agent, const struct document *doc, struct document_p
 }
 
 static void
-read_in_pool(uv_work_t *work)
+read_in_pool(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
     struct agent_tuning *t = &agent->tuning;
 
     t->rc = config_live_read_file(agent->config.settings_path, &t->file, &t->err);
 }
 
 static void
-on_read(uv_work_t *work, int status)
+on_read(void *data)
 {
-    struct agent *agent = work->data;
+    struct agent *agent = data;
     struct agent_tuning *t = &agent->tuning;
 
-    t->is_busy = false;
-    if (status != 0 || agent->is_ending) {
+    if (agent->is_ending) {
         return;
     }
     if (t->rc == HA_OK) {
@@ -165,12 +164,9 @@ tuning_read_file(struct agent *agent)
 {
     struct agent_tuning *t = &agent->tuning;
 
-    t->is_due = t->is_busy;
-    if (t->is_busy || agent->is_ending || agent->config.settings_path[0] == 0) {
+    t->is_due = t->work.is_running;
+    if (t->work.is_running || agent->is_ending || agent->config.settings_path[0] == 0) {
         return;
     }
-    t->is_busy = true;
-    t->work.data = agent;
-    REQUIRE(uv_queue_work(&agent->loop, &t->work, read_in_pool, on_read) == 0,
-            "work can be queued");
+    offload_start(&t->work, &agent->loop, read_in_pool, on_read, agent);
 }

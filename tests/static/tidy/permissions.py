@@ -49,10 +49,10 @@ def check_permissions(tally, root):
 def check_permissions_bites(tally, root):
     tree = Tree(root)
     found = [*unused_arrows(tree, {"base": ["base/", "store/state/state.h"]}),
-             *unused_owners(tree, {r"uv\.h": ["raft/", "base/"]}),
+             *unused_owners(tree, {r"uv\.h": ["raft/", "store/"]}),
              *unused_exceptions(tree, {("sleep", "store/disk/lock.c"): "",
                                        ("sleep", "base/err.c"): ""})]
-    wanted = [("base", "store/state/state.h"), (r"uv\.h", "base/"), ("sleep", "base/err.c")]
+    wanted = [("base", "store/state/state.h"), (r"uv\.h", "store/"), ("sleep", "base/err.c")]
     tally.ok() if found == wanted else tally.fail(f"permissions-bite: {found}")
 
 

@@ -77,7 +77,7 @@ OWNERS = {
     r"libpq-fe\.h": ["agent/postgres/sql/pg_query.c", "tools/hapool/pgbouncer/",
                      "tools/hactl/gateway/query.c", "fence/ha_fence/asker.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
-              "agent/events/", "tests/"],
+              "agent/events/", "base/system/offload.h", "tests/"],
     r"openssl/": ["trust/", "agent/net/", "agent/postgres/catalog/pg_scram.c", "agent/pcp/",
                   "tools/", "agent/events/webhook.c", "tests/"],
     r"jansson\.h": ["agent/audit/", "agent/events/", "agent/api/", "tools/", "tests/",
