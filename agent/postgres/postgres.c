@@ -40,6 +40,7 @@
 #include "agent/postgres/health/pg_restore.h"
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/process/pg_work.h"
@@ -124,7 +125,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_site_open, .on_look = pg_site_on_look, .close = pg_site_close},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.init = pg_pooler_init, .start = pg_pooler_start, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
-    {.open = pg_upgrade_open, .close = pg_upgrade_close},
+    {.open = pg_upgrade_open},
     {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop},
     {.init = pg_collation_init, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
@@ -311,6 +312,9 @@ postgres_close(struct postgres *pg, void (*closed)(void *data), void *data)
     pg_close_begin(pg, closed, data);
     if (pg->controldata != NULL) {
         pg_child_kill(pg->controldata);
+    }
+    for (enum pg_job_kind kind = 0; kind < PG_JOB_KINDS; kind++) {
+        pg_job_cancel(pg, kind);
     }
     pg_op_drop(pg);
     pg_survey_free(&pg->survey);

@@ -62,6 +62,8 @@ offload_cancel(struct offload *offload)
 struct thread {
     struct offload *offload;
     uv_async_t ended;
+    uv_timer_t pause;
+    unsigned n_handles;
     pthread_t id;
     void *stack;
 };
@@ -79,7 +81,11 @@ thread_main(void *data)
 static void
 on_thread_closed(uv_handle_t *handle)
 {
-    free(handle->data);
+    struct thread *t = handle->data;
+
+    if (--t->n_handles == 0) {
+        free(t);
+    }
 }
 
 static void
@@ -89,6 +95,21 @@ thread_free(struct thread *t)
         (void)munmap(t->stack, STACK_BYTES);
     }
     uv_close((uv_handle_t *)&t->ended, on_thread_closed);
+    uv_close((uv_handle_t *)&t->pause, on_thread_closed);
+}
+
+/* On a busy machine the thread may wait long for the processor that it needs to end. */
+static void
+try_join(uv_timer_t *pause)
+{
+    struct thread *t = pause->data;
+
+    if (pthread_tryjoin_np(t->id, NULL) != 0) {
+        (void)uv_timer_start(pause, try_join, 1, 0);
+        return;
+    }
+    thread_free(t);
+    end(t->offload, false);
 }
 
 static void
@@ -96,9 +117,7 @@ on_thread_ended(uv_async_t *ended)
 {
     struct thread *t = ended->data;
 
-    (void)pthread_join(t->id, NULL);
-    thread_free(t);
-    end(t->offload, false);
+    try_join(&t->pause);
 }
 
 /* glibc would keep a stack of its own for the next thread, and the agent locks its memory. */
@@ -133,7 +152,8 @@ offload_start_thread(struct offload *offload,
 
     REQUIRE(!offload->is_running, "one piece of work at a time");
     *offload = (struct offload){.is_running = true, .run = run, .done = done, .data = data};
-    *t = (struct thread){.offload = offload, .ended.data = t};
+    *t = (struct thread){.offload = offload, .ended.data = t, .pause.data = t, .n_handles = 2};
+    (void)uv_timer_init(loop, &t->pause);
     REQUIRE(uv_async_init(loop, &t->ended, on_thread_ended) == 0, "a loop can be woken");
     /* At the limit of processes no program starts either, so none can hang in the pool. */
     if (!thread_create(t)) {

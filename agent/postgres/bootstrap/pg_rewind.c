@@ -247,8 +247,8 @@ recover(struct postgres *pg, struct err *err)
                                 "--single",
                                 "-D",
                                 pg->config.pgdata,
-                                pg->owned->config_option,
-                                pg->owned->data_option,
+                                pg->conf_files.config_option,
+                                pg->conf_files.data_option,
                                 "template1",
                                 NULL};
     int rc = pg_owned_prepare(pg, err);

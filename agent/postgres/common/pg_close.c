@@ -62,6 +62,11 @@ pg_close_begin(struct postgres *pg, void (*closed)(void *data), void *data)
 void
 pg_close_step(struct postgres *pg)
 {
+    for (size_t i = 0; i < PG_JOB_KINDS; i++) {
+        if (pg->jobs[i] != NULL) {
+            return;
+        }
+    }
     if (pg->postmaster.child != NULL || pg->tool.child != NULL || pg->removal.is_running ||
         pg->controldata != NULL || uv_is_closing((uv_handle_t *)&pg->op.timer)) {
         return;

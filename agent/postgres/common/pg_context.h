@@ -17,7 +17,33 @@
 #include "agent/postgres/common/pg_parts.h"
 #include "agent/postgres/common/pg_report.h"
 
+/* Returns the code of a call that fails. */
+#define TRY(call)                                                                                  \
+    do {                                                                                           \
+        const int try_rc = (call);                                                                 \
+        if (try_rc != HA_OK) {                                                                     \
+            return try_rc;                                                                         \
+        }                                                                                          \
+    } while (0)
+
 struct pg_child;
+
+/* One job (process/pg_job.h) of each kind can run at a time. */
+enum pg_job_kind {
+    PG_JOB_DATA = 0, /* makes or replaces PGDATA: an operation, or the tidying at the start */
+    PG_JOB_DISCARD,  /* removes data that were replaced */
+    PG_JOB_SURVEY,
+    PG_JOB_UPGRADE,
+    PG_JOB_KINDS,
+};
+
+/* How `postgres` finds the configuration of PGDATA. */
+struct pg_conf_files {
+    bool is_wrapped; /* postgresql.conf is mounted */
+    /* For the command line: a file from elsewhere may name another data directory. */
+    char config_option[PG_PATH_MAX + 64];
+    char data_option[PG_PATH_MAX + 64];
+};
 
 struct pg_paths {
     char bin_dir[PG_PATH_MAX];
@@ -86,21 +112,24 @@ struct postgres {
     void *states[PG_STATES_MAX];   /* pg_parts.c */
     size_t n_states;               /* pg_parts.c */
 
-    struct pg_paths paths;       /* pg_find.c */
-    struct pg_facts facts;       /* pg_report.c */
-    struct pg_report report;     /* pg_report.c */
-    struct pg_look look;         /* pg_watch.c */
-    struct pg_settings settings; /* whom it follows, and how: pg_settings.c */
-    struct pg_lines lines;       /* pg_log.c */
-    struct pg_operation op;      /* pg_operation.c */
-    struct pg_closing closing;   /* pg_close.c */
+    struct pg_paths paths;           /* pg_find.c */
+    struct pg_conf_files conf_files; /* pg_owned.c */
+    struct pg_facts facts;           /* pg_report.c */
+    struct pg_report report;         /* pg_report.c */
+    struct pg_look look;             /* pg_watch.c */
+    struct pg_settings settings;     /* whom it follows, and how: pg_settings.c */
+    struct pg_lines lines;           /* pg_log.c */
+    struct pg_operation op;          /* pg_operation.c */
+    struct pg_closing closing;       /* pg_close.c */
 
     /* What runs: a cancel and the close wait for it. */
-    struct pg_postmaster postmaster; /* pg_postmaster.c */
-    struct pg_tool tool;             /* pg_tool.c */
-    struct pg_data_look data;        /* pg_data.c */
-    struct pg_removal removal;       /* pg_swap_old.c */
-    struct pg_child *controldata;    /* pg_controldata beside a running server: pg_least.c */
+    struct pg_postmaster postmaster;      /* pg_postmaster.c */
+    struct pg_tool tool;                  /* pg_tool.c */
+    struct pg_data_look data;             /* pg_data.c */
+    struct pg_removal removal;            /* pg_swap_old.c */
+    struct pg_child *controldata;         /* pg_controldata beside a running server: pg_least.c */
+    struct pg_runner *jobs[PG_JOB_KINDS]; /* pg_job.c */
+    bool sees_server; /* only in a job's copy: a server runs, or the job's own: pg_job.c */
 
     /* Known to settings/, and to those above it that include their headers. */
     struct pg_user_conf *user_conf; /* the operator's settings in force: pg_declared.c */

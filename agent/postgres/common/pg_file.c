@@ -354,6 +354,7 @@ queue_late(const struct postgres *pg, const char *path, struct pg_text *text)
 {
     struct late_file **at = &late.waiting;
 
+    REQUIRE(pg->config.loop != NULL, "the queue is the loop's; a job syncs at once");
     while (*at != NULL && strcmp((*at)->path, path) != 0) {
         at = &(*at)->next;
     }

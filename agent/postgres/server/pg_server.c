@@ -160,7 +160,7 @@ spawn(struct postgres *pg, struct err *err)
     char program[PG_PATH_MAX + 16];
     char set[10 + PG_LEAST_COUNT + 1][PG_PATH_MAX + 64];
     const char *argv[ARGS_MAX] = {
-        program, "-D", c->pgdata, pg->owned->config_option, pg->owned->data_option};
+        program, "-D", c->pgdata, pg->conf_files.config_option, pg->conf_files.data_option};
     struct pg_text libraries = {0};
     size_t n = 5;
     size_t n_set = 0;

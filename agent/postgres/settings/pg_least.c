@@ -25,7 +25,6 @@
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/settings/pg_adopt.h"
-#include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/sql/pg_text.h"
 
 /* And as many slots. A base backup takes two of each, and all members may need one at once. One
@@ -152,8 +151,8 @@ ask_next(struct postgres *pg, struct err *err)
     const char *const argv[] = {program,
                                 "-D",
                                 pg->config.pgdata,
-                                pg->owned->config_option,
-                                pg->owned->data_option,
+                                pg->conf_files.config_option,
+                                pg->conf_files.data_option,
                                 "-C",
                                 at < PG_LEAST_COUNT ? SETTINGS[at].name : "wal_level",
                                 NULL};

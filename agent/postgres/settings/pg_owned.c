@@ -252,7 +252,7 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
 int
 pg_owned_adapt(struct postgres *pg, const char *pgdata, struct err *err)
 {
-    const bool is_left = pg->owned->is_wrapped && strcmp(pgdata, pg->config.pgdata) == 0;
+    const bool is_left = pg->conf_files.is_wrapped && strcmp(pgdata, pg->config.pgdata) == 0;
     const int rc = is_left ? HA_OK : put_include(pg, pgdata, err);
 
     return rc == HA_OK ? pg_owned_scrub(pg, pgdata, err) : rc;
@@ -261,7 +261,7 @@ pg_owned_adapt(struct postgres *pg, const char *pgdata, struct err *err)
 int
 pg_owned_prepare(struct postgres *pg, struct err *err)
 {
-    struct pg_owned *o = pg->owned;
+    struct pg_conf_files *o = &pg->conf_files;
     char conf[PG_PATH_MAX + 32];
     char wrapper[PG_PATH_MAX + 32];
     struct pg_text text = {0};

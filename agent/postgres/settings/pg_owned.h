@@ -11,7 +11,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "agent/postgres/common/pg_limits.h"
 #include "base/err.h"
 
 struct pg_user_conf;
@@ -27,10 +26,6 @@ struct pg_file_mark {
 
 struct pg_owned {
     struct pg_file_mark judged[2]; /* postgresql.conf, postgresql.auto.conf: as looked at last */
-    bool is_wrapped;               /* postgresql.conf is mounted */
-    /* For the command line of `postgres`: a file from elsewhere may name another data directory. */
-    char config_option[PG_PATH_MAX + 64];
-    char data_option[PG_PATH_MAX + 64];
 };
 
 /* First of all before `postgres` runs on PGDATA: looks at its configuration files. */

@@ -7,6 +7,7 @@
 
 #include "agent/postgres/sql/pg_pins.h"
 #include "agent/postgres/sql/pg_way.h"
+#include "base/memory.h"
 #include "base/system/clear_password.h"
 
 #define DETOUR_MS 5000 /* then the usual way is tried again, which may be a line in the log */
@@ -142,10 +143,9 @@ session_answer(struct pg_session *s, struct pg_answer *answer, PGresult *result)
 static void
 session_fail(struct pg_session *s, int rc, const char *text)
 {
-    char line[512];
-    struct pg_answer answer = {.rc = rc, .text = line};
+    struct pg_answer answer = {.rc = rc};
 
-    copy_line(line, sizeof line, text);
+    copy_line(answer.text, sizeof answer.text, text);
     s->was_refused = s->phase == PHASE_CONNECTING;
     session_drop(s);
     if (s->done != NULL) {
@@ -165,9 +165,8 @@ is_refusal(const PGresult *result)
 static void
 session_complete(struct pg_session *s)
 {
-    char line[512] = "";
     PGresult *result = s->result;
-    struct pg_answer answer = {.text = line, .version = PQserverVersion(s->conn)};
+    struct pg_answer answer = {.version = PQserverVersion(s->conn)};
     const ExecStatusType status = PQresultStatus(result);
 
     /* The fence refuses and then ends the session: the refusal is the answer, not the end. */
@@ -186,7 +185,7 @@ session_complete(struct pg_session *s)
 
         answer.rc = HA_EREFUSED;
         (void)snprintf(answer.sqlstate, sizeof answer.sqlstate, "%s", state == NULL ? "" : state);
-        copy_line(line, sizeof line, PQresultErrorMessage(result));
+        copy_line(answer.text, sizeof answer.text, PQresultErrorMessage(result));
     }
     if ((s->detours & PG_DETOUR_DATABASE) != 0) {
         session_drop(s); /* CREATE DATABASE fails while anybody is in its template */
@@ -454,10 +453,7 @@ pg_session_ask(
     if (s->done != NULL) {
         return HA_EBUSY;
     }
-    s->sql = strdup(sql);
-    if (s->sql == NULL) {
-        return HA_ENOMEM;
-    }
+    s->sql = MUST(strdup(sql));
     s->timeout_ms = timeout_ms;
     s->done = done;
     s->data = data;
@@ -500,6 +496,23 @@ pg_answer_get(const struct pg_answer *answer, int row, int column)
         return "";
     }
     return PQgetvalue(result, row, column);
+}
+
+void
+pg_answer_copy(struct pg_answer *out, const struct pg_answer *answer)
+{
+    pg_answer_free(out);
+    *out = *answer;
+    if (answer->result != NULL) {
+        out->result = MUST(PQcopyResult(answer->result, PG_COPYRES_ATTRS | PG_COPYRES_TUPLES));
+    }
+}
+
+void
+pg_answer_free(struct pg_answer *copy)
+{
+    PQclear(copy->result);
+    copy->result = NULL;
 }
 
 int

@@ -54,11 +54,11 @@ struct pg_answer {
      * HA_ETIMEOUT. */
     int rc;
     char sqlstate[6];
-    const char *text; /* what the server or libpq said, one line; "" when all is well */
+    char text[512]; /* what the server or libpq said, one line; "" when all is well */
     int n_rows;
     int version;     /* PG_VERSION_NUM of the server, 0 when it was not reached */
     uint8_t detours; /* enum pg_detour: those that this connection took, or tried */
-    const void *result;
+    void *result;
 };
 
 typedef void (*pg_answer_fn)(void *data, const struct pg_answer *answer);
@@ -91,6 +91,11 @@ void pg_session_reset(struct pg_session *session);
 
 /* Text of a field, "" for NULL and for fields that are not there. */
 const char *pg_answer_get(const struct pg_answer *answer, int row, int column);
+
+/* Makes `out`, which is zeroed or such a copy, a copy that outlasts the callback. Any one thread may
+ * read it. */
+void pg_answer_copy(struct pg_answer *out, const struct pg_answer *answer);
+void pg_answer_free(struct pg_answer *copy);
 
 /* The SCRAM-SHA-256 verifier of a password, malloc'ed: no server ever sees the password itself. */
 char *pg_scram_verifier(const char *user, const char *password, struct err *err) HA_MUST_CHECK;

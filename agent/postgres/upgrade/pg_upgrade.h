@@ -2,7 +2,7 @@
  * pg_upgrade.h - runs the jobs of a major upgrade that the core orders.
  *
  * The program upgrade-job does what needs PostgreSQL's tools, as PostgreSQL's user; this writes the
- * stage before and after it. A job is no operation (pg_operation.h): some run for long beside a
+ * stage before and after it. Such a job (pg_job.h) is no operation (pg_operation.h): some run for long beside a
  * server that serves. The callback on_upgrade tells its end.
  */
 #ifndef HA_POSTGRES_PG_UPGRADE_H
@@ -15,7 +15,6 @@ struct postgres;
 
 /* Fails where the stage on disk cannot be read. */
 int pg_upgrade_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
-void pg_upgrade_close(struct postgres *pg);
 
 /* As it was read at the start, or after the last job. */
 struct upgrade_disk pg_upgrade_disk(const struct postgres *pg);

@@ -10,6 +10,7 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/path.h"
 
 #define STAGE_FILE "stage"
 #define KEPT "kept"
@@ -32,9 +33,9 @@ upgrade_dirs_paths(const struct postgres *pg, struct pg_side_paths *p)
     pg_side_paths(pg, p);
     const char *between = p->is_inside ? "/.hawser." : ".";
 
-    (void)snprintf(p->fresh, sizeof p->fresh, "%.960s%supgrade", pg->config.pgdata, between);
-    (void)snprintf(p->old, sizeof p->old, "%.960s%sbefore-upgrade", pg->config.pgdata, between);
-    (void)snprintf(p->fresh_data, sizeof p->fresh_data, "%s/data", p->fresh);
+    (void)PATH_FORMAT(p->fresh, "%s%supgrade", pg->config.pgdata, between);
+    (void)PATH_FORMAT(p->old, "%s%sbefore-upgrade", pg->config.pgdata, between);
+    (void)PATH_FORMAT(p->fresh_data, "%s/data", p->fresh);
     pg_side_data_in(p->old, p->old_data);
 }
 
@@ -43,7 +44,7 @@ read_in(const char *dir, const char *name, char **text, struct err *err)
 {
     char path[PG_PATH_MAX + 64];
 
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    (void)PATH_FORMAT(path, "%s/%s", dir, name);
     return pg_file_read(path, text, err);
 }
 
@@ -83,11 +84,10 @@ write_stage(struct postgres *pg, const char *side, uint64_t number, uint8_t stag
     char path[PG_PATH_MAX + 64];
     struct pg_text text = {0};
 
-    (void)snprintf(path, sizeof path, "%s/" STAGE_FILE, side);
+    (void)PATH_FORMAT(path, "%s/" STAGE_FILE, side);
     pg_text_add(&text, "%llu %s\n", (unsigned long long)number, STAGES[stage]);
-    const int rc = pg_file_write(pg, path, &text, err);
-
-    return rc == HA_OK ? pg_side_sync(side, err) : rc;
+    TRY(pg_file_write(pg, path, &text, err));
+    return pg_side_sync(side, err);
 }
 
 int
@@ -97,7 +97,6 @@ upgrade_dirs_read(const struct postgres *pg, struct upgrade_disk *disk, struct e
     char data[PG_PATH_MAX];
     uint8_t ignored;
     char *version;
-    int rc;
 
     *disk = (struct upgrade_disk){0};
     upgrade_dirs_paths(pg, &p);
@@ -107,14 +106,10 @@ upgrade_dirs_read(const struct postgres *pg, struct upgrade_disk *disk, struct e
         disk->data_major = (uint8_t)strtoul(version, NULL, 10);
         free(version);
     }
-    rc = read_stage(p.fresh, &disk->number, &disk->stage, err);
-    if (rc == HA_OK) {
-        rc = read_stage(p.old, &disk->old_number, &ignored, err);
-    }
-    if (rc == HA_OK && disk->stage == STAGE_CONVERTED) {
-        rc = pg_control_read_sysid(p.fresh_data, &disk->sysid, err);
-    }
-    return rc;
+    TRY(read_stage(p.fresh, &disk->number, &disk->stage, err));
+    TRY(read_stage(p.old, &disk->old_number, &ignored, err));
+    return disk->stage == STAGE_CONVERTED ? pg_control_read_sysid(p.fresh_data, &disk->sysid, err)
+                                          : HA_OK;
 }
 
 static int
@@ -128,7 +123,6 @@ upgrade_dirs_mark(struct postgres *pg, uint64_t number, uint8_t stage, struct er
 {
     struct pg_side_paths p;
     char parent[PG_PATH_MAX];
-    int rc = HA_OK;
 
     upgrade_dirs_paths(pg, &p);
     if (pg_side_mark_read(p.fresh) == MARK_FOREIGN) {
@@ -136,10 +130,10 @@ upgrade_dirs_mark(struct postgres *pg, uint64_t number, uint8_t stage, struct er
     }
     if (stage == STAGE_PREPARING || stage == STAGE_SETTING_ASIDE) {
         pg_side_parent(p.fresh, parent);
-        rc = pg_side_make(pg, p.fresh, "making", err);
-        rc = rc == HA_OK ? pg_side_sync(parent, err) : rc;
+        TRY(pg_side_make(pg, p.fresh, "making", err));
+        TRY(pg_side_sync(parent, err));
     }
-    return rc == HA_OK ? write_stage(pg, p.fresh, number, stage, err) : rc;
+    return write_stage(pg, p.fresh, number, stage, err);
 }
 
 int
@@ -167,13 +161,12 @@ upgrade_dirs_remove(const char *side, struct err *err)
 static int
 move_out(struct postgres *pg, const struct pg_side_paths *p, uint64_t number, struct err *err)
 {
-    int rc = pg_side_move_out(pg, p, "aside", err);
-
-    if (rc == HA_OK && access(p->old, F_OK) == 0) {
-        rc = pg_side_keep(pg, p, err);
-        rc = rc == HA_OK ? write_stage(pg, p->old, number, STAGE_NONE, err) : rc;
+    TRY(pg_side_move_out(pg, p, "aside", err));
+    if (access(p->old, F_OK) == 0) {
+        TRY(pg_side_keep(pg, p, err));
+        TRY(write_stage(pg, p->old, number, STAGE_NONE, err));
     }
-    return rc;
+    return HA_OK;
 }
 
 static int
@@ -196,19 +189,19 @@ upgrade_dirs_move(struct postgres *pg, uint64_t number, struct err *err)
 {
     struct pg_side_paths p;
     struct upgrade_disk disk;
-    int rc = upgrade_dirs_read(pg, &disk, err);
 
+    TRY(upgrade_dirs_read(pg, &disk, err));
     upgrade_dirs_paths(pg, &p);
-    if (rc == HA_OK && disk.stage == STAGE_CONVERTED) {
-        rc = upgrade_dirs_check_free(pg, err);
-        rc = rc == HA_OK ? upgrade_dirs_mark(pg, number, STAGE_MOVING_OUT, err) : rc;
+    if (disk.stage == STAGE_CONVERTED) {
+        TRY(upgrade_dirs_check_free(pg, err));
+        TRY(upgrade_dirs_mark(pg, number, STAGE_MOVING_OUT, err));
     }
-    if (rc == HA_OK && (disk.stage == STAGE_CONVERTED || disk.stage == STAGE_MOVING_OUT)) {
-        rc = move_out(pg, &p, number, err);
-        rc = rc == HA_OK ? upgrade_dirs_mark(pg, number, STAGE_MOVING_IN, err) : rc;
+    if ((disk.stage == STAGE_CONVERTED || disk.stage == STAGE_MOVING_OUT)) {
+        TRY(move_out(pg, &p, number, err));
+        TRY(upgrade_dirs_mark(pg, number, STAGE_MOVING_IN, err));
     }
-    rc = rc == HA_OK ? move_in(pg, &p, err) : rc;
-    return rc == HA_OK ? upgrade_dirs_remove(p.fresh, err) : rc;
+    TRY(move_in(pg, &p, err));
+    return upgrade_dirs_remove(p.fresh, err);
 }
 
 int
@@ -216,17 +209,17 @@ upgrade_dirs_set_aside(struct postgres *pg, uint64_t number, struct err *err)
 {
     struct pg_side_paths p;
     struct upgrade_disk disk;
-    int rc = upgrade_dirs_read(pg, &disk, err);
 
-    if (rc == HA_OK && pg_side_is_torn(pg)) { /* half rewound: worth no more than any old copy */
+    TRY(upgrade_dirs_read(pg, &disk, err));
+    if (pg_side_is_torn(pg)) { /* half rewound: worth no more than any old copy */
         pg_side_paths(pg, &p);
         return pg_side_keep(pg, &p, err);
     }
     upgrade_dirs_paths(pg, &p);
-    if (rc == HA_OK && disk.stage != STAGE_SETTING_ASIDE) {
-        rc = upgrade_dirs_check_free(pg, err);
-        rc = rc == HA_OK ? upgrade_dirs_mark(pg, number, STAGE_SETTING_ASIDE, err) : rc;
+    if (disk.stage != STAGE_SETTING_ASIDE) {
+        TRY(upgrade_dirs_check_free(pg, err));
+        TRY(upgrade_dirs_mark(pg, number, STAGE_SETTING_ASIDE, err));
     }
-    rc = rc == HA_OK ? move_out(pg, &p, number, err) : rc;
-    return rc == HA_OK ? upgrade_dirs_remove(p.fresh, err) : rc;
+    TRY(move_out(pg, &p, number, err));
+    return upgrade_dirs_remove(p.fresh, err);
 }

@@ -5,7 +5,7 @@
  * crash. PGDATA.before-upgrade has the old data afterwards, and the number of that upgrade. Where
  * PGDATA cannot be renamed they are .hawser.upgrade and .hawser.before-upgrade in it.
  *
- * Blocks: renames and small files only. Trees are removed by the job's program.
+ * For a job's thread: all but upgrade_dirs_read() sync. Trees are removed by the job's program.
  */
 #ifndef HA_POSTGRES_UPGRADE_DIRS_H
 #define HA_POSTGRES_UPGRADE_DIRS_H

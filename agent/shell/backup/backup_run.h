@@ -7,7 +7,7 @@
 #define HA_SHELL_BACKUP_RUN_H
 
 #include "agent/core/backup/backup_record.h"
-#include "agent/postgres/backup/pg_progress.h"
+#include "agent/postgres/process/pg_progress.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/shell/agent.h"
 

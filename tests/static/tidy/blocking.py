@@ -43,6 +43,8 @@ AUDIT = {
         shell/main.c durable_save
         shell/memory.c durable_save state_cache_save statvfs
         shell/own_dir.c opendir""",
+    "in a job's thread (postgres/process/pg_job.h)": """
+        postgres/upgrade/upgrade_dirs.c pg_file_write pg_side_sync""",
     "helpers, whose callers are listed": """
         postgres/common/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
         postgres/common/pg_file.c pg_file_write_standby_signal small_file_replace""",
@@ -79,8 +81,6 @@ AUDIT = {
         postgres/process/pg_proc.c opendir proc_list_all""",
     "on the loop at a promotion and at a clean stop; the pool keeps the directory in the cache": """
         postgres/backup/pg_archive_marks.c fdopendir""",
-    "on the loop of a holder, once for each stage of a major upgrade: a known gap": """
-        postgres/upgrade/upgrade_dirs.c pg_file_write pg_side_sync""",
 }
 
 

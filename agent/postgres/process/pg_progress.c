@@ -1,4 +1,4 @@
-#include "agent/postgres/backup/pg_progress.h"
+#include "agent/postgres/process/pg_progress.h"
 
 #include <stdlib.h>
 #include <string.h>
