@@ -12,7 +12,6 @@
 #include "agent/postgres/backup/pg_archive.h"
 #include "agent/postgres/backup/pg_archiver.h"
 #include "agent/postgres/backup/pg_backup.h"
-#include "agent/postgres/backup/pg_source.h"
 #include "agent/postgres/bootstrap/pg_clone.h"
 #include "agent/postgres/bootstrap/pg_diverged.h"
 #include "agent/postgres/bootstrap/pg_initdb.h"
@@ -66,14 +65,51 @@
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/postgres/wal/pg_mile.h"
 
+/* --- operations that are jobs --- */
+
+static void
+on_job_looked_at(struct postgres *pg)
+{
+    if (!pg_op_check_canceled(pg)) {
+        pg_op_finish(pg, HA_OK, "%s", "");
+    }
+}
+
+/* A job that was canceled may have swapped the data all the same. */
+static void
+on_job_done(struct postgres *pg, int rc, const char *text)
+{
+    if (rc == HA_OK || pg->op.is_canceled) {
+        pg_data_look(pg, on_job_looked_at);
+    } else {
+        pg_op_finish(pg, rc, "%s", text);
+    }
+}
+
+static int
+begin_job(struct postgres *pg, struct err *err)
+{
+    if (pg->postmaster.child != NULL || pg->data.is_running) {
+        return err_set(err, HA_EREFUSED, "the server runs");
+    }
+    pg_job_start(pg, PG_JOB_DATA, pg->op.from, pg->op.kinds[pg->op.type].job, on_job_done);
+    return HA_OK;
+}
+
+static void
+cancel_job(struct postgres *pg)
+{
+    pg_job_cancel(pg, PG_JOB_DATA);
+}
+
 /* clang-format off */
 
 /* What happens in each operation. Adding one is a line here, and its number in pg_op.h. */
 static const struct pg_op_kind OPERATIONS[PG_OP_COUNT] = {
     [PG_OP_NONE]          = {.cancel = pg_tool_cancel}, /* what one that failed has left */
-    [PG_OP_INITDB]        = {.text = "initdb", .begin = pg_initdb_begin, .cancel = pg_tool_cancel, .end = pg_initdb_end},
-    [PG_OP_CLONE]         = {.text = "clone", .begin = pg_clone_begin, .cancel = pg_tool_cancel, .end = pg_clone_end},
-    [PG_OP_REWIND]        = {.text = "rewind", .begin = pg_rewind_begin, .cancel = pg_tool_cancel, .end = pg_rewind_end},
+    [PG_OP_INITDB]        = {.text = "initdb", .begin = begin_job, .job = pg_initdb, .cancel = cancel_job},
+    [PG_OP_CLONE]         = {.text = "clone", .begin = begin_job, .job = pg_clone, .cancel = cancel_job},
+    [PG_OP_REWIND]        = {.text = "rewind", .begin = begin_job, .job = pg_rewind, .cancel = cancel_job},
     [PG_OP_START_PRIMARY] = {.text = "start_primary", .begin = pg_server_start, .cancel = pg_tool_cancel, .on_look = pg_server_started_primary, .end = pg_refused_end},
     [PG_OP_START_STANDBY] = {.text = "start_standby", .begin = pg_server_start, .cancel = pg_tool_cancel, .on_look = pg_server_started_standby, .end = pg_refused_end},
     [PG_OP_FOLLOW]        = {.text = "follow", .begin = pg_server_follow, .on_look = pg_server_followed},
@@ -94,8 +130,6 @@ static const struct pg_part PARTS[] = {
     {.init = pg_stop_init},
     {.init = pg_restore_init},
     {.init = pg_diverged_init},
-    {.init = pg_source_init},
-    {.init = pg_swap_old_init},
     {.init = pg_fallback_init},
     {.init = pg_adopt_init},
     {.init = pg_owned_init},
@@ -151,9 +185,19 @@ static const struct pg_hooks HOOKS = {
 
 /* --- open and close --- */
 
-static void
-on_tidied(struct postgres *pg)
+static int
+tidy(struct pg_job *job)
 {
+    pg_swap_adopt_volume(job->pg);
+    return pg_swap_tidy(job);
+}
+
+static void
+on_tidied(struct postgres *pg, int rc, const char *text)
+{
+    if (rc != HA_OK) {
+        pg_log(pg, LOG_LEVEL_ERROR, "side_directory", "%s", text);
+    }
     json_decref(pg_diverged_list(pg));
     pg_data_look(pg, NULL);
 }
@@ -162,13 +206,7 @@ on_tidied(struct postgres *pg)
 static void
 on_first_turn(struct postgres *pg)
 {
-    struct err err = {0};
-
-    pg_swap_adopt_volume(pg);
-    if (pg_swap_tidy(pg, on_tidied, &err) != HA_OK) {
-        pg_log(pg, LOG_LEVEL_ERROR, "side_directory", "%s", err.text);
-        pg_data_look(pg, NULL);
-    }
+    pg_job_start(pg, PG_JOB_DATA, "", tidy, on_tidied);
 }
 
 static int
@@ -317,7 +355,6 @@ postgres_close(struct postgres *pg, void (*closed)(void *data), void *data)
         pg_job_cancel(pg, kind);
     }
     pg_op_drop(pg);
-    pg_survey_free(&pg->survey);
     pg_close_step(pg);
 }
 
@@ -355,9 +392,7 @@ postgres_kill(struct postgres *pg, const char *why)
     }
     if (pg->postmaster.child != NULL) {
         pg_parts_stop(pg);
-        if (!pg->postmaster.is_temporary) {
-            pg_report_run(pg, PG_RUN_STOPPING);
-        }
+        pg_report_run(pg, PG_RUN_STOPPING);
         pg_child_kill(pg->postmaster.child);
     }
     pg_op_cancel(pg);

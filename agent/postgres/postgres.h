@@ -11,7 +11,8 @@
  * server. postgres.c wires them together.
  *
  * Threads: the loop's. SQL is asynchronous libpq with timers of our own; files of
- *          some kilobytes are read and written directly.
+ *          some kilobytes are read and written directly. Slow operations are jobs
+ *          (process/pg_job.h), and single slow functions are tasks (common/pg_task.h).
  * Memory:  the config's texts are copied. Secrets are never logged, never in argv.
  */
 #ifndef HA_POSTGRES_POSTGRES_H

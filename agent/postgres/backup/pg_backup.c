@@ -10,11 +10,13 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/datadir/pg_dirs.h"
+#include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/path.h"
+#include "base/system/clock.h"
 
 #define SAYS "habackup: "
 #define ORIGIN_FILE "hawser.restored"
@@ -26,11 +28,8 @@ struct pg_backup {
     struct pg_backup_wish wish;
     char cluster[17]; /* "" = not known yet */
     bool has_cloned;
-    uint64_t restore_at_ms;
+    int64_t restore_at_ms;
     char restore_failure[HA_ERR_TEXT_MAX]; /* of the last attempt */
-    char data[PG_PATH_MAX];
-    char said[HA_ERR_TEXT_MAX];
-    void (*done)(struct postgres *pg);
 };
 
 /* ---- the archive ---- */
@@ -119,90 +118,95 @@ pg_backup_wal_max_age_s(const struct postgres *pg)
 
 /* ---- data from the repository ---- */
 
-static void
-on_line(struct postgres *pg, const char *line)
+/* One run of habackup. */
+struct fetch {
+    struct pg_backup state; /* as it was before the run */
+    char said[HA_ERR_TEXT_MAX];
+};
+
+static int
+read_state(struct pg_job *job, void *data)
 {
+    struct fetch *fetch = data;
+
+    fetch->state = *job->pg->backup;
+    return pg_dirs_prepare(job->pg, &job->err);
+}
+
+static bool
+on_line(struct pg_job *job, void *data, const char *line)
+{
+    struct fetch *fetch = data;
+
     if (strncmp(line, SAYS, strlen(SAYS)) == 0) {
-        (void)snprintf(pg->backup->said, sizeof pg->backup->said, "%s", line + strlen(SAYS));
+        (void)snprintf(fetch->said, sizeof fetch->said, "%s", line + strlen(SAYS));
     } else {
-        pg_source_progress(pg, line);
+        pg_job_take_progress(job, line);
     }
+    return true;
 }
 
 /* The first COMMON_ARGS of `argv` are filled here. */
-static void
-run(struct postgres *pg, const char *argv[], void (*ended)(struct postgres *pg, int status))
+static int
+run(struct pg_job *job, const char *argv[], const char *data, struct fetch *fetch)
 {
+    const struct postgres *pg = job->pg;
     const char *const common[COMMON_ARGS] = {pg->config.backup_program,
                                              "--run-dir",
                                              pg->config.run_dir,
                                              "--bin-dir",
                                              pg->paths.bin_dir,
                                              "--into",
-                                             pg->backup->data};
-    struct err err = {0};
+                                             data};
 
     memcpy(argv, common, sizeof common);
-    (void)snprintf(pg->backup->said, sizeof pg->backup->said, "habackup was killed");
-    if (pg_dirs_prepare(pg, &err) != HA_OK ||
-        pg_tool_run_as_server(pg, argv, ended, &err) != HA_OK) {
-        pg_op_finish_err(pg, &err);
-    } else {
-        pg_tool_listen(pg, on_line);
-    }
+    (void)snprintf(fetch->said, sizeof fetch->said, "habackup was killed");
+    return pg_job_run(job,
+                      &(struct pg_program){
+                          .argv = argv, .env = PG_ENV_SERVER, .on_line = on_line, .data = fetch});
 }
 
-/* The file goes with the data, so whichever member is the first primary can report it. */
-static void
-on_restored(struct postgres *pg, int status)
+static int
+note_restore(struct pg_job *job, void *data)
 {
-    struct pg_backup *b = pg->backup;
-    char path[PG_PATH_MAX + 32];
-    struct pg_text origin = {0};
-    struct err err = {0};
+    struct pg_backup *b = job->pg->backup;
+    struct fetch *fetch = data;
 
-    pg_source_progress_end(pg);
-    (void)snprintf(b->restore_failure, sizeof b->restore_failure, "%s", status == 0 ? "" : b->said);
-    if (status != 0) {
-        b->restore_at_ms = uv_now(pg->config.loop) + RESTORE_PAUSE_MS;
-        pg_log(pg, LOG_LEVEL_ERROR, "restore_failed", "%s", b->said);
-        pg_op_finish(pg, HA_EFAILED, "restore: %s", b->said);
-        return;
+    b->restore_failure[0] = '\0';
+    if (job->status != 0) {
+        memcpy(b->restore_failure, fetch->said, sizeof b->restore_failure);
+        b->restore_at_ms = clock_ms() + RESTORE_PAUSE_MS;
+        pg_log(job->pg, LOG_LEVEL_ERROR, "restore_failed", "%s", fetch->said);
+        return err_set(&job->err, HA_EFAILED, "restore: %s", fetch->said);
     }
-    pg_log(pg, LOG_LEVEL_INFO, "restore", "restored %s", b->said);
-    (void)snprintf(path, sizeof path, "%s/" ORIGIN_FILE, b->data);
-    pg_text_add(&origin, "%s %s\n", b->cluster, b->said);
-    if (pg_file_write(pg, path, &origin, &err) != HA_OK) {
-        pg_op_finish_err(pg, &err);
-    } else {
-        b->done(pg);
-    }
+    pg_log(job->pg, LOG_LEVEL_INFO, "restore", "restored %s", fetch->said);
+    fetch->state = *b; /* the cluster's id may have become known meanwhile */
+    return HA_OK;
 }
 
-static void
-restore_now(struct postgres *pg)
+int
+pg_backup_restore(struct pg_job *job, const char *data)
 {
-    const struct postgres_config *c = &pg->config;
+    const struct postgres_config *c = &job->pg->config;
     /* clang-format off */
     const char *argv[] = {[COMMON_ARGS] = "--repository", c->restore_from,
                           "--cluster", c->restore_cluster, "--target", c->restore_to,
                           "--timeline", c->restore_timeline, "--user", c->superuser, "restore", NULL};
     /* clang-format on */
+    struct pg_text origin = {0};
+    struct fetch fetch;
 
-    pg_log(pg, LOG_LEVEL_INFO, "restore", "restoring %s to %s", c->restore_from, c->restore_to);
-    run(pg, argv, on_restored);
-}
+    TRY(pg_job_on_loop(job, read_state, &fetch));
+    const int64_t pause_ms = fetch.state.restore_at_ms - clock_ms();
 
-void
-pg_backup_restore(struct postgres *pg, const char *data, void (*done)(struct postgres *pg))
-{
-    struct pg_backup *b = pg->backup;
-    const uint64_t now = uv_now(pg->config.loop);
-
-    (void)snprintf(b->data, sizeof b->data, "%s", data);
-    b->done = done;
-    pg_op_step_after(
-        pg, now < b->restore_at_ms ? (unsigned)(b->restore_at_ms - now) : 0, restore_now);
+    TRY(pg_job_pause(job, pause_ms > 0 ? (unsigned)pause_ms : 0));
+    pg_log(
+        job->pg, LOG_LEVEL_INFO, "restore", "restoring %s to %s", c->restore_from, c->restore_to);
+    TRY(run(job, argv, data, &fetch));
+    TRY(pg_job_on_loop(job, note_restore, &fetch));
+    /* The file goes with the data, so whichever member is the first primary can report it. */
+    pg_text_add(&origin, "%s %s\n", fetch.state.cluster, fetch.said);
+    return pg_file_write(job->pg, pg_job_format(job, "%s/" ORIGIN_FILE, data), &origin, &job->err);
 }
 
 const char *
@@ -218,7 +222,7 @@ pg_backup_origin(const struct postgres *pg, char *out, size_t size)
     char path[PG_PATH_MAX + 32];
     char *text = NULL;
 
-    (void)snprintf(path, sizeof path, "%s/" ORIGIN_FILE, pg->config.pgdata);
+    (void)PATH_FORMAT(path, "%s/" ORIGIN_FILE, pg->config.pgdata);
     const bool is_ours = pg_file_read(path, &text, NULL) == HA_OK &&
                          strncmp(text, pg->backup->cluster, len) == 0 && text[len] == ' ';
 
@@ -230,47 +234,47 @@ pg_backup_origin(const struct postgres *pg, char *out, size_t size)
 }
 
 /* Recovery ends at the first record behind the goal, and only the canary is sure to write one. */
-bool
-pg_backup_may_clone(const struct postgres *pg)
+static int
+claim_clone(struct pg_job *job, void *data)
 {
-    return pg->backup->wish.is_clone_source && !pg->backup->has_cloned && pg->config.sick_ms != 0;
-}
+    struct pg_backup *b = job->pg->backup;
 
-static void
-on_cloned(struct postgres *pg, int status)
-{
-    pg_source_progress_end(pg);
-    if (status != 0) {
-        pg_op_finish(pg, HA_EFAILED, "%s; pg_basebackup is next", pg->backup->said);
-        return;
+    (void)data;
+    if (!b->wish.is_clone_source || b->has_cloned || job->pg->config.sick_ms == 0) {
+        return HA_EREFUSED;
     }
-    pg_log(pg, LOG_LEVEL_INFO, "clone", "copied from the repository: %s", pg->backup->said);
-    pg->backup->done(pg);
+    b->has_cloned = true;
+    return HA_OK;
 }
 
-void
-pg_backup_clone(struct postgres *pg,
-                const char *data,
-                const struct pg_backup_goal *goal,
-                void (*done)(struct postgres *pg))
+bool
+pg_backup_claim_clone(struct pg_job *job)
 {
-    struct pg_backup *b = pg->backup;
-    struct pg_text info = {0};
+    return pg_job_on_loop(job, claim_clone, NULL) == HA_OK;
+}
 
-    pg_source_conninfo(pg, NULL, &info);
-    REQUIRE(!info.has_failed, "there is memory");
+int
+pg_backup_clone(struct pg_job *job, const char *data, const struct pg_source *source)
+{
+    struct fetch fetch;
+
+    TRY(pg_job_on_loop(job, read_state, &fetch));
     /* clang-format off */
-    const char *argv[] = {[COMMON_ARGS] = "--repository", pg->config.backup_repository,
-                          "--cluster", b->cluster, "--timeline", goal->timeline,
-                          "--lsn", goal->lsn, "--conninfo", info.data, "clone", NULL};
+    const char *argv[] = {[COMMON_ARGS] = "--repository", job->pg->config.backup_repository,
+                          "--cluster", fetch.state.cluster,
+                          "--timeline", pg_job_format(job, "%u", source->timeline),
+                          "--lsn", source->lsn, "--conninfo", pg_source_conninfo(job, NULL),
+                          "clone", NULL};
     /* clang-format on */
 
-    (void)snprintf(b->data, sizeof b->data, "%s", data);
-    b->done = done;
-    b->has_cloned = true;
-    pg_log(pg, LOG_LEVEL_INFO, "clone", "copying the newest backup, then WAL from %s", pg->op.from);
-    run(pg, argv, on_cloned);
-    pg_text_free(&info);
+    pg_log(
+        job->pg, LOG_LEVEL_INFO, "clone", "copying the newest backup, then WAL from %s", job->from);
+    TRY(run(job, argv, data, &fetch));
+    if (job->status != 0) {
+        return err_set(&job->err, HA_EFAILED, "%s; pg_basebackup is next", fetch.said);
+    }
+    pg_log(job->pg, LOG_LEVEL_INFO, "clone", "copied from the repository: %s", fetch.said);
+    return HA_OK;
 }
 
 /* ---- the part ---- */

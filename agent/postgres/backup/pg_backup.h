@@ -11,6 +11,8 @@
 
 #include "base/err.h"
 
+struct pg_job;
+struct pg_source;
 struct pg_text;
 struct postgres;
 
@@ -19,12 +21,6 @@ struct pg_backup_wish {
     uint64_t cluster_id;
     uint32_t wal_max_age_s;
     bool is_clone_source; /* it is wanted, and there is a backup of this system */
-};
-
-/* What a standby must have replayed to be as good as a base backup of its source. */
-struct pg_backup_goal {
-    char timeline[12];
-    char lsn[20];
 };
 
 void pg_backup_set(struct postgres *pg, const struct pg_backup_wish *wish);
@@ -41,18 +37,19 @@ bool pg_backup_owns(const char *name);
 /* Refuses such a setting in the environment. */
 int pg_backup_check(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
-/* Steps of an operation that fill `data`. They end it if they fail, and call `done` if not. */
-void pg_backup_restore(struct postgres *pg, const char *data, void (*done)(struct postgres *pg));
-void pg_backup_clone(struct postgres *pg,
-                     const char *data,
-                     const struct pg_backup_goal *goal,
-                     void (*done)(struct postgres *pg));
+/* Fills the directory `data` from HA_RESTORE_FROM. */
+int pg_backup_restore(struct pg_job *job, const char *data) HA_MUST_CHECK;
+
+/* Whether pg_backup_clone() is to be tried, which counts as the try. Then it is false until the
+ * member streams: pg_basebackup is next. */
+bool pg_backup_claim_clone(struct pg_job *job);
+
+/* Fills `data` from the newest backup, and with the WAL up to where the source was identified. */
+int
+pg_backup_clone(struct pg_job *job, const char *data, const struct pg_source *source) HA_MUST_CHECK;
 
 /* Why the last restore has failed, in full; "" = it has not. */
 const char *pg_backup_restore_failure(const struct postgres *pg);
-
-/* False after such a copy has failed, or until it streams: pg_basebackup is next. */
-bool pg_backup_may_clone(const struct postgres *pg);
 
 /* From where the data were restored for this cluster; false if they were not. Reads a file. */
 bool pg_backup_origin(const struct postgres *pg, char *out, size_t size);

@@ -1,8 +1,6 @@
 #include "agent/postgres/bootstrap/pg_diverged.h"
 
 #include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,33 +11,27 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
-#include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_side.h"
-#include "agent/postgres/process/pg_tool.h"
+#include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/replication/pg_slots.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/path.h"
 
 #define WAITING_DIR "diverged-waiting" /* tools/habackup/cases.h */
 #define SAYS "habackup: "
 #define PATH_MAX_HERE (PG_PATH_MAX + 32)
 
 struct pg_diverged {
-    char timeline[12]; /* the source's */
-    char sysid[24];
-    char lsn[24];
     bool was_started_by_hand;
     bool is_urgent;
-    char said[HA_ERR_TEXT_MAX];
-    void (*done)(struct postgres *pg);
-    uint64_t kept_for_ms; /* when the operation began that has kept all there was to keep */
 };
 
 static void
 cases_path(const struct postgres *pg, char out[PATH_MAX_HERE])
 {
-    (void)snprintf(out, PATH_MAX_HERE, "%s/" PG_DIVERGED_DIR, pg->config.state_dir);
+    (void)path_format(out, PATH_MAX_HERE, "%s/" PG_DIVERGED_DIR, pg->config.state_dir);
 }
 
 static json_t *
@@ -48,7 +40,7 @@ read_summary(const char *cases, const char *id)
     char path[2 * PATH_MAX_HERE];
     char *text = NULL;
 
-    (void)snprintf(path, sizeof path, "%s/%s/summary", cases, id);
+    (void)PATH_FORMAT(path, "%s/%s/summary", cases, id);
     json_t *summary = pg_file_read(path, &text, NULL) == HA_OK ? json_loads(text, 0, NULL) : NULL;
 
     free(text);
@@ -91,36 +83,56 @@ read_cases(const char *cases, json_t *by_id)
     }
 }
 
-json_t *
-pg_diverged_list(struct postgres *pg)
+/* The summaries of all cases, which are also counted in `facts`. */
+static json_t *
+list_cases(const struct postgres *pg, struct pg_diverged_facts *facts)
 {
-    struct pg_diverged_facts facts = pg->facts.diverged;
     char cases[PATH_MAX_HERE];
     json_t *by_id = json_object();
     json_t *list = json_array();
 
-    (void)snprintf(cases, sizeof cases, "%s/" WAITING_DIR, pg->config.run_dir);
+    (void)PATH_FORMAT(cases, "%s/" WAITING_DIR, pg->config.run_dir);
     read_cases(cases, by_id);
     cases_path(pg, cases);
     read_cases(cases, by_id);
-    facts.n_cases = facts.n_unsaved = 0;
-    facts.n_commits = 0;
+    facts->n_cases = facts->n_unsaved = 0;
+    facts->n_commits = 0;
     for (void *i = json_object_iter(by_id); i != NULL; i = json_object_iter_next(by_id, i)) {
         json_t *summary = json_object_iter_value(i);
 
-        facts.n_cases++;
-        facts.n_unsaved += !json_is_true(json_object_get(summary, "is_saved"));
-        facts.n_commits += commits_of(summary);
+        facts->n_cases++;
+        facts->n_unsaved += !json_is_true(json_object_get(summary, "is_saved"));
+        facts->n_commits += commits_of(summary);
         (void)json_array_append(list, summary);
     }
     json_decref(by_id);
+    return list;
+}
+
+json_t *
+pg_diverged_list(struct postgres *pg)
+{
+    struct pg_diverged_facts facts = pg->facts.diverged;
+    json_t *list = list_cases(pg, &facts);
+
     report(pg, &facts);
     return list;
 }
 
-static void
-on_line(struct postgres *pg, const char *line)
+/* --- keeping them --- */
+
+static int
+report_cases(struct pg_job *job, void *facts)
 {
+    report(job->pg, facts);
+    return HA_OK;
+}
+
+/* `said` is habackup's last word. */
+static bool
+on_line(struct pg_job *job, void *said, const char *line)
+{
+    struct postgres *pg = job->pg;
     json_t *summary = line[0] == '{' ? json_loads(line, 0, NULL) : NULL;
     const char *id = json_string_value(json_object_get(summary, "id"));
 
@@ -131,24 +143,12 @@ on_line(struct postgres *pg, const char *line)
         facts.newest_commits = commits_of(summary);
         report(pg, &facts);
     } else if (strncmp(line, SAYS, strlen(SAYS)) == 0) {
-        (void)snprintf(pg->diverged->said, sizeof pg->diverged->said, "%s", line + strlen(SAYS));
+        (void)snprintf(said, HA_ERR_TEXT_MAX, "%s", line + strlen(SAYS));
     } else {
         pg_log_forward(pg, line);
     }
     json_decref(summary);
-}
-
-static void
-on_kept(struct postgres *pg, int status)
-{
-    json_decref(pg_diverged_list(pg));
-    if (status != 0) {
-        pg_op_finish(pg, HA_EREFUSED, "%s", pg->diverged->said);
-        return;
-    }
-    pg_log(pg, LOG_LEVEL_INFO, "diverged", "%s", pg->diverged->said);
-    pg->diverged->kept_for_ms = pg->op.began_ms;
-    pg->diverged->done(pg);
+    return true;
 }
 
 /* A full disk must not hold up data that have nothing to keep, so habackup meets the failure. */
@@ -164,56 +164,83 @@ make_directory(const struct postgres *pg, const char *path)
 }
 
 static const char *
-mode_argument(const struct postgres *pg)
+mode_argument(const struct postgres *pg, bool is_urgent)
 {
     if (pg->config.diverged == PG_DIVERGED_AUTO) {
-        return pg->diverged->is_urgent ? "urgent" : "auto";
+        return is_urgent ? "urgent" : "auto";
     }
     return pg->config.diverged == PG_DIVERGED_DATA ? "data" : "wal";
 }
 
 static int
-run(struct postgres *pg, const char *history, struct err *err)
+run_habackup(struct pg_job *job,
+             const struct pg_source *source,
+             const struct pg_diverged *how,
+             const char *history)
 {
+    struct postgres *pg = job->pg;
     const struct postgres_config *c = &pg->config;
-    struct pg_diverged *d = pg->diverged;
-    struct pg_text text = {0};
+    const char *file = pg_job_format(job, "%s/source.history", c->run_dir);
+    char said[HA_ERR_TEXT_MAX] = "habackup was killed while it kept diverged commits";
     char cases[PATH_MAX_HERE];
-    char file[PATH_MAX_HERE];
-    char limit[24];
+    struct pg_text text = {0};
     /* clang-format off */
     const char *const argv[] = {
         c->backup_program, "--run-dir", c->run_dir, "--bin-dir", pg->paths.bin_dir,
-        "--pgdata", c->pgdata, "--cases", cases, "--sysid", d->sysid, "--timeline", d->timeline,
-        "--history", file, "--limit", limit, "--lsn", d->lsn, "diverged-keep", mode_argument(pg),
-        d->was_started_by_hand ? "by-hand" : "by-history", NULL};
+        "--pgdata", c->pgdata, "--cases", cases,
+        "--sysid", pg_job_format(job, "%llu", (unsigned long long)source->sysid),
+        "--timeline", pg_job_format(job, "%u", source->timeline), "--history", file,
+        "--limit", pg_job_format(job, "%llu", (unsigned long long)c->diverged_max),
+        "--lsn", source->lsn, "diverged-keep", mode_argument(pg, how->is_urgent),
+        how->was_started_by_hand ? "by-hand" : "by-history", NULL};
     /* clang-format on */
 
     cases_path(pg, cases);
     make_directory(pg, cases);
-    (void)snprintf(file, sizeof file, "%s/source.history", c->run_dir);
-    (void)snprintf(limit, sizeof limit, "%llu", (unsigned long long)c->diverged_max);
-    (void)snprintf(d->said, sizeof d->said, "habackup was killed while it kept diverged commits");
     pg_text_add(&text, "%s", history);
-    if (pg_file_put(pg, file, &text, err) != HA_OK ||
-        pg_tool_run(pg, argv, NULL, on_kept, err) != HA_OK) {
-        return err->code;
+    TRY(pg_file_put(pg, file, &text, &job->err));
+    TRY(pg_job_run(job, &(struct pg_program){.argv = argv, .on_line = on_line, .data = said}));
+    struct pg_diverged_facts facts = pg->facts.diverged;
+
+    json_decref(list_cases(pg, &facts));
+    TRY(pg_job_on_loop(job, report_cases, &facts));
+    if (job->status != 0) {
+        return err_set(&job->err, HA_EREFUSED, "%s", said);
     }
-    pg_tool_listen(pg, on_line);
+    pg_log(pg, LOG_LEVEL_INFO, "diverged", "%s", said);
     return HA_OK;
 }
 
-static void
-on_history(void *data, const struct pg_answer *answer)
+static int
+begin_keeping(struct pg_job *job, void *data)
 {
-    struct postgres *pg = data;
-    struct err err = {0};
+    struct pg_diverged *how = data;
 
-    if (answer->rc != HA_OK) {
-        pg_op_finish(pg, answer->rc, "%s: %s", pg->op.from, answer->text);
-    } else if (run(pg, pg_answer_get(answer, 0, 1), &err) != HA_OK) {
-        pg_op_finish_err(pg, &err);
+    *how = *job->pg->diverged;
+    pg_slots_before_replacing(job->pg);
+    return HA_OK;
+}
+
+int
+pg_diverged_keep(struct pg_job *job, struct pg_source *source)
+{
+    const struct postgres *pg = job->pg;
+    const char *history = "";
+    struct pg_diverged how;
+
+    TRY(pg_job_on_loop(job, begin_keeping, &how));
+    if (pg->config.diverged == PG_DIVERGED_OFF || pg_side_is_empty(pg->config.pgdata)) {
+        source->is_diverged_kept = true;
+        return HA_OK;
     }
+    TRY(pg_diverged_check(pg, &job->err));
+    if (source->timeline != 1) {
+        TRY(pg_source_ask(job, pg_job_format(job, "TIMELINE_HISTORY %u", source->timeline)));
+        history = pg_answer_get(&job->answer, 0, 1);
+    }
+    TRY(run_habackup(job, source, &how, history));
+    source->is_diverged_kept = true;
+    return HA_OK;
 }
 
 void
@@ -236,44 +263,6 @@ pg_diverged_check(const struct postgres *pg, struct err *err)
         return HA_OK;
     }
     return err_set(err, HA_EREFUSED, "install habackup, and restart the agent");
-}
-
-void
-pg_diverged_keep(struct postgres *pg,
-                 const struct pg_answer *identity,
-                 void (*done)(struct postgres *pg))
-{
-    struct pg_diverged *d = pg->diverged;
-    struct err err = {0};
-    char sql[48];
-
-    pg_slots_before_replacing(pg);
-    if (pg->config.diverged == PG_DIVERGED_OFF || pg_side_is_empty(pg->config.pgdata)) {
-        d->kept_for_ms = pg->op.began_ms;
-        pg_op_step_after(pg, 0, done);
-        return;
-    }
-    if (pg_diverged_check(pg, &err) != HA_OK) {
-        pg_op_finish_err(pg, &err);
-        return;
-    }
-    const unsigned timeline = (unsigned)strtoul(pg_answer_get(identity, 0, 1), NULL, 10);
-
-    d->done = done;
-    (void)snprintf(d->sysid, sizeof d->sysid, "%s", pg_answer_get(identity, 0, 0));
-    (void)snprintf(d->lsn, sizeof d->lsn, "%s", pg_answer_get(identity, 0, 2));
-    (void)snprintf(d->timeline, sizeof d->timeline, "%u", timeline);
-    (void)snprintf(sql, sizeof sql, "TIMELINE_HISTORY %u", timeline);
-    if ((timeline == 1 ? run(pg, "", &err) : pg_source_ask(pg, true, sql, on_history, &err)) !=
-        HA_OK) {
-        pg_op_finish_err(pg, &err);
-    }
-}
-
-bool
-pg_diverged_is_kept(const struct postgres *pg)
-{
-    return pg->diverged->kept_for_ms == pg->op.began_ms;
 }
 
 void

@@ -17,7 +17,8 @@
 
 #define PG_DIVERGED_DIR "diverged" /* in HA_STATE_DIR */
 
-struct pg_answer;
+struct pg_job;
+struct pg_source;
 struct postgres;
 
 /* Before a rewind or a copy: the data were a primary's on a timeline of another member. */
@@ -26,19 +27,12 @@ void pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_ha
 /* Before a rewind or a copy: the primary's commits wait until this member streams. */
 void pg_diverged_set_urgent(struct postgres *pg, bool is_urgent);
 
-/*
- * A step of a rewind or a copy, with the source's answer to IDENTIFY_SYSTEM. `done` runs when the
- * data may be replaced; otherwise the operation ends with HA_EREFUSED.
- */
-void pg_diverged_keep(struct postgres *pg,
-                      const struct pg_answer *identity,
-                      void (*done)(struct postgres *pg));
+/* A step of a rewind or a copy, right after pg_source_identify(). HA_OK: the data may be replaced,
+ * and source->is_diverged_kept is set. */
+int pg_diverged_keep(struct pg_job *job, struct pg_source *source) HA_MUST_CHECK;
 
 /* The summaries of all cases, as an array to be released. Brings the facts up to date. */
 json_t *pg_diverged_list(struct postgres *pg);
-
-/* pg_diverged_keep() has ended well in the operation under way. */
-bool pg_diverged_is_kept(const struct postgres *pg);
 
 /* HA_EREFUSED when commits may have to be kept, and the program for that is missing. */
 int pg_diverged_check(const struct postgres *pg, struct err *err) HA_MUST_CHECK;

@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -23,15 +22,12 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_limits.h"
-#include "agent/postgres/common/pg_log.h"
-#include "agent/postgres/common/pg_operation.h"
-#include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/pg_dirs.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/process/pg_postmaster.h"
-#include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/settings/pg_initdb_args.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_sizes.h"
@@ -39,476 +35,263 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/sql/pg_way.h"
+#include "base/memory.h"
 
 #define ARGS_MAX 64
 #define CONNECT_PAUSE_MS 20
 #define SQL_TIMEOUT_MS 60000
 
-struct pg_initdb {
-    char data[PG_PATH_MAX];
-    char socket_dir[PG_PATH_MAX];
-    char pwfile[PG_PATH_MAX + 32];
-    char hba[PG_PATH_MAX + 32];
-    char *args_memory; /* POSTGRES_INITDB_ARGS, cut into words */
-    char script[256];  /* the name of the init script that began last */
-    int server_status; /* of a temporary server that ended while the scripts ran */
-    int fail_rc;       /* why it fails, while its server is on its way out */
-    char fail_text[PG_TEXT_MAX];
+struct initdb {
+    char side[PG_PATH_MAX];
+    char data[PG_PATH_MAX]; /* in `side` */
+    const char *socket_dir;
+    /* From the loop, which has the passwords. No server or file sees more than their verifiers. */
+    const char *superuser_verifier;
+    const char *replication_verifier;
+    const char *settings[PG_USER_CONF_SETTINGS_MAX]; /* the operator's, as "name=value" */
+    size_t n_settings;
 };
 
-static void server_connect(struct postgres *pg);
+/* --- on the loop --- */
 
-void
-pg_initdb_end(struct postgres *pg)
+static int
+make_verifier(struct pg_job *job, const char *role, const char *password, const char **out)
 {
-    struct pg_initdb *in = pg->initdb;
+    char *verifier = pg_scram_verifier(role, password, &job->err);
 
-    if (in == NULL) {
-        return;
-    }
-    pg_swap_unlink(pg);
-    (void)unlink(in->pwfile);
-    free(in->args_memory);
-    free(in);
-    pg->initdb = NULL;
-}
-
-/* --- the end --- */
-
-static void
-on_looked(struct postgres *pg)
-{
-    pg_op_finish(pg, HA_OK, "%s", "");
-}
-
-static void
-on_swapped(struct postgres *pg)
-{
-    pg_data_look(pg, on_looked);
-}
-
-static void
-on_server_stopped(struct postgres *pg, int status)
-{
-    char tail[PG_TEXT_MAX - 128];
-    struct err err = {0};
-    int rc;
-
-    if (status != 0) {
-        pg_log_tail(pg, tail, sizeof tail);
-        pg_op_finish(pg, HA_EFAILED, "the temporary server ended with %d: %s", status, tail);
-        return;
-    }
-    rc = pg_owned_adapt(pg, pg->initdb->data, &err);
-    if (rc == HA_OK) {
-        rc = pg_swap_mark_whole(pg, &err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_swap_tidy(pg, on_swapped, &err);
-    }
-    if (rc != HA_OK) {
-        pg_op_finish_err(pg, &err);
-    }
-}
-
-/* A step failed while the temporary server runs: it goes first, then the operation ends. */
-static void
-on_failed_server_gone(struct postgres *pg, int status)
-{
-    (void)status;
-    pg_op_finish(pg, pg->initdb->fail_rc, "%s", pg->initdb->fail_text);
-}
-
-static void
-fail_with_server(struct postgres *pg, int rc, const char *text)
-{
-    pg->initdb->fail_rc = rc;
-    (void)snprintf(pg->initdb->fail_text, sizeof pg->initdb->fail_text, "%s", text);
-    pg_op_use_session(pg, NULL);
-    if (pg->postmaster.child == NULL) {
-        on_failed_server_gone(pg, 0);
-        return;
-    }
-    pg_postmaster_on_gone(pg, on_failed_server_gone);
-    pg_child_kill(pg->postmaster.child);
-}
-
-/* --- init scripts --- */
-
-static void
-on_script_line(struct postgres *pg, const char *line)
-{
-    const char *name = pg_scripts_name_in(line);
-
-    if (name != NULL) {
-        (void)snprintf(pg->initdb->script, sizeof pg->initdb->script, "%s", name);
-        pg_log_forget_tail(pg);
-    }
-    pg_log_forward(pg, line);
-}
-
-/* Their shell stops the server when all have run, and PostgreSQL then removes its PID file. */
-static void
-on_scripts_done(struct postgres *pg, int status)
-{
-    const struct pg_initdb *in = pg->initdb;
-    char path[PG_PATH_MAX + 32];
-    char tail[PG_TEXT_MAX / 2];
-    char text[PG_TEXT_MAX];
-
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", in->data);
-    if (status != 0 || access(path, F_OK) == 0) {
-        pg_log_tail(pg, tail, sizeof tail);
-        (void)snprintf(text,
-                       sizeof text,
-                       "init script %s ended with %d: %s",
-                       in->script,
-                       status,
-                       status != 0 ? tail : "it is sourced, and must not exit; make it executable");
-        fail_with_server(pg, HA_EFAILED, text);
-    } else if (pg->postmaster.child == NULL) {
-        on_server_stopped(pg, in->server_status);
-    } else {
-        pg_postmaster_on_gone(pg, on_server_stopped);
-    }
-}
-
-static void
-scripts_begin(struct postgres *pg)
-{
-    struct err err = {0};
-
-    pg_op_use_session(pg, NULL);
-    if (pg->postmaster.child == NULL) {
-        pg_op_finish(pg, HA_EFAILED, "the temporary server ended before the scripts began");
-    } else if (!pg_scripts_exist(pg)) {
-        pg_postmaster_on_gone(pg, on_server_stopped);
-        pg_child_signal(pg->postmaster.child, SIGINT);
-    } else if (pg_scripts_run(pg,
-                              pg_swap_link(pg) ? pg->config.pgdata : pg->initdb->data,
-                              pg->initdb->socket_dir,
-                              on_scripts_done,
-                              &err) == HA_OK) {
-        pg_tool_listen(pg, on_script_line);
-    } else {
-        fail_with_server(pg, err.code, err.text);
-    }
-}
-
-/* --- roles and database --- */
-
-static void
-on_database(void *data, const struct pg_answer *answer)
-{
-    struct postgres *pg = data;
-
-    /* 42P04: it is there already, as "postgres" always is. */
-    if (answer->rc != HA_OK && strcmp(answer->sqlstate, "42P04") != 0) {
-        fail_with_server(pg, answer->rc, answer->text);
-        return;
-    }
-    scripts_begin(pg);
-}
-
-static void
-ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
-{
-    if (sql->has_failed) {
-        fail_with_server(pg, HA_ENOMEM, err_code_text(HA_ENOMEM));
-    } else {
-        (void)pg_session_ask(pg->op.session, sql->data, SQL_TIMEOUT_MS, done, pg);
-    }
-    pg_text_free(sql);
-}
-
-static void
-on_role(void *data, const struct pg_answer *answer)
-{
-    struct postgres *pg = data;
-    struct pg_text sql = {0};
-
-    if (answer->rc != HA_OK) {
-        fail_with_server(pg, answer->rc, answer->text);
-        return;
-    }
-    pg_text_add(&sql, "CREATE DATABASE ");
-    pg_text_add_name(&sql, pg->config.database);
-    ask(pg, &sql, on_database);
-}
-
-/* The server gets the verifier: not even its log of failed statements can hold the password. */
-static void
-role_create(struct postgres *pg)
-{
-    const char *const role = pg->config.replication_user;
-    struct err err = {0};
-    struct pg_text sql = {0};
-    char *verifier;
-
-    if (strcmp(role, pg->config.superuser) == 0) {
-        pg_text_add(&sql, "SELECT 1");
-        ask(pg, &sql, on_role);
-        return;
-    }
-    verifier = pg_scram_verifier(role, pg->config.replication_password, &err);
     if (verifier == NULL) {
-        fail_with_server(pg, err.code, err.text);
-        return;
+        return job->err.code;
     }
-    pg_text_add(&sql, "CREATE ROLE ");
-    pg_text_add_name(&sql, role);
-    pg_text_add(&sql,
-                " LOGIN REPLICATION CONNECTION LIMIT %d PASSWORD ",
-                PG_REPLICATION_LIMIT(pg->config.has_readers));
-    pg_text_add_literal(&sql, verifier);
+    *out = pg_job_format(job, "%s", verifier);
     free(verifier);
-    ask(pg, &sql, on_role);
+    return HA_OK;
 }
 
-static void
-on_connected(void *data, const struct pg_answer *answer)
-{
-    struct postgres *pg = data;
-
-    if (answer->rc == HA_OK) {
-        role_create(pg);
-        return;
-    }
-    /* It is still starting; when it ends instead, on_server_died() has the last word. */
-    pg_op_step_after(pg, CONNECT_PAUSE_MS, server_connect);
-}
-
-static void
-server_connect(struct postgres *pg)
-{
-    (void)pg_session_ask(pg->op.session, "SELECT 1", SQL_TIMEOUT_MS, on_connected, pg);
-}
-
-static void
-on_server_died(struct postgres *pg, int status)
-{
-    char tail[PG_TEXT_MAX - 128];
-
-    /* The end of the scripts ends the operation. One of them may have restarted the server. */
-    if (pg->tool.child != NULL) {
-        pg->initdb->server_status = status;
-        if (status != 0) {
-            pg_child_kill(pg->tool.child);
-        }
-        return;
-    }
-    pg_log_tail(pg, tail, sizeof tail);
-    pg_op_finish(pg, HA_EFAILED, "the temporary server ended with %d: %s", status, tail);
-}
-
-/* --- the temporary server --- */
-
-/* As in the official image a script may log in as any role. Nobody else reaches the socket. */
 static int
-write_server_files(struct postgres *pg, struct err *err)
+make_superuser_verifier(struct pg_job *job, void *data)
 {
-    struct pg_text hba = {0};
+    const struct postgres_config *c = &job->pg->config;
+    struct initdb *in = data;
 
-    pg_text_add(&hba, "local all all trust\nlocal replication all trust\n");
-    return pg_file_write(pg, pg->initdb->hba, &hba, err);
+    return make_verifier(job, c->superuser, c->superuser_password, &in->superuser_verifier);
 }
 
-/* POSTGRESQL_CONF counts here too: an init script may need a library that it loads. */
+/* POSTGRESQL_CONF counts for the temporary server too: an init script may need a library that it
+ * loads. */
 static int
-server_spawn(struct postgres *pg, struct err *err)
+prepare_server(struct pg_job *job, void *data)
 {
-    struct pg_initdb *in = pg->initdb;
-    char program[PG_PATH_MAX + 16];
-    char fixed[6][PG_PATH_MAX + 64];
-    const char *argv[20 + 2 * PG_USER_CONF_SETTINGS_MAX] = {program, "-D", in->data};
-    struct pg_text extra[PG_USER_CONF_SETTINGS_MAX] = {{0}};
-    size_t n = 3;
-    size_t n_fixed = 0;
-    int rc;
+    struct postgres *pg = job->pg;
+    const struct postgres_config *c = &pg->config;
+    struct initdb *in = data;
+    struct pg_session *session;
 
-    (void)snprintf(program, sizeof program, "%s/postgres", pg->paths.bin_dir);
-    (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "listen_addresses=");
-    (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "port=%u", (unsigned)pg->config.port);
-    (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "hba_file=%s", in->hba);
-    (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "unix_socket_directories=%s", in->socket_dir);
-    (void)snprintf(fixed[n_fixed++], sizeof fixed[0], "password_encryption=scram-sha-256");
-    for (size_t i = 0; i < n_fixed; i++) {
-        argv[n++] = "-c";
-        argv[n++] = fixed[i];
-    }
     for (size_t i = 0; i < pg->user_conf->n; i++) {
-        pg_text_add(
-            &extra[i], "%s=%s", pg->user_conf->settings[i].name, pg->user_conf->settings[i].value);
-        argv[n++] = "-c";
-        argv[n++] = extra[i].data == NULL ? "" : extra[i].data;
+        const struct pg_user_setting *s = &pg->user_conf->settings[i];
+
+        in->settings[in->n_settings++] = pg_job_format(job, "%s=%s", s->name, s->value);
     }
-    argv[n++] = "-c"; /* the last counts: no standby is there yet that a commit could wait for */
-    argv[n++] = "synchronous_standby_names=";
-    rc = pg_postmaster_start(pg, argv, true, on_server_died, err);
-    for (size_t i = 0; i < pg->user_conf->n; i++) {
-        pg_text_free(&extra[i]);
-    }
-    return rc;
+    TRY(pg_postmaster_session(pg, in->socket_dir, "postgres", &session, &job->err));
+    pg_job_use_session(job, session);
+    return make_verifier(
+        job, c->replication_user, c->replication_password, &in->replication_verifier);
 }
 
-static void
-on_initdb_done(struct postgres *pg, int status)
+static int
+prepare_directories(struct pg_job *job, void *data)
 {
-    char tail[PG_TEXT_MAX - 128];
-    struct pg_session *session = NULL;
-    struct err err = {0};
-    int rc;
-
-    (void)unlink(pg->initdb->pwfile);
-    if (status != 0) {
-        pg_log_tail(pg, tail, sizeof tail);
-        pg_op_finish(pg, HA_EFAILED, "initdb ended with %d: %s", status, tail);
-        return;
-    }
-    rc = pg_sizes_turn_on(pg, pg->initdb->data, &err);
-    if (rc == HA_OK) {
-        rc = write_server_files(pg, &err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_postmaster_session(pg, pg->initdb->socket_dir, "postgres", &session, &err);
-    }
-    if (rc == HA_OK) {
-        pg_op_use_session(pg, session);
-        rc = server_spawn(pg, &err);
-    }
-    if (rc != HA_OK) {
-        pg_op_finish_err(pg, &err);
-        return;
-    }
-    server_connect(pg);
+    (void)data;
+    return pg_dirs_prepare(job->pg, &job->err);
 }
 
 /* --- initdb --- */
 
 static int
-write_pwfile(struct postgres *pg, struct err *err)
+run_initdb(struct pg_job *job, struct initdb *in)
 {
-    char *verifier = pg_scram_verifier(pg->config.superuser, pg->config.superuser_password, err);
-    struct pg_text text = {0};
-
-    if (verifier == NULL) {
-        return HA_EFAILED;
-    }
-    pg_text_add(&text, "%s\n", verifier);
-    free(verifier);
-    return pg_file_write(pg, pg->initdb->pwfile, &text, err);
-}
-
-static int
-initdb_run(struct postgres *pg, struct err *err)
-{
-    struct pg_initdb *in = pg->initdb;
-    char program[PG_PATH_MAX + 16];
-    char pwfile[PG_PATH_MAX + 64];
-    const char *argv[ARGS_MAX] = {program,
+    struct postgres *pg = job->pg;
+    const char *pwfile = pg_job_format(job, "%s/pwfile", in->side);
+    const char *argv[ARGS_MAX] = {pg_job_format(job, "%s/initdb", pg->paths.bin_dir),
                                   "-D",
                                   in->data,
                                   "-U",
                                   pg->config.superuser,
-                                  pwfile,
+                                  pg_job_format(job, "--pwfile=%s", pwfile),
                                   "--auth-local=peer",
                                   "--auth-host=scram-sha-256",
                                   "--data-checksums"};
+    char **env = MUST(pg_child_env(NULL, false, NULL));
+    struct pg_text text = {0};
     size_t n = 9;
-    char **env;
-    int n_words;
 
-    (void)snprintf(program, sizeof program, "%s/initdb", pg->paths.bin_dir);
-    (void)snprintf(pwfile, sizeof pwfile, "--pwfile=%s", in->pwfile);
-    in->args_memory = strdup(pg->config.initdb_args);
-    env = pg_child_env(NULL, false, err);
-    if (in->args_memory == NULL || env == NULL) {
-        free(env);
-        return err_set(err, HA_ENOMEM, "initdb: %s", err_code_text(HA_ENOMEM));
-    }
     if (pg_initdb_needs_encoding(pg->config.initdb_args, env)) {
         argv[n++] = "--encoding=UTF8";
     }
     free(env);
-    n_words = pg_initdb_words(in->args_memory, argv + n, ARGS_MAX - 1 - n, err);
+    char *words = pg_job_format(job, "%s", pg->config.initdb_args);
+    const int n_words = pg_initdb_words(words, argv + n, ARGS_MAX - 1 - n, &job->err);
+
     if (n_words < 0) {
         return n_words;
     }
-    argv[n + (size_t)n_words] = NULL;
-    return pg_tool_run(pg, argv, NULL, on_initdb_done, err);
+    TRY(pg_job_on_loop(job, make_superuser_verifier, in));
+    pg_text_add(&text, "%s\n", in->superuser_verifier);
+    TRY(pg_file_write(pg, pwfile, &text, &job->err));
+    const int rc = pg_job_run(job, &(struct pg_program){.argv = argv});
+
+    (void)unlink(pwfile);
+    return rc == HA_OK ? pg_job_check_status(job, "initdb") : rc;
 }
 
+/* --- the temporary server --- */
+
+/* Not beside the data: PGDATA's path may be longer than a socket's can be. */
 static int
-make_socket_dir(const struct postgres *pg, struct err *err)
+make_socket_dir(struct pg_job *job, struct initdb *in)
 {
-    const char *const dir = pg->initdb->socket_dir;
+    const struct postgres_config *c = &job->pg->config;
+    const char *dir = in->socket_dir = pg_job_format(job, "%s/initdb", c->run_dir);
 
     if (strlen(dir) >= PG_SOCKET_PATH_MAX) {
-        return err_set(err, HA_EINVAL, "%s: too long for a socket", dir);
+        return err_set(&job->err, HA_EINVAL, "%s: too long for a socket", dir);
     }
     if ((mkdir(dir, 0700) != 0 && errno != EEXIST) ||
         fchmodat(AT_FDCWD, dir, 0700, AT_SYMLINK_NOFOLLOW) != 0 ||
-        (geteuid() == 0 && lchown(dir, pg->config.uid, pg->config.gid) != 0)) {
-        return err_set(err, HA_EIO, "%s: %s", dir, strerror(errno));
+        (geteuid() == 0 && lchown(dir, c->uid, c->gid) != 0)) {
+        return err_set(&job->err, HA_EIO, "%s: %s", dir, strerror(errno));
     }
     return HA_OK;
 }
 
-static void
-on_restored(struct postgres *pg)
+static int
+start_server(struct pg_job *job, struct initdb *in)
 {
-    on_server_stopped(pg, 0);
+    struct postgres *pg = job->pg;
+    const char *hba_file = pg_job_format(job, "%s/hba", in->side);
+    /* clang-format off */
+    const char *argv[20 + 2 * PG_USER_CONF_SETTINGS_MAX] = {
+        pg_job_format(job, "%s/postgres", pg->paths.bin_dir), "-D", in->data,
+        "-c", "listen_addresses=",
+        "-c", pg_job_format(job, "port=%u", (unsigned)pg->config.port),
+        "-c", pg_job_format(job, "hba_file=%s", hba_file),
+        "-c", pg_job_format(job, "unix_socket_directories=%s", in->socket_dir),
+        "-c", "password_encryption=scram-sha-256"};
+    /* clang-format on */
+    struct pg_text hba = {0};
+    size_t n = 13;
+
+    /* As in the official image a script may log in as any role. Nobody else reaches the socket. */
+    pg_text_add(&hba, "local all all trust\nlocal replication all trust\n");
+    TRY(pg_file_write(pg, hba_file, &hba, &job->err));
+    TRY(pg_job_on_loop(job, prepare_server, in));
+    for (size_t i = 0; i < in->n_settings; i++) {
+        argv[n++] = "-c";
+        argv[n++] = in->settings[i];
+    }
+    argv[n++] = "-c"; /* the last counts: no standby is there yet that a commit could wait for */
+    argv[n] = "synchronous_standby_names=";
+    return pg_job_start_server(job, argv);
+}
+
+static int
+wait_for_server(struct pg_job *job)
+{
+    while (job->pg->sees_server) {
+        TRY(pg_job_ask(job, "SELECT 1", SQL_TIMEOUT_MS));
+        if (job->answer.rc == HA_OK) {
+            return HA_OK;
+        }
+        TRY(pg_job_pause(job, CONNECT_PAUSE_MS));
+    }
+    TRY(pg_job_stop_server(job, 0));
+    TRY(pg_job_check_status(job, "the temporary server"));
+    return err_set(&job->err, HA_EFAILED, "the temporary server ended before it answered");
+}
+
+/* Frees `sql`. 42P04: the database is there already, as "postgres" always is. */
+static int
+execute(struct pg_job *job, struct pg_text *sql)
+{
+    const struct pg_answer *answer = &job->answer;
+
+    REQUIRE(!sql->has_failed, "there is memory");
+    const int rc = pg_job_ask(job, sql->data, SQL_TIMEOUT_MS);
+
+    pg_text_free(sql);
+    if (rc == HA_OK && answer->rc != HA_OK && strcmp(answer->sqlstate, "42P04") != 0) {
+        return err_set(&job->err, answer->rc, "%s", answer->text);
+    }
+    return rc;
+}
+
+static int
+create_role_and_database(struct pg_job *job, const struct initdb *in)
+{
+    const struct postgres_config *c = &job->pg->config;
+    struct pg_text sql = {0};
+
+    if (strcmp(c->replication_user, c->superuser) != 0) {
+        pg_text_add(&sql, "CREATE ROLE ");
+        pg_text_add_name(&sql, c->replication_user);
+        pg_text_add(&sql,
+                    " LOGIN REPLICATION CONNECTION LIMIT %d PASSWORD ",
+                    PG_REPLICATION_LIMIT(c->has_readers));
+        pg_text_add_literal(&sql, in->replication_verifier);
+        TRY(execute(job, &sql));
+    }
+    pg_text_add(&sql, "CREATE DATABASE ");
+    pg_text_add_name(&sql, c->database);
+    return execute(job, &sql);
+}
+
+/* --- the job --- */
+
+static int
+make_data(struct pg_job *job, struct initdb *in)
+{
+    TRY(make_socket_dir(job, in));
+    TRY(run_initdb(job, in));
+    TRY(pg_sizes_turn_on(job->pg, in->data, &job->err));
+    TRY(start_server(job, in));
+    TRY(wait_for_server(job));
+    TRY(create_role_and_database(job, in));
+    if (!job->pg->sees_server) {
+        return err_set(
+            &job->err, HA_EFAILED, "the temporary server ended before the scripts began");
+    }
+    const bool has_scripts = pg_scripts_exist(job->pg);
+
+    if (has_scripts) {
+        TRY(pg_scripts_run(job, in->data, in->socket_dir));
+    }
+    TRY(pg_job_stop_server(job, has_scripts ? 0 : SIGINT));
+    return pg_job_check_status(job, "the temporary server");
 }
 
 static void
-on_tidied(struct postgres *pg)
+clean_up(struct pg_job *job)
 {
-    struct pg_initdb *in = pg->initdb;
-    char side[PG_PATH_MAX];
-    struct err err = {0};
-    int rc;
-
-    if (!pg_side_is_empty(pg->config.pgdata)) {
-        pg_op_finish(pg, HA_EREFUSED, "%s is not empty", pg->config.pgdata);
-        return;
-    }
-    rc = pg_swap_prepare(pg, &err);
-    pg_side_dir(pg, side);
-    pg_side_data(pg, in->data);
-    /* Not beside the data: PGDATA's path may be longer than a socket's can be. */
-    (void)snprintf(in->socket_dir, sizeof in->socket_dir, "%.900s/initdb", pg->config.run_dir);
-    (void)snprintf(in->pwfile, sizeof in->pwfile, "%s/pwfile", side);
-    (void)snprintf(in->hba, sizeof in->hba, "%s/hba", side);
-    if (rc == HA_OK && pg->config.restore_from[0] != '\0') {
-        pg_backup_restore(pg, in->data, on_restored);
-        return;
-    }
-    if (rc == HA_OK) {
-        rc = make_socket_dir(pg, &err);
-    }
-    if (rc == HA_OK) {
-        rc = write_pwfile(pg, &err);
-    }
-    if (rc == HA_OK) {
-        rc = initdb_run(pg, &err);
-    }
-    if (rc != HA_OK) {
-        pg_op_finish_err(pg, &err);
-    }
+    pg_swap_unlink(job->pg);
 }
 
 int
-pg_initdb_begin(struct postgres *pg, struct err *err)
+pg_initdb(struct pg_job *job)
 {
-    int rc;
+    struct postgres *pg = job->pg;
+    struct err *err = &job->err;
+    struct initdb in = {0};
 
-    if (pg->postmaster.child != NULL) {
-        return err_set(err, HA_EREFUSED, "the server runs");
+    job->clean_up = clean_up;
+    TRY(pg_job_on_loop(job, prepare_directories, NULL));
+    TRY(pg_swap_tidy(job));
+    if (!pg_side_is_empty(pg->config.pgdata)) {
+        return err_set(err, HA_EREFUSED, "%s is not empty", pg->config.pgdata);
     }
-    pg->initdb = calloc(1, sizeof *pg->initdb);
-    if (pg->initdb == NULL) {
-        return err_set(err, HA_ENOMEM, "initdb: %s", err_code_text(HA_ENOMEM));
-    }
-    rc = pg_dirs_prepare(pg, err);
-    return rc == HA_OK ? pg_swap_tidy(pg, on_tidied, err) : rc;
+    TRY(pg_swap_prepare(pg, err));
+    pg_side_dir(pg, in.side);
+    pg_side_data(pg, in.data);
+    TRY(pg->config.restore_from[0] != '\0' ? pg_backup_restore(job, in.data) : make_data(job, &in));
+    TRY(pg_owned_adapt(pg, in.data, err));
+    TRY(pg_swap_mark_whole(pg, err));
+    return pg_swap_tidy(job);
 }

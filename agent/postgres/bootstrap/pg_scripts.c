@@ -9,10 +9,12 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/datadir/pg_swap.h"
+#include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/process/pg_judge_run.h"
-#include "agent/postgres/process/pg_tool.h"
 
 #define BASH "/bin/bash"
+#define NAME_BYTES 256
 #define BEGINS "init script: running "
 
 /* clang-format off */
@@ -153,41 +155,62 @@ pg_scripts_judge(struct postgres *pg, struct err *err)
 }
 
 /* The only children that get passwords in their environment: decision 33. */
-int
-pg_scripts_run(struct postgres *pg,
-               const char *data,
-               const char *socket_dir,
-               void (*done)(struct postgres *pg, int status),
-               struct err *err)
+static int
+add_passwords(struct pg_job *job, void *data)
 {
+    const struct postgres_config *c = &job->pg->config;
+    const char **env = data;
+
+    env[0] = pg_job_format(job, "POSTGRES_PASSWORD=%s", c->superuser_password);
+    env[1] = pg_job_format(job, "PGPASSWORD=%s", c->superuser_password);
+    env[2] = pg_job_format(job, "REPLICATION_PASSWORD=%s", c->replication_password);
+    return HA_OK;
+}
+
+/* `name` gets that of the script that began last. */
+static bool
+on_line(struct pg_job *job, void *name, const char *line)
+{
+    if (strncmp(line, BEGINS, strlen(BEGINS)) == 0) {
+        (void)snprintf(name, NAME_BYTES, "%s", line + strlen(BEGINS));
+        pg_log_forget_tail(job->pg);
+    }
+    pg_log_forward(job->pg, line);
+    return true;
+}
+
+int
+pg_scripts_run(struct pg_job *job, const char *data, const char *socket_dir)
+{
+    const struct postgres *pg = job->pg;
     const struct postgres_config *c = &pg->config;
     const char *const argv[] = {
         BASH, "--norc", "-c", RUN, "init", c->init_scripts, pg->paths.bin_dir, NULL};
-    char env[10][PG_PATH_MAX + 96];
-    const char *extra[HA_COUNT_OF(env) + 1] = {NULL};
-    size_t n = 0;
-    int rc;
+    const char *env[] = {[3] = pg_job_format(job, "PGHOST=%s", socket_dir),
+                         pg_job_format(job, "PGPORT=%u", (unsigned)c->port),
+                         pg_job_format(job, "PGUSER=%s", c->superuser),
+                         pg_job_format(job, "PGDATA=%s", pg_swap_link(pg) ? c->pgdata : data),
+                         pg_job_format(job, "POSTGRES_USER=%s", c->superuser),
+                         pg_job_format(job, "POSTGRES_DB=%s", c->database),
+                         pg_job_format(job, "HOME=%s", pg->paths.os_home),
+                         NULL};
+    char name[NAME_BYTES] = "";
 
-    (void)snprintf(env[n++], sizeof env[0], "PGHOST=%s", socket_dir);
-    (void)snprintf(env[n++], sizeof env[0], "PGPORT=%u", (unsigned)c->port);
-    (void)snprintf(env[n++], sizeof env[0], "PGUSER=%s", c->superuser);
-    (void)snprintf(env[n++], sizeof env[0], "PGDATA=%s", data);
-    (void)snprintf(env[n++], sizeof env[0], "POSTGRES_USER=%s", c->superuser);
-    (void)snprintf(env[n++], sizeof env[0], "POSTGRES_DB=%s", c->database);
-    (void)snprintf(env[n++], sizeof env[0], "HOME=%s", pg->paths.os_home);
-    (void)snprintf(env[n++], sizeof env[0], "POSTGRES_PASSWORD=%s", c->superuser_password);
-    (void)snprintf(env[n++], sizeof env[0], "PGPASSWORD=%s", c->superuser_password);
-    (void)snprintf(env[n++], sizeof env[0], "REPLICATION_PASSWORD=%s", c->replication_password);
-    for (size_t i = 0; i < n; i++) {
-        extra[i] = env[i];
+    TRY(pg_job_on_loop(job, add_passwords, env));
+    TRY(pg_job_run(job,
+                   &(struct pg_program){.argv = argv,
+                                        .env = PG_ENV_SCRIPT,
+                                        .extra_env = env,
+                                        .on_line = on_line,
+                                        .data = name}));
+    TRY(pg_job_check_status(job, pg_job_format(job, "init script %s", name)));
+    /* Their shell stops the server when all have run, and PostgreSQL then removes its PID file. */
+    if (access(pg_job_format(job, "%s/postmaster.pid", data), F_OK) == 0) {
+        return err_set(
+            &job->err,
+            HA_EFAILED,
+            "init script %s ended with 0: it is sourced, and must not exit; make it executable",
+            name);
     }
-    rc = pg_tool_script(pg, argv, extra, done, err);
-    explicit_bzero(env, sizeof env);
-    return rc;
-}
-
-const char *
-pg_scripts_name_in(const char *line)
-{
-    return strncmp(line, BEGINS, strlen(BEGINS)) == 0 ? line + strlen(BEGINS) : NULL;
+    return HA_OK;
 }

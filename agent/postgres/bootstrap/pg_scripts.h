@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 
+struct pg_job;
 struct postgres;
 
 /* Whether the directory of the scripts has anything in it. */
@@ -24,16 +25,9 @@ bool pg_scripts_exist(const struct postgres *pg);
 int pg_scripts_judge(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /*
- * Runs them as the tool (pg_tool.h), on the server of the directory `data` whose socket is in
- * `socket_dir`. `done` gets the status of the first one that failed, or 0.
+ * Runs them on the job's server, of the directory `data`, whose socket is in `socket_dir`. With
+ * HA_OK they have stopped that server.
  */
-int pg_scripts_run(struct postgres *pg,
-                   const char *data,
-                   const char *socket_dir,
-                   void (*done)(struct postgres *pg, int status),
-                   struct err *err) HA_MUST_CHECK;
-
-/* The name of the script that begins with this line of their output, or NULL. */
-const char *pg_scripts_name_in(const char *line);
+int pg_scripts_run(struct pg_job *job, const char *data, const char *socket_dir) HA_MUST_CHECK;
 
 #endif

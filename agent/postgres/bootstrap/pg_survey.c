@@ -1,8 +1,8 @@
 #include "agent/postgres/bootstrap/pg_survey.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/postgres/access/pg_passfile.h"
 #include "agent/postgres/bootstrap/pg_diverged.h"
@@ -13,20 +13,15 @@
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
+#include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
+#include "base/path.h"
 
 /* All of it fits into the patience of a person's request. */
 #define CONNECT_MS 3000
 #define QUESTION_MS 4000
 #define NO_RIGHT_STATE "42501"
-
-struct pg_survey {
-    struct postgres *pg;
-    struct pg_session *session;
-    pg_survey_fn done;
-    char from[HA_ADDRESS_MAX];
-};
 
 enum column { COL_OID = 0, COL_NAME, COL_LOCATION, COL_MAY_LOOK };
 
@@ -63,18 +58,6 @@ static const char READABLE[] =
 /* clang-format on */
 
 void
-pg_survey_free(struct pg_survey **survey)
-{
-    if (*survey != NULL) {
-        pg_session_close((*survey)->session);
-        free(*survey);
-        *survey = NULL;
-    }
-}
-
-/* --- what the answers say --- */
-
-void
 pg_survey_name_unreadable(const char *from, const char *message, struct err *err)
 {
     const char *name = strchr(message, '"');
@@ -89,57 +72,36 @@ pg_survey_name_unreadable(const char *from, const char *message, struct err *err
                   end == NULL ? "a file" : name);
 }
 
-static void
-on_readable(void *data, const struct pg_answer *answer)
-{
-    struct pg_survey *s = data;
-    struct err err = {0};
-
-    if (answer->rc == HA_EREFUSED && strcmp(answer->sqlstate, NO_RIGHT_STATE) == 0) {
-        pg_survey_name_unreadable(s->from, answer->text, &err);
-    } else if (answer->rc != HA_OK) {
-        pg_log(s->pg,
-               LOG_LEVEL_INFO,
-               "survey",
-               "%s does not report whether it can read all its files: %s",
-               s->from,
-               answer->text);
-    }
-    s->done(s->pg, &err);
-}
-
 /* Where the source has the tablespace, or where this member has it. */
 static const char *
-conflict_of(const struct pg_survey *s, const char *oid, const char *location)
+conflict_of(const struct postgres *pg, const char *oid, const char *location)
 {
     char path[PG_PATH_MAX + 64];
-    const char *how = pg_place_conflict(s->pg, location);
+    const char *how = pg_place_conflict(pg, location);
 
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc/%.32s", s->pg->config.pgdata, oid);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc/%.32s", pg->config.pgdata, oid);
     if (how == NULL && access(path, F_OK) == 0) {
-        how = pg_place_conflict(s->pg, path);
+        how = pg_place_conflict(pg, path);
     }
     return how;
 }
 
 static int
-check_places(const struct pg_survey *s, const struct pg_answer *answer, struct err *err)
+check_places(const struct postgres *pg, const struct pg_answer *answer, struct err *err)
 {
     char mount[PG_PATH_MAX];
     char wal[PG_PATH_MAX];
 
-    if (pg_dirs_check_above(s->pg, err) != HA_OK) {
-        return err->code;
-    }
+    TRY(pg_dirs_check_above(pg, err));
     /* PGDATA is moved, and the link must lead to the same place from there. */
-    if (pg_tblspc_wal_link(s->pg->config.pgdata, wal) &&
-        (wal[0] != '/' || pg_place_conflict(s->pg, wal) != NULL)) {
+    if (pg_tblspc_wal_link(pg->config.pgdata, wal) &&
+        (wal[0] != '/' || pg_place_conflict(pg, wal) != NULL)) {
         return err_set(err,
                        HA_EREFUSED,
                        "pg_wal must link to an absolute path apart from PGDATA; it links to %s",
                        wal);
     }
-    if (pg_place_has_mount(s->pg, mount, sizeof mount)) {
+    if (pg_place_has_mount(pg, mount, sizeof mount)) {
         return err_set(err,
                        HA_EREFUSED,
                        "a disk is mounted in PGDATA: mount %s elsewhere; a base backup cannot "
@@ -149,8 +111,9 @@ check_places(const struct pg_survey *s, const struct pg_answer *answer, struct e
     for (int i = 0; i < answer->n_rows; i++) {
         const char *name = pg_answer_get(answer, i, COL_NAME);
         const char *location = pg_answer_get(answer, i, COL_LOCATION);
-        const char *how =
-            location[0] != '/' ? NULL : conflict_of(s, pg_answer_get(answer, i, COL_OID), location);
+        const char *how = location[0] != '/'
+                              ? NULL
+                              : conflict_of(pg, pg_answer_get(answer, i, COL_OID), location);
 
         if (how != NULL) {
             return err_set(err,
@@ -162,83 +125,73 @@ check_places(const struct pg_survey *s, const struct pg_answer *answer, struct e
                            name);
         }
     }
-    return pg_swap_check_sides(s->pg, err);
+    return pg_swap_check_sides(pg, err);
 }
 
-static void
-on_tablespaces(void *data, const struct pg_answer *answer)
+static int
+open_session(struct pg_job *job, void *data)
 {
-    struct pg_survey *s = data;
-    struct err err = {0};
+    struct postgres *pg = job->pg;
+    const struct pg_session_config config = pg_passfile_session(pg, job->from, CONNECT_MS);
+    struct pg_session *session;
 
-    if (answer->rc != HA_OK) {
-        (void)err_set(&err,
-                      answer->rc == HA_EREFUSED ? HA_EFAILED : answer->rc,
-                      "%s does not list its tablespaces: %s",
-                      s->from,
-                      answer->text);
-    } else if (check_places(s, answer, &err) == HA_OK && pg_diverged_check(s->pg, &err) == HA_OK &&
-               strcmp(pg_answer_get(answer, 0, COL_MAY_LOOK), "t") == 0 &&
-               pg_session_ask(s->session, READABLE, QUESTION_MS, on_readable, s) == HA_OK) {
-        return;
-    }
-    s->done(s->pg, &err);
+    (void)data;
+    TRY(pg_dirs_prepare(pg, &job->err));
+    TRY(pg_passfile_write(pg, pg->paths.follow_passfile, &job->err));
+    TRY(pg_session_open(&config, &session, &job->err));
+    pg_job_use_session(job, session);
+    return HA_OK;
 }
 
 int
-pg_survey_begin(struct postgres *pg,
-                const char *from,
-                pg_survey_fn done,
-                struct pg_survey **out,
-                struct err *err)
+pg_survey(struct pg_job *job)
 {
-    const struct pg_session_config config = pg_passfile_session(pg, from, CONNECT_MS);
-    struct pg_survey *s = calloc(1, sizeof *s);
-    int rc;
+    const struct pg_answer *answer = &job->answer;
 
-    *out = s;
-    if (s == NULL) {
-        return err_set(err, HA_ENOMEM, "survey: %s", err_code_text(HA_ENOMEM));
+    TRY(pg_job_on_loop(job, open_session, NULL));
+    TRY(pg_job_ask(job, TABLESPACES, QUESTION_MS));
+    if (answer->rc != HA_OK) {
+        return err_set(&job->err,
+                       answer->rc == HA_EREFUSED ? HA_EFAILED : answer->rc,
+                       "%s does not list its tablespaces: %s",
+                       job->from,
+                       answer->text);
     }
-    s->pg = pg;
-    s->done = done;
-    (void)snprintf(s->from, sizeof s->from, "%s", from);
-    rc = pg_dirs_prepare(pg, err);
-    if (rc == HA_OK) {
-        rc = pg_passfile_write(pg, pg->paths.follow_passfile, err);
+    TRY(check_places(job->pg, answer, &job->err));
+    TRY(pg_diverged_check(job->pg, &job->err));
+    if (strcmp(pg_answer_get(answer, 0, COL_MAY_LOOK), "t") != 0) {
+        return HA_OK;
     }
-    if (rc == HA_OK) {
-        rc = pg_session_open(&config, &s->session, err);
+    TRY(pg_job_ask(job, READABLE, QUESTION_MS));
+    if (answer->rc == HA_EREFUSED && strcmp(answer->sqlstate, NO_RIGHT_STATE) == 0) {
+        pg_survey_name_unreadable(job->from, answer->text, &job->err);
+        return job->err.code;
     }
-    if (rc == HA_OK) {
-        rc = pg_session_ask(s->session, TABLESPACES, QUESTION_MS, on_tablespaces, s);
+    if (answer->rc != HA_OK) {
+        pg_log(job->pg,
+               LOG_LEVEL_INFO,
+               "survey",
+               "%s does not report whether it can read all its files: %s",
+               job->from,
+               answer->text);
     }
-    if (rc != HA_OK) {
-        pg_survey_free(out);
-    }
-    return rc;
+    return HA_OK;
 }
 
 /* --- beside any operation --- */
 
 static void
-on_requested(struct postgres *pg, const struct err *err)
+on_done(struct postgres *pg, int rc, const char *text)
 {
-    pg_survey_free(&pg->survey);
-    pg->config.callbacks.on_done(pg->config.callbacks.data, PG_OP_SURVEY, err->code, err->text);
+    pg->config.callbacks.on_done(pg->config.callbacks.data, PG_OP_SURVEY, rc, text);
 }
 
 int
 pg_survey_request(struct postgres *pg, const char *from)
 {
-    struct err err = {0};
-
-    if (pg->survey != NULL || pg->closing.is_begun) {
+    if (pg->jobs[PG_JOB_SURVEY] != NULL || pg->closing.is_begun) {
         return HA_EBUSY;
     }
-    if (pg_survey_begin(pg, from, on_requested, &pg->survey, &err) != HA_OK) {
-        pg_log(pg, LOG_LEVEL_WARN, "survey", "%s", err.text);
-        return err.code;
-    }
+    pg_job_start(pg, PG_JOB_SURVEY, from, pg_survey, on_done);
     return HA_OK;
 }

@@ -12,23 +12,12 @@
 
 #include "base/err.h"
 
+struct pg_job;
 struct postgres;
 
-struct pg_survey;
-
-/* err->code is HA_OK; HA_EREFUSED: not before a person changed something; else it cannot be told
- * now. The survey may be freed in it. */
-typedef void (*pg_survey_fn)(struct postgres *pg, const struct err *err);
-
-/* Asks `from`; `done` runs exactly once, later, unless the survey is freed before. */
-int pg_survey_begin(struct postgres *pg,
-                    const char *from,
-                    pg_survey_fn done,
-                    struct pg_survey **out,
-                    struct err *err) HA_MUST_CHECK;
-
-/* Sets the pointer to NULL, which it may be. */
-void pg_survey_free(struct pg_survey **survey);
+/* Asks job->from. HA_EREFUSED: not before a person changed something; any other error: it cannot be
+ * told now. */
+int pg_survey(struct pg_job *job) HA_MUST_CHECK;
 
 /* PG_OP_SURVEY: beside whatever else goes on. HA_EBUSY while one is under way. */
 int pg_survey_request(struct postgres *pg, const char *from);

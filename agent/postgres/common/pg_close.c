@@ -67,8 +67,8 @@ pg_close_step(struct postgres *pg)
             return;
         }
     }
-    if (pg->postmaster.child != NULL || pg->tool.child != NULL || pg->removal.is_running ||
-        pg->controldata != NULL || uv_is_closing((uv_handle_t *)&pg->op.timer)) {
+    if (pg->postmaster.child != NULL || pg->tool.child != NULL || pg->controldata != NULL ||
+        uv_is_closing((uv_handle_t *)&pg->op.timer)) {
         return;
     }
     pg_parts_stop(pg);

@@ -59,16 +59,13 @@ struct pg_paths {
 
 struct pg_postmaster {
     struct pg_child *child; /* NULL = no process of the server is left */
-    bool is_temporary;      /* initdb's: no server in the facts, and no client can reach it */
     void (*gone)(struct postgres *pg, int status);
 };
 
 struct pg_tool {
     struct pg_child *child; /* NULL = none runs */
-    char *output;           /* what it wrote, when somebody wants it */
+    char *output;           /* what it wrote */
     size_t output_len;
-    bool is_output_kept;
-    void (*on_line)(struct postgres *pg, const char *line); /* takes the lines of this run */
     void (*done)(struct postgres *pg, int status);
 };
 
@@ -86,12 +83,6 @@ struct pg_settings {
     bool is_for_standby;         /* the file has the settings of a standby */
     bool is_following;           /* this cluster follows another site */
     struct pg_reads_wish reads;
-};
-
-/* Of directory trees, in the thread pool. */
-struct pg_removal {
-    bool is_running;
-    bool is_for_op; /* and the operation under way waits for it */
 };
 
 /* The calls from a layer to one above it, other than to all parts (pg_parts.h). */
@@ -126,7 +117,6 @@ struct postgres {
     struct pg_postmaster postmaster;      /* pg_postmaster.c */
     struct pg_tool tool;                  /* pg_tool.c */
     struct pg_data_look data;             /* pg_data.c */
-    struct pg_removal removal;            /* pg_swap_old.c */
     struct pg_child *controldata;         /* pg_controldata beside a running server: pg_least.c */
     struct pg_runner *jobs[PG_JOB_KINDS]; /* pg_job.c */
     bool sees_server; /* only in a job's copy: a server runs, or the job's own: pg_job.c */
@@ -146,8 +136,6 @@ struct postgres {
     struct pg_stop *stop;               /* pg_stop.c */
     struct pg_restore *restore;         /* pg_restore.c */
     struct pg_diverged *diverged;       /* pg_diverged.c */
-    struct pg_source *source;           /* pg_source.c */
-    struct pg_making_room *room;        /* pg_swap_old.c */
     struct pg_watch *watch;             /* pg_watch.c */
     struct pg_unlogged *unlogged;       /* pg_unlogged.c */
     struct pg_upkeep *upkeep;           /* pg_upkeep.c */
@@ -174,10 +162,6 @@ struct postgres {
     struct pg_slots_control *slots;     /* pg_slots.c */
     struct pg_sync_control *sync;       /* pg_sync.c */
     struct pg_logical_control *logical; /* pg_logical.c */
-    struct pg_initdb *initdb;           /* pg_initdb.c */
-    struct pg_clone *clone;             /* pg_clone.c */
-    struct pg_rewind *rewind;           /* pg_rewind.c */
-    struct pg_survey *survey;           /* pg_survey.c: one that runs beside any operation */
 };
 
 #endif

@@ -140,12 +140,12 @@ forward(struct postgres *pg, const char *record, const char *line)
         pg_record_severity(line, line == record && pg->hooks.has_setting(pg, "log_line_prefix"));
     struct pg_lines *l = &pg->lines;
 
-    if (pg->initdb != NULL) {
+    if (pg->op.type == PG_OP_INITDB) {
         record = without_passwords(pg, record, hidden[0]);
         line = without_passwords(pg, line, hidden[1]);
     }
     /* Where an init script fails, DETAIL and CONTEXT quote the rows that it loads. */
-    if (pg->initdb == NULL || severity != PG_SEVERITY_CONTINUED) {
+    if (pg->op.type != PG_OP_INITDB || severity != PG_SEVERITY_CONTINUED) {
         keep_for_tail(l, line);
     }
     if (severity != PG_SEVERITY_CONTINUED) {

@@ -110,8 +110,7 @@ pg_op_check_canceled(struct postgres *pg)
     if (!pg->op.is_canceled || pg->op.type == PG_OP_NONE) {
         return false;
     }
-    if (pg->postmaster.child == NULL && pg->tool.child == NULL &&
-        !(pg->removal.is_running && pg->removal.is_for_op)) {
+    if (pg->postmaster.child == NULL && pg->tool.child == NULL && pg->jobs[PG_JOB_DATA] == NULL) {
         pg_op_finish(pg, HA_ECANCELED, "%s", "cut short");
     }
     return true;

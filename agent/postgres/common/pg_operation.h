@@ -1,8 +1,8 @@
 /*
  * pg_operation.h - one operation at a time: how it begins, goes on, is canceled and ends.
  *
- * What each kind does stands in a table of struct pg_op_kind (postgres.c). An operation is a chain
- * of steps that ends in pg_op_finish(), the only way out.
+ * What each kind does stands in a table of struct pg_op_kind (postgres.c). An operation ends in
+ * pg_op_finish(), the only way out. One that makes or replaces data is a job: process/pg_job.h.
  */
 #ifndef HA_POSTGRES_PG_OPERATION_H
 #define HA_POSTGRES_PG_OPERATION_H
@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "store/state/state.h"
 
+struct pg_job;
 struct pg_session;
 struct postgres;
 
@@ -23,6 +24,8 @@ struct pg_op_kind {
     const char *text; /* in the log */
     /* Its first step; an error ends it. */
     int (*begin)(struct postgres *pg, struct err *err);
+    /* All its steps, where `begin` starts a job. */
+    int (*job)(struct pg_job *job);
     /* After each answered look that was asked since it began; may be NULL. */
     void (*on_look)(struct postgres *pg);
     /* Ends the processes that work for it, other than the server. NULL: it has only a session or a
@@ -46,7 +49,7 @@ struct pg_operation {
     uint32_t next;   /* of a promotion: the timelines between the two are skipped */
     uint64_t look;   /* it counts looks from this number on only */
     uint64_t began_ms;
-    struct pg_session *session; /* with the server here, or with the one that is copied */
+    struct pg_session *session; /* with the server here */
     uv_timer_t timer;           /* the pause between two steps */
     void (*next_step)(struct postgres *pg);
     bool is_hurried;  /* it waits for what a look will show */

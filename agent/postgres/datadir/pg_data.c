@@ -12,6 +12,7 @@
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/datadir/pg_neighbours.h"
 #include "agent/postgres/datadir/pg_side.h"
+#include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/wal/pg_history.h"
 
@@ -143,4 +144,22 @@ pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
         pg_report_data(pg, PG_DATA_DAMAGED);
         look_done(pg);
     }
+}
+
+static int
+report_moved(struct pg_job *job, void *data)
+{
+    const enum pg_data *left = data;
+
+    pg_report_data(job->pg, *left);
+    if (*left == PG_DATA_EMPTY) {
+        pg_report_has_old(job->pg, true);
+    }
+    return HA_OK;
+}
+
+void
+pg_data_report_moved(struct pg_job *job, enum pg_data data)
+{
+    (void)pg_job_on_loop(job, report_moved, &data);
 }

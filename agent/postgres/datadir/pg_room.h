@@ -1,7 +1,7 @@
 /*
  * pg_room.h - room on each disk: what a copy needs, and what is free.
  *
- * Threads: plain functions that block; fit for the thread pool.
+ * Threads: plain functions that block; for a job's thread.
  */
 #ifndef HA_POSTGRES_PG_ROOM_H
 #define HA_POSTGRES_PG_ROOM_H

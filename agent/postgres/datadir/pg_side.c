@@ -249,7 +249,7 @@ pg_side_move_out(struct postgres *pg,
     char parent[PG_PATH_MAX];
     int rc;
 
-    REQUIRE(pg->postmaster.child == NULL, "no server runs on data that are moved");
+    REQUIRE(!pg->sees_server, "no server runs on data that are moved");
     if (pg_side_is_empty(pgdata) && (p->is_inside || rmdir(pgdata) == 0 || errno == ENOENT)) {
         return HA_OK;
     }

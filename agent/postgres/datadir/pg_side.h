@@ -6,7 +6,7 @@
  * point or holds a mounted file, in it (.hawser.new, .hawser.old); the contents
  * are then moved entry by entry. What the markers mean stands in pg_swap.h.
  *
- * Blocks: renames only, except for pg_side_remove().
+ * What is where may be asked on the loop. Moving and marking sync, and are for a job's thread.
  */
 #ifndef HA_POSTGRES_PG_SIDE_H
 #define HA_POSTGRES_PG_SIDE_H

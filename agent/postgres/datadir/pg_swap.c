@@ -14,6 +14,9 @@
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
+#include "agent/postgres/process/pg_job.h"
+
+#define DISCARD_PAUSE_MS 20
 
 /* A side directory's data take PGDATA's place. */
 static int
@@ -25,7 +28,7 @@ move_in(struct postgres *pg, bool is_inside, const char *from, struct err *err)
     if (access(from, F_OK) != 0) {
         return HA_OK; /* done before a crash */
     }
-    REQUIRE(pg->postmaster.child == NULL, "no server runs while data take PGDATA's place");
+    REQUIRE(!pg->sees_server, "no server runs while data take PGDATA's place");
     pg_log(pg, LOG_LEVEL_INFO, "swap", "moving %s to %s", from, pgdata);
     if (is_inside) {
         if ((geteuid() == 0 && lchown(pgdata, pg->config.uid, pg->config.gid) != 0) ||
@@ -48,21 +51,12 @@ finish_pending(struct postgres *pg,
                enum pg_side_mark mark,
                struct err *err)
 {
-    int rc = HA_OK;
-
     if (mark == MARK_WHOLE) {
-        rc = pg_side_move_out(pg, p, "making", err);
-        if (rc == HA_OK) {
-            rc = pg_side_mark_write(pg, p->fresh, "moving", err);
-        }
+        TRY(pg_side_move_out(pg, p, "making", err));
+        TRY(pg_side_mark_write(pg, p->fresh, "moving", err));
     }
-    if (rc == HA_OK) {
-        rc = move_in(pg, p->is_inside, p->fresh_data, err);
-    }
-    if (rc == HA_OK && access(p->old, F_OK) == 0) {
-        rc = pg_side_keep(pg, p, err);
-    }
-    return rc;
+    TRY(move_in(pg, p->is_inside, p->fresh_data, err));
+    return access(p->old, F_OK) == 0 ? pg_side_keep(pg, p, err) : HA_OK;
 }
 
 static int
@@ -110,21 +104,28 @@ finish(struct postgres *pg, const struct pg_side_paths *p, struct err *err)
     return HA_OK;
 }
 
+static int
+check_no_discard(struct pg_job *job, void *data)
+{
+    (void)data;
+    return job->pg->jobs[PG_JOB_DISCARD] == NULL ? HA_OK : HA_EBUSY;
+}
+
 int
-pg_swap_tidy(struct postgres *pg, void (*done)(struct postgres *pg), struct err *err)
+pg_swap_tidy(struct pg_job *job)
 {
     struct pg_side_paths p;
-    enum pg_side_mark fresh;
-    int rc;
 
-    pg_swap_unlink(pg);
-    pg_side_paths(pg, &p);
-    fresh = pg_side_mark_read(p.fresh);
-    rc = finish(pg, &p, err);
-    if (rc != HA_OK) {
-        return rc;
+    /* No removal of old data begins beside this job, but one may be under way. */
+    while (pg_job_on_loop(job, check_no_discard, NULL) != HA_OK) {
+        TRY(pg_job_pause(job, DISCARD_PAUSE_MS));
     }
-    return pg_swap_remove_rest(pg, &p, fresh == MARK_WHOLE || fresh == MARK_MOVING, done, err);
+    pg_swap_unlink(job->pg);
+    pg_side_paths(job->pg, &p);
+    const enum pg_side_mark fresh = pg_side_mark_read(p.fresh);
+
+    TRY(finish(job->pg, &p, &job->err));
+    return pg_swap_remove_rest(job, fresh == MARK_WHOLE || fresh == MARK_MOVING);
 }
 
 /* --- a data directory is rewound where nobody can start it --- */
@@ -147,15 +148,11 @@ int
 pg_swap_aside_done(struct postgres *pg, struct err *err)
 {
     struct pg_side_paths p;
-    int rc;
 
-    REQUIRE(pg->tool.child == NULL, "pg_rewind has ended before its data count as rewound");
     pg_side_paths(pg, &p);
-    rc = pg_side_take_out_sources(p.old_data, err);
-    if (rc == HA_OK) {
-        rc = pg_side_sync(p.old_data, err);
-    }
-    return rc == HA_OK ? pg_side_mark_write(pg, p.old, "rewound", err) : rc;
+    TRY(pg_side_take_out_sources(p.old_data, err));
+    TRY(pg_side_sync(p.old_data, err));
+    return pg_side_mark_write(pg, p.old, "rewound", err);
 }
 
 /* The directories above PGDATA, as the first start on a new volume needs them. */
@@ -214,12 +211,11 @@ pg_swap_prepare(struct postgres *pg, struct err *err)
                        "yours",
                        pg->config.pgdata);
     }
-    if (pg_dirs_check_above(pg, err) != HA_OK || make_parents(pg, err) != HA_OK) {
-        return err == NULL ? HA_EIO : err->code;
-    }
+    TRY(pg_dirs_check_above(pg, err));
+    TRY(make_parents(pg, err));
     pg_side_paths(pg, &p);
-    if (!pg_side_is_empty(pg->config.pgdata) && pg_side_check_old(&p, err) != HA_OK) {
-        return err == NULL ? HA_EREFUSED : err->code; /* before hours of copying, not after */
+    if (!pg_side_is_empty(pg->config.pgdata)) {
+        TRY(pg_side_check_old(&p, err)); /* before hours of copying, not after */
     }
     if (p.is_inside && mkdir(pg->config.pgdata, 0700) != 0 && errno != EEXIST) {
         return pg_side_fail(err, "mkdir", pg->config.pgdata);
@@ -260,16 +256,11 @@ int
 pg_swap_mark_whole(struct postgres *pg, struct err *err)
 {
     struct pg_side_paths p;
-    int rc;
 
-    REQUIRE(pg->postmaster.child == NULL && pg->tool.child == NULL, "nothing writes whole data");
+    REQUIRE(!pg->sees_server, "nothing writes whole data");
     pg_side_paths(pg, &p);
-    rc = pg_side_take_out_sources(p.fresh_data, err);
-    if (rc == HA_OK) {
-        rc = pg_side_sync(p.fresh_data, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_side_sync(p.fresh, err);
-    }
-    return rc == HA_OK ? pg_side_mark_write(pg, p.fresh, "whole", err) : rc;
+    TRY(pg_side_take_out_sources(p.fresh_data, err));
+    TRY(pg_side_sync(p.fresh_data, err));
+    TRY(pg_side_sync(p.fresh, err));
+    return pg_side_mark_write(pg, p.fresh, "whole", err);
 }

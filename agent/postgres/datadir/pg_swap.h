@@ -15,7 +15,7 @@
  *   "rewinding" - pg_rewind may have changed it: never moved back, never started;
  *   "rewound"   - it ended well: moved back.
  *
- * Blocks: renames only. Trees are removed in the loop's thread pool: pg_swap_old.h.
+ * All of this waits for the disk, and is for a job's thread. pg_swap_old.h removes the trees.
  */
 #ifndef HA_POSTGRES_PG_SWAP_H
 #define HA_POSTGRES_PG_SWAP_H
@@ -24,15 +24,15 @@
 
 #include "base/err.h"
 
+struct pg_job;
 struct postgres;
 
 /*
  * Finishes what a crash cut short and removes what is left over. HA_EREFUSED: what lies where a
- * side directory should be is not ours. `done` runs later, also after an error of removing. Before
+ * side directory should be is not ours. What cannot be removed is no error. Before
  * an operation that replaces the data, what is kept aside still makes room for them.
  */
-int
-pg_swap_tidy(struct postgres *pg, void (*done)(struct postgres *pg), struct err *err) HA_MUST_CHECK;
+int pg_swap_tidy(struct pg_job *job) HA_MUST_CHECK;
 
 /* HA_EREFUSED: somebody else's directory has a name that a swap may need. Changes nothing. */
 int pg_swap_check_sides(const struct postgres *pg, struct err *err) HA_MUST_CHECK;

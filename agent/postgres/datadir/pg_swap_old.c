@@ -2,44 +2,31 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/common/pg_log.h"
-#include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/pg_room.h"
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
+#include "agent/postgres/process/pg_job.h"
 #include "base/require.h"
 
 #define OLDS_MAX 9            /* HA_KEEP_OLD */
 #define WAL_PLACE "wal_place" /* in a side directory: where pg_wal of its removed data led */
 #define WAL_LINKS "wal" /* there too: hard links to WAL, left by a rewind of an older release */
 
-/* Of pg_swap_make_room(). */
-struct pg_making_room {
-    struct pg_room need;
-    void (*instead)(struct postgres *pg);
-    void (*done)(struct postgres *pg);
-    bool is_useless; /* said by the thread: there is too little even without the data */
-};
-
 struct removal {
-    uv_work_t work;
     struct postgres *pg;
     struct pg_side_paths paths;
     const char *pgdata;
-    unsigned keep;   /* HA_KEEP_OLD */
-    bool is_rebuild; /* what is kept must make room for what comes next */
-    void (*done)(struct postgres *pg);
-    int stuck; /* why a kept one could not be moved on, an errno; 0 = all were */
+    unsigned keep; /* HA_KEEP_OLD */
+    int stuck;     /* why a kept one could not be moved on, an errno; 0 = all were */
 };
 
 /* False when the agent has no such side directory; a person's may have that name. */
@@ -125,71 +112,46 @@ rotate(struct removal *r, unsigned keep)
 }
 
 static void
-on_done(uv_work_t *work, int status)
+removal_begin(struct postgres *pg, struct removal *r)
 {
-    struct removal *r = work->data;
-    struct postgres *pg = r->pg;
-    void (*const done)(struct postgres *) = r->done;
+    *r = (struct removal){.pg = pg,
+                          .pgdata = pg->config.pgdata,
+                          .keep = pg->config.keep_old < OLDS_MAX ? pg->config.keep_old : OLDS_MAX};
+    pg_side_paths(pg, &r->paths);
+}
 
-    (void)status;
+static int
+report_has_old(struct pg_job *job, void *data)
+{
+    const bool *has_old = data;
+
+    pg_report_has_old(job->pg, *has_old);
+    return HA_OK;
+}
+
+/* Removing takes long, so a cancel may have come meanwhile. */
+static int
+removal_end(struct pg_job *job, const struct removal *r)
+{
+    bool has_old = pg_side_has_old(job->pg);
+
     if (r->stuck != 0) {
-        pg_log(pg,
+        pg_log(job->pg,
                LOG_LEVEL_WARN,
                "swap",
                "%s: an older copy could not be moved or removed: %s; it is tried again",
                r->paths.old,
                strerror(r->stuck));
     }
-    free(r);
-    pg->removal.is_running = false;
-    pg_report_has_old(pg, pg_side_has_old(pg));
-    if (done == NULL) {
-        if (pg->closing.is_begun) {
-            pg_close_step(pg);
-        }
-    } else if (pg->op.is_canceled && !pg->closing.is_begun) {
-        pg_data_look(pg, NULL); /* the swap took place all the same */
-    } else if (!pg_op_check_canceled(pg)) {
-        done(pg);
-    }
-}
-
-static struct removal *
-removal_new(struct postgres *pg, void (*done)(struct postgres *pg), struct err *err)
-{
-    struct removal *r = calloc(1, sizeof *r);
-
-    if (r == NULL) {
-        (void)err_set(err, HA_ENOMEM, "side directory: %s", err_code_text(HA_ENOMEM));
-        return NULL;
-    }
-    pg_side_paths(pg, &r->paths);
-    r->pg = pg;
-    r->pgdata = pg->config.pgdata;
-    r->keep = pg->config.keep_old < OLDS_MAX ? pg->config.keep_old : OLDS_MAX;
-    r->done = done;
-    r->work.data = r;
-    return r;
-}
-
-/* From here on it is the thread's. */
-static void
-removal_queue(struct removal *take_r, uv_work_cb work)
-{
-    int rc;
-
-    take_r->pg->removal.is_running = true;
-    take_r->pg->removal.is_for_op = take_r->done != NULL;
-    rc = uv_queue_work(take_r->pg->config.loop, &take_r->work, work, on_done);
-    ENSURE(rc == 0, "the loop has a thread pool");
+    TRY(pg_job_on_loop(job, report_has_old, &has_old));
+    return pg_job_pause(job, 0);
 }
 
 /* --- before an operation, and at the start --- */
 
 static void
-rest_work(uv_work_t *work)
+remove_rest(struct removal *r, bool is_rebuild)
 {
-    struct removal *r = work->data;
     const enum pg_side_mark old = pg_side_mark_read(r->paths.old);
 
     if (old == MARK_ASIDE || old == MARK_REWOUND) {
@@ -205,7 +167,7 @@ rest_work(uv_work_t *work)
 
         (void)snprintf(links, sizeof links, "%s/" WAL_LINKS, r->paths.old);
         pg_file_remove_tree(links);
-    } else if (old == MARK_KEPT && r->is_rebuild) {
+    } else if (old == MARK_KEPT && is_rebuild) {
         rotate(r, r->keep > 0 ? r->keep : 1);
     }
     if (pg_side_mark_read(r->paths.fresh) != MARK_ABSENT) {
@@ -214,54 +176,46 @@ rest_work(uv_work_t *work)
 }
 
 int
-pg_swap_remove_rest(struct postgres *pg,
-                    const struct pg_side_paths *p,
-                    bool has_swapped,
-                    void (*done)(struct postgres *pg),
-                    struct err *err)
+pg_swap_remove_rest(struct pg_job *job, bool has_swapped)
 {
-    struct removal *r;
+    struct postgres *pg = job->pg;
+    struct removal r;
 
-    if (pg->removal.is_running) {
-        return err_set(err, HA_EBUSY, "data that were replaced earlier are still being removed");
+    removal_begin(pg, &r);
+    if (pg_side_mark_read(r.paths.fresh) != MARK_ABSENT) {
+        pg_log(pg, LOG_LEVEL_INFO, "swap", "removing %s", r.paths.fresh);
     }
-    if (pg_side_mark_read(p->fresh) != MARK_ABSENT) {
-        pg_log(pg, LOG_LEVEL_INFO, "swap", "removing %s", p->fresh);
-    }
-    r = removal_new(pg, done, err);
-    if (r == NULL) {
-        return HA_ENOMEM;
-    }
-    r->is_rebuild = !has_swapped && (pg->op.type == PG_OP_CLONE || pg->op.type == PG_OP_REWIND);
-    removal_queue(r, rest_work);
-    return HA_OK;
+    remove_rest(&r, !has_swapped && (pg->op.type == PG_OP_CLONE || pg->op.type == PG_OP_REWIND));
+    return removal_end(job, &r);
 }
 
 /* --- the new data stream --- */
 
-static void
-discard_work(uv_work_t *work)
+static int
+discard(struct pg_job *job)
 {
-    struct removal *r = work->data;
+    struct removal r;
 
-    rotate(r, r->keep);
+    if (!pg_side_has_old(job->pg)) {
+        return HA_OK;
+    }
+    pg_log(job->pg,
+           LOG_LEVEL_INFO,
+           "swap",
+           "the new data are streaming: keeping %u of the replaced directories",
+           job->pg->config.keep_old);
+    removal_begin(job->pg, &r);
+    rotate(&r, r.keep);
+    return removal_end(job, &r);
 }
 
 void
 pg_swap_discard(struct postgres *pg)
 {
-    struct removal *r;
-
-    if (pg->removal.is_running || !pg_side_has_old(pg) ||
-        (r = removal_new(pg, NULL, NULL)) == NULL) {
-        return;
+    if (pg->jobs[PG_JOB_DISCARD] == NULL && pg->jobs[PG_JOB_DATA] == NULL &&
+        !pg->closing.is_begun) {
+        pg_job_start(pg, PG_JOB_DISCARD, "", discard, NULL);
     }
-    pg_log(pg,
-           LOG_LEVEL_INFO,
-           "swap",
-           "the new data are streaming: keeping %u of the replaced directories",
-           pg->config.keep_old);
-    removal_queue(r, discard_work);
 }
 
 /* --- room for a copy --- */
@@ -284,10 +238,8 @@ used_on(const struct removal *r, dev_t dev)
 
 /* On each disk there would be room if nothing of ours were left there. */
 static bool
-would_fit(const struct removal *r)
+would_fit(const struct removal *r, const struct pg_room *need)
 {
-    const struct pg_room *need = &r->pg->room->need;
-
     for (size_t i = 0; i < need->n; i++) {
         const uint64_t missing = pg_room_missing(&need->disks[i]);
 
@@ -300,10 +252,8 @@ would_fit(const struct removal *r)
 
 /* Some of it lies on a disk that lacks room. */
 static bool
-makes_room(const struct removal *r, const char *data)
+makes_room(const struct removal *r, const struct pg_room *need, const char *data)
 {
-    const struct pg_room *need = &r->pg->room->need;
-
     for (size_t i = 0; i < need->n; i++) {
         if (pg_room_missing(&need->disks[i]) != 0 &&
             pg_tblspc_used(r->pg, data, need->disks[i].dev) != 0) {
@@ -352,76 +302,37 @@ pg_swap_wal_place(const struct postgres *pg, char out[PG_PATH_MAX])
     return out[0] == '/';
 }
 
-/* The markers stay: the new data do not stream yet. What makes room is this thread's until
- * it is done. */
-static void
-olds_work(uv_work_t *work)
+/* The markers stay: the new data do not stream yet. Sets `*is_useless`, and removes nothing, if there
+ * is too little room even without any data. */
+static int
+remove_olds(struct pg_job *job, const struct pg_room *need, bool *is_useless)
 {
-    struct removal *r = work->data;
     char path[PG_PATH_MAX + 64];
+    struct removal r;
 
-    r->pg->room->is_useless = !would_fit(r);
-    for (unsigned i = OLDS_MAX + 1; i-- > 0 && !r->pg->room->is_useless;) {
-        if (numbered_data(r, i, path) && makes_room(r, path)) {
-            REQUIRE(is_side_path(r, path), "only data that were moved aside make room");
-            note_wal_place(r, i, path);
-            release_tablespaces(r, path);
+    removal_begin(job->pg, &r);
+    *is_useless = !would_fit(&r, need);
+    for (unsigned i = OLDS_MAX + 1; i-- > 0 && !*is_useless;) {
+        if (numbered_data(&r, i, path) && makes_room(&r, need, path)) {
+            REQUIRE(is_side_path(&r, path), "only data that were moved aside make room");
+            note_wal_place(&r, i, path);
+            release_tablespaces(&r, path);
             pg_file_remove_tree(path);
         }
     }
-}
-
-static void
-on_olds_removed(struct postgres *pg)
-{
-    const struct pg_room_disk *disk = pg_room_lacks(&pg->room->need);
-    struct pg_side_paths paths;
-    struct removal *r;
-    struct err err = {0};
-
-    if (disk == NULL || pg_side_is_empty(pg->config.pgdata)) {
-        pg->room->done(pg);
-        return;
-    }
-    if (pg->room->is_useless) {
-        pg_op_finish(pg,
-                     HA_ENOSPC,
-                     "free %llu MB for a base backup on the disk of %s; removing the old data "
-                     "would not be enough, so they are kept",
-                     (unsigned long long)(pg_room_missing(disk) >> 20) + 1,
-                     disk->path);
-        return;
-    }
-    if (pg->room->instead != NULL) {
-        pg->room->instead(pg);
-        return;
-    }
-    pg_log(pg, LOG_LEVEL_WARN, "no_room", "removing the data in %s", pg->config.pgdata);
-    pg_side_paths(pg, &paths);
-    r = removal_new(pg, pg->room->done, &err);
-    if (r == NULL || pg_side_move_out(pg, &paths, "kept", &err) != HA_OK) {
-        free(r);
-        pg_op_finish_err(pg, &err);
-        return;
-    }
-    removal_queue(r, olds_work);
-    pg_report_data(pg, PG_DATA_EMPTY);
-    pg_report_has_old(pg, true);
+    return removal_end(job, &r);
 }
 
 int
-pg_swap_make_room(struct postgres *pg,
-                  const struct pg_room *need,
-                  void (*instead)(struct postgres *pg),
-                  void (*done)(struct postgres *pg),
-                  struct err *err)
+pg_swap_make_room(struct pg_job *job, const struct pg_room *need, bool *needs_data)
 {
+    struct postgres *pg = job->pg;
     const struct pg_room_disk *disk = pg_room_lacks(need);
-    struct removal *r;
+    struct pg_side_paths paths;
+    bool is_useless;
 
-    REQUIRE(pg->postmaster.child == NULL, "no server runs on data that may have to make room");
+    REQUIRE(!pg->sees_server, "no server runs on data that may have to make room");
     if (disk == NULL) {
-        pg_op_step_after(pg, 0, done);
         return HA_OK;
     }
     pg_log(pg,
@@ -433,19 +344,26 @@ pg_swap_make_room(struct postgres *pg,
            (unsigned long long)pg->facts.sysid,
            (unsigned long long)(disk->bytes >> 20),
            disk->path);
-    pg->room->need = *need;
-    pg->room->instead = instead;
-    pg->room->done = done;
-    r = removal_new(pg, on_olds_removed, err);
-    if (r == NULL) {
-        return HA_ENOMEM;
+    TRY(remove_olds(job, need, &is_useless));
+    disk = pg_room_lacks(need);
+    if (disk == NULL || pg_side_is_empty(pg->config.pgdata)) {
+        return HA_OK;
     }
-    removal_queue(r, olds_work);
-    return HA_OK;
-}
-
-void
-pg_swap_old_init(struct postgres *pg)
-{
-    pg->room = pg_parts_new_state(pg, sizeof *pg->room);
+    if (is_useless) {
+        return err_set(&job->err,
+                       HA_ENOSPC,
+                       "free %llu MB for a base backup on the disk of %s; removing the old data "
+                       "would not be enough, so they are kept",
+                       (unsigned long long)(pg_room_missing(disk) >> 20) + 1,
+                       disk->path);
+    }
+    if (needs_data != NULL) {
+        *needs_data = true;
+        return HA_OK;
+    }
+    pg_log(pg, LOG_LEVEL_WARN, "no_room", "removing the data in %s", pg->config.pgdata);
+    pg_side_paths(pg, &paths);
+    TRY(pg_side_move_out(pg, &paths, "kept", &job->err));
+    pg_data_report_moved(job, PG_DATA_EMPTY);
+    return remove_olds(job, need, &is_useless);
 }

@@ -5,7 +5,7 @@
  * below the tablespace's ("hawser.XXXXXXXX"), so that the data that are replaced stay whole.
  * Where pg_wal is a link, the directory that it leads to is treated in the same way.
  *
- * Blocks; fit for a thread of the pool: of `pg` it reads what never changes.
+ * Blocks: for a job's thread.
  */
 #ifndef HA_POSTGRES_PG_TBLSPC_H
 #define HA_POSTGRES_PG_TBLSPC_H

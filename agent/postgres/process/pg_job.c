@@ -551,7 +551,7 @@ on_thread_ended(void *data)
     pg->jobs[r->kind] = NULL;
     if (pg->closing.is_begun) {
         pg_close_step(pg);
-    } else {
+    } else if (r->done != NULL) {
         r->done(pg, r->rc, text);
     }
 }

@@ -41,7 +41,8 @@ struct pg_job {
 
 /* --- for the loop --- */
 
-/* `done` runs on the loop when the job and its children have ended, unless `pg` is closing. */
+/* `done` may be NULL. It runs on the loop when the job and its children have ended, unless `pg` is
+ * closing. */
 void pg_job_start(struct postgres *pg,
                   enum pg_job_kind kind,
                   const char *from,

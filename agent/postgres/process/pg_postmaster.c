@@ -11,7 +11,6 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/common/pg_log.h"
-#include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/common/pg_parts.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_child.h"
@@ -51,12 +50,11 @@ on_gone(void *data, int status)
 {
     struct postgres *pg = data;
     void (*const gone)(struct postgres *, int) = pg->postmaster.gone;
-    const bool was_temporary = pg->postmaster.is_temporary;
 
     pg->postmaster = (struct pg_postmaster){0};
     if (pg->closing.is_begun) {
         pg_close_step(pg);
-    } else if (!was_temporary || !pg_op_check_canceled(pg)) {
+    } else {
         gone(pg, status);
     }
 }
@@ -66,16 +64,8 @@ on_exit_of_it(void *data, int status)
 {
     struct postgres *pg = data;
 
-    if (!pg->postmaster.is_temporary) {
-        pg_parts_stop(pg);
-        pg_report_exit(pg, status);
-    }
-}
-
-void
-pg_postmaster_on_gone(struct postgres *pg, void (*gone)(struct postgres *pg, int status))
-{
-    pg->postmaster.gone = gone;
+    pg_parts_stop(pg);
+    pg_report_exit(pg, status);
 }
 
 /* --- its start --- */
@@ -89,14 +79,13 @@ on_line(void *data, const char *line)
 int
 pg_postmaster_start(struct postgres *pg,
                     const char *const argv[],
-                    bool is_temporary,
                     void (*gone)(struct postgres *pg, int status),
                     struct err *err)
 {
     struct pg_guarded guarded;
     struct pg_child_spec spec = {
         .loop = pg->config.loop,
-        .argv = pg_guarded_argv(pg, argv, !is_temporary, &guarded),
+        .argv = pg_guarded_argv(pg, argv, true, &guarded),
         .uid = pg->config.uid,
         .gid = pg->config.gid,
         .is_guardian = pg->config.guardian[0] != '\0',
@@ -114,7 +103,8 @@ pg_postmaster_start(struct postgres *pg,
     char **env = pg_child_server_env(pg->config.server_env, pg->paths.os_home, err);
     int rc;
 
-    REQUIRE(pg->postmaster.child == NULL, "one server at a time");
+    REQUIRE(pg->postmaster.child == NULL && pg->jobs[PG_JOB_DATA] == NULL,
+            "one server at a time, and none while a job has the data");
     if (env == NULL) {
         return HA_ENOMEM;
     }
@@ -126,7 +116,6 @@ pg_postmaster_start(struct postgres *pg,
     rc = pg_child_start(&spec, &pg->postmaster.child, err);
     free(env);
     if (rc == HA_OK) {
-        pg->postmaster.is_temporary = is_temporary;
         pg->postmaster.gone = gone;
     }
     return rc;
@@ -145,7 +134,8 @@ pg_postmaster_remove_stale_pid_file(struct postgres *pg)
     char *text = NULL;
     pid_t pid = 0;
 
-    REQUIRE(pg->postmaster.child == NULL, "the file is not that of the agent's own server");
+    REQUIRE(pg->postmaster.child == NULL && !pg->sees_server,
+            "the file is not that of the agent's own server");
     if (c->n_inherit_fds == 0) {
         return;
     }
@@ -170,7 +160,7 @@ pg_postmaster_remove_stale_pid_file(struct postgres *pg)
 bool
 pg_postmaster_is_real(const struct postgres *pg)
 {
-    return pg->postmaster.child != NULL && !pg->postmaster.is_temporary;
+    return pg->postmaster.child != NULL;
 }
 
 void

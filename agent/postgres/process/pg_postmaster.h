@@ -12,15 +12,13 @@
 struct pg_session;
 struct postgres;
 
-/* `gone` runs when all of its processes are; of a temporary one not after a cancel. */
+/* `gone` runs when all of its processes are. */
 int pg_postmaster_start(struct postgres *pg,
                         const char *const argv[],
-                        bool is_temporary,
                         void (*gone)(struct postgres *pg, int status),
                         struct err *err) HA_MUST_CHECK;
-void pg_postmaster_on_gone(struct postgres *pg, void (*gone)(struct postgres *pg, int status));
 
-/* There is one, and it is not temporary: it reads the files that are written. */
+/* There is one, and so it reads the files that are written. */
 bool pg_postmaster_is_real(const struct postgres *pg);
 
 /* Makes it read its files again. */

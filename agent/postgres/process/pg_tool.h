@@ -1,5 +1,7 @@
 /*
- * pg_tool.h - programs that run to their end: initdb, pg_basebackup, pg_controldata, scripts.
+ * pg_tool.h - the guardian's command line, and short programs whose output the loop reads.
+ *
+ * The programs of slow operations are run by their jobs: pg_job.h.
  */
 #ifndef HA_POSTGRES_PG_TOOL_H
 #define HA_POSTGRES_PG_TOOL_H
@@ -38,34 +40,13 @@ const char *const *pg_guarded_argv(const struct postgres *pg,
                                    bool has_lease,
                                    struct pg_guarded *out);
 
-/*
- * Runs a program to its end, then `done`. `extra_env` may be NULL. A program that cannot be
- * started ends with status 127, its reason in the tail.
- */
-int pg_tool_run(struct postgres *pg,
-                const char *const argv[],
-                const char *const extra_env[],
-                void (*done)(struct postgres *pg, int status),
-                struct err *err) HA_MUST_CHECK;
-/* The same; what it writes is kept in pg->tool.output (until the next tool) and not logged. */
+/* Runs a program to its end, then `done`. What it writes is kept in pg->tool.output until the next
+ * tool. A program that cannot be started ends with status 127. */
 int pg_tool_capture(struct postgres *pg,
                     const char *const argv[],
                     void (*done)(struct postgres *pg, int status),
                     struct err *err) HA_MUST_CHECK;
-/* With the environment of the server, which has the credentials of the archive. */
-int pg_tool_run_as_server(struct postgres *pg,
-                          const char *const argv[],
-                          void (*done)(struct postgres *pg, int status),
-                          struct err *err) HA_MUST_CHECK;
-/* With the environment of an init script. */
-int pg_tool_script(struct postgres *pg,
-                   const char *const argv[],
-                   const char *const extra_env[],
-                   void (*done)(struct postgres *pg, int status),
-                   struct err *err) HA_MUST_CHECK;
 
-/* Takes the lines of the one that was just started, instead of the log. */
-void pg_tool_listen(struct postgres *pg, void (*on_line)(struct postgres *pg, const char *line));
 /* Kills the tool that runs, unless it only reads the control file. Its callback still comes. */
 void pg_tool_cancel(struct postgres *pg);
 

@@ -9,6 +9,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_child.h"
+#include "agent/postgres/process/pg_job.h"
 #include "base/system/beat_timers.h"
 #include "base/system/proc.h"
 
@@ -20,7 +21,7 @@
 
 struct pg_work {
     uv_timer_t timer;
-    uint64_t n_removals; /* files are removed by a thread, not by a process */
+    uint64_t n_on_disk; /* looks that found a job's thread at work, which is no child */
 };
 
 static double
@@ -79,14 +80,20 @@ on_timer(uv_timer_t *timer)
     if (pg->op.type == PG_OP_NONE) {
         return;
     }
-    if (pg->postmaster.child != NULL) {
-        sum += work_below((int)pg_child_pid(pg->postmaster.child), 0, guardian + 1, most);
+    const struct pg_child *server =
+        pg->postmaster.child != NULL ? pg->postmaster.child : pg_job_child(pg, PG_JOB_DATA, true);
+    const struct pg_child *tool =
+        pg->tool.child != NULL ? pg->tool.child : pg_job_child(pg, PG_JOB_DATA, false);
+
+    if (server != NULL) {
+        sum += work_below((int)pg_child_pid(server), 0, guardian + 1, most);
     }
-    if (pg->tool.child != NULL) {
-        sum += work_below((int)pg_child_pid(pg->tool.child), 0, guardian, most);
+    if (tool != NULL) {
+        sum += work_below((int)pg_child_pid(tool), 0, guardian, most);
     }
-    pg->work->n_removals += pg->removal.is_running;
-    pg_report_work(pg, (sum >> LITTLE_LOG) + pg->work->n_removals);
+    pg->work->n_on_disk +=
+        pg_job_is_on_disk(pg, PG_JOB_DATA) || pg_job_is_on_disk(pg, PG_JOB_DISCARD);
+    pg_report_work(pg, (sum >> LITTLE_LOG) + pg->work->n_on_disk);
 }
 
 void

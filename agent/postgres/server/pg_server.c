@@ -203,7 +203,7 @@ spawn(struct postgres *pg, struct err *err)
     argv[n++] = "-c";
     argv[n] = libraries.data;
     rc = libraries.has_failed ? err_set(err, HA_ENOMEM, "start: %s", err_code_text(HA_ENOMEM))
-                              : pg_postmaster_start(pg, argv, false, on_gone, err);
+                              : pg_postmaster_start(pg, argv, on_gone, err);
     pg_text_free(&libraries);
     return rc;
 }

@@ -8,7 +8,7 @@ integration_tests = {
   'postgres_rewind': [pg_dep],
   'postgres_sessions': [pg_dep],
   'postgres_settings': [pg_dep],
-  'postgres_swap': [pg_dep],
+  'postgres_swap': [pg_dep, declare_dependency(link_args: '-Wl,--wrap=unlinkat')],
   'postgres_timelines': [pg_dep],
 }
 integration_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'HAGUARD': haguard.full_path(),

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <stdatomic.h>
 
 #include "tests/cluster/integration/pg_fixture.h"
 
@@ -144,25 +145,28 @@ a_whole_copy_replaces_the_old_data(void **state)
 }
 
 static uv_sem_t gate;
+static atomic_bool is_gate_closed;
 
-static void
-wait_at_gate(uv_work_t *work)
+int __real_unlinkat(int dir, const char *path, int flags);
+int __wrap_unlinkat(int dir, const char *path, int flags);
+
+/* The linker puts this one in the place of unlinkat(). */
+int
+__wrap_unlinkat(int dir, const char *path, int flags)
 {
-    (void)work;
-    uv_sem_wait(&gate);
+    if (strstr(path, ".old/") != NULL && atomic_exchange(&is_gate_closed, false)) {
+        uv_sem_wait(&gate);
+    }
+    return __real_unlinkat(dir, path, flags);
 }
 
-/* Every thread of the pool is busy, so that the removal is under way for as long as we like. */
+/* The removal waits at its first file for as long as we like. */
 static void
 a_kill_does_not_wait_for_old_data_to_be_removed(void **state)
 {
-    uv_work_t works[4]; /* what libuv has, unless its environment says otherwise */
-
     (void)state;
     assert_int_equal(uv_sem_init(&gate, 0), 0);
-    for (size_t i = 0; i < HA_COUNT_OF(works); i++) {
-        assert_int_equal(uv_queue_work(&loop, &works[i], wait_at_gate, NULL), 0);
-    }
+    is_gate_closed = true;
     postgres_discard(b.pg);
     node_begin(&b, PG_OP_CHECKPOINT, NULL);
     postgres_kill(b.pg, "test");
@@ -170,9 +174,7 @@ a_kill_does_not_wait_for_old_data_to_be_removed(void **state)
     assert_int_equal(b.rc, HA_ECANCELED);
     assert_int_equal(b.facts.run, PG_RUN_STOPPED);
     assert_true(b.facts.has_old);
-    for (size_t i = 0; i < HA_COUNT_OF(works); i++) {
-        uv_sem_post(&gate);
-    }
+    uv_sem_post(&gate);
     node_wait(&b, has_no_old, "what was replaced to be removed");
     uv_sem_destroy(&gate);
 }

@@ -31,9 +31,7 @@ AUDIT = {
         postgres/wal/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
         postgres/health/pg_disks.c nftw opendir statvfs
         postgres/health/pg_probe_host.c opendir posix_fallocate statvfs
-        postgres/datadir/pg_room.c nftw
         postgres/bootstrap/pg_scripts.c pg_judge_ask
-        postgres/datadir/pg_swap_old.c pg_file_remove_tree
         postgres/replication/pg_unlogged.c opendir
         config/config_find.c getpwnam
         config/config_members.c getaddrinfo
@@ -44,38 +42,39 @@ AUDIT = {
         shell/memory.c durable_save state_cache_save statvfs
         shell/own_dir.c opendir""",
     "in a job's thread (postgres/process/pg_job.h)": """
+        postgres/backup/pg_backup.c pg_file_write
+        postgres/bootstrap/pg_clone.c pg_file_write_standby_signal
+        postgres/bootstrap/pg_diverged.c pg_side_sync
+        postgres/bootstrap/pg_initdb.c pg_file_write
+        postgres/bootstrap/pg_rewind.c pg_file_write_standby_signal
+        postgres/bootstrap/pg_scripts.c opendir
+        postgres/datadir/pg_dirs.c opendir
+        postgres/datadir/pg_room.c nftw statvfs
+        postgres/datadir/pg_side.c small_file_sync pg_file_remove_tree pg_file_write pg_side_sync
+        postgres/datadir/pg_swap.c pg_side_sync
+        postgres/datadir/pg_swap_old.c pg_file_remove_tree
+        postgres/datadir/pg_tblspc.c opendir pg_file_remove_tree
+        postgres/settings/pg_sizes.c pg_file_write
         postgres/upgrade/upgrade_dirs.c pg_file_write pg_side_sync""",
     "helpers, whose callers are listed": """
         postgres/common/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
         postgres/common/pg_file.c pg_file_write_standby_signal small_file_replace""",
-    "on the loop while no server runs: small files that must be durable before the next step": """
-        postgres/backup/pg_backup.c pg_file_write
+    "on the loop while no server runs: small files that must be durable before a start": """
         postgres/settings/pg_machine.c statvfs
-        postgres/settings/pg_sizes.c pg_file_write
-        postgres/bootstrap/pg_clone.c pg_file_write_standby_signal
-        postgres/bootstrap/pg_diverged.c pg_side_sync
         postgres/wal/pg_history.c pg_file_write
-        postgres/bootstrap/pg_initdb.c pg_file_write
         postgres/settings/pg_owned.c pg_file_write
-        postgres/bootstrap/pg_rewind.c pg_file_write_standby_signal
-        postgres/datadir/pg_room.c statvfs
-        postgres/server/pg_server.c pg_file_write_standby_signal
-        postgres/datadir/pg_side.c small_file_sync pg_file_write pg_side_sync
-        postgres/datadir/pg_swap.c pg_side_sync""",
+        postgres/server/pg_server.c pg_file_write_standby_signal""",
     "on the loop: the kernel's counters, about once a second": """
         postgres/replication/pg_slots_room.c statvfs""",
     "on the loop of a standby, after its stream broke at a fork: up to a segment": """
         postgres/wal/pg_fork.c fdatasync""",
-    "on the loop: a few entries are read or removed; whole trees go in the pool or in a job": """
+    "on the loop: a few entries are read; whole trees go in the pool or in a job": """
         postgres/settings/pg_adopt.c scandir
-        postgres/datadir/pg_dirs.c opendir
         postgres/bootstrap/pg_diverged.c opendir
         postgres/settings/pg_least.c opendir
-        postgres/bootstrap/pg_scripts.c opendir
         postgres/datadir/pg_neighbours.c opendir
-        postgres/datadir/pg_side.c opendir pg_file_remove_tree
-        postgres/replication/pg_slots_lost.c opendir
-        postgres/datadir/pg_tblspc.c opendir pg_file_remove_tree""",
+        postgres/datadir/pg_side.c opendir
+        postgres/replication/pg_slots_lost.c opendir""",
     "on the loop: no disk; the agent is small, and the child is not waited for": """
         postgres/process/pg_child.c fork
         postgres/process/pg_proc.c opendir proc_list_all""",

@@ -66,7 +66,7 @@ the_rows_of_an_init_script_are_no_reason(void **state)
     pg.config.callbacks.on_log = count;
     pg.config.callbacks.data = &n_logged;
     pg.config.superuser_password = pg.config.replication_password = "unused";
-    pg.initdb = (void *)&pg; /* only compared with NULL */
+    pg.op.type = PG_OP_INITDB;
     pg_log_forward(&pg, "ERROR:  duplicate key value");
     pg_log_forward(&pg, "DETAIL:  Key (email)=(kim@example.org) already exists.");
     pg_log_tail(&pg, tail, sizeof tail);

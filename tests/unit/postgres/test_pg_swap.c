@@ -23,12 +23,13 @@
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
+#include "agent/postgres/process/pg_job.h"
 
 static char root[] = "/tmp/hawser-swap-XXXXXX";
 static char pgdata[64];
 static uv_loop_t loop;
 static struct postgres pg;
-static bool is_tidied;
+static int tidy_rc;
 static bool is_disk_ill;
 
 /* The linker puts this one in the place of readdir(), and calls that "__real_readdir64". */
@@ -134,10 +135,20 @@ close_handle(uv_handle_t *handle, void *data)
 }
 
 static void
-on_tidied(struct postgres *of)
+on_tidied(struct postgres *of, int rc, const char *text)
 {
     (void)of;
-    is_tidied = true;
+    (void)text;
+    tidy_rc = rc;
+}
+
+static void
+tidy(void)
+{
+    tidy_rc = HA_EUNKNOWN;
+    pg_job_start(&pg, PG_JOB_DATA, "", pg_swap_tidy, on_tidied);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(tidy_rc, HA_OK);
 }
 
 static int
@@ -158,7 +169,6 @@ set_up(void **state)
     pg.op.type = PG_OP_NONE;
     pg.config.callbacks.on_facts = on_facts;
     pg_report_open(&pg);
-    pg_swap_old_init(&pg);
     make_dir("data");
     put("data/PG_VERSION", "15\n");
     return 0;
@@ -249,10 +259,7 @@ the_tablespaces_of_a_copy_that_was_cut_short_are_removed(void **state)
         make_dir(version);
         assert_int_equal(pg_tblspc_note(&pg, at("data.new"), at(SPACES[i]), &err), HA_OK);
     }
-    is_tidied = false;
-    assert_int_equal(pg_swap_tidy(&pg, on_tidied, &err), HA_OK);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    assert_true(is_tidied);
+    tidy();
     for (size_t i = 0; i < HA_COUNT_OF(SPACES); i++) {
         assert_int_not_equal(access(at(SPACES[i]), F_OK), 0);
     }
@@ -282,13 +289,6 @@ a_side_directory_without_its_mark_yet_is_the_agents(void **state)
     assert_int_equal(symlink(at("data"), at("data.new/data")), 0);
     assert_int_equal(pg_side_mark_read(at("data.new")), MARK_FOREIGN);
     assert_int_equal(pg_side_make(&pg, at("data.new"), "making", &err), HA_EREFUSED);
-}
-
-static void
-tidy(void)
-{
-    assert_int_equal(pg_swap_tidy(&pg, on_tidied, NULL), HA_OK);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
 }
 
 static void
