@@ -259,13 +259,17 @@ make_data(struct pg_job *job, struct initdb *in)
         return err_set(
             &job->err, HA_EFAILED, "the temporary server ended before the scripts began");
     }
-    const bool has_scripts = pg_scripts_exist(job->pg);
-
-    if (has_scripts) {
-        TRY(pg_scripts_run(job, in->data, in->socket_dir));
+    if (!pg_scripts_exist(job->pg)) {
+        TRY(pg_job_stop_server(job, SIGINT));
+        return pg_job_check_status(job, "the temporary server");
     }
-    TRY(pg_job_stop_server(job, has_scripts ? 0 : SIGINT));
-    return pg_job_check_status(job, "the temporary server");
+    TRY(pg_scripts_run(job, in->data, in->socket_dir));
+    TRY(pg_job_stop_server(job, 0));
+    if (job->status != 0) { /* its last lines may quote the scripts' rows by now */
+        return err_set(
+            &job->err, HA_EFAILED, "the temporary server ended with %d: see its log", job->status);
+    }
+    return HA_OK;
 }
 
 static void

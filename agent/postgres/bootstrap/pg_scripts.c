@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,7 +15,6 @@
 #include "agent/postgres/process/pg_judge_run.h"
 
 #define BASH "/bin/bash"
-#define NAME_BYTES 256
 #define BEGINS "init script: running "
 
 /* clang-format off */
@@ -167,13 +167,22 @@ add_passwords(struct pg_job *job, void *data)
     return HA_OK;
 }
 
-/* `name` gets that of the script that began last. */
+/* The script that began last. A script's output can have any line, so only a file's name counts. */
+struct script {
+    const char *name;
+    struct dirent **files;
+    int n_files;
+};
+
 static bool
-on_line(struct pg_job *job, void *name, const char *line)
+on_line(struct pg_job *job, void *data, const char *line)
 {
-    if (strncmp(line, BEGINS, strlen(BEGINS)) == 0) {
-        (void)snprintf(name, NAME_BYTES, "%s", line + strlen(BEGINS));
-        pg_log_forget_tail(job->pg);
+    struct script *script = data;
+
+    for (int i = 0; i < script->n_files && strncmp(line, BEGINS, strlen(BEGINS)) == 0; i++) {
+        if (strcmp(line + strlen(BEGINS), script->files[i]->d_name) == 0) {
+            script->name = pg_job_format(job, "%s", script->files[i]->d_name);
+        }
     }
     pg_log_forward(job->pg, line);
     return true;
@@ -194,23 +203,32 @@ pg_scripts_run(struct pg_job *job, const char *data, const char *socket_dir)
                          pg_job_format(job, "POSTGRES_DB=%s", c->database),
                          pg_job_format(job, "HOME=%s", pg->paths.os_home),
                          NULL};
-    char name[NAME_BYTES] = "";
+    struct script script = {.name = ""};
 
     TRY(pg_job_on_loop(job, add_passwords, env));
-    TRY(pg_job_run(job,
-                   &(struct pg_program){.argv = argv,
-                                        .env = PG_ENV_SCRIPT,
-                                        .extra_env = env,
-                                        .on_line = on_line,
-                                        .data = name}));
-    TRY(pg_job_check_status(job, pg_job_format(job, "init script %s", name)));
-    /* Their shell stops the server when all have run, and PostgreSQL then removes its PID file. */
-    if (access(pg_job_format(job, "%s/postmaster.pid", data), F_OK) == 0) {
-        return err_set(
-            &job->err,
-            HA_EFAILED,
-            "init script %s ended with 0: it is sourced, and must not exit; make it executable",
-            name);
+    script.n_files = scandir(c->init_scripts, &script.files, NULL, NULL);
+    const int rc = pg_job_run(job,
+                              &(struct pg_program){.argv = argv,
+                                                   .env = PG_ENV_SCRIPT,
+                                                   .extra_env = env,
+                                                   .on_line = on_line,
+                                                   .data = &script});
+
+    for (int i = 0; i < script.n_files; i++) {
+        free(script.files[i]);
     }
-    return HA_OK;
+    free(script.files);
+    TRY(rc);
+    /* Their shell stops the server when all have run, and PostgreSQL then removes its PID file. */
+    if (job->status == 0 && access(pg_job_format(job, "%s/postmaster.pid", data), F_OK) != 0) {
+        return HA_OK;
+    }
+    /* Anybody may read the status, so it gets none of their output, which may quote rows. */
+    return err_set(&job->err,
+                   HA_EFAILED,
+                   "init script %s ended with %d: %s",
+                   script.name,
+                   job->status,
+                   job->status != 0 ? "its output is in the log"
+                                    : "it is sourced, and must not exit; make it executable");
 }

@@ -87,8 +87,8 @@ pg_log_forget_tail(struct postgres *pg)
     pg->lines.severity = PG_SEVERITY_NONE;
 }
 
-/* Init scripts have two passwords. `set -x` or a failed statement would show them in the log, and
- * in the status, which anyone may read. Parts are hidden too: messages cut and quote a text. */
+/* Init scripts have two passwords. `set -x` or a failed statement would show them in the log.
+ * Parts are hidden too: messages cut and quote a text. */
 static const char *
 without_passwords(const struct postgres *pg, const char *text, char out[PG_LINE_MAX])
 {
@@ -144,10 +144,7 @@ forward(struct postgres *pg, const char *record, const char *line)
         record = without_passwords(pg, record, hidden[0]);
         line = without_passwords(pg, line, hidden[1]);
     }
-    /* Where an init script fails, DETAIL and CONTEXT quote the rows that it loads. */
-    if (pg->op.type != PG_OP_INITDB || severity != PG_SEVERITY_CONTINUED) {
-        keep_for_tail(l, line);
-    }
+    keep_for_tail(l, line);
     if (severity != PG_SEVERITY_CONTINUED) {
         l->severity = severity;
     }

@@ -370,12 +370,16 @@ an_init_script_that_fails_leaves_pgdata_empty(void **state)
 
     (void)state;
     b_begins_anew();
-    put_script("docker_process_sql -c 'SELECT no_such_column'\n", dir);
+    put_script("echo 'init script: running a_secret'; echo 'FATAL:  a_secret'\n"
+               "docker_process_sql -c \"SELECT 'a_secret'::int\"\n",
+               dir);
     b.config.init_scripts = dir;
     node_open(&b);
     assert_int_equal(node_run(&b, PG_OP_INITDB, NULL), HA_EFAILED);
     assert_non_null(strstr(b.text, "script.sh ended with 1"));
-    assert_non_null(strstr(b.text, "no_such_column"));
+    /* Anybody may read the status, and a script's output may quote rows. */
+    assert_null(strstr(b.text, "a_secret"));
+    assert_true(node_log_has(&b, "integer: \"a_secret\""));
     assert_int_equal(b.facts.data, PG_DATA_EMPTY);
     node_close(&b);
     node_open(&b);

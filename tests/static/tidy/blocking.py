@@ -47,7 +47,7 @@ AUDIT = {
         postgres/bootstrap/pg_diverged.c pg_side_sync
         postgres/bootstrap/pg_initdb.c pg_file_write
         postgres/bootstrap/pg_rewind.c pg_file_write_standby_signal
-        postgres/bootstrap/pg_scripts.c opendir
+        postgres/bootstrap/pg_scripts.c opendir scandir
         postgres/datadir/pg_dirs.c opendir
         postgres/datadir/pg_room.c nftw statvfs
         postgres/datadir/pg_side.c small_file_sync pg_file_remove_tree pg_file_write pg_side_sync

@@ -54,32 +54,11 @@ clients_that_come_too_early_are_logged_and_are_no_reason(void **state)
     assert_int_equal(n_logged, 1 + 3 * PG_TAIL_LINES);
 }
 
-static void
-the_rows_of_an_init_script_are_no_reason(void **state)
-{
-    static struct postgres pg;
-    unsigned n_logged = 0;
-    char tail[PG_TEXT_MAX];
-
-    (void)state;
-    pg.hooks.has_setting = has_no_setting;
-    pg.config.callbacks.on_log = count;
-    pg.config.callbacks.data = &n_logged;
-    pg.config.superuser_password = pg.config.replication_password = "unused";
-    pg.op.type = PG_OP_INITDB;
-    pg_log_forward(&pg, "ERROR:  duplicate key value");
-    pg_log_forward(&pg, "DETAIL:  Key (email)=(kim@example.org) already exists.");
-    pg_log_tail(&pg, tail, sizeof tail);
-    assert_string_equal(tail, "ERROR:  duplicate key value");
-    assert_int_equal(n_logged, 2);
-}
-
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_that_come_too_early_are_logged_and_are_no_reason),
-        cmocka_unit_test(the_rows_of_an_init_script_are_no_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
