@@ -8,12 +8,15 @@ integration_tests = {
   'postgres_rewind': [pg_dep],
   'postgres_sessions': [pg_dep],
   'postgres_settings': [pg_dep],
+  'postgres_steps': [pg_dep, declare_dependency(link_args: '-Wl,--wrap=fsync,--wrap=rename,'
+    + '--wrap=renameat,--wrap=rmdir,--wrap=symlink,--wrap=mkdir,--wrap=unlinkat,--wrap=fork')],
   'postgres_swap': [pg_dep, declare_dependency(link_args: '-Wl,--wrap=unlinkat')],
   'postgres_timelines': [pg_dep],
 }
 integration_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'HAGUARD': haguard.full_path(),
+  'HABACKUP': habackup.full_path(),
   'AS_SHIPPED': meson.project_source_root() / 'tools/lab/as-shipped'})
-integration_depends = [haguard]
+integration_depends = [haguard, habackup]
 foreach major, module : ha_fence_modules
   # The newest server that is here, as an agent finds it.
   if import('fs').exists('/usr/lib/postgresql' / major / 'bin/postgres')

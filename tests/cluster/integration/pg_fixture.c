@@ -480,7 +480,7 @@ node_reopen_guarded(struct node *node, bool is_guarded)
     node_open(node);
 }
 
-static int
+int
 agent_lock(const struct node *node)
 {
     char path[400];

@@ -93,6 +93,8 @@ void node_reopen_guarded(struct node *node, bool is_guarded);
 pid_t agent_fork(struct node *node, enum pg_op op, const char *from, bool is_awaited);
 /* One that ends by its own die_at. */
 pid_t agent_fork_dying(struct node *node, enum pg_op op, const char *from);
+/* Takes the volume's lock; returns its descriptor. */
+int agent_lock(const struct node *node);
 /* Waits until nobody holds the volume's lock, as the next agent would. */
 void agent_wait_lock(const struct node *node);
 

@@ -1,7 +1,10 @@
 """Power cuts that lose what was not synced."""
+import os
+
 import clusters
 import disks
-from harness import Skip, check, scenario, wait_for
+import programs
+from harness import Skip, check, only_full, scenario, wait_for
 
 
 @scenario
@@ -32,3 +35,22 @@ def after_a_real_power_cut_a_lone_member_has_its_commits_and_can_be_forced(run):
     wait_for("the force to be taken", lambda: lab.hactl(*force, seconds=60).returncode == 0, 90,
              every=1)
     check(n1.sql("SELECT count(*) FROM t") == "100", "acknowledged rows are missing")
+
+
+def stop_at_steps(*words):
+    """test_postgres_steps.c, of which the wide tier runs a sample."""
+    if not disks.are_available():
+        raise Skip("there are no loop devices")
+    test = programs.listed()["test_postgres_steps"]
+    status, said = programs.run([*test["cmd"], *words], env={**os.environ, **test["env"]})
+    check(status == 0 and "\nok 1" in said, said[-3000:])
+
+
+@scenario
+def converted_data_survive_a_crash_and_a_power_cut_at_each_step(_run):
+    stop_at_steps("converted_*")
+
+
+@only_full
+def every_job_survives_a_crash_and_a_power_cut_at_each_step(_run):
+    stop_at_steps("*", "all")
