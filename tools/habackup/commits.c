@@ -6,10 +6,12 @@
 
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/crc32c.h"
+#include "base/memory.h"
 #include "base/require.h"
 #include "base/text.h"
 
 #define DIGITS "0123456789"
+#define PREPARE_BEGINS "PREPARE gid "
 #define XID_MAX 12
 #define RELATION_MAX 40
 #define RELATIONS_LISTED_MAX 20
@@ -114,7 +116,7 @@ end_transaction(struct commits *c, const char *xid, const char *what)
     return changes;
 }
 
-/* It stands before the first " UTC"; the name of a prepared transaction may have those letters. */
+/* It stands before the first " UTC". */
 static void
 read_time(const char *what, char out[COMMITS_TIME_MAX])
 {
@@ -216,8 +218,8 @@ rest_of_message(const char *line)
            (int64_t)strlen(prefix + strlen(", prefix \""));
 }
 
-void
-commits_take_line(struct commits *c, const char *line)
+static void
+take_record(struct commits *c, const char *line)
 {
     struct record r;
 
@@ -253,6 +255,37 @@ commits_take_line(struct commits *c, const char *line)
     }
 }
 
+/* Any user chooses the name of a prepared transaction, and pg_waldump prints it as it is, also with
+ * lines that look like records. Only the WAL tells where the name ends, and it is left out. */
+void
+commits_take_line(struct commits *c, const char *line, const struct pg_wal_pages *wal)
+{
+    struct record r;
+    uint64_t lsn;
+
+    if (c->prepare == NULL && c->message_rest <= 0 && text_begins(line, "rmgr: Transaction") &&
+        parse(line, &r) && text_begins(r.what, PREPARE_BEGINS) && pg_lsn_parse(r.lsn, &lsn)) {
+        const char *name = r.what + strlen(PREPARE_BEGINS);
+
+        c->prepare = MUST(strndup(line, (size_t)(name - line)));
+        c->name_rest = pg_wal_prepared_name_len(wal, lsn);
+        line = name;
+    }
+    if (c->prepare == NULL) {
+        take_record(c, line);
+    } else if (strlen(line) <= c->name_rest) {
+        c->name_rest -= strlen(line);
+    } else {
+        char *whole;
+
+        REQUIRE(asprintf(&whole, "%s%s", c->prepare, line + c->name_rest) >= 0, "there is memory");
+        take_record(c, whole);
+        free(whole);
+        free(c->prepare);
+        c->prepare = NULL;
+    }
+}
+
 void
 commits_free(struct commits *c)
 {
@@ -260,5 +293,6 @@ commits_free(struct commits *c)
     json_decref(c->relations);
     json_decref(c->created);
     json_decref(c->running);
+    free(c->prepare);
     *c = (struct commits){0};
 }

@@ -9,7 +9,10 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
+
+#include "agent/postgres/wal/pg_wal_end.h"
 
 #define COMMITS_LISTED_MAX 1000
 #define COMMITS_TIME_MAX 32
@@ -30,10 +33,12 @@ struct commits {
     json_t *created;      /* the relations that this WAL makes */
     json_t *running;      /* by transaction id: what it has changed so far */
     int64_t message_rest; /* bytes of a logical message that further lines have, at least */
+    char *prepare;        /* a PREPARE record's line up to the name, while the name is skipped */
+    size_t name_rest;
 };
 
-/* A line of pg_waldump with TZ=UTC and LC_ALL=C; any other is ignored. */
-void commits_take_line(struct commits *c, const char *line);
+/* A line of pg_waldump with TZ=UTC and LC_ALL=C; any other is ignored. `wal` is what it reads. */
+void commits_take_line(struct commits *c, const char *line, const struct pg_wal_pages *wal);
 void commits_free(struct commits *c);
 
 #endif

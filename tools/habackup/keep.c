@@ -1,6 +1,7 @@
 #include "tools/habackup/keep.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include "tools/habackup/recovery.h"
 
 #define MB(bytes) ((unsigned long long)(((bytes) + (1 << 20) - 1) >> 20))
+#define LINKS_DIR "diverged-wal"
 #define LOOK_BACK_BYTES (128ULL << 20)
 #define SPARE_BYTES (128ULL << 20) /* twice the default of HA_DISK_RESERVE */
 #define URGENT_BYTES (1ULL << 30)  /* the largest copy for which commits are left waiting */
@@ -61,10 +63,33 @@ link_segments(const struct keeping *k, const char *dir, struct err *err)
     return HA_OK;
 }
 
+/* From the file that pg_waldump gets for that segment. */
+static bool
+read_page(void *data, uint64_t lsn, uint8_t page[PG_WAL_PAGE_BYTES])
+{
+    const struct keeping *k = data;
+    char name[PG_SEGMENT_NAME_MAX];
+    char path[CASES_PATH_MAX];
+
+    pg_segment_name(k->fork.timeline, lsn, k->fork.segment_bytes, name);
+    (void)PATH_FORMAT(path, "%s/" LINKS_DIR "/%s", k->task->run_dir, name);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const off_t offset = (off_t)(lsn % k->fork.segment_bytes);
+    const bool is_read = fd >= 0 && pread(fd, page, PG_WAL_PAGE_BYTES, offset) == PG_WAL_PAGE_BYTES;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return is_read;
+}
+
 static void
 on_line(void *data, const char *line)
 {
-    commits_take_line(data, line);
+    struct keeping *k = data;
+
+    commits_take_line(
+        &k->commits, line, &(struct pg_wal_pages){k, read_page, k->fork.segment_bytes});
 }
 
 /* It ends with 1 where the WAL ends. Without --end it would wait for a segment that is missing. */
@@ -81,7 +106,7 @@ dump(struct keeping *k, const char *dir, uint64_t from_lsn, uint64_t to_lsn, str
     (void)snprintf(timeline, sizeof timeline, "%u", (unsigned)k->fork.timeline);
     lsn_format(from_lsn, from);
     lsn_format(to_lsn, to);
-    const int status = process_each_line(argv, on_line, &k->commits);
+    const int status = process_each_line(argv, on_line, k);
 
     return status <= 1 ? HA_OK : err_set(err, HA_EFAILED, "%s ended with %d", program, status);
 }
@@ -94,7 +119,7 @@ count(struct keeping *k, struct err *err)
     const struct fork *f = &k->fork;
     char dir[TASK_PATH_MAX];
 
-    (void)PATH_FORMAT(dir, "%s/diverged-wal", k->task->run_dir);
+    (void)PATH_FORMAT(dir, "%s/" LINKS_DIR, k->task->run_dir);
     REQUIRE(setenv("TZ", "UTC", 1) == 0 && setenv("LC_ALL", "C", 1) == 0, "there is memory");
     int rc = link_segments(k, dir, err);
 

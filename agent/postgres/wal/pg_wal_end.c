@@ -12,6 +12,9 @@
 #define REPLACES_RECORD 0x8 /* after a crash: the record that was to continue here is void */
 #define INFO_MASK 0xf0
 #define INFO_SWITCH 0x40 /* of resource manager 0: the rest of the segment is unused */
+#define MAGIC_15 0xd110
+#define TWO_PHASE_MAGIC 0x57f94534
+#define FIRST_BYTES 128
 
 struct page_header {
     uint16_t magic;
@@ -36,8 +39,9 @@ struct reader {
     bool is_loaded;
     struct page_header header;
     uint8_t page[PAGE];
-    uint64_t at;           /* the next byte */
-    uint64_t previous_lsn; /* of the last whole record; 0 = none was read */
+    uint64_t at;                /* the next byte */
+    uint64_t previous_lsn;      /* of the last whole record; 0 = none was read */
+    uint8_t first[FIRST_BYTES]; /* of the last record, behind its header */
 };
 
 enum outcome { TORN, WHOLE, REPLACED };
@@ -118,6 +122,9 @@ read_bytes(struct reader *r, struct record_header *header, uint32_t *crc)
             memcpy((uint8_t *)header + done, r->page + offset, n);
         } else {
             *crc = crc32c(*crc, r->page + offset, n);
+            for (uint32_t i = 0; i < n && done - sizeof *header + i < FIRST_BYTES; i++) {
+                r->first[done - sizeof *header + i] = r->page[offset + i];
+            }
         }
         done += n;
         r->at += n;
@@ -204,4 +211,26 @@ pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flush
         end_lsn = o == WHOLE ? r.at : end_lsn;
     }
     return end_lsn == 0 && first_lsn != record_lsn ? first_lsn : end_lsn;
+}
+
+/* The record has no blocks. Its data are an xl_xact_prepare, with `gidlen` counting the NUL. */
+size_t
+pg_wal_prepared_name_len(const struct pg_wal_pages *pages, uint64_t record_lsn)
+{
+    /* With their ids, 252 to 255: a top-level xid, an origin, and the long and the short length. */
+    static const uint8_t FIELD_BYTES[] = {5, 3, 5, 2};
+    struct reader r = {.pages = pages, .at = record_lsn};
+    size_t at = 0;
+    uint32_t magic;
+    uint16_t gidlen;
+
+    if (record_lsn % 8 != 0 || read_record(&r) != WHOLE) {
+        return 0;
+    }
+    for (size_t i = 0; i < 3 && r.first[at] >= 252; i++) {
+        at += FIELD_BYTES[r.first[at] - 252];
+    }
+    memcpy(&magic, r.first + at, sizeof magic);
+    memcpy(&gidlen, r.first + at + (r.header.magic >= MAGIC_15 ? 54 : 46), sizeof gidlen);
+    return magic == TWO_PHASE_MAGIC && gidlen > 0 ? gidlen - 1U : 0;
 }

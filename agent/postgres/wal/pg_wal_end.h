@@ -8,6 +8,7 @@
 #define HA_POSTGRES_PG_WAL_END_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define PG_WAL_PAGE_BYTES 8192
@@ -33,5 +34,8 @@ bool pg_wal_has_sizes(const uint8_t page[PG_WAL_PAGE_BYTES], uint32_t segment_by
  * does. Returns 0 when not even the first record is whole.
  */
 uint64_t pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flushed_lsn);
+
+/* The length of the name in the PREPARE record at `record_lsn`; 0 if there is no such record. */
+size_t pg_wal_prepared_name_len(const struct pg_wal_pages *pages, uint64_t record_lsn);
 
 #endif

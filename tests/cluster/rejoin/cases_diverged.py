@@ -12,6 +12,10 @@ from rejoinlab import Since, as_postgres, by_hand, cluster, fail_over, wait_back
 BIN = labs.BIN
 POSES_AS_COMMIT = ("SELECT pg_logical_emit_message(false, E'x\\nrmgr: Transaction, tx: 9, "
                    "lsn: F/0, desc: COMMIT\\n', 'payload')")
+# The names of prepared transactions: one would hide all later records, and one poses as a commit.
+HIDES = ("E'a UTC\\nrmgr: LogicalMessage (rec/tot): 99999999, tx: 0, lsn: 0/1, desc: MESSAGE, "
+         "prefix \"'")
+POSES = "E'\\nrmgr: Transaction, tx: 9, lsn: F/0, desc: COMMIT\\n'"
 
 
 def hactl(lab, *args, status=0):
@@ -63,8 +67,9 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     old = lose(lab, *rows(5), "BEGIN", "SAVEPOINT s", *rows(2), POSES_AS_COMMIT, "COMMIT",
                "SELECT pg_switch_wal()", "BEGIN", *rows(1), "ROLLBACK",
                "SELECT pg_logical_emit_message(true, 'hawser', '')",
-               "BEGIN", *rows(1), "PREPARE TRANSACTION 'a UTC'", "COMMIT PREPARED 'a UTC'",
-               "CREATE TABLE late AS SELECT 1")
+               "BEGIN", *rows(1), f"PREPARE TRANSACTION {HIDES}", f"COMMIT PREPARED {HIDES}",
+               "BEGIN", "CREATE TABLE late AS SELECT 1", f"PREPARE TRANSACTION {POSES}",
+               f"COMMIT PREPARED {POSES}")
     log = Since(old)
     old.start()
     wait_back(lab, old)
