@@ -118,8 +118,7 @@ hook_run_start(struct hook_run *run, const char *const argv[], const char *input
     if (fd < 0) {
         return err_set(err, HA_EIO, "no memory for its input: %s", strerror(errno));
     }
-    char **env =
-        pg_child_server_env(host->server_env, pg_child_user(host->uid, host->gid)->home, err);
+    char **env = pg_child_server_env(host->server_env, pg_child_user(host->uid, host->gid)->home);
     const struct pg_child_spec spec = {.loop = host->loop,
                                        .argv = pg_guard_argv(&guard, argv, &guarded),
                                        .env = env,
@@ -136,7 +135,7 @@ hook_run_start(struct hook_run *run, const char *const argv[], const char *input
     run->is_late = false;
     run->n_lines = run->n_reads = 0;
     run->first_line[0] = 0;
-    const int rc = env == NULL ? HA_ENOMEM : pg_child_start(&spec, &run->child, err);
+    const int rc = pg_child_start(&spec, &run->child, err);
 
     free(env);
     (void)close(fd);

@@ -64,6 +64,7 @@
 #include "agent/postgres/site/pg_site.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/postgres/wal/pg_mile.h"
+#include "base/memory.h"
 
 /* --- operations that are jobs --- */
 
@@ -142,9 +143,9 @@ static const struct pg_part PARTS[] = {
     {.open = pg_recovery_open, .start = pg_recovery_start, .close = pg_recovery_close},
     {.open = pg_archive_open, .on_look = pg_archive_on_look, .stop = pg_archive_stop, .close = pg_archive_close},
     {.open = pg_archiver_open, .on_look = pg_archiver_on_look, .yields_to_clients = true, .stop = pg_archiver_stop, .close = pg_archiver_close},
-    {.open = pg_collector_open, .start = pg_collector_start, .close = pg_collector_close,
+    {.open_files = pg_collector_open, .start = pg_collector_start, .close = pg_collector_close,
      .add_defaults = pg_collector_add_defaults},
-    {.open = pg_notes_open, .start = pg_notes_start, .close = pg_notes_close},
+    {.open_files = pg_notes_open, .start = pg_notes_start, .close = pg_notes_close},
     {.open = pg_slots_open, .on_look = pg_slots_on_look, .yields_to_clients = true, .stop = pg_slots_stop, .close = pg_slots_close},
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
@@ -159,7 +160,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_site_open, .on_look = pg_site_on_look, .close = pg_site_close},
     {.open = pg_roles_open, .on_look = pg_roles_on_look, .yields_to_clients = true, .stop = pg_roles_stop, .close = pg_roles_close, .free = pg_roles_free},
     {.init = pg_pooler_init, .start = pg_pooler_start, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
-    {.open = pg_upgrade_open},
+    {.open_files = pg_upgrade_open},
     {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop},
     {.init = pg_collation_init, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
@@ -209,8 +210,8 @@ on_first_turn(struct postgres *pg)
     pg_job_start(pg, PG_JOB_DATA, "", tidy, on_tidied);
 }
 
-static int
-copy_config(struct postgres *pg, const struct postgres_config *config, struct err *err)
+static void
+copy_config(struct postgres *pg, const struct postgres_config *config)
 {
     struct postgres_config *c = &pg->config;
     const char **const texts[] = {
@@ -252,10 +253,7 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         *texts[i] = *texts[i] == NULL ? "" : *texts[i];
         size += strlen(*texts[i]) + 1;
     }
-    pg->memory = at = malloc(size);
-    if (at == NULL) {
-        return err_set(err, HA_ENOMEM, "postgres: %s", err_code_text(HA_ENOMEM));
-    }
+    pg->memory = at = MUST(malloc(size));
     for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
         const size_t len = strlen(*texts[i]) + 1;
 
@@ -266,7 +264,6 @@ copy_config(struct postgres *pg, const struct postgres_config *config, struct er
         }
         at += len;
     }
-    return HA_OK;
 }
 
 /* PGDATA may be a link: from here on it is what the link names. */
@@ -286,19 +283,16 @@ follow_pgdata(struct postgres *pg, struct err *err)
 static struct postgres *
 make(const struct postgres_config *config, struct err *err)
 {
-    struct postgres *pg = calloc(1, sizeof *pg);
+    struct postgres *pg = MUST(calloc(1, sizeof *pg));
 
-    if (pg == NULL) {
-        (void)err_set(err, HA_ENOMEM, "postgres: %s", err_code_text(HA_ENOMEM));
-        return NULL;
-    }
     pg->hooks = HOOKS;
     pg->parts = PARTS;
     pg->n_parts = HA_COUNT_OF(PARTS);
     pg_parts_init(pg);
-    if (copy_config(pg, config, err) != HA_OK || pg_find_user(pg, err) != HA_OK ||
-        follow_pgdata(pg, err) != HA_OK || pg_find_all(pg, err) != HA_OK ||
-        pg_declared_read_deployed(pg, err) != HA_OK || pg_backup_check(pg, err) != HA_OK) {
+    copy_config(pg, config);
+    if (pg_find_user(pg, err) != HA_OK || follow_pgdata(pg, err) != HA_OK ||
+        pg_find_all(pg, err) != HA_OK || pg_declared_read_deployed(pg, err) != HA_OK ||
+        pg_backup_check(pg, err) != HA_OK) {
         pg_close_free(pg);
         return NULL;
     }

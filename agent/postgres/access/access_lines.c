@@ -232,5 +232,5 @@ access_lines_read(
         *err = faults;
         return HA_EINVAL;
     }
-    return out->has_failed ? err_set(err, HA_ENOMEM, "%s", err_code_text(HA_ENOMEM)) : HA_OK;
+    return HA_OK;
 }

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
+
 #define SEPARATORS ", "
 
 struct network {
@@ -84,13 +86,9 @@ reject_in(struct network block, /* NOLINT(misc-no-recursion): 128 levels at most
 void
 access_outside_reject(const char *networks, struct pg_text *out)
 {
-    struct network *allowed = calloc(strlen(networks) / 2 + 1, sizeof *allowed);
+    struct network *allowed = MUST(calloc(strlen(networks) / 2 + 1, sizeof *allowed));
     size_t n = 0;
 
-    if (allowed == NULL) {
-        out->has_failed = true;
-        return;
-    }
     while (*(networks += strspn(networks, SEPARATORS)) != '\0') {
         const size_t len = strcspn(networks, SEPARATORS);
 

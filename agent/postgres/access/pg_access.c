@@ -78,7 +78,6 @@ replace(struct pg_text *text, const char *with)
 {
     pg_text_free(text);
     pg_text_add(text, "%s", with);
-    REQUIRE(!text->has_failed, "there is memory");
 }
 
 /* --- what blocks --- */
@@ -409,7 +408,6 @@ copy_lines(const struct document *doc, struct pg_text out[ACCESS_KIND_COUNT])
                 &out[e.section == DOCUMENT_HBA ? ACCESS_HBA : ACCESS_IDENT], "%s \n", e.value);
         }
     }
-    REQUIRE(!out[ACCESS_HBA].has_failed && !out[ACCESS_IDENT].has_failed, "there is memory");
 }
 
 void
@@ -478,16 +476,14 @@ pg_access_is_settled(const struct postgres *pg)
            (!pg_task_is_running(&pg->access->task) || pg->access->is_judging);
 }
 
-int
-pg_access_open(struct postgres *pg, struct err *err)
+void
+pg_access_open(struct postgres *pg)
 {
-    (void)err;
     pg->access = pg_parts_new_state(pg, sizeof *pg->access);
     pg->access->task = (struct pg_task){.done = on_done, .may_hang = true};
     (void)uv_timer_init(pg->config.loop, &pg->access->retry);
     pg->access->retry.data = pg;
     (void)snprintf(pg->access->dir, PG_PATH_MAX, "%s/access-check", pg->config.state_dir);
-    return HA_OK;
 }
 
 void

@@ -53,7 +53,7 @@ const char *pg_access_problem(const struct postgres *pg);
 bool pg_access_is_settled(const struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_access_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_access_open(struct postgres *pg);
 void pg_access_close(struct postgres *pg);
 void pg_access_free(struct postgres *pg);
 

@@ -115,11 +115,8 @@ add_outside(const struct postgres *pg, struct pg_text *text)
     for (size_t i = 0; (address = near_address(pg, i)) != NULL; i++) {
         pg_text_add(&networks, ",%s", address);
     }
-    text->has_failed |= networks.has_failed;
-    if (!networks.has_failed) {
-        pg_text_add(text, "# Outside HA_CLIENT_NETWORKS:\n");
-        access_outside_reject(networks.data, text);
-    }
+    pg_text_add(text, "# Outside HA_CLIENT_NETWORKS:\n");
+    access_outside_reject(networks.data, text);
     pg_text_free(&networks);
 }
 
@@ -238,7 +235,6 @@ replace_text(struct pg_text *have, struct pg_text *take_text)
     const bool is_same =
         have->len == take_text->len && (have->len == 0 || strcmp(have->data, take_text->data) == 0);
 
-    REQUIRE(!take_text->has_failed, "there is memory");
     pg_text_free(have);
     *have = *take_text;
     *take_text = (struct pg_text){0};

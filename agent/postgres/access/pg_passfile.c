@@ -102,10 +102,8 @@ try_upstream(struct postgres *pg)
     struct pg_session_config config = pg_passfile_session(pg, pg->settings.follow, TRY_MS);
 
     config.is_replication = true;
-    if (pg_session_open(&config, &p->session, NULL) == HA_OK &&
-        pg_session_ask(p->session, "IDENTIFY_SYSTEM", TRY_MS, on_tried, p) != HA_OK) {
-        on_tried(p, NULL);
-    }
+    p->session = pg_session_open(&config);
+    (void)pg_session_ask(p->session, "IDENTIFY_SYSTEM", TRY_MS, on_tried, p);
 }
 
 static void
@@ -144,15 +142,13 @@ pg_passfile_renew(struct postgres *pg)
     write_again(pg);
 }
 
-int
-pg_passfile_open(struct postgres *pg, struct err *err)
+void
+pg_passfile_open(struct postgres *pg)
 {
-    (void)err;
     pg->passfile = pg_parts_new_state(pg, sizeof *pg->passfile);
     (void)uv_timer_init(pg->config.loop, &pg->passfile->timer);
     pg->passfile->timer.data = pg;
     begin(pg);
-    return HA_OK;
 }
 
 void

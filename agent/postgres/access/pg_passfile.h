@@ -24,7 +24,7 @@ pg_passfile_session(const struct postgres *pg, const char *host, unsigned connec
 void pg_passfile_renew(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_passfile_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_passfile_open(struct postgres *pg);
 void pg_passfile_close(struct postgres *pg);
 
 #endif

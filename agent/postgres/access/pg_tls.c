@@ -55,7 +55,7 @@ make_directory(const struct postgres *pg, struct err *err)
 static int
 put(const struct postgres *pg, const char *name, const struct pg_text *text, struct err *err)
 {
-    struct pg_text copy = {.has_failed = text->has_failed};
+    struct pg_text copy = {0};
     char path[PG_PATH_MAX];
 
     path_of(pg, name, path);

@@ -226,11 +226,10 @@ pg_archive_close(struct postgres *pg)
     pg->archive->session = NULL;
 }
 
-int
-pg_archive_open(struct postgres *pg, struct err *err)
+void
+pg_archive_open(struct postgres *pg)
 {
     pg->archive = pg_parts_new_state(pg, sizeof *pg->archive);
     pg->archive->task = (struct pg_task){.run = job_run, .done = job_done};
-    return pg_postmaster_session(
-        pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archive->session, err);
+    pg->archive->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }

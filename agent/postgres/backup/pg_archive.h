@@ -9,8 +9,6 @@
 
 #include <stdint.h>
 
-#include "base/err.h"
-
 struct pg_unarchived;
 struct postgres;
 
@@ -24,7 +22,7 @@ uint64_t pg_archive_kept_lsn(const struct postgres *pg);
 void pg_archive_inherit(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_archive_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_archive_open(struct postgres *pg);
 void pg_archive_on_look(struct postgres *pg);
 void pg_archive_stop(struct postgres *pg);
 void pg_archive_close(struct postgres *pg);

@@ -191,11 +191,10 @@ pg_archiver_close(struct postgres *pg)
     pg->archiver->session = NULL;
 }
 
-int
-pg_archiver_open(struct postgres *pg, struct err *err)
+void
+pg_archiver_open(struct postgres *pg)
 {
     pg->archiver = pg_parts_new_state(pg, sizeof *pg->archiver);
     pg->archiver->task = (struct pg_task){.run = job_run, .done = job_done};
-    return pg_postmaster_session(
-        pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->archiver->session, err);
+    pg->archiver->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }

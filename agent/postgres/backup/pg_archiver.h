@@ -10,11 +10,9 @@
 #ifndef HA_POSTGRES_PG_ARCHIVER_H
 #define HA_POSTGRES_PG_ARCHIVER_H
 
-#include "base/err.h"
-
 struct postgres;
 
-int pg_archiver_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_archiver_open(struct postgres *pg);
 void pg_archiver_on_look(struct postgres *pg);
 void pg_archiver_stop(struct postgres *pg);
 void pg_archiver_close(struct postgres *pg);

@@ -84,7 +84,6 @@ pg_backup_add_settings(const struct postgres *pg, struct pg_text *text)
     pg_text_add(text, "archive_mode = on\narchive_command = ");
     pg_text_add_conf(text, command.data == NULL ? "" : command.data);
     pg_text_add(text, "\n");
-    text->has_failed |= command.has_failed;
     pg_text_free(&command);
 }
 

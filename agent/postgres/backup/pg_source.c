@@ -21,12 +21,10 @@ open_session(struct pg_job *job, void *data)
 {
     struct pg_session_config config = pg_passfile_session(job->pg, job->from, CONNECT_MS);
     const bool *is_replication = data;
-    struct pg_session *session;
 
     config.passfile = job->pg->paths.clone_passfile;
     config.is_replication = *is_replication;
-    TRY(pg_session_open(&config, &session, &job->err));
-    pg_job_use_session(job, session);
+    pg_job_use_session(job, pg_session_open(&config));
     return HA_OK;
 }
 
@@ -147,7 +145,6 @@ pg_source_conninfo(struct pg_job *job, const char *database)
         pg_text_add(&info, " dbname=");
         pg_text_add_conninfo(&info, database);
     }
-    REQUIRE(!info.has_failed, "there is memory");
     const char *text = pg_job_format(job, "%s", info.data);
 
     pg_text_free(&info);

@@ -93,7 +93,6 @@ map_tablespace(struct pg_job *job, struct clone *clone, const char *location, ui
         }
         pg_text_add(&map, "%s", i == 0 ? "=" : "");
     }
-    REQUIRE(!map.has_failed, "there is memory");
     clone->maps[clone->n_maps++] = pg_job_format(job, "%s", map.data);
     pg_text_free(&map);
     return HA_OK;

@@ -35,7 +35,6 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/sql/pg_way.h"
-#include "base/memory.h"
 
 #define ARGS_MAX 64
 #define CONNECT_PAUSE_MS 20
@@ -54,17 +53,14 @@ struct initdb {
 
 /* --- on the loop --- */
 
-static int
-make_verifier(struct pg_job *job, const char *role, const char *password, const char **out)
+static const char *
+verifier_of(struct pg_job *job, const char *role, const char *password)
 {
-    char *verifier = pg_scram_verifier(role, password, &job->err);
+    char *made = pg_scram_verifier(role, password);
+    const char *verifier = pg_job_format(job, "%s", made);
 
-    if (verifier == NULL) {
-        return job->err.code;
-    }
-    *out = pg_job_format(job, "%s", verifier);
-    free(verifier);
-    return HA_OK;
+    free(made);
+    return verifier;
 }
 
 static int
@@ -73,7 +69,8 @@ make_superuser_verifier(struct pg_job *job, void *data)
     const struct postgres_config *c = &job->pg->config;
     struct initdb *in = data;
 
-    return make_verifier(job, c->superuser, c->superuser_password, &in->superuser_verifier);
+    in->superuser_verifier = verifier_of(job, c->superuser, c->superuser_password);
+    return HA_OK;
 }
 
 /* POSTGRESQL_CONF counts for the temporary server too: an init script may need a library that it
@@ -84,17 +81,15 @@ prepare_server(struct pg_job *job, void *data)
     struct postgres *pg = job->pg;
     const struct postgres_config *c = &pg->config;
     struct initdb *in = data;
-    struct pg_session *session;
 
     for (size_t i = 0; i < pg->user_conf->n; i++) {
         const struct pg_user_setting *s = &pg->user_conf->settings[i];
 
         in->settings[in->n_settings++] = pg_job_format(job, "%s=%s", s->name, s->value);
     }
-    TRY(pg_postmaster_session(pg, in->socket_dir, "postgres", &session, &job->err));
-    pg_job_use_session(job, session);
-    return make_verifier(
-        job, c->replication_user, c->replication_password, &in->replication_verifier);
+    pg_job_use_session(job, pg_postmaster_session(pg, in->socket_dir, "postgres"));
+    in->replication_verifier = verifier_of(job, c->replication_user, c->replication_password);
+    return HA_OK;
 }
 
 static int
@@ -120,7 +115,7 @@ run_initdb(struct pg_job *job, struct initdb *in)
                                   "--auth-local=peer",
                                   "--auth-host=scram-sha-256",
                                   "--data-checksums"};
-    char **env = MUST(pg_child_env(NULL, false, NULL));
+    char **env = pg_child_env(NULL, false);
     struct pg_text text = {0};
     size_t n = 9;
 
@@ -214,7 +209,6 @@ execute(struct pg_job *job, struct pg_text *sql)
 {
     const struct pg_answer *answer = &job->answer;
 
-    REQUIRE(!sql->has_failed, "there is memory");
     const int rc = pg_job_ask(job, sql->data, SQL_TIMEOUT_MS);
 
     pg_text_free(sql);

@@ -133,13 +133,11 @@ open_session(struct pg_job *job, void *data)
 {
     struct postgres *pg = job->pg;
     const struct pg_session_config config = pg_passfile_session(pg, job->from, CONNECT_MS);
-    struct pg_session *session;
 
     (void)data;
     TRY(pg_dirs_prepare(pg, &job->err));
     TRY(pg_passfile_write(pg, pg->paths.follow_passfile, &job->err));
-    TRY(pg_session_open(&config, &session, &job->err));
-    pg_job_use_session(job, session);
+    pg_job_use_session(job, pg_session_open(&config));
     return HA_OK;
 }
 

@@ -91,9 +91,7 @@ ask_grants(struct postgres *pg)
     if (strcmp(pg->config.replication_user, pg->config.superuser) != 0) {
         add_pins(pg, &sql);
     }
-    if (!sql.has_failed) {
-        (void)pg_session_ask(pg->upkeep->session, sql.data, TIMEOUT_MS, on_upkeep, pg);
-    }
+    (void)pg_session_ask(pg->upkeep->session, sql.data, TIMEOUT_MS, on_upkeep, pg);
     pg_text_free(&sql);
 }
 
@@ -139,9 +137,9 @@ pg_upkeep_close(struct postgres *pg)
     pg->upkeep->session = NULL;
 }
 
-int
-pg_upkeep_open(struct postgres *pg, struct err *err)
+void
+pg_upkeep_open(struct postgres *pg)
 {
     pg->upkeep = pg_parts_new_state(pg, sizeof *pg->upkeep);
-    return pg_postmaster_session(pg, pg->config.run_dir, "postgres", &pg->upkeep->session, err);
+    pg->upkeep->session = pg_postmaster_session(pg, pg->config.run_dir, "postgres");
 }

@@ -4,12 +4,10 @@
 #ifndef HA_POSTGRES_PG_UPKEEP_H
 #define HA_POSTGRES_PG_UPKEEP_H
 
-#include "base/err.h"
-
 struct postgres;
 
 /* As a part: see pg_parts.h. */
-int pg_upkeep_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_upkeep_open(struct postgres *pg);
 void pg_upkeep_start(struct postgres *pg);
 void pg_upkeep_on_look(struct postgres *pg);
 void pg_upkeep_close(struct postgres *pg);

@@ -17,11 +17,8 @@ compare(const char *password, char verifier[CATALOG_VERIFIER_MAX], struct err *e
         verifier[0] = '\0';
         return HA_OK;
     }
-    char *made = pg_scram_verifier("", password, err);
+    char *made = pg_scram_verifier("", password);
 
-    if (made == NULL) {
-        return err->code;
-    }
     (void)snprintf(verifier, CATALOG_VERIFIER_MAX, "%s", made);
     free(made);
     /* Such a password would never be found right, and be set again without end. */

@@ -16,6 +16,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/text.h"
 #include "store/document/document_history.h"
 
 #define PROBLEM_MAX 320
@@ -89,9 +90,7 @@ note(struct pg_catalog *c, const char *name, const char *why)
     c->rounds.has_failed = true;
     (void)snprintf(text, sizeof text, "%s", why);
     if (!document_text_is_printable(text)) {
-        for (char *at = text; *at != '\0'; at++) {
-            *at = *at < ' ' || *at > '~' ? '?' : *at;
-        }
+        text_make_printable(text);
     }
     if (document_value(&c->found, problem.section, EVERYWHERE, name) == NULL) {
         c->is_found_full |= document_set(&c->found, &problem, &err) != HA_OK;
@@ -163,15 +162,15 @@ ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
 {
     struct pg_catalog *c = pg->catalog;
     const char *database = c->is_inside ? c->entry.name : PG_ANY_DATABASE;
-    struct err err = {0};
+
+    if (c->session == NULL) {
+        c->session = pg_postmaster_session(pg, pg->config.run_dir, database);
+    }
     const bool is_sent =
-        !sql->has_failed &&
-        (c->session != NULL ||
-         pg_postmaster_session(pg, pg->config.run_dir, database, &c->session, &err) == HA_OK) &&
         pg_session_ask(c->session, sql->data, CATALOG_TIMEOUT_MS, done, pg) == HA_OK;
 
     if (!is_sent) {
-        note_step(c, err_code_text(HA_ENOMEM));
+        note_step(c, err_code_text(HA_EBUSY));
     }
     pg_text_free(sql);
     return is_sent;
@@ -207,8 +206,7 @@ correct(struct postgres *pg, struct pg_text *sql, const struct err *err)
 
     if (err->code != HA_OK) {
         note_step(c, err->text);
-    } else if (c->rounds.is_current && (sql->len > 0 || sql->has_failed) &&
-               ask(pg, sql, on_corrected)) {
+    } else if (c->rounds.is_current && sql->len > 0 && ask(pg, sql, on_corrected)) {
         return;
     }
     pg_text_free(sql);
@@ -406,11 +404,9 @@ pg_catalog_stop(struct postgres *pg)
     pg_catalog_reload(pg);
 }
 
-int
-pg_catalog_open(struct postgres *pg, struct err *err)
+void
+pg_catalog_open(struct postgres *pg)
 {
-    (void)err;
     pg->catalog = pg_parts_new_state(pg, sizeof *pg->catalog);
     pg->catalog->task = (struct pg_task){.run = compare_password, .done = on_compared};
-    return HA_OK;
 }

@@ -39,7 +39,7 @@ const struct document *pg_catalog_problems(const struct postgres *pg);
 bool pg_catalog_is_settled(const struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_catalog_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_catalog_open(struct postgres *pg);
 void pg_catalog_on_look(struct postgres *pg);
 void pg_catalog_stop(struct postgres *pg);
 

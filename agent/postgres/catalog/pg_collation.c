@@ -23,6 +23,8 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/sql/pg_query.h"
+#include "base/memory.h"
+#include "base/text.h"
 
 #define SELDOM_MS 300000
 #define SOON_MS 5000     /* while somebody may be repairing it, and after the first failure */
@@ -100,25 +102,10 @@ static void
 ask(struct postgres *pg, const char *database, const char *sql, pg_answer_fn done)
 {
     struct pg_collation *c = pg->collation;
-    struct err err = {0};
 
     leave(c);
-    if (pg_postmaster_session(pg, pg->config.run_dir, database, &c->session, &err) != HA_OK ||
-        pg_session_ask(c->session, sql, TIMEOUT_MS, done, pg) != HA_OK) {
-        c->has_failed = true;
-        end_round(pg, "");
-    }
-}
-
-/* The text is cut, and goes into JSON; a database's owner chooses its name and the version. */
-static void
-make_plain(char *text)
-{
-    for (; *text != '\0'; text++) {
-        if ((unsigned char)*text < ' ' || (unsigned char)*text > '~') {
-            *text = '?';
-        }
-    }
+    c->session = pg_postmaster_session(pg, pg->config.run_dir, database);
+    (void)pg_session_ask(c->session, sql, TIMEOUT_MS, done, pg);
 }
 
 static void
@@ -147,7 +134,8 @@ report_lacks(struct postgres *pg)
         list_lack(lacks, files == NULL ? "" : files);
     }
     list_lack(lacks, pg->facts.stale_collation[0] == '\0' ? "" : "the recorded collation version");
-    make_plain(lacks);
+    /* The text is cut, and goes into JSON; a database's owner chooses its name and the version. */
+    text_make_printable(lacks);
     if (strcmp(lacks, pg->facts.lacks) != 0) {
         memcpy(&f, &pg->facts, sizeof f);
         memcpy(f.lacks, lacks, sizeof lacks);
@@ -174,7 +162,8 @@ on_collations(void *data, const struct pg_answer *answer)
                    c->databases[c->next - 1],
                    pg_answer_get(answer, 0, 2),
                    pg_answer_get(answer, 0, 3));
-    make_plain(found);
+    /* The text is cut, and goes into JSON; a database's owner chooses its name and the version. */
+    text_make_printable(found);
     if (pg->facts.stale_collation[0] == '\0') {
         pg_log(pg,
                LOG_LEVEL_ERROR,
@@ -234,9 +223,9 @@ on_databases(void *data, const struct pg_answer *answer)
         return;
     }
     free(c->databases);
-    c->databases = calloc((size_t)answer->n_rows + 1, NAME_BYTES);
-    c->has_failed = c->databases == NULL;
-    c->n_databases = c->has_failed ? 0 : (size_t)answer->n_rows;
+    c->databases = MUST(calloc((size_t)answer->n_rows + 1, NAME_BYTES));
+    c->has_failed = false;
+    c->n_databases = (size_t)answer->n_rows;
     c->n_due = c->n_due < c->n_databases ? c->n_due : c->n_databases;
     json_t *before = c->missing; /* with databases that were dropped */
 

@@ -102,12 +102,11 @@ ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
 {
     struct pg_pooler *p = pg->pooler;
     const char *database = p->entered != NULL ? p->entered->name : PG_ANY_DATABASE;
-    struct err err = {0};
 
-    if (sql->has_failed ||
-        (p->session == NULL &&
-         pg_postmaster_session(pg, pg->config.run_dir, database, &p->session, &err) != HA_OK) ||
-        pg_session_ask(p->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
+    if (p->session == NULL) {
+        p->session = pg_postmaster_session(pg, pg->config.run_dir, database);
+    }
+    if (pg_session_ask(p->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
         p->rounds.has_failed = true;
         end_round(pg);
     }
@@ -268,7 +267,7 @@ on_roles_seen(void *data, const struct pg_answer *answer)
     }
     log_unusable(pg, pg_answer_get(answer, 0, PG_POOLER_UNUSABLE));
     pg_pooler_sql_repair_roles(&sql, p->logins, p->n_logins, answer);
-    if (sql.len > 0 || sql.has_failed) {
+    if (sql.len > 0) {
         ask(pg, &sql, on_roles_repaired);
     } else {
         list_databases(pg);

@@ -145,24 +145,16 @@ pg_pooler_sql_repair_roles(struct pg_text *sql,
 
     pg_text_add(&repairs, "%s", pg_answer_get(seen, 0, PG_POOLER_REPAIRS));
     for (size_t i = 0; i < n; i++) {
-        struct err err = {0};
-        char *verifier;
-
         if (pg_scram_matches(pg_answer_get(seen, 0, PG_POOLER_VERIFIER + (int)i),
                              logins[i].password)) {
             continue;
         }
-        verifier = pg_scram_verifier(logins[i].user, logins[i].password, &err);
-        if (verifier == NULL) {
-            repairs.has_failed = true;
-            break;
-        }
+        char *verifier = pg_scram_verifier(logins[i].user, logins[i].password);
+
         pg_text_add(&repairs, "ALTER ROLE %s PASSWORD '%s';", logins[i].user, verifier);
         free(verifier);
     }
-    if (repairs.has_failed) {
-        sql->has_failed = true;
-    } else if (repairs.len > 0 || drops[0] != '\0') {
+    if (repairs.len > 0 || drops[0] != '\0') {
         pg_text_add(sql, "BEGIN;%s%sCOMMIT;%s", NO_WAITING, repairs.data, drops);
     }
     pg_text_free(&repairs);
@@ -181,11 +173,7 @@ add_body(struct pg_text *sql, const char *replication_user)
 
     pg_text_add(&body, "%s", BODY);
     pg_text_add_literal(&body, replication_user);
-    if (body.has_failed) {
-        sql->has_failed = true;
-    } else {
-        pg_text_add_literal(sql, body.data);
-    }
+    pg_text_add_literal(sql, body.data);
     pg_text_free(&body);
 }
 

@@ -71,8 +71,7 @@ try_later(struct postgres *pg, const struct pg_answer *answer)
 static void
 ask(struct postgres *pg, struct pg_text *sql, pg_answer_fn done)
 {
-    if (sql->has_failed ||
-        pg_session_ask(pg->roles->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
+    if (pg_session_ask(pg->roles->session, sql->data, TIMEOUT_MS, done, pg) != HA_OK) {
         try_later(pg, NULL);
     }
     pg_text_free(sql);
@@ -105,14 +104,8 @@ on_changed(void *data, const struct pg_answer *answer)
 static void
 add_password(struct postgres *pg, struct pg_text *sql)
 {
-    struct err err = {0};
-    char *verifier = pg_scram_verifier(name_of(pg), password_of(pg), &err);
+    char *verifier = pg_scram_verifier(name_of(pg), password_of(pg));
 
-    if (verifier == NULL) {
-        pg_log(pg, LOG_LEVEL_WARN, "roles", "%s", err.text);
-        sql->has_failed = true;
-        return;
-    }
     pg_text_add(sql, " PASSWORD ");
     pg_text_add_literal(sql, verifier);
     free(pg->roles->sent[pg->roles->role]);
@@ -253,9 +246,9 @@ pg_roles_free(struct postgres *pg)
     forget_verifiers(pg->roles);
 }
 
-int
-pg_roles_open(struct postgres *pg, struct err *err)
+void
+pg_roles_open(struct postgres *pg)
 {
     pg->roles = pg_parts_new_state(pg, sizeof *pg->roles);
-    return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->roles->session, err);
+    pg->roles->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }

@@ -4,8 +4,6 @@
 #ifndef HA_POSTGRES_PG_ROLES_H
 #define HA_POSTGRES_PG_ROLES_H
 
-#include "base/err.h"
-
 struct postgres;
 
 /* The replication role is looked at again. */
@@ -15,7 +13,7 @@ void pg_roles_check(struct postgres *pg);
 void pg_roles_renew(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_roles_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_roles_open(struct postgres *pg);
 void pg_roles_on_look(struct postgres *pg);
 void pg_roles_stop(struct postgres *pg);
 void pg_roles_close(struct postgres *pg);

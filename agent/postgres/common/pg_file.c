@@ -14,6 +14,8 @@
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "base/envfile.h"
+#include "base/memory.h"
+#include "base/path.h"
 #include "base/require.h"
 #include "base/system/offload.h"
 #include "base/system/small_file.h"
@@ -76,21 +78,6 @@ is_among_data(const struct postgres *pg, const char *path)
             is_below(path, pgdata, ".old/"));
 }
 
-static bool
-write_all(int fd, const char *data, size_t len)
-{
-    while (len > 0) {
-        const ssize_t n = write(fd, data, len);
-
-        if (n < 0 && errno != EINTR) {
-            return false;
-        }
-        data += n > 0 ? n : 0;
-        len -= n > 0 ? (size_t)n : 0;
-    }
-    return true;
-}
-
 struct owner {
     uid_t uid;
     gid_t gid;
@@ -132,9 +119,7 @@ write_file(const struct postgres *pg,
     const int dir = pg_file_open_parent(path, owner.of_directory, &name);
     int rc = HA_OK;
 
-    if (text->has_failed) {
-        rc = err_set(err, HA_ENOMEM, "%s: %s", path, err_code_text(HA_ENOMEM));
-    } else if (dir < 0 || !replace_at(owner, dir, name, text, is_synced)) {
+    if (dir < 0 || !replace_at(owner, dir, name, text, is_synced)) {
         rc = pg_file_fail(err, path);
     }
     if (dir >= 0) {
@@ -190,18 +175,13 @@ static int
 read_whole(const char *path, char **out, size_t *n_read, struct err *err)
 {
     const int64_t begun = span_begin();
-    char *data = malloc(READ_MAX + 1);
     const int fd = open_to_read(path);
 
-    if (fd < 0 || data == NULL) {
-        const int rc = fd < 0 && errno == ENOENT ? HA_ENOTFOUND : HA_EIO;
-
-        if (fd >= 0) {
-            (void)close(fd);
-        }
-        free(data);
-        return err_set(err, rc, "%s: %s", path, strerror(errno));
+    if (fd < 0) {
+        return err_set(
+            err, errno == ENOENT ? HA_ENOTFOUND : HA_EIO, "%s: %s", path, strerror(errno));
     }
+    char *data = MUST(malloc(READ_MAX + 1));
     const ssize_t len = small_file_read_fd(fd, data, READ_MAX + 1);
 
     span_end(begun, "reading %s", path);
@@ -254,9 +234,8 @@ pg_file_append_line(const struct postgres *pg, const char *path, const struct pg
         return false;
     }
     pg_text_add(&text, "\n%s\n", line->data == NULL ? "" : line->data);
-    const bool is_fit = !line->has_failed && !text.has_failed && fstat(fd, &st) == 0 &&
-                        S_ISREG(st.st_mode) && st.st_uid == pg->config.uid;
-    const bool is_done = is_fit && write_all(fd, text.data, text.len);
+    const bool is_fit = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == pg->config.uid;
+    const bool is_done = is_fit && small_file_write(fd, text.data, text.len);
 
     if (is_fit && !is_done) {
         (void)!ftruncate(fd, st.st_size); /* half a line would be a syntax error */
@@ -358,11 +337,10 @@ queue_late(const struct postgres *pg, const char *path, struct pg_text *text)
     while (*at != NULL && strcmp((*at)->path, path) != 0) {
         at = &(*at)->next;
     }
-    *at = *at != NULL ? *at : calloc(1, sizeof **at);
+    *at = *at != NULL ? *at : MUST(calloc(1, sizeof **at));
     struct late_file *f = *at;
 
-    REQUIRE(f != NULL, "there is memory");
-    (void)snprintf(f->path, sizeof f->path, "%s", path);
+    (void)PATH_FORMAT(f->path, "%s", path);
     pg_text_free(&f->text);
     f->has_text = text != NULL;
     if (text != NULL) {
@@ -379,7 +357,6 @@ queue_late(const struct postgres *pg, const char *path, struct pg_text *text)
 void
 pg_file_write_later(const struct postgres *pg, const char *path, struct pg_text *text)
 {
-    REQUIRE(!text->has_failed, "there is memory");
     queue_late(pg, path, text);
 }
 
@@ -396,7 +373,7 @@ has_file(const char *pgdata, const char *name)
 {
     char path[PG_PATH_MAX + 32];
 
-    (void)snprintf(path, sizeof path, "%s/%s", pgdata, name);
+    (void)PATH_FORMAT(path, "%s/%s", pgdata, name);
     return access(path, F_OK) == 0;
 }
 
@@ -421,7 +398,7 @@ pg_file_write_standby_signal(struct postgres *pg, const char *pgdata, struct err
     if (pg_file_has_standby_signal(pgdata)) {
         return HA_OK;
     }
-    (void)snprintf(path, sizeof path, "%s/standby.signal", pgdata);
+    (void)PATH_FORMAT(path, "%s/standby.signal", pgdata);
     return pg_file_write(pg, path, &empty, err);
 }
 

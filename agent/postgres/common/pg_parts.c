@@ -4,6 +4,7 @@
 
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/memory.h"
 #include "base/require.h"
 
 #define CLIENTS_FIRST_MS 1000
@@ -11,9 +12,8 @@
 void *
 pg_parts_new_state(struct postgres *pg, size_t size)
 {
-    void *state = calloc(1, size);
+    void *state = MUST(calloc(1, size));
 
-    REQUIRE(state != NULL, "there is memory at the start");
     REQUIRE(pg->n_states < PG_STATES_MAX, "a part makes its state once");
     pg->states[pg->n_states++] = state;
     return state;
@@ -32,14 +32,14 @@ pg_parts_init(struct postgres *pg)
 int
 pg_parts_open(struct postgres *pg, struct err *err)
 {
-    int rc = HA_OK;
-
-    for (size_t i = 0; rc == HA_OK && i < pg->n_parts; i++) {
+    for (size_t i = 0; i < pg->n_parts; i++) {
         if (pg->parts[i].open != NULL) {
-            rc = pg->parts[i].open(pg, err);
+            pg->parts[i].open(pg);
+        } else if (pg->parts[i].open_files != NULL) {
+            TRY(pg->parts[i].open_files(pg, err));
         }
     }
-    return rc;
+    return HA_OK;
 }
 
 void

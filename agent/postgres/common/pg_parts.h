@@ -21,7 +21,9 @@ struct postgres;
 struct pg_part {
     /* Makes a state that is needed without `open`, as by postgres_check(). */
     void (*init)(struct postgres *pg);
-    int (*open)(struct postgres *pg, struct err *err);
+    void (*open)(struct postgres *pg);
+    /* Instead of `open`, for a part that needs files, and so can fail. */
+    int (*open_files)(struct postgres *pg, struct err *err);
     /* A server was started. */
     void (*start)(struct postgres *pg);
     /* With each answered look at it: see struct pg_look. */

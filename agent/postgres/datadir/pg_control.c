@@ -11,6 +11,7 @@
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/crc32c.h"
 #include "base/number.h"
+#include "base/path.h"
 #include "base/system/span.h"
 
 #define VALUE_MAX 128
@@ -167,7 +168,7 @@ file_read(const char *pgdata, struct file *file, struct err *err)
     ssize_t len;
     int fd;
 
-    (void)snprintf(path, sizeof path, "%s/global/pg_control", pgdata);
+    (void)PATH_FORMAT(path, "%s/global/pg_control", pgdata);
     fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0) {
         return err_set(err,

@@ -15,6 +15,7 @@
 #include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/wal/pg_history.h"
+#include "base/path.h"
 
 static void
 look_done(struct postgres *pg)
@@ -135,7 +136,7 @@ pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
         return;
     }
     f.data = pg_file_has_standby_signal(pgdata) ? PG_DATA_STANDBY : PG_DATA_PRIMARY;
-    (void)snprintf(program, sizeof program, "%s/pg_controldata", pg->paths.bin_dir);
+    (void)PATH_FORMAT(program, "%s/pg_controldata", pg->paths.bin_dir);
     pg_report_take(pg, &f);
     if (pg_control_read(pgdata, &control)) {
         take_control(pg, &control);

@@ -13,6 +13,7 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/process/pg_child.h"
+#include "base/path.h"
 
 static bool
 is_in_group(const struct postgres *pg, gid_t group)
@@ -121,7 +122,7 @@ pg_dirs_check_above(const struct postgres *pg, struct err *err)
 {
     char path[PG_PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s", pg->config.pgdata);
+    (void)PATH_FORMAT(path, "%s", pg->config.pgdata);
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         /* An access list may allow what the mode does not; an agent that is not root has passed. */
@@ -140,11 +141,11 @@ pg_dirs_check_leftovers(struct postgres *pg, bool is_standby, struct err *err)
     char path[PG_PATH_MAX + 32];
 
     /* Each start writes it anew, and fails if it belongs to another user. */
-    (void)snprintf(path, sizeof path, "%s/postmaster.opts", pg->config.pgdata);
+    (void)PATH_FORMAT(path, "%s/postmaster.opts", pg->config.pgdata);
     (void)unlink(path);
     /* A standby ignores it, and a promotion leaves it there. A primary would recover from the
      * archive to a timeline that is on no record; but whoever put it there may have meant that. */
-    (void)snprintf(path, sizeof path, "%s/recovery.signal", pg->config.pgdata);
+    (void)PATH_FORMAT(path, "%s/recovery.signal", pg->config.pgdata);
     if (is_standby && unlink(path) == 0) {
         pg_log(pg, LOG_LEVEL_INFO, "leftover", "%s removed", path);
     } else if (!is_standby && access(path, F_OK) == 0) {
@@ -165,7 +166,7 @@ pg_dirs_remove_unwritable(const struct postgres *pg, const char *data)
     DIR *dir = opendir(data);
 
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
-        (void)snprintf(path, sizeof path, "%s/%s", data, entry->d_name);
+        (void)PATH_FORMAT(path, "%s/%s", data, entry->d_name);
         if (lstat(path, &st) == 0 && S_ISREG(st.st_mode) && !pg_dirs_may_access(pg, path, W_OK) &&
             strcmp(entry->d_name, "PG_VERSION") != 0) {
             (void)unlink(path);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/postgres/datadir/pg_side.h"
+#include "base/path.h"
 
 #define DEPTH 3
 #define ENTRIES_MAX 2000
@@ -23,8 +24,7 @@ has(const char *dir, const char *name)
 {
     char path[PG_PATH_MAX + 64];
 
-    return snprintf(path, sizeof path, "%s/%s", dir, name) < (int)sizeof path &&
-           access(path, F_OK) == 0;
+    return PATH_FORMAT(path, "%s/%s", dir, name) && access(path, F_OK) == 0;
 }
 
 static bool
@@ -80,7 +80,7 @@ search_in(struct search *s, const char *dir, unsigned depth) /* NOLINT(misc-no-r
         char path[PG_PATH_MAX];
 
         if (entry->d_name[0] != '.' && (entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN) &&
-            snprintf(path, sizeof path, "%s/%s", dir, entry->d_name) < (int)sizeof path) {
+            PATH_FORMAT(path, "%s/%s", dir, entry->d_name)) {
             search_in(s, path, depth - 1);
         }
     }

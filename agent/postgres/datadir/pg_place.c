@@ -9,6 +9,7 @@
 
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_limits.h"
+#include "base/path.h"
 
 bool
 pg_place_is_in(const char *inner, const char *outer)
@@ -57,7 +58,7 @@ resolve(const char *path, char *out, size_t size)
     char real[PATH_MAX];
     char *slash;
 
-    (void)snprintf(head, sizeof head, "%s", path);
+    (void)PATH_FORMAT(head, "%s", path);
     while (realpath(head, real) == NULL) {
         slash = strrchr(head, '/');
         if (slash == NULL || slash == head) {
@@ -158,7 +159,7 @@ pg_place_is_mounted_file(const char *dir, const char *name)
 {
     char path[PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    (void)PATH_FORMAT(path, "%s/%s", dir, name);
     return is_file(path) && pg_place_is_mount(path);
 }
 

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "base/path.h"
 #include "base/require.h"
 
 #define STAT_BLOCK 512
@@ -26,7 +27,7 @@ pg_room_add(struct pg_room *room, const char *path, uint64_t bytes)
         room->n++;
         disk->dev = st.st_dev;
         disk->bytes = 0;
-        (void)snprintf(disk->path, sizeof disk->path, "%s", path);
+        (void)PATH_FORMAT(disk->path, "%s", path);
     }
     disk->bytes += bytes;
 }

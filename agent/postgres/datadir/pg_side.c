@@ -16,6 +16,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/path.h"
 #include "base/system/small_file.h"
 #include "base/system/span.h"
 
@@ -56,16 +57,16 @@ pg_side_paths(const struct postgres *pg, struct pg_side_paths *p)
     char parent[PG_PATH_MAX];
 
     pg_side_parent(pgdata, parent);
-    (void)snprintf(p->fresh, sizeof p->fresh, "%s/" INSIDE_PREFIX "new", pgdata);
-    (void)snprintf(p->old, sizeof p->old, "%s/" INSIDE_PREFIX "old", pgdata);
+    (void)PATH_FORMAT(p->fresh, "%s/" INSIDE_PREFIX "new", pgdata);
+    (void)PATH_FORMAT(p->old, "%s/" INSIDE_PREFIX "old", pgdata);
     p->is_inside = access(p->fresh, F_OK) == 0 || access(p->old, F_OK) == 0 ||
                    pg_place_is_mount(pgdata) || pg_place_has_mounted_file(pg) ||
                    access(parent, W_OK) != 0;
     if (!p->is_inside) {
-        (void)snprintf(p->fresh, sizeof p->fresh, "%s.new", pgdata);
-        (void)snprintf(p->old, sizeof p->old, "%s.old", pgdata);
+        (void)PATH_FORMAT(p->fresh, "%s.new", pgdata);
+        (void)PATH_FORMAT(p->old, "%s.old", pgdata);
     }
-    (void)snprintf(p->fresh_data, sizeof p->fresh_data, "%s/data", p->fresh);
+    (void)PATH_FORMAT(p->fresh_data, "%s/data", p->fresh);
     pg_side_data_in(p->old, p->old_data);
 }
 
@@ -138,7 +139,7 @@ pg_side_mark_read(const char *side)
     if (access(side, F_OK) != 0) {
         return MARK_ABSENT;
     }
-    (void)snprintf(path, sizeof path, "%s/" MARKER, side);
+    (void)PATH_FORMAT(path, "%s/" MARKER, side);
     if (pg_file_read(path, &text, NULL) != HA_OK) {
         /* A crash before the marker leaves an empty one, or what pg_file_write() began. */
         return has_nothing_but(side, MARKER ".tmp") ? MARK_MAKING : MARK_FOREIGN;
@@ -158,7 +159,7 @@ pg_side_mark_write(struct postgres *pg, const char *side, const char *word, stru
     char path[PG_PATH_MAX + 64];
     struct pg_text text = {0};
 
-    (void)snprintf(path, sizeof path, "%s/" MARKER, side);
+    (void)PATH_FORMAT(path, "%s/" MARKER, side);
     pg_text_add(&text, "%s\n", word);
     return pg_file_write(pg, path, &text, err);
 }
@@ -206,8 +207,8 @@ pg_side_move_entries(const char *from, const char *to, struct err *err)
             pg_place_is_mounted_file(to, entry->d_name)) {
             continue;
         }
-        (void)snprintf(source, sizeof source, "%s/%s", from, entry->d_name);
-        (void)snprintf(target, sizeof target, "%s/%s", to, entry->d_name);
+        (void)PATH_FORMAT(source, "%s/%s", from, entry->d_name);
+        (void)PATH_FORMAT(target, "%s/%s", to, entry->d_name);
         if (rename(source, target) != 0) {
             rc = pg_side_fail(err, "move", source);
         }
@@ -284,7 +285,7 @@ pg_side_keep(struct postgres *pg, const struct pg_side_paths *p, struct err *err
     char hidden[PG_PATH_MAX + 32];
     const int rc = pg_side_mark_write(pg, p->old, "kept", err);
 
-    (void)snprintf(hidden, sizeof hidden, "%s/" HIDDEN, p->old);
+    (void)PATH_FORMAT(hidden, "%s/" HIDDEN, p->old);
     if (rc == HA_OK && p->is_inside && rename(p->old_data, hidden) != 0 && errno != ENOENT) {
         return pg_side_fail(err, "rename", p->old_data);
     }
@@ -326,7 +327,7 @@ pg_side_remove(const char *side)
         const char *name = entry->d_name;
 
         if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, MARKER) != 0) {
-            (void)snprintf(path, sizeof path, "%s/%s", side, name);
+            (void)PATH_FORMAT(path, "%s/%s", side, name);
             pg_file_remove_tree(path);
             is_clear = is_clear && lstat(path, &st) != 0;
         }
@@ -405,7 +406,7 @@ pg_side_effective(const struct postgres *pg, char path[PG_PATH_MAX])
 
     pg_side_paths(pg, &p);
     mark = pg_side_mark_read(p.fresh);
-    (void)snprintf(version, sizeof version, "%s/PG_VERSION", p.fresh_data);
+    (void)PATH_FORMAT(version, "%s/PG_VERSION", p.fresh_data);
     if ((mark == MARK_WHOLE || mark == MARK_MOVING) && access(version, F_OK) == 0) {
         path_copy(path, p.fresh_data);
     } else if (pg_side_is_empty(pg->config.pgdata) && access(p.old_data, F_OK) == 0) {

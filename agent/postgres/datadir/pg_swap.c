@@ -15,6 +15,7 @@
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/process/pg_job.h"
+#include "base/path.h"
 
 #define DISCARD_PAUSE_MS 20
 
@@ -77,7 +78,7 @@ pg_swap_check_sides(const struct postgres *pg, struct err *err)
         return refuse_foreign(p.fresh, err);
     }
     for (unsigned i = 1; i == 1 || i <= pg->config.keep_old; i++) {
-        (void)snprintf(older, sizeof older, "%s.%u", p.old, i);
+        (void)PATH_FORMAT(older, "%s.%u", p.old, i);
         if (pg_side_mark_read(older) == MARK_FOREIGN) {
             return refuse_foreign(older, err);
         }
@@ -161,7 +162,7 @@ make_parents(const struct postgres *pg, struct err *err)
 {
     char path[PG_PATH_MAX];
 
-    (void)snprintf(path, sizeof path, "%s", pg->config.pgdata);
+    (void)PATH_FORMAT(path, "%s", pg->config.pgdata);
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         if (mkdir(path, 0755) == 0) {
@@ -182,7 +183,7 @@ pg_swap_adopt_volume(struct postgres *pg)
     char path[PG_PATH_MAX + 16];
     struct stat st;
 
-    (void)snprintf(path, sizeof path, "%s/lost+found", pg->config.pgdata);
+    (void)PATH_FORMAT(path, "%s/lost+found", pg->config.pgdata);
     if (geteuid() == 0 && lstat(path, &st) == 0 && S_ISDIR(st.st_mode) &&
         st.st_uid != pg->config.uid) {
         const int rc = lchown(path, pg->config.uid, pg->config.gid);
@@ -240,7 +241,7 @@ pg_swap_link(const struct postgres *pg)
     if (p.is_inside || pg->real_pgdata[0] != '\0') {
         return false;
     }
-    (void)snprintf(target, sizeof target, "%s" PG_PLACE_INIT_LINK, pgdata);
+    (void)PATH_FORMAT(target, "%s" PG_PLACE_INIT_LINK, pgdata);
     return (rmdir(pgdata) == 0 || errno == ENOENT) && symlink(target, pgdata) == 0;
 }
 

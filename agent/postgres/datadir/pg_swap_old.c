@@ -15,6 +15,7 @@
 #include "agent/postgres/datadir/pg_side.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
 #include "agent/postgres/process/pg_job.h"
+#include "base/path.h"
 #include "base/require.h"
 
 #define OLDS_MAX 9            /* HA_KEEP_OLD */
@@ -165,7 +166,7 @@ remove_rest(struct removal *r, bool is_rebuild)
     } else if (old == MARK_REWINDING) {
         char links[PG_PATH_MAX + 32]; /* they would hold room that a copy needs */
 
-        (void)snprintf(links, sizeof links, "%s/" WAL_LINKS, r->paths.old);
+        (void)PATH_FORMAT(links, "%s/" WAL_LINKS, r->paths.old);
         pg_file_remove_tree(links);
     } else if (old == MARK_KEPT && is_rebuild) {
         rotate(r, r->keep > 0 ? r->keep : 1);
@@ -294,7 +295,7 @@ pg_swap_wal_place(const struct postgres *pg, char out[PG_PATH_MAX])
     pg_side_paths(pg, &r.paths);
     for (unsigned i = 0; i <= OLDS_MAX && len <= 0; i++) {
         if (numbered(&r, i, side)) {
-            (void)snprintf(note, sizeof note, "%s/" WAL_PLACE, side);
+            (void)PATH_FORMAT(note, "%s/" WAL_PLACE, side);
             len = readlink(note, out, PG_PATH_MAX - 1);
         }
     }

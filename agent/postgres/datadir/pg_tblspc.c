@@ -18,6 +18,7 @@
 #include "agent/postgres/datadir/pg_dirs.h"
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_room.h"
+#include "base/path.h"
 
 #define OWN_PREFIX "hawser."
 #define OWN_DIGITS 8
@@ -180,7 +181,7 @@ pg_tblspc_forget(const char *side)
 {
     char path[PG_PATH_MAX + 64];
 
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", side);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc", side);
     pg_file_remove_tree(path);
 }
 
@@ -190,7 +191,7 @@ link_read(const char *data, const char *name, char out[PG_PATH_MAX])
     char path[PG_PATH_MAX + 300];
     ssize_t len;
 
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc/%s", data, name);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc/%s", data, name);
     len = readlink(path, out, PG_PATH_MAX - 1);
     if (len <= 0 || out[0] != '/') {
         return false;
@@ -208,7 +209,7 @@ is_used_by(const char *data, const char *target)
     bool is_used = false;
     DIR *dir;
 
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", data);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc", data);
     dir = opendir(path);
     while (dir != NULL && !is_used && (entry = readdir(dir)) != NULL) {
         is_used = link_read(data, entry->d_name, other) && strcmp(other, target) == 0;
@@ -229,7 +230,7 @@ version_dir(const struct postgres *pg, const char *data, char out[VERSION_DIR_MA
     unsigned long major = pg->facts.version;
     char *text;
 
-    (void)snprintf(path, sizeof path, "%s/PG_VERSION", data);
+    (void)PATH_FORMAT(path, "%s/PG_VERSION", data);
     if (pg_file_read(path, &text, NULL) == HA_OK) {
         major = strtoul(text, NULL, 10);
         free(text);
@@ -251,7 +252,7 @@ remove_contents(const char *target, const char *version)
         if (is_whole_name
                 ? strcmp(entry->d_name, version) == 0
                 : is_own(target) && strncmp(entry->d_name, version, strlen(version)) == 0) {
-            (void)snprintf(path, sizeof path, "%s/%s", target, entry->d_name);
+            (void)PATH_FORMAT(path, "%s/%s", target, entry->d_name);
             pg_file_remove_tree(path);
         }
     }
@@ -285,7 +286,7 @@ wal_used(const char *data, dev_t dev)
 
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         if (is_of_wal(entry->d_name)) {
-            (void)snprintf(path, sizeof path, "%s/%s", target, entry->d_name);
+            (void)PATH_FORMAT(path, "%s/%s", target, entry->d_name);
             bytes += pg_room_of_tree(path, dev);
         }
     }
@@ -306,13 +307,13 @@ pg_tblspc_used(const struct postgres *pg, const char *data, dev_t dev)
     DIR *dir;
 
     version_dir(pg, data, version);
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", data);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc", data);
     dir = opendir(path);
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         if (link_read(data, entry->d_name, target)) {
             char tree[PG_PATH_MAX + VERSION_DIR_MAX + 2];
 
-            (void)snprintf(tree, sizeof tree, "%s/%s", target, version);
+            (void)PATH_FORMAT(tree, "%s/%s", target, version);
             bytes += pg_room_of_tree(tree, dev);
         }
     }
@@ -356,7 +357,7 @@ pg_tblspc_check_rewind(const struct postgres *pg, struct err *err)
     DIR *dir;
 
     version_dir(pg, data, version);
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", data);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc", data);
     dir = opendir(path);
     while (rc == HA_OK && dir != NULL && (entry = readdir(dir)) != NULL) {
         if (!link_read(data, entry->d_name, target)) {
@@ -393,7 +394,7 @@ pg_tblspc_wal_link(const char *data, char out[PG_PATH_MAX])
     char path[PG_PATH_MAX + 64];
     ssize_t len;
 
-    (void)snprintf(path, sizeof path, "%s/pg_wal", data);
+    (void)PATH_FORMAT(path, "%s/pg_wal", data);
     len = readlink(path, out, PG_PATH_MAX - 1);
     out[len > 0 ? len : 0] = '\0';
     return len > 0;
@@ -405,7 +406,7 @@ is_wal_dir_of(const char *data, const struct stat *wal)
     char path[PG_PATH_MAX + 64];
     struct stat st;
 
-    (void)snprintf(path, sizeof path, "%s/pg_wal", data);
+    (void)PATH_FORMAT(path, "%s/pg_wal", data);
     return stat(path, &st) == 0 && st.st_dev == wal->st_dev && st.st_ino == wal->st_ino;
 }
 
@@ -431,7 +432,7 @@ release_wal(const struct postgres *pg, const char *data, const char *const live[
     dir = opendir(target);
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         if (is_of_wal(entry->d_name)) {
-            (void)snprintf(path, sizeof path, "%s/%s", target, entry->d_name);
+            (void)PATH_FORMAT(path, "%s/%s", target, entry->d_name);
             pg_file_remove_tree(path);
         }
     }
@@ -457,7 +458,7 @@ pg_tblspc_release(const struct postgres *pg,
     DIR *dir;
 
     version_dir(pg, data, version);
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", data);
+    (void)PATH_FORMAT(path, "%s/pg_tblspc", data);
     dir = opendir(path);
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         bool is_used = !link_read(data, entry->d_name, target);

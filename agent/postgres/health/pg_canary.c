@@ -382,16 +382,12 @@ pg_canary_close(struct postgres *pg)
     pg_close_handle(pg, (uv_handle_t *)&c->timer);
 }
 
-int
-pg_canary_open(struct postgres *pg, struct err *err)
+void
+pg_canary_open(struct postgres *pg)
 {
     struct pg_canary *c = pg_parts_new_state(pg, sizeof *c);
-    int rc;
 
-    rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &c->session, err);
-    if (rc != HA_OK) {
-        return rc;
-    }
+    c->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
     (void)snprintf(
         c->socket, sizeof c->socket, "%s/.s.PGSQL.%u", pg->config.run_dir, pg->config.port);
     (void)snprintf(c->job.pgdata, sizeof c->job.pgdata, "%s", pg->config.pgdata);
@@ -400,7 +396,6 @@ pg_canary_open(struct postgres *pg, struct err *err)
     c->timer.data = pg;
     c->task = (struct pg_task){.run = host_run, .done = host_done};
     pg->canary = c;
-    return HA_OK;
 }
 
 bool

@@ -6,12 +6,10 @@
 
 #include <stdbool.h>
 
-#include "base/err.h"
-
 struct postgres;
 
 /* As a part: see pg_parts.h. */
-int pg_canary_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_canary_open(struct postgres *pg);
 void pg_canary_start(struct postgres *pg);
 void pg_canary_stop(struct postgres *pg);
 void pg_canary_close(struct postgres *pg);

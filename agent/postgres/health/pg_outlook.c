@@ -160,8 +160,8 @@ on_tick(uv_timer_t *timer)
     pg_task_start(pg, &o->task);
 }
 
-int
-pg_outlook_open(struct postgres *pg, struct err *err)
+void
+pg_outlook_open(struct postgres *pg)
 {
     struct pg_outlook *o = pg_parts_new_state(pg, sizeof *o);
 
@@ -171,7 +171,7 @@ pg_outlook_open(struct postgres *pg, struct err *err)
     (void)uv_timer_init(pg->config.loop, &o->timer);
     o->timer.data = pg;
     o->task = (struct pg_task){.run = disks_run, .done = disks_done};
-    return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &o->session, err);
+    o->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }
 
 /* The timer outlasts the server, because the trends of the disks need even steps. */

@@ -10,7 +10,7 @@ struct err;
 struct outlook;
 struct postgres;
 
-int pg_outlook_open(struct postgres *pg, struct err *err);
+void pg_outlook_open(struct postgres *pg);
 void pg_outlook_start(struct postgres *pg);
 void pg_outlook_stop(struct postgres *pg);
 void pg_outlook_close(struct postgres *pg);

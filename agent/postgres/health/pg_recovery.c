@@ -124,14 +124,12 @@ pg_recovery_close(struct postgres *pg)
     pg_close_handle(pg, (uv_handle_t *)&pg->recovery->timer);
 }
 
-int
-pg_recovery_open(struct postgres *pg, struct err *err)
+void
+pg_recovery_open(struct postgres *pg)
 {
-    (void)err;
     pg->recovery = pg_parts_new_state(pg, sizeof *pg->recovery);
     (void)uv_timer_init(pg->config.loop, &pg->recovery->timer);
     beat_timers_add(&pg->recovery->timer, on_timer);
     pg->recovery->timer.data = pg;
     pg->recovery->task = (struct pg_task){.run = find_end, .done = on_end_found};
-    return HA_OK;
 }

@@ -7,12 +7,10 @@
 #ifndef HA_POSTGRES_PG_RECOVERY_H
 #define HA_POSTGRES_PG_RECOVERY_H
 
-#include "base/err.h"
-
 struct postgres;
 
 /* As a part: see pg_parts.h. */
-int pg_recovery_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_recovery_open(struct postgres *pg);
 void pg_recovery_start(struct postgres *pg);
 void pg_recovery_close(struct postgres *pg);
 

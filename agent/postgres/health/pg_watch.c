@@ -574,13 +574,13 @@ pg_watch_close(struct postgres *pg)
     pg_close_handle(pg, (uv_handle_t *)&pg->watch->timer);
 }
 
-int
-pg_watch_open(struct postgres *pg, struct err *err)
+void
+pg_watch_open(struct postgres *pg)
 {
     pg->watch = pg_parts_new_state(pg, sizeof *pg->watch);
     pg->watch->page = PULSE_PAGE_NONE;
     (void)uv_timer_init(pg->config.loop, &pg->watch->timer);
     beat_timers_add(&pg->watch->timer, on_rest_over);
     pg->watch->timer.data = pg;
-    return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->watch->session, err);
+    pg->watch->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }

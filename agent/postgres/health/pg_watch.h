@@ -43,7 +43,7 @@ char *pg_watch_read_settings(const struct postgres *pg);
 int pg_watch_prepare(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
 /* As a part: see pg_parts.h. */
-int pg_watch_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_watch_open(struct postgres *pg);
 void pg_watch_start(struct postgres *pg);
 void pg_watch_stop(struct postgres *pg);
 void pg_watch_close(struct postgres *pg);

@@ -17,6 +17,7 @@
 
 #include "agent/postgres/log/pg_reader.h"
 #include "agent/postgres/process/pg_proc.h"
+#include "base/memory.h"
 #include "base/names.h"
 #include "base/system/span.h"
 
@@ -96,35 +97,31 @@ env_fill(const char *const *extra, const char *wanted, char **slots, char *bytes
 }
 
 static char **
-env_make(const char *const *extra, const char *wanted, struct err *err)
+env_make(const char *const *extra, const char *wanted)
 {
     size_t n_bytes;
     const size_t n = env_fill(extra, wanted, NULL, NULL, &n_bytes);
-    char **block = malloc((n + 1) * sizeof *block + n_bytes);
+    char **block = MUST(malloc((n + 1) * sizeof *block + n_bytes));
 
-    if (block == NULL) {
-        (void)err_set(err, HA_ENOMEM, "environment of a child: %s", err_code_text(HA_ENOMEM));
-        return NULL;
-    }
     (void)env_fill(extra, wanted, block, (char *)(block + n + 1), &n_bytes);
     block[n] = NULL;
     return block;
 }
 
 char **
-pg_child_env(const char *const *extra, bool is_script, struct err *err)
+pg_child_env(const char *const *extra, bool is_script)
 {
-    return env_make(extra, is_script ? "*" : "", err);
+    return env_make(extra, is_script ? "*" : "");
 }
 
 char **
-pg_child_server_env(const char *wanted, const char *home, struct err *err)
+pg_child_server_env(const char *wanted, const char *home)
 {
     char entry[PATH_MAX];
     const char *const extra[] = {names_contain(wanted, "HOME") ? NULL : entry, NULL};
 
     (void)snprintf(entry, sizeof entry, "HOME=%s", home);
-    return env_make(extra, wanted, err);
+    return env_make(extra, wanted);
 }
 
 /* --- the child's side, between fork and exec: async-signal-safe calls only --- */
@@ -435,12 +432,12 @@ int
 pg_child_start(const struct pg_child_spec *spec, struct pg_child **out, struct err *err)
 {
     struct exec_plan plan = {.spec = spec, .parent = getpid()};
-    struct pg_child *child = calloc(1, sizeof *child);
+    struct pg_child *child = MUST(calloc(1, sizeof *child));
     int output[2] = {-1, -1};
     int life[2] = {-1, -1};
 
     REQUIRE(spec->uid != 0, "PostgreSQL never runs as root");
-    if (child == NULL || pipe2(output, O_CLOEXEC) != 0 || pipe2(life, O_CLOEXEC) != 0) {
+    if (pipe2(output, O_CLOEXEC) != 0 || pipe2(life, O_CLOEXEC) != 0) {
         (void)err_set(err, HA_EFAILED, "%s: pipe: %s", spec->argv[0], strerror(errno));
         goto fail;
     }

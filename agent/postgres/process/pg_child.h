@@ -51,11 +51,11 @@ struct pg_child_spec {
  * ("NAME=value", NULL at the end, may be NULL). One block; free() it. With `is_script` all of our
  * own environment but the cluster's secrets and the variables HA_* is passed on.
  */
-char **pg_child_env(const char *const *extra, bool is_script, struct err *err) HA_MUST_CHECK;
+char **pg_child_env(const char *const *extra, bool is_script);
 
 /* The same for a server: with the variables that `wanted` lists (base/names.h), and with `home` as
  * HOME unless that is among them. */
-char **pg_child_server_env(const char *wanted, const char *home, struct err *err) HA_MUST_CHECK;
+char **pg_child_server_env(const char *wanted, const char *home);
 
 #define PG_CHILD_GROUPS_MAX 64
 

@@ -328,9 +328,8 @@ spawn(struct pg_runner *r,
     struct pg_guarded guarded;
 
     TRY(check_cancel(r));
-    char **env =
-        MUST(p->env == PG_ENV_SERVER ? pg_child_server_env(c->server_env, pg->paths.os_home, NULL)
-                                     : pg_child_env(p->extra_env, p->env == PG_ENV_SCRIPT, NULL));
+    char **env = p->env == PG_ENV_SERVER ? pg_child_server_env(c->server_env, pg->paths.os_home)
+                                         : pg_child_env(p->extra_env, p->env == PG_ENV_SCRIPT);
 
     spec.loop = c->loop;
     spec.argv = pg_guarded_argv(pg, p->argv, false, &guarded);

@@ -14,12 +14,12 @@ pg_judge_run(const struct postgres *pg,
              size_t size)
 {
     static const char *const ENGLISH[] = {"LANGUAGE=en", NULL};
-    char **env = pg_child_env(ENGLISH, false, NULL);
+    char **env = pg_child_env(ENGLISH, false);
     const struct program program = {
         .argv = argv, .env = env, .input = input, .uid = pg->config.uid, .gid = pg->config.gid};
 
     said[0] = '\0';
-    const int status = env == NULL ? -1 : program_run(&program, limit_ms, said, size);
+    const int status = program_run(&program, limit_ms, said, size);
 
     free(env);
     return status;

@@ -17,16 +17,13 @@
 #include "agent/postgres/process/pg_proc.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/sql/pg_query.h"
+#include "base/path.h"
 #include "base/require.h"
 
 #define CONNECT_MS 2000
 
-int
-pg_postmaster_session(struct postgres *pg,
-                      const char *socket_dir,
-                      const char *database,
-                      struct pg_session **out,
-                      struct err *err)
+struct pg_session *
+pg_postmaster_session(struct postgres *pg, const char *socket_dir, const char *database)
 {
     const struct pg_session_config config = {
         .loop = pg->config.loop,
@@ -40,7 +37,7 @@ pg_postmaster_session(struct postgres *pg,
         .connect_ms = CONNECT_MS,
     };
 
-    return pg_session_open(&config, out, err);
+    return pg_session_open(&config);
 }
 
 /* --- its end --- */
@@ -100,14 +97,11 @@ pg_postmaster_start(struct postgres *pg,
         .on_exit = on_exit_of_it,
         .on_gone = on_gone,
     };
-    char **env = pg_child_server_env(pg->config.server_env, pg->paths.os_home, err);
+    char **env = pg_child_server_env(pg->config.server_env, pg->paths.os_home);
     int rc;
 
     REQUIRE(pg->postmaster.child == NULL && pg->jobs[PG_JOB_DATA] == NULL,
             "one server at a time, and none while a job has the data");
-    if (env == NULL) {
-        return HA_ENOMEM;
-    }
     for (size_t i = 0; i < spec.n_keep_fds; i++) {
         spec.keep_fds[i] = pg->config.inherit_fds[i];
     }
@@ -139,7 +133,7 @@ pg_postmaster_remove_stale_pid_file(struct postgres *pg)
     if (c->n_inherit_fds == 0) {
         return;
     }
-    (void)snprintf(path, sizeof path, "%s/postmaster.pid", c->pgdata);
+    (void)PATH_FORMAT(path, "%s/postmaster.pid", c->pgdata);
     if (pg_file_read(path, &text, NULL) == HA_OK) {
         pid = (pid_t)strtol(text, NULL, 10);
         free(text);

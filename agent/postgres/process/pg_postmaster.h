@@ -28,10 +28,7 @@ void pg_postmaster_reload(struct postgres *pg);
 void pg_postmaster_remove_stale_pid_file(struct postgres *pg);
 
 /* SQL session on the own socket as superuser. */
-int pg_postmaster_session(struct postgres *pg,
-                          const char *socket_dir,
-                          const char *database,
-                          struct pg_session **out,
-                          struct err *err) HA_MUST_CHECK;
+struct pg_session *
+pg_postmaster_session(struct postgres *pg, const char *socket_dir, const char *database);
 
 #endif

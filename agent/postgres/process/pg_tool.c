@@ -95,7 +95,7 @@ pg_tool_capture(struct postgres *pg,
                 struct err *err)
 {
     static const char *const C_LOCALE[] = {"LC_ALL=C", "LANG=C", NULL};
-    char **env = MUST(pg_child_env(C_LOCALE, false, NULL));
+    char **env = pg_child_env(C_LOCALE, false);
     struct pg_child_spec spec = {
         .loop = pg->config.loop,
         .argv = argv,

@@ -102,14 +102,12 @@ pg_work_close(struct postgres *pg)
     pg_close_handle(pg, (uv_handle_t *)&pg->work->timer);
 }
 
-int
-pg_work_open(struct postgres *pg, struct err *err)
+void
+pg_work_open(struct postgres *pg)
 {
-    (void)err;
     pg->work = pg_parts_new_state(pg, sizeof *pg->work);
     (void)uv_timer_init(pg->config.loop, &pg->work->timer);
     beat_timers_add(&pg->work->timer, on_timer);
     pg->work->timer.data = pg;
     (void)uv_timer_start(&pg->work->timer, on_timer, EVERY_MS, EVERY_MS);
-    return HA_OK;
 }

@@ -7,12 +7,10 @@
 #ifndef HA_POSTGRES_PG_WORK_H
 #define HA_POSTGRES_PG_WORK_H
 
-#include "base/err.h"
-
 struct postgres;
 
 /* A part of the table in postgres.c. */
-int pg_work_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_work_open(struct postgres *pg);
 void pg_work_close(struct postgres *pg);
 
 #endif

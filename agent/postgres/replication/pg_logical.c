@@ -262,10 +262,9 @@ pg_logical_close(struct postgres *pg)
     pg->logical->session = NULL;
 }
 
-int
-pg_logical_open(struct postgres *pg, struct err *err)
+void
+pg_logical_open(struct postgres *pg)
 {
     pg->logical = pg_parts_new_state(pg, sizeof *pg->logical);
-    return pg_postmaster_session(
-        pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->logical->session, err);
+    pg->logical->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }

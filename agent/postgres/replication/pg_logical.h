@@ -4,8 +4,6 @@
 #ifndef HA_POSTGRES_PG_LOGICAL_H
 #define HA_POSTGRES_PG_LOGICAL_H
 
-#include "base/err.h"
-
 struct pg_text;
 struct postgres;
 
@@ -13,7 +11,7 @@ struct postgres;
 void pg_logical_release(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_logical_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_logical_open(struct postgres *pg);
 void pg_logical_on_look(struct postgres *pg);
 void pg_logical_stop(struct postgres *pg);
 void pg_logical_close(struct postgres *pg);

@@ -246,9 +246,7 @@ members_care(struct postgres *pg)
         pg_text_add(&sql, SLOTS_ADVANCE_ON_PRIMARY, elsewhere.data);
     }
     pg_text_add(&sql, SLOTS_DROP_OTHER_MEMBERS, values.data);
-    if (!values.has_failed && !elsewhere.has_failed && !sql.has_failed) {
-        (void)pg_session_ask(s->own, sql.data, TIMEOUT_MS, on_care, pg);
-    }
+    (void)pg_session_ask(s->own, sql.data, TIMEOUT_MS, on_care, pg);
     pg_text_free(&elsewhere);
     pg_text_free(&values);
     pg_text_free(&sql);
@@ -459,9 +457,7 @@ drop_leftovers(struct postgres *pg, uint64_t now)
     }
     s->leftovers_at_ms = now + CARE_MS;
     add_drops(pg, s->known.at, s->known.n, &sql);
-    if (!sql.has_failed) {
-        (void)pg_session_ask(s->users, sql.data, TIMEOUT_MS, on_leftovers_dropped, pg);
-    }
+    (void)pg_session_ask(s->users, sql.data, TIMEOUT_MS, on_leftovers_dropped, pg);
     pg_text_free(&sql);
 }
 
@@ -489,9 +485,7 @@ mirror(struct postgres *pg, const struct user_slot *list, size_t n)
     pg_text_add(&values, ") v(n, l)");
     pg_text_add(&sql, SLOTS_CREATE SLOTS_ADVANCE, values.data, values.data);
     add_drops(pg, list, n, &sql);
-    if (!values.has_failed && !sql.has_failed) {
-        (void)pg_session_ask(s->users, sql.data, TIMEOUT_MS, on_mirrored, pg);
-    }
+    (void)pg_session_ask(s->users, sql.data, TIMEOUT_MS, on_mirrored, pg);
     pg_text_free(&values);
     pg_text_free(&sql);
 }
@@ -516,20 +510,19 @@ on_upstream_users(void *data, const struct pg_answer *answer)
 }
 
 /* A session with the primary, as the role that it follows with. */
-static bool
+static struct pg_session *
 upstream_open(struct postgres *pg)
 {
     struct pg_slots_control *s = pg->slots;
     const char *primary = s->wish.primary[0] != '\0' ? s->wish.primary : pg->settings.follow;
     const struct pg_session_config config = pg_passfile_session(pg, primary, CONNECT_MS);
 
-    if (s->upstream != NULL && strcmp(s->upstream_of, primary) == 0) {
-        return true;
+    if (s->upstream == NULL || strcmp(s->upstream_of, primary) != 0) {
+        pg_session_close(s->upstream);
+        memcpy(s->upstream_of, primary, sizeof s->upstream_of);
+        s->upstream = pg_session_open(&config);
     }
-    pg_session_close(s->upstream);
-    s->upstream = NULL;
-    memcpy(s->upstream_of, primary, sizeof s->upstream_of);
-    return pg_session_open(&config, &s->upstream, NULL) == HA_OK;
+    return s->upstream;
 }
 
 static void
@@ -576,8 +569,8 @@ users_care(struct postgres *pg)
     s->users_at_ms = now + USERS_MS;
     if (!pg->facts.is_in_recovery) {
         (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_own_users, pg);
-    } else if (pg->settings.follow[0] != '\0' && upstream_open(pg)) {
-        (void)pg_session_ask(s->upstream, SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
+    } else if (pg->settings.follow[0] != '\0') {
+        (void)pg_session_ask(upstream_open(pg), SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
     }
 }
 
@@ -670,22 +663,14 @@ pg_slots_close(struct postgres *pg)
     s->own = s->users = s->upstream = NULL;
 }
 
-int
-pg_slots_open(struct postgres *pg, struct err *err)
+void
+pg_slots_open(struct postgres *pg)
 {
     struct pg_slots_control *s = pg_parts_new_state(pg, sizeof *s);
-    int rc;
 
-    rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->own, err);
-    if (rc == HA_OK) {
-        rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &s->users, err);
-    }
-    if (rc != HA_OK) {
-        pg_session_close(s->own);
-        return rc;
-    }
+    s->own = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
+    s->users = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
     s->room = (struct slots_room){.pg = pg, .session = s->own, .wish = &s->wish};
     s->feedback = (struct feedback){.pg = pg, .session = s->own};
     pg->slots = s;
-    return HA_OK;
 }

@@ -7,7 +7,6 @@
 #include <stdbool.h>
 
 #include "agent/core/io/pg_slots.h"
-#include "base/err.h"
 
 struct postgres;
 
@@ -19,7 +18,7 @@ void pg_slots_before_replacing(struct postgres *pg);
 bool pg_slots_is_heard(const struct postgres *pg, const char *name);
 
 /* As a part: see pg_parts.h. */
-int pg_slots_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_slots_open(struct postgres *pg);
 void pg_slots_on_look(struct postgres *pg);
 void pg_slots_stop(struct postgres *pg);
 void pg_slots_close(struct postgres *pg);

@@ -231,7 +231,7 @@ on_holders(void *data, const struct pg_answer *answer)
         pg_text_add(&sql, "CHECKPOINT"); /* nothing else removes WAL */
     }
     pg_session_reset(room->session);
-    if (sql.data != NULL && !sql.has_failed) {
+    if (sql.data != NULL) {
         (void)pg_session_ask(room->session, sql.data, TIMEOUT_MS, on_done, room);
     }
     pg_text_free(&sql);

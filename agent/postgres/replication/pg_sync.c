@@ -478,9 +478,9 @@ pg_sync_close(struct postgres *pg)
     pg->sync->session = NULL;
 }
 
-int
-pg_sync_open(struct postgres *pg, struct err *err)
+void
+pg_sync_open(struct postgres *pg)
 {
     pg->sync = pg_parts_new_state(pg, sizeof *pg->sync);
-    return pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &pg->sync->session, err);
+    pg->sync->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }

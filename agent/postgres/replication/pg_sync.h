@@ -7,7 +7,6 @@
 #include <stdbool.h>
 
 #include "agent/core/io/pg_sync.h"
-#include "base/err.h"
 
 struct pg_text;
 struct postgres;
@@ -16,7 +15,7 @@ struct postgres;
 void pg_sync_set(struct postgres *pg, const struct sync_names *names);
 
 /* As a part: see pg_parts.h. */
-int pg_sync_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_sync_open(struct postgres *pg);
 void pg_sync_start(struct postgres *pg);
 void pg_sync_on_look(struct postgres *pg);
 void pg_sync_stop(struct postgres *pg);

@@ -102,11 +102,9 @@ pg_unlogged_on_look(struct postgres *pg)
     }
 }
 
-int
-pg_unlogged_open(struct postgres *pg, struct err *err)
+void
+pg_unlogged_open(struct postgres *pg)
 {
-    (void)err;
     pg->unlogged = pg_parts_new_state(pg, sizeof *pg->unlogged);
     pg->unlogged->task = (struct pg_task){.run = job_run, .done = job_done};
-    return HA_OK;
 }

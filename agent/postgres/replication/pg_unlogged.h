@@ -7,12 +7,10 @@
 #ifndef HA_POSTGRES_PG_UNLOGGED_H
 #define HA_POSTGRES_PG_UNLOGGED_H
 
-#include "base/err.h"
-
 struct postgres;
 
 /* As a part: see pg_parts.h. */
-int pg_unlogged_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_unlogged_open(struct postgres *pg);
 void pg_unlogged_on_look(struct postgres *pg);
 
 #endif

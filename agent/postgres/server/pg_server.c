@@ -202,8 +202,7 @@ spawn(struct postgres *pg, struct err *err)
     pg_adopt_add_libraries(pg, &libraries);
     argv[n++] = "-c";
     argv[n] = libraries.data;
-    rc = libraries.has_failed ? err_set(err, HA_ENOMEM, "start: %s", err_code_text(HA_ENOMEM))
-                              : pg_postmaster_start(pg, argv, on_gone, err);
+    rc = pg_postmaster_start(pg, argv, on_gone, err);
     pg_text_free(&libraries);
     return rc;
 }
@@ -221,21 +220,13 @@ write_upstream(struct postgres *pg, struct err *err)
 static int
 launch(struct postgres *pg, struct err *err)
 {
-    int rc;
-
     pg_postmaster_remove_stale_pid_file(pg);
-    rc = pg_watch_prepare(pg, err);
-    if (rc == HA_OK) {
-        rc = pg_tls_write(pg, err);
-    }
-    if (rc == HA_OK) {
-        rc = spawn(pg, err);
-    }
-    if (rc == HA_OK) {
-        pg_report_started(pg, pg->op.type == PG_OP_START_STANDBY);
-        pg_parts_start(pg);
-    }
-    return rc;
+    TRY(pg_watch_prepare(pg, err));
+    TRY(pg_tls_write(pg, err));
+    TRY(spawn(pg, err));
+    pg_report_started(pg, pg->op.type == PG_OP_START_STANDBY);
+    pg_parts_start(pg);
+    return HA_OK;
 }
 
 static void
@@ -252,7 +243,6 @@ int
 pg_server_start(struct postgres *pg, struct err *err)
 {
     const bool is_standby = pg->op.type == PG_OP_START_STANDBY;
-    int rc;
 
     if (pg->postmaster.child != NULL) {
         return err_set(err, HA_EREFUSED, "the server runs already");
@@ -270,41 +260,20 @@ pg_server_start(struct postgres *pg, struct err *err)
     }
     pg_dirs_close_data(pg);
     pg_refused_put_back(pg);
-    rc = pg_dirs_prepare(pg, err);
-    if (rc == HA_OK) {
-        rc = pg_dirs_check_above(pg, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_dirs_check_leftovers(pg, is_standby, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_owned_prepare(pg, err);
-    }
-    if (rc == HA_OK && is_standby) {
-        rc = pg_file_write_standby_signal(pg, pg->config.pgdata, err);
-    }
-    if (rc == HA_OK && is_standby) {
+    TRY(pg_dirs_prepare(pg, err));
+    TRY(pg_dirs_check_above(pg, err));
+    TRY(pg_dirs_check_leftovers(pg, is_standby, err));
+    TRY(pg_owned_prepare(pg, err));
+    if (is_standby) {
+        TRY(pg_file_write_standby_signal(pg, pg->config.pgdata, err));
         pg_report_data(pg, PG_DATA_STANDBY);
     }
-    if (rc == HA_OK) {
-        rc = write_upstream(pg, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_hba_write(pg, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_owned_adapt(pg, pg->config.pgdata, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_history_complete(pg, pg->facts.control_timeline, err);
-    }
-    if (rc == HA_OK && is_standby) {
-        rc = pg_fork_complete_segments(pg, err);
-    }
-    if (rc != HA_OK) {
-        return rc;
-    }
+    TRY(write_upstream(pg, err));
+    TRY(pg_hba_write(pg, err));
+    TRY(pg_owned_adapt(pg, pg->config.pgdata, err));
+    TRY(pg_history_complete(pg, pg->facts.control_timeline, err));
     if (is_standby) {
+        TRY(pg_fork_complete_segments(pg, err));
         pg_history_forget(pg, pg->facts.control_timeline, pg->op.newest);
     }
     pg_op_set_timelines(pg, 0, 0);
@@ -328,17 +297,9 @@ require_up(const struct postgres *pg, bool is_standby_wanted, struct err *err)
 int
 pg_server_follow(struct postgres *pg, struct err *err)
 {
-    int rc = require_up(pg, true, err);
-
-    if (rc == HA_OK) {
-        rc = write_upstream(pg, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_owned_adapt(pg, pg->config.pgdata, err);
-    }
-    if (rc != HA_OK) {
-        return rc;
-    }
+    TRY(require_up(pg, true, err));
+    TRY(write_upstream(pg, err));
+    TRY(pg_owned_adapt(pg, pg->config.pgdata, err));
     pg_postmaster_reload(pg);
     if (pg->settings.follow[0] != '\0') {
         pg_op_finish(pg, HA_OK, "%s", "");
@@ -443,26 +404,18 @@ pg_server_promote(struct postgres *pg, struct err *err)
 {
     char path[PG_PATH_MAX + 32];
     struct pg_text empty = {0};
-    int rc = require_up(pg, true, err);
 
-    if (rc == HA_OK) {
-        rc = require_fence(pg, err);
-    }
-    if (rc == HA_OK) {
-        rc = pg_history_skip(pg, pg->op.newest, pg->op.next, err);
-    }
-    if (rc == HA_OK) {
-        pg_declared_put_in_force(pg);
-        pg_archive_inherit(pg);
-        (void)snprintf(path, sizeof path, "%s/promote", pg->config.pgdata);
-        rc = pg_file_put(pg, path, &empty, err);
-    }
-    if (rc == HA_OK) {
-        pg_child_signal(pg->postmaster.child, SIGUSR1);
-        pg_op_hurry(pg);
-        pg_watch_look_now(pg);
-    }
-    return rc;
+    TRY(require_up(pg, true, err));
+    TRY(require_fence(pg, err));
+    TRY(pg_history_skip(pg, pg->op.newest, pg->op.next, err));
+    pg_declared_put_in_force(pg);
+    pg_archive_inherit(pg);
+    (void)snprintf(path, sizeof path, "%s/promote", pg->config.pgdata);
+    TRY(pg_file_put(pg, path, &empty, err));
+    pg_child_signal(pg->postmaster.child, SIGUSR1);
+    pg_op_hurry(pg);
+    pg_watch_look_now(pg);
+    return HA_OK;
 }
 
 void
@@ -483,18 +436,10 @@ on_checkpoint(void *data, const struct pg_answer *answer)
 int
 pg_server_checkpoint(struct postgres *pg, struct err *err)
 {
-    struct pg_session *session = NULL;
-    int rc = require_up(pg, false, err);
-
-    if (rc == HA_OK) {
-        pg_logical_release(pg); /* on a primary it is the first half of a stop */
-        rc = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE, &session, err);
-    }
-    if (rc == HA_OK) {
-        pg_op_use_session(pg, session);
-        rc = pg_session_ask(session, "CHECKPOINT", pg_op_deadline_ms(pg), on_checkpoint, pg);
-    }
-    return rc;
+    TRY(require_up(pg, false, err));
+    pg_logical_release(pg); /* on a primary it is the first half of a stop */
+    pg_op_use_session(pg, pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE));
+    return pg_session_ask(pg->op.session, "CHECKPOINT", pg_op_deadline_ms(pg), on_checkpoint, pg);
 }
 
 int

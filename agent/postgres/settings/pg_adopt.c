@@ -263,7 +263,6 @@ pg_adopt_add_libraries(const struct postgres *pg, struct pg_text *out)
     pg_text_add(out, "%s", pg->config.fence_library);
     add_list(out, begin, pg_user_conf_get(pg->user_conf, NAMES[LIBRARIES]));
     add_list(out, begin, value_of(&r, LIBRARIES));
-    out->has_failed |= r.values[LIBRARIES].has_failed;
     reading_free(&r);
 }
 

@@ -32,7 +32,6 @@ pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_te
                 /* For the worker that copies failover slots; the WAL receiver needs none. */
                 has_failover_slots ? " dbname=postgres" : "");
     pg_tls_add_conninfo(pg, pg->settings.follow, &info);
-    text->has_failed |= info.has_failed;
     pg_text_add(text, "primary_conninfo = ");
     pg_text_add_conf(text, info.data == NULL ? "" : info.data);
     pg_text_add(text,

@@ -23,6 +23,8 @@
 #include "agent/postgres/settings/pg_machine.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/memory.h"
+#include "base/system/small_file.h"
 #include "store/document/document_mask.h"
 
 #define SAID_MAX 8192
@@ -154,7 +156,7 @@ make_file(const struct pg_user_conf *conf)
     struct pg_text text = {0};
 
     pg_user_conf_write(conf, NULL, &text);
-    if (fd >= 0 && (text.has_failed || write(fd, text.data, text.len) != (ssize_t)text.len)) {
+    if (fd >= 0 && !small_file_write(fd, text.data, text.len)) {
         (void)close(fd);
         pg_text_free(&text);
         return -1;
@@ -343,7 +345,7 @@ judge_by_trial(const struct candidate *c, struct err *err)
         const char *const argv[] = {
             c->program, "-D", dir, FILE_OPTION, "--log_min_messages=warning", option.data, NULL};
 
-        if (!option.has_failed && make_control_file(c, dir)) {
+        if (make_control_file(c, dir)) {
             const int status = ask(c, argv, said);
 
             take_complaints(said, true, fault, sizeof fault);
@@ -451,13 +453,10 @@ pg_judge_initdb(const struct postgres *pg, struct err *err)
     char program[PG_PATH_MAX + 16];
     char said[SAID_MAX];
     const char *argv[ARGS_MAX] = {program, "-D", pg->paths.bin_dir, "-U", pg->config.superuser};
-    char *const memory = strdup(pg->config.initdb_args);
+    char *const memory = MUST(strdup(pg->config.initdb_args));
     const char *fault;
     int n;
 
-    if (memory == NULL) {
-        return err_set(err, HA_ENOMEM, "POSTGRES_INITDB_ARGS: %s", err_code_text(HA_ENOMEM));
-    }
     (void)snprintf(program, sizeof program, "%s/initdb", pg->paths.bin_dir);
     n = pg_initdb_words(memory, argv + 5, ARGS_MAX - 6, err);
     if (n <= 0) {

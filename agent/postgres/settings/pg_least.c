@@ -275,7 +275,7 @@ look_at_control(struct postgres *pg)
     char program[PG_PATH_MAX + 32];
     const char *const argv[] = {program, "-D", pg->config.pgdata, NULL};
     struct err err = {0};
-    char **env = pg_child_env(C_LOCALE, false, &err);
+    char **env = pg_child_env(C_LOCALE, false);
     const struct pg_child_spec spec = {
         .loop = pg->config.loop,
         .argv = argv,
@@ -289,7 +289,7 @@ look_at_control(struct postgres *pg)
     };
 
     (void)snprintf(program, sizeof program, "%s/pg_controldata", pg->paths.bin_dir);
-    if (env == NULL || pg_child_start(&spec, &pg->controldata, &err) != HA_OK) {
+    if (pg_child_start(&spec, &pg->controldata, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_WARN, "replay_held", "%s", err.text);
     }
     free(env);

@@ -237,7 +237,6 @@ put_include(struct postgres *pg, const char *pgdata, struct err *err)
     free(old);
     pg_text_add_bytes(&text, wanted.data == NULL ? "" : wanted.data, wanted.len);
     pg_text_add(&text, "\n");
-    text.has_failed |= wanted.has_failed;
     const bool is_done = may_wait(pg) ? is_up_to_date && n_includes == 1
                                       : is_up_to_date || pg_file_append_line(pg, path, &wanted);
 

@@ -136,7 +136,7 @@ write_next(struct postgres *pg, const char *worked)
     bool is_written = false;
 
     (void)take_back(r->suspect, worked, r->n_tries, &one);
-    if (r->n_tries < n_alone + (n_new > 1) && !next->has_failed && next->data != NULL) {
+    if (r->n_tries < n_alone + (n_new > 1) && next->data != NULL) {
         r->n_tries++;
         r->is_changed = true;
         is_written = file_write(pg, UNTRIED, r->suspect) && file_write(pg, AUTO_CONF, next->data);

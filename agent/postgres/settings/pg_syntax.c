@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "base/names.h"
 
 #define SPACE " \t\r"
@@ -117,15 +118,12 @@ split_entry(struct pg_user_conf *out, char *entry, size_t number, struct err *er
 int
 pg_syntax_split(const char *text, struct pg_user_conf *out, struct err *err)
 {
-    char *const copy = strdup(text);
+    char *const copy = MUST(strdup(text));
     char *next;
     size_t number = 0;
     int rc = HA_OK;
 
     out->n = 0;
-    if (copy == NULL) {
-        return err_set(err, HA_ENOMEM, "POSTGRESQL_CONF: %s", err_code_text(HA_ENOMEM));
-    }
     for (char *entry = copy; entry != NULL && rc == HA_OK; entry = next) {
         next = cut_entry(entry);
         number++;
@@ -221,11 +219,10 @@ parse(const char *text,
       struct pg_user_conf *aside,
       struct err *faults)
 {
-    char *const copy = strdup(text);
+    char *const copy = MUST(strdup(text));
     struct pg_user_setting setting = {.origin = PG_ORIGIN_FILE};
 
     out->n = 0;
-    REQUIRE(copy != NULL, "there is memory");
     for (char *rest = copy; rest != NULL;) {
         char *line = strsep(&rest, "\n");
 

@@ -239,7 +239,7 @@ sift_libraries(const struct postgres *pg,
                     has_one ? "," : "",
                     name);
         longer.value = value.data;
-        if (!value.has_failed && value.len != 0 && pg_user_conf_put(&trial, &longer) &&
+        if (value.len != 0 && pg_user_conf_put(&trial, &longer) &&
             judge(pg, &trial, true, &err) == HA_OK) {
             has_one |= pg_user_conf_put(conf, &longer);
         } else if (strstr(left_out, name) == NULL) {

@@ -263,13 +263,9 @@ begin_server(struct postgres *pg, size_t i, const char *passfile)
     v->facts = (struct site_facts){0};
     memcpy(v->facts.address, pg->config.other_site[i], sizeof v->facts.address);
     /* Only recovery makes the agent's sessions read-only (pg_pins.h). */
-    if (pg_session_open(&config, &v->session, NULL) == HA_OK &&
-        pg_session_ask(v->session, "SHOW transaction_read_only", ANSWER_MS, on_role, v) == HA_OK) {
-        pg->site->is_asking = true;
-    } else {
-        pg_session_close(v->session);
-        v->session = NULL;
-    }
+    v->session = pg_session_open(&config);
+    (void)pg_session_ask(v->session, "SHOW transaction_read_only", ANSWER_MS, on_role, v);
+    pg->site->is_asking = true;
 }
 
 /* With `only`, that server alone is asked. */
@@ -369,14 +365,12 @@ pg_site_set(struct postgres *pg, const struct site_wish *wish)
     }
 }
 
-int
-pg_site_open(struct postgres *pg, struct err *err)
+void
+pg_site_open(struct postgres *pg)
 {
-    (void)err;
     pg->site = pg_parts_new_state(pg, sizeof *pg->site);
     (void)uv_timer_init(pg->config.loop, &pg->site->timer);
     pg->site->timer.data = pg;
-    return HA_OK;
 }
 
 void

@@ -8,7 +8,6 @@
 #define HA_POSTGRES_PG_SITE_H
 
 #include "agent/core/io/site_facts.h"
-#include "base/err.h"
 
 struct postgres;
 
@@ -21,7 +20,7 @@ bool pg_site_is_following(const struct postgres *pg);
 bool pg_site_has_only_archive(const struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
-int pg_site_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_site_open(struct postgres *pg);
 void pg_site_on_look(struct postgres *pg);
 void pg_site_close(struct postgres *pg);
 

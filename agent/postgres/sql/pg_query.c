@@ -77,10 +77,7 @@ static bool
 poll_arm(struct pg_session *s, int events)
 {
     poll_drop(s);
-    s->poll = malloc(sizeof *s->poll);
-    if (s->poll == NULL) {
-        return false;
-    }
+    s->poll = MUST(malloc(sizeof *s->poll));
     if (uv_poll_init(s->config.loop, s->poll, PQsocket(s->conn)) != 0) {
         free(s->poll);
         s->poll = NULL;
@@ -515,30 +512,19 @@ pg_answer_free(struct pg_answer *copy)
     copy->result = NULL;
 }
 
-int
-pg_session_open(const struct pg_session_config *config, struct pg_session **out, struct err *err)
+struct pg_session *
+pg_session_open(const struct pg_session_config *config)
 {
     const char *texts[] = {config->host, config->user, config->database, config->passfile};
-    struct pg_session *s = calloc(1, sizeof *s);
+    struct pg_session *s = MUST(calloc(1, sizeof *s));
     size_t size = 0;
     char *at;
 
     for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
         size += strlen(texts[i]) + 1;
     }
-    if (s != NULL) {
-        s->memory = malloc(size);
-        s->timer = malloc(sizeof *s->timer);
-    }
-    if (s == NULL || s->memory == NULL || s->timer == NULL) {
-        if (s != NULL) {
-            free(s->memory);
-            free(s->timer);
-        }
-        free(s);
-        return err_set(err, HA_ENOMEM, "SQL session: %s", err_code_text(HA_ENOMEM));
-    }
-    at = s->memory;
+    s->timer = MUST(malloc(sizeof *s->timer));
+    s->memory = at = MUST(malloc(size));
     for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {
         const size_t len = strlen(texts[i]) + 1;
 
@@ -552,8 +538,7 @@ pg_session_open(const struct pg_session_config *config, struct pg_session **out,
     s->config.passfile = texts[3];
     (void)uv_timer_init(config->loop, s->timer);
     s->timer->data = s;
-    *out = s;
-    return HA_OK;
+    return s;
 }
 
 void
@@ -570,16 +555,15 @@ pg_session_close(struct pg_session *s)
 }
 
 char *
-pg_scram_verifier(const char *user, const char *password, struct err *err)
+pg_scram_verifier(const char *user, const char *password)
 {
     /* With the algorithm named, libpq asks no server; but it wants a connection object. */
-    PGconn *conn = PQconnectStart("host=/nonexistent user=nobody dbname=none");
-    char *made = conn == NULL ? NULL : PQencryptPasswordConn(conn, password, user, "scram-sha-256");
-    char *out = made == NULL ? NULL : strdup(made);
+    PGconn *conn = MUST(PQconnectStart("host=/nonexistent user=nobody dbname=none"));
+    char *made = PQencryptPasswordConn(conn, password, user, "scram-sha-256");
 
-    if (out == NULL) {
-        (void)err_set(err, HA_EFAILED, "no SCRAM verifier could be made for role \"%s\"", user);
-    }
+    REQUIRE(made != NULL, "there are memory and random bytes");
+    char *out = MUST(strdup(made));
+
     PQfreemem(made);
     PQfinish(conn);
     return out;

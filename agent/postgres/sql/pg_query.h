@@ -63,9 +63,7 @@ struct pg_answer {
 
 typedef void (*pg_answer_fn)(void *data, const struct pg_answer *answer);
 
-int pg_session_open(const struct pg_session_config *config,
-                    struct pg_session **out,
-                    struct err *err) HA_MUST_CHECK;
+struct pg_session *pg_session_open(const struct pg_session_config *config);
 
 /* Drops the connection and frees the session; a question under way is never answered. */
 void pg_session_close(struct pg_session *session);
@@ -98,6 +96,6 @@ void pg_answer_copy(struct pg_answer *out, const struct pg_answer *answer);
 void pg_answer_free(struct pg_answer *copy);
 
 /* The SCRAM-SHA-256 verifier of a password, malloc'ed: no server ever sees the password itself. */
-char *pg_scram_verifier(const char *user, const char *password, struct err *err) HA_MUST_CHECK;
+char *pg_scram_verifier(const char *user, const char *password);
 
 #endif

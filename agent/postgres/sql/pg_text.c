@@ -5,39 +5,29 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool
+#include "base/memory.h"
+
+static void
 text_reserve(struct pg_text *text, size_t more)
 {
     size_t size = text->size == 0 ? 256 : text->size;
-    char *data;
 
-    if (text->has_failed) {
-        return false;
-    }
     while (size - text->len <= more) {
         size *= 2;
     }
-    if (size == text->size) {
-        return true;
+    if (size != text->size) {
+        text->data = MUST(realloc(text->data, size));
+        text->size = size;
     }
-    data = realloc(text->data, size);
-    if (data == NULL) {
-        text->has_failed = true;
-        return false;
-    }
-    text->data = data;
-    text->size = size;
-    return true;
 }
 
 void
 pg_text_add_bytes(struct pg_text *text, const char *bytes, size_t len)
 {
-    if (text_reserve(text, len)) {
-        memcpy(text->data + text->len, bytes, len);
-        text->len += len;
-        text->data[text->len] = '\0';
-    }
+    text_reserve(text, len);
+    memcpy(text->data + text->len, bytes, len);
+    text->len += len;
+    text->data[text->len] = '\0';
 }
 
 void
@@ -49,10 +39,8 @@ pg_text_add(struct pg_text *text, const char *fmt, ...)
     va_start(args, fmt);
     len = vsnprintf(NULL, 0, fmt, args);
     va_end(args);
-    if (len < 0 || !text_reserve(text, (size_t)len)) {
-        text->has_failed = true;
-        return;
-    }
+    REQUIRE(len >= 0, "the format is valid");
+    text_reserve(text, (size_t)len);
     va_start(args, fmt);
     (void)vsnprintf(text->data + text->len, (size_t)len + 1, fmt, args);
     va_end(args);

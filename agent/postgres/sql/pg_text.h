@@ -1,8 +1,7 @@
 /*
  * pg_text.h - a text that grows, and PostgreSQL's ways of quoting.
  *
- * Memory: pg_text_free() returns it. A failed allocation sets `has_failed`, and
- *         whoever uses the text asks once at the end.
+ * Memory: pg_text_free() returns it.
  */
 #ifndef HA_POSTGRES_PG_TEXT_H
 #define HA_POSTGRES_PG_TEXT_H
@@ -16,7 +15,6 @@ struct pg_text {
     char *data; /* NUL-terminated once something was added */
     size_t len;
     size_t size;
-    bool has_failed;
 };
 
 void pg_text_add(struct pg_text *text, const char *fmt, ...) HA_PRINTF(2, 3);

@@ -57,13 +57,11 @@ pg_mile_begin(struct postgres *pg, const struct mile_job *job)
     pg_task_start(pg, &m->task);
 }
 
-int
-pg_mile_open(struct postgres *pg, struct err *err)
+void
+pg_mile_open(struct postgres *pg)
 {
-    (void)err;
     pg->mile = pg_parts_new_state(pg, sizeof *pg->mile);
     pg->mile->task = (struct pg_task){.run = run, .done = on_done};
-    return HA_OK;
 }
 
 void

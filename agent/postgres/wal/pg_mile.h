@@ -5,14 +5,13 @@
 #define HA_POSTGRES_PG_MILE_H
 
 #include "agent/core/io/mile_facts.h"
-#include "base/err.h"
 
 struct postgres;
 
 /* Its result comes by the callback on_mile, never inside this call. One at a time. */
 void pg_mile_begin(struct postgres *pg, const struct mile_job *job);
 
-int pg_mile_open(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+void pg_mile_open(struct postgres *pg);
 void pg_mile_free(struct postgres *pg);
 
 #endif

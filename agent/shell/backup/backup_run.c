@@ -106,7 +106,7 @@ spawn(struct backup_run *run, const char *const argv[], int input_fd, struct err
     const struct config *c = &run->agent->config;
     const struct pg_guard guard = {.guardian = c->guardian, .uid = c->uid, .gid = c->gid};
     struct pg_guarded guarded;
-    char **env = pg_child_server_env(c->server_env, "/", err);
+    char **env = pg_child_server_env(c->server_env, "/");
     const struct pg_child_spec spec = {.loop = &run->agent->loop,
                                        .argv = pg_guard_argv(&guard, argv, &guarded),
                                        .env = env,
@@ -118,7 +118,7 @@ spawn(struct backup_run *run, const char *const argv[], int input_fd, struct err
                                        .data = run,
                                        .on_line = on_line,
                                        .on_gone = on_gone};
-    const int rc = env == NULL ? HA_ENOMEM : pg_child_start(&spec, &run->child, err);
+    const int rc = pg_child_start(&spec, &run->child, err);
 
     free(env);
     return rc;

@@ -193,7 +193,7 @@ a_server_that_is_older_than_expected_answers(void **state)
     struct pg_session *session = NULL;
 
     (void)state;
-    assert_int_equal(pg_session_open(&config, &session, NULL), HA_OK);
+    session = pg_session_open(&config);
     a.is_done = false;
     assert_int_equal(pg_session_ask(session, "SELECT 1", 60000, on_answer, &a), HA_OK);
     node_wait(&a, node_is_done, "its answer");

@@ -18,11 +18,10 @@ static void
 libpqs_verifier_matches_its_password_only(void **state)
 {
     static const char *const PASSWORDS[] = {"x", "it's a \"$ecret\" p\u00e4ss", " blanks  ", "\\"};
-    struct err err = {0};
 
     (void)state;
     for (size_t i = 0; i < sizeof PASSWORDS / sizeof PASSWORDS[0]; i++) {
-        char *verifier = pg_scram_verifier("someone", PASSWORDS[i], &err);
+        char *verifier = pg_scram_verifier("someone", PASSWORDS[i]);
 
         assert_non_null(verifier);
         for (size_t j = 0; j < sizeof PASSWORDS / sizeof PASSWORDS[0]; j++) {
