@@ -363,7 +363,7 @@ pg_clone(struct pg_job *job)
     }
 
     REQUIRE(strcmp(clone.data, pg->config.pgdata) != 0, "a copy is made in a side directory");
-    /* A backup has tablespaces at the paths of another member, where this one's old data may lie. */
+    /* A backup has tablespaces at another member's paths, where this one's old data may lie. */
     if (clone.n_maps == 0 && clone.wal[0] == '\0' && pg_backup_claim_clone(job)) {
         TRY(pg_backup_clone(job, clone.data, &clone.source));
     } else {

@@ -303,8 +303,8 @@ pg_swap_wal_place(const struct postgres *pg, char out[PG_PATH_MAX])
     return out[0] == '/';
 }
 
-/* The markers stay: the new data do not stream yet. Sets `*is_useless`, and removes nothing, if there
- * is too little room even without any data. */
+/* The markers stay: the new data do not stream yet. Sets `*is_useless`, and removes nothing, if
+ * there is too little room even without any data. */
 static int
 remove_olds(struct pg_job *job, const struct pg_room *need, bool *is_useless)
 {

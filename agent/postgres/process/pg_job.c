@@ -15,6 +15,7 @@
 
 #define LATER 1 /* from a step of this file: a callback will wake the job's thread */
 #define PROGRESS_LOG_MS 10000
+#define ON_DISK_MS 500 /* a job that only polls is never awake for so long */
 
 struct text {
     struct text *next;
@@ -51,6 +52,7 @@ struct pg_runner {
     struct offload thread;
     struct request *request; /* NULL = the thread does not sleep */
     enum awaited awaited;
+    uint64_t awake_ms; /* when it last had what it awaited */
     bool is_canceled;
     uv_timer_t timer;
     unsigned n_handles;
@@ -131,6 +133,7 @@ resume(struct pg_runner *r, int rc)
 {
     r->request->rc = rc;
     r->request = NULL;
+    r->awake_ms = r->awaited == AWAITS_NOTHING ? r->awake_ms : uv_now(r->pg->config.loop);
     r->awaited = AWAITS_NOTHING;
     update_copy(r);
     uv_sem_post(&r->resumed);
@@ -604,7 +607,10 @@ pg_job_cancel(struct postgres *pg, enum pg_job_kind kind)
 bool
 pg_job_is_on_disk(const struct postgres *pg, enum pg_job_kind kind)
 {
-    return pg->jobs[kind] != NULL && pg->jobs[kind]->request == NULL;
+    const struct pg_runner *r = pg->jobs[kind];
+
+    return r != NULL && r->awaited == AWAITS_NOTHING &&
+           uv_now(pg->config.loop) - r->awake_ms >= ON_DISK_MS;
 }
 
 const struct pg_child *

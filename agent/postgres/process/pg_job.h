@@ -52,7 +52,7 @@ void pg_job_start(struct postgres *pg,
 /* Nothing happens if no such job runs. */
 void pg_job_cancel(struct postgres *pg, enum pg_job_kind kind);
 
-/* The job runs its own code, and waits for no child and no server. */
+/* For a while the job has run its own code, and waited for no child and no server. */
 bool pg_job_is_on_disk(const struct postgres *pg, enum pg_job_kind kind);
 
 /* The program that it runs, or its temporary server; NULL = there is none. */
@@ -99,8 +99,8 @@ int pg_job_run(struct pg_job *job, const struct pg_program *program) HA_MUST_CHE
 /* HA_EFAILED, with the last lines of the children, unless job->status is 0. */
 int pg_job_check_status(struct pg_job *job, const char *what) HA_MUST_CHECK;
 
-/* A server without a lease, which no client may reach. It runs beside the job until it is stopped
- * or the job ends; if it fails, the job's program is ended. job->pg->sees_server says if it runs. */
+/* A server without a lease, which no client may reach. It runs until it is stopped or the job
+ * ends, as job->pg->sees_server shows. If it fails, the job's program is ended. */
 int pg_job_start_server(struct pg_job *job, const char *const argv[]) HA_MUST_CHECK;
 
 /* Sends that server the signal, unless it is 0, waits for its end, and sets job->status. */

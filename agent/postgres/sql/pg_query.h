@@ -90,8 +90,8 @@ void pg_session_reset(struct pg_session *session);
 /* Text of a field, "" for NULL and for fields that are not there. */
 const char *pg_answer_get(const struct pg_answer *answer, int row, int column);
 
-/* Makes `out`, which is zeroed or such a copy, a copy that outlasts the callback. Any one thread may
- * read it. */
+/* Makes `out`, which is zeroed or such a copy, a copy that outlasts the callback. Any one thread
+ * may read it. */
 void pg_answer_copy(struct pg_answer *out, const struct pg_answer *answer);
 void pg_answer_free(struct pg_answer *copy);
 

@@ -2,8 +2,8 @@
  * pg_upgrade.h - runs the jobs of a major upgrade that the core orders.
  *
  * The program upgrade-job does what needs PostgreSQL's tools, as PostgreSQL's user; this writes the
- * stage before and after it. Such a job (pg_job.h) is no operation (pg_operation.h): some run for long beside a
- * server that serves. The callback on_upgrade tells its end.
+ * stage before and after it. Such a job (pg_job.h) is no operation (pg_operation.h): some run
+ * for long beside a server that serves. The callback on_upgrade tells its end.
  */
 #ifndef HA_POSTGRES_PG_UPGRADE_H
 #define HA_POSTGRES_PG_UPGRADE_H
