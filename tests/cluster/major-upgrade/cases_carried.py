@@ -4,7 +4,7 @@ import shutil
 
 import lab as labs
 import upgradelab as up
-from disks import Disk
+from disks import Disk, cut_power
 from harness import Skip, check, only_full, scenario, wait_for
 from upgradelab import NEW, says, upgrade
 
@@ -79,7 +79,7 @@ def the_converted_data_outlast_a_power_cut(run):
         pause.reached(n1)
         sums = f"cd {n1.side('upgrade')} && cat */global/pg_control */pg_logical/repl* | md5sum"
         before = n1.exec("sh", "-c", sums).stdout
-        disk.cut()
+        cut_power(disk)
     disk.power_on()
     check(n1.exec("sh", "-c", sums).stdout == before, "the cut has changed the new data")
 
