@@ -33,6 +33,7 @@ PARTS = {
         "upgrade/the_check_names_each_obstacle_and_stops_nothing",
     ],
     ("docs/guide/members.md", "Replacing a dead machine or disk"): [
+        "swarm/a_dead_primary_is_replaced_by_a_machine_with_another_address",
         "swarm/a_reinstalled_node_is_rebuilt",
         "swarm/a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica",
         "packages/a_machine_with_a_new_disk_is_rebuilt",
