@@ -226,7 +226,7 @@ translate_number(struct translation *t, const struct patroni_number *n, const js
     if (!json_is_integer(value) || number < n->least || number > INT64_MAX / n->factor) {
         return refuse(t, n->key, n->least == 0 ? "a whole number" : "a whole number above 0");
     }
-    (void)snprintf(text, sizeof text, "%lld", (long long)(number * n->factor));
+    (void)snprintf(text, sizeof text, "%lld", patroni_number_value(n, number));
     set(t, DOCUMENT_AGENT, n->variable, text);
     return HA_OK;
 }

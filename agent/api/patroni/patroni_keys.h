@@ -24,6 +24,13 @@ static const struct patroni_number {
     {"member_slots_ttl", "HA_SLOT_TTL", 1, 1}, /* 0 is "at once" there, and "never" here */
 };
 
+/* The value of the variable. A lag of 0 means none to Patroni, and any to Hawser. */
+static inline json_int_t
+patroni_number_value(const struct patroni_number *key, json_int_t number)
+{
+    return number == 0 ? 1 : number * key->factor;
+}
+
 /* Patroni's keys that cannot be set. Where Hawser behaves as one value says, that one passes. */
 static const struct {
     const char *key;

@@ -109,6 +109,8 @@ def config_is_a_view_of_the_document(run):
              "OR user_name = '{nobody}'", f"4MB|{SECRET}|2")
     left = configure(a, parameters(TIMEZONE=None))["postgresql"]["parameters"]
     check(set(left) == {"app.password", "enable_sort", "random_page_cost"}, f"null removes: {left}")
+    strictest = configure(a, {"maximum_lag_on_failover": 0})["maximum_lag_on_failover"]
+    check(strictest == 1, f"Patroni's 'no lag' has become HA_MAX_LAG={strictest}")
     change(a, "PATCH", "/config", {"x": SECRET}, 422)
     records = json.dumps(audit(a))
     check("PATCH /config" in records and "work_mem=9MB" in records, f"the audit: {records[-900:]}")

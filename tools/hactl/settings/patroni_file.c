@@ -237,9 +237,7 @@ read_number(const struct patroni_file *f, const struct patroni_number *n, const 
     const double amount = text == NULL ? -1 : amount_of(text, unit) / unit;
 
     if (amount >= (double)n->least && amount < 1e15) {
-        /* A lag of 0 means none to Patroni, and any to Hawser. */
-        (void)snprintf(
-            number, sizeof number, "%lld", amount < 1 ? 1 : (json_int_t)amount * n->factor);
+        (void)snprintf(number, sizeof number, "%lld", patroni_number_value(n, (json_int_t)amount));
         set_agent(f, n->key, n->variable, number);
     } else {
         leave(f, n->key, "allowed: a number above 0");
