@@ -187,7 +187,9 @@ guard_cut(struct guard *g)
     if (lease_view_has_expired_again(&g->view, &g->cut_for)) {
         (void)kill(g->postmaster, LEASE_CUT_SIGNAL);
         proc_tree_signal_children(g->postmaster, LEASE_CUT_SIGNAL);
-        say(GUARDIAN_EXPIRED " (reign %llu): clients are cut", (unsigned long long)g->reign);
+        say(GUARDIAN_EXPIRED " (reign %llu): clients %s",
+            (unsigned long long)g->reign,
+            lease_view_is_awaited(&g->view, LEASE_EXPIRED) ? "wait" : "are cut");
     }
     guard_wake_in(g, LAPSE_LOOK_MS);
 }

@@ -56,7 +56,7 @@ struct lease_layout {
     uint64_t is_synchronous; /* 1: no commit is acknowledged that standbys have not confirmed */
     uint64_t lapse_ms;       /* a server is not ended for so long after its lease expired */
     uint64_t least_fork_lsn; /* a server whose replay has ended earlier gets no lease; 0 = any */
-    uint8_t unused_hot[8];
+    uint64_t wait_until_boot_ns; /* sessions wait for a renewal until then; 0 = they never do */
 
     /* While is_synchronous: so many of these standbys must have confirmed; 0 = any one. */
     uint64_t n_must_confirm;
@@ -84,7 +84,8 @@ lease_slot_digest(const char *name)
 }
 
 /* Makes a process of a server with ha_fence close its client's connection before it executes
- * anything else. It kills a process without the module. */
+ * anything else; while sessions wait for a renewal, the process only sends nothing. It kills a
+ * process without the module. */
 #define LEASE_CUT_SIGNAL (SIGRTMIN + 1)
 
 /* Each program that reads the page has this text in its file, then "VERSION (HAWSER_VERSION)". */

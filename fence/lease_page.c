@@ -189,6 +189,13 @@ lease_page_set_lapse(struct lease_page *page, uint32_t ms)
 }
 
 void
+lease_page_set_wait(struct lease_page *page, struct mono until)
+{
+    REQUIRE(page->at != NULL, "the page was created");
+    word_store(&page->at->wait_until_boot_ns, (uint64_t)(until.ms * NS_PER_MS));
+}
+
+void
 lease_page_revoke(struct lease_page *page)
 {
     REQUIRE(page->at != NULL, "the page was created");

@@ -62,6 +62,10 @@ void lease_page_set_standbys(struct lease_page *page,
  * and do not end it. A revoked lease ends it at once. A new page has 0. */
 void lease_page_set_lapse(struct lease_page *page, uint32_t ms);
 
+/* When the lease has expired, sessions wait for a renewal until then, and are not cut. {0}, as on a
+ * new page: they never wait. */
+void lease_page_set_wait(struct lease_page *page, struct mono until);
+
 /* Before a promotion: the fence stays closed if replay ends before `lsn`. A new page has 0. */
 void lease_page_set_least_fork(struct lease_page *page, uint64_t lsn);
 

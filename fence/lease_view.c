@@ -194,14 +194,25 @@ lease_view_is_lapse(const struct lease_view *view, enum lease_fault fault)
 }
 
 bool
+lease_view_is_awaited(const struct lease_view *view, enum lease_fault fault)
+{
+    return fault == LEASE_EXPIRED &&
+           lease_clock_is_before(CLOCK_BOOTTIME,
+                                 __atomic_load_n(&view->at->wait_until_boot_ns, __ATOMIC_SEQ_CST));
+}
+
+bool
 lease_view_has_expired_again(const struct lease_view *view, uint64_t *last)
 {
     const uint64_t boot = __atomic_load_n(&view->at->valid_until_boot_ns, __ATOMIC_SEQ_CST);
+    const enum lease_fault fault = lease_view_check(view, 0);
+    /* Deadlines are whole milliseconds, so one nanosecond more stands for the wait. */
+    const uint64_t stage = lease_view_is_awaited(view, fault) ? boot + 1 : boot;
 
-    if (boot == *last || lease_view_check(view, 0) == LEASE_LIVE) {
+    if (stage == *last || fault == LEASE_LIVE) {
         return false;
     }
-    *last = boot;
+    *last = stage;
     return true;
 }
 

@@ -113,8 +113,12 @@ int64_t lease_view_rest_ms(const struct lease_view *view);
  * recently that the server may stay. It acknowledges nothing all the same. */
 bool lease_view_is_lapse(const struct lease_view *view, enum lease_fault fault);
 
-/* True once for each deadline that has passed, also if its lease was never seen live; `*last`
- * begins as 0. */
+/* `fault` is as above. True if the lease has only expired, and sessions wait for its renewal. Safe
+ * in a signal handler. */
+bool lease_view_is_awaited(const struct lease_view *view, enum lease_fault fault);
+
+/* True once for each deadline that has passed, also if its lease was never seen live, and once more
+ * when the wait for its renewal has ended; `*last` begins as 0. */
 bool lease_view_has_expired_again(const struct lease_view *view, uint64_t *last);
 
 /* True when PATH no longer names the mapped file, or nothing is mapped. */

@@ -107,7 +107,7 @@ on_signal(int signum, siginfo_t *info, void *context)
     (void)context;
     if (is_wait_guarded && info->si_pid != PostmasterPid) {
         held->is_due = true;
-        (void)raise(LEASE_CUT_SIGNAL);
+        fence_cut_in_handler();
     } else {
         if (is_wait_guarded && fence_has_client()) {
             __atomic_store_n(&fence_shared->shows_unconfirmed, 1, __ATOMIC_SEQ_CST);
@@ -176,7 +176,7 @@ after_commit(XLogRecPtr end, bool is_commit)
         return;
     }
     fence_expect_ack();
-    fault = fence_look();
+    fault = fence_await();
     if (fault != LEASE_LIVE) {
         fence_cut(lease_fault_text(fault));
     } else if (end != InvalidXLogRecPtr && sync_wait_was_cancelled(end, is_commit)) {

@@ -22,6 +22,8 @@
 /* For a function that has nothing on its stack but a reading of the clock. */
 #define NO_BUFFER __attribute__((no_stack_protector))
 
+#define AWAIT_STEP_NS 5000000
+
 char *fence_lease_file = NULL;
 bool fence_reads = false;
 bool fence_is_off = false;
@@ -29,6 +31,7 @@ bool fence_was_active = false;
 struct fence_shared *fence_shared = NULL;
 bool fence_is_leaving = false;
 volatile sig_atomic_t fence_is_cut = false;
+volatile sig_atomic_t fence_is_sending = false;
 
 static struct lease_view view;
 static enum lease_fault open_fault = LEASE_NO_FILE;
@@ -97,8 +100,11 @@ look_up(void)
     }
     open_fault = lease_view_open(&fresh, fence_lease_file);
     if (open_fault == LEASE_LIVE) {
-        lease_view_close(&view);
-        view = fresh;
+        struct lease_view old = view;
+
+        view = fresh; /* first, because on_cut_signal() reads the page at any moment */
+        __atomic_signal_fence(__ATOMIC_SEQ_CST);
+        lease_view_close(&old);
         seen.boot_ns = 0; /* that was another page */
     }
 }
@@ -152,13 +158,56 @@ is_ahead(void)
     return lease_words_lie_ahead(lease_words_load(view.at));
 }
 
+static inline bool
+is_live(void)
+{
+    return view.at != NULL && view.at->reign == known_reign && is_ahead();
+}
+
 NO_BUFFER enum lease_fault
 fence_look(void)
 {
-    if (view.at != NULL && view.at->reign == known_reign && is_ahead()) {
-        return LEASE_LIVE;
+    return is_live() ? LEASE_LIVE : look_closely();
+}
+
+/* Safe in a signal handler, and between a commit record and its answer. So no interrupt is served,
+ * and the page bounds the wait. */
+FENCE_RARE static enum lease_fault
+await_renewal(enum lease_fault fault)
+{
+    const struct timespec step = {.tv_nsec = AWAIT_STEP_NS};
+
+    while (lease_view_is_awaited(&view, fault)) {
+        (void)nanosleep(&step, NULL);
+        fault = lease_view_check(&view, known_reign);
     }
-    return look_closely();
+    return fault;
+}
+
+NO_BUFFER enum lease_fault
+fence_await(void)
+{
+    enum lease_fault fault = fence_look();
+
+    /* Only fence_look() may say that the lease is live: it also checks the reign and the fork. */
+    while (fault != LEASE_LIVE && lease_view_is_awaited(&view, fault)) {
+        (void)await_renewal(fault);
+        fault = fence_look();
+    }
+    return fault;
+}
+
+/* The mark is set before the check, so a signal that comes after the check finds the mark. */
+NO_BUFFER enum lease_fault
+fence_begin_send(void)
+{
+    enum lease_fault fault;
+
+    fence_is_sending = true;
+    __atomic_signal_fence(__ATOMIC_SEQ_CST);
+    fault = fence_await();
+    fence_is_sending = fault == LEASE_LIVE;
+    return fault;
 }
 
 bool
@@ -231,7 +280,7 @@ refuse(enum lease_fault fault)
 static inline void
 require_live(void)
 {
-    const enum lease_fault fault = fence_look();
+    const enum lease_fault fault = fence_await();
 
     if (fault != LEASE_LIVE) {
         refuse(fault);
@@ -293,6 +342,31 @@ fence_cut(const char *why)
     }
 }
 
+void
+fence_cut_in_handler(void)
+{
+    if (cut_client() && MyLatch != NULL) {
+        SetLatch(MyLatch);
+    }
+}
+
+/* Where sessions wait for a renewal, a process that is sending waits here. Any other process meets
+ * a check before it sends, and the signal comes again when the wait has ended in vain. */
+static bool
+outlasts_lapse(void)
+{
+    enum lease_fault fault;
+
+    if (view.at == NULL || __atomic_load_n(&view.at->wait_until_boot_ns, __ATOMIC_SEQ_CST) == 0) {
+        return false;
+    }
+    fault = lease_view_check(&view, known_reign);
+    if (fence_is_sending) {
+        return await_renewal(fault) == LEASE_LIVE;
+    }
+    return fault == LEASE_LIVE || lease_view_is_awaited(&view, fault);
+}
+
 /* An answer that has passed its last check and is not sent yet stays unsent, as after a kill. A
  * commit that waits for standbys goes on waiting, so that nobody sees it before they have it. */
 static void
@@ -301,8 +375,8 @@ on_cut_signal(int signum)
     const int saved = errno;
 
     (void)signum;
-    if (cut_client() && MyLatch != NULL) {
-        SetLatch(MyLatch);
+    if (!outlasts_lapse()) {
+        fence_cut_in_handler();
     }
     errno = saved;
 }

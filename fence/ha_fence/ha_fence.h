@@ -64,6 +64,19 @@ fence_is_active(void)
 
 /* The state of the lease; LEASE_LIVE = go on. Where it is not live, the file is looked up again. */
 LEASE_HOT enum lease_fault fence_look(void);
+/* The same, after the wait for a renewal that the page may ask for. Raises no error. */
+LEASE_HOT enum lease_fault fence_await(void);
+/* The same, before bytes leave. From LEASE_LIVE until fence_end_send(), the end of the lease stops
+ * this process wherever it stands. */
+LEASE_HOT enum lease_fault fence_begin_send(void);
+extern volatile sig_atomic_t fence_is_sending;
+
+static inline void
+fence_end_send(void)
+{
+    fence_is_sending = false;
+}
+
 /* One line for people: state, reign, rest, counters. */
 const char *fence_describe(void);
 const struct lease_layout *fence_page(void);
@@ -81,6 +94,7 @@ LEASE_HOT void fence_require_early(void);
 bool fence_is_lapse(enum lease_fault fault);
 /* The client hears nothing more; the backend leaves at its next chance. Never raises an error. */
 void fence_cut(const char *why);
+void fence_cut_in_handler(void);
 extern volatile sig_atomic_t fence_is_cut; /* also by a signal */
 /* Is there somebody who would take our silence for success? */
 bool fence_has_client(void);

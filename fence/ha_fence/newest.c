@@ -69,7 +69,7 @@ answer(void)
     if (!fence_is_active()) {
         return "it is not a fenced primary";
     }
-    fault = fence_look();
+    fault = fence_await();
     if (fault != LEASE_LIVE) {
         return lease_fault_text(fault);
     }

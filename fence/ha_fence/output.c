@@ -68,7 +68,7 @@ may_leave(void)
         fence_cut("the shutdown has made a commit visible that no standby has confirmed");
         return false;
     }
-    fault = fence_look();
+    fault = fence_begin_send();
     if (fault == LEASE_LIVE) {
         return true;
     }
@@ -106,6 +106,7 @@ fence_flush_if_writable(void)
         return EOF;
     }
     rc = core.flush_if_writable();
+    fence_end_send();
     (void)settle();
     return rc;
 }
@@ -142,6 +143,7 @@ fence_flush(void)
             break;
         }
         rc = core.flush_if_writable();
+        fence_end_send();
         if (settle() || rc != 0) {
             break;
         }
@@ -185,6 +187,7 @@ FENCE_RARE static int
 put_into_full_buffer(char type, const char *body, size_t len)
 {
     const size_t size = len + MESSAGE_HEADER_SIZE;
+    int rc;
 
     if (fence_flush() != 0) {
         return EOF;
@@ -194,7 +197,9 @@ put_into_full_buffer(char type, const char *body, size_t len)
         return EOF;
     }
     fill += size;
-    return core.putmessage(type, body, len);
+    rc = core.putmessage(type, body, len);
+    fence_end_send();
+    return rc;
 }
 
 LEASE_HOT static int
@@ -236,7 +241,7 @@ fence_authentication(Port *port, int status)
     }
     /* With this code a client that knows several hosts tries the next one. */
     if (port->raddr.addr.ss_family != AF_UNIX && fence_is_active() &&
-        fence_is_lapse(fence_look())) {
+        fence_is_lapse(fence_await())) {
         ereport(
             FATAL,
             (errcode(ERRCODE_CANNOT_CONNECT_NOW),

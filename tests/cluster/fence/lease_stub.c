@@ -10,6 +10,8 @@
  *   hold N     live for N ms from now, no renewals
  *   lease N    renew from now on with leases of N ms, even after an expiry (a fresh answer of the
  *              quorum)
+ *   lapse N    the server stays for N ms after the end of a lease
+ *   wait N     sessions wait for a renewal until N ms from now
  *   revoke     no lease
  *   quit       revoke and end; so does the end of the input
  *
@@ -69,6 +71,10 @@ obey(struct stub *stub, const char *order)
         stub->lease_ms = strtol(order + 6, NULL, 10);
         stub->renews = true;
         renew(stub, true);
+    } else if (strncmp(order, "lapse ", 6) == 0) {
+        lease_page_set_lapse(&stub->page, (uint32_t)strtol(order + 6, NULL, 10));
+    } else if (strncmp(order, "wait ", 5) == 0) {
+        lease_page_set_wait(&stub->page, mono_add(now(), strtol(order + 5, NULL, 10)));
     } else if (strcmp(order, "revoke\n") == 0) {
         stub->renews = false;
         stub->deadline = mono_ms(0);

@@ -17,6 +17,7 @@ import freeze
 import guard
 import harness
 import matrix
+import renewals
 import states
 
 
@@ -55,5 +56,5 @@ def place_type():
         yield Place
 
 
-test = collect.test_of([function for module in (cluster, matrix, states, guard, freeze)
+test = collect.test_of([function for module in (cluster, matrix, states, guard, freeze, renewals)
                         for function in module.TESTS])
