@@ -19,15 +19,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LEVEL_LOWEST 1   /* older files and messages are refused */
-#define LEVEL_VERIFIED 2 /* members have keys of their own, and their servers verified TLS */
-#define LEVEL_DOCUMENT 3 /* the replicated document: store/document/document.h */
-#define LEVEL_LIFE 4     /* major upgrades, a second site, members without a vote */
-#define LEVEL_MILE 5     /* what a dead server left of its WAL is on record */
-#define LEVEL_POSITION 6 /* how much WAL there was is on record: store/state/position.h */
-#define LEVEL_LARGE 6    /* the document holds 4,096 entries instead of 512 */
-#define LEVEL_CONSENT 7  /* who agreed to a loss is on record: store/state/consent.h */
-#define LEVEL_CURRENT 7  /* the highest that is not made up */
+#define LEVEL_LOWEST 1      /* older files and messages are refused */
+#define LEVEL_VERIFIED 2    /* members have keys of their own, and their servers verified TLS */
+#define LEVEL_DOCUMENT 3    /* the replicated document: store/document/document.h */
+#define LEVEL_LIFE 4        /* major upgrades, a second site, members without a vote */
+#define LEVEL_MILE 5        /* what a dead server left of its WAL is on record */
+#define LEVEL_POSITION 6    /* how much WAL there was is on record: store/state/position.h */
+#define LEVEL_LARGE 6       /* the document holds 4,096 entries instead of 512 */
+#define LEVEL_CONSENT 7     /* who agreed to a loss is on record: store/state/consent.h */
+#define LEVEL_SHORT_LEASE 7 /* members are patient with a slow holder of a short lease */
+#define LEVEL_CURRENT 7     /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
 #define LEVEL_HIGHEST (LEVEL_CURRENT + 1)

@@ -144,6 +144,31 @@ check_reads(struct config *out, struct err *err)
     return HA_OK;
 }
 
+/* Sessions can wait for a renewal only behind the fence, in a server that outlives its lease. */
+static int
+check_short_lease(struct config *out, struct err *err)
+{
+    const struct core_config *core = &out->core;
+    const uint32_t lease_ms = core->declaration.lease_ms;
+
+    if (core->short_lease_ms >= lease_ms) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_SHORT_LEASE_MS=%u: allowed: less than HA_LEASE_MS=%u, or 0",
+                       core->short_lease_ms,
+                       lease_ms);
+    }
+    if (core->short_lease_ms != 0 && (out->is_fence_off || core->lapse_ms < lease_ms)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_SHORT_LEASE_MS=%u: each stall would end PostgreSQL; allowed: 0, or "
+                       "HA_FENCE=on and HA_LAPSE_MS=%u or more",
+                       core->short_lease_ms,
+                       lease_ms);
+    }
+    return HA_OK;
+}
+
 static int
 check_pause(struct config *out, struct err *err)
 {

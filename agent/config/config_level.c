@@ -19,6 +19,7 @@ static const struct {
     {"HA_STANDBY_READS_WAIT_MS", NULL, DOCUMENT_AGENT, 6},
     {"wal_receiver_timeout", NULL, DOCUMENT_POSTGRES, 6},
     {"HA_DIVERGED", "auto", DOCUMENT_AGENT, 7},
+    {"HA_SHORT_LEASE_MS", NULL, DOCUMENT_AGENT, 7},
     {"hawser.machine_percent", NULL, DOCUMENT_POSTGRES, 7},
     {"hawser.sizing", NULL, DOCUMENT_POSTGRES, 7},
 };

@@ -17,6 +17,7 @@
 #include "agent/core/lease/rules_fence.h"
 #include "agent/core/lease/rules_lease.h"
 #include "agent/core/lease/rules_vacate.h"
+#include "agent/core/lease/short_lease.h"
 #include "agent/core/machines.h"
 #include "agent/core/membership/rules_admission.h"
 #include "agent/core/membership/rules_declare.h"
@@ -331,6 +332,22 @@ core_configure(struct core *core, const struct core_config *config)
 }
 
 static void
+on_probe(struct core *core, const struct pg_probe *probe)
+{
+    if (core->pg.run == PG_RUN_UP) {
+        health_note(&core->health, probe, core->config.disk_reserve, core->now);
+    }
+}
+
+static void
+on_persisted(struct core *core, struct effect_list *fx, int rc)
+{
+    if (durable_on_persisted(core, fx, rc)) {
+        lease_answer_waiting(core, fx);
+    }
+}
+
+static void
 take_event(struct core *core, const struct event *event, struct effect_list *fx)
 {
     switch ((enum event_type)event->type) {
@@ -353,9 +370,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         proposer_on_done(core, fx, event->proposed.counter, event->proposed.rc);
         break;
     case EVENT_PERSISTED:
-        if (durable_on_persisted(core, fx, event->persisted.rc)) {
-            lease_answer_waiting(core, fx);
-        }
+        on_persisted(core, fx, event->persisted.rc);
         break;
     case EVENT_REQUEST:
         on_request(core, fx, event);
@@ -379,9 +394,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         sync_on_facts(core, &event->pg_sync);
         break;
     case EVENT_PG_PROBE:
-        if (core->pg.run == PG_RUN_UP) {
-            health_note(&core->health, &event->pg_probe, core->config.disk_reserve, core->now);
-        }
+        on_probe(core, &event->pg_probe);
         break;
     case EVENT_STATE_DISK:
         state_disk_on_space(core, fx, event);
@@ -397,6 +410,9 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         break;
     case EVENT_MILE:
         mile_on_result(core, fx, &event->mile);
+        break;
+    case EVENT_HOST_PROBED:
+        short_lease_on_probe(core, event->acknowledged_ago_ms);
         break;
     case EVENT_TICK:
     case EVENT_TYPE_COUNT:
@@ -481,7 +497,7 @@ core_wakeup_at(const struct core *core)
         }
     }
     for (int64_t before_ms = 0; before_ms <= LEASE_KILL_MS; before_ms += LEASE_KILL_MS) {
-        const struct mono due = mono_add(core->promise.until, -before_ms);
+        const struct mono due = mono_add(short_lease_lapses_at(core), -before_ms);
 
         at = mono_before(core->now, due) && mono_before(due, at) ? due : at;
     }

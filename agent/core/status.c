@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "agent/core/lease/short_lease.h"
 #include "agent/core/membership/rules_declare.h"
 #include "agent/core/replication/rules_slots.h"
 #include "agent/core/standby/cascade.h"
@@ -46,8 +47,19 @@ has_lapsed(const struct core *core)
         mono_sub(core->now, core->promise.released_at) < VACATE_PATIENCE_MS) {
         return false;
     }
-    return s->reign != 0 && (is_dead || mono_reached(core->now, patient_until)) &&
+    const struct mono due =
+        short_lease_granted_ms(core) != 0 ? short_lease_lapses_at(core) : patient_until;
+
+    return s->reign != 0 && (is_dead || mono_reached(core->now, due)) &&
            promise_has_lapsed(&core->promise, s->reign, s->holder, core->now);
+}
+
+static uint32_t
+granted_ms(const struct core *core)
+{
+    const uint32_t short_ms = short_lease_granted_ms(core);
+
+    return short_ms != 0 ? short_ms : core->state.declaration.lease_ms;
 }
 
 /* The last LEASE_KILL_MS of a promise are for the end of the old server: every lease that rests on
@@ -60,9 +72,9 @@ expects_lapse(const struct core *core)
     const struct state *s = &core->state;
 
     return s->reign != 0 && p->reign == s->reign && p->released_at.ms == 0 &&
-           mono_sub(p->until, core->now) <= LEASE_KILL_MS &&
+           mono_sub(short_lease_lapses_at(core), core->now) <= LEASE_KILL_MS &&
            (core->pg.upstream[0] == 0 ||
-            mono_sub(core->now, core->standby.received_at) >= s->declaration.lease_ms * 5 / 8);
+            mono_sub(core->now, core->standby.received_at) >= granted_ms(core) * 5 / 8);
 }
 
 /* HA_ON_STOP=stop keeps its reign: nobody is asked to take it. Nor is anybody when all stop. */
@@ -218,7 +230,7 @@ static bool
 is_lease_renewed(const struct core *core)
 {
     const struct state *s = &core->state;
-    const int64_t half_ms = s->declaration.lease_ms / 2;
+    const int64_t half_ms = granted_ms(core) / 2;
 
     if (core->promise.reign == s->reign && mono_sub(core->promise.until, core->now) > half_ms) {
         return true;
@@ -255,7 +267,7 @@ holder_beats_at(const struct core *core)
 {
     const bool has_asked = mono_before(core->status_at, core->lease.asked_at);
 
-    return has_asked && core->state.declaration.lease_ms / 4 >= BEAT_EVERY_MS
+    return has_asked && granted_ms(core) / 4 >= BEAT_EVERY_MS
                ? core->lease.asked_at
                : mono_add(core->status_at, BEAT_EVERY_MS);
 }
@@ -276,13 +288,22 @@ follower_beats_at(const struct core *core)
     return mono_add(core->status_at, BEAT_EVERY_MS + BEAT_LATE_MS);
 }
 
-struct mono
-status_due_at(const struct core *core)
+static struct mono
+beats_at(const struct core *core)
 {
     if (!status_is_at_rest(core)) {
         return mono_add(core->status_at, STATUS_EVERY_MS);
     }
     return core_is_holder(core) ? holder_beats_at(core) : follower_beats_at(core);
+}
+
+struct mono
+status_due_at(const struct core *core)
+{
+    const struct mono beat = beats_at(core);
+    struct mono probe;
+
+    return short_lease_probes_at(core, &probe) && mono_before(probe, beat) ? probe : beat;
 }
 
 /* In the tests of two versions: a kind of message that the version before does not know. */
@@ -315,5 +336,6 @@ rules_status(struct core *core, struct effect_list *fx)
     core->status = m.status;
     core->status_at = core->now;
     effect_send(fx, "", &m);
+    short_lease_probe(core, fx);
     send_next_kind(core, fx);
 }

@@ -6,6 +6,7 @@
 
 #include "agent/core/failover/readiness.h"
 #include "agent/core/io/rules.h"
+#include "agent/core/lease/short_lease.h"
 #include "agent/core/view/readers.h"
 #include "agent/events/outage.h"
 #include "base/require.h"
@@ -125,7 +126,7 @@ role_now(const struct detector *d, const struct core *core)
         return REPLICA;
     }
     if (!core_has_lease(core)) {
-        return FENCED;
+        return short_lease_is_awaited(core) ? d->role : FENCED;
     }
     return core->state.is_opened ? PRIMARY : d->role;
 }

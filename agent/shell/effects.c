@@ -63,6 +63,16 @@ run_send(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_probe_host(struct agent *agent, const struct effect *e)
+{
+    const struct event probed = {.type = EVENT_HOST_PROBED,
+                                 .acknowledged_ago_ms =
+                                     peer_acknowledged_ago_ms(agent->link, e->probe_host.address)};
+
+    agent_event(agent, &probed);
+}
+
+static void
 run_persist(struct agent *agent, const struct effect *e)
 {
     agent_persist(agent, &e->persist);
@@ -140,6 +150,14 @@ run_lease(struct agent *agent, const struct effect *e)
     lease_page_set(&agent->page, e->lease.deadline, e->lease.sent_at);
     if (is_first && agent->postgres != NULL) {
         pg_watch_tell_lease(agent->postgres);
+    }
+}
+
+static void
+run_lease_wait(struct agent *agent, const struct effect *e)
+{
+    if (agent->page.at != NULL) {
+        lease_page_set_wait(&agent->page, e->lease_wait);
     }
 }
 
@@ -477,6 +495,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PERSIST] = run_persist,
     [EFFECT_PROPOSE] = run_propose,
     [EFFECT_LEASE] = run_lease,
+    [EFFECT_LEASE_WAIT] = run_lease_wait,
     [EFFECT_GUARANTEE] = run_guarantee,
     [EFFECT_PG] = run_pg,
     [EFFECT_PG_KILL] = run_pg_kill,
@@ -499,6 +518,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_RAFT_REMOVE] = run_raft_change,
     [EFFECT_REPLY] = run_reply,
     [EFFECT_GATEWAY] = agent_gateway_run,
+    [EFFECT_PROBE_HOST] = run_probe_host,
     [EFFECT_LOG] = run_log,
     [EFFECT_EXIT] = run_exit,
 };

@@ -127,6 +127,10 @@ def wait_commits(lab, word, seconds=60):
     return labs.wait_for(f"commits to be: {word}", condition, seconds, saw=lambda: sync_of(lab))
 
 
+def wait_short_lease(primary, length_ms):
+    labs.wait_for("a short lease", lambda: 0 < primary.status()["lease_left_ms"] <= length_ms, 120)
+
+
 def raft_leader(lab):
     for n in lab.nodes:
         status = n.status(check=False) if n.init else None

@@ -27,6 +27,7 @@ TESTS = {
     "the fence": ["fence each_kind_of_work_is_refused_and_leaves_nothing",
                   "fence no_ack_after_expiry_when_the_agent_is_stopped",
                   "fence a_cancelled_wait_for_a_standby_is_not_acknowledged"],
+    "the short lease": ["fence sessions_wait_through_a_short_lapse"],
     "fresh reads": ["integration reads_on_a_standby_see_every_acknowledged_commit"],
     "rejoin": ["rejoin each_rung_of_the_ladder"],
     "diverged commits": [

@@ -10,6 +10,7 @@
  *   sim --sites ...                           of a cluster that follows another, and changes roles
  *   sim --duties ...                          with scheduled switchovers, restarts and backups
  *   sim --drills ...                          of three machines, where commits are at stake
+ *   sim --short-lease ...                     any of these, with HA_SHORT_LEASE_MS=500
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -47,6 +48,7 @@ struct options {
     bool has_site;
     bool has_duties;
     bool is_drill;
+    bool has_short_lease;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
 };
@@ -162,6 +164,9 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
     }
     if (!o->has_site) {
         outsider_start(sim);
+    }
+    for (unsigned i = 0; o->has_short_lease && i < sim->n; i++) {
+        sim->nodes[i].config.short_lease_ms = HA_LEASE_MS_MIN;
     }
     sim->is_trace = o->is_trace;
     for (unsigned i = 0; i < sim->n_plan; i++) {
@@ -313,7 +318,7 @@ run_many(const struct options *o, struct result *r)
         n_failed += r->is_broken;
         if (r->is_broken) {
             printf("seed %" PRIu64 ": %s\n    sim --seed %" PRIu64 " --faults-ms %" PRId64
-                   " --trace%s\n",
+                   " --trace%s%s\n",
                    seed,
                    r->broken,
                    seed,
@@ -324,7 +329,8 @@ run_many(const struct options *o, struct result *r)
                    : o->has_site     ? " --sites"
                    : o->has_duties   ? " --duties"
                    : o->is_drill     ? " --drills"
-                                     : "");
+                                     : "",
+                   o->has_short_lease ? " --short-lease" : "");
             (void)fflush(stdout);
         }
         if (o->stop_after != 0 && n_failed >= o->stop_after) {
@@ -417,6 +423,8 @@ parse(struct options *o, int argc, char **argv)
             o->has_duties = true;
         } else if (strcmp(argv[i], "--drills") == 0) {
             o->is_drill = true;
+        } else if (strcmp(argv[i], "--short-lease") == 0) {
+            o->has_short_lease = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {
             o->is_quiet = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value) {

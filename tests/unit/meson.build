@@ -47,6 +47,7 @@ unit_tests = {
   'core/lease/core_death': [corelab_dep],
   'core/lease/core_kill': [corelab_dep],
   'core/lease/core_lapse': [corelab_dep],
+  'core/lease/core_short_lease': [corelab_dep],
   'core/lease/lease': [core_dep],
   'core/lease/promise': [core_dep],
   'core/membership/admission': [core_dep],

@@ -2,7 +2,7 @@
  * effect.h - everything that the core asks of the world, as data.
  *
  * The shell carries them out in order. What has an outcome comes back as an
- * event: PERSIST, PROPOSE, PG, GATEWAY.
+ * event: PERSIST, PROPOSE, PG, GATEWAY, PROBE_HOST.
  *
  * Memory: an effect list is the caller's; nothing is allocated.
  */
@@ -31,6 +31,7 @@ enum effect_type {
     EFFECT_PERSIST,     /* write and sync the durable record */
     EFFECT_PROPOSE,     /* a command for the log */
     EFFECT_LEASE,       /* the lease page: PostgreSQL may acknowledge until `deadline` */
+    EFFECT_LEASE_WAIT,  /* the lease page: until when sessions wait for a renewal */
     EFFECT_GUARANTEE,   /* the lease page: whose confirmation a commit needs, from core->sync */
     EFFECT_PG,          /* begin an operation on PostgreSQL */
     EFFECT_PG_KILL,     /* immediate end of PostgreSQL, whatever it does */
@@ -51,8 +52,9 @@ enum effect_type {
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,
     EFFECT_RAFT_REMOVE,
-    EFFECT_REPLY,   /* the answer to a person's request */
-    EFFECT_GATEWAY, /* one session with one gateway */
+    EFFECT_REPLY,      /* the answer to a person's request */
+    EFFECT_GATEWAY,    /* one session with one gateway */
+    EFFECT_PROBE_HOST, /* when did a member's kernel last acknowledge a message? */
     EFFECT_LOG,
     EFFECT_EXIT, /* end the agent */
     EFFECT_TYPE_COUNT,
@@ -72,6 +74,10 @@ struct effect {
             struct mono sent_at;  /* of the question behind it, for people */
             uint64_t reign;
         } lease;
+        struct mono lease_wait;
+        struct {
+            char address[HA_ADDRESS_MAX];
+        } probe_host;
         struct {
             uint8_t op; /* enum pg_op */
             char from[HA_ADDRESS_MAX];

@@ -41,12 +41,13 @@ enum event_type {
     EVENT_PG_PROBE,  /* the canary has an outcome, or the server's host was looked at */
     /* The free space of the state directory was measured. */
     EVENT_STATE_DISK,
-    EVENT_POOLER,  /* a gateway that can hold came, answered or went */
-    EVENT_UPGRADE, /* a job of a major upgrade ended */
-    EVENT_CONFIG,  /* this member's tags or settings changed */
-    EVENT_SITE,    /* the servers of the other site were asked */
-    EVENT_DEATH,   /* anybody has shown a death certificate */
-    EVENT_MILE,    /* a job of the last mile ended */
+    EVENT_POOLER,      /* a gateway that can hold came, answered or went */
+    EVENT_UPGRADE,     /* a job of a major upgrade ended */
+    EVENT_CONFIG,      /* this member's tags or settings changed */
+    EVENT_SITE,        /* the servers of the other site were asked */
+    EVENT_DEATH,       /* anybody has shown a death certificate */
+    EVENT_MILE,        /* a job of the last mile ended */
+    EVENT_HOST_PROBED, /* the answer to EFFECT_PROBE_HOST */
     EVENT_TYPE_COUNT,
 };
 
@@ -135,6 +136,7 @@ struct event {
         struct site_facts site;
         struct death_seal death; /* that it opens */
         struct mile_result mile;
+        uint32_t acknowledged_ago_ms; /* UINT32_MAX = there is no connection */
         struct {
             uint64_t free_bytes;
             uint64_t total_bytes;

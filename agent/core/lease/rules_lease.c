@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/lease/short_lease.h"
 #include "agent/core/view/durable.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/lease.h"
@@ -52,6 +53,7 @@ answer_request(struct core *core, struct effect_list *fx, const struct lease_req
     REQUIRE(rq->members_generation == core->state.members_generation,
             "INV-6: a grant is given under the members that both know");
     promise_grant(&core->promise, rq, core->now);
+    short_lease_note_grant(core, rq);
     m.lease_grant.reign = rq->reign;
     m.lease_grant.holder = rq->holder;
     m.lease_grant.grantor = core->durable.id;
@@ -153,10 +155,18 @@ asks(const struct core *core)
            core->state.members_generation >= core->durable.opened_generation;
 }
 
+/* Work on the server has begun under a short lease. */
+static bool
+needs_long_lease(const struct core *core)
+{
+    return core->config.short_lease_ms != 0 && core->lease.asked_ms < short_lease_to_ask_ms(core);
+}
+
 bool
 lease_asks_at(const struct core *core, struct mono *at)
 {
-    *at = mono_add(core->lease.asked_at, ask_every_ms(core));
+    *at = needs_long_lease(core) ? mono_add(core->now, 1)
+                                 : mono_add(core->lease.asked_at, ask_every_ms(core));
     return asks(core);
 }
 
@@ -166,14 +176,15 @@ ask(struct core *core, struct effect_list *fx)
     struct message m = {.type = MESSAGE_LEASE_REQUEST};
     struct mono at;
 
-    if (!lease_asks_at(core, &at) || (core->lease.asked_at.ms != 0 && mono_before(core->now, at))) {
+    if (!lease_asks_at(core, &at) ||
+        (core->lease.asked_at.ms != 0 && mono_before(core->now, at) && !needs_long_lease(core))) {
         return;
     }
     m.lease_request.reign = core->state.reign;
     m.lease_request.holder = core->durable.id;
     m.lease_request.seq = core_next_seq(core);
     m.lease_request.members_generation = core->state.members_generation;
-    m.lease_request.lease_ms = core->state.declaration.lease_ms;
+    m.lease_request.lease_ms = short_lease_to_ask_ms(core);
     m.lease_request.level = state_level(&core->state);
     m.lease_request.seal = core->config.seal;
     REQUIRE(core->state.reign > core->durable.released_reign,
@@ -238,6 +249,7 @@ take_answer(struct core *core, struct effect_list *fx)
         e->lease.sent_at = q->sent_at;
         e->lease.reign = core->state.reign;
     }
+    short_lease_note_answer(core, fx, q->sent_at);
 }
 
 /* PostgreSQL must refuse commits at once, not when the deadline passes. */
@@ -260,6 +272,7 @@ rules_lease(struct core *core, struct effect_list *fx)
     if (core->lease.reign != core->state.reign) {
         lease_reset(&core->lease, core->state.reign);
     }
+    short_lease_watch(core);
     ask(core, fx);
     take_answer(core, fx);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/bootstrap/rules_found.h"
+#include "agent/core/lease/short_lease.h"
 #include "agent/core/membership/succession.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/view/effects.h"
@@ -73,7 +74,11 @@ may_readers_change(const struct core *core)
     } else if (peer_is_fresh(core, p) && p->status.id == s->holder) {
         left_ms = p->status.lease_left_ms - mono_sub(core->now, p->heard_at);
     }
-    return s->reign == 0 || s->is_vacant || left_ms * 10 > (int64_t)s->declaration.lease_ms * 7 ||
+    const int64_t short_ms = short_lease_granted_ms(core);
+    const bool is_renewed = short_ms != 0 ? left_ms * 2 > short_ms
+                                          : left_ms * 10 > (int64_t)s->declaration.lease_ms * 7;
+
+    return s->reign == 0 || s->is_vacant || is_renewed ||
            candidates_say_lapsed(core, list, candidates_list(core, list));
 }
 

@@ -43,6 +43,7 @@ lease_ask(struct lease *lease, const struct lease_request *request, struct mono 
                                  .sent_at = now};
     lease->next = (lease->next + 1) % LEASE_QUESTIONS_MAX;
     lease->asked_at = now;
+    lease->asked_ms = request->lease_ms;
 }
 
 bool

@@ -35,9 +35,26 @@ struct lease {
     uint64_t reign; /* that the questions are about */
     struct mono asked_at;
     struct mono deadline; /* {0} = none */
+    uint32_t asked_ms;    /* the length that was asked for last */
     uint32_t length_ms;   /* of the newest lease that was granted */
     unsigned next;        /* the question that is overwritten next */
     struct lease_question questions[LEASE_QUESTIONS_MAX];
+};
+
+/* What a grantor knows of the holder since its last grant: short_lease.h. */
+struct short_grant {
+    uint32_t lease_ms; /* 0 = that lease was no short one */
+    struct mono at;
+    struct mono probing_since; /* without a gap */
+    struct mono probed_at;
+    bool is_host_silent;
+};
+
+struct short_lease {
+    struct mono renewed_from; /* when the newest granted question was sent */
+    struct mono long_until;   /* a renewal came late, so the holder asks for long leases */
+    uint32_t late_ms;         /* how long that renewal took */
+    struct short_grant grant;
 };
 
 /* A: grants to open a reign; R: to renew within it. A + R > n. */

@@ -3,6 +3,7 @@
  */
 #include "agent/net/peer/peer.h"
 
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -620,4 +621,20 @@ peer_send(struct peer_link *link, const char *to, uint8_t type, const void *body
         return false;
     }
     return true;
+}
+
+uint32_t
+peer_acknowledged_ago_ms(struct peer_link *link, const char *address)
+{
+    const struct peer *peer = find_peer(link, address);
+    struct tcp_info info;
+    socklen_t len = sizeof info;
+    uv_os_fd_t fd;
+
+    if (peer == NULL || peer->conn == NULL || peer->conn->state != PEER_CONN_UP ||
+        uv_fileno((const uv_handle_t *)&peer->conn->tcp, &fd) != 0) {
+        return UINT32_MAX;
+    }
+    /* A kernel that does not tell gives no reason for a quick failover. */
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_last_ack_recv : 0;
 }

@@ -108,4 +108,8 @@ void peer_hold(struct peer_link *link, bool is_holding);
 /* False when nothing was queued: unknown address, not connected, or the queue is full. */
 bool peer_send(struct peer_link *link, const char *to, uint8_t type, const void *body, size_t len);
 
+/* How long ago the kernel of that member last acknowledged something that was sent to it, which it
+ * does also while its agent does not run. UINT32_MAX without a connection. */
+uint32_t peer_acknowledged_ago_ms(struct peer_link *link, const char *address);
+
 #endif

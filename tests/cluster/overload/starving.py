@@ -196,7 +196,7 @@ class Watch:
             "in swap, kB": self.agent_kb["Swap"]}
 
 
-def starve(directory, seconds, n_hogs=None, is_urgent=True):
+def starve(directory, seconds, n_hogs=None, is_urgent=True, short_lease_ms=0):
     """-> (what must be 0, other figures), both by name. The agents' logs stay in `directory`."""
     n_hogs = 2 * os.cpu_count() if n_hogs is None else n_hogs
     n_phases = len(PHASES) * max(1, round(seconds / PHASE_S / len(PHASES)))
@@ -207,7 +207,8 @@ def starve(directory, seconds, n_hogs=None, is_urgent=True):
         except (OSError, labs.LabError) as e:
             raise Skip(f"it needs control groups and a loop device: {e}") from None
         is_swapping = has_swap(directory, undo)
-        lab = labs.Lab(mount, failover="auto", env={"HA_LOG_LEVEL": "info", "HA_SYNC": "on"})
+        lab = labs.Lab(mount, failover="auto", env={"HA_LOG_LEVEL": "info", "HA_SYNC": "on",
+                                                    "HA_SHORT_LEASE_MS": str(short_lease_ms)})
         undo.callback(lab.down)
         lab.up()
         for n in [] if is_urgent else lab.nodes:
@@ -238,6 +239,8 @@ def starve(directory, seconds, n_hogs=None, is_urgent=True):
                 watch.end_phase()
         writers.wait_acks(labs.boottime_ns())
         harms, figures = watch.result()
+        if short_lease_ms:  # clients wait through a lapse, unless the fence counts an error
+            figures["pauses"] = harms.pop("leases lost")
         acks = writers.stop()
         harms["second primaries"] = len(labs.two_primaries(acks))
         harms["rows lost"] = len(labs.lost(acks, lab))

@@ -165,9 +165,13 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_PG_DISCARD:
         postgres_discard(n);
         break;
+    case EFFECT_PROBE_HOST:
+        network_probe_host(n, e->probe_host.address);
+        break;
     case EFFECT_PG_SLOTS:
     case EFFECT_PG_READS:
     case EFFECT_PG_SITE:
+    case EFFECT_LEASE_WAIT:
     case EFFECT_GUARANTEE:
     case EFFECT_PG_BALLAST:
     case EFFECT_PG_CUT_STOP:
@@ -412,6 +416,11 @@ agent_on_event(struct sim_node *n, const struct sim_event *e)
         break;
     case SIM_MILE:
         mile_end_job(n);
+        break;
+    case SIM_HOST_PROBED:
+        agent_give(n,
+                   &(struct event){.type = EVENT_HOST_PROBED,
+                                   .acknowledged_ago_ms = e->rc == HA_OK ? 0 : UINT32_MAX});
         break;
     case SIM_STOP:
         agent_give(n, &(struct event){.type = EVENT_STOP, .stop.takes_turn = n->sim->now % 2 == 0});

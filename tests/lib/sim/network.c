@@ -63,6 +63,19 @@ network_send(
     }
 }
 
+/* The kernel of a frozen agent acknowledges; that of a frozen machine does not. */
+void
+network_probe_host(struct sim_node *n, const char *address)
+{
+    struct sim *sim = n->sim;
+    const struct sim_node *peer = sim_node_at(sim, address);
+    const bool answers = peer != NULL && peer->is_on && sim->now >= peer->node_frozen_until &&
+                         sim_is_linked(sim, n->self, peer->self) &&
+                         sim_is_linked(sim, peer->self, n->self);
+
+    agent_push(n, SIM_HOST_PROBED, 0, answers ? HA_OK : HA_EUNREACHABLE);
+}
+
 static bool
 env_send(struct raft_env *env, const char *to, uint8_t type, const void *body, size_t len)
 {

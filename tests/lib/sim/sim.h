@@ -60,6 +60,7 @@ enum sim_event_kind {
     SIM_PG_DONE,
     SIM_UPGRADE,
     SIM_MILE,
+    SIM_HOST_PROBED,
     SIM_STOP,
     SIM_EXIT,
     SIM_OF_AGENT, /* ---- */
@@ -556,6 +557,7 @@ void network_send(struct sim_node *from,
                   uint8_t type,
                   const void *body,
                   size_t len);
+void network_probe_host(struct sim_node *n, const char *address);
 void network_init(struct sim_node *n);
 /* Opens Raft on its disk and starts it; false when it cannot. */
 bool network_raft_start(struct sim_node *n, const struct effect *e);
