@@ -14,6 +14,7 @@
 #include "agent/api/site/api_site.h"
 #include "agent/api/status/api_advice.h"
 #include "agent/api/upgrade/api_upgrade.h"
+#include "agent/core/lease/short_lease.h"
 #include "store/state/admission.h"
 #include "store/state/sync.h"
 
@@ -126,12 +127,19 @@ static void
 put_lease(struct metrics_page *page, const struct picture *p, const struct api_figures *f)
 {
     const struct api_view *view = p->view;
+    const struct core *core = view->core;
     int64_t margin_ms = 0;
 
+    /* Alerts compare the margin with this length. */
     metrics_seconds(page,
                     "hawser_lease_length_seconds",
-                    "HA_LEASE_MS as it is in force.",
-                    us_of(view->core->state.declaration.lease_ms));
+                    "HA_LEASE_MS as it is in force, or HA_SHORT_LEASE_MS.",
+                    us_of(short_lease_is_in_force(core) ? core->config.short_lease_ms
+                                                        : core->state.declaration.lease_ms));
+    metrics_gauge(page,
+                  "hawser_short_lease_suspended",
+                  "1 while the primary asks for whole leases, after late renewals or failovers.",
+                  short_lease_doubt(core) != SHORT_LEASE_NO_DOUBT);
     metrics_seconds(page,
                     "hawser_lease_left_seconds",
                     "Remaining time of this node's lease, 0 without one.",

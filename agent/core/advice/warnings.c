@@ -5,6 +5,7 @@
 
 #include "agent/core/advice/warnings_membership.h"
 #include "agent/core/io/rules.h"
+#include "agent/core/lease/short_lease.h"
 #include "agent/core/membership/rules_double.h"
 #include "base/manual.h"
 #include "store/state/listing.h"
@@ -243,6 +244,35 @@ warn_of_server(const struct warning_sink *sink, const struct picture_member *m)
     }
 }
 
+/* Only the primary's own agent knows this. */
+static void
+warn_of_long_leases(const struct warning_sink *sink)
+{
+    const struct core *core = sink->picture->core;
+    const enum short_lease_doubt doubt = short_lease_doubt(core);
+    struct warning w = {.address = core->config.address,
+                        .see = MANUAL_LINK("failover-has-slowed-down"),
+                        .flag = "is_local"};
+
+    if (doubt == SHORT_LEASE_LATE_RENEWAL) {
+        w.code = "renewal_late";
+        w.to_do = "Nothing, if this is rare. If it lasts, raise HA_SHORT_LEASE_MS.";
+        warn(sink,
+             w,
+             "failover has slowed down: a renewal took %u ms, too long for HA_SHORT_LEASE_MS=%u",
+             core->short_lease.late_ms,
+             core->config.short_lease_ms);
+    } else if (doubt == SHORT_LEASE_MANY_FAILOVERS) {
+        w.code = "many_failovers";
+        w.to_do = "Look at the network between the machines; `hactl history` has the times.";
+        warn(sink,
+             w,
+             "failover has slowed down: there were %u failovers in %d minutes",
+             short_lease_count_failovers(core),
+             SHORT_LEASE_CALM_MINUTES);
+    }
+}
+
 static void
 alert(const struct warning_sink *sink, const struct picture_member *m)
 {
@@ -309,5 +339,6 @@ core_warnings(const struct warning_sink *sink)
             warn_of_server(sink, m);
         }
     }
+    warn_of_long_leases(sink);
     warnings_of_membership(sink);
 }

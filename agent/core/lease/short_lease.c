@@ -3,18 +3,20 @@
 #include "agent/core/view/effects.h"
 #include "base/level.h"
 #include "base/text.h"
+#include "store/state/reign_cause.h"
 #include "store/state/voters.h"
 
 #define PROBE_EVERY_MS 50
 #define PROBE_GAP_MS 150     /* after a longer gap, this member has itself been too slow to tell */
 #define PATIENT_FOR_MS 30000 /* of long leases, after a renewal that came late */
+#define FAILOVERS_MAX 10     /* within SHORT_LEASE_CALM_MINUTES */
 
 /* ---- holder ---- */
 
 /* A member of an earlier release would report the lapse of a slow holder at once. With fewer than
  * three voters, or without automatic failover, nobody would take over sooner. */
-static bool
-is_in_force(const struct core *core)
+bool
+short_lease_is_in_force(const struct core *core)
 {
     const struct state *s = &core->state;
     const uint32_t lease_ms = s->declaration.lease_ms;
@@ -39,11 +41,41 @@ serves_undisturbed(const struct core *core)
            s->settled_generation == s->members_generation;
 }
 
+/* A wrong wall clock only chooses between two lengths that are both safe. */
+unsigned
+short_lease_count_failovers(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const uint64_t calm_ms = (uint64_t)SHORT_LEASE_CALM_MINUTES * 60000;
+    unsigned n = 0;
+
+    for (const struct reign_row *row = s->history; row < s->history + s->n_history; row++) {
+        const bool is_recent =
+            row->wall_ms + calm_ms > core->wall_ms && row->wall_ms < core->wall_ms + calm_ms;
+
+        n += is_recent && row->reign > 1 && reign_cause_of(row) != REIGN_CAUSE_PLANNED;
+    }
+    return n;
+}
+
+enum short_lease_doubt
+short_lease_doubt(const struct core *core)
+{
+    if (!short_lease_is_in_force(core) || core->state.holder != core->durable.id) {
+        return SHORT_LEASE_NO_DOUBT;
+    }
+    if (short_lease_count_failovers(core) >= FAILOVERS_MAX) {
+        return SHORT_LEASE_MANY_FAILOVERS;
+    }
+    return mono_reached(core->now, core->short_lease.long_until) ? SHORT_LEASE_NO_DOUBT
+                                                                 : SHORT_LEASE_LATE_RENEWAL;
+}
+
 uint32_t
 short_lease_to_ask_ms(const struct core *core)
 {
-    const bool is_short = is_in_force(core) && serves_undisturbed(core) &&
-                          mono_reached(core->now, core->short_lease.long_until);
+    const bool is_short = short_lease_is_in_force(core) && serves_undisturbed(core) &&
+                          short_lease_doubt(core) == SHORT_LEASE_NO_DOUBT;
 
     return is_short ? core->config.short_lease_ms : core->state.declaration.lease_ms;
 }
@@ -68,7 +100,7 @@ wait_until(const struct core *core)
 void
 short_lease_note_answer(struct core *core, struct effect_list *fx, struct mono sent_at)
 {
-    if (!is_in_force(core) || !mono_before(core->short_lease.renewed_from, sent_at)) {
+    if (!short_lease_is_in_force(core) || !mono_before(core->short_lease.renewed_from, sent_at)) {
         return;
     }
     core->short_lease.renewed_from = sent_at;
@@ -81,7 +113,7 @@ short_lease_note_answer(struct core *core, struct effect_list *fx, struct mono s
 void
 short_lease_watch(struct core *core)
 {
-    if (is_in_force(core) && core_is_in_lapse(core)) {
+    if (short_lease_is_in_force(core) && core_is_in_lapse(core)) {
         note_late(core);
     }
 }

@@ -13,7 +13,23 @@
 #include "agent/core/io/effect.h"
 #include "agent/core/view/view.h"
 
+#define SHORT_LEASE_CALM_MINUTES 10
+
+/* Why the holder asks for whole leases, although short ones are in force. */
+enum short_lease_doubt {
+    SHORT_LEASE_NO_DOUBT,
+    SHORT_LEASE_LATE_RENEWAL,
+    SHORT_LEASE_MANY_FAILOVERS,
+};
+
 /* ---- holder ---- */
+
+bool short_lease_is_in_force(const struct core *core);
+
+enum short_lease_doubt short_lease_doubt(const struct core *core);
+
+/* The unplanned changes of the primary in the last SHORT_LEASE_CALM_MINUTES. */
+unsigned short_lease_count_failovers(const struct core *core);
 
 /* The length of the lease to ask for now. */
 uint32_t short_lease_to_ask_ms(const struct core *core);

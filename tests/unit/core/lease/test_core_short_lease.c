@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "agent/core/advice/warnings.h"
 #include "tests/lib/corelab.h"
 
 #define SHORT_MS 500
@@ -32,6 +33,26 @@ static uint32_t
 lease_ms(void)
 {
     return lab.nodes[0].core.lease.length_ms;
+}
+
+static void
+note_code(void *code, const struct warning *w)
+{
+    if (w->flag != NULL && strcmp(w->flag, "is_local") == 0) {
+        *(const char **)code = w->code;
+    }
+}
+
+static const char *
+warning_of_primary(void)
+{
+    static struct picture picture;
+    const struct core *core = &lab.nodes[lab_primary(&lab)].core;
+    const char *code = "none";
+
+    picture_of_core(&picture, core, core->now, core->wall_ms);
+    core_warnings(&(struct warning_sink){&picture, note_code, &code});
+    return code;
 }
 
 static void
@@ -60,9 +81,31 @@ a_slow_agent_keeps_its_reign_and_then_asks_for_long_leases(void **state)
     lab_run(&lab, 800);
     assert_int_equal(lab_primary(&lab), 0);
     assert_int_equal(lease_ms(), 2000);
+    assert_string_equal(warning_of_primary(), "renewal_late");
     lab_run(&lab, 32000);
     assert_int_equal(lease_ms(), SHORT_MS);
+    assert_string_equal(warning_of_primary(), "none");
     assert_int_equal(lab.nodes[1].core.state.reign, 1);
+}
+
+static void
+a_cluster_that_fails_over_again_and_again_slows_down_for_a_while(void **state)
+{
+    (void)state;
+    begin(3, FAILOVER_AUTO);
+    for (int i = 0; i < 10; i++) {
+        const unsigned lost = (unsigned)lab_primary(&lab);
+
+        assert_int_equal(lab.nodes[lost].core.lease.length_ms, SHORT_MS);
+        lab_power_off(&lab, lost);
+        lab_run(&lab, 3000);
+        lab_power_on(&lab, lost);
+        lab_run(&lab, 35000);
+    }
+    assert_int_equal(lab.nodes[lab_primary(&lab)].core.lease.length_ms, 2000);
+    assert_string_equal(warning_of_primary(), "many_failovers");
+    lab_run(&lab, 240000);
+    assert_int_equal(lab.nodes[lab_primary(&lab)].core.lease.length_ms, SHORT_MS);
 }
 
 static void
@@ -127,6 +170,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_machine_that_is_off_or_cut_off_is_replaced_within_a_second),
         cmocka_unit_test(a_slow_agent_keeps_its_reign_and_then_asks_for_long_leases),
+        cmocka_unit_test(a_cluster_that_fails_over_again_and_again_slows_down_for_a_while),
         cmocka_unit_test(a_frozen_agent_is_replaced_after_the_declared_lease),
         cmocka_unit_test(a_stall_of_all_agents_is_no_silence),
         cmocka_unit_test(where_nobody_would_take_over_the_lease_stays_long),
