@@ -44,6 +44,7 @@
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/process/pg_work.h"
 #include "agent/postgres/replication/pg_logical.h"
+#include "agent/postgres/replication/pg_prewarm.h"
 #include "agent/postgres/replication/pg_slots.h"
 #include "agent/postgres/replication/pg_sync.h"
 #include "agent/postgres/replication/pg_unlogged.h"
@@ -165,6 +166,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop},
     {.init = pg_collation_init, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
     {.open = pg_unlogged_open, .on_look = pg_unlogged_on_look, .yields_to_clients = true},
+    {.open = pg_prewarm_open, .start = pg_prewarm_start, .on_look = pg_prewarm_on_look, .stop = pg_prewarm_stop},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close},
     {.open = pg_sync_open, .start = pg_sync_start, .on_look = pg_sync_on_look, .stop = pg_sync_stop, .close = pg_sync_close,
      .add_settings = pg_sync_add_settings, .on_foreign_names = pg_sync_on_foreign_names},

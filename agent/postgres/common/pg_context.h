@@ -34,6 +34,7 @@ enum pg_job_kind {
     PG_JOB_DISCARD,  /* removes data that were replaced */
     PG_JOB_SURVEY,
     PG_JOB_UPGRADE,
+    PG_JOB_PREWARM,
     PG_JOB_KINDS,
 };
 
@@ -138,6 +139,7 @@ struct postgres {
     struct pg_diverged *diverged;       /* pg_diverged.c */
     struct pg_watch *watch;             /* pg_watch.c */
     struct pg_unlogged *unlogged;       /* pg_unlogged.c */
+    struct pg_prewarm *prewarm;         /* pg_prewarm.c */
     struct pg_upkeep *upkeep;           /* pg_upkeep.c */
     struct pg_upgrade *upgrade;         /* pg_upgrade.c */
     struct pg_archive *archive;         /* pg_archive.c */
