@@ -116,8 +116,8 @@ def picture(result):
     return "\n".join([*parts, "</svg>\n"])
 
 
-def replace(page, name, content):
-    begin, end = f"<!-- tests/bench/peers writes this: {name} -->\n", "<!-- end -->\n"
+def replace(page, name, content, program="peers"):
+    begin, end = f"<!-- tests/bench/{program} writes this: {name} -->\n", "<!-- end -->\n"
     with open(f"{ROOT}/{page}", encoding="utf-8") as f:
         old = f.read()
     if begin not in old:

@@ -15,6 +15,7 @@ import tempfile
 from typing import Iterator
 
 import cost
+import figures
 import gateways
 from gateways import labs
 from pooler import POSTGRES
@@ -167,6 +168,7 @@ def measure(events: list[str], args: argparse.Namespace) -> tuple[bool, dict[str
     finally:
         bench.lab.down(purge=True)
     for what, ratios, goal, is_met in rows:
+        figures.record(what, "ratio", ratios)
         print(f"{what:56s} {median(ratios):5.2f} ({min(ratios):.2f} to {max(ratios):.2f})  "
               f"{goal:8s}{'' if is_met else 'MISSED'}")
     return all(row[3] for row in rows), {row[0]: row[1] for row in rows}
