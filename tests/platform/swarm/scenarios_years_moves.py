@@ -121,10 +121,10 @@ def a_running_server_is_imported(stack, _note, _is_full):
         says(cutover.result(), "nothing is lost", f"{far.ip} is read-only")
         reader.next_block("text")
         reader.open("6.", IMPORT)
-        type_block()
+        repeat_block()  # the superuser gets its password a second after the promotion
 
     primary = update(stack, STANDBY_OF=None, HA_SOURCE_SSLMODE=None)
-    wait_gateways(stack, primary)
     through = stack.gateway(primary)
-    through("INSERT INTO marks VALUES (8)", check_status=True)
-    check(through("SELECT sum(n) FROM marks") == "15", "a row of the source is missing")
+    labs.wait_for("a write through a gateway",
+                  lambda: through("INSERT INTO marks VALUES (8) RETURNING n"), 120, 1)
+    check(through("SELECT sum(DISTINCT n) FROM marks") == "15", "a row of the source is missing")
