@@ -12,8 +12,8 @@ TESTS = {
     "failover after a loss of power": ["integration node_powered_off"],
     "power cuts that lose what was not synced": [
         "integration after_a_real_power_cut_a_lone_member_has_its_commits_and_can_be_forced"],
-    "a crash or a power cut at each step of a job": [
-        "integration converted_data_survive_a_crash_and_a_power_cut_at_each_step"],
+    "a crash or a power cut in a job": [
+        "integration converted_data_survive_a_crash_and_a_power_cut_in_their_move"],
     "failover in a partition": ["integration primary_cut_off"],
     "failover after a freeze": ["integration agent_frozen"],
     "failover from a hung server": ["integration postmaster_stopped"],

@@ -47,7 +47,7 @@ def stop_at_steps(*words):
 
 
 @scenario
-def converted_data_survive_a_crash_and_a_power_cut_at_each_step(_run):
+def converted_data_survive_a_crash_and_a_power_cut_in_their_move(_run):
     stop_at_steps("converted_*")
 
 

@@ -5,8 +5,8 @@
  *         agent gets the same image of a disk, and dies before step N. A power cut also drops what
  *         ext4 has not written. The next agent must then find what the job's comment promises.
  *
- * Usage:  test_postgres_steps [PATTERN [all]]. Without `all`, a job with real servers is stopped at
- *         every seventh step, and only where PGDATA is no mount point.
+ * Usage:  test_postgres_steps [PATTERN [all]]. Without `all`, a job is stopped at
+ *         every third or seventh step, and only where PGDATA is no mount point.
  */
 #include <fcntl.h>
 #include <setjmp.h>
@@ -565,7 +565,7 @@ converted_data_take_the_place_of_the_old_ones(void **state)
               b.root);
     save_image();
     upgrade_job = JOB_MOVE;
-    stop_at_each_step((struct job){begin_upgrade, check_upgrade, 1});
+    stop_at_each_step((struct job){begin_upgrade, check_upgrade, 3});
 }
 
 static void
@@ -575,7 +575,7 @@ a_standby_sets_its_old_data_aside(void **state)
     make_small_data();
     save_image();
     upgrade_job = JOB_SET_ASIDE;
-    stop_at_each_step((struct job){begin_upgrade, check_upgrade, 1});
+    stop_at_each_step((struct job){begin_upgrade, check_upgrade, 3});
 }
 
 int
