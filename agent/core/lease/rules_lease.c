@@ -162,11 +162,20 @@ needs_long_lease(const struct core *core)
     return core->config.short_lease_ms != 0 && core->lease.asked_ms < short_lease_to_ask_ms(core);
 }
 
+static struct mono
+question_due_at(const struct core *core)
+{
+    return needs_long_lease(core) ? core->now : mono_add(core->lease.asked_at, ask_every_ms(core));
+}
+
+/* A question can become due after ask() has run: the rest of the step may grant a short lease,
+ * which sets a faster pace, or begin work on the server. */
 bool
 lease_asks_at(const struct core *core, struct mono *at)
 {
-    *at = needs_long_lease(core) ? mono_add(core->now, 1)
-                                 : mono_add(core->lease.asked_at, ask_every_ms(core));
+    const struct mono due = question_due_at(core);
+
+    *at = mono_before(core->now, due) ? due : mono_add(core->now, 1);
     return asks(core);
 }
 
@@ -174,10 +183,9 @@ static void
 ask(struct core *core, struct effect_list *fx)
 {
     struct message m = {.type = MESSAGE_LEASE_REQUEST};
-    struct mono at;
 
-    if (!lease_asks_at(core, &at) ||
-        (core->lease.asked_at.ms != 0 && mono_before(core->now, at) && !needs_long_lease(core))) {
+    if (!asks(core) ||
+        (core->lease.asked_at.ms != 0 && mono_before(core->now, question_due_at(core)))) {
         return;
     }
     m.lease_request.reign = core->state.reign;
