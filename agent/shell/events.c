@@ -165,6 +165,7 @@ on_view(void *data, const struct raft_view *view)
 {
     struct agent *agent = data;
     struct event e = {.type = EVENT_RAFT};
+    const bool has_other_servers = view->n_servers != agent->core.raft.n_servers;
 
     e.raft.role = (uint8_t)view->role;
     e.raft.is_ready = view->is_ready;
@@ -180,6 +181,9 @@ on_view(void *data, const struct raft_view *view)
         memcpy(e.raft.servers[i].address, view->servers[i].address, HA_ADDRESS_MAX);
     }
     agent_event(agent, &e);
+    if (has_other_servers && !agent->is_ending) {
+        agent_follow_members(agent);
+    }
 }
 
 static void

@@ -76,6 +76,12 @@ agent_follow_members(struct agent *agent)
     }
     const size_t n_of_cluster = agent->core.state.is_listed ? n_of_state : agent->n_members;
 
+    /* A removed member votes until Raft has let it go, and of two voters each needs the other. */
+    for (uint32_t i = 0; i < agent->core.raft.n_servers; i++) {
+        if (agent->core.raft.servers[i].is_voter) {
+            add_member(agent, agent->core.raft.servers[i].address);
+        }
+    }
     guides_dismiss(&agent->guides, &agent->core);
     for (size_t i = 0; i < HA_COUNT_OF(agent->guides.at); i++) {
         add_member(agent, agent->guides.at[i]);
