@@ -68,7 +68,7 @@ def a_commit_whose_wait_is_cancelled_stays_invisible_until_the_standbys_have_it(
     for how, *statements in (
             ("cancel", "COMMIT PREPARED '1'"), ("terminate", "COMMIT PREPARED '2'"),
             ("cancel", "INSERT INTO pay VALUES (4)"), ("terminate", "INSERT INTO pay VALUES (5)"),
-            ("", timeouts.replace("1s", "3s"),
+            ("", "SET statement_timeout = '3s'",  # a transaction_timeout would turn it off
              "DO 'BEGIN INSERT INTO pay VALUES (6); COMMIT; END'")):
         psql, pid = waiting_commit(lab, primary, *statements)
         if how:

@@ -26,7 +26,8 @@ def next_module(run):
     """The path of an ha_fence that is really of the next version."""
     source = f"{run.dir}/src"
     if not os.path.exists(source):
-        shutil.copytree(f"{ROOT}/fence", f"{source}/fence")
+        for folder in ("base", "fence", "trust"):
+            shutil.copytree(f"{ROOT}/{folder}", f"{source}/{folder}")
         labs.run("make", "-C", f"{source}/fence/ha_fence", "with_llvm=no", "USE_PGXS=1",
                  f"PG_CONFIG={labs.BIN}/pg_config", "COPT=-DHA_TEST_NEXT_LEVEL", timeout=120)
     return f"{source}/fence/ha_fence/ha_fence.so"
