@@ -12,6 +12,8 @@
  *   term, vote  are asked to be written again with what they are: a term that is on record leaves
  *               its vote alone (raft/io.c).
  *   append      is preceded by a truncation, also where nothing is to go (raft/io_disk.c).
+ *   probe       A follower that was silent between two ticks is probed, which every follower of a
+ *               quiet group is, and gets a new entry only with the next heartbeat: compat_apply().
  *   capacity    The leader refuses entries when a disk has no room reserved; ours says so by
  *               failing, so there is no threshold.
  *   pre-vote    A result says whether it answers one, as yes or no, and counts only if it also
@@ -87,6 +89,23 @@ compat_set_up(struct raft *r)
     (void)r;
 #else
     raft_set_capacity_threshold(r, 0);
+#endif
+}
+
+/* As raft_apply() with one entry, which leaves for all followers at once. */
+static inline int
+compat_apply(struct raft *r, struct raft_apply *req, struct raft_buffer *buf, raft_apply_cb cb)
+{
+#if RAFT_VERSION_NUMBER < 1700
+    return raft_apply(r, req, buf, 1, cb);
+#else
+    const unsigned heartbeat_ms = r->heartbeat_timeout;
+
+    raft_set_heartbeat_timeout(r, 0);
+    const int rv = raft_apply(r, req, buf, 1, cb);
+
+    raft_set_heartbeat_timeout(r, heartbeat_ms);
+    return rv;
 #endif
 }
 

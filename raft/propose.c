@@ -14,6 +14,7 @@
 #include "base/codec.h"
 #include "base/next_level.h"
 #include "base/require.h"
+#include "raft/compat.h"
 #include "raft/node_internal.h"
 
 #define PROPOSED_BYTES_MAX 64
@@ -217,7 +218,7 @@ queue_submit(struct raft_node *node)
     q->req.data = node;
     q->is_submitted = true;
     q->is_answered = false;
-    const int rv = raft_apply(&node->raft, &q->req, &buf, 1, apply_cb);
+    const int rv = compat_apply(&node->raft, &q->req, &buf, apply_cb);
     if (rv != 0) {
         q->is_submitted = false;
         raft_free(buf.base);

@@ -12,6 +12,7 @@
 #include "agent/net/peer/peer.h"
 #include "base/codec.h"
 #include "base/level.h"
+#include "raft/compat.h"
 #include "tests/lib/raft_alone.h"
 #include "tests/unit/golden.h"
 
@@ -122,12 +123,39 @@ a_follower_takes_a_longer_answer(void **state)
     alone_free(a);
 }
 
+/* libraft 0.22 takes a follower for unreachable after one tick without a message from it. */
+static void
+a_proposal_in_a_quiet_group_waits_for_no_heartbeat(void **state)
+{
+    struct alone *a = alone_new(0);
+    struct command c = {.type = COMMAND_PAUSE};
+    struct raft_view view;
+    struct raft_message m;
+
+    (void)state;
+    const uint64_t term = alone_win(a);
+
+    raft_node_get_view(a->node, &view);
+    alone_hear_success(a, 2, term, view.last_index);
+    for (int i = 0; i < 3; i++) {
+        alone_hear_success(a, 3, term, view.last_index);
+        alone_wait(a, a->tick_ms);
+    }
+    alone_forget_sent(a);
+    assert_int_equal(raft_node_propose(a->node, &c, NULL, NULL), HA_OK);
+    alone_settle(a);
+    assert_true(alone_last_sent(a, 2, RAFT_IO_APPEND_ENTRIES, &m));
+    assert_int_equal(m.append_entries.n_entries, 1);
+    alone_free(a);
+}
+
 int
 main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_takes_a_longer_proposal),
         cmocka_unit_test(a_follower_takes_a_longer_answer),
+        cmocka_unit_test(a_proposal_in_a_quiet_group_waits_for_no_heartbeat),
     };
 
     golden_init(argc, argv);
