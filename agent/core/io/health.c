@@ -92,6 +92,9 @@ is_closed(const struct health *h, int64_t limit_ms, struct mono now)
 enum health_verdict
 health_judge(const struct health *h, int64_t limit_ms, struct mono now)
 {
+    const int64_t silence_ms =
+        h->has_committed && limit_ms != 0 ? limit_ms + HEALTH_UNSEEN_MS : limit_ms;
+
     if (!h->has_committed && !is_silent(h->done_at, limit_ms, now)) {
         return HEALTH_UNKNOWN;
     }
@@ -101,7 +104,7 @@ health_judge(const struct health *h, int64_t limit_ms, struct mono now)
     if (h->n_read_only >= LOOKS_IN_A_ROW) {
         return HEALTH_READ_ONLY;
     }
-    if (is_silent(h->done_at, limit_ms, now) || is_closed(h, limit_ms, now) ||
+    if (is_silent(h->done_at, silence_ms, now) || is_closed(h, silence_ms, now) ||
         (h->host.is_postmaster_stopped && is_silent(h->running_at, limit_ms, now))) {
         return HEALTH_HUNG;
     }

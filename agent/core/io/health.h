@@ -22,6 +22,10 @@
 #include "agent/core/io/space.h"
 #include "base/mono.h"
 
+/* The canary rests a second before a stall begins, and the agent may look more than a second after
+ * its end. So the silence between two commits is up to this much longer than the stall. */
+#define HEALTH_UNSEEN_MS 2500
+
 enum health_verdict {
     HEALTH_UNKNOWN = 0, /* it has not committed since it came up, a moment ago */
     HEALTH_WELL,

@@ -15,6 +15,7 @@
 #include "tests/lib/corelab.h"
 
 #define SICK_MS 3000
+#define SILENCE_MS (SICK_MS + HEALTH_UNSEEN_MS)
 
 static struct lab lab;
 static bool is_silent[SIM_NODES_MAX];
@@ -73,7 +74,7 @@ a_hung_server_is_killed_and_another_takes_over(void **state)
     (void)state;
     begin(FAILOVER_AUTO);
     is_silent[0] = true;
-    run(SICK_MS - 1000);
+    run(SILENCE_MS - 1000);
     assert_int_equal(lab_primary(&lab), 0);
     run(4000);
     assert_true(lab_primary(&lab) > 0);
@@ -110,7 +111,7 @@ under_declared_an_operator_can_replace_or_restart_a_hung_server(void **state)
     for (int wanted = 0; wanted <= 1; wanted++) {
         begin(FAILOVER_DECLARED);
         is_silent[0] = true;
-        run(5000);
+        run(SILENCE_MS + 2000);
         if (wanted == 0) {
             lab_request(&lab, 0, REQUEST_RESTART);
         } else {
@@ -150,7 +151,7 @@ an_agent_that_did_not_run_blames_nobody(void **state)
     begin(FAILOVER_AUTO);
     is_silent[0] = true;
     run(1000);
-    lab_run(&lab, SICK_MS - 2500);
+    lab_run(&lab, SILENCE_MS - 2500);
     lab_freeze(&lab, 0, 1200);
     lab_run(&lab, 1200);
     lab_run(&lab, 400); /* more than the limit after the last answer */
@@ -259,7 +260,7 @@ a_server_that_cannot_be_killed_lets_the_lease_run_out(void **state)
     begin(FAILOVER_AUTO);
     is_silent[0] = true;
     lab.nodes[0].is_kill_stuck = true;
-    run(4000);
+    run(SILENCE_MS + 1000);
     assert_true(lab.nodes[0].core.server.is_killing);
     run(6000); /* one promise and an appointment */
     assert_true(lab_primary(&lab) > 0);

@@ -13,6 +13,7 @@
 #include "agent/core/io/health.h"
 
 #define LIMIT 10000
+#define SILENCE (LIMIT + HEALTH_UNSEEN_MS) /* between two commits */
 #define RESERVE (64U << 20)
 
 static struct health h;
@@ -74,8 +75,8 @@ a_server_that_never_began_a_session_is_hung(void **state)
     begin();
     answer(1000, true, true, false);
     answer(1000 + LIMIT, true, true, false);
-    assert_int_equal(judge(1000 + LIMIT), HEALTH_WELL);
-    assert_int_equal(judge(1001 + LIMIT), HEALTH_HUNG);
+    assert_int_equal(judge(1000 + SILENCE), HEALTH_WELL);
+    assert_int_equal(judge(1001 + SILENCE), HEALTH_HUNG);
 }
 
 static void
@@ -84,13 +85,26 @@ silence_of_the_whole_limit_is_an_illness_and_not_a_moment_less(void **state)
     (void)state;
     begin();
     answer(5000, true, true, true);
-    for (int64_t at = 5000; at <= 5000 + LIMIT; at++) {
+    for (int64_t at = 5000; at <= 5000 + SILENCE; at++) {
         assert_int_equal(judge(at), HEALTH_WELL);
     }
-    assert_int_equal(judge(5000 + LIMIT + 1), HEALTH_HUNG);
+    assert_int_equal(judge(5000 + SILENCE + 1), HEALTH_HUNG);
     answer(20000, true, false, true);
     assert_int_equal(judge(20000), HEALTH_WELL);
     assert_int_equal(health_judge(&h, 0, mono_ms(900000)), HEALTH_WELL); /* switched off */
+}
+
+static void
+a_stall_of_the_whole_limit_is_no_illness_wherever_it_begins(void **state)
+{
+    (void)state;
+    for (int64_t rested = 0; rested <= 1000; rested += 100) {
+        const int64_t seen_at = 5000 + rested + LIMIT + 1000;
+
+        begin();
+        answer(5000, true, true, true);
+        assert_int_equal(judge(seen_at - 1), HEALTH_WELL);
+    }
 }
 
 static void
@@ -143,11 +157,11 @@ errors_in_place_of_commits_are_an_illness(void **state)
     (void)state;
     begin();
     answer(1000, true, true, true);
-    for (int64_t at = 2000; at <= 1000 + LIMIT; at += 1000) {
+    for (int64_t at = 2000; at <= 1000 + SILENCE; at += 1000) {
         answer(at, false, true, true);
         assert_int_equal(judge(at), HEALTH_WELL);
     }
-    assert_int_equal(judge(1001 + LIMIT), HEALTH_HUNG);
+    assert_int_equal(judge(1001 + SILENCE), HEALTH_HUNG);
 }
 
 static void
@@ -270,7 +284,7 @@ who_did_not_listen_blames_nobody(void **state)
     answer(1000, true, true, true);
     health_excuse(&h, mono_ms(60000));
     assert_int_equal(judge(60000), HEALTH_WELL);
-    assert_int_equal(judge(60001 + LIMIT), HEALTH_HUNG);
+    assert_int_equal(judge(60001 + SILENCE), HEALTH_HUNG);
     begin();
     health_excuse(&h, mono_ms(60000));
     assert_int_equal(judge(60000), HEALTH_UNKNOWN);
@@ -287,7 +301,7 @@ a_silent_file_system_is_the_least_of_all(void **state)
     look(1, &p);
     answer(LIMIT, true, true, true);
     assert_int_equal(judge(LIMIT + 2), HEALTH_DISK_SILENT);
-    assert_int_equal(judge(2 * LIMIT + 1), HEALTH_HUNG);
+    assert_int_equal(judge(LIMIT + SILENCE + 1), HEALTH_HUNG);
 }
 
 int
@@ -297,6 +311,7 @@ main(void)
         cmocka_unit_test(a_server_has_the_whole_limit_for_its_first_answer_and_no_more),
         cmocka_unit_test(a_server_that_never_began_a_session_is_hung),
         cmocka_unit_test(silence_of_the_whole_limit_is_an_illness_and_not_a_moment_less),
+        cmocka_unit_test(a_stall_of_the_whole_limit_is_no_illness_wherever_it_begins),
         cmocka_unit_test(a_slow_server_is_never_sick),
         cmocka_unit_test(one_stuck_session_is_no_illness_while_a_new_one_commits),
         cmocka_unit_test(no_new_session_is_an_illness_though_old_ones_commit),
