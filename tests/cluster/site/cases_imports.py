@@ -200,7 +200,7 @@ def a_cluster_of_patroni_is_imported_after_its_switchover(run):
     finally:
         sys.path.pop(0)
     i = Import(run, members=2, sources=2, make=make, HA_SOURCE_SSLMODE="disable")
-    i.lab.hosts, i.lab.timing = [n.ip for n in i.sources], "fast"
+    i.lab.hosts, i.lab.timing, i.lab.is_sync = [n.ip for n in i.sources], "fast", False
     i.lab.write_secret("superuser", os.urandom(16).hex())
     for n in i.sources:
         n.pgdata = f"{n.dir}/data/{n.ip}"
