@@ -9,6 +9,7 @@ import contextlib
 import itertools
 import os
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -24,6 +25,7 @@ MEMORY_BYTES = 400 << 20  # the hog alone uses as much
 SWAP_BYTES = 1 << 30
 PHASES = (("cpu",), ("disk",), ("memory",), ("cpu", "disk", "memory"))
 PHASE_S = 30
+STALL_S = 10
 WITH_ME = ("setpriv", "--pdeathsig", "KILL")
 MEMORY_HOG = """import mmap, sys
 open("/proc/self/oom_score_adj", "w").write("1000")
@@ -148,6 +150,44 @@ def hogs_of(kinds, mount, n_hogs, is_swapping):
         yield [sys.executable, "-c", MEMORY_HOG, str(MEMORY_BYTES // (1 if is_swapping else 2))]
 
 
+def stall(mount):
+    labs.run("fsfreeze", "--freeze", mount)
+    try:
+        labs.let_pass(STALL_S)
+    finally:
+        labs.run("fsfreeze", "--unfreeze", mount)
+
+
+def lose_packets(lab, percent):
+    labs.run("ip", "netns", "exec", f"{lab.prefix}-sw", "nft", "-f", "-", input=f"""
+        table bridge lossy {{
+            chain forward {{
+                type filter hook forward priority 0
+                numgen random mod 10000 < {round(100 * percent)} drop
+            }}
+        }}""")
+
+
+class PatientClient:
+    """Two sessions that write, wait for as long as it takes, and end at their first error."""
+
+    def __init__(self, lab, undo):
+        lab.primary().sql("CREATE TABLE patient ()")
+        write(f"{lab.dir}/patient.sql", "INSERT INTO patient DEFAULT VALUES")
+        self.pgbench = subprocess.Popen(
+            ["ip", "netns", "exec", f"{lab.prefix}-sw", f"{labs.BIN}/pgbench", "-n", "-c2", "-R20",
+             "-T86400", "-f", f"{lab.dir}/patient.sql", "-h", lab.primary().ip, "-U", lab.user,
+             lab.database], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+            env={**os.environ, "PGPASSFILE": f"{lab.dir}/secrets/pgpass"})
+        undo.callback(self.pgbench.wait)
+        undo.callback(self.pgbench.kill)
+
+    def errors(self):
+        self.pgbench.send_signal(signal.SIGALRM)  # as when its time is over
+        said = self.pgbench.communicate(timeout=60)[1]
+        return said.splitlines()[0] if self.pgbench.returncode != 0 else 0
+
+
 class Watch:
     """What the agents count, and what the machine shows meanwhile."""
 
@@ -196,10 +236,11 @@ class Watch:
             "in swap, kB": self.agent_kb["Swap"]}
 
 
-def starve(directory, seconds, n_hogs=None, is_urgent=True, short_lease_ms=0):
+def starve(directory, seconds, n_hogs=None, is_urgent=True, short_lease_ms=0, phases=PHASES,
+           loss_percent=0):
     """-> (what must be 0, other figures), both by name. The agents' logs stay in `directory`."""
     n_hogs = 2 * os.cpu_count() if n_hogs is None else n_hogs
-    n_phases = len(PHASES) * max(1, round(seconds / PHASE_S / len(PHASES)))
+    n_phases = len(phases) * max(1, round(seconds / PHASE_S / len(phases)))
     with contextlib.ExitStack() as undo:
         try:
             group = Group(undo)
@@ -220,8 +261,11 @@ def starve(directory, seconds, n_hogs=None, is_urgent=True, short_lease_ms=0):
         writers = lab.write(seconds=int(2 * seconds) + 600, threads=2, pause_us=50_000)
         begun = labs.boottime_ns()
         writers.wait_acks(begun)
+        patient = PatientClient(lab, undo)
         watch = Watch(lab)
-        for kinds in itertools.islice(itertools.cycle(PHASES), n_phases):
+        if loss_percent:
+            lose_packets(lab, loss_percent)
+        for kinds in itertools.islice(itertools.cycle(phases), n_phases):
             with contextlib.ExitStack() as phase:
                 phase.callback(group.limit_disk, device, False)
                 phase.callback(group.limit_memory, False)
@@ -233,6 +277,8 @@ def starve(directory, seconds, n_hogs=None, is_urgent=True, short_lease_ms=0):
                         phase.callback(hog.kill)
                 group.limit_disk(device, "disk" in kinds)
                 end = time.monotonic() + seconds / n_phases
+                if "stall" in kinds:
+                    stall(mount)
                 while time.monotonic() < end:
                     labs.let_pass(0.25)
                     watch.look(kinds)
@@ -241,6 +287,7 @@ def starve(directory, seconds, n_hogs=None, is_urgent=True, short_lease_ms=0):
         harms, figures = watch.result()
         if short_lease_ms:  # clients wait through a lapse, unless the fence counts an error
             figures["pauses"] = harms.pop("leases lost")
+        harms["a client's error"] = patient.errors()
         acks = writers.stop()
         harms["second primaries"] = len(labs.two_primaries(acks))
         harms["rows lost"] = len(labs.lost(acks, lab))
