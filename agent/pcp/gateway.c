@@ -31,7 +31,7 @@ struct run {
     struct gateway_facts facts;
     struct pcp_op ops[PCP_OPS_MAX];
     uint32_t n_ops;
-    const char *password;
+    bool is_second_login;
 };
 
 struct gateways {
@@ -251,7 +251,6 @@ begin(struct run *run, const char *password, struct err *err)
                                       .data = run};
     const int rc = pcp_begin(&config, run->ops, run->n_ops, &run->pcp, err);
 
-    run->password = password;
     if (rc != HA_OK) {
         run->pcp = NULL;
     }
@@ -264,11 +263,14 @@ on_done(void *data, int rc, const struct pcp_session *s)
     struct run *run = data;
     struct gateways *g = run->owner;
     struct gateway_facts facts = run->facts;
-    const char *other = g->config.password_other;
+    /* A rotation may have swapped the two since the login began. */
+    const char *other = strcmp(s->password, g->config.password) == 0 ? g->config.password_other
+                                                                     : g->config.password;
 
     run->pcp = NULL;
-    if (rc == HA_EAUTH && other != NULL && other[0] != 0 && run->password != other &&
+    if (rc == HA_EAUTH && other != NULL && other[0] != 0 && !run->is_second_login &&
         begin(run, other, NULL) == HA_OK) {
+        run->is_second_login = true;
         return;
     }
     facts.rc = rc;
@@ -330,6 +332,7 @@ gateways_run(struct gateways *g, const char *address, const struct gateway_op *o
             run->ops[run->n_ops++] = (struct pcp_op){.verb = PCP_CHILDREN};
         }
         run->owner = g;
+        run->is_second_login = false;
         memset(&run->facts, 0, sizeof run->facts);
         (void)snprintf(run->facts.address, sizeof run->facts.address, "%s", address);
         facts.rc = begin(run, g->config.password, &err);

@@ -91,6 +91,7 @@ unit_tests = {
   'hapool/hapool_follow': [hapool_dep],
   'hapool/hapool_input': [hapool_dep],
   'hapool/hapool_voices': [hapool_dep],
+  'hapool/pcp_passwords': [pcp_dep],
   'hapool/pcp_wire': [pcp_wire_dep],
   'net/http': [base_dep, net_dep],
   'net/http_budget': [api_dep],
