@@ -58,7 +58,8 @@ def collation_version_differs(case):
     case.says(rf"the primary; {DIFFERS}.*\n.*hactl reindex", 30)
     case.primary = standby
     ask("DELETE FROM t WHERE n = 2")
-    check(reindex()[0] == 0 and files() != before, "the indexes were not built")
+    status, said = reindex()
+    check(status == 0 and files() != before, f"the indexes were not built: {said}")
     case.says_no_more(DIFFERS)
     check("nothing to do" in reindex()[1][0], "something is left")
     yield

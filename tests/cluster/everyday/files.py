@@ -171,8 +171,11 @@ def sockets_swept_everywhere(case):
 def run_directory_full(case):
     """/run and /dev/shm of the primary are full."""
     for place in "/run", "/dev/shm":
-        case.primary.exec("sh", "-c", f"mount -o remount,size=1m {place};"
-                          f" cat /dev/zero >{place}/big", check=False)
+        used_kb = int(case.primary.exec("df", "--output=used", place).stdout.split()[1])
+        case.primary.exec("mount", "-o", f"remount,size={used_kb + 1024}k", place)
+        said = case.primary.exec("dd", "if=/dev/zero", f"of={place}/big", "bs=1M", "count=64",
+                                 check=False)
+        check(said.returncode != 0, f"{place} is not full")
     labs.let_pass(8)
     yield
     for place in "/run", "/dev/shm":

@@ -7,7 +7,7 @@ import aftermath
 import clusters
 import disks
 import polling
-from harness import Skip, check, only_full, scenario, wait_for
+from harness import LabError, Skip, check, only_full, scenario, wait_for
 
 
 def slot(node, member, column):
@@ -55,7 +55,8 @@ def a_reader_or_a_paused_replay_delays_vacuum_for_a_limited_time(run):
         delete_a_row(n1)
         check(not is_vacuumed(n1), "the reader is not protected")
         wait_for("vacuum", lambda: is_vacuumed(n1), 30, every=0.5)
-    n3.sql("SELECT pg_wal_replay_resume()")
+    with contextlib.suppress(LabError):  # the replay may cancel this very statement
+        n3.sql("SELECT pg_wal_replay_resume()")
     wait_for("feedback again", lambda: slot(n1, n2, "xmin") and slot(n1, n3, "xmin"))
     aftermath.check_cluster(lab)
 

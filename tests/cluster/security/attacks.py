@@ -8,7 +8,13 @@ import clusters
 import harness
 
 PROOF_MAX = 160
-WITHOUT_ATTACK = ("reinits_fences_and_forced_acts_are_on_record",)  # and on_supply, of builds
+WITHOUT_ATTACK = (  # and on_supply, of builds
+    "a_cluster_secret_of_level_1_is_replaced_by_restarts",
+    "a_half_done_rotation_survives_a_copy_and_a_failover",
+    "a_member_without_its_key_says_so",
+    "a_repair_of_the_gateways_roles_that_fails_is_in_the_status",
+    "a_whole_life_needs_no_writable_root",
+    "reinits_fences_and_forced_acts_are_on_record")
 
 
 class Run(clusters.Run):

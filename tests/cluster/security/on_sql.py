@@ -160,8 +160,9 @@ def code_of_a_sql_user_never_runs_in_the_agents_sessions(run):
 @only_full
 def qualified_names_alone_keep_that_code_out(run):
     lab = run.cluster(nodes=2, lease_ms=20000, start=False, env={"HA_SYNC": "on"})
-    os.makedirs(f"{run.dir}/agent/shell")  # it finds the fence as in the tree of the build
-    os.symlink(os.path.abspath(f"{lab.haagent}/../../../fence"), f"{run.dir}/fence")
+    os.makedirs(f"{run.dir}/agent/shell")  # it finds its helpers as in the tree of the build
+    for folder in ("fence", "tools"):
+        os.symlink(os.path.abspath(f"{lab.haagent}/../../../{folder}"), f"{run.dir}/{folder}")
     with open(lab.haagent, "rb") as f:
         program = f.read()
     check(PIN in program, "the agent pins its search_path in another way now")

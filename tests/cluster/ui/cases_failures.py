@@ -119,6 +119,6 @@ def a_follower_of_raft_says_what_to_type_too(run):
     leader = run.lab.node(primary.status()["raft"]["leader"])
     page = run.open(next(n for n in standbys if n is not leader))
     primary.power_off()
-    page.wait_text("#notices", f"The page of {leader.name}, which chooses the primary")
+    page.wait_text("#notices", f"For details, open the page of {leader.name}")
     lose_the_primary(run, primary)
     drop()

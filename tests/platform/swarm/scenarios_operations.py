@@ -88,7 +88,7 @@ def a_reinstalled_node_is_rebuilt(stack, _note, _is_full):
     node.power_on()
     load_images(stack, node)
     stack.lab.join(node)
-    stack.wait_healthy(seconds=300)
+    stack.wait_ready(seconds=300)  # a base backup streams too
     check(stack.sql(node.ip, "SELECT count(*) FROM hawser_ledger") == rows, "its data are there")
     wait_gateways(stack, stack.wait_primary())
 
