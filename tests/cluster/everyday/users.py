@@ -258,8 +258,9 @@ def replicator_dropped(case):
 
 def full_of_superusers(case):
     """Superusers hold every connection, and come back at once."""
+    places = int(case.ask(case.primary, "SHOW max_connections"))  # an earlier case may raise it
     mine, case.lab.user = case.lab.user, DBA
-    case.lab.write(threads=40, seconds=30, name="crowd", pause_us=200_000)
+    case.lab.write(threads=places, seconds=30, name="crowd", pause_us=200_000)
     case.lab.user = mine
     case.says("all connections for ordinary roles are taken", 25)
     labs.let_pass(10)
