@@ -33,7 +33,9 @@ export function nameAt(status, address) {
 
 // One of the agent's sentences, with the members' names in the place of their addresses.
 export function withNames(status, text) {
-    return text.replace(/[0-9a-f:.]*[0-9a-f]/g, (address) => nameAt(status, address));
+    return status.members
+        .reduce((rest, m) => rest.replaceAll(`${m.address} (${m.name})`, m.address), text)
+        .replace(/[0-9a-f:.]*[0-9a-f]/g, (address) => nameAt(status, address));
 }
 
 // `hactl explain` has the numbers.
