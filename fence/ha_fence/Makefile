@@ -9,7 +9,7 @@ EXTENSION = ha_fence
 DATA = ha_fence--1.0.sql
 EXTRA_CLEAN = ha_fence.control
 PG_CPPFLAGS = -I$(CURDIR)/../.. -I$(includedir)
-PG_CFLAGS = -fno-plt
+PG_CFLAGS = -fno-plt -Wno-declaration-after-statement
 SHLIB_LINK = -Wl,-Bsymbolic-functions
 
 PG_CONFIG ?= pg_config

@@ -7,7 +7,7 @@ from harness import check, only_full, scenario, wait_for
 
 # Until the standby has tried it.
 HOLD_PORT = ("import socket, time; s = socket.create_server(('', 8432)); c = s.accept();"
-             " time.sleep(1)")
+             " time.sleep(1); open('/run/was-tried', 'w')")
 
 
 def full_backups(repository):
@@ -86,10 +86,10 @@ def a_forgotten_option_does_not_leave_a_single_backup(run):
 
 @only_full
 def the_primarys_port_is_opened_again_for_a_standbys_backup(run):
+    """With pgBackRest 2.45 the agent does that; 2.55 tries again by itself."""
     n1 = run.backed_up(nodes=2).nodes[0]
-    failures = n1.log_text().count("HA_BACKUP_PORT ended")
     n1.exec("setsid", "-f", "sh", "-c", f"exec python3 -c \"{HOLD_PORT}\" >/dev/null 2>&1")
     wait_for("the port to be taken", lambda: ":8432" in n1.exec("ss", "-ltn").stdout)
     run.says("backup by n2", "backup")
-    check(n1.log_text().count("HA_BACKUP_PORT ended") > failures, "the port was free")
+    check(n1.exec("test", "-e", "/run/was-tried", check=False).returncode == 0, "the port was free")
     check(not run.events("backup_failed"), f"{run.events('backup_failed')}")

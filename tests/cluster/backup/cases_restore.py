@@ -108,6 +108,7 @@ def a_restore_never_replaces_data_and_says_so(run):
     n1.stop_agent()
     del lab.env["HA_RESTORE_FROM"], lab.env["HA_RESTORE_TO"]
     n1.start()
+    lab.wait_primary()
     run.wait_no_warning()
 
 

@@ -269,7 +269,8 @@ def a_truncated_page_ends_the_backends_not_the_fence(bench):
 def the_pgxs_makefile_builds_a_module_that_fences(bench):
     if not shutil.which("make"):
         raise Missing("no make here")
-    shutil.copytree("fence", f"{bench.dir}/src/fence")
+    for folder in ("base", "fence", "trust"):
+        shutil.copytree(folder, f"{bench.dir}/src/{folder}")
     done = subprocess.run(["make", "-C", f"{bench.dir}/src/fence/ha_fence", "with_llvm=no",
                            f"PG_CONFIG={PG_BIN}/pg_config", "USE_PGXS=1"],
                           capture_output=True, text=True)
