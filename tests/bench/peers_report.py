@@ -1,7 +1,7 @@
 """Makes the tables and the picture of tests/bench/peers from what it has measured.
 
 A result has the keys `sync`, `timing`, `notes` and `seen`: for each cluster and event, one record
-for each run.
+for each run. `short` has the same for the cluster with a short lease.
 """
 import math
 import os
@@ -13,6 +13,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 EVENTS = {"switchover": "planned switchover", "crash": "PostgreSQL is killed",
           "power": "the node loses power", "cut": "the node is cut off",
           "kill": "the agent is killed", "freeze": "the agent freezes"}
+OF_NODE = ("power", "cut")
+SHORT_LEASE_MS = 500
 COLOURS = ("#0b6e99", "#c2570c", "#6b7280")
 LEAST_S, MOST_S = 0.1, 100  # of the picture's axis
 LEFT, WIDTH, BAR = 160, 520, 14
@@ -65,8 +67,15 @@ def harm_table(result):
     return markdown(["harm to writes", *result["seen"]], rows) if rows else ""
 
 
+def short_lease_text(result, has_range=True):
+    found = [f"{outage(result['short'][event], 'kept', has_range)} when {EVENTS[event]}"
+             for event in events_of(result) if event in OF_NODE]
+    said = f"With `HA_SHORT_LEASE_MS={SHORT_LEASE_MS}`, Hawser's figure is {', and '.join(found)}."
+    return f"\n{textwrap.fill(said, 120)}\n" if found else ""
+
+
 def text(result):
-    return "\n".join((outage_table(result),
+    return "\n".join((outage_table(result) + short_lease_text(result),
                       harm_table(result) or "No cluster lost a write, or had a second primary.\n",
                       textwrap.fill(result["notes"], 120) + "\n"))
 
@@ -75,7 +84,7 @@ def headline(result):
     seen = result["seen"]
     return markdown(["seconds without writes", *seen], [
         [EVENTS[event], *(outage(runs[event], "kept", has_range=False) for runs in seen.values())]
-        for event in events_of(result)])
+        for event in events_of(result)]) + short_lease_text(result, has_range=False)
 
 
 def x_of(seconds):
@@ -127,9 +136,7 @@ def replace(page, name, content, program="peers"):
 
 
 def write(result):
-    name = f"{'synchronous' if result['sync'] else 'asynchronous'}, {result['timing']}"
-    replace("docs/performance.md", name, text(result))
-    if name == "asynchronous, fast":
-        replace("README.md", name, headline(result))
-        with open(f"{ROOT}/docs/images/outages.svg", "w", encoding="utf-8") as f:
-            f.write(picture(result))
+    replace("docs/performance.md", "outages", text(result))
+    replace("README.md", "outages", headline(result))
+    with open(f"{ROOT}/docs/images/outages.svg", "w", encoding="utf-8") as f:
+        f.write(picture(result))

@@ -16,7 +16,7 @@
  *   C AT SERVER                                  it is no longer
  *
  * usage: traffic --host H --port P [--user U] [--db D] [--writers N] [--readers N] [--first N]
- *                [--watch IP,IP --watch-port P --watch-user U] [--wait-ms N]
+ *                [--watch IP,IP --watch-port P --watch-user U] [--wait-ms N] [--pause-us N]
  *                --seconds S --out FILE
  * --first numbers the writers. With --wait-ms, writers and readers wait so long for a login and for
  * an answer. The password comes from PGPASSFILE. Ends after S seconds or on SIGTERM.
@@ -47,6 +47,7 @@ static struct pg_ask_server gateway = {NULL, "9999", "postgres", "postgres"};
 static const char *watch_user = "postgres";
 static const char *watch_port = "5432";
 static unsigned first_number;
+static unsigned pace_us = PACE_US;
 static unsigned login_ms = THROUGH_MS;
 static unsigned answer_ms = ANSWER_MS;
 static FILE *out;
@@ -134,7 +135,7 @@ write_rows(void *data)
             pg_ask_pause_us(RETRY_US);
             continue;
         }
-        pg_ask_pause_us(PACE_US);
+        pg_ask_pause_us(pace_us);
     }
     PQfinish(conn);
     return NULL;
@@ -245,6 +246,7 @@ main(int argc, char **argv)
                                             {"watch-port", required_argument, NULL, 'b'},
                                             {"watch-user", required_argument, NULL, 'c'},
                                             {"wait-ms", required_argument, NULL, 'm'},
+                                            {"pause-us", required_argument, NULL, 'e'},
                                             {"seconds", required_argument, NULL, 's'},
                                             {"out", required_argument, NULL, 'o'},
                                             {NULL, 0, NULL, 0}};
@@ -264,6 +266,7 @@ main(int argc, char **argv)
     watch_port = given['b'] != NULL ? given['b'] : watch_port;
     watch_user = given['c'] != NULL ? given['c'] : watch_user;
     first_number = given['f'] != NULL ? (unsigned)strtoul(given['f'], NULL, 10) : 0;
+    pace_us = given['e'] != NULL ? (unsigned)strtoul(given['e'], NULL, 10) : pace_us;
     if (given['m'] != NULL) {
         login_ms = answer_ms = (unsigned)strtoul(given['m'], NULL, 10);
     }

@@ -314,7 +314,8 @@ class Traffic:
     """Clients of one gateway (tests/lib/traffic.c), and what they saw."""
     count = 0
 
-    def __init__(self, lab, host, port, writers, readers, seconds, watch=False, wait_ms=None):
+    def __init__(self, lab, host, port, writers, readers, seconds, watch=False, wait_ms=None,
+                 pause_us=None):
         Traffic.count += 1
         self.lab = lab
         self.where = f"{host}:{port}"
@@ -324,6 +325,8 @@ class Traffic:
                  "--out", self.path]
         if wait_ms:
             words += ["--wait-ms", str(wait_ms)]
+        if pause_us:
+            words += ["--pause-us", str(pause_us)]
         if watch:
             words += ["--watch", ",".join(n.ip for n in lab.databases)]
         self.p = subprocess.Popen(
