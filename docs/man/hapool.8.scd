@@ -39,7 +39,8 @@ the library, at this price:
 - Pgpool-II does not verify the servers, and sends passwords also to one that declines
   TLS. Use it only on a network that you trust.
 - Pgpool-II reuses no connection, refuses a client too many at once, and needs a restart
-  for a new certificate. Its errors at a login name no cause.
+  for a new certificate. Its errors at a login name no cause, and with 4.6 a server's
+  warning ends a login. While many logins fail, it may not follow a new primary.
 - PgBouncer may send a cancel request at its read port to the wrong standby.
 - Refused logins are logged only as far as the pooler does so, without a limit. A hostssl
   rule of the servers does not demand TLS from the pooler's clients.

@@ -45,7 +45,9 @@ pgpool_preload_sources = files(
   'pgpool/cancel_preload.c',
   'pgpool/client_preload.c',
   'pgpool/full_preload.c',
+  'pgpool/greeting_preload.c',
   'pgpool/login_preload.c',
+  'pgpool/reaper_preload.c',
   'pgpool/tls_preload.c',
   'watch_preload.c',
 )

@@ -42,6 +42,12 @@ find_login(int fd)
     return fd >= 0 && fd < FDS_MAX ? logins[fd] : NULL;
 }
 
+bool
+watch_is_logging_in(int fd)
+{
+    return find_login(fd) != NULL;
+}
+
 void
 watch_end(int fd)
 {

@@ -23,6 +23,7 @@ enum watch_mark { WATCH_MARK_PARAMETER, WATCH_MARK_ROLE };
 /* After accept(); a Unix socket is not watched. False if the client must be dropped. */
 bool watch_begin(int fd, enum watch_mark mark);
 void watch_end(int fd);
+bool watch_is_logging_in(int fd); /* it has got neither ReadyForQuery nor an error */
 
 /* While the first is true, the pooler must read the socket with the second, as with read(). */
 bool watch_is_opening(int fd);

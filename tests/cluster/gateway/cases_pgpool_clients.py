@@ -3,17 +3,21 @@
 The scenarios share two databases and one gateway, which has its defaults unless one restarts it.
 """
 import concurrent.futures
+import contextlib
 import os
 import pathlib
+import shutil
 import signal
 import ssl
 import struct
 import subprocess
 import sys
+import threading
 import time
 
+from differential import address_of
 from gatewaylab import SHARED, metric, new_lab, share
-from harness import check, only_full
+from harness import Missing, check, only_full
 import clusters
 import gateways
 from gateways import labs
@@ -21,6 +25,7 @@ import polling
 import pooler_login
 import rest
 import stale
+from wire_session import PROTOCOL, message, strings
 
 sys.path.insert(0, f"{labs.ROOT}/tests/cluster/fence")
 import wire  # noqa: E402
@@ -524,10 +529,15 @@ def pgpool_takes_the_users_settings_and_lines(_run, lab):
 def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
     """Or the page on troubleshooting has Pgpool's words."""
     lab.nodes[0].sql("CREATE ROLE told LOGIN PASSWORD 'x'", "CREATE ROLE stale LOGIN PASSWORD 'x'",
-                     "CREATE ROLE locked PASSWORD 'x'")
-    lab.secret_file("users", "stale:old\n")
+                     "CREATE ROLE locked PASSWORD 'x'", "CREATE ROLE listed LOGIN PASSWORD 'x'")
+    lab.secret_file("users", "stale:old\nlisted:x\n")
     wait_replayed(lab)
     g = gateway(lab, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    for login, database, cause in (
+            (("stale", "old"), "postgres", 'password authentication failed for user "stale"'),
+            (("listed", "x"), "nowhere", 'database "nowhere" does not exist')):
+        said = ask(g, "", login, database, sslmode="disable")
+        check(cause in said, f"without TLS: {said}")
     for login, database, cause in (
             (("told", "y"), "postgres", 'password authentication failed for user "told"'),
             (("stale", "old"), "postgres", 'password authentication failed for user "stale"'),
@@ -541,6 +551,78 @@ def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
                          (("stale", "y"), "or password does not exist in backend")):
         said = ask(g, "", login, sslmode="disable")
         check(words in said and words in page, said)
+
+
+@sharing
+def a_warning_during_a_login_locks_nobody_out_of_pgpool(_run, lab):
+    """After a change of the C library, every login to a database gets one about its collation."""
+    lab.nodes[0].sql("CREATE ROLE warned LOGIN PASSWORD 'x'",
+                     "ALTER ROLE warned SET default_text_search_config = 'nowhere.none'",
+                     f"ALTER ROLE warned SET role = '{'r' * 63}'",
+                     "CREATE DATABASE warning TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE en",
+                     "UPDATE pg_database SET datcollversion = repeat('9', 5000)"
+                     " WHERE datname = 'warning'")
+    lab.secret_file("users", "warned:x\n")
+    wait_replayed(lab)
+    for balance in "", "on":
+        g = gateway(lab, PGPOOL_LOAD_BALANCE=balance, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+        for login, database, mode in ((("warned", "x"), "postgres", "require"),
+                                      (("warned", "x"), "warning", "disable"),
+                                      (SUPERUSER, "warning", "require")):
+            said = ask(g, "DO $$ BEGIN RAISE WARNING 'later'; END $$; SELECT current_user",
+                       login, database, sslmode=mode)
+            check(said.split() == [login[0], "WARNING:", "later"], said)
+    lab.nodes[0].sql("DROP DATABASE warning (FORCE)")
+
+
+@contextlib.contextmanager
+def slow_forks(g):
+    """As on a busy machine, a fork takes Pgpool long, and the new child runs late."""
+    if shutil.which("strace") is None:
+        raise Missing("it needs strace")
+    g.exec("sh", "-c", "strace -fqq -o /dev/null -p $(cat /run/hapool/pgpool.pid)"
+           " -e trace=clone,set_robust_list -e inject=clone:delay_exit=30ms"
+           " -e inject=set_robust_list:delay_exit=200ms > /dev/null 2>&1 & echo $! > /run/tracer")
+    try:
+        labs.wait_for("strace", lambda: g.exec("sh", "-c", "grep 'TracerPid:.[1-9]'"
+                      " /proc/$(cat /run/hapool/pgpool.pid)/status", check=False).stdout)
+        yield
+    finally:
+        g.exec("sh", "-c", "kill $(cat /run/tracer)")
+
+
+@contextlib.contextmanager
+def failing_logins(g, n_clients):
+    address, is_over = address_of(g), threading.Event()
+    packet = message("", struct.pack("!i", PROTOCOL) + strings("user", "nobody", ""))
+
+    def knock():
+        while not is_over.is_set():
+            with contextlib.suppress(OSError), address.connect(5) as sock:
+                sock.sendall(packet)
+                sock.recv(1)
+    with concurrent.futures.ThreadPoolExecutor(n_clients) as pool:
+        for _ in range(n_clients):
+            pool.submit(knock)
+        try:
+            g.wait_logged("more refused logins were left out")
+            yield
+        finally:
+            is_over.set()
+
+
+@sharing
+def pgpool_follows_the_primary_while_clients_end_its_children(_run, lab):
+    """A failed login ends a child, and all logins fail while a dead server is attached."""
+    primary, standby = lab.nodes
+    g = gateway(lab, PGPOOL_LOAD_BALANCE="on")
+    with slow_forks(g), failing_logins(g, 24):
+        lab.hactl("declare", standby.ip, "--wait", check=True)
+        labs.wait_for("the new primary", lambda: g.nodes().get(standby.ip) == ("up", "primary"),
+                      20, every=0.3, saw=g.nodes)
+    g.wait_well()
+    lab.wait_healthy()
+    lab.hactl("declare", primary.ip, "--wait", check=True)
 
 
 @sharing

@@ -180,6 +180,16 @@ def wrong_password(app):
     app.connect(password="wrong")
 
 
+@case("C3D000")
+def unknown_database(app):
+    app.connect(database="nowhere")
+
+
+@case("C22023")
+def login_warning(app):
+    app.connect("warned")
+
+
 @case("10.79.0.1")
 def identity(app):
     app.connect().simple("SELECT host(inet_client_addr())")

@@ -120,6 +120,8 @@ class Comparison:
         self.primary.sql(f"CREATE ROLE app LOGIN CREATEDB PASSWORD $p${APP}$p$",
                          f"CREATE ROLE strict LOGIN PASSWORD $p${APP}$p$",
                          "ALTER ROLE strict SET default_transaction_isolation = serializable",
+                         f"CREATE ROLE warned LOGIN PASSWORD $p${APP}$p$",
+                         "ALTER ROLE warned SET default_text_search_config = nowhere",
                          "CREATE ROLE tenant_a ROLE app", f"CREATE DATABASE {DATABASE} OWNER app")
         self.primary.sql(pathlib.Path(__file__).with_name("corpus.sql").read_text(), user="app",
                          database=DATABASE)

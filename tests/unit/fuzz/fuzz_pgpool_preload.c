@@ -1,7 +1,7 @@
 /*
  * Goal:   whatever a client or a server sends, pgpool_tls.so passes it on unchanged or ends the
  *         process, never shows Pgpool a password without its NUL, and follows a server's messages
- *         alike however they are cut.
+ *         alike however they are cut. Only the notices of a server's greeting are dropped.
  * Method: the bytes are steps: a letter, a length, and data. The library is linked in, and the test
  *         plays Pgpool above it and OpenSSL below it. meson.build renames dlsym() and exit(), so
  *         that the library calls those of this file.
@@ -33,6 +33,7 @@ static SSL *server;
 static int sockets[2];
 static jmp_buf on_exit_called;
 static const uint8_t *arriving;
+static size_t n_arriving;
 
 size_t
 fuzz_seed(unsigned n, uint8_t *out, size_t size)
@@ -48,6 +49,7 @@ fuzz_seed(unsigned n, uint8_t *out, size_t size)
              "s\021C\0\0\0\020DISCARD ALL\0s\6Z\0\0\0\5I"),
         SEED("o\020" CANCEL "o\030\0\0\0\010\4\322\026\060" CANCEL "o\020" STARTUP "c\020" CANCEL),
         SEED("p\0\0\0\013secret\0"),
+        SEED("R\0\0\0\010\0\0\0\0N\0\0\0\5\0S\0\0\0\6\0\0K\0\0\0\4N\0\0\0\5\0"),
     };
 
     if (n >= HA_COUNT_OF(SEEDS)) {
@@ -60,11 +62,23 @@ fuzz_seed(unsigned n, uint8_t *out, size_t size)
 /* ---- below the library ---- */
 
 static int
+peek_below(SSL *ssl, void *buf, int n)
+{
+    const size_t taken = MIN((size_t)n, n_arriving);
+
+    (void)ssl;
+    memcpy(buf, arriving, taken);
+    return (int)taken;
+}
+
+static int
 read_below(SSL *ssl, void *buf, int n)
 {
-    (void)ssl;
-    memcpy(buf, arriving, (size_t)n);
-    return n;
+    const int taken = peek_below(ssl, buf, n);
+
+    arriving += taken;
+    n_arriving -= (size_t)taken;
+    return taken;
 }
 
 static int
@@ -87,6 +101,7 @@ dlsym(void *restrict handle, const char *restrict name)
 {
     (void)handle;
     return __extension__(strcmp(name, "SSL_read") == 0      ? (void *)read_below
+                         : strcmp(name, "SSL_peek") == 0    ? (void *)peek_below
                          : strcmp(name, "SSL_write") == 0   ? (void *)write_below
                          : strcmp(name, "SSL_pending") == 0 ? (void *)pending_below
                                                             : NULL);
@@ -111,6 +126,7 @@ receive(SSL *from, const uint8_t *data, size_t n)
         REQUIRE(SSL_read(from, buffer, 7) > 0, "the library's own answer can be read");
     }
     arriving = data;
+    n_arriving = n;
     REQUIRE(SSL_read(from, got, (int)n) == (int)n && memcmp(got, data, n) == 0,
             "bytes arrive unchanged");
 }
@@ -173,6 +189,7 @@ ends_with_early_reset(const uint8_t *data, size_t len, bool is_bytewise)
 {
     cache_forget(server);
     cache_add(server);
+    cache_end_greeting(server);
     login_begin(client);
     if (setjmp(on_exit_called) == 0) {
         take_steps(data, len, is_bytewise);
@@ -194,6 +211,24 @@ log_in_with(const uint8_t *data, size_t len)
     }
 }
 
+static void
+greet_with(const uint8_t *data, size_t len)
+{
+    uint8_t got[64];
+
+    cache_forget(server);
+    cache_add(server);
+    arriving = data;
+    for (n_arriving = len; n_arriving > 0;) {
+        const uint8_t *next = arriving;
+        const bool is_notice = cache_is_greeting(server) && n_arriving >= 5 && next[0] == 'N';
+        const size_t n = (size_t)SSL_read(server, got, sizeof got);
+
+        REQUIRE(memcmp(got, arriving - n, n) == 0, "bytes arrive unchanged");
+        REQUIRE((arriving - n != next) == is_notice, "a notice is dropped, and nothing else");
+    }
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
@@ -211,6 +246,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         REQUIRE(ends_with_early_reset(data, len, true) == is_early, "packets do not matter");
         open_with(data, len);
         log_in_with(data, len);
+        greet_with(data, len);
     }
     return 0;
 }

@@ -30,6 +30,7 @@ struct server {
     struct stream out;
     struct stream in;
     bool has_started;    /* the startup packet, or its beginning, was sent */
+    bool has_greeted;    /* greeting_preload.c is done with the connection */
     bool needs_sync;     /* messages of the extended protocol were the last ones sent */
     bool is_resetting;   /* DISCARD ALL was sent, and has not succeeded */
     bool is_reset_early; /* the last messages sent are Pgpool's reset, in the place of a Sync */
@@ -86,6 +87,24 @@ cache_forget(const SSL *ssl)
 
     if (server != NULL) {
         *server = cache.servers[--cache.n];
+    }
+}
+
+bool
+cache_is_greeting(const SSL *ssl)
+{
+    const struct server *server = find_server(ssl);
+
+    return server != NULL && !server->has_greeted;
+}
+
+void
+cache_end_greeting(const SSL *ssl)
+{
+    struct server *server = find_server(ssl);
+
+    if (server != NULL) {
+        server->has_greeted = true;
     }
 }
 

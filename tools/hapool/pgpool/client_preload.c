@@ -45,6 +45,18 @@ client_is_accepted(int fd)
     return client.accepted != 0 && inode_of(fd) == client.accepted;
 }
 
+bool
+client_is_logging_in(void)
+{
+    return watch_is_logging_in(client.fd);
+}
+
+ssize_t
+client_write(const void *bytes, size_t n)
+{
+    return write(client.fd, bytes, n);
+}
+
 void
 client_bound_waits(int server)
 {

@@ -7,8 +7,6 @@
  * To let such a client use a cached connection, Pgpool challenges it a second time, by SCRAM. Some
  * drivers (Go's lib/pq, for one) end there, so the challenge is answered here, with the password
  * that the client has just sent. Pgpool still judges the answer.
- *
- * When a server refuses a login, the client gets that server's error. Pgpool's names no cause.
  */
 #include "tools/hapool/pgpool/preload.h"
 
@@ -42,7 +40,6 @@ static struct {
     SSL *ssl;
     enum step step;
     bool has_spoken;
-    bool is_over; /* the client has been let in, or refused */
     uint8_t heard[HEAD + PASSWORD_MAX];
     size_t n_heard;
     uint8_t answer[256]; /* what Pgpool reads next */
@@ -64,12 +61,6 @@ static int
 request_of(const uint8_t *bytes, int n)
 {
     return n >= HEAD + 4 && bytes[0] == 'R' ? (int)preload_number_at(bytes + HEAD) : REQUEST_NONE;
-}
-
-static bool
-is_error(const uint8_t *bytes, int n)
-{
-    return n > HEAD && bytes[0] == 'E' && 1 + preload_number_at(bytes + 1) == (size_t)n;
 }
 
 /* False when these bytes cannot be part of a password with its NUL. */
@@ -187,6 +178,13 @@ leads_to_server(const SSL *ssl)
     return SSL_is_server(ssl) == 0;
 }
 
+static void
+tell_client(const void *bytes, int n)
+{
+    login.step = STEP_DONE;
+    (void)!(login.ssl != NULL ? SSL_write(login.ssl, bytes, n) : client_write(bytes, (size_t)n));
+}
+
 EXPORTED int
 SSL_pending(const SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
 {
@@ -210,10 +208,7 @@ SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming):
         memmove(login.answer, login.answer + n, login.n_answer);
         return n;
     }
-    do {
-        errno = 0;
-        n = call(ssl, buf, num);
-    } while (leads_to_server(ssl) && client_should_retry(n));
+    n = leads_to_server(ssl) ? greeting_read(ssl, buf, num, tell_client) : call(ssl, buf, num);
     if (n > 0) {
         cache_on_read(ssl, buf, (size_t)n);
         watch_on_tls_read(SSL_get_fd(ssl), buf, (size_t)n);
@@ -223,10 +218,6 @@ SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming):
         if (!cancel_in_tls(buf, n)) {
             full_admit_tls(ssl);
         }
-    }
-    if (login.ssl != NULL && leads_to_server(ssl) && !login.is_over && is_error(buf, n)) {
-        (void)SSL_write(login.ssl, buf, n);
-        exit(EXIT_AND_RESTART);
     }
     if (n > 0 && ssl == login.ssl && login.step == STEP_ASKED && !hear(buf, (size_t)n)) {
         exit(EXIT_AND_RESTART);
@@ -253,9 +244,6 @@ SSL_write(SSL *ssl, const void *buf, int num) /* NOLINT(readability-identifier-n
         return n;
     }
     watch_on_write(SSL_get_fd(ssl), true, buf, (size_t)num);
-    if (ssl == login.ssl && request_of(buf, num) <= 0) {
-        login.is_over = true;
-    }
     if (ssl != login.ssl || login.step == STEP_DONE) {
         return call(ssl, buf, num);
     }

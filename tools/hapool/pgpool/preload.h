@@ -58,6 +58,8 @@ preload_find(const char *name, void *call)
  * cache, which no further client gets once it has expired. */
 void cache_add(SSL *ssl);
 void cache_forget(const SSL *ssl);
+bool cache_is_greeting(const SSL *ssl);
+void cache_end_greeting(const SSL *ssl);
 void cache_expire(void);
 void cache_on_write(const SSL *ssl, const char *bytes, size_t n);
 void cache_on_read(const SSL *ssl, const char *bytes, size_t n);
@@ -73,6 +75,8 @@ void cache_on_select(void);
 
 /* client_preload.c: this process has accepted the socket, so no server is at its other end. */
 bool client_is_accepted(int fd);
+bool client_is_logging_in(void);
+ssize_t client_write(const void *bytes, size_t n); /* without TLS */
 
 /* client_preload.c: makes reads and writes on a server's socket time out. The second function takes
  * the result of each, and does not return if the client has left. */
@@ -94,6 +98,11 @@ bool cancel_in_tls(uint8_t *bytes, int n);
 
 /* login_preload.c: a client has finished its handshake. */
 void login_begin(SSL *ssl);
+
+/* greeting_preload.c: like SSL_read() from a server. Does not return if the server refuses the
+ * client's login. */
+typedef void (*greeting_tell_fn)(const void *bytes, int n);
+int greeting_read(SSL *ssl, void *buf, int num, greeting_tell_fn tell_client);
 
 /* full_preload.c, in this order. full_admit() waits for a session, and does not return from a
  * refusal; false if it has dealt with the client. Inside TLS there may be a cancel request, which
