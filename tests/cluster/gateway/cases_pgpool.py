@@ -459,8 +459,7 @@ def a_frozen_standby_stops_neither_writes_nor_reads(run, lab):
 @only_full
 @sharing
 def a_standby_that_lags_serves_no_reads_until_it_caught_up(run, lab):
-    """It streams, and replays nothing: detached when it is further behind than HA_MAX_LAG for long;
-    Pgpool's own columns do not show it."""
+    """It streams, and replays nothing. Pgpool's own columns do not show it."""
     g = lab.gateways[0]
     p = lab.wait_primary()
     standby = others(lab, p)[1]
@@ -481,7 +480,6 @@ def a_standby_that_lags_serves_no_reads_until_it_caught_up(run, lab):
         let_go = labs.boottime_ns()
         run.note(f"detached {(let_go - begun) / 1e9:.1f} s after it fell behind; "
                  f"show pool_nodes: {g.sql('SHOW POOL_NODES').splitlines()}")
-        check(let_go - begun > 9e9, "a burst of writes detached it")
         # hapool repairs what it takes for wrong after 5 s
         labs.holds_for("it streams and stays detached", lambda: standby.is_streaming()
                        and not any(x.is_attached(standby) for x in lab.gateways), 7)

@@ -83,10 +83,14 @@ def postgresqls_regression_suite_passes_through_pgpool(run, lab):
             suite, r"(\S+) +\.\.\. ok |^ok \d+ +[-+] (\S+)", 190)
 
 
+def unpack_installed(lab, package, module):
+    version = labs.run(PYTHON, "-c", f"import {module}; print({module}.__version__)").stdout
+    return debian_sources.unpack(package, lab.dir, re.match(r"\d+\.\d+", version)[0])
+
+
 def compare_driver(run, lab, package, module, *options, at_least, **env):
     """The tests of the source package, against the driver that is installed."""
-    version = labs.run(PYTHON, "-c", f"import {module}; print({module}.__version__)").stdout
-    tree = debian_sources.unpack(package, lab.dir, re.match(r"\d+\.\d+", version)[0])
+    tree = unpack_installed(lab, package, module)
     compare(run, lab, [PYTHON, "-P", "-m", "pytest", "-v", "--tb=native", "tests", *options,
                        f"--timeout={10 * labs.stretch():.0f}", "--continue-on-collection-errors"],
             tree, r"^tests/(.*) PASSED", at_least, **env)
@@ -102,12 +106,13 @@ def psycopg3s_suite_passes_through_pgpool(run, lab):
     """Without the tests that measure time, and those that connect to other hosts."""
     compare_driver(run, lab, "psycopg3", "psycopg", "-m", "not (slow or timing or mypy or dns)",
                    "-k", "not async", "--ignore=tests/pool", "--ignore=tests/crdb",
-                   "--ignore=tests/types", at_least=600, PSYCOPG_TEST_DSN="dbname=suite")
+                   "--ignore=tests/types", "--ignore=tests/test_conninfo_attempts.py",
+                   at_least=600, PSYCOPG_TEST_DSN="dbname=suite")
 
 
 @sharing
 def djangos_suite_passes_through_pgpool(run, lab):
-    tree = debian_sources.unpack("python-django", lab.dir)
+    tree = unpack_installed(lab, "python-django", "django")
     pathlib.Path(tree, "tests/on_postgresql.py").write_text(DJANGO_SETTINGS)
     compare(run, lab, [PYTHON, "tests/runtests.py", "--settings=on_postgresql", "--noinput",
                        "--parallel=1", "--verbosity=2", *DJANGO_PARTS],

@@ -5,7 +5,7 @@ import shutil
 import tempfile
 
 from engines import CACHE
-from harness import Missing
+from harness import Missing, Skip
 import lab as labs
 
 RELEASES = ("bookworm", "trixie")
@@ -24,11 +24,11 @@ def download(package, series, place):
     labs.run("apt-get", *apart, "update", timeout=300)
     for line in labs.run("apt-cache", *apart, "madison", package).stdout.splitlines():
         version = line.split("|")[1].strip()
-        if version.startswith(series) and labs.run(
+        if version.rpartition(":")[2].startswith(series) and labs.run(
                 "apt-get", *apart, "source", "--download-only", "--tar-only",
                 f"{package}={version}", cwd=place, check=False, timeout=600).returncode == 0:
             return glob.glob(f"{place}/*.orig.tar.*z*")[0].removesuffix(".asc")
-    raise Missing(f"the Debian mirror does not have the source of {package} {series}")
+    raise Skip(f"the Debian mirror does not have the source of {package} {series}")
 
 
 def unpack(package, place, series=""):
