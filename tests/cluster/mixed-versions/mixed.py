@@ -14,7 +14,7 @@ import builds  # noqa: E402
 LEVEL = int(re.search(r"#define LEVEL_CURRENT (\d+)",
                       harness.read(f"{harness.ROOT}/base/level.h"))[1])
 NEXT = f"{harness.ROOT}/build-next"
-PROGRAMS = ["agent/shell/haagent", "tools/hactl/hactl", "fence/haguard",
+PROGRAMS = ["agent/shell/haagent", "tools/hactl/hactl", "fence/haguard", "tools/habackup/habackup",
             f"fence/ha_fence/ha_fence_{os.path.basename(os.path.dirname(labs.BIN))}.so"]
 UNIT_TESTS = [f"tests/unit/test_{name}" for name in
               ("level", "form", "message", "command", "history", "raft_versions")]
