@@ -3,6 +3,7 @@
 Each program of drivers/ keeps a connection and adds a row with a parameter ten times a second. It
 prints "ok ID SERVER" or "error TEXT", and connects again after an error.
 """
+import contextlib
 import glob
 import os
 import shutil
@@ -10,6 +11,7 @@ import subprocess
 
 import bouncers
 from clusters import wait_settled
+from differential import HAPROXY_PORT, HAPROXY_READ_PORT, address_of
 from gatewaylab import SHARED, new_lab, others, share
 import gateways
 from gateways import APP, labs
@@ -19,7 +21,6 @@ PROGRAMS = f"{os.path.dirname(os.path.abspath(__file__))}/drivers"
 PYTHON = "/usr/bin/python3"
 JAR = "/usr/share/java/postgresql.jar"
 FORMATS = {"psycopg2": "psycopg", "psycopg": "psycopg", "jdbc": "jdbc", "node": "node"}
-HAPROXY_PORT = 5000
 ROUNDS = 12  # psycopg 3 and JDBC prepare a statement on the server when it has run five times
 
 
@@ -138,10 +139,13 @@ def drivers_with_their_defaults_go_through_each_gateway_and_a_switchover(run, la
     old = wait_settled(lab)
     new = others(lab, old)[0]
     wait_haproxy(lab)
-    clients = {(route, driver): with_defaults(lab, driver, place)
-               for route, place in routes(lab).items() for driver in FORMATS}
+    clients = {}
+    # Java machines that start side by side can need more than authentication_timeout for TLS.
+    for route, place in routes(lab).items():
+        for driver in FORMATS:
+            c = clients[route, driver] = with_defaults(lab, driver, place)
+            c.wait_writing(old)
     for c in clients.values():
-        c.wait_writing(old)
         check(not c.errors(), f"{c.name}: {c.errors()[:3]}")
     lab.hactl("declare", new.ip, "--wait", check=True)
     for c in clients.values():
@@ -154,6 +158,32 @@ def drivers_with_their_defaults_go_through_each_gateway_and_a_switchover(run, la
         run.note(f"{route}, {driver}: {len(c.rows())} commits, {len(c.errors())} errors")
         check(c.rows().items() <= kept.items(), f"{c.name}: acknowledged rows are missing")
         check(route != "PgBouncer" or not c.errors(), f"{c.name}: {c.errors()[:3]}")
+
+
+@sharing
+def haproxy_leaves_no_client_waiting_for_a_server_that_it_gives_up(_run, lab):
+    """Clients arrive between the server's end and the check that notices it."""
+    wait_settled(lab)
+    wait_haproxy(lab)
+    proxy = lab.haproxies[0]
+    with contextlib.ExitStack() as stack:
+        proxy.exec("nft", "add table inet gone; add chain inet gone output"
+                   " { type filter hook output priority 0; };"
+                   " add rule inet gone output tcp dport 5432 reject with tcp reset")
+        stack.callback(proxy.exec, "nft", "delete table inet gone")
+        start, sockets = len(proxy.log_text()), []
+        proxy.exec("nft", "add rule inet gone output tcp dport 8008 reject with tcp reset")
+
+        def knock():
+            for port in HAPROXY_PORT, HAPROXY_READ_PORT:
+                sockets.append(stack.enter_context(address_of(proxy, port).connect(20)))
+                sockets[-1].sendall(b"\0\0\0\x08\x04\xd2\x16\x2f")  # asks for TLS
+            return proxy.log_text()[start:].count("has no server available") >= 2
+        labs.wait_for("HAProxy to give up all servers", knock, every=0.05)
+        for sock in sockets:
+            with contextlib.suppress(ConnectionError):
+                check(sock.recv(1) == b"", "a server has answered")
+    wait_haproxy(lab)
 
 
 @sharing
