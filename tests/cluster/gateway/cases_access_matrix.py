@@ -14,7 +14,7 @@ from clusters import wait_settled
 from differential import Port, address_of, ports_of
 from gatewaylab import SHARED, new_lab, share
 from gateways import labs
-from harness import check, only_full, wait_for
+from harness import alone, check, only_full, wait_for
 from wire_session import PROTOCOL, Broken, Session, message, strings
 
 PASSWORD = "hUsH-hUsH"
@@ -253,6 +253,7 @@ def flood(node, port, database):
     check(not re.search(r"(?m)^forged|\x1b", node.log_text()), f"{node.name} logs raw text")
 
 
+@alone
 @only_full
 @sharing
 def a_flood_of_failed_logins_is_logged_within_a_rate_and_counted(_run, lab):
