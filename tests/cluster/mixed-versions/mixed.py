@@ -111,6 +111,14 @@ def wait_level(lab, level):
     labs.wait_for(f"level {level} to be in force", lambda: level_is(lab, level), 60)
 
 
+def release_level(lab, level):
+    """Before a member has registered a higher level, the command only ends a hold."""
+    labs.wait_for(f"all to speak level {level}",
+                  lambda: lab.nodes[0].status()["level"]["common"] == level, 60)
+    hactl_does(lab, "level", "release")
+    wait_level(lab, level)
+
+
 def hactl_does(lab, *words):
     done = lab.hactl(*words)
     check(done.returncode in (0, NOT_READY), f"hactl {' '.join(words)}: {done.stdout}{done.stderr}")

@@ -37,5 +37,6 @@ def test_the_end_check_fails_after_a_switchover_of_0_2_0_until_the_update(place)
 
     lab.haagent = new
     mixed.update(lab, lab.nodes, new)
+    wait_for("the declared primary", lambda: n2 in lab.writable(), 60)
     lab.wait_healthy()
     judge(lab)

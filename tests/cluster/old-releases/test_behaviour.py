@@ -39,7 +39,7 @@ def observe(lab):
     with concurrent.futures.ThreadPoolExecutor(4 * SESSIONS) as pool:
         burst = list(pool.map(lambda _: labs.run(
             *command, "-c", "SELECT pg_sleep(0.5)", env=env, check=False), range(4 * SESSIONS)))
-    seen = {"a burst is served": all(done.returncode == 0 for done in burst),
+    seen = {"errors of a burst": {done.stderr for done in burst if done.returncode != 0},
             "servers that read": set(gateway.count_sessions(9999, 24)),
             "odd values": primary.sql("SHOW shop.title", "SHOW shop.motto"),
             "reads": standby.sql("SELECT current_setting('hawser.standby_reads', true) "
@@ -80,11 +80,12 @@ def test_clients_see_the_same_after_an_update(place, commit):
         node.stop_agent()
         node.power_off()
     start(ROOT)
-    mixed.hactl_does(lab, "level", "release")
-    mixed.wait_level(lab, mixed.LEVEL)
+    mixed.release_level(lab, mixed.LEVEL)
+    if lab.pgpool_env.get("PGPOOL_LOAD_BALANCE") != "on":
+        lab.gateways[0].wait_detached(lab.nodes[1])  # it may cut the clients of that moment
     done = lab.hactl("settings", "apply", "-", input=saved, check=True)
     assert "nothing to change" in done.stdout
     now = observe(lab)
-    then["a burst is served"] = True  # 0.2.0 refused it
+    then["errors of a burst"] = set()  # 0.2.0 refused it
     changed = {key: (then[key], now.get(key)) for key in then if then[key] != now.get(key)}
     assert not changed, str(changed)
