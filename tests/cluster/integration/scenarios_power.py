@@ -52,5 +52,21 @@ def converted_data_survive_a_crash_and_a_power_cut_in_their_move(_run):
 
 
 @only_full
-def every_job_survives_a_crash_and_a_power_cut_at_each_step(_run):
-    stop_at_steps("*", "all")
+def the_moves_of_an_upgrade_survive_a_crash_and_a_power_cut_at_each_step(_run):
+    stop_at_steps("converted_*", "all")
+    stop_at_steps("a_standby_*", "all")
+
+
+@only_full
+def a_rewind_survives_a_crash_and_a_power_cut_at_each_step(_run):
+    stop_at_steps("a_rewind_*", "all")
+
+
+@only_full
+def a_base_backup_survives_a_crash_and_a_power_cut_at_each_step(_run):
+    stop_at_steps("a_base_backup_*", "all")
+
+
+@only_full
+def initdb_survives_a_crash_and_a_power_cut_at_each_step(_run):
+    stop_at_steps("initdb_*", "all")
