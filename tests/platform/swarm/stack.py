@@ -163,7 +163,8 @@ class Stack:
         return ids[0] if ids else None
 
     def gateway_nodes(self):
-        return [n for n in self.on() if self.container(n, "pgpool")]
+        """Swarm also puts gateways on nodes that are no members."""
+        return [n for n in self.lab.nodes if n.is_on() and self.container(n, "pgpool")]
 
     def with_gateway(self, node):
         """That node if it runs a Pgpool, or else one that does."""
