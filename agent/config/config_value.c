@@ -60,7 +60,7 @@ config_parse_addresses(const char *name,
 
     *n = 0;
     while (next_word(&value, word, sizeof word)) {
-        char address[HA_ADDRESS_MAX];
+        char address[HA_ADDRESS_MAX] = "";
 
         if (config_parse_address(name, word, address, err) != HA_OK) {
             return HA_EINVAL;
