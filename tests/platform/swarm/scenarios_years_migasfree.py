@@ -102,6 +102,7 @@ def migasfree(stack):
     finally:
         reader.names = names
         stack.write_secret("pgpass", passfile)
+        stack.manager().docker("stack", "rm", "inv", check=False)  # it publishes port 5432
 
 
 def move_in(inv):
