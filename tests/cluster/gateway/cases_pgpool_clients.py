@@ -70,6 +70,12 @@ def gateway(lab, **env):
     return g
 
 
+def users_file(lab, name, text):
+    """A running gateway reads a changed file only later, and another name makes it restart."""
+    lab.secret_file(name, text)
+    return f"{lab.dir}/secrets/{name}"
+
+
 def psql(g, login=SUPERUSER, database="postgres", **options):
     """(arguments, environment)"""
     where = " ".join(f"{k}={v}" for k, v in {"hostaddr": g.ip, "port": g.sql_port,
@@ -203,8 +209,7 @@ def wait_reused(g, login, **options):
 def a_cached_connection_of_pgpool_opens_to_no_wrong_password(_run, lab):
     """Each try comes right after a login that left a connection in the cache."""
     told, listed = kept_role(lab, "asked"), kept_role(lab, "scrammed")
-    lab.secret_file("users", f"scrammed:{listed[1]}\n")
-    g = gateway(lab, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    g = gateway(lab, PGPOOL_USERS_FILE=users_file(lab, "scrammed", f"scrammed:{listed[1]}\n"))
     for (name, right), sslmode in ((told, "require"), (listed, "require"), (listed, "disable")):
         for wrong in ("wrong", right[:1], right[:-1], right + "x"):
             wait_reused(g, (name, right), sslmode=sslmode)
@@ -477,8 +482,7 @@ def a_client_that_leaves_pgpool_at_any_point_frees_its_locks(_run, lab):
 @sharing
 def rows_that_look_like_a_login_reach_a_client_without_tls(_run, lab):
     login = kept_role(lab, "plain")
-    lab.secret_file("users", f"plain:{login[1]}\n")
-    g = gateway(lab, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    g = gateway(lab, PGPOOL_USERS_FILE=users_file(lab, "plain", f"plain:{login[1]}\n"))
     for columns, n in (("i, repeat('x', abs(hashint4(i)) % 60)", 60000),
                        ("repeat('y', 7900 + 7 * i)", 300)):
         said = ask(g, f"SELECT {columns} FROM generate_series(1, {n}) i", login, "plain",
@@ -530,9 +534,8 @@ def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
     """Or the page on troubleshooting has Pgpool's words."""
     lab.nodes[0].sql("CREATE ROLE told LOGIN PASSWORD 'x'", "CREATE ROLE stale LOGIN PASSWORD 'x'",
                      "CREATE ROLE locked PASSWORD 'x'", "CREATE ROLE listed LOGIN PASSWORD 'x'")
-    lab.secret_file("users", "stale:old\nlisted:x\n")
     wait_replayed(lab)
-    g = gateway(lab, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    g = gateway(lab, PGPOOL_USERS_FILE=users_file(lab, "stale", "stale:old\nlisted:x\n"))
     for login, database, cause in (
             (("stale", "old"), "postgres", 'password authentication failed for user "stale"'),
             (("listed", "x"), "nowhere", 'database "nowhere" does not exist')):
@@ -562,10 +565,10 @@ def a_warning_during_a_login_locks_nobody_out_of_pgpool(_run, lab):
                      "CREATE DATABASE warning TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE en",
                      "UPDATE pg_database SET datcollversion = repeat('9', 5000)"
                      " WHERE datname = 'warning'")
-    lab.secret_file("users", "warned:x\n")
+    users = users_file(lab, "warned", "warned:x\n")
     wait_replayed(lab)
     for balance in "", "on":
-        g = gateway(lab, PGPOOL_LOAD_BALANCE=balance, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+        g = gateway(lab, PGPOOL_LOAD_BALANCE=balance, PGPOOL_USERS_FILE=users)
         for login, database, mode in ((("warned", "x"), "postgres", "require"),
                                       (("warned", "x"), "warning", "disable"),
                                       (SUPERUSER, "warning", "require")):
