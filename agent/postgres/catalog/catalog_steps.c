@@ -15,7 +15,7 @@ static const char SESSION[] =
     "SET synchronous_commit = local; SET lock_timeout = '2s'; SET statement_timeout = '590s';"
     "SET log_min_error_statement = panic; SET log_transaction_sample_rate = 0;"
     "SET debug_print_parse = off; SET debug_print_rewritten = off; SET debug_print_plan = off;"
-    "SET track_activities = off; SET pg_stat_statements.track = none; SET pgaudit.log = none;";
+    "SET track_activities = off;";
 
 /*
  * An extension's script runs as a superuser, with its schema and those of the extensions that it

@@ -37,6 +37,9 @@ static const struct {
     {"log_min_duration_statement=-1", 0, true},
     {"log_min_duration_sample=-1", 0, true},
     {"log_duration=off", 0, true},
+    /* A server without these modules takes their settings all the same. */
+    {"pgaudit.log=none", 0, true},
+    {"pg_stat_statements.track=none", 0, true},
     {"event_triggers=off", 17, true},
     /* Before 17 this keeps event triggers out, but for those that are enabled ALWAYS or REPLICA. */
     {"session_replication_role=replica", 0, true},

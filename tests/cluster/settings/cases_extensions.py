@@ -14,6 +14,28 @@ def is_installed(name):
 
 
 @only_full
+def pgaudit_and_pg_stat_statements_see_only_the_clients(run):
+    """A missing file shows that the agents have asked their longest questions."""
+    if not is_installed("pgaudit"):
+        raise Missing("the extension pgaudit: tools/dev/install-packages full")
+    lab = run.cluster(env={"POSTGRESQL_CONF": "shared_preload_libraries=pg_stat_statements,pgaudit"
+                                              "|pgaudit.log=all"})
+    primary = lab.primary()
+    primary.sql("CREATE EXTENSION pg_stat_statements", "SELECT pg_stat_statements_reset()")
+    marks = {node: len(node.log_text()) for node in lab.nodes}  # behind the questions of the copies
+    primary.sql("CREATE FUNCTION lost() RETURNS int LANGUAGE sql AS 'SELECT 1'",
+                "UPDATE pg_proc SET probin = 'absent' WHERE proname = 'lost'",
+                "CREATE TABLE audited AS SELECT generate_series(1, 10000)")
+    primary.wait_logged("CREATE TABLE audited")
+    wait_for("a standby's look", lambda: "absent.so" in lab.hactl("status").stdout, 120, every=1)
+    for node in lab.nodes:
+        seen = [line for line in node.log_text()[marks[node]:].splitlines() if "AUDIT" in line]
+        seen += node.sql("SELECT query FROM pg_stat_statements").splitlines()
+        ours = [text for text in seen if "pg_catalog." in text or "lock_timeout" in text]
+        check(not ours, f"{node.name} has recorded the agent's {ours[:3]}")
+
+
+@only_full
 def common_extensions_work_after_a_failover(run):
     """pg_cron, pg_partman, pgaudit, pg_repack and PostGIS; pgvector where Debian has it."""
     names = ["pg_cron", "pg_partman", "pg_repack", "postgis", "pgaudit"]
