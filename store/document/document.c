@@ -396,6 +396,7 @@ resize(struct document_draft *draft, size_t i, size_t n, size_t len)
 {
     struct document *const doc = draft->doc;
     const uint32_t begin = draft->begins[i];
+    /* i + n is at most n_entries. NOLINTNEXTLINE(*.uninitialized.Assign) */
     const uint32_t end = draft->begins[i + n];
     const size_t behind = i + (len > 0);
 

@@ -106,7 +106,7 @@ read_statement(const struct reader *r, const struct python *p)
 
     if (p->fault != NULL) {
         FAULT(r->path, p->line, "%s", p->fault);
-    } else if (name == NULL) {
+    } else if (!is_ours && name == NULL) {
         if (rc == HA_OK) {
             check_other(r->path, &f);
         }

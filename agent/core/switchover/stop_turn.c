@@ -49,11 +49,11 @@ count(const struct core *core, const struct member *m, struct others *others)
 {
     const struct peer_view *p = core_peer(core, m->id);
     const bool is_heard = p != NULL && p->is_heard;
-    const bool is_here = peer_is_fresh(core, p) && !p->status.is_stopping && !p->status.is_leaving;
+    const bool runs = p != NULL && peer_is_fresh(core, p) && !p->status.is_stopping;
+    const bool is_here = runs && !p->status.is_leaving;
     const bool stays = is_here && !p->status.is_quiet && !goes_first(core, &p->status);
     const bool is_expected = mono_sub(core->now, core->stop.machine.since) < RETURN_MS ||
                              was_heard_within(core, p, RETURN_MS);
-    const bool runs = peer_is_fresh(core, p) && !p->status.is_stopping;
 
     others->n_untold += runs && !p->status.awaits_turn;
     others->n_waiting += runs && p->status.awaits_turn;

@@ -43,7 +43,7 @@ prefer_newest(struct agents *agents, const struct answers *answers, int64_t newe
 
     sorted.n = 0;
     for (size_t i = 0; i < 2 * answers->n; i++) {
-        const struct answer *a = &answers->at[i % answers->n];
+        const struct answer *a = &answers->at[i < answers->n ? i : i - answers->n];
         const bool is_newest = a->status == 200 && picture_int(a->json, "version") == newest;
 
         if (is_newest == (i < answers->n)) {

@@ -48,10 +48,8 @@ preload_find(const char *name, void *call)
     const void *found;
 
     memcpy(&found, call, sizeof found); /* ISO C has no cast between data and a function */
-    if (found == NULL) {
-        found = dlsym(RTLD_NEXT, name);
-        memcpy(call, &found, sizeof found);
-    }
+    found = found != NULL ? found : dlsym(RTLD_NEXT, name);
+    memcpy(call, &found, sizeof found);
 }
 
 /* cache_preload.c: the connections of this process to servers. Between two clients they are its
