@@ -652,7 +652,7 @@ def a_member_that_joins_becomes_a_node_of_the_running_gateway(run):
     t.stop()
     g.stop_agent(20)
     check("Pgpool-II ended" in g.log_text(), "hapool did not wait for Pgpool")
-    check(not [p for p in pgpool if p.alive()], "Pgpool runs on without hapool")
+    labs.wait_for("the read port's Pgpool to end too", lambda: not any(p.alive() for p in pgpool))
     audit(lab, t, refused=len(t.lines("w")))  # a restart of its server cuts a session at any word
 
 
