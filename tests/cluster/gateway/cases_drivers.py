@@ -160,16 +160,11 @@ def drivers_with_their_defaults_go_through_each_gateway_and_a_switchover(run, la
         check(route != "PgBouncer" or not c.errors(), f"{c.name}: {c.errors()[:3]}")
 
 
-@sharing
-def haproxy_leaves_no_client_waiting_for_a_server_that_it_gives_up(_run, lab):
-    """Clients arrive between the server's end and the check that notices it."""
-    wait_settled(lab)
-    wait_haproxy(lab)
-    proxy = lab.haproxies[0]
+def knock_until_given_up(proxy, hook, rule):
     with contextlib.ExitStack() as stack:
-        proxy.exec("nft", "add table inet gone; add chain inet gone output"
-                   " { type filter hook output priority 0; };"
-                   " add rule inet gone output tcp dport 5432 reject with tcp reset")
+        proxy.exec("nft", "add table inet gone; " + "".join(
+            f"add chain inet gone {name} {{ type filter hook {name} priority 0; }}; "
+            for name in ("input", "output")) + f"add rule inet gone {hook} {rule}")
         stack.callback(proxy.exec, "nft", "delete table inet gone")
         start, sockets = len(proxy.log_text()), []
         proxy.exec("nft", "add rule inet gone output tcp dport 8008 reject with tcp reset")
@@ -183,6 +178,16 @@ def haproxy_leaves_no_client_waiting_for_a_server_that_it_gives_up(_run, lab):
         for sock in sockets:
             with contextlib.suppress(ConnectionError):
                 check(sock.recv(1) == b"", "a server has answered")
+
+
+@sharing
+def haproxy_leaves_no_client_waiting_for_a_server_that_it_gives_up(_run, lab):
+    """Clients arrive between the end of a server or its machine and the check that notices it."""
+    wait_settled(lab)
+    for hook, rule in (("output", "tcp dport 5432 reject with tcp reset"),
+                       ("input", "tcp sport 5432 drop")):
+        wait_haproxy(lab)
+        knock_until_given_up(lab.haproxies[0], hook, rule)
     wait_haproxy(lab)
 
 
