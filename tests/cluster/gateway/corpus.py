@@ -4,10 +4,11 @@ A case asserts nothing itself. `shows` names what the primary must answer in a d
 that a typing error cannot turn a case into two equal syntax errors. A case that the manual lists
 as different does only that one thing, because the rest of it would go unchecked.
 """
+import contextlib
 import random
 
-from wire_session import (FLUSH, SYNC, bind, call, close, describe, execute, message, parse,
-                          prepared, query, statement, strings)
+from wire_session import (FLUSH, SYNC, Broken, bind, call, close, describe, execute, message,
+                          parse, prepared, query, statement, strings)
 
 CASES = {}
 ACCOUNTS = "SELECT * FROM accounts ORDER BY id"
@@ -182,6 +183,8 @@ def wrong_password(app):
 
 @case("C3D000")
 def unknown_database(app):
+    with contextlib.suppress(Broken):  # PgBouncer passes on only a first refusal as it is
+        app.connect(database="nowhere")
     app.connect(database="nowhere")
 
 
