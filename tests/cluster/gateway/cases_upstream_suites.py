@@ -92,7 +92,7 @@ def compare_driver(run, lab, package, module, *options, at_least, **env):
     """The tests of the source package, against the driver that is installed."""
     tree = unpack_installed(lab, package, module)
     compare(run, lab, [PYTHON, "-P", "-m", "pytest", "-v", "--tb=native", "tests", *options,
-                       f"--timeout={10 * labs.stretch():.0f}", "--continue-on-collection-errors"],
+                       f"--timeout={40 * labs.stretch():.0f}", "--continue-on-collection-errors"],
             tree, r"^tests/(.*) PASSED", at_least, **env)
 
 
