@@ -180,8 +180,10 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 *switchover* [CLUSTER] [TO]
 	Move the primary to TO, or to the agents' successor, whatever was declared before, and
-	wait until it accepts writes. This also works while there is no primary. With *--at*,
-	schedule it.
+	wait until it accepts writes. A primary that hands over loses no commit. If the primary is
+	lost or hactl cannot reach it, this command agrees to a failover, which can lose the
+	newest commits unless HA\_SYNC protects them; hactl plan shows what is at risk. With
+	*--at*, schedule a switchover, which never becomes a failover.
 
 	*--candidate* NODE
 		the member that takes over

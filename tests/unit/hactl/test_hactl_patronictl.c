@@ -214,6 +214,7 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         const char *text;
     } rows[] = {
         {{"help", "switchover"}, EXIT_YES, "Example: hactl switchover"},
+        {{"help", "switchover"}, EXIT_YES, "HA_SYNC"},
         {{"help", "options"}, EXIT_YES, "-u, --url"},
         {{"help", "swichover"}, EXIT_USAGE, "did you mean switchover?"},
         {{"stauts"}, EXIT_USAGE, "did you mean status?"},
