@@ -142,17 +142,25 @@ def an_image_is_built_anew_and_deployed(stack, _note, _is_full):
     writers.finish()
 
 
+def with_debians_majors(commands):
+    """The page goes from 17 to 18, whose image needs a registry. Debian itself has 15 and 17."""
+    commands = commands.replace("-t hawser-database:17 ",
+                                "--build-arg DEBIAN=bookworm -t hawser-database:17 ")
+    commands = commands.replace("--build-arg BASE=postgres:18-trixie ", "")
+    return commands.replace("17", "15").replace("18", "17")
+
+
 def build_both_majors(stack):
     """As docs/guide/upgrades.md says. -> the image with 15, and the one with 15 and 17"""
-    lines = re.findall(r"^    (docker build .*)$", pages.read(f"{ROOT}/{pages.UPGRADES}"), re.M)
-    images = [re.search(r"-t (\S+)", line)[1] for line in lines]
+    page = pages.read(f"{ROOT}/{pages.UPGRADES}").replace("\\\n", "")
+    lines = re.findall(r"^    (docker build .*)$", with_debians_majors(page), re.M)
+    old, new, both = (re.search(r"-t (\S+)", line)[1] for line in lines)
     stack.builder.base_image("bookworm")
     stack.builder.base_image("trixie")
     for line in lines:
         stack.builder.wait_build(pages.build(stack.builder, line, tag="years"), 1800)
-    stack.builder.wait_build(stack.builder.build(ROOT, "database", tag="17"), 1800)
-    stack.lab.load(stack.builder.run_dir, *images, "hawser-database:17", name="majors")
-    return images
+    stack.lab.load(stack.builder.run_dir, old, new, both, name="majors")
+    return old, both
 
 
 def check_all_run(stack, major, sums):
@@ -188,7 +196,9 @@ def from_debian_12_and_postgresql_15_to_13_and_17(stack, note, _is_full):
     writer, begun = GatewayWriter(stack, primary), time.monotonic()
     writer.wait_write(begun)
     reader.open("A major version", pages.UPGRADES)
-    says(reader.type(), "has passed its check", "The way back is closed", "removes its data")
+    commands = with_debians_majors(reader.next_block("")).splitlines()
+    says("".join(map(reader.shell, commands)),
+         "has passed its check", "The way back is closed", "removes its data")
     writer.wait_write(time.monotonic())
     writer.stop()
     note(f"writes through Pgpool stood still for {writer.longest_gap(begun):.1f} s")
