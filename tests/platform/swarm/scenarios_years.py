@@ -232,7 +232,7 @@ def a_reader_is_added_and_gets_a_vote(stack, _note, _is_full):
     label(stack, third, True)
     stack.members.append(third)
     edit(stack, REPLICAS_IP=second.ip, READER_IPS=third.ip)
-    reader.open("More machines", pages.MEMBERS)
+    reader.open("Adding readers", "docs/guide/read-replicas.md")
     reader.type()
     wait_gateways(stack, stack.wait_healthy())
     check(roles(stack)[third.ip] == "reader", f"the roles are {roles(stack)}")

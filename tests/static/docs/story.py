@@ -38,7 +38,7 @@ PARTS = {
         "swarm/a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica",
         "packages/a_machine_with_a_new_disk_is_rebuilt",
     ],
-    ("docs/guide/members.md", "More machines"): [
+    ("docs/guide/read-replicas.md", "Adding readers"): [
         "swarm/a_reader_is_added_and_gets_a_vote",
     ],
     ("docs/guide/disaster-recovery.md", "A lost site"): [
