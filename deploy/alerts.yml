@@ -190,6 +190,15 @@ groups:
           summary: "a Pgpool-II of {{ $labels.scope }} turns clients away"
           description: "Make their pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
 
+      - alert: HawserGatewayCanLoseWrites
+        expr: max by (scope) (hawser_gateways_interpreting) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-can-lose-writes"
+          summary: "a Pgpool-II of {{ $labels.scope }} can lose writes"
+          description: "Update the gateway, or remove the setting that its log names."
+
       - alert: HawserDrift
         expr: max by (scope) (hawser_drift) > 0
         for: 1h

@@ -54,6 +54,10 @@ enum pcp_verb {
  * or 0. A hapool before 0.3.0 leaves no mark, and attaches every standby by itself. */
 #define PCP_MARK_SETTING "backend_data_directory0"
 #define PCP_MARK "hawser read_port="
+/* A second mark, because agents of 0.3.0 accept no more text in the first: sessions pass Pgpool by.
+ * The setting belongs to online recovery, which is never used. */
+#define PCP_PASSING_SETTING "recovery_user"
+#define PCP_PASSING "hawser passing"
 
 struct pcp_op {
     uint8_t verb; /* enum pcp_verb */
@@ -101,6 +105,7 @@ struct pcp_session {
     uint32_t n_children;
     uint32_t n_busy; /* children that have a client */
     bool is_balancing;
+    bool is_interpreting;
     bool is_marked;
     uint16_t read_port;
     struct err err; /* the first refusal; the operations behind it are sent all the same */

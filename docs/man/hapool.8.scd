@@ -27,7 +27,8 @@ is one, and otherwise as postgres.
 	Check the environment, and start nothing.
 
 *--health*
-	Exit 0 if the pooler answers, and print where it leads.
+	Exit 0 if the pooler answers, and print where it leads. With Pgpool-II, the query must
+	also have passed it by, unless a setting prevents that.
 
 # THE PRELOADED LIBRARY
 
@@ -36,6 +37,7 @@ It refuses to start a series after Pgpool-II 4.7, and a build that does
 not import each of those calls. With *HAPOOL_PRELOAD=off* it starts such a pooler without
 the library, at this price:
 
+- Pgpool-II interprets each session's messages, so writes can be lost.
 - Pgpool-II does not verify the servers, and sends passwords also to one that declines
   TLS. Use it only on a network that you trust.
 - Pgpool-II reuses no connection, refuses a client too many at once, and needs a restart

@@ -86,6 +86,7 @@ unit_tests = {
   'hactl/hactl_versions': [hactl_dep, net_dep, threads, golden_dep],
   'hactl/older_codes': [hactl_dep],
   'hactl/successor': [api_dep, hactl_dep],
+  'hapool/conversation': [declare_dependency(sources: [pgpool_pure_sources, '../lib/chance.c'])],
   'hapool/hapool': [hapool_dep, jansson],
   'hapool/hapool_aim': [hapool_dep],
   'hapool/hapool_follow': [hapool_dep],

@@ -40,19 +40,31 @@ hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root
   dependencies: hapool_deps)
 
 # Preloaded into Pgpool-II, which is built without sanitizers.
-pgpool_preload_sources = files(
+pgpool_pure_sources = files('pgpool/conversation.c', 'pgpool/intent.c')
+pgpool_copy_sources = pgpool_pure_sources + files(
+  'pgpool/copy_preload.c',
+  'pgpool/counters_preload.c',
+  'pgpool/side_preload.c',
+)
+pgpool_preload_sources = pgpool_copy_sources + files(
   'pgpool/cache_preload.c',
+  'pgpool/calls_preload.c',
   'pgpool/cancel_preload.c',
   'pgpool/client_preload.c',
+  'pgpool/frontend_preload.c',
   'pgpool/full_preload.c',
   'pgpool/greeting_preload.c',
   'pgpool/login_preload.c',
   'pgpool/reaper_preload.c',
+  'pgpool/report_preload.c',
+  'pgpool/route_preload.c',
+  'pgpool/session_preload.c',
+  'pgpool/startup_preload.c',
   'pgpool/tls_preload.c',
   'watch_preload.c',
 )
 pgpool_tls = shared_module('pgpool_tls', pgpool_preload_sources,
-  name_prefix: '', include_directories: root_inc,
+  name_prefix: '', include_directories: root_inc, gnu_symbol_visibility: 'hidden',
   dependencies: openssl, override_options: ['b_sanitize=none', 'b_coverage=false'],
   install: true, install_dir: get_option('prefix') / get_option('libdir') / 'hawser')
 

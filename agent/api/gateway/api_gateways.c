@@ -75,6 +75,9 @@ gateway_json(const struct picture *p, const struct gateway_view *g)
     if (g->has_view && g->view.is_balancing) {
         put_text(o, "warning", GATEWAY_BALANCE_WARNING);
     }
+    if (g->has_view && g->view.is_interpreting) {
+        put_bool(o, "is_interpreting", true);
+    }
     if (g->has_view && g->view.is_one_server) {
         put_bool(o, "is_one_server", true);
     }

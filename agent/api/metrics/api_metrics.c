@@ -329,12 +329,14 @@ put_gateways(struct metrics_page *page, const struct core *core)
     size_t n_wrong = 0;
     size_t n_serving = 0;
     size_t n_full = 0;
+    size_t n_interpreting = 0;
 
     for (uint32_t i = 0; core->raft.is_ready && i < all->n && i < GATEWAYS_MAX; i++) {
         n_unreached += !all->at[i].has_view;
         n_wrong += all->at[i].has_view && !gateway_is_right(&all->at[i]);
         n_serving += gateway_is_serving(all, &all->at[i]);
         n_full += gateway_is_full(&all->at[i]);
+        n_interpreting += all->at[i].has_view && all->at[i].view.is_interpreting;
     }
     metrics_gauge(page, "hawser_gateways", "Addresses of Pgpool-II behind PGPOOL_HOSTS.", all->n);
     metrics_gauge(page,
@@ -353,6 +355,10 @@ put_gateways(struct metrics_page *page, const struct core *core)
                   "hawser_gateways_full",
                   "Those whose sessions are all in use; 0 unless this node leads Raft.",
                   n_full);
+    metrics_gauge(page,
+                  "hawser_gateways_interpreting",
+                  "Those that can lose writes; 0 unless this node leads Raft.",
+                  n_interpreting);
 }
 
 static void

@@ -24,6 +24,8 @@
     "PGPOOL_LOAD_BALANCE=on splits a session over several servers, which can cause lost updates "  \
     "and bypass row security; turn it off, and read from standbys at PGPOOL_READ_PORT"
 
+#define GATEWAY_INTERPRETING_WARNING "interprets each session's messages, so writes can be lost"
+
 enum gateway_verb {
     GATEWAY_LOOK = 1, /* only read its view */
     GATEWAY_DETACH,
@@ -61,6 +63,7 @@ struct gateway_facts {
     uint32_t n_sessions;
     uint32_t max_sessions; /* 0 = it has not said */
     bool is_balancing;     /* it splits a session over the servers that are attached */
+    bool is_interpreting;  /* sessions do not pass Pgpool by */
     bool is_one_server;    /* it shall have one server attached, and its hapool knows that */
     uint16_t read_port;    /* 0 = none */
 };

@@ -207,6 +207,9 @@ export function notices(status) {
         (status.gateways ?? []).map((g) => g.is_full && { level: "warn",
             text: `Pgpool-II ${g.address} is full: all ${g.max_sessions} sessions are in use`,
             see: entry("too-many-clients") }),
+        (status.gateways ?? []).map((g) => g.is_interpreting && { level: "warn",
+            text: `Pgpool-II ${g.address} interprets each session's messages, so writes can be lost`,
+            see: entry("a-gateway-can-lose-writes") }),
         (status.gateways ?? []).map((g) => g.is_right === false &&
             ruleNotice(`Gateway ${g.address}`, { ...g, see: entry("a-gateway-that-serves-nobody") })),
         pending.length > 0 && { level: "warn",

@@ -55,7 +55,6 @@ def restart(pgpool, **env):
 
 @sharing
 def each_difference_in_the_manual_exists(run, lab):
-    restart(lab.gateways[0])  # one difference shows only in a process's first session
     wrong = []
     for port in lab.ports:
         found = lab.comparison.differences(port, listed(port), seconds=1)  # some hang

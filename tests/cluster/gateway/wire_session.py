@@ -22,6 +22,9 @@ PROTOCOL, CANCEL_REQUEST, TLS_REQUEST = 196608, 80877102, 80877103
 CLEARTEXT, SASL, SASL_CONTINUE = 3, 10, 11
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
+DIRECT_TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # for a session that does not ask for TLS
+DIRECT_TLS.check_hostname, DIRECT_TLS.verify_mode = False, ssl.CERT_NONE
+DIRECT_TLS.set_alpn_protocols(["h2", "postgresql"])
 
 
 class Address(NamedTuple):
@@ -113,16 +116,19 @@ def start_tls(sock):
 
 
 class Session:
-    def __init__(self, address, password, transcript, tls=True, seconds=ANSWER_S, **startup):
+    def __init__(self, address, password, transcript, tls=True, seconds=ANSWER_S,
+                 protocol=PROTOCOL, **startup):
         self.address, self.transcript = address, transcript
         self.error_fields = b"SCM"  # the severity, the SQLSTATE and the text
         self.parameters, self.notifications, self.key = {}, [], b""
         with self.watching():
             self.sock = address.connect(seconds)
-            if tls:
+            if isinstance(tls, ssl.SSLContext):
+                self.sock = tls.wrap_socket(self.sock)
+            elif tls:
                 self.sock = start_tls(self.sock)
         self.input = self.sock.makefile("rb")
-        self.send(message("", struct.pack("!i", PROTOCOL) + strings(*sum(startup.items(), ()), "")))
+        self.send(message("", struct.pack("!i", protocol) + strings(*sum(startup.items(), ()), "")))
         self.log_in(password.encode())
 
     @contextlib.contextmanager

@@ -815,6 +815,8 @@ tests:
       - {series: 'hawser_gateways_serving{scope="single",instance="d"}', values: '1+0x20'}
       - {series: 'hawser_gateways_full{scope="single",instance="d"}', values: '1+0x20'}
       - {series: 'hawser_gateways_full{scope="one",instance="b"}', values: '0 1 0+0x18'}
+      - {series: 'hawser_gateways_interpreting{scope="single",instance="d"}', values: '1+0x20'}
+      - {series: 'hawser_gateways_interpreting{scope="one",instance="b"}', values: '1+0x5 0+0x14'}
       - {series: 'hawser_gateways{scope="direct",instance="e"}', values: '0+0x20'}
       - {series: 'hawser_gateways_serving{scope="direct",instance="e"}', values: '0+0x20'}
     alert_rule_test:
@@ -826,6 +828,14 @@ tests:
               runbook_url: "troubleshooting.html#a-gateway-that-serves-nobody"
               summary: "no Pgpool-II of none serves"
               description: "hactl gateway says why."
+      - eval_time: 16m
+        alertname: HawserGatewayCanLoseWrites
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: single}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#a-gateway-can-lose-writes"
+              summary: "a Pgpool-II of single can lose writes"
+              description: "Update the gateway, or remove the setting that its log names."
       - eval_time: 3m
         alertname: HawserGatewayFull
         exp_alerts:

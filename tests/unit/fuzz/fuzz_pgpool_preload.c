@@ -1,7 +1,8 @@
 /*
  * Goal:   whatever a client or a server sends, pgpool_tls.so passes it on unchanged or ends the
  *         process, never shows Pgpool a password without its NUL, and follows a server's messages
- *         alike however they are cut. Only the notices of a server's greeting are dropped.
+ *         alike however they are cut. Only the notices of a server's greeting are dropped, and
+ *         Pgpool gets only a startup packet of version 3.0 with a right layout.
  * Method: the bytes are steps: a letter, a length, and data. The library is linked in, and the test
  *         plays Pgpool above it and OpenSSL below it. meson.build renames dlsym() and exit(), so
  *         that the library calls those of this file.
@@ -42,12 +43,13 @@ fuzz_seed(unsigned n, uint8_t *out, size_t size)
         const char *bytes;
         size_t len;
     } SEEDS[] = {
-        SEED("c\020" STARTUP "C\5R\0\0\0\3c\010p\0\0\0\7pw\0C\5R\0\0\0\012"
+        SEED("C\5R\0\0\0\3c\010p\0\0\0\7pw\0C\5R\0\0\0\012"
              "C\035R\0\0\0\013r=hapoolx,s=c2FsdA==,i=1"
              "C\010R\0\0\0\014v=aC\5R\0\0\0\0"),
         SEED("S\020" STARTUP "S\5E\0\0\0\4S\021Q\0\0\0\020DISCARD ALL\0"
              "s\021C\0\0\0\020DISCARD ALL\0s\6Z\0\0\0\5I"),
         SEED("o\020" CANCEL "o\030\0\0\0\010\4\322\026\060" CANCEL "o\020" STARTUP "c\020" CANCEL),
+        SEED("\0\0\0\031\0\3\0\2_pq_.a\0b\0user\0a\0\0"),
         SEED("p\0\0\0\013secret\0"),
         SEED("R\0\0\0\010\0\0\0\0N\0\0\0\5\0S\0\0\0\6\0\0K\0\0\0\4N\0\0\0\5\0"),
     };
@@ -127,8 +129,60 @@ receive(SSL *from, const uint8_t *data, size_t n)
     }
     arriving = data;
     n_arriving = n;
-    REQUIRE(SSL_read(from, got, (int)n) == (int)n && memcmp(got, data, n) == 0,
-            "bytes arrive unchanged");
+    for (size_t at = 0; at < n;) {
+        const int part = SSL_read(from, got + at, (int)(n - at));
+
+        REQUIRE(part > 0, "all bytes arrive");
+        at += (size_t)part;
+    }
+    REQUIRE(memcmp(got, data, n) == 0, "bytes arrive unchanged");
+}
+
+/* As after the handshake. */
+static void
+accept_client(void)
+{
+    side_open(&frontend, -1, client);
+    session_begin(LISTENER_TCP);
+    login_begin();
+}
+
+static void
+start_client(void)
+{
+    accept_client();
+    receive(client, (const uint8_t *)STARTUP, sizeof STARTUP - 1);
+}
+
+/* Pgpool walks the packet in this way, without a look at its length. */
+static void
+check_startup_packet(void)
+{
+    static char got[FUZZ_INPUT_MAX];
+    const size_t n = (size_t)SSL_read(client, got, sizeof got);
+    const size_t code = preload_number_at((const uint8_t *)got + 4);
+    size_t at = 8;
+
+    if (n == 0 || code >> 16 == 1234) {
+        return;
+    }
+    while (got[at] != 0) {
+        at += strlen(got + at) + 1;
+        at += strlen(got + at) + 1;
+    }
+    REQUIRE(code == 0x30000 && at + 1 == n && preload_number_at((const uint8_t *)got) == n,
+            "the packet is well formed");
+}
+
+static void
+start_with(const uint8_t *data, size_t len)
+{
+    accept_client();
+    arriving = data;
+    n_arriving = len;
+    if (setjmp(on_exit_called) == 0) {
+        check_startup_packet();
+    }
 }
 
 /* Pgpool's own messages have their true length. The first byte is the type. */
@@ -190,7 +244,7 @@ ends_with_early_reset(const uint8_t *data, size_t len, bool is_bytewise)
     cache_forget(server);
     cache_add(server);
     cache_end_greeting(server);
-    login_begin(client);
+    start_client();
     if (setjmp(on_exit_called) == 0) {
         take_steps(data, len, is_bytewise);
     }
@@ -200,7 +254,7 @@ ends_with_early_reset(const uint8_t *data, size_t len, bool is_bytewise)
 static void
 log_in_with(const uint8_t *data, size_t len)
 {
-    login_begin(client);
+    start_client();
     if (setjmp(on_exit_called) == 0) {
         (void)SSL_write(client, ASK_PASSWORD, sizeof ASK_PASSWORD - 1);
         receive(client, data, len);
@@ -245,6 +299,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
         REQUIRE(ends_with_early_reset(data, len, true) == is_early, "packets do not matter");
         open_with(data, len);
+        start_with(data, len);
         log_in_with(data, len);
         greet_with(data, len);
     }

@@ -31,6 +31,8 @@ fuzz_targets = {
     declare_dependency(sources: pgbouncer_preload_sources)],
   'pgpool_preload': [base_dep, openssl, threads, declare_dependency(sources: pgpool_preload_sources,
     compile_args: ['-Ddlsym=fuzz_dlsym', '-Dexit=fuzz_exit'])],
+  'pgpool_session': [base_dep, openssl, declare_dependency(sources: pgpool_copy_sources,
+    compile_args: ['-Dpoll=fuzz_poll', '-U_FORTIFY_SOURCE'])],
   'pool_hba': [hapool_dep],
   'pool_users': [hapool_dep],
   'pg_conf': [pg_dep],

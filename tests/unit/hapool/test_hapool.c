@@ -24,6 +24,7 @@
 #include "fence/refusal_log.h"
 #include "tools/hapool/agents/fact.h"
 #include "tools/hapool/out.h"
+#include "tools/hapool/pgpool/intent.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
 static struct hapool_config config;
@@ -532,9 +533,7 @@ play_pgpool(int listener)
     static const char hello[] = "R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I";
     static const char alive[] =
         "T\0\0\0\x1a\0\x01x\0\0\0\0\0\0\0\0\0\0\x19\xff\xff\xff\xff\xff\xff\0\0"
-        "D\0\0\0\x0f\0\x01\0\0\0\x05"
-        "alive"
-        "C\0\0\0\x0dSELECT 1\0"
+        "D\0\0\0\x10\0\x01\0\0\0\x06" PROBE_COPIED "C\0\0\0\x0dSELECT 1\0"
         "Z\0\0\0\x05I";
     char asked[1024];
 

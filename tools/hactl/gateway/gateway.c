@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "agent/core/view/gateway_plan.h"
 #include "base/manual.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
@@ -121,6 +122,11 @@ render_gateway_problems(const struct answers *answers, FILE *to)
         const json_t *g = json_array_get(gateways, i);
 
         n_serving += !json_is_false(json_object_get(g, "is_serving"));
+        if (picture_bool(g, "is_interpreting")) {
+            (void)fprintf(
+                to, "Pgpool-II %s " GATEWAY_INTERPRETING_WARNING "\n", picture_word(g, "address"));
+            (void)fputs(MANUAL_LINE("a-gateway-can-lose-writes"), to);
+        }
         if (picture_bool(g, "is_full")) {
             (void)fprintf(to,
                           "Pgpool-II %s is full: all %lld sessions are in use; see "

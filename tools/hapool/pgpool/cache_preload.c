@@ -16,23 +16,13 @@
 #define REUSE_MS 4000   /* DROP DATABASE waits 5 s for sessions to end */
 #define LOGIN_MS 500    /* so long a client that was accepted in time may take to log in */
 #define SERVERS_MAX 256 /* twice as many as Pgpool can have */
-#define HEAD 5          /* of a message: its type and its length */
-
-/* One direction of a connection, followed message by message: data may look like anything. */
-struct stream {
-    uint8_t start[24]; /* of the current message */
-    size_t at;         /* so many of its bytes have passed */
-};
 
 struct server {
     SSL *ssl;
     int fd;
-    struct stream out;
-    struct stream in;
+    struct conversation conversation;
     bool has_started;    /* the startup packet, or its beginning, was sent */
     bool has_greeted;    /* greeting_preload.c is done with the connection */
-    bool needs_sync;     /* messages of the extended protocol were the last ones sent */
-    bool is_resetting;   /* DISCARD ALL was sent, and has not succeeded */
     bool is_reset_early; /* the last messages sent are Pgpool's reset, in the place of a Sync */
 };
 
@@ -63,8 +53,8 @@ cache_add(SSL *ssl)
         cache.until = preload_now_ms() + REUSE_MS;
     }
     if (cache.n < SERVERS_MAX) {
-        /* The startup packet has no type. */
-        cache.servers[cache.n++] = (struct server){.ssl = ssl, .fd = SSL_get_fd(ssl), .out.at = 1};
+        cache.servers[cache.n] = (struct server){.ssl = ssl, .fd = SSL_get_fd(ssl)};
+        conversation_begin(&cache.servers[cache.n++].conversation);
     }
     cache.is_offered = false;
 }
@@ -126,36 +116,8 @@ has_odd_name(const char *startup, size_t n)
            (rest > 900 || memchr(key, '\'', rest) != NULL || memchr(key, '\\', rest) != NULL);
 }
 
-/* The size of the current message, as far as it is known. */
-static size_t
-size_of(const struct stream *s)
-{
-    return s->at < HEAD ? HEAD : MAX(HEAD, 1 + preload_number_at(s->start + 1));
-}
-
-/* Consumes bytes up to the end of a message. False if the bytes end first. */
-static bool
-next_message(struct stream *s, const char **bytes, size_t *n)
-{
-    while (*n > 0) {
-        const size_t taken = MIN(*n, size_of(s) - s->at);
-
-        if (s->at < sizeof s->start) {
-            memcpy(s->start + s->at, *bytes, MIN(taken, sizeof s->start - s->at));
-        }
-        s->at += taken;
-        *bytes += taken;
-        *n -= taken;
-        if (s->at == size_of(s)) {
-            s->at = 0;
-            return true;
-        }
-    }
-    return false;
-}
-
 void
-cache_on_write(const SSL *ssl, const char *bytes, size_t n)
+cache_on_write(const SSL *ssl, const uint8_t *bytes, size_t n)
 {
     static const char ABORT[] = "Q\0\0\0\012ABORT";
     static const char DISCARD[] = "Q\0\0\0\020DISCARD ALL";
@@ -164,34 +126,90 @@ cache_on_write(const SSL *ssl, const char *bytes, size_t n)
     if (server == NULL) {
         return;
     }
-    if (!server->has_started && (n < HEAD || has_odd_name(bytes, n))) {
+    if (!server->has_started && (n < MESSAGE_HEAD_SIZE || has_odd_name((const char *)bytes, n))) {
         cache_expire(); /* Pgpool writes the length of a very long packet by itself */
     }
     server->has_started = true;
-    while (next_message(&server->out, &bytes, &n)) {
-        const uint8_t *message = server->out.start;
-        const bool is_discard = memcmp(message, DISCARD, sizeof DISCARD) == 0;
-        const bool is_reset = is_discard || memcmp(message, ABORT, sizeof ABORT) == 0;
+    while (n > 0) {
+        const bool was_sync_due = server->conversation.needs_sync || server->is_reset_early;
+        const uint8_t *message = server->conversation.requests.start;
 
-        server->is_resetting |= is_discard;
-        server->is_reset_early = is_reset && server->needs_sync;
-        if (!is_reset && message[0] != 'H') {
-            server->needs_sync = message[0] != 0 && strchr("PBDEC", message[0]) != NULL;
+        if (conversation_take_request(&server->conversation, &bytes, &n)) {
+            server->is_reset_early =
+                was_sync_due && (memcmp(message, DISCARD, sizeof DISCARD) == 0 ||
+                                 memcmp(message, ABORT, sizeof ABORT) == 0);
         }
     }
 }
 
 void
-cache_on_read(const SSL *ssl, const char *bytes, size_t n)
+cache_on_read(const SSL *ssl, const uint8_t *bytes, size_t n)
 {
-    static const char DONE[] = "C\0\0\0\020DISCARD ALL";
     struct server *server = find_server(ssl);
 
-    while (server != NULL && next_message(&server->in, &bytes, &n)) {
-        if (server->is_resetting && memcmp(server->in.start, DONE, sizeof DONE) == 0) {
-            server->is_resetting = false;
+    while (server != NULL && n > 0) {
+        (void)conversation_take_answer(&server->conversation, &bytes, &n);
+    }
+}
+
+void
+cache_begin_session(void)
+{
+    for (unsigned i = 0; i < cache.n; i++) {
+        cache.servers[i].conversation.needs_reset = false;
+    }
+}
+
+struct conversation *
+cache_conversation(const SSL *ssl)
+{
+    struct server *server = find_server(ssl);
+
+    return server == NULL ? NULL : &server->conversation;
+}
+
+SSL *
+cache_only_server(void)
+{
+    return cache.n == 1 ? cache.servers[0].ssl : NULL;
+}
+
+bool
+cache_are_idle(const fd_set *set)
+{
+    for (unsigned i = 0; i < cache.n; i++) {
+        if (FD_ISSET(cache.servers[i].fd, set) &&
+            !conversation_is_idle(&cache.servers[i].conversation)) {
+            return false;
         }
     }
+    return true;
+}
+
+bool
+cache_has_failed_transaction(void)
+{
+    for (unsigned i = 0; i < cache.n; i++) {
+        if (cache.servers[i].conversation.status == 'E') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A ROLLBACK would make the session wait for a standby, which may be frozen. */
+bool
+cache_end_other_transactions(const SSL *kept)
+{
+    bool has_ended_any = false;
+
+    for (unsigned i = 0; i < cache.n; i++) {
+        if (cache.servers[i].ssl != kept && cache.servers[i].conversation.status != 'I') {
+            (void)shutdown(cache.servers[i].fd, SHUT_RDWR);
+            has_ended_any = true;
+        }
+    }
+    return has_ended_any;
 }
 
 bool
@@ -240,7 +258,7 @@ cache_ms_left(void)
     const int64_t left = cache.until - preload_now_ms();
 
     for (unsigned i = 0; i < cache.n; i++) {
-        if (cache.servers[i].is_resetting || cache.servers[i].needs_sync) {
+        if (!conversation_is_clean(&cache.servers[i].conversation)) {
             return 0;
         }
     }

@@ -19,8 +19,8 @@
 #define HEAD 8         /* of a request: its length and its code */
 #define RELAY_MS 40000 /* longer than the relay's own limits, with 32 servers */
 
-static bool
-is_cancel(const uint8_t *bytes, ssize_t n)
+bool
+cancel_is_request(const uint8_t *bytes, ssize_t n)
 {
     return n >= HEAD + 8 && (size_t)n <= sizeof(struct request) &&
            preload_number_at(bytes) == (size_t)n && preload_number_at(bytes + 4) == CANCEL_REQUEST;
@@ -29,7 +29,7 @@ is_cancel(const uint8_t *bytes, ssize_t n)
 static bool
 is_copy(const uint8_t *bytes, ssize_t n)
 {
-    return is_cancel(bytes + HEAD, n - HEAD) && preload_number_at(bytes) == HEAD &&
+    return cancel_is_request(bytes + HEAD, n - HEAD) && preload_number_at(bytes) == HEAD &&
            preload_number_at(bytes + 4) == GSS_REQUEST;
 }
 
@@ -68,11 +68,14 @@ cancel_peek(int fd)
     const ssize_t n = recv(fd, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
     struct pollfd hangup = {.fd = fd, .events = POLLRDHUP};
 
+    if (n > 0 && bytes[0] == TLS_HANDSHAKE) {
+        return OPENING_TLS;
+    }
     if (is_copy(bytes, n)) {
         /* If its sender has given up, the client may have begun another statement. */
         return poll(&hangup, 1, 0) > 0 ? OPENING_DONE : OPENING_CANCEL;
     }
-    if (!is_cancel(bytes, n)) {
+    if (!cancel_is_request(bytes, n)) {
         return n == HEAD && preload_number_at(bytes) == HEAD &&
                        preload_number_at(bytes + 4) == SSL_REQUEST
                    ? OPENING_TLS
@@ -88,7 +91,7 @@ cancel_peek(int fd)
 bool
 cancel_in_tls(uint8_t *bytes, int n)
 {
-    if (!is_cancel(bytes, n)) {
+    if (!cancel_is_request(bytes, n)) {
         return false;
     }
     if (pass_on(bytes, n)) {

@@ -5,6 +5,7 @@
  * Execute and its Sync, Pgpool waits for ever for an answer that is not owed, and the session keeps
  * its locks. So every wait for a server is cut into short ones. When the client has left and the
  * servers stay silent, the process ends, and a server sees what it would see of a direct client.
+ * These waits are those of logins, resets, and sessions whose messages Pgpool interprets.
  */
 #include "tools/hapool/pgpool/preload.h"
 
@@ -16,8 +17,6 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "tools/hapool/watch_preload.h"
-
 #define HEAD_START_US 2000
 #define TICK_MS 100
 
@@ -25,11 +24,10 @@ static const struct timeval TICK = {.tv_usec = TICK_MS * 1000L};
 
 static struct {
     int listener;     /* -1 = this process is no child that serves clients */
-    int fd;           /* -1 = it has no client now */
     ino_t accepted;   /* the last socket, also of PCP; a descriptor's number may be used again */
     unsigned n_waits; /* since bytes last went to a server, or came from one */
     int64_t left_at;  /* when one of those waits found the client gone; 0 = none did */
-} client = {.listener = -1, .fd = -1};
+} client = {.listener = -1};
 
 static ino_t
 inode_of(int fd)
@@ -46,21 +44,15 @@ client_is_accepted(int fd)
 }
 
 bool
-client_is_logging_in(void)
+client_has_listener(const fd_set *set)
 {
-    return watch_is_logging_in(client.fd);
-}
-
-ssize_t
-client_write(const void *bytes, size_t n)
-{
-    return write(client.fd, bytes, n);
+    return client.listener >= 0 && FD_ISSET(client.listener, set);
 }
 
 void
 client_bound_waits(int server)
 {
-    if (client.fd >= 0) {
+    if (frontend.fd >= 0) {
         (void)setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &TICK, sizeof TICK);
         (void)setsockopt(server, SOL_SOCKET, SO_SNDTIMEO, &TICK, sizeof TICK);
     }
@@ -77,9 +69,9 @@ note_progress(void)
 static void
 end_if_left(bool is_listening)
 {
-    struct pollfd hangup = {.fd = client.fd, .events = POLLRDHUP};
+    struct pollfd hangup = {.fd = frontend.fd, .events = POLLRDHUP};
 
-    if (client.fd < 0 || client.n_waits++ == 0) {
+    if (frontend.fd < 0 || client.n_waits++ == 0) {
         return;
     }
     if (client.left_at == 0) {
@@ -87,7 +79,7 @@ end_if_left(bool is_listening)
 
         client.left_at = has_terminated || poll(&hangup, 1, 0) > 0 ? preload_now_ms() : 0;
     } else if (preload_now_ms() - client.left_at >= TICK_MS) {
-        client.fd = -1;
+        frontend.fd = -1;
         cache_shut(SHUT_RDWR); /* Pgpool's exit handler writes to the servers, and must not wait */
         exit(EXIT_AND_RESTART);
     }
@@ -96,7 +88,7 @@ end_if_left(bool is_listening)
 bool
 client_should_retry(int result)
 {
-    if (result >= 0 || client.fd < 0 || (errno != EAGAIN && errno != EINTR)) {
+    if (result >= 0 || frontend.fd < 0 || (errno != EAGAIN && errno != EINTR)) {
         note_progress();
         return false;
     }
@@ -105,35 +97,43 @@ client_should_retry(int result)
 }
 
 static int
-call_select(int nfds, fd_set *const sets[3], struct timeval *timeout)
+call_select(const struct wait *w, struct timeval *timeout)
 {
     static int (*call)(int, fd_set *, fd_set *, fd_set *, struct timeval *);
 
     preload_find("select", (void *)&call);
-    return call(nfds, sets[0], sets[1], sets[2], timeout);
+    return call(w->nfds, w->sets[0], w->sets[1], w->sets[2], timeout);
+}
+
+int
+client_select(const struct wait *w)
+{
+    return call_select(w, w->timeout);
 }
 
 /* A child that waits for a client ends with its cache, as it does after child_life_time. */
-static int
-wait_for_client(int nfds, fd_set *const sets[3], struct timeval *timeout)
+int
+client_wait_for_next(const struct wait *w)
 {
+    struct timeval *timeout = w->timeout;
     const int64_t left = cache_is_empty() ? -1 : cache_ms_left();
     struct timeval rest = {.tv_sec = left / 1000, .tv_usec = left % 1000 * 1000};
 
-    watch_end(client.fd);
-    client.fd = -1;
+    frontend_close();
     full_leave();
     if (left == 0) {
         exit(EXIT_AND_RESTART);
     }
     const bool is_sooner = left > 0 && (timeout == NULL || timeout->tv_sec > rest.tv_sec);
 
-    return call_select(nfds, sets, is_sooner ? &rest : timeout);
+    return call_select(w, is_sooner ? &rest : timeout);
 }
 
-static int
-wait_for_servers(int nfds, fd_set *const sets[3], struct timeval *timeout)
+int
+client_wait_for_servers(const struct wait *w)
 {
+    fd_set *const *sets = w->sets;
+    struct timeval *timeout = w->timeout;
     fd_set asked[3];
 
     for (unsigned i = 0; i < 3; i++) {
@@ -141,7 +141,7 @@ wait_for_servers(int nfds, fd_set *const sets[3], struct timeval *timeout)
     }
     while (timeout == NULL || timeout->tv_sec > 0 || timeout->tv_usec > TICK.tv_usec) {
         struct timeval tick = TICK;
-        const int n = call_select(nfds, sets, &tick);
+        const int n = call_select(w, &tick);
 
         if (n != 0) {
             return n;
@@ -156,37 +156,21 @@ wait_for_servers(int nfds, fd_set *const sets[3], struct timeval *timeout)
             timersub(timeout, &TICK, timeout);
         }
     }
-    return call_select(nfds, sets, timeout);
+    return call_select(w, timeout);
 }
 
-EXPORTED int
-select(int nfds,
-       fd_set *restrict readfds,
-       fd_set *restrict writefds,
-       fd_set *restrict exceptfds,
-       struct timeval *restrict timeout)
+int
+client_wait_for_both(const struct wait *w)
 {
-    fd_set *const sets[] = {readfds, writefds, exceptfds};
-
-    if (readfds != NULL && client.listener >= 0 && FD_ISSET(client.listener, readfds)) {
-        return wait_for_client(nfds, sets, timeout);
-    }
-    if (readfds != NULL && client.fd >= 0 && cache_has_any(readfds)) {
-        cache_on_select();
-        if (!FD_ISSET(client.fd, readfds)) {
-            return wait_for_servers(nfds, sets, timeout);
-        }
-        end_if_left(true); /* after a Sync, Pgpool comes here again and again without reading */
-    }
-    return call_select(nfds, sets, timeout);
+    end_if_left(true); /* after a Sync, Pgpool comes here again and again without reading */
+    return client_select(w);
 }
 
 /* All idle children race for each client. Those with a cache get a head start, or a client would
  * rarely meet one, and every child would come to hold connections. */
-EXPORTED int
-accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
+int
+client_accept(int fd, enum listener kind, __SOCKADDR_ARG addr, socklen_t *addr_len)
 {
-    const enum listener kind = full_listener_kind(fd);
     int accepted;
 
     if (kind == LISTENER_OTHER) {
@@ -206,13 +190,12 @@ accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
     if (accepted >= 0) {
         client.accepted = inode_of(accepted);
         cache_offer();
-        if (!watch_begin(accepted, WATCH_MARK_PARAMETER) || !full_admit(accepted, kind)) {
-            watch_end(accepted);
+        if (!frontend_open(accepted) || !full_admit(accepted, kind)) {
+            frontend_close();
             (void)close(accepted);
             errno = EAGAIN;
             return -1;
         }
-        client.fd = accepted;
         note_progress();
     }
     return accepted;

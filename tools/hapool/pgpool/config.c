@@ -184,6 +184,27 @@ pgpool_config_try(const struct hapool_config *config, struct err *err)
     return rc;
 }
 
+/* The query cache and these logs work only where Pgpool reads the statements. */
+const char *
+pgpool_interpreting_setting(const struct hapool_config *config, enum pgpool_kind kind)
+{
+    static const char *const NAMES[] = {"memory_cache_enabled", /* always off at the read port */
+                                        "log_statement",
+                                        "log_per_node_statement",
+                                        "notice_per_node_statement",
+                                        "log_client_messages",
+                                        "log_backend_messages"};
+
+    for (size_t i = kind == PGPOOL_READ_PORT; i < HA_COUNT_OF(NAMES); i++) {
+        const char *value = settings_get(&config->settings, NAMES[i], "off");
+
+        if (fnmatch("@(off|false|0|none)", value, FNM_EXTMATCH | FNM_CASEFOLD) != 0) {
+            return NAMES[i];
+        }
+    }
+    return config->is_preloading ? NULL : "HAPOOL_PRELOAD=off";
+}
+
 bool
 pgpool_is_one_server(const struct hapool_config *config, const struct hapool_fact *fact)
 {

@@ -15,6 +15,7 @@
 
 #include "tools/hapool/library.h"
 #include "tools/hapool/out.h"
+#include "tools/hapool/pgpool/intent.h"
 #include "tools/hapool/pgpool/preload.h"
 #include "tools/hapool/pgpool/relay.h"
 #include "tools/hapool/pgpool/users.h"
@@ -90,6 +91,11 @@ check(struct hapool_config *config, struct err *err)
     }
     if (config->is_balancing) {
         hapool_say("config", GATEWAY_BALANCE_WARNING);
+    }
+    const char *setting = pgpool_interpreting_setting(config, PGPOOL_USUAL_PORT);
+
+    if (setting != NULL) {
+        hapool_say("config", "%s: Pgpool-II " GATEWAY_INTERPRETING_WARNING, setting);
     }
     return users_read(config, &is_new, err) == HA_OK ? pgpool_config_try(config, err) : HA_EINVAL;
 }
@@ -220,6 +226,7 @@ bool
 hapool_answers(const struct hapool_config *config, char *text, size_t size)
 {
     const char *const databases[] = {config->database, "postgres"};
+    const bool is_passing = pgpool_interpreting_setting(config, PGPOOL_USUAL_PORT) == NULL;
     char passfile[HAPOOL_PATH_MAX + 16];
     char port[8];
     char other[256];
@@ -238,13 +245,19 @@ hapool_answers(const struct hapool_config *config, char *text, size_t size)
                                     "-d",
                                     databases[i],
                                     "-c",
-                                    "SELECT 'alive'",
+                                    PROBE_QUERY(PROBE_PARSED),
                                     NULL};
         char *const said = i == 0 ? text : other;
 
-        if (hapool_capture(argv, passfile, said, i == 0 ? size : sizeof other) == HA_OK &&
-            strcmp(said, "alive") == 0) {
+        if (hapool_capture(argv, passfile, said, i == 0 ? size : sizeof other) != HA_OK) {
+            continue;
+        }
+        if (strcmp(said, is_passing ? PROBE_COPIED : PROBE_PARSED) == 0) {
             return true;
+        }
+        if (strcmp(said, PROBE_PARSED) == 0) {
+            (void)snprintf(text, size, "this build of Pgpool-II " GATEWAY_INTERPRETING_WARNING);
+            return false;
         }
     }
     return false;

@@ -28,7 +28,6 @@
 #include <unistd.h>
 
 #include "tools/hapool/pgpool/request.h"
-#include "tools/hapool/watch_preload.h"
 
 #define PATIENCE_S 3
 #define TICK_MS 50
@@ -45,7 +44,6 @@ static struct {
     int semaphores;
     pid_t creator; /* 0 = there are none */
     bool is_held[LIMIT_COUNT];
-    bool is_refusing;
     int64_t until; /* the client of this process waits for a session so long */
 } queue;
 
@@ -145,7 +143,7 @@ is_closed(char reason[REASON_MAX])
     if (fd < 0) {
         return false;
     }
-    const ssize_t len = read(fd, reason, REASON_MAX - 1);
+    const ssize_t len = pread(fd, reason, REASON_MAX - 1, 0);
 
     reason[len > 0 ? len : 0] = 0;
     reason[strcspn(reason, "\n")] = 0;
@@ -187,36 +185,38 @@ full_may_accept(int listener, enum listener kind)
 
 /* The protocol's version, or the code of a request. */
 static uint32_t
-read_packet(int fd)
+read_packet(void)
 {
     uint32_t words[2500];
 
-    return read(fd, words, sizeof words) >= 8 ? ntohl(words[1]) : 0;
+    return frontend_read(words, sizeof words) >= 8 ? ntohl(words[1]) : 0;
 }
 
 /* libpq and others do not show an error that comes in the place of the answer to their request for
  * TLS, so the error is held back until the client has sent its startup packet. */
-static void
-refuse(int fd, const void *error, size_t n)
+static bool
+await_startup_packet(void)
 {
-    uint32_t request = read_packet(fd);
-    char startup[10000];
-    SSL *ssl;
+    const bool is_direct = tls_is_direct();
+    uint32_t request = is_direct ? SSL_REQUEST : read_packet();
 
-    if (request == GSS_REQUEST && send(fd, "N", 1, MSG_NOSIGNAL) == 1) {
-        request = read_packet(fd);
+    if (request == GSS_REQUEST) {
+        frontend_write("N", 1);
+        request = read_packet();
     }
     if (request != SSL_REQUEST) {
-        watch_on_write(fd, false, error, n);
-        (void)send(fd, error, n, MSG_NOSIGNAL);
-        return;
+        return true;
     }
-    ssl = SSL_new(SSL_CTX_new(TLS_server_method()));
-    if (ssl != NULL && send(fd, "S", 1, MSG_NOSIGNAL) == 1 && SSL_set_fd(ssl, fd) == 1 &&
-        SSL_accept(ssl) == 1 && SSL_read(ssl, startup, sizeof startup) > 0) {
-        (void)SSL_write(ssl, error, (int)n);
-        (void)SSL_shutdown(ssl);
+    if (!is_direct) {
+        frontend_write("S", 1);
     }
+    SSL *ssl = SSL_new(SSL_CTX_new(TLS_server_method()));
+
+    if (ssl == NULL || SSL_set_fd(ssl, frontend.fd) != 1 || !tls_accept(ssl, is_direct)) {
+        return false;
+    }
+    (void)read_packet();
+    return true;
 }
 
 static void
@@ -226,24 +226,13 @@ give_up(int number)
     _exit(EXIT_AND_RESTART);
 }
 
-/* `ssl` is NULL before the handshake. */
 static _Noreturn void
-refuse_and_exit(int fd, SSL *ssl, const char *sqlstate, const char *message)
+refuse_and_exit(const char *sqlstate, const char *message)
 {
-    char error[REASON_MAX + 64];
-    const int len = snprintf(
-        error, sizeof error, "E....SFATAL%cVFATAL%cC%s%cM%s%c", 0, 0, sqlstate, 0, message, 0);
-    const uint32_t size = htonl((uint32_t)len); /* without the type, but with the last NUL */
-
-    memcpy(error + 1, &size, sizeof size);
-    queue.is_refusing = true;
     (void)signal(SIGALRM, give_up);
     (void)alarm(PATIENCE_S);
-    if (ssl == NULL) {
-        refuse(fd, error, (size_t)len + 1);
-    } else {
-        (void)SSL_write(ssl, error, len + 1);
-        (void)SSL_shutdown(ssl);
+    if (frontend.ssl != NULL || await_startup_packet()) {
+        frontend_fail(sqlstate, message);
     }
     exit(EXIT_AND_RESTART);
 }
@@ -260,13 +249,13 @@ waited_ms(int fd)
 
 /* Waits for one tick. An overdue client gets none, or a long queue would add them up. */
 static bool
-take_session(int fd, SSL *ssl)
+take_session(void)
 {
     if (take(LIMIT_SESSIONS, preload_now_ms() < queue.until + TICK_MS)) {
         return true;
     }
     if (preload_now_ms() >= queue.until) {
-        refuse_and_exit(fd, ssl, "53300", PGPOOL_FULL);
+        refuse_and_exit("53300", PGPOOL_FULL);
     }
     return false;
 }
@@ -288,13 +277,13 @@ full_admit(int fd, enum listener kind)
         }
         if (kind == LISTENER_TCP && is_closed(reason)) {
             if (preload_now_ms() >= came_at + closed_wait_ms()) {
-                refuse_and_exit(fd, NULL, "57P03", reason);
+                refuse_and_exit("57P03", reason);
             }
             (void)poll(NULL, 0, CLOSED_TICK_MS);
         } else if (opening == OPENING_TLS) {
             (void)take(LIMIT_SESSIONS, false); /* a later client must not overtake this one */
             return true;
-        } else if (take_session(fd, NULL)) {
+        } else if (take_session()) {
             return true;
         }
         cache_close_if_expired();
@@ -302,14 +291,11 @@ full_admit(int fd, enum listener kind)
 }
 
 void
-full_admit_tls(SSL *ssl)
+full_admit_tls(void)
 {
-    if (queue.is_refusing) { /* refuse() reads inside TLS too */
-        return;
-    }
     const unsigned login_s = alarm(0); /* the wait is no part of authentication_timeout */
 
-    while (!take_session(SSL_get_fd(ssl), ssl)) {
+    while (!take_session()) {
         cache_close_if_expired();
     }
     (void)alarm(login_s);

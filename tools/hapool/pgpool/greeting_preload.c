@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "tools/hapool/watch_preload.h"
+
 #define HEAD 5 /* of a message: its type and its length */
 
 static int
@@ -28,9 +30,9 @@ read_server(bool is_peeking, SSL *ssl, void *buf, size_t size)
     return n;
 }
 
-/* Drops it if `tell` is NULL. False if the connection ends first. */
+/* Drops it unless it is for the client. False if the connection ends first. */
 static bool
-take_message(SSL *ssl, size_t size, greeting_tell_fn tell)
+take_message(SSL *ssl, size_t size, bool is_for_client)
 {
     uint8_t part[4096];
 
@@ -39,8 +41,8 @@ take_message(SSL *ssl, size_t size, greeting_tell_fn tell)
         if (n <= 0) {
             return false;
         }
-        if (tell != NULL) {
-            tell(part, n);
+        if (is_for_client) {
+            frontend_write(part, (size_t)n);
         }
     }
     return true;
@@ -48,21 +50,21 @@ take_message(SSL *ssl, size_t size, greeting_tell_fn tell)
 
 /* The size of the next message for Pgpool, or 0 if no further message needs a look. */
 static size_t
-find_next_message(SSL *ssl, greeting_tell_fn tell_client)
+find_next_message(SSL *ssl)
 {
     uint8_t head[HEAD];
 
     while (read_server(true, ssl, head, HEAD) == HEAD && head[0] != 'K') {
         const size_t size = MAX(HEAD, 1 + preload_number_at(head + 1));
 
-        if (head[0] == 'E' && client_is_logging_in()) {
-            (void)take_message(ssl, size, tell_client);
+        if (head[0] == 'E' && watch_is_logging_in(frontend.fd)) {
+            (void)take_message(ssl, size, true);
             exit(EXIT_AND_RESTART);
         }
         if (head[0] != 'N') {
             return size;
         }
-        if (!take_message(ssl, size, NULL)) {
+        if (!take_message(ssl, size, false)) {
             break;
         }
     }
@@ -70,9 +72,9 @@ find_next_message(SSL *ssl, greeting_tell_fn tell_client)
 }
 
 int
-greeting_read(SSL *ssl, void *buf, int num, greeting_tell_fn tell_client)
+greeting_read(SSL *ssl, void *buf, int num)
 {
-    const size_t size = cache_is_greeting(ssl) ? find_next_message(ssl, tell_client) : 0;
+    const size_t size = cache_is_greeting(ssl) ? find_next_message(ssl) : 0;
     const int n = read_server(false, ssl, buf, size > 0 ? MIN(size, (size_t)num) : (size_t)num);
 
     if ((size_t)n != size || size == 0) {

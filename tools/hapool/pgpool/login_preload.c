@@ -10,7 +10,6 @@
  */
 #include "tools/hapool/pgpool/preload.h"
 
-#include <errno.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 #include <stdbool.h>
@@ -18,8 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include "tools/hapool/watch_preload.h"
 
 #define HEAD 5 /* of a message: its type and its length */
 #define PASSWORD_MAX 1024
@@ -37,9 +34,7 @@ enum request {
 enum step { STEP_DONE = 0, STEP_BEGUN, STEP_ASKED, STEP_HEARD };
 
 static struct {
-    SSL *ssl;
     enum step step;
-    bool has_spoken;
     uint8_t heard[HEAD + PASSWORD_MAX];
     size_t n_heard;
     uint8_t answer[256]; /* what Pgpool reads next */
@@ -50,10 +45,15 @@ static struct {
 static char password[PASSWORD_MAX];
 
 void
-login_begin(SSL *ssl)
+login_forget(void)
 {
     OPENSSL_cleanse(&login, sizeof login);
-    login.ssl = ssl;
+}
+
+void
+login_begin(void)
+{
+    login_forget();
     login.step = STEP_BEGUN;
 }
 
@@ -172,102 +172,41 @@ take_challenge(const uint8_t *bytes, int n)
     return request == REQUEST_SASL_FINAL ? 1 + (int)preload_number_at(bytes + 1) : 0;
 }
 
-static bool
-leads_to_server(const SSL *ssl)
+size_t
+login_pending(void)
 {
-    return SSL_is_server(ssl) == 0;
+    return login.n_answer;
 }
 
-static void
-tell_client(const void *bytes, int n)
+size_t
+login_read_answer(void *buf, size_t n)
 {
-    login.step = STEP_DONE;
-    (void)!(login.ssl != NULL ? SSL_write(login.ssl, bytes, n) : client_write(bytes, (size_t)n));
-}
-
-EXPORTED int
-SSL_pending(const SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
-{
-    static int (*call)(const SSL *);
-
-    preload_find("SSL_pending", (void *)&call);
-    return ssl == login.ssl && login.n_answer > 0 ? (int)login.n_answer : call(ssl);
-}
-
-EXPORTED int
-SSL_read(SSL *ssl, void *buf, int num) /* NOLINT(readability-identifier-naming): OpenSSL's name */
-{
-    static int (*call)(SSL *, void *, int);
-    int n;
-
-    preload_find("SSL_read", (void *)&call);
-    if (ssl == login.ssl && login.n_answer > 0) {
-        n = num < (int)login.n_answer ? num : (int)login.n_answer;
-        memcpy(buf, login.answer, (size_t)n);
-        login.n_answer -= (size_t)n;
-        memmove(login.answer, login.answer + n, login.n_answer);
-        return n;
-    }
-    n = leads_to_server(ssl) ? greeting_read(ssl, buf, num, tell_client) : call(ssl, buf, num);
-    if (n > 0) {
-        cache_on_read(ssl, buf, (size_t)n);
-        watch_on_tls_read(SSL_get_fd(ssl), buf, (size_t)n);
-    }
-    if (n > 0 && ssl == login.ssl && !login.has_spoken) {
-        login.has_spoken = true;
-        if (!cancel_in_tls(buf, n)) {
-            full_admit_tls(ssl);
-        }
-    }
-    if (n > 0 && ssl == login.ssl && login.step == STEP_ASKED && !hear(buf, (size_t)n)) {
-        exit(EXIT_AND_RESTART);
-    }
+    n = n < login.n_answer ? n : login.n_answer;
+    memcpy(buf, login.answer, n);
+    login.n_answer -= n;
+    memmove(login.answer, login.answer + n, login.n_answer);
     return n;
 }
 
-EXPORTED int
-SSL_write(SSL *ssl, const void *buf, int num) /* NOLINT(readability-identifier-naming): OpenSSL's */
+void
+login_on_read(const uint8_t *bytes, size_t n)
 {
-    static int (*call)(SSL *, const void *, int);
-
-    preload_find("SSL_write", (void *)&call);
-    if (leads_to_server(ssl)) {
-        int n;
-
-        do {
-            errno = 0;
-            n = call(ssl, buf, num);
-        } while (client_should_retry(n));
-        if (n > 0) {
-            cache_on_write(ssl, buf, (size_t)n);
-        }
-        return n;
+    if (login.step == STEP_ASKED && !hear(bytes, n)) {
+        exit(EXIT_AND_RESTART);
     }
-    watch_on_write(SSL_get_fd(ssl), true, buf, (size_t)num);
-    if (ssl != login.ssl || login.step == STEP_DONE) {
-        return call(ssl, buf, num);
-    }
-    if (login.step == STEP_ASKED) { /* the client has left, or sent it before it was asked */
+}
+
+size_t
+login_take_write(const uint8_t *bytes, size_t n)
+{
+    if (login.step == STEP_ASKED) { /* the client has left */
         exit(EXIT_AND_RESTART);
     }
     if (login.step == STEP_HEARD) {
-        const int taken = take_challenge(buf, num); /* Pgpool goes on after a partial write */
-
-        return taken > 0 ? taken : call(ssl, buf, num);
+        return (size_t)take_challenge(bytes, (int)n);
     }
-    login.step = request_of(buf, num) == REQUEST_PASSWORD ? STEP_ASKED : STEP_DONE;
-    return call(ssl, buf, num);
-}
-
-EXPORTED void
-SSL_free(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
-{
-    static void (*call)(SSL *);
-
-    preload_find("SSL_free", (void *)&call);
-    if (ssl == login.ssl) {
-        OPENSSL_cleanse(&login, sizeof login);
+    if (login.step == STEP_BEGUN) {
+        login.step = request_of(bytes, (int)n) == REQUEST_PASSWORD ? STEP_ASKED : STEP_DONE;
     }
-    cache_forget(ssl);
-    call(ssl);
+    return 0;
 }

@@ -44,6 +44,9 @@ bool pgpool_is_one_server(const struct hapool_config *config, const struct hapoo
 
 enum pgpool_kind { PGPOOL_USUAL_PORT, PGPOOL_READ_PORT };
 
+/* config.c: the setting by which sessions do not pass that Pgpool by, or NULL. */
+const char *pgpool_interpreting_setting(const struct hapool_config *config, enum pgpool_kind kind);
+
 /* spawn.c: starts a Pgpool in a process group of its own. Its process id, or < 0. */
 pid_t pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct err *err);
 
@@ -94,7 +97,8 @@ int64_t hapool_follow(const struct hapool_config *config,
                       char *text,
                       size_t size);
 
-/* driver.c: a question through the Pgpool beside is answered; else `text` says why not. */
+/* driver.c: a question through the Pgpool beside is answered, and has passed Pgpool by unless a
+ * setting prevents that; else `text` says why not. */
 bool hapool_answers(const struct hapool_config *config, char *text, size_t size);
 
 #endif

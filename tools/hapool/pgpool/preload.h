@@ -2,6 +2,7 @@
  * preload.h - what the parts of pgpool_tls.so share (decision 23).
  *
  * The library runs in each of Pgpool's processes, which have one thread and one client at a time.
+ * Pgpool enters it in calls_preload.c. Each part below uses only parts that stand before it.
  */
 #ifndef HA_HAPOOL_PGPOOL_PRELOAD_H
 #define HA_HAPOOL_PGPOOL_PRELOAD_H
@@ -12,10 +13,13 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/select.h>
+#include <sys/socket.h>
 #include <time.h>
 
-#define EXPORTED __attribute__((visibility("default")))
+#include "tools/hapool/pgpool/conversation.h"
+#include "tools/hapool/pgpool/side_preload.h"
 
 #define EXIT_AND_RESTART 1 /* Pgpool starts another child in the place of this one */
 #define PGPOOL_FULL "Sorry, too many clients already" /* PostgreSQL's begins in lower case */
@@ -23,6 +27,22 @@
 /* From hapool: the clients' port, the number of sessions, and the longest wait for one in ms. */
 #define QUEUE_VARIABLE "HAPOOL_QUEUE"
 #define QUEUE_FORMAT "%u,%u,%u"
+
+/* From hapool, as a number: which messages pass Pgpool by after the login. */
+#define PASSING_VARIABLE "HAPOOL_PASSING"
+enum passing {
+    PASSING_ALL = 0,
+    PASSING_EXTENDED, /* Pgpool balances a session until it sends more than simple queries */
+    PASSING_NONE,
+};
+
+/* The arguments of select(). */
+#define WAIT_SETS 3
+struct wait {
+    int nfds;
+    fd_set *sets[WAIT_SETS];
+    struct timeval *timeout;
+};
 
 enum listener { LISTENER_OTHER = 0 /* PCP's */, LISTENER_LOCAL, LISTENER_TCP };
 
@@ -41,6 +61,14 @@ preload_number_at(const uint8_t *at)
     return (size_t)at[0] << 24 | (size_t)at[1] << 16 | (size_t)at[2] << 8 | at[3];
 }
 
+static inline void
+preload_put_number(uint8_t *at, size_t number)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        at[i] = (uint8_t)(number >> (24 - 8 * i));
+    }
+}
+
 /* Stores in `*call`, once, the function of that name that the library hides. */
 static inline void
 preload_find(const char *name, void *call)
@@ -52,6 +80,35 @@ preload_find(const char *name, void *call)
     memcpy(call, &found, sizeof found);
 }
 
+/* reaper_preload.c: like wait3(). */
+pid_t reaper_wait(int *stat_loc, int options, struct rusage *usage);
+
+/* frontend_preload.c: the client's connection; its `fd` is -1 between two clients. The read and the
+ * write block, and the read gives 0 at the end. frontend_fail() sends an error, and exits. */
+extern struct side frontend;
+bool frontend_open(int fd); /* false if the client must be dropped */
+void frontend_close(void);
+size_t frontend_read(void *buf, size_t n);
+void frontend_write(const void *bytes, size_t n);
+_Noreturn void frontend_fail(const char *sqlstate, const char *message);
+
+/* tls_preload.c. tls_refuse_server() is false for a descriptor that leads to no server. */
+bool tls_begins_startup_packet(const uint8_t *bytes, size_t n);
+bool tls_refuse_server(int fd);
+bool tls_connect(SSL *ssl);
+bool tls_is_direct(void); /* waits for the client's first byte */
+bool tls_accept(SSL *ssl, bool is_direct);
+
+/* counters_preload.c: counters_add() takes each answer of the chosen server. counters_amend() takes
+ * each message of one of Pgpool's results, changes it in place, and returns its new size. */
+void counters_choose(int server);
+void counters_add(const struct stream *answers);
+size_t counters_amend(uint8_t *message, size_t size, size_t room);
+
+/* report_preload.c: like frontend_write(). `status` is the transaction's, or 0 for Pgpool's own. */
+void report_begin(void);
+void report_write(const uint8_t *bytes, size_t n, uint8_t status);
+
 /* cache_preload.c: the connections of this process to servers. Between two clients they are its
  * cache, which no further client gets once it has expired. */
 void cache_add(SSL *ssl);
@@ -59,8 +116,8 @@ void cache_forget(const SSL *ssl);
 bool cache_is_greeting(const SSL *ssl);
 void cache_end_greeting(const SSL *ssl);
 void cache_expire(void);
-void cache_on_write(const SSL *ssl, const char *bytes, size_t n);
-void cache_on_read(const SSL *ssl, const char *bytes, size_t n);
+void cache_on_write(const SSL *ssl, const uint8_t *bytes, size_t n);
+void cache_on_read(const SSL *ssl, const uint8_t *bytes, size_t n);
 bool cache_is_empty(void);
 bool cache_has(int fd);
 bool cache_has_any(const fd_set *set);
@@ -70,16 +127,12 @@ void cache_shut(int how);
 void cache_offer(void);            /* a client has come */
 void cache_close_if_expired(void); /* unless Pgpool has given the connections to that client */
 void cache_on_select(void);
-
-/* client_preload.c: this process has accepted the socket, so no server is at its other end. */
-bool client_is_accepted(int fd);
-bool client_is_logging_in(void);
-ssize_t client_write(const void *bytes, size_t n); /* without TLS */
-
-/* client_preload.c: makes reads and writes on a server's socket time out. The second function takes
- * the result of each, and does not return if the client has left. */
-void client_bound_waits(int server);
-bool client_should_retry(int result);
+void cache_begin_session(void); /* whatever a server answers from now on calls for a reset */
+struct conversation *cache_conversation(const SSL *ssl);
+SSL *cache_only_server(void); /* NULL if there are several */
+bool cache_are_idle(const fd_set *set);
+bool cache_has_failed_transaction(void);
+bool cache_end_other_transactions(const SSL *kept); /* by closing; false if there were none */
 
 /* What a client has sent first. */
 enum opening {
@@ -93,14 +146,7 @@ enum opening {
  * before Pgpool sees them; false if they are something else. */
 enum opening cancel_peek(int fd);
 bool cancel_in_tls(uint8_t *bytes, int n);
-
-/* login_preload.c: a client has finished its handshake. */
-void login_begin(SSL *ssl);
-
-/* greeting_preload.c: like SSL_read() from a server. Does not return if the server refuses the
- * client's login. */
-typedef void (*greeting_tell_fn)(const void *bytes, int n);
-int greeting_read(SSL *ssl, void *buf, int num, greeting_tell_fn tell_client);
+bool cancel_is_request(const uint8_t *bytes, ssize_t n);
 
 /* full_preload.c, in this order. full_admit() waits for a session, and does not return from a
  * refusal; false if it has dealt with the client. Inside TLS there may be a cancel request, which
@@ -109,7 +155,60 @@ int greeting_read(SSL *ssl, void *buf, int num, greeting_tell_fn tell_client);
 enum listener full_listener_kind(int fd);
 bool full_may_accept(int listener, enum listener kind);
 bool full_admit(int fd, enum listener kind);
-void full_admit_tls(SSL *ssl);
+void full_admit_tls(void);
 void full_leave(void);
+
+/* client_preload.c: like accept(). An accepted socket has no server at its other end. */
+int client_accept(int fd, enum listener kind, __SOCKADDR_ARG addr, socklen_t *addr_len);
+bool client_is_accepted(int fd);
+bool client_has_listener(const fd_set *set);
+
+/* client_preload.c: libc's select(), and the same for each of Pgpool's waits. Those for servers do
+ * not return if the client has left. */
+int client_select(const struct wait *w);
+int client_wait_for_next(const struct wait *w);
+int client_wait_for_servers(const struct wait *w);
+int client_wait_for_both(const struct wait *w);
+
+/* client_preload.c: makes reads and writes on a server's socket time out. The second function takes
+ * the result of each, and does not return if the client has left. */
+void client_bound_waits(int server);
+bool client_should_retry(int result);
+
+/* startup_preload.c: Pgpool reads the client with startup_read() until startup_is_over(). */
+void startup_begin(void);
+size_t startup_read(void *buf, size_t n);
+bool startup_is_over(void);
+bool startup_is_made_up(void); /* Pgpool's last packet stood for a client's direct TLS */
+
+/* login_preload.c: login_begin() follows a client's handshake. login_take_write() returns how many
+ * of Pgpool's bytes are not for the client; their answer is then pending. */
+void login_begin(void);
+void login_forget(void);
+void login_on_read(const uint8_t *bytes, size_t n);
+size_t login_take_write(const uint8_t *bytes, size_t n);
+size_t login_pending(void);
+size_t login_read_answer(void *buf, size_t n);
+
+/* greeting_preload.c: like SSL_read() from a server. Does not return if the server refuses the
+ * client's login. */
+int greeting_read(SSL *ssl, void *buf, int num);
+
+/* route_preload.c, in this order. route_end() returns the server, or does not return. */
+void route_begin(void);
+size_t route_read_call(void *buf, size_t n);
+bool route_takes_write(SSL *server, const void *bytes, size_t n);
+size_t route_pending(const SSL *server);
+size_t route_read_answer(void *buf, size_t n);
+SSL *route_end(void);
+
+/* session_preload.c: Pgpool's reads, writes and waits, with the results of the replaced calls. */
+void session_begin(enum listener kind);
+size_t session_read_client(void *buf, size_t n);
+ssize_t session_write_client(const void *bytes, size_t n);
+int session_read_server(SSL *ssl, void *buf, int num);
+int session_write_server(SSL *ssl, const void *bytes, int num);
+int session_pending(const SSL *ssl);
+int session_wait(const struct wait *w);
 
 #endif

@@ -20,8 +20,8 @@
 static unsigned n_in_a_row; /* 0 = this process is not in that loop */
 static sigset_t mask_before_fork;
 
-EXPORTED pid_t
-wait3(int *stat_loc, int options, struct rusage *usage)
+pid_t
+reaper_wait(int *stat_loc, int options, struct rusage *usage)
 {
     const bool is_reaping = (options & WNOHANG) != 0;
 

@@ -107,6 +107,9 @@ put_backends(FILE *f, const struct hapool_config *c)
                       c->nodes[i]);
     }
     (void)fprintf(f, "# For the agents.\n" PCP_MARK_SETTING " = '" PCP_MARK "%u'\n", c->port_read);
+    if (pgpool_interpreting_setting(c, PGPOOL_USUAL_PORT) == NULL) {
+        (void)fputs(PCP_PASSING_SETTING " = '" PCP_PASSING "'\n", f);
+    }
 }
 
 /* What the Pgpool of the read port has otherwise. It shares all files for logins and TLS. */

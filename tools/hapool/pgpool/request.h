@@ -13,6 +13,7 @@
 #define CANCEL_REQUEST 80877102
 #define SSL_REQUEST 80877103
 #define GSS_REQUEST 80877104
+#define TLS_HANDSHAKE 0x16 /* the first byte of a client that sends no request for TLS */
 /* To the relay only: a cancel request that came to the usual port. The relay answers with one byte
  * if this gateway's Pgpool must look at the request too. */
 #define USUAL_CANCEL_REQUEST 1

@@ -33,6 +33,15 @@ describe_queue(const struct hapool_config *config, bool is_read_port, char *out,
                    own == NULL ? config->queue_ms : 0);
 }
 
+static enum passing
+passing_of(const struct hapool_config *config, enum pgpool_kind kind)
+{
+    if (pgpool_interpreting_setting(config, kind) != NULL) {
+        return PASSING_NONE;
+    }
+    return config->is_balancing ? PASSING_EXTENDED : PASSING_ALL;
+}
+
 pid_t
 pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct err *err)
 {
@@ -47,6 +56,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
     char wait[32];
     char preload[LIBRARY_VARIABLE_MAX];
     char queue[64];
+    char passing[32];
     /* A reload would end Pgpool before it has a handler. It unblocks the signal then. */
     const char *const argv[] = {"setsid",
                                 "env",
@@ -58,6 +68,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
                                 preload,
                                 pem,
                                 queue,
+                                passing,
                                 WATCH_ARGUMENT(config->is_strict),
                                 config->program,
                                 "-n",
@@ -86,6 +97,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
     if (is_read_port) {
         (void)snprintf(relayed, sizeof relayed, "HAPOOL_RELAYED=%s/" RELAY_DIR, config->run_dir);
     }
+    (void)snprintf(passing, sizeof passing, PASSING_VARIABLE "=%d", (int)passing_of(config, kind));
     library_variable(LIBRARY_PGPOOL, config, preload);
     describe_queue(config, is_read_port, queue, sizeof queue);
     return hapool_spawn(argv, SIGINT, err);

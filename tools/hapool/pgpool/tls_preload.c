@@ -17,18 +17,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "tools/hapool/pgpool/preload.h"
-#include "tools/hapool/watch_preload.h"
+#include "tools/hapool/pgpool/request.h"
 
 #define LONG_STARTUP_LEAST 8000 /* Pgpool writes the length of so long a packet by itself */
 #define LONG_STARTUP_MOST 10004
 
 /* A length below 65536, then version 2 or 3 of the protocol. No TLS record begins with a zero. */
-static bool
-begins_startup_packet(const uint8_t *bytes, size_t n)
+bool
+tls_begins_startup_packet(const uint8_t *bytes, size_t n)
 {
     if (n < 4 || bytes[0] != 0 || bytes[1] != 0) {
         return false;
@@ -73,59 +72,42 @@ get_peer(int fd, char address[NI_MAXHOST])
                (struct sockaddr *)&peer, len, address, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0;
 }
 
-/* Rows can look like a startup packet, so only a socket to a server without TLS is judged. */
-EXPORTED ssize_t
-write(int fd, const void *buf, size_t n)
+bool
+tls_refuse_server(int fd)
 {
     char address[NI_MAXHOST];
 
-    if (begins_startup_packet(buf, n) && !client_is_accepted(fd) && !cache_has(fd) &&
-        get_peer(fd, address)) {
-        (void)fprintf(stderr,
-                      "hapool: tls: refused the server %s: it has no TLS, or no valid certificate "
-                      "for that address\n",
-                      address);
-        (void)shutdown(fd, SHUT_RDWR);
-        errno = EPIPE;
-        return -1;
+    if (!get_peer(fd, address)) {
+        return false;
     }
-    watch_on_write(fd, false, buf, n);
-    return syscall(SYS_write, fd, buf, n);
+    (void)fprintf(stderr,
+                  "hapool: tls: refused the server %s: it has no TLS, or no valid certificate "
+                  "for that address\n",
+                  address);
+    (void)shutdown(fd, SHUT_RDWR);
+    return true;
 }
 
-/* Exported by default: clang takes no attribute after glibc's fortified definition. */
-ssize_t
-read(int fd, void *buf, size_t nbytes)
-{
-    return watch_is_opening(fd) ? watch_read_opening(fd, buf, nbytes)
-                                : syscall(SYS_read, fd, buf, nbytes);
-}
-
-static int
+static bool
 call_openssl(const char *name, SSL *ssl)
 {
     int (*call)(SSL *) = NULL;
 
     preload_find(name, (void *)&call);
-    return call != NULL && call(ssl) == 1 ? 1 : -1; /* Pgpool takes 0 for success */
+    return call != NULL && call(ssl) == 1;
 }
 
-EXPORTED int
-SSL_connect(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
+bool
+tls_connect(SSL *ssl)
 {
     char address[NI_MAXHOST];
 
     SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
     if (!get_peer(SSL_get_fd(ssl), address) ||
         X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), address) != 1) {
-        return -1;
+        return false;
     }
-    if (call_openssl("SSL_connect", ssl) != 1) {
-        return -1;
-    }
-    cache_add(ssl);
-    client_bound_waits(SSL_get_fd(ssl));
-    return 1;
+    return call_openssl("SSL_connect", ssl);
 }
 
 static bool
@@ -136,19 +118,62 @@ use_file(SSL *ssl, const char *path)
            SSL_use_PrivateKey_file(ssl, path, SSL_FILETYPE_PEM) == 1;
 }
 
+bool
+tls_is_direct(void)
+{
+    uint8_t first = 0;
+
+    return frontend.ssl == NULL &&
+           TEMP_FAILURE_RETRY(recv(frontend.fd, &first, 1, MSG_PEEK)) == 1 &&
+           first == TLS_HANDSHAKE;
+}
+
+/* ALPN: each of the client's offers begins with its length. */
+static int
+choose_protocol(
+    SSL *ssl, const uint8_t **chosen, uint8_t *len, const uint8_t *offers, unsigned n, void *data)
+{
+    static const uint8_t OURS[] = "\012postgresql";
+
+    (void)ssl;
+    (void)data;
+    for (unsigned at = 0; at + sizeof OURS - 1 <= n; at += 1U + offers[at]) {
+        if (memcmp(offers + at, OURS, sizeof OURS - 1) == 0) {
+            *chosen = OURS + 1;
+            *len = OURS[0];
+            return SSL_TLSEXT_ERR_OK;
+        }
+    }
+    return SSL_TLSEXT_ERR_NOACK;
+}
+
+/* As at PostgreSQL, direct TLS needs ALPN, so that a client of another protocol is not misread. */
+static bool
+has_protocol(const SSL *ssl)
+{
+    const uint8_t *name;
+    unsigned len;
+
+    SSL_get0_alpn_selected(ssl, &name, &len);
+    return len > 0;
+}
+
 /* After a failed handshake Pgpool would go on in clear text, and `hostssl` would still match. */
-EXPORTED int
-SSL_accept(SSL *ssl) /* NOLINT(readability-identifier-naming): OpenSSL's name */
+bool
+tls_accept(SSL *ssl, bool is_direct)
 {
     const char *path = getenv("HAPOOL_PEM");
 
     if (path != NULL && !use_file(ssl, path)) {
         (void)use_file(ssl, path); /* it was replaced between the certificate and the key */
     }
-    if (call_openssl("SSL_accept", ssl) != 1) {
-        (void)shutdown(SSL_get_fd(ssl), SHUT_RDWR);
-        return -1;
+    SSL_CTX_set_alpn_select_cb(SSL_get_SSL_CTX(ssl), choose_protocol, NULL);
+    frontend.ssl = ssl;
+    if (!call_openssl("SSL_accept", ssl) || (is_direct && !has_protocol(ssl))) {
+        (void)shutdown(frontend.fd, SHUT_RDWR);
+        frontend.ssl = NULL;
+        frontend.has_ended = true; /* the socket may still hold bytes */
+        return false;
     }
-    login_begin(ssl);
-    return 1;
+    return true;
 }

@@ -1,0 +1,135 @@
+/*
+ * All calls of libc and OpenSSL that pgpool_tls.so replaces in Pgpool-II. Each one only finds out
+ * whose connection it is about. No other file of the library calls these.
+ */
+#pragma GCC visibility push(default) /* the library exports only what this file defines */
+
+#include "tools/hapool/pgpool/preload.h"
+
+#include <errno.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* With TLS, only OpenSSL reads and writes the client's socket. */
+static bool
+is_plain_client(int fd)
+{
+    return fd >= 0 && fd == frontend.fd && frontend.ssl == NULL;
+}
+
+int
+accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
+{
+    const enum listener kind = full_listener_kind(fd);
+    const int accepted = client_accept(fd, kind, addr, addr_len);
+
+    if (accepted >= 0 && kind != LISTENER_OTHER) {
+        session_begin(kind);
+    }
+    return accepted;
+}
+
+int
+select(int nfds,
+       fd_set *restrict readfds,
+       fd_set *restrict writefds,
+       fd_set *restrict exceptfds,
+       struct timeval *restrict timeout)
+{
+    const struct wait w = {nfds, {readfds, writefds, exceptfds}, timeout};
+
+    if (readfds != NULL && client_has_listener(readfds)) {
+        return client_wait_for_next(&w);
+    }
+    return readfds != NULL && frontend.fd >= 0 ? session_wait(&w) : client_select(&w);
+}
+
+ssize_t
+read(int fd, void *buf, size_t nbytes)
+{
+    return is_plain_client(fd) ? (ssize_t)session_read_client(buf, nbytes)
+                               : syscall(SYS_read, fd, buf, nbytes);
+}
+
+ssize_t
+write(int fd, const void *buf, size_t n)
+{
+    if (is_plain_client(fd)) {
+        return session_write_client(buf, n);
+    }
+    /* Rows can look like a startup packet, so only a socket to a server without TLS is judged. */
+    if (tls_begins_startup_packet(buf, n) && !client_is_accepted(fd) && !cache_has(fd) &&
+        tls_refuse_server(fd)) {
+        errno = EPIPE;
+        return -1;
+    }
+    return syscall(SYS_write, fd, buf, n);
+}
+
+pid_t
+wait3(int *stat_loc, int options, struct rusage *usage)
+{
+    return reaper_wait(stat_loc, options, usage);
+}
+
+/* NOLINTBEGIN(readability-identifier-naming): OpenSSL's names */
+
+int
+SSL_accept(SSL *ssl)
+{
+    if (!tls_accept(ssl, startup_is_made_up())) {
+        return -1; /* Pgpool takes 0 for success */
+    }
+    login_begin();
+    return 1;
+}
+
+int
+SSL_connect(SSL *ssl)
+{
+    if (!tls_connect(ssl)) {
+        return -1;
+    }
+    cache_add(ssl);
+    client_bound_waits(SSL_get_fd(ssl));
+    return 1;
+}
+
+int
+SSL_pending(const SSL *ssl)
+{
+    return session_pending(ssl);
+}
+
+int
+SSL_read(SSL *ssl, void *buf, int num)
+{
+    return ssl == frontend.ssl ? (int)session_read_client(buf, (size_t)num)
+                               : session_read_server(ssl, buf, num);
+}
+
+int
+SSL_write(SSL *ssl, const void *buf, int num)
+{
+    return ssl == frontend.ssl ? (int)session_write_client(buf, (size_t)num)
+                               : session_write_server(ssl, buf, num);
+}
+
+void
+SSL_free(SSL *ssl)
+{
+    static void (*call)(SSL *);
+
+    preload_find("SSL_free", (void *)&call);
+    if (ssl != NULL && ssl == frontend.ssl) {
+        login_forget();
+        frontend_close();
+    }
+    cache_forget(ssl);
+    call(ssl);
+}
+
+/* NOLINTEND(readability-identifier-naming) */
+
+#pragma GCC visibility pop
