@@ -191,7 +191,7 @@ class Script:
         at = self.random.randrange(len(steps))
         data = steps[at].data if isinstance(steps[at], Send) else wire.message("d", b"1\t2\t0\n")
         part = data[:self.one_of(self.random.randrange(len(data)), len(data) - 5, len(data) - 1)]
-        false_length = data[:1] + self.one_of(b"\0\0\0\3", b"\x7f\xff\xff\xff", b"\xff" * 4)
+        false_length = data[:1] + self.one_of(b"\0\0\0\3", b"\0\0\0\0", b"\xff" * 4)
         return steps[:at] + [self.one_of(
             Leave(part, "close"), Leave(part, "reset"), Leave(wire.message("X"), "close"),
             Leave(wire.message("X"), "stay"), Leave(false_length, "stay"))]
