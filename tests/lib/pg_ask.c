@@ -73,13 +73,16 @@ pg_ask_connect(const struct pg_ask_server *server, unsigned ms)
 PGresult *
 pg_ask(PGconn *conn, const char *sql, unsigned ms)
 {
+    return PQsendQuery(conn, sql) == 1 ? pg_ask_next(conn, ms) : NULL;
+}
+
+PGresult *
+pg_ask_next(PGconn *conn, unsigned ms)
+{
     const uint64_t deadline = pg_ask_now_ns() + ms * 1000000ULL;
     PGresult *first = NULL;
     PGresult *r;
 
-    if (PQsendQuery(conn, sql) != 1) {
-        return NULL;
-    }
     for (;;) {
         while (PQisBusy(conn)) {
             if (!wait_for(conn, POLLIN, deadline) || PQconsumeInput(conn) != 1) {
@@ -90,6 +93,9 @@ pg_ask(PGconn *conn, const char *sql, unsigned ms)
         r = PQgetResult(conn);
         if (r == NULL) {
             return first;
+        }
+        if (first == NULL && PQresultStatus(r) == PGRES_PIPELINE_SYNC) {
+            return r;
         }
         if (first == NULL) {
             first = r;

@@ -31,6 +31,9 @@ PGconn *pg_ask_connect(const struct pg_ask_server *server, unsigned ms);
 /* One statement's first result; NULL when there was no whole answer within so long. */
 PGresult *pg_ask(PGconn *conn, const char *sql, unsigned ms);
 
+/* The same for the next statement or Sync of a pipeline. */
+PGresult *pg_ask_next(PGconn *conn, unsigned ms);
+
 /* True for an answer of exactly one row. */
 bool pg_ask_is_row(const PGresult *r);
 

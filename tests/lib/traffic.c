@@ -10,6 +10,7 @@
  *   W SENT RECEIVED SERVER TIMELINE WRITER SEQ   an acknowledged row of hawser_ledger
  *   w SENT RECEIVED SQLSTATE                     a write that was refused or unanswered ("-"),
  *                                              but for those in flight when this ends
+ *   X SENT RECEIVED SQLSTATE WRITER SEQ          a row of a pipeline that a constraint refused
  *   R SENT RECEIVED SERVER t|f                   a read, and whether that server is in recovery
  *   r SENT RECEIVED SQLSTATE
  *   O AT SERVER                                  it is seen to be out of recovery
@@ -17,9 +18,10 @@
  *
  * usage: traffic --host H --port P [--user U] [--db D] [--writers N] [--readers N] [--first N]
  *                [--watch IP,IP --watch-port P --watch-user U] [--wait-ms N] [--pause-us N]
- *                --seconds S --out FILE
+ *                [--pipeline N] --seconds S --out FILE
  * --first numbers the writers. With --wait-ms, writers and readers wait so long for a login and for
  * an answer. The password comes from PGPASSFILE. Ends after S seconds or on SIGTERM.
+ * With --pipeline, a writer sends N transactions before it reads their answers.
  */
 #include <getopt.h>
 #include <pthread.h>
@@ -35,6 +37,9 @@
 /* Pgpool sends what calls a volatile function, as pg_is_in_recovery() is, to the primary. */
 #define READ                                                                                       \
     "SELECT host(inet_server_addr()), left(current_setting('transaction_read_only'), 2) = 'on'"
+#define INSERT                                                                                     \
+    "INSERT INTO hawser_ledger VALUES (%u, %llu) RETURNING "                                       \
+    "left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_server_addr())"
 #define THREADS_MAX 64
 #define THROUGH_MS 5000 /* a login is one at the gateway, and one at each server behind it */
 #define DIRECT_MS 1000
@@ -47,6 +52,7 @@ static struct pg_ask_server gateway = {NULL, "9999", "postgres", "postgres"};
 static const char *watch_user = "postgres";
 static const char *watch_port = "5432";
 static unsigned first_number;
+static unsigned n_pipelined;
 static unsigned pace_us = PACE_US;
 static unsigned login_ms = THROUGH_MS;
 static unsigned answer_ms = ANSWER_MS;
@@ -85,24 +91,12 @@ is_cut_by_the_end(const PGresult *r)
     return r == NULL && pg_ask_is_over;
 }
 
-/* False when the session is of no more use. */
+/* Takes the result. False when the session is of no more use. */
 static bool
-write_row(PGconn *conn, unsigned number, unsigned long long seq)
+note_row(uint64_t sent, PGresult *r, unsigned number, unsigned long long seq)
 {
-    const uint64_t sent = pg_ask_now_ns();
-    char sql[256];
-    PGresult *r;
-    bool is_good;
+    const bool is_good = pg_ask_is_row(r);
 
-    (void)snprintf(sql,
-                   sizeof sql,
-                   "INSERT INTO hawser_ledger VALUES (%u, %llu) RETURNING "
-                   "left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), "
-                   "host(inet_server_addr())",
-                   number,
-                   seq);
-    r = pg_ask(conn, sql, answer_ms);
-    is_good = pg_ask_is_row(r);
     if (is_good) {
         note("W %llu %llu %s %s %u %llu",
              (unsigned long long)sent,
@@ -118,6 +112,70 @@ write_row(PGconn *conn, unsigned number, unsigned long long seq)
     return is_good;
 }
 
+static bool
+write_row(PGconn *conn, unsigned number, unsigned long long *seq)
+{
+    const uint64_t sent = pg_ask_now_ns();
+    char sql[256];
+
+    (void)snprintf(sql, sizeof sql, INSERT, number, ++*seq);
+    return note_row(sent, pg_ask(conn, sql, answer_ms), number, *seq);
+}
+
+/* The last result before the Sync, because the commit can fail after the row was returned. */
+static PGresult *
+read_transaction(PGconn *conn)
+{
+    PGresult *last = NULL;
+
+    for (;;) {
+        PGresult *r = pg_ask_next(conn, answer_ms);
+
+        if (r != NULL && PQresultStatus(r) == PGRES_PIPELINE_SYNC) {
+            PQclear(r);
+            return last;
+        }
+        PQclear(last);
+        last = r;
+        if (r == NULL || PQstatus(conn) != CONNECTION_OK) {
+            PQclear(r);
+            return NULL;
+        }
+    }
+}
+
+static bool
+write_pipeline(PGconn *conn, unsigned number, unsigned long long *seq)
+{
+    const uint64_t sent = pg_ask_now_ns();
+    const unsigned long long first = *seq + 1;
+    bool is_good = PQenterPipelineMode(conn) == 1;
+    char sql[256];
+
+    for (unsigned i = 0; is_good && i < n_pipelined; i++) {
+        (void)snprintf(sql, sizeof sql, INSERT, number, ++*seq);
+        is_good = PQsendQueryParams(conn, sql, 0, NULL, NULL, NULL, NULL, 0) == 1 &&
+                  PQpipelineSync(conn) == 1;
+    }
+    for (unsigned long long row = first; row <= *seq; row++) {
+        PGresult *r = is_good ? read_transaction(conn) : NULL;
+        const char *state = r == NULL ? NULL : PQresultErrorField(r, PG_DIAG_SQLSTATE);
+
+        if (state != NULL && strncmp(state, "23", 2) == 0) {
+            note("X %llu %llu %s %u %llu",
+                 (unsigned long long)sent,
+                 (unsigned long long)pg_ask_now_ns(),
+                 state,
+                 number,
+                 row);
+            PQclear(r);
+        } else {
+            is_good = note_row(sent, r, number, row);
+        }
+    }
+    return is_good;
+}
+
 static void *
 write_rows(void *data)
 {
@@ -129,7 +187,7 @@ write_rows(void *data)
         if (conn == NULL) {
             conn = pg_ask_connect(&gateway, login_ms);
         }
-        if (conn == NULL || !write_row(conn, number, ++seq)) {
+        if (conn == NULL || !(n_pipelined > 0 ? write_pipeline : write_row)(conn, number, &seq)) {
             PQfinish(conn);
             conn = NULL;
             pg_ask_pause_us(RETRY_US);
@@ -247,6 +305,7 @@ main(int argc, char **argv)
                                             {"watch-user", required_argument, NULL, 'c'},
                                             {"wait-ms", required_argument, NULL, 'm'},
                                             {"pause-us", required_argument, NULL, 'e'},
+                                            {"pipeline", required_argument, NULL, 'l'},
                                             {"seconds", required_argument, NULL, 's'},
                                             {"out", required_argument, NULL, 'o'},
                                             {NULL, 0, NULL, 0}};
@@ -266,6 +325,7 @@ main(int argc, char **argv)
     watch_port = given['b'] != NULL ? given['b'] : watch_port;
     watch_user = given['c'] != NULL ? given['c'] : watch_user;
     first_number = given['f'] != NULL ? (unsigned)strtoul(given['f'], NULL, 10) : 0;
+    n_pipelined = given['l'] != NULL ? (unsigned)strtoul(given['l'], NULL, 10) : 0;
     pace_us = given['e'] != NULL ? (unsigned)strtoul(given['e'], NULL, 10) : pace_us;
     if (given['m'] != NULL) {
         login_ms = answer_ms = (unsigned)strtoul(given['m'], NULL, 10);

@@ -315,18 +315,21 @@ class Traffic:
     count = 0
 
     def __init__(self, lab, host, port, writers, readers, seconds, watch=False, wait_ms=None,
-                 pause_us=None):
+                 pause_us=None, pipeline=0):
         Traffic.count += 1
         self.lab = lab
+        self.first_writer = 1000 * Traffic.count
         self.where = f"{host}:{port}"
         self.path = f"{lab.dir}/traffic-{Traffic.count}.txt"
         words = ["--host", host, "--port", str(port), "--writers", str(writers), "--readers",
-                 str(readers), "--first", str(1000 * Traffic.count), "--seconds", str(seconds),
+                 str(readers), "--first", str(self.first_writer), "--seconds", str(seconds),
                  "--out", self.path]
         if wait_ms:
             words += ["--wait-ms", str(wait_ms)]
         if pause_us:
             words += ["--pause-us", str(pause_us)]
+        if pipeline:
+            words += ["--pipeline", str(pipeline)]
         if watch:
             words += ["--watch", ",".join(n.ip for n in lab.databases)]
         self.p = subprocess.Popen(
