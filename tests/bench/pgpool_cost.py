@@ -158,9 +158,10 @@ class Bench:
                    median(ratios) <= 1.3)
 
 
-def measure(events: list[str], args: argparse.Namespace) -> tuple[bool, dict[str, list[float]]]:
+def measure(events: list[str], args: argparse.Namespace,
+            kind: type[Bench] = Bench) -> tuple[bool, dict[str, list[float]]]:
     """Prints a table. -> (whether all goals are met, the figures)"""
-    bench = Bench(args)
+    bench = kind(args)
     try:
         bench.up()
         bench.lab.create_ledger()
