@@ -62,7 +62,7 @@ foreach name, deps : fuzz_targets
   endif
   exe = executable('replay_' + name, sources, 'replay.c',
     dependencies: deps, link_with: fuzz_lib, include_directories: root_inc)
-  corpus = meson.current_source_dir() / 'corpus-' + name
+  corpus = meson.current_source_dir() / 'corpus' / name + '.txt'
   test('fuzz_' + name, exe, args: [corpus], suite: 'fuzz', timeout: 120)
   if can_fuzz
     executable('fuzz_' + name, sources, 'mutate.c', dependencies: deps,

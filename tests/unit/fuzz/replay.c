@@ -1,11 +1,11 @@
 /*
  * Goal:   what a fuzzer once found stays fixed, with any compiler, and every form that is written
  *         today can be read.
- * Method: hands the target's seeds and every file of the directories in argv to the target: as they
- *         are, cut short at every length, with each byte changed, with each block longer.
- *         --seeds DIR writes the seeds there instead, for a fuzzer to begin with.
+ * Method: replay_TARGET CORPUS hands the target's seeds and each input of that file to the target:
+ *         as they are, cut short at every length, with each byte changed, with each block longer.
+ *         replay_TARGET CORPUS DIR writes them there instead, for a fuzzer to begin with.
+ *         A line of a corpus is NAME=BYTES, with %XX for a byte as in a URL.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -84,54 +84,12 @@ vary_at_random(const uint8_t *seed, size_t seed_len)
 }
 
 static int
-replay_file(const char *dir, const char *name)
+write_seed(const char *dir, const uint8_t *bytes, size_t len)
 {
-    static uint8_t bytes[FUZZ_INPUT_MAX];
+    static unsigned n;
     char path[1024];
 
-    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
-    FILE *file = fopen(path, "rb");
-    if (file == NULL) {
-        perror(path);
-        return -1;
-    }
-    const size_t len = fread(bytes, 1, sizeof bytes, file);
-    (void)fclose(file);
-    give(bytes, len);
-    vary(bytes, len);
-    return 0;
-}
-
-/* Files replayed, or -1. A target whose seeds say it all has no corpus. */
-static int
-replay_directory(const char *path)
-{
-    DIR *const dir = opendir(path);
-    const struct dirent *entry;
-    int n = 0;
-
-    if (dir == NULL && errno == ENOENT) {
-        return 0;
-    }
-    if (dir == NULL) {
-        perror(path);
-        return -1;
-    }
-    while (n >= 0 && (entry = readdir(dir)) != NULL) {
-        if (entry->d_name[0] != '.') {
-            n = replay_file(path, entry->d_name) == 0 ? n + 1 : -1;
-        }
-    }
-    (void)closedir(dir);
-    return n;
-}
-
-static int
-write_seed(const char *dir, unsigned n, const uint8_t *bytes, size_t len)
-{
-    char path[1024];
-
-    (void)snprintf(path, sizeof path, "%s/seed-%u", dir, n);
+    (void)snprintf(path, sizeof path, "%s/seed-%u", dir, n++);
     FILE *file = fopen(path, "wb");
     if (file == NULL || fwrite(bytes, 1, len, file) != len || fclose(file) != 0) {
         perror(path);
@@ -150,7 +108,7 @@ use_seeds(const char *dir)
 
     while (fuzz_seed != NULL && (len = fuzz_seed(n, bytes, sizeof bytes)) > 0) {
         if (dir != NULL) {
-            if (write_seed(dir, n, bytes, len) != 0) {
+            if (write_seed(dir, bytes, len) != 0) {
                 return -1;
             }
         } else {
@@ -168,21 +126,63 @@ use_seeds(const char *dir)
     return (int)n;
 }
 
+static size_t
+decode(const char *line, uint8_t bytes[FUZZ_INPUT_MAX])
+{
+    const char *at = strchr(line, '=');
+    size_t len = 0;
+
+    REQUIRE(at != NULL, "a line of a corpus is NAME=BYTES");
+    for (at++; strchr("\r\n", *at) == NULL; len++) {
+        int n_used = 1;
+
+        REQUIRE(len < FUZZ_INPUT_MAX, "an input is not too long");
+        bytes[len] = (uint8_t)*at;
+        if (*at == '%') {
+            const int n_found = sscanf(at, "%%%2hhx%n", &bytes[len], &n_used);
+
+            REQUIRE(n_found == 1 && n_used == 3, "two hexadecimal digits follow a percent sign");
+        }
+        at += n_used;
+    }
+    return len;
+}
+
+/* Like use_seeds(). A target whose seeds say it all has no corpus. */
+static int
+use_corpus(const char *path, const char *dir)
+{
+    static uint8_t bytes[FUZZ_INPUT_MAX];
+    FILE *file = fopen(path, "re");
+    char *line = NULL;
+    size_t size = 0;
+    int n = 0;
+
+    if (file == NULL) {
+        REQUIRE(errno == ENOENT, "the corpus can be read");
+        return 0;
+    }
+    while (n >= 0 && getline(&line, &size, file) > 0) {
+        const size_t len = decode(line, bytes);
+
+        if (dir == NULL) {
+            give(bytes, len);
+            vary(bytes, len);
+        }
+        n = dir == NULL || write_seed(dir, bytes, len) == 0 ? n + 1 : -1;
+    }
+    free(line);
+    (void)fclose(file);
+    return n;
+}
+
 int
 main(int argc, char **argv)
 {
-    const bool is_writing = argc == 3 && strcmp(argv[1], "--seeds") == 0;
-    const int n_seeds = use_seeds(is_writing ? argv[2] : NULL);
-    int n = 0;
+    const char *dir = argc > 2 ? argv[2] : NULL;
+    const int n_seeds = use_seeds(dir);
+    const int n_inputs = argc > 1 ? use_corpus(argv[1], dir) : 0;
 
-    for (int i = 1; i < argc && !is_writing; i++) {
-        const int more = replay_directory(argv[i]);
-
-        if (more < 0) {
-            return 1;
-        }
-        n += more;
-    }
-    (void)printf("%d seeds, %d files\n", n_seeds, n);
-    return n_seeds >= 0 && (n_seeds + n > 0 || is_writing) ? 0 : 1;
+    (void)printf("%d seeds, %d inputs of the corpus\n", n_seeds, n_inputs);
+    return n_seeds >= 0 && n_inputs >= 0 && (n_seeds + n_inputs > 0 || dir != NULL) ? 0 : 1;
 }
