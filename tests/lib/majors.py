@@ -3,7 +3,7 @@ import fcntl
 import os
 import shutil
 
-from harness import ROOT, Missing, Skip
+from harness import ROOT, Missing
 import lab as labs
 
 CACHE = "/var/cache/hawser"
@@ -23,7 +23,7 @@ def provide(major):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(f"{prefix}/bin/pg_upgrade"):
             if not shutil.which("micromamba"):
-                raise Skip(f"there is no micromamba to fetch PostgreSQL {major}")
+                raise Missing(f"there is no micromamba to fetch PostgreSQL {major}")
             done = labs.run("micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge",
                             f"postgresql={major}", check=False, timeout=600, umask=0o022)
             if done.returncode != 0:

@@ -6,7 +6,7 @@ import subprocess
 
 import lab as labs
 from backuplab import archive, close_segment
-from harness import ROOT, Skip, check, only_full, wait_for
+from harness import ROOT, Missing, check, only_full, wait_for
 
 KEY = "hawser-test"
 HOST = "s3.test"
@@ -20,7 +20,7 @@ def find_rclone():
         if "--auth-key" in labs.run(path, "serve", "s3", "--help", check=False).stdout:
             return path
     if not shutil.which("micromamba"):
-        raise Skip("it needs rclone 1.65 or later, or micromamba to get it from conda-forge")
+        raise Missing("it needs rclone 1.65 or later, or micromamba to get it from conda-forge")
     labs.run("micromamba", "create", "-y", "-q", "-p", place, "-c", "conda-forge", "rclone")
     return f"{place}/bin/rclone"
 
