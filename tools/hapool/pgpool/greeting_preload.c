@@ -19,13 +19,13 @@
 static int
 read_server(bool is_peeking, SSL *ssl, void *buf, size_t size)
 {
-    static int (*calls[2])(SSL *, void *, int);
+    static int (*peek)(SSL *, void *, int);
     int n;
 
-    preload_find(is_peeking ? "SSL_peek" : "SSL_read", (void *)&calls[is_peeking]);
+    preload_find("SSL_peek", (void *)&peek);
     do {
         errno = 0;
-        n = calls[is_peeking](ssl, buf, (int)size);
+        n = (is_peeking ? peek : openssl_read)(ssl, buf, (int)size);
     } while (client_should_retry(n));
     return n;
 }
