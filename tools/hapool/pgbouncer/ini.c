@@ -7,10 +7,14 @@
 
 #include "fence/gateway_login.h"
 #include "fence/pooled_mark.h"
+#include "fence/pooled_state.h"
 #include "tools/hapool/out.h"
 #include "tools/hapool/pgbouncer/peers.h"
 
 #define HOLD_S 35 /* the longest hold with the default of HA_PAUSE_MS */
+#define TRACKS_SINCE 120
+#define SET_POOLING "SET " POOLING_SETTING " = %s"
+#define TRACK_SETTING "track_extra_parameters"
 
 /* The user's settings stand behind these, and the last line of a name counts. */
 static const char DEFAULTS[] =
@@ -74,18 +78,55 @@ write_login(const struct hapool_config *c, struct err *err)
     return out_close(&o, err);
 }
 
+/* A setting that a PgBouncer cannot track is refused, but only where a reset would end it. */
+static const char *
+pooling_at(const struct hapool_config *c, uint16_t port)
+{
+    const char *resets = settings_get(&c->settings, "server_reset_query_always", "1");
+
+    if (port == c->port_session || !c->can_hold) {
+        return POOLING_SESSION;
+    }
+    if (c->version >= TRACKS_SINCE) {
+        return POOLING_TRACKED;
+    }
+    return strcmp(resets, "0") != 0 ? POOLING_UNTRACKED : POOLING_SESSION;
+}
+
+/* The user's parameters stay, or else PgBouncer's default. */
 static void
-put_databases(FILE *f, const struct hapool_config *c, const char *hosts)
+put_tracked(FILE *f, const struct hapool_config *c)
+{
+    static const char *const SETTINGS[] = {POOLED_SETTINGS};
+    const char *own = settings_get(&c->settings, TRACK_SETTING, "IntervalStyle");
+
+    (void)fputs(TRACK_SETTING " = ", f);
+    for (size_t i = 0; i < HA_COUNT_OF(SETTINGS); i++) {
+        (void)fprintf(f, "%s" POOLED_PREFIX "%s", i == 0 ? "" : ", ", SETTINGS[i]);
+    }
+    for (int i = 0; i < POOLED_DESCRIBED_PARTS; i++) {
+        (void)fprintf(f, ", " POOLED_PREFIX POOLED_DESCRIBED "%d", i);
+    }
+    (void)fprintf(f, "%s%s\n", own[0] == 0 ? "" : ", ", own);
+}
+
+static void
+put_databases(FILE *f, const struct hapool_config *c, const char *hosts, const char *pooling)
 {
     (void)fputs("[databases]\n", f);
     (void)fprintf(f,
-                  "* = host=%s port=%u auth_user=%s connect_query='%s'\n",
+                  "* = host=%s port=%u auth_user=%s connect_query='%s; " SET_POOLING "'\n",
                   hosts,
                   c->port_database,
                   c->login.user,
-                  AWAIT_LOOKUP);
+                  AWAIT_LOOKUP,
+                  pooling);
     (void)fputs("; No lookup here: its idle connection would block CREATE DATABASE.\n", f);
-    (void)fprintf(f, "template1 = host=%s port=%u\n", hosts, c->port_database);
+    (void)fprintf(f,
+                  "template1 = host=%s port=%u connect_query='" POOLED_MARK SET_POOLING "'\n",
+                  hosts,
+                  c->port_database,
+                  pooling);
 }
 
 static void
@@ -105,6 +146,7 @@ put_tls(FILE *f, const struct hapool_config *c, const char *hosts)
 int
 ini_write(const struct hapool_config *config, uint16_t port, const struct aim *aim, struct err *err)
 {
+    const char *pooling = pooling_at(config, port);
     char name[32];
     char hosts[AIM_LIST_MAX];
     struct out o;
@@ -116,7 +158,7 @@ ini_write(const struct hapool_config *config, uint16_t port, const struct aim *a
         return err->code;
     }
     (void)fputs("; Written by hapool; what is changed here is lost.\n", o.f);
-    put_databases(o.f, config, hosts);
+    put_databases(o.f, config, hosts, pooling);
     (void)fprintf(o.f, "[pgbouncer]\n%s", DEFAULTS);
     (void)fprintf(o.f, "auth_file = %s/userlist.txt\n", config->run_dir);
     (void)fprintf(o.f, "listen_port = %u\nunix_socket_dir = %s\n", port, config->run_dir);
@@ -134,6 +176,9 @@ ini_write(const struct hapool_config *config, uint16_t port, const struct aim *a
     (void)fputs("; Whatever PGBOUNCER_CONF says\n", o.f);
     if (port == config->port_session) {
         (void)fputs("pool_mode = session\n", o.f);
+    }
+    if (strcmp(pooling, POOLING_TRACKED) == 0) {
+        put_tracked(o.f, config);
     }
     peers_put(o.f, config, port);
     return out_close(&o, err);

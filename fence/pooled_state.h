@@ -1,0 +1,32 @@
+/*
+ * pooled_state.h - what follows a client of PgBouncer from one transaction to the next.
+ *
+ * ha_fence reports that state as parameters, PgBouncer keeps those for each client, and sets them
+ * on the client's next server connection. The parameters have names of their own, because PgBouncer
+ * would force a role's old defaults on clients, and would apply a search_path to its look-up of
+ * passwords. No module reserves their prefix, so a server of an earlier release ignores them.
+ */
+#ifndef HA_FENCE_POOLED_STATE_H
+#define HA_FENCE_POOLED_STATE_H
+
+#define POOLED_PREFIX "hawser_gateway."
+
+/* The gateway sets it on each new server connection. The last two are for transaction pooling. */
+#define POOLING_SETTING POOLED_PREFIX "pooling"
+#define POOLING_SESSION "session"
+#define POOLING_TRACKED "tracked"
+#define POOLING_UNTRACKED "untracked" /* this PgBouncer keeps no further parameters */
+
+/* Each has a parameter of its name behind the prefix. */
+#define POOLED_SETTINGS                                                                            \
+    "default_transaction_isolation", "default_transaction_read_only",                              \
+        "default_transaction_deferrable", "search_path", "role"
+
+/* The parameters for what a client was told about its prepared statements; a number follows. */
+#define POOLED_DESCRIBED "described_"
+#define POOLED_DESCRIBED_PARTS 34
+
+/* PgBouncer silently leaves out a value that needs more than 128 bytes as a literal. */
+#define POOLED_VALUE_MAX 120
+
+#endif
