@@ -616,7 +616,7 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		*--dbname*
 
 	*--format* DRIVER
-		libpq (the default), psycopg, asyncpg, jdbc, npgsql or node
+		libpq, psycopg, asyncpg, jdbc, npgsql or node; without it, a URI that most drivers read
 
 	*--gateway* HOST:PORT
 		lead to this gateway instead of the servers; several with commas

@@ -449,9 +449,8 @@ addresses_for_clients(void **state)
     ASK(&said, "uri");
     assert_string_equal(said.out,
                         "postgres://postgres@10.0.0.1:5432,10.0.0.2:5432,10.0.0.3:5432/postgres"
-                        "?target_session_attrs=read-write&connect_timeout=2&keepalives_idle=4"
-                        "&keepalives_interval=2&keepalives_count=3&tcp_user_timeout=10000"
-                        "&sslmode=require\n");
+                        "?target_session_attrs=read-write&connect_timeout=2&sslmode=require\n");
+    assert_non_null(strstr(said.err, "--format"));
     ASK(&said, "uri", "--format", "asyncpg");
     assert_non_null(strstr(said.err, "command_timeout"));
     ASK(&said, "uri", "--read-only");

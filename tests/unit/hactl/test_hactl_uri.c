@@ -47,10 +47,17 @@ each_driver_gets_its_own_words(void **state)
          true,
          "postgres://u@" HOSTS "/d?target_session_attrs=prefer-standby&connect_timeout=2" LIMITS
          "&load_balance_hosts=random&sslmode=require"},
-        {{NULL, "u", "d", NULL, "prefer", "11", NULL},
+        {{"libpq", "u", "d", NULL, "prefer", "11", NULL},
          true,
          "postgres://u@" HOSTS "/d?target_session_attrs=any&connect_timeout=2" KEEPALIVES
          "&sslmode=prefer"},
+        {{.user = "u", .database = "d", .libpq = "16"},
+         true,
+         "postgres://u@" HOSTS "/d?target_session_attrs=prefer-standby&connect_timeout=2"
+         "&load_balance_hosts=random&sslmode=require"},
+        {{.user = "u", .database = "d", .gateway = "g:1"},
+         false,
+         "postgres://u@g:1/d?sslmode=require"},
         {{"jdbc", "u&", "d", "/ca.crt", NULL, NULL, NULL},
          false,
          "jdbc:postgresql://" HOSTS "/d?user=u%26&targetServerType=primary&connectTimeout=2"

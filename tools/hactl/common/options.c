@@ -239,7 +239,7 @@ static const struct option_row ROWS[] = {
     {"username", 0, "ROLE", SOME, IN(uri.user), NULL},
     {"database", 'd', "NAME", SOME, IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres); query also takes --dbname"},
     {"dbname", 0, "NAME", SOME, IN(uri.database), NULL},
-    {"format", 0, "DRIVER", "/driver", IN(uri.format), "libpq (the default), psycopg, asyncpg, jdbc, npgsql or node"},
+    {"format", 0, "DRIVER", "/driver", IN(uri.format), "libpq, psycopg, asyncpg, jdbc, npgsql or node; without it, a URI that most drivers read"},
     {"gateway", 0, "HOST:PORT", SOME, IN(uri.gateway), "lead to this gateway instead of the servers; several with commas"},
     {"ca-file", 0, "FILE", SOME, IN(uri.ca_file), "where the client has the output of hactl ca"},
     {"sslmode", 0, "MODE", SOME, IN(uri.sslmode), "as in libpq (default: verify-full with --ca-file, else require)"},

@@ -71,7 +71,7 @@ put_place(const struct uri *u, const char *allowed_in_database, FILE *to)
 }
 
 static void
-write_libpq(const struct uri *u, FILE *to)
+put_uri(const struct uri *u, bool has_limits, FILE *to)
 {
     const char *reader = u->libpq >= LIBPQ_PREFERS_STANDBY ? "prefer-standby" : "any";
 
@@ -80,17 +80,29 @@ write_libpq(const struct uri *u, FILE *to)
         (void)fprintf(to,
                       "target_session_attrs=%s&connect_timeout=" TIMEOUT_S "&",
                       u->is_read_only ? reader : "read-write");
-    } else {
-        (void)fputs("connect_timeout=" GATEWAY_TIMEOUT_S "&", to);
     }
-    (void)fputs(LIBPQ_KEEPALIVES, to);
-    if (u->libpq >= LIBPQ_HAS_USER_TIMEOUT) {
-        (void)fputs(LIBPQ_USER_TIMEOUT, to);
+    if (has_limits) {
+        (void)fputs(u->is_direct ? "" : "connect_timeout=" GATEWAY_TIMEOUT_S "&", to);
+        (void)fputs(LIBPQ_KEEPALIVES, to);
+        (void)fputs(u->libpq >= LIBPQ_HAS_USER_TIMEOUT ? LIBPQ_USER_TIMEOUT : "", to);
     }
     if (u->is_direct && u->is_read_only && u->libpq >= LIBPQ_BALANCES) {
         (void)fputs("load_balance_hosts=random&", to);
     }
     put_ssl(u, u->ssl_mode->name, to);
+}
+
+/* Other drivers read libpq's URIs too, and would send its time limits to the server as settings. */
+static void
+write_common(const struct uri *u, FILE *to)
+{
+    put_uri(u, false, to);
+}
+
+static void
+write_libpq(const struct uri *u, FILE *to)
+{
+    put_uri(u, true, to);
 }
 
 /* It sends a parameter that it does not know to the server, as a setting. */
@@ -182,12 +194,17 @@ static const struct format {
      "pg takes no keepalives from a URI; pass keepAlive and connectionTimeoutMillis to it"},
 };
 
-/* The first one for NULL. */
 static const struct format *
 find_format(const char *name)
 {
+    static const struct format COMMON = {
+        NULL, write_common, "this URI has no keepalives; --format gives a driver its own"};
+
+    if (name == NULL) {
+        return &COMMON;
+    }
     for (size_t i = 0; i < HA_COUNT_OF(FORMATS); i++) {
-        if (name == NULL || strcmp(FORMATS[i].name, name) == 0) {
+        if (strcmp(FORMATS[i].name, name) == 0) {
             return &FORMATS[i];
         }
     }
