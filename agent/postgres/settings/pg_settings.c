@@ -97,13 +97,14 @@ add_replication_role(const struct postgres *pg, struct pg_text *text)
 }
 
 /*
- * Whoever has not logged in yet takes a connection as well, and so gets little time. The agent's
- * sessions are a superuser's; those of a member that rewinds are the replication role's.
+ * Whoever has not logged in yet takes a connection as well, and so gets only the time that a Java
+ * client on a starved processor needs. The agent's sessions are a superuser's; those of a member
+ * that rewinds are the replication role's.
  */
 static void
 add_connection_defaults(const struct postgres *pg, struct pg_text *text)
 {
-    pg_text_add(text, "authentication_timeout = 5s\n");
+    pg_text_add(text, "authentication_timeout = 30s\n");
     if (pg->adopted->has_reserve || pg->adopted->max_connections < RESERVING_FROM) {
         return;
     }

@@ -140,12 +140,11 @@ def drivers_with_their_defaults_go_through_each_gateway_and_a_switchover(run, la
     new = others(lab, old)[0]
     wait_haproxy(lab)
     clients = {}
-    # Java machines that start side by side can need more than authentication_timeout for TLS.
     for route, place in routes(lab).items():
         for driver in FORMATS:
-            c = clients[route, driver] = with_defaults(lab, driver, place)
-            c.wait_writing(old)
+            clients[route, driver] = with_defaults(lab, driver, place)
     for c in clients.values():
+        c.wait_writing(old)
         check(not c.errors(), f"{c.name}: {c.errors()[:3]}")
     lab.hactl("declare", new.ip, "--wait", check=True)
     for c in clients.values():

@@ -115,7 +115,7 @@ def a_stranger_gets_nothing_from_any_port(run):
     check(say(n, 8008, b"GET / HTTP/1.0\r\n\r\n").count(b"Cache-Control") == 1, "a header twice")
     scan(run, n)
     fill_places(run, n)
-    check(n.sql("SHOW authentication_timeout") == "5s", "a login may take longer than 5 s")
+    check(n.sql("SHOW authentication_timeout") == "30s", "a login may take longer than 30 s")
     for port, s in silent.items():
         with s:
             run.repelled(f"a silent connection stays on port {port}", not strangers.read_all(s),

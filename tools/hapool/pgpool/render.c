@@ -50,7 +50,7 @@ static const char FIXED_SETTINGS[] =
     "# The clients of a full gateway wait in the backlog.\n"
     "listen_backlog_multiplier = 100\n"
     "# Whoever connects and says nothing occupies a child for so long (a minute by default).\n"
-    "authentication_timeout = 15\n"
+    "authentication_timeout = 30\n"
     "# Where reads are spread, a session that has written stays with the primary.\n"
     "disable_load_balance_on_write = 'always'\n"
     "# The agents decide which server is up: they see a failure sooner than a poll, and a\n"
