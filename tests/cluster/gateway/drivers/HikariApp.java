@@ -3,25 +3,48 @@
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
 import java.io.FileReader;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.Properties;
 
 public class HikariApp {
+    static HikariDataSource pool(Properties all, String prefix) {
+        Properties own = new Properties();
+        for (String name : all.stringPropertyNames()) {
+            if (name.startsWith(prefix)) {
+                own.put(name.substring(prefix.length()),
+                    all.getProperty(name).replace("${PGPASSWORD}", System.getenv("PGPASSWORD")));
+            }
+        }
+        return new HikariDataSource(new HikariConfig(own));
+    }
+
+    static void show(Connection connection, String query) throws SQLException {
+        try (var rows = connection.createStatement().executeQuery(query)) {
+            rows.next();
+            System.out.println(rows.getString(1));
+        }
+    }
+
     public static void main(String[] args) throws Exception {
         Properties all = new Properties();
         all.load(new FileReader(args[0]));
-        for (String prefix : new String[] {"app.primary.", "app.replica."}) {
-            Properties own = new Properties();
-            for (String name : all.stringPropertyNames()) {
-                if (name.startsWith(prefix)) {
-                    own.put(name.substring(prefix.length()),
-                        all.getProperty(name).replace("${PGPASSWORD}", System.getenv("PGPASSWORD")));
+        try (var primary = pool(all, "app.primary."); var replica = pool(all, "app.replica.")) {
+            for (var pool : new HikariDataSource[] {primary, replica}) {
+                try (var connection = pool.getConnection()) {
+                    show(connection, args[1]);
                 }
             }
-            try (var pool = new HikariDataSource(new HikariConfig(own));
-                 var connection = pool.getConnection();
-                 var rows = connection.createStatement().executeQuery(args[1])) {
-                rows.next();
-                System.out.println(rows.getString(1));
+            for (int attempt = 0; attempt < 300; attempt++) {
+                try (var connection = primary.getConnection()) {
+                    connection.setAutoCommit(false);
+                    show(connection, args[1]);
+                    System.in.readAllBytes();
+                    connection.commit();
+                    break;
+                } catch (SQLException error) {
+                    Thread.sleep(200);
+                }
             }
         }
     }

@@ -13,3 +13,15 @@ end
 [:writing, :reading].each do |role|
   ActiveRecord::Base.connected_to(role: role) { puts ApplicationRecord.connection.select_value(ARGV[1]) }
 end
+
+$stdout.sync = true
+300.times do
+  ApplicationRecord.transaction do
+    puts ApplicationRecord.connection.select_value(ARGV[1])
+    $stdin.read
+  end
+  break
+rescue ActiveRecord::ActiveRecordError, PG::Error
+  ApplicationRecord.connection_pool.release_connection # as at the end of each request
+  sleep 0.2
+end
