@@ -21,6 +21,13 @@ update_lists() {
     apt-get update --error-on=any
 }
 
+# A base image lags weeks behind Debian's security updates, and installing a package updates only what
+# that package demands. A BASE with a server stays as it is: its extensions were built for that server.
+update_base() {
+    ! compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || return 0
+    apt-get upgrade -y --with-new-pkgs --no-install-recommends -o Dpkg::Options::=--force-confold
+}
+
 # What the packages $2... depend on, as far as it matches the pattern $1.
 dependencies() { apt-cache depends "${@:2}" 2>/dev/null | sed -n "s/^ *Depends: \($1\)\$/\1/p"; }
 
