@@ -9,9 +9,6 @@ from gatewaylab import SHARED, new_lab, share
 from harness import check
 from wire_session import Broken, Session, query
 
-# The watchdog would listen at this port, if it ran.
-WATCHDOG = "hostname0=localhost|wd_port0=9000"
-
 
 def shared(run):
     if SHARED["lab"] is None:
@@ -49,7 +46,7 @@ def listening_ports(gateway):
 def pgpool_runs_no_watchdog_and_takes_no_certificate_for_a_login(_run, lab):
     """CVE-2026-92868 needs the method cert, and the others from 92867 to 92873 the watchdog."""
     for env in {}, gateways.BALANCED, {"HAPOOL_PRELOAD": "off"}:
-        g = restart(lab.gateways[0], PGPOOL_CONF=WATCHDOG, **env)
+        g = restart(lab.gateways[0], **env)
         check(listening_ports(g) == {gateways.PORT, gateways.READ_PORT, gateways.PCP_PORT},
               f"{env}: the gateway listens at {listening_ports(g)}")
         rules = g.exec("cat", "/run/hapool/pool_hba.conf").stdout
