@@ -86,11 +86,12 @@ def export_programs(machine, image, place):
         machine.builder.docker("rm", container)
     labs.run("tar", "-C", str(root), "-xf", f"{place}/root.tar", "usr/lib", "usr/sbin")
     loader = next(root.glob("usr/lib/*-linux-gnu/ld-linux*"))
+    libraries = f"{loader.parent}:{root}/usr/lib"  # The library of the PCP tools is in the second.
     for program in root / "usr/sbin/pgpool", *root.glob("usr/sbin/pcp_*"):
         # A process is named after the file that was run, and the tests look for these names.
         renamed = loader.with_name(program.name)
         os.link(loader, renamed)
-        command = shlex.join(map(str, (renamed, "--library-path", loader.parent, program)))
+        command = shlex.join(map(str, (renamed, "--library-path", libraries, program)))
         script = pathlib.Path(place, program.name)
         script.write_text(f'#!/bin/sh\nexec {command} "$@"\n', encoding="utf-8")
         script.chmod(0o755)
