@@ -168,7 +168,7 @@ def startup_parameters(app):
     s = app.connect(application_name="it's \\ mine", client_encoding="LATIN1",
                     DateStyle="German, DMY")
     s.simple(b"SELECT length('\xe4'), chr(246), date '2020-12-24'", "SHOW application_name")
-    app.record(sorted(s.parameters.items()))
+    app.record(sorted(p for p in s.parameters.items() if not p[0].startswith(b"hawser_gateway.")))
 
 
 @case("77kB")
