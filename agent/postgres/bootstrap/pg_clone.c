@@ -52,7 +52,7 @@ static const char SIZES[] =
 static const char CATALOG[] =
     "SELECT '', (SELECT pg_catalog.count(*) FROM pg_catalog.pg_replication_slots"
     "  WHERE slot_name" SQL_EQ "'%s' AND slot_type" SQL_EQ "'physical'"
-    "  AND NOT active AND restart_lsn IS NOT NULL)"
+    "  AND NOT active AND restart_lsn IS NOT NULL AND " SQL_SLOT_IS_VALID ")"
     " UNION ALL SELECT pg_catalog.pg_tablespace_location(oid), 0 FROM pg_catalog.pg_tablespace"
     " WHERE spcname" SQL_NE "ALL ('{pg_default, pg_global}')";
 /* clang-format on */

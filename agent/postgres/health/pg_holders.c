@@ -56,12 +56,14 @@ static const char OF_PRIMARY[] =
     " FROM pg_catalog.pg_replication_slots s, LATERAL (VALUES (s.xmin),"
     /* Standbys report the catalog_xmin of their copies of a logical slot, which is to blame. */
     " (CASE WHEN s.plugin IS NOT NULL OR NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots l"
-    " WHERE l.plugin IS NOT NULL) THEN s.catalog_xmin END)) v (x)"
+    " WHERE l.plugin IS NOT NULL AND " SQL_SLOT_IS_VALID ") THEN s.catalog_xmin END)) v (x)"
+    " WHERE " SQL_SLOT_IS_VALID
 
     " UNION ALL (SELECT 'slot_wal',"
     " pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), restart_lsn)::bigint, '', 0,"
     " slot_name" TEXT ", '', active FROM pg_catalog.pg_replication_slots"
-    " WHERE restart_lsn IS NOT NULL AND NOT temporary AND NOT " IS_MEMBERS " ORDER BY 2 DESC)"
+    " WHERE restart_lsn IS NOT NULL AND " SQL_SLOT_IS_VALID
+    " AND NOT temporary AND NOT " IS_MEMBERS " ORDER BY 2 DESC)"
 
     " UNION ALL SELECT 'unarchived', pg_catalog.count(*)" SQL_OP("*")
     "pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size')), '', "

@@ -26,7 +26,8 @@
     "  CASE WHEN %s THEN coalesce(pg_catalog.pg_last_xact_replay_timestamp()," \
     "   pg_catalog.pg_postmaster_start_time()) END)" \
     SQL_LT "(pg_catalog.now()" SQL_OP("-") "'%u s'::pg_catalog.interval))" \
-    " AND NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE plugin IS NOT NULL)"
+    " AND NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots" \
+    "  WHERE plugin IS NOT NULL AND " SQL_SLOT_IS_VALID ")"
 /* clang-format on */
 
 static void

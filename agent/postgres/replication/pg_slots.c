@@ -74,7 +74,7 @@
 #define SLOTS_ADVANCE \
     "SELECT pg_catalog.pg_replication_slot_advance(n," \
     "  least(l, pg_catalog.pg_last_wal_replay_lsn())) FROM pg_catalog.pg_replication_slots, %s" \
-    " WHERE slot_name" SQL_EQ "n AND NOT active AND " SLOT_IS_PHYSICAL \
+    " WHERE slot_name" SQL_EQ "n AND NOT active AND " SLOT_IS_PHYSICAL " AND " SQL_SLOT_IS_VALID \
     " AND restart_lsn" SQL_LT "least(l, pg_catalog.pg_last_wal_replay_lsn());"
 
 /* The same on a primary, which moves no slot beyond what it has flushed. */
@@ -91,7 +91,7 @@
 /* The first row tells whether this is a standby. */
 #define SLOTS_OF_USERS \
     "SELECT pg_catalog.pg_is_in_recovery(), '', '', NULL::pg_catalog.pg_lsn, '' UNION ALL" \
-    " SELECT NULL, slot_name, slot_type, restart_lsn," \
+    " SELECT NULL, slot_name, slot_type, CASE WHEN " SQL_SLOT_IS_VALID " THEN restart_lsn END," \
     " pg_catalog.jsonb_extract_path_text(pg_catalog.to_jsonb(s), 'failover')" \
     " FROM pg_catalog.pg_replication_slots s" \
     " WHERE NOT temporary AND NOT " SLOT_IS_MEMBERS

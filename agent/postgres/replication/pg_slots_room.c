@@ -37,7 +37,7 @@
 static const char HOLDERS[] =
     "SELECT slot_name, restart_lsn, active, "
     SETTING("wal_keep_size") ", " SETTING("max_slot_wal_keep_size")
-    " FROM pg_catalog.pg_replication_slots WHERE restart_lsn IS NOT NULL";
+    " FROM pg_catalog.pg_replication_slots WHERE restart_lsn IS NOT NULL AND " SQL_SLOT_IS_VALID;
 #define END_SENDER \
     "SELECT pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots" \
     " WHERE slot_name" SQL_EQ "'%s';"

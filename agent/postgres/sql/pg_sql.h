@@ -17,6 +17,10 @@
 #define SQL_GT SQL_OP(">")
 #define SQL_MATCHES SQL_OP("~")
 
+/* Of a row of pg_replication_slots. An invalidated slot holds back neither WAL nor vacuum, but may
+ * go on showing its restart_lsn and its xmin. */
+#define SQL_SLOT_IS_VALID "coalesce(wal_status" SQL_NE "'lost', true)"
+
 /*
  * Around the statements that would fire event triggers, in one transaction, so that no other
  * session sees a trigger disabled. Before PostgreSQL 17 no setting stops those that are enabled

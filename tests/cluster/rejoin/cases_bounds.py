@@ -1,7 +1,9 @@
 """What a member holds back on the others has a bound (docs/reference/bounds.md)."""
 import contextlib
+import os
 import shutil
 import signal
+from unittest import mock
 
 import aftermath
 import clusters
@@ -61,13 +63,13 @@ def a_reader_or_a_paused_replay_delays_vacuum_for_a_limited_time(run):
     aftermath.check_cluster(lab)
 
 
-def on_a_disk_that_has_filled(run):
+def on_a_disk_that_has_filled(run, more_settings=""):
     """The primary has 400 MB left, which were far more when its agent started."""
     if not disks.are_available():
         raise Skip("there are no loop devices")
     lab = run.cluster(start=False, lease_ms=6000, env={
         "POSTGRESQL_CONF": "wal_keep_size=0|max_wal_size=64MB|min_wal_size=32MB|"
-                           "wal_sender_timeout=0"})
+                           "wal_sender_timeout=0" + more_settings})
     path = disks.Disk(lab.nodes[0]).path()
     lab.start()
     clusters.wait_settled(lab)
@@ -118,3 +120,24 @@ def a_connected_standby_that_takes_no_wal_is_given_up(run):
     wait_for("the cap to be lifted", lambda: n1.sql("SHOW max_slot_wal_keep_size") == "-1")
     receiver.kill(signal.SIGCONT)
     wait_for("the warning to end", lambda: n1.metric("hawser_wal_given_up") == 0, 90)
+
+
+@scenario
+def an_invalidated_slot_holds_nothing_and_is_not_blamed(run):
+    if clusters.labs.PG_MAJOR < 18:
+        raise Skip("PostgreSQL invalidates idle slots from 18 on")
+    lab = on_a_disk_that_has_filled(run, "|wal_level=logical")
+    n1, _, n3 = lab.nodes
+    n1.sql("SELECT pg_create_logical_replication_slot('dead', 'pgoutput')",
+           "ALTER SYSTEM SET idle_replication_slot_timeout = '2s'", "SELECT pg_reload_conf()")
+    wait_for("the slot to time out", lambda: n1.sql(
+        "CHECKPOINT", "SELECT wal_status = 'lost' AND restart_lsn IS NOT NULL"
+        " FROM pg_replication_slots WHERE slot_name = 'dead'") == "t", every=0.5)
+    n1.sql("ALTER SYSTEM RESET idle_replication_slot_timeout", "SELECT pg_reload_conf()")
+    n3.stop_agent()
+    write_segments(n1, 18)
+    wait_announced(lab, n3)
+    check("dead" not in str(n1.status()["outlook"]), f"it is blamed: {n1.status()['outlook']}")
+    with mock.patch.dict(os.environ, lab.secrets_env("superuser")):
+        said = lab.hactl("doctor").stdout
+    check("dead (keeps 0 bytes of WAL)" in said, said)

@@ -23,3 +23,10 @@ def test_with_postgresql(major, suite, record_property):
     majors.provide(major)
     programs.run_counting(record_property, "tests/platform/postgres-majors/with", str(major),
                           "./test", "--no-build", "--jobs=2", suite, *PARTS[suite])
+
+
+def test_slots_with_postgresql_18(record_property):
+    majors.provide(18)
+    programs.run_counting(record_property, "tests/platform/postgres-majors/with", "18", "./test",
+                          "--no-build", "--jobs=1", "rejoin",
+                          "an_invalidated_slot_holds_nothing_and_is_not_blamed")

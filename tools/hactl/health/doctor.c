@@ -523,7 +523,8 @@ static const char DOCTOR_SQL[] =
     " coalesce('not in use: ' || idle || '; drop those that nobody needs',"
     " format('%s, and none that a user made is inactive', n))"
     " FROM (SELECT count(*) AS n, string_agg(format('%s (keeps %s of WAL)', slot_name,"
-    "  pg_size_pretty(coalesce(pg_current_wal_lsn() - restart_lsn, 0))), ', ')"
+    "  pg_size_pretty(CASE WHEN wal_status <> 'lost' THEN pg_current_wal_lsn() - restart_lsn"
+    "  ELSE 0 END)), ', ')"
     "  FILTER (WHERE NOT active AND slot_name !~ '^hawser_') AS idle FROM pg_replication_slots) s"
 
     " UNION ALL SELECT CASE WHEN is_off THEN 'note' WHEN fails THEN 'problem' ELSE 'ok' END,"
