@@ -21,7 +21,8 @@
 #define SPOOL "pgsql_tmp.spool" /* in the data; no backup takes such a name along */
 #define COMPLAINTS_MAX 8192     /* a standby that cannot stream says so again and again */
 #define OPEN_DIRS_MAX 16
-#define ORIGINS_MAX "1000" /* one a subscription; no server starts that has no room for all */
+/* No server starts that has no room for all its slots, and for the origin of each subscription. */
+#define SLOTS_MAX "1000"
 #define SEGMENT_SIZE "Bytes per WAL segment:"
 #define PREPARED "max_prepared_xacts setting:"
 #define LOCKS "max_locks_per_xact setting:"
@@ -235,10 +236,12 @@ add_recovery(const struct recovery *r, struct command_line *line)
     add(line, "--primary_conninfo=%s", task->conninfo);
 }
 
+/* Unlike a backup, kept data have their slots, and a logical one needs that wal_level. */
 static void
 add_reading(const struct recovery *r, struct command_line *line)
 {
     add(line, "--hot_standby=on");
+    add(line, "--wal_level=logical");
     add(line, "--restore_command=");
     add(line, "--primary_conninfo=");
     add(line, "--recovery_target_timeline=%u", (unsigned)r->read_timeline);
@@ -286,9 +289,10 @@ start(struct recovery *r, struct err *err)
     for (size_t i = 0; i < HA_COUNT_OF(FIXED); i++) {
         add(&line, "--%s", FIXED[i]);
     }
-    add(&line,
-        "--%s=" ORIGINS_MAX,
-        r->major >= 18 ? "max_active_replication_origins" : "max_replication_slots");
+    add(&line, "--max_replication_slots=" SLOTS_MAX);
+    if (r->major >= 18) {
+        add(&line, "--max_active_replication_origins=" SLOTS_MAX);
+    }
     if (r->major < 15) {
         add(&line, "--stats_temp_directory=pg_stat_tmp");
     }

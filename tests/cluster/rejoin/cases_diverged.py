@@ -195,6 +195,21 @@ def kept_data_can_be_read_and_not_changed(run):
     check(ask(count) == "20", "it cannot be opened again")
 
 
+@scenario
+def kept_data_open_whatever_slots_they_have(run):
+    """Logical ones, and more than PostgreSQL has room for by default."""
+    lab = pair(run, POSTGRESQL_CONF="wal_level=logical|max_replication_slots=30")
+    lab.wait_primary().sql("SELECT pg_create_logical_replication_slot('cdc' || i, 'pgoutput')"
+                           " FROM generate_series(1, 12) i")
+    old = lose(lab, *rows(3))
+    old.start()
+    wait_back(lab, old)
+    said = hactl(lab, "diverged", "open", wait_case(lab, is_saved=True)["id"])
+    psql = said.split("type: ")[1].splitlines()[0].split()
+    kept = as_postgres(old, *psql, "-XAtc", 'SELECT count(*) FROM "Or ders"').stdout.strip()
+    check(kept == "3", f"the kept rows: {kept}")
+
+
 @only_full
 def commits_on_a_timeline_of_its_own_and_behind_a_gap_are_kept(run):
     """A standby that was promoted by hand, and has lost a segment."""

@@ -29,4 +29,5 @@ def test_slots_with_postgresql_18(record_property):
     majors.provide(18)
     programs.run_counting(record_property, "tests/platform/postgres-majors/with", "18", "./test",
                           "--no-build", "--jobs=1", "rejoin",
-                          "an_invalidated_slot_holds_nothing_and_is_not_blamed")
+                          "an_invalidated_slot_holds_nothing_and_is_not_blamed",
+                          "kept_data_open_whatever_slots_they_have")
