@@ -28,8 +28,8 @@ def start(lab, name):
     labs.write_private(f"{place}/settings", text.replace("5432", str(gateways.PORT)))
     program = subprocess.Popen(
         ["ip", "netns", "exec", f"{lab.prefix}-sw", "unshare", "--mount", "sh", "-c",
-         'mount --bind names /etc/hosts && exec "$@"', "sh", *FRAMEWORKS[name], "settings",
-         "SELECT host(inet_server_addr())"],
+         'mount --bind names /etc/hosts && exec timeout 600 "$@"', "sh", *FRAMEWORKS[name],
+         "settings", "SELECT host(inet_server_addr())"],
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=place,
         env={"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "PGPASSWORD": APP,
              "NODE_PATH": f"{place}/usr/share/nodejs"})

@@ -159,7 +159,11 @@ def next_client(app):
         app.record(s.parameters[b"TimeZone"])
         s.simple("SELECT current_user, current_setting('work_mem')", "TABLE left_over",
                  "CREATE TEMP TABLE left_over ()",
-                 "SET work_mem = 77; SET TimeZone = 'Asia/Tokyo'; SET ROLE tenant_a")
+                 "SET work_mem = 77; SET TimeZone = 'Asia/Tokyo'")
+        s.send(query("SELECT; SET ROLE tenant_a"))
+        said = len(app.transcript)
+        s.read_until()
+        del app.transcript[said:]  # PgBouncer 1.18 adds a notice that the role is not kept
         s.close()
 
 

@@ -1,5 +1,6 @@
 # rails_app.rb SETTINGS QUERY: see cases_applications.py.
 ENV["RAILS_ENV"] = "production"
+$stdout.sync = true
 require "logger"
 require "active_record"
 
@@ -14,7 +15,6 @@ end
   ActiveRecord::Base.connected_to(role: role) { puts ApplicationRecord.connection.select_value(ARGV[1]) }
 end
 
-$stdout.sync = true
 300.times do
   ApplicationRecord.transaction do
     puts ApplicationRecord.connection.select_value(ARGV[1])
