@@ -11,13 +11,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* With TLS, only OpenSSL reads and writes the client's socket. */
-static bool
-is_plain_client(int fd)
-{
-    return fd >= 0 && fd == frontend.fd && frontend.ssl == NULL;
-}
-
 int
 accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
 {
@@ -48,14 +41,14 @@ select(int nfds,
 ssize_t
 read(int fd, void *buf, size_t nbytes)
 {
-    return is_plain_client(fd) ? (ssize_t)session_read_client(buf, nbytes)
-                               : syscall(SYS_read, fd, buf, nbytes);
+    return frontend_is_plain(fd) ? (ssize_t)session_read_client(buf, nbytes)
+                                 : syscall(SYS_read, fd, buf, nbytes);
 }
 
 ssize_t
 write(int fd, const void *buf, size_t n)
 {
-    if (is_plain_client(fd)) {
+    if (frontend_is_plain(fd)) {
         return session_write_client(buf, n);
     }
     /* Rows can look like a startup packet, so only a socket to a server without TLS is judged. */

@@ -245,7 +245,7 @@ hapool_answers(const struct hapool_config *config, char *text, size_t size)
                                     "-d",
                                     databases[i],
                                     "-c",
-                                    PROBE_QUERY(PROBE_PARSED),
+                                    (PROBE_QUERY(PROBE_PARSED)),
                                     NULL};
         char *const said = i == 0 ? text : other;
 

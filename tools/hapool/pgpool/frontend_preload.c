@@ -37,6 +37,12 @@ frontend_close(void)
     side_open(&frontend, -1, NULL);
 }
 
+bool
+frontend_is_plain(int fd)
+{
+    return fd >= 0 && fd == frontend.fd && frontend.ssl == NULL;
+}
+
 size_t
 frontend_read(void *buf, size_t n)
 {

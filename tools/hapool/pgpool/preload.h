@@ -88,6 +88,7 @@ pid_t reaper_wait(int *stat_loc, int options, struct rusage *usage);
 extern struct side frontend;
 bool frontend_open(int fd); /* false if the client must be dropped */
 void frontend_close(void);
+bool frontend_is_plain(int fd); /* with TLS, only OpenSSL reads and writes the client's socket */
 size_t frontend_read(void *buf, size_t n);
 void frontend_write(const void *bytes, size_t n);
 _Noreturn void frontend_fail(const char *sqlstate, const char *message);
