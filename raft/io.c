@@ -132,6 +132,20 @@ cut_before_change(const struct raft *r, struct raft_append_entries *args)
     }
 }
 
+/* G11: an answer from a later term makes the core step down. */
+static void
+end_term_for_restored(struct raft_node *node, struct raft_message *m)
+{
+    if (io_note_refusal(node, m->server_id, m->append_entries_result.last_log_index)) {
+        node_log(node,
+                 LOG_LEVEL_WARN,
+                 "raft_follower_restored",
+                 "%s lacks entries that it had confirmed; ending this term",
+                 m->server_address);
+        m->append_entries_result.term++;
+    }
+}
+
 /* Applies the guards to what came in. False: it was taken care of, libraft does not see it. */
 static bool
 guard_incoming(struct raft_node *node, struct raft_message *m)
@@ -140,8 +154,11 @@ guard_incoming(struct raft_node *node, struct raft_message *m)
 
     switch ((unsigned)m->type) {
     case RAFT_IO_APPEND_ENTRIES_RESULT:
-        if (r->state != RAFT_LEADER || m->append_entries_result.term != r->current_term ||
-            m->append_entries_result.rejected != 0) {
+        if (r->state != RAFT_LEADER || m->append_entries_result.term != r->current_term) {
+            return true;
+        }
+        if (m->append_entries_result.rejected != 0) {
+            end_term_for_restored(node, m);
             return true;
         }
         io_note_ack(node, m->server_id, m->append_entries_result.last_log_index);

@@ -114,9 +114,26 @@ io_note_ack(struct raft_node *node, uint64_t id, uint64_t index)
 {
     struct sent_mark *mark = mark_of(node, id);
 
-    if (mark->id == id && index > mark->acked) {
+    if (mark->id == id && index >= mark->acked) {
         mark->acked = index;
+        mark->short_since_ms = 0;
     }
+}
+
+/* A refusal that was only late is followed by a success within a heartbeat. */
+bool
+io_note_refusal(struct raft_node *node, uint64_t id, uint64_t last_index)
+{
+    struct sent_mark *mark = mark_of(node, id);
+    const int64_t now_ms = node->env->now_ms(node->env);
+
+    if (mark->id != id || last_index >= mark->acked) {
+        return false;
+    }
+    if (mark->short_since_ms == 0) {
+        mark->short_since_ms = now_ms;
+    }
+    return now_ms - mark->short_since_ms >= node->raft.election_timeout;
 }
 
 void

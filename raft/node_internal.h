@@ -99,10 +99,11 @@ struct waiting {
 /* A server as the leader knows it: a notice of a commit goes out behind what was sent last. */
 struct sent_mark {
     uint64_t id;
-    uint64_t index; /* last entry sent */
-    uint64_t term;  /* and its term */
-    uint64_t acked; /* it has stored up to here */
-    uint64_t told;  /* the commit index that it was told when it could use it */
+    uint64_t index;         /* last entry sent */
+    uint64_t term;          /* and its term */
+    uint64_t acked;         /* it has stored up to here */
+    uint64_t told;          /* the commit index that it was told when it could use it */
+    int64_t short_since_ms; /* each answer since then has shown less than `acked`; 0 = none has */
 };
 
 /* A success that guard G1 holds back. */
@@ -292,6 +293,8 @@ void io_finish_waiting(struct raft_node *node, bool is_canceled);
 void io_send_commit(struct raft_node *node);
 /* A follower has stored the log up to there. */
 void io_note_ack(struct raft_node *node, uint64_t id, uint64_t index);
+/* G11: a follower refuses entries, and its log ends there. True if it has lost confirmed ones. */
+bool io_note_refusal(struct raft_node *node, uint64_t id, uint64_t last_index);
 
 /* io_held.c */
 /* G1: keeps a success that may not count yet. */
