@@ -45,6 +45,7 @@
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_mile.h"
 #include "agent/core/wal/rules_position.h"
+#include "agent/core/wal/rules_whole.h"
 #include "base/require.h"
 
 #define TILT_GAP_MS 1000 /* a step this late has slept: what it heard may be old */
@@ -468,6 +469,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         rules_declare(core, fx);
         admission_step(core, fx);
         copies_watch(core);
+        whole_watch(core, fx);
         governor_step(core, fx);
         rules_consent(core, fx);
         rules_sync(core, fx);

@@ -92,5 +92,6 @@ core_lib = static_library('core',
   'wal/governor_mile.c',
   'wal/rules_mile.c',
   'wal/rules_position.c',
+  'wal/rules_whole.c',
   dependencies: [gateway_plan_dep, store_dep])
 core_dep = declare_dependency(link_with: core_lib, dependencies: [gateway_plan_dep, store_dep])

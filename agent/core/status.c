@@ -153,6 +153,7 @@ fill(const struct core *core, struct status *st)
     st->level = s->level;
     st->is_quiet = mono_before(core->now, core->promise.quiet_until);
     st->vacated_lsn = vacated_lsn(core);
+    st->has_lost_wal = s->opened_reign != 0 && core->whole.lacking_reign == s->opened_reign;
     st->mile_offer = core->mile.offer;
     if (st->mile_offer.reign == 0) { /* what it would offer */
         st->mile_offer.most_bytes = core->config.mile_bytes;
@@ -205,6 +206,8 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->pg.prepares_gateways != st->pg.prepares_gateways ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||
            old->pg.replay != st->pg.replay || old->pg.reads != st->pg.reads ||
+           old->pg.is_reading_wal != st->pg.is_reading_wal ||
+           old->has_lost_wal != st->has_lost_wal ||
            strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
            (core->is_watched &&
             (old->pg.lsn != st->pg.lsn || old->pg.replay_lsn != st->pg.replay_lsn));

@@ -113,6 +113,7 @@ pg_lib = static_library('pg',
   'wal/pg_mile_files.c',
   'wal/pg_wal.c',
   'wal/pg_wal_end.c',
+  'wal/pg_wal_reset.c',
   include_directories: root_inc, dependencies: [base_dep, store_disk_dep, lease_dep, offload_dep, libpq, openssl,
     jansson])
 pg_dep = declare_dependency(link_with: pg_lib, include_directories: root_inc,

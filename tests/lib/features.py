@@ -30,6 +30,8 @@ TESTS = {
     "the short lease": ["fence sessions_wait_through_a_short_lapse"],
     "fresh reads": ["integration reads_on_a_standby_see_every_acknowledged_commit"],
     "rejoin": ["rejoin each_rung_of_the_ladder"],
+    "a primary that has lost WAL": [
+        "rejoin a_primary_that_lost_the_end_of_its_wal_fetches_it_before_it_writes"],
     "diverged commits": [
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
     "replication slots": ["rejoin slots_outlive_a_switchover"],

@@ -292,6 +292,10 @@ put_health(struct metrics_page *page, const struct api_view *view)
                   "hawser_stuck_processes",
                   "Processes of PostgreSQL that are stopped or blocked.",
                   st->n_stuck);
+    metrics_gauge(page,
+                  "hawser_wal_lost",
+                  "1 while the last primary lacks WAL that it wrote, and has no successor.",
+                  st->has_lost_wal);
     if (view->server.has_pulse) {
         metrics_seconds(page,
                         "hawser_pulse_age_seconds",

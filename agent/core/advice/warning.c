@@ -100,6 +100,7 @@ static const struct entry {
     {RULE_PRIMARY_ASYNCHRONOUS, NOTICE, MANUAL_LINK("not-guaranteed")},
     {RULE_SYNC_NAMES_CHANGED, QUIET, MANUAL_LINK("not-guaranteed")},
     {RULE_SYNC_COMMIT_OFF, QUIET, MANUAL_LINK("not-guaranteed")},
+    {RULE_PRIMARY_LOST_WAL, QUIET, MANUAL_LINK("the-primary-has-lost-wal")},
     {RULE_DIVERGED_KEPT, QUIET, MANUAL_LINK("commits-are-not-in-the-clusters-history")},
     {RULE_DIVERGED_UNSAVED, QUIET, MANUAL_LINK("commits-are-not-in-the-clusters-history")},
     {RULE_SLOTS_LOST, QUIET, MANUAL_LINK("a-replication-slot-is-lost")},

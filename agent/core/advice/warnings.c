@@ -284,6 +284,12 @@ alert(const struct warning_sink *sink, const struct picture_member *m)
              "%s",
              health_text(st->health));
     }
+    if (st->has_lost_wal) {
+        warn(sink,
+             ABOUT(m, .rule = RULE_PRIMARY_LOST_WAL, .title = "WAL lost"),
+             "its data lack WAL that it wrote as the primary; check its disk (rule %d)",
+             RULE_PRIMARY_LOST_WAL);
+    }
     if (st->is_state_disk_low) {
         warn(sink,
              ABOUT(m, .rule = RULE_STATE_DISK_LOW, .title = "State disk low"),

@@ -10,9 +10,6 @@
 #include "agent/core/wal/governor_mile.h"
 #include "base/level.h"
 
-#define WAL_PAGE_BYTES 8192
-#define WAL_PAGE_HEADER_BYTES 40 /* the longer of the two */
-
 /* During an update from an older release the log cannot record a consent yet. A declaration of
  * `to` that no appointment has answered stands in for one. */
 static uint8_t
@@ -206,8 +203,7 @@ gate_explain(struct core *core,
     governor_name_member(core, to->member->id);
 }
 
-/* PostgreSQL flushes and sends WAL up to the end of a record or of a page. At the end of a page
- * only what some standby has replayed is known to be whole. */
+/* At the end of a page only what some standby has replayed is known to be whole. */
 uint64_t
 governor_whole_lsn(const struct core *core, const struct candidate *to)
 {
@@ -223,7 +219,7 @@ governor_whole_lsn(const struct core *core, const struct candidate *to)
     if (own == governor_mile_end(core)) {
         return own;
     }
-    if (pg->lsn % WAL_PAGE_BYTES > WAL_PAGE_HEADER_BYTES) {
+    if (pg_lsn_ends_record(pg->lsn)) {
         return pg->lsn;
     }
     const size_t n = candidates_list_all(core, all);

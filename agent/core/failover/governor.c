@@ -20,6 +20,7 @@
 #include "agent/core/membership/governor_members.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/copies.h"
+#include "agent/core/replication/rejoin.h"
 #include "agent/core/site/site.h"
 #include "agent/core/switchover/governor_handover.h"
 #include "agent/core/upgrade/governor_level.h"
@@ -217,7 +218,17 @@ complete(struct core *core, struct effect_list *fx, const struct candidate *to, 
     }
 }
 
-/* HA_FAILOVER=declared appoints the declared primary and nobody else. */
+/* The declared primary has lost WAL that it wrote, and cannot fetch it. Another member then serves
+ * while it is rebuilt, and the gate still asks for consent if that member lacks anything. */
+static bool
+needs_stand_in(const struct core *core, const struct candidate *d)
+{
+    return d != NULL && d->is_fresh && d->status->has_lost_wal &&
+           (rejoin_was_reset(&core->state, &d->status->pg) || d->status->pg.misses_wal ||
+            d->status->rule == RULE_STANDBY_DOES_NOT_START);
+}
+
+/* HA_FAILOVER=declared appoints the declared primary, or the member that stands in for it. */
 static void
 choose_declared(struct core *core, struct effect_list *fx, const struct candidate *d)
 {
@@ -229,7 +240,12 @@ choose_declared(struct core *core, struct effect_list *fx, const struct candidat
                          d == NULL ? "it is not a member" : d->unfit);
         return;
     }
-    complete(core, fx, d, "the primary is gone; this one is declared");
+    complete(core,
+             fx,
+             d,
+             strcmp(d->member->address, core->state.declaration.primary) == 0
+                 ? "the primary is gone; this one is declared"
+                 : MOST_WAL);
 }
 
 /* `most` has all that the guarantee covers. A member that no commit waits for, such as a reader,
@@ -338,8 +354,9 @@ static void
 choose(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
 {
     const struct state *s = &core->state;
-    const struct candidate *d = candidate_declared(core, list, n);
+    const struct candidate *declared = candidate_declared(core, list, n);
     const struct candidate *best = candidate_best(core, list, n);
+    const struct candidate *d = needs_stand_in(core, declared) ? best : declared;
 
     REQUIRE(core->governor.freeze_reign == s->reign, "the standbys freeze before one is chosen");
     if (awaits_accepted(core, list, n)) {

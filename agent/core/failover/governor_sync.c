@@ -91,7 +91,7 @@ governor_needs_no_word(const struct core *core)
 }
 
 /* So many of the recorded set must be heard that one of them has any acknowledged write (INV-9); or
- * the last holder itself, which has them all. */
+ * the last holder itself, which has them all unless its disk has lost some. */
 bool
 governor_is_sure(struct core *core,
                  struct effect_list *fx,
@@ -117,7 +117,7 @@ governor_is_sure(struct core *core,
             continue;
         }
         heard |= sync_bit(s, c->member->id) & sync_alive(s);
-        is_owner_heard = is_owner_heard || c->member->id == owner(s);
+        is_owner_heard |= c->member->id == owner(s) && !c->status->has_lost_wal;
         if (*most == NULL || candidate_has_more(&c->status->pg, &(*most)->status->pg)) {
             *most = c;
         }

@@ -108,10 +108,12 @@ static bool
 has_last_record(const struct core *core, const struct candidate *to)
 {
     const struct state *s = &core->state;
-    const bool is_end_known =
-        (s->is_opened && s->final_lsn != 0) || governor_mile_is_complete(core, to);
+    const bool is_wal_lost = copies_has_writer_lost_wal(core);
+    const bool is_end_known = (s->is_opened && s->final_lsn != 0) ||
+                              (!is_wal_lost && governor_mile_is_complete(core, to));
     const bool has_all =
-        (s->is_vacant && copies_is_complete(core, to)) || is_last_primary_anew(s, to);
+        is_wal_lost ? copies_has_all_that_is_left(core, to)
+                    : (s->is_vacant && copies_is_complete(core, to)) || is_last_primary_anew(s, to);
 
     return has_all && !to->is_behind && (is_end_known || loss_bytes(core, to) == 0) &&
            !may_successor_have_served(core);

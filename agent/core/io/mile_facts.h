@@ -25,12 +25,13 @@ enum mile_job_kind {
     MILE_JOB_MEASURE, /* where the last whole record ends */
     MILE_JOB_READ,    /* a piece, which is synced first */
     MILE_JOB_WRITE,   /* a piece, into the WAL of a running standby, synced */
+    MILE_JOB_VERIFY,  /* how far a recovery would get */
 };
 
 struct mile_job {
     uint8_t kind; /* enum mile_job_kind */
     uint32_t timeline;
-    /* MEASURE: a record begins here. READ, WRITE: the standby has the WAL up to here. */
+    /* MEASURE, VERIFY: a record begins here. READ, WRITE: the standby has the WAL up to here. */
     uint64_t from_lsn;
     /* MEASURE: all up to here was flushed, or 0. READ: no further. WRITE: where the piece ends. */
     uint64_t to_lsn;
@@ -43,6 +44,7 @@ struct mile_job {
 struct mile_result {
     int rc;
     uint64_t end_lsn;     /* of the WAL, or of the piece */
+    uint64_t torn_lsn;    /* VERIFY: pages of a torn last record reach up to here */
     const uint8_t *bytes; /* READ */
     uint32_t len;
 };

@@ -58,6 +58,16 @@ pg_reads_fail(uint8_t reads)
     return reads == PG_READS_REFUSED || reads == PG_READS_UNABLE;
 }
 
+#define PG_LSN_PAGE_BYTES 8192
+#define PG_LSN_HEADER_BYTES 40 /* of a page; the longer of the two */
+
+/* PostgreSQL flushes and sends WAL up to the end of a record or of a page. */
+static inline bool
+pg_lsn_ends_record(uint64_t lsn)
+{
+    return lsn % PG_LSN_PAGE_BYTES > PG_LSN_HEADER_BYTES;
+}
+
 /* What keeps a session of the agent from its usual way into a server; bits. */
 enum pg_detour {
     PG_DETOUR_ROLE = 1,     /* POSTGRES_USER cannot log in as a superuser */

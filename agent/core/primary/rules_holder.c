@@ -21,6 +21,7 @@
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_mile.h"
 #include "agent/core/wal/rules_position.h"
+#include "agent/core/wal/rules_whole.h"
 #include "base/require.h"
 
 #define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
@@ -64,7 +65,7 @@ foreign_to_reign(const struct core *core)
 }
 
 /* Data that were a primary's start read-write only under a lease, on the timeline of this reign,
- * and with a synchronous set that the log has confirmed since this agent started. */
+ * with all their WAL, and with a synchronous set that the log has confirmed since this agent started. */
 static void
 start_as_primary(struct core *core, struct effect_list *fx)
 {
@@ -78,6 +79,9 @@ start_as_primary(struct core *core, struct effect_list *fx)
     foreign = foreign_to_reign(core);
     if (foreign != NULL) {
         vacate_begin(core, fx, 0, foreign);
+        return;
+    }
+    if (core->state.is_opened && !whole_allows_start(core, fx)) {
         return;
     }
     sick_release_ballast(core, fx);

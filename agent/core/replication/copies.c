@@ -71,6 +71,21 @@ copies_fullest(const struct core *core,
     return most;
 }
 
+/* By its address, because a machine that was restored as a whole returns as a new member. */
+bool
+copies_has_writer_lost_wal(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct reign_row *row = state_timeline(s, s->timeline);
+    const struct member *m = row == NULL ? NULL : state_member_at(s, row->holder_address);
+    const struct peer_view *p = m == NULL ? NULL : core_peer(core, m->id);
+
+    if (m != NULL && m->id == core->durable.id) {
+        return core->whole.lacking_reign == s->opened_reign;
+    }
+    return p != NULL && p->status.has_lost_wal && p->status.reign >= s->opened_reign;
+}
+
 bool
 copies_is_complete(const struct core *core, const struct candidate *to)
 {
@@ -80,6 +95,9 @@ copies_is_complete(const struct core *core, const struct candidate *to)
 
     if (s->is_vacant && s->is_opened && s->final_lsn != 0) {
         return own > s->final_lsn;
+    }
+    if (copies_has_writer_lost_wal(core)) {
+        return false;
     }
     if (writer != NULL && writer->pg.run == PG_RUN_UP && writer->pg.is_in_recovery &&
         writer->pg.timeline == s->timeline && writer->frozen_reign == s->reign) {
@@ -109,6 +127,15 @@ will_start(const struct core *core, const struct candidate *c)
     }
     return rejoin_judge(&core->state, pg, c->member->address, &why) == REJOIN_STREAM &&
            (!pg->was_primary || pg->control_timeline == core->state.timeline);
+}
+
+bool
+copies_shows_its_wal(const struct core *core, const struct candidate *c)
+{
+    const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;
+
+    return pg != NULL && (pg->run == PG_RUN_UP ? pg->is_in_recovery && !pg->is_reading_wal
+                                               : !will_start(core, c));
 }
 
 /* Its status does not show all its WAL, or it cannot send that yet. */
@@ -160,6 +187,23 @@ is_astray_with_more(const struct core *core, const struct candidate *c, const st
     return pg->run == PG_RUN_UP && pg->is_in_recovery && pg->sysid == s->sysid &&
            pg->timeline > s->timeline && pg->timeline_before == s->timeline &&
            c->member->id != s->holder && pg->fork_lsn > governor_mile_lsn(core, to);
+}
+
+/* A writer that has lost WAL and does not start has nothing more to show. */
+bool
+copies_has_all_that_is_left(const struct core *core, const struct candidate *to)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list_all(core, all);
+
+    for (const struct candidate *c = all; c < all + n; c++) {
+        if (kind_has_database(c->member->kind) && !copies_shows_its_wal(core, c) &&
+            !(c->is_fresh && c->status->has_lost_wal &&
+              c->status->rule == RULE_STANDBY_DOES_NOT_START)) {
+            return false;
+        }
+    }
+    return !candidate_has_more(&copies_fullest(core, all, n, to)->status->pg, &to->status->pg);
 }
 
 bool

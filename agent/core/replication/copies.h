@@ -24,4 +24,13 @@ bool copies_is_complete(const struct core *core, const struct candidate *to);
 /* True, and said, while a member that cannot send WAL now may have more than `to`. */
 bool copies_are_awaited(struct core *core, struct effect_list *fx, const struct candidate *to);
 
+/* Its status says how far its WAL reaches, or it has none that an election could use. */
+bool copies_shows_its_wal(const struct core *core, const struct candidate *c);
+
+/* The data of the last primary have less than it wrote, so the end of their WAL proves nothing. */
+bool copies_has_writer_lost_wal(const struct core *core);
+
+/* Every member has shown its WAL, and none has more than `to`. */
+bool copies_has_all_that_is_left(const struct core *core, const struct candidate *to);
+
 #endif

@@ -52,6 +52,18 @@ rejoin_was_started_by_hand(const struct state *s, const struct pg_facts *pg, con
            (row == NULL || strcmp(row->holder_address, self) != 0);
 }
 
+/* A reset that the cluster has written on since, as after pg_upgrade, is part of its history. No
+ * position is on record where an operator has just accepted these data. */
+bool
+rejoin_was_reset(const struct state *s, const struct pg_facts *pg)
+{
+    const uint64_t written = s->position.written_lsn;
+
+    return pg->run == PG_RUN_STOPPED && pg->was_primary && pg->reset_lsn != 0 && written != 0 &&
+           (pg->checkpoint_lsn == pg->reset_lsn ||
+            (pg->control_timeline == s->timeline && pg->reset_lsn > written));
+}
+
 /* pg_rewind wants data that were stopped cleanly. A primary it recovers itself; a standby that was
  * killed could be brought to that only by starting it. */
 static enum rejoin_verdict
@@ -131,6 +143,10 @@ rejoin_judge(const struct state *s, const struct pg_facts *pg, const char *self,
     }
     if (rejoin_was_started_by_hand(s, pg, self)) {
         *why = "it was a primary on a timeline that another member recorded";
+        return REJOIN_CLONE;
+    }
+    if (rejoin_was_reset(s, pg)) {
+        *why = "pg_resetwal has run on its data";
         return REJOIN_CLONE;
     }
     if (pg->control_timeline < s->timeline) {

@@ -44,4 +44,7 @@ uint64_t rejoin_shared_lsn(const struct state *state, const struct pg_facts *pg)
 /* The data were a primary's on a recorded timeline, and `self` is not who recorded it. */
 bool rejoin_was_started_by_hand(const struct state *s, const struct pg_facts *pg, const char *self);
 
+/* Stopped data whose WAL does not continue the cluster's, whatever position it has reached. */
+bool rejoin_was_reset(const struct state *s, const struct pg_facts *pg);
+
 #endif

@@ -15,6 +15,7 @@
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_mile.h"
 #include "agent/core/wal/rules_position.h"
+#include "agent/core/wal/rules_whole.h"
 #include "base/level.h"
 #include "base/require.h"
 
@@ -186,7 +187,9 @@ give_back(struct core *core, struct effect_list *fx)
     if (core_is_holder(core) && core->config.on_stop == ON_STOP_HANDOVER &&
         may_another_take_over(core) && !core->state.is_paused && core->state.is_opened) {
         if (core->pg.is_shut_down) {
-            vacate_begin(core, fx, core->pg.checkpoint_lsn, "the agent is stopping");
+            const bool is_last = core->pg.data != PG_DATA_PRIMARY || whole_is_proven(core);
+
+            vacate_begin(core, fx, is_last ? core->pg.checkpoint_lsn : 0, "the agent is stopping");
         } else if (core->config.mile_bytes != 0 && core->stop.status == 0 &&
                    core_has_successor(core)) {
             vacate_begin(core, fx, 0, "the agent is stopping, and PostgreSQL did not stop cleanly");

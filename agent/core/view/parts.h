@@ -314,6 +314,14 @@ struct upgrade_part {
     struct mono retry_at;
 };
 
+/* How far a recovery of the own stopped primary would get. */
+struct mile_verified {
+    uint64_t checkpoint_lsn; /* of the data that were read; 0 = none were */
+    uint64_t end_lsn;        /* 0 = pg_wal cannot be read */
+    uint64_t torn_lsn;
+    bool is_done;
+};
+
 /* The last mile, as its source and as its successor. */
 struct mile {
     uint8_t job; /* enum mile_job_kind in flight */
@@ -324,6 +332,7 @@ struct mile {
     struct mile_offer offer; /* the same while its timeline is the newest */
     struct mile_job measure; /* until it has begun */
     char asker[HA_ADDRESS_MAX];
+    struct mile_verified verified;
 
     struct mile_taken taken;
     uint32_t taken_timeline;
@@ -358,6 +367,14 @@ struct position_part {
     uint64_t replay_lsn;   /* at this position, */
     struct mono replayed_at;
     uint64_t short_reign; /* for which the own WAL is too short */
+};
+
+/* Whether the own WAL has all that this member wrote. */
+struct whole {
+    bool has_served;                /* as a primary, since this agent started */
+    struct mono since;              /* the comparison began then; 0 = none is under way */
+    uint64_t passed_checkpoint_lsn; /* of the data that may be started in place */
+    uint64_t lacking_reign;         /* the opened reign of which WAL is missing */
 };
 
 /* What the log refused, until something else of that kind is said. */

@@ -164,6 +164,7 @@ struct core {
     struct mile_wait mile_wait; /* governor_mile.c */
     struct copy copies[HA_MEMBER_SLOTS];
     struct position_part position; /* rules_position.c */
+    struct whole whole;            /* rules_whole.c */
     struct consent_part consent;   /* rules_consent.c */
     struct accept_part accept;     /* rules_accept.c */
     struct gateways_view gateways; /* rules_gateway.c */

@@ -62,7 +62,8 @@ is_offer_due(const struct core *core)
            core->pg.data == PG_DATA_PRIMARY && core->pg.was_primary && core->mile.dead.reign == 0 &&
            core->config.mile_bytes != 0 && s->site.follows_from == 0 && !is_converting(core) &&
            core->durable.id != 0 && state_timeline_writer(s) == core->durable.id &&
-           is_on_newest_timeline(core, core->pg.control_timeline);
+           is_on_newest_timeline(core, core->pg.control_timeline) &&
+           !rejoin_was_reset(s, &core->pg);
 }
 
 /* As a standby the server adds nothing to its timeline, and its files stay what they are. */
@@ -82,7 +83,7 @@ offer_step(struct core *core, struct effect_list *fx)
     const struct state *s = &core->state;
     struct mile *m = &core->mile;
 
-    if (m->dead.reign != 0 && !is_wal_untouched(core)) {
+    if (m->dead.reign != 0 && (!is_wal_untouched(core) || rejoin_was_reset(s, &core->pg))) {
         m->dead = (struct mile_offer){0};
         m->offer = m->dead;
         m->is_job_void = m->is_job_void || m->job != MILE_JOB_WRITE;
@@ -122,6 +123,23 @@ on_measured(struct core *core, struct effect_list *fx, const struct mile_result 
     }
     m->dead.end_lsn = result->end_lsn;
     m->offer.end_lsn = m->offer.reign != 0 ? result->end_lsn : 0;
+}
+
+const struct mile_verified *
+mile_verify(struct core *core, struct effect_list *fx)
+{
+    struct mile *m = &core->mile;
+
+    if (m->verified.checkpoint_lsn == core->pg.checkpoint_lsn) {
+        return m->verified.is_done ? &m->verified : NULL;
+    }
+    if (m->job == MILE_JOB_NONE) {
+        m->verified = (struct mile_verified){.checkpoint_lsn = core->pg.checkpoint_lsn};
+        begin_job(core,
+                  fx,
+                  (struct mile_job){.kind = MILE_JOB_VERIFY, .from_lsn = core->pg.checkpoint_lsn});
+    }
+    return NULL;
 }
 
 /* A witness has no right to the data. A question that finds a job under way is asked again. */
@@ -380,6 +398,11 @@ mile_on_result(struct core *core, struct effect_list *fx, const struct mile_resu
 {
     const uint8_t job = core->mile.is_job_void ? (uint8_t)MILE_JOB_NONE : core->mile.job;
 
+    if (core->mile.job == MILE_JOB_VERIFY) {
+        core->mile.verified.end_lsn = result->rc == HA_OK ? result->end_lsn : 0;
+        core->mile.verified.torn_lsn = result->torn_lsn;
+        core->mile.verified.is_done = true;
+    }
     core->mile.job = MILE_JOB_NONE;
     if (job == MILE_JOB_MEASURE) {
         on_measured(core, fx, result);

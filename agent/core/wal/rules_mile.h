@@ -27,4 +27,8 @@ bool mile_is_replaying(const struct core *core);
 /* As rejoin_has_diverged(), with the WAL that it was given and has not replayed. */
 bool mile_has_diverged(const struct core *core);
 
+/* Has the WAL of the own stopped primary read, from where its recovery would begin. NULL until that
+ * is done. */
+const struct mile_verified *mile_verify(struct core *core, struct effect_list *fx);
+
 #endif

@@ -5,6 +5,7 @@
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/server.h"
+#include "agent/core/wal/rules_whole.h"
 #include "base/level.h"
 #include "store/state/upgrade.h"
 #include "store/state/voters.h"
@@ -56,7 +57,8 @@ position_owes_stop(const struct core *core)
 
     return core_is_stopping(core) && may_record(core) && pg->run == PG_RUN_STOPPED &&
            pg->is_shut_down && writes_the_timeline(core, pg->control_timeline) &&
-           core->handover.machine.state == HANDOVER_NONE && !upgrade_is_live(&core->state) &&
+           whole_is_proven(core) && core->handover.machine.state == HANDOVER_NONE &&
+           !upgrade_is_live(&core->state) &&
            core->state.position.required_lsn <= pg->checkpoint_lsn;
 }
 
@@ -126,8 +128,9 @@ record_as_primary(struct core *core, struct effect_list *fx)
         (written != 0 && mono_sub(core->now, core->reign_seen_at) < EVERY_MS)) {
         return;
     }
-    if (written == 0 || set != p->behind || (set != 0 && core->pg.lsn - written >= step) ||
-        writes_alone(core)) {
+    /* The record of an orderly stop vouches for data only until they have been started again. */
+    if (written <= core->state.position.required_lsn || set != p->behind ||
+        (set != 0 && core->pg.lsn - written >= step) || writes_alone(core)) {
         propose(core, fx, core->pg.lsn, false);
         p->behind = p->proposed_at.ms == core->now.ms ? set : p->behind;
     }

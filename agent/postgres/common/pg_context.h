@@ -83,6 +83,7 @@ struct pg_settings {
     bool is_aside;               /* it is tagged `delay` or `upstream` */
     bool is_for_standby;         /* the file has the settings of a standby */
     bool is_following;           /* this cluster follows another site */
+    bool awaits_wal_end;         /* replay is to rest where the WAL ends, so that a look sees it */
     struct pg_reads_wish reads;
 };
 

@@ -208,6 +208,7 @@ pg_control_read(const char *pgdata, struct pg_control *out)
                        f.head.state != STATE_IN_ARCHIVE_RECOVERY,
         .timeline = f.min_recovery_timeline > f.timeline ? f.min_recovery_timeline : f.timeline,
         .checkpoint_lsn = f.head.checkpoint_lsn,
+        .redo_lsn = f.redo_lsn,
         .min_recovery_lsn = f.min_recovery_lsn};
     memcpy(out->least, f.least, sizeof out->least);
     return true;

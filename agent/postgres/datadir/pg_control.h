@@ -25,6 +25,7 @@ struct pg_control {
     bool was_primary;        /* it was no standby when it last ran */
     uint32_t timeline;       /* of the latest checkpoint, or of the minimum recovery end if later */
     uint64_t checkpoint_lsn; /* latest checkpoint location */
+    uint64_t redo_lsn;       /* where its recovery begins; only pg_control_read() says it */
     uint64_t min_recovery_lsn; /* 0 = none */
     uint32_t least[PG_LEAST_COUNT];
 };

@@ -15,6 +15,7 @@
 #include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/wal/pg_history.h"
+#include "agent/postgres/wal/pg_wal_reset.h"
 #include "base/path.h"
 
 static void
@@ -114,6 +115,7 @@ pg_data_look(struct postgres *pg, void (*done)(struct postgres *pg))
     pg->data.is_running = true;
     f.has_receiver = f.is_streaming = false;
     f.has_old = pg_side_has_old(pg);
+    f.reset_lsn = pg_wal_reset_find(pgdata);
     f.is_fresh_copy = pg_file_has_backup_label(pgdata);
     memset(f.data_beside, 0, sizeof f.data_beside);
     if (pg_side_is_empty(pgdata)) {

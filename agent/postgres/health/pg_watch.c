@@ -121,6 +121,7 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     f->replay_lsn = p->replayed_lsn;
     f->lsn = p->received_lsn > p->replayed_lsn ? p->received_lsn : p->replayed_lsn;
     pg->watch->is_end_known |= p->received_lsn != 0 || p->replay == PULSE_REPLAY_AT_END;
+    f->is_reading_wal = !pg->watch->is_end_known;
     f->has_unread_wal =
         !pg->watch->is_end_known && (f->has_unread_wal || pg->settings.delay_ms != 0 || f->is_held);
     /* What was received once counts for as long as the server runs: the receiver may be gone. */
@@ -145,7 +146,7 @@ facts_of_primary(const struct postgres *pg, const struct pulse *p, struct pg_fac
     f->is_streaming = false;
     f->has_receiver = false;
     f->replay = PG_REPLAY_RUNS;
-    f->has_unread_wal = false;
+    f->is_reading_wal = f->has_unread_wal = false;
     f->replay_lsn = 0;
     memset(f->upstream, 0, sizeof f->upstream);
     f->lsn = p->flushed_lsn;

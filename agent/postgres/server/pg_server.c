@@ -43,6 +43,7 @@
 
 #define RECEIVER_PATIENCE_MS 100
 #define JUDGED_POLL_MS 5
+#define WAL_END_PATIENCE_MS 1000
 #define COMMON_SOCKET_DIR "/var/run/postgresql"
 #define ARGS_MAX (48 + PG_TLS_ARGS)
 
@@ -211,6 +212,7 @@ spawn(struct postgres *pg, struct err *err)
 static int
 write_upstream(struct postgres *pg, struct err *err)
 {
+    pg->settings.awaits_wal_end = false;
     pg_settings_follow(pg, pg->op.from);
     pg_report_upstream(pg, pg->settings.follow);
     return pg_settings_write(pg, err);
@@ -239,6 +241,25 @@ start_again(struct postgres *pg)
     }
 }
 
+static void
+on_changed_data_seen(struct postgres *pg)
+{
+    if (!pg_op_check_canceled(pg)) {
+        pg_op_finish(pg, HA_EFAILED, "%s", "another program has changed the control file");
+    }
+}
+
+/* The core has judged the data as they were after the last stop. An operator may have run
+ * pg_resetwal between two attempts to start. */
+static bool
+has_control_changed(const struct postgres *pg)
+{
+    struct pg_control control;
+
+    return pg_control_read(pg->config.pgdata, &control) &&
+           control.checkpoint_lsn != pg->facts.checkpoint_lsn;
+}
+
 int
 pg_server_start(struct postgres *pg, struct err *err)
 {
@@ -256,6 +277,10 @@ pg_server_start(struct postgres *pg, struct err *err)
     }
     if (!pg_declared_begin_start(pg)) {
         pg_op_step_after(pg, JUDGED_POLL_MS, start_again);
+        return HA_OK;
+    }
+    if (has_control_changed(pg)) {
+        pg_data_look(pg, on_changed_data_seen);
         return HA_OK;
     }
     pg_dirs_close_data(pg);
@@ -311,6 +336,29 @@ pg_server_follow(struct postgres *pg, struct err *err)
 }
 
 /*
+ * The end of the WAL shows only while replay rests between two attempts to get more. PostgreSQL
+ * counts the time of restore_command as part of that rest, so with a slow archive it never rests.
+ */
+static void
+finish_at_wal_end(struct postgres *pg, bool is_at_end)
+{
+    const bool is_late = uv_now(pg->config.loop) - pg->op.began_ms >= WAL_END_PATIENCE_MS;
+    const bool awaits = !is_at_end && is_late;
+    struct err err = {0};
+
+    if (awaits != pg->settings.awaits_wal_end) {
+        pg->settings.awaits_wal_end = awaits;
+        if (pg_settings_write(pg, &err) != HA_OK) {
+            pg_log(pg, LOG_LEVEL_WARN, "settings_failed", "%s", err.text);
+        }
+        pg_postmaster_reload(pg);
+    }
+    if (is_at_end) {
+        pg_op_finish(pg, HA_OK, "%s", "");
+    }
+}
+
+/*
  * Disconnected is: no WAL receiver in a look that was asked after the passfile was gone (one that
  * starts later cannot log in), and nothing on disk whose position is not known yet. A delayed
  * or held standby cannot get there: its facts say has_unread_wal instead.
@@ -335,9 +383,8 @@ pg_server_followed(struct postgres *pg)
         pg_fork_complete_segments(pg, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_WARN, "segment_half", "%s", err.text);
     }
-    if (look->received_lsn != 0 || look->is_local_wal_replayed || pg->facts.has_unread_wal) {
-        pg_op_finish(pg, HA_OK, "%s", "");
-    }
+    finish_at_wal_end(
+        pg, look->received_lsn != 0 || look->is_local_wal_replayed || pg->facts.has_unread_wal);
 }
 
 /* The module is loaded and looks at our page, or it is no server to take writes. */
@@ -392,10 +439,9 @@ pg_server_started_primary(struct postgres *pg)
 void
 pg_server_started_standby(struct postgres *pg)
 {
-    if (pg->settings.follow[0] != '\0' || pg->look.is_local_wal_replayed || pg->facts.is_held ||
-        pg->facts.has_unread_wal) {
-        pg_op_finish(pg, HA_OK, "%s", "");
-    }
+    finish_at_wal_end(pg,
+                      pg->settings.follow[0] != '\0' || pg->look.is_local_wal_replayed ||
+                          pg->facts.is_held || pg->facts.has_unread_wal);
 }
 
 /* pg_promote() without SQL: the file, then the signal. Saves a round trip, needs no session. */

@@ -216,7 +216,9 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "recovery_target_timeline = 'latest'\n"
                 "wal_receiver_status_interval = 1s\n");
     if (pg->settings.is_for_standby) {
-        pg_text_add(&text, "wal_retrieve_retry_interval = 200ms\n");
+        pg_text_add(&text,
+                    "wal_retrieve_retry_interval = %s\n",
+                    pg->settings.awaits_wal_end ? "1min" : "200ms");
     }
     add_owned_names(pg, &text);
     add_replication_role(pg, &text);

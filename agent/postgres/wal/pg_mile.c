@@ -47,7 +47,7 @@ pg_mile_begin(struct postgres *pg, const struct mile_job *job)
                                     .gid = pg->config.gid,
                                     .asked_ns = uv_hrtime(),
                                     .job = *job};
-    if (job->kind != MILE_JOB_MEASURE) {
+    if (job->kind == MILE_JOB_READ || job->kind == MILE_JOB_WRITE) {
         m->work.piece = malloc(job->kind == MILE_JOB_READ ? MILE_PIECE_MAX : job->len);
         REQUIRE(m->work.piece != NULL, "an agent without memory ends, and its database with it");
     }

@@ -11,6 +11,7 @@
 
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_limits.h"
+#include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/wal/pg_wal.h"
 #include "agent/postgres/wal/pg_wal_end.h"
 #include "base/require.h"
@@ -106,15 +107,43 @@ read_page(void *data, uint64_t lsn, uint8_t page[PAGE])
 }
 
 static int
+check_sizes(struct wal *w)
+{
+    const uint64_t lsn = w->work->job.from_lsn - w->work->job.from_lsn % w->segment_bytes;
+    uint8_t first[PAGE];
+
+    if (read_page(w, lsn, first) && pg_wal_page_is_at(first, lsn) &&
+        !pg_wal_has_sizes(first, w->segment_bytes)) {
+        return err_set(&w->work->err, HA_EVERSION, "pg_wal/%s has pages of another size", w->name);
+    }
+    return HA_OK;
+}
+
+/* A page that cannot be read ends a recovery too. */
+static int
+verify(struct wal *w)
+{
+    const struct pg_wal_pages pages = {w, read_page, w->segment_bytes};
+    struct mile_result *result = &w->work->result;
+    struct pg_control control;
+    const uint64_t redo_lsn =
+        pg_control_read(w->work->pgdata, &control) ? control.redo_lsn : w->work->job.from_lsn;
+
+    if (check_sizes(w) != HA_OK) {
+        return HA_EVERSION;
+    }
+    result->end_lsn = pg_wal_recoverable_end(&pages, redo_lsn, &result->torn_lsn);
+    return HA_OK;
+}
+
+static int
 measure(struct wal *w)
 {
     const struct mile_job *job = &w->work->job;
     const struct pg_wal_pages pages = {w, read_page, w->segment_bytes};
-    uint8_t first[PAGE];
 
-    if (read_page(w, job->from_lsn - job->from_lsn % w->segment_bytes, first) &&
-        !pg_wal_has_sizes(first, w->segment_bytes)) {
-        return err_set(&w->work->err, HA_EVERSION, "pg_wal/%s has pages of another size", w->name);
+    if (check_sizes(w) != HA_OK) {
+        return HA_EVERSION;
     }
     w->work->result.end_lsn = pg_wal_end(&pages, job->from_lsn, job->to_lsn);
     if (w->has_failed) {
@@ -240,9 +269,10 @@ pg_mile_files_run(struct pg_mile_work *work)
 
     if (rc == HA_OK) {
         ENSURE(w.segment_bytes >= PG_WAL_SEGMENT_MIN, "an open pg_wal has a size of segments");
-        rc = work->job.kind == MILE_JOB_MEASURE ? measure(&w)
-             : work->job.kind == MILE_JOB_READ  ? read_piece(&w)
-                                                : write_piece(&w);
+        rc = work->job.kind == MILE_JOB_MEASURE  ? measure(&w)
+             : work->job.kind == MILE_JOB_VERIFY ? verify(&w)
+             : work->job.kind == MILE_JOB_READ   ? read_piece(&w)
+                                                 : write_piece(&w);
     }
     if (w.fd >= 0) {
         (void)close(w.fd);

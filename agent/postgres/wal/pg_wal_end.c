@@ -213,6 +213,38 @@ pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flush
     return end_lsn == 0 && first_lsn != record_lsn ? first_lsn : end_lsn;
 }
 
+uint64_t
+pg_wal_recoverable_end(const struct pg_wal_pages *pages, uint64_t redo_lsn, uint64_t *torn_lsn)
+{
+    struct reader r = {.pages = pages, .at = aligned(redo_lsn)};
+    uint64_t end_lsn = r.at;
+
+    for (enum outcome o = read_record(&r); o != TORN; o = read_record(&r)) {
+        end_lsn = o == WHOLE ? r.at : end_lsn;
+    }
+    *torn_lsn = r.at - r.at % PAGE;
+    return end_lsn;
+}
+
+/* The first record of initdb follows no other either, and lies in segment 1. */
+uint64_t
+pg_wal_begins_anew(const uint8_t page[PAGE])
+{
+    struct page_header header;
+    struct record_header first;
+    uint32_t segment_bytes;
+
+    memcpy(&header, page, sizeof header);
+    memcpy(
+        &segment_bytes, page + LONG_HEADER_BYTES - 2 * sizeof segment_bytes, sizeof segment_bytes);
+    memcpy(&first, page + LONG_HEADER_BYTES, sizeof first);
+    const bool is_anew = header.magic >> 8 == MAGIC_FAMILY &&
+                         (header.info & CONTINUES_RECORD) == 0 && first.bytes >= sizeof first &&
+                         first.previous_lsn == 0;
+
+    return is_anew && header.lsn > segment_bytes ? header.lsn + LONG_HEADER_BYTES : 0;
+}
+
 /* The record has no blocks. Its data are an xl_xact_prepare, with `gidlen` counting the NUL. */
 size_t
 pg_wal_prepared_name_len(const struct pg_wal_pages *pages, uint64_t record_lsn)

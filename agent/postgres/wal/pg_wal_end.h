@@ -35,6 +35,16 @@ bool pg_wal_has_sizes(const uint8_t page[PG_WAL_PAGE_BYTES], uint32_t segment_by
  */
 uint64_t pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flushed_lsn);
 
+/*
+ * As far as a recovery gets that begins at `redo_lsn`: nothing is skipped. *torn_lsn is the last
+ * boundary of a page up to which a record behind that end may have been flushed.
+ */
+uint64_t
+pg_wal_recoverable_end(const struct pg_wal_pages *pages, uint64_t redo_lsn, uint64_t *torn_lsn);
+
+/* Of the first page of a segment: the position of its first record, if pg_resetwal wrote that. */
+uint64_t pg_wal_begins_anew(const uint8_t page[PG_WAL_PAGE_BYTES]);
+
 /* The length of the name in the PREPARE record at `record_lsn`; 0 if there is no such record. */
 size_t pg_wal_prepared_name_len(const struct pg_wal_pages *pages, uint64_t record_lsn);
 

@@ -89,7 +89,9 @@ mile_end_job(struct sim_node *n)
     uint8_t bytes[SIM_PIECE_BYTES] = {0};
     struct event e = {.type = EVENT_MILE, .mile.rc = HA_EIO};
 
-    if (n->mile.fails == job->kind || (!n->sim->is_calm && sim_below(n->sim, 20) == 0)) {
+    if (job->kind == MILE_JOB_VERIFY) {
+        e.mile = (struct mile_result){.end_lsn = n->pg.lsn};
+    } else if (n->mile.fails == job->kind || (!n->sim->is_calm && sim_below(n->sim, 20) == 0)) {
         sim_trace(n->sim, n, "job %u of the last mile fails", job->kind);
     } else if (job->kind == MILE_JOB_WRITE) {
         e.mile.rc = write_piece(n, &e.mile);
@@ -142,7 +144,7 @@ void
 mile_check_offer(struct sim_node *n, const struct mile_offer *offer)
 {
     if (offer->reign != 0 && offer->end_lsn != 0 && n->core.durable.era == n->sim->era &&
-        n->sim->last_ack[offer->reign].lsn > offer->end_lsn) {
+        !n->sim->commits.has_lost_wal && n->sim->last_ack[offer->reign].lsn > offer->end_lsn) {
         sim_violation(n->sim, n, "offers the end of a WAL that has grown since");
     }
 }

@@ -12,6 +12,7 @@
 #define PULL_US (25 * SIM_MS)
 #define UNREAD_BYTES 0x8000U
 #define DAMAGED_BYTES 0x300U
+#define RESET_BYTES 0x1000000U
 #define FIRST_LSN 0x3000000U
 
 static struct sim_branch *
@@ -128,6 +129,26 @@ postgres_lose_data(struct sim_node *n)
     n->pg.op_life = op_life + 1;
 }
 
+void
+postgres_lose_wal(struct sim_node *n, uint64_t bytes)
+{
+    REQUIRE(n->pg.run == PG_RUN_STOPPED && n->pg.lsn >= branch_of(n)->fork + bytes,
+            "a stopped server loses WAL of its own branch");
+    n->pg.lsn -= bytes;
+    n->pg.checkpoint_lsn = n->pg.checkpoint_lsn < n->pg.lsn ? n->pg.checkpoint_lsn : n->pg.lsn;
+    n->sim->commits.has_lost_wal = true;
+}
+
+void
+postgres_reset_wal(struct sim_node *n, uint64_t lost_bytes)
+{
+    postgres_lose_wal(n, lost_bytes);
+    write_wal(n, RESET_BYTES);
+    n->pg.reset_lsn = n->pg.checkpoint_lsn = n->pg.lsn;
+    n->pg.is_shut_down = true;
+    write_wal(n, SIM_RECORD_BYTES);
+}
+
 /* What the history file of that timeline says. */
 static uint64_t
 lineage_of(const struct sim *sim, int b)
@@ -209,7 +230,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
         f->replay = PG_REPLAY_DELAYED;
     }
     if (pg->has_unread_wal && pg->run == PG_RUN_UP && pg->is_in_recovery) {
-        f->has_unread_wal = true;
+        f->has_unread_wal = f->is_reading_wal = true;
         f->lsn = f->replay_lsn = pg->lsn - UNREAD_BYTES;
     }
     note_fork(n->sim, pg->branch, f);
@@ -220,6 +241,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->is_shut_down = pg->is_shut_down;
     f->control_timeline = branch_of(n)->timeline;
     f->checkpoint_lsn = pg->checkpoint_lsn;
+    f->reset_lsn = pg->reset_lsn;
     f->min_recovery_lsn = pg->data == PG_DATA_STANDBY ? pg->lsn : 0;
     settings_facts(n, f);
     ailments_facts(n, f);
@@ -433,7 +455,7 @@ take_data(struct sim_pg *pg, const struct sim_node *from)
     pg->sysid = from->pg.sysid;
     pg->branch = from->pg.branch;
     pg->lsn = from->pg.lsn;
-    pg->given.lsn = 0;
+    pg->given.lsn = pg->reset_lsn = 0;
     pg->checkpoint_lsn = from->pg.lsn;
     pg->is_shut_down = false;
     pg->is_in_recovery = true;

@@ -164,6 +164,7 @@ struct sim_pg {
     int branch;
     uint64_t lsn;
     uint64_t checkpoint_lsn;
+    uint64_t reset_lsn; /* of the record that pg_resetwal wrote */
     bool is_shut_down;
     bool is_in_recovery;
     bool is_streaming;
@@ -408,7 +409,7 @@ struct sim_commits {
     struct sim_place promised; /* an agent has said that the next reign will have it, */
     uint64_t promised_reign;
     const char *promised_by; /* in these words */
-    bool has_lost_wal;       /* a standby has lost WAL that it had confirmed */
+    bool has_lost_wal;       /* a member has lost WAL that it had synced */
 };
 
 /* Is told of each of these just before the agent acts on it. */
@@ -591,6 +592,9 @@ bool versions_are_updated(const struct sim *sim, char why[160]);
 /* ---- postgres.c ---- */
 
 void postgres_lose_data(struct sim_node *n);
+/* The disk of a stopped server loses the end of its WAL; after that, pg_resetwal may run. */
+void postgres_lose_wal(struct sim_node *n, uint64_t bytes);
+void postgres_reset_wal(struct sim_node *n, uint64_t lost_bytes);
 void postgres_begin_op(struct sim_node *n, uint8_t op, const char *from);
 /* The operation that runs ends in so long instead. */
 void postgres_end_op_in(struct sim_node *n, int64_t after);

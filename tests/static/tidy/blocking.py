@@ -61,6 +61,7 @@ AUDIT = {
         postgres/common/pg_file.c pg_file_write_standby_signal small_file_replace""",
     "on the loop while no server runs: small files that must be durable before a start": """
         postgres/settings/pg_machine.c statvfs
+        postgres/wal/pg_wal_reset.c opendir
         postgres/wal/pg_history.c pg_file_write
         postgres/settings/pg_owned.c pg_file_write
         postgres/server/pg_server.c pg_file_write_standby_signal""",

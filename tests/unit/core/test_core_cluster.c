@@ -206,7 +206,7 @@ two_members_survive_the_replica_but_not_the_primary(void **state)
     assert_int_equal(lab_primary(&lab), 0);
     lab_power_off(&lab, 0);
     lab_power_on(&lab, 0);
-    lab_run(&lab, 10000);
+    lab_run(&lab, lab.nodes[0].config.boot_grace_ms + 2000);
     assert_int_equal(lab_primary(&lab), 0);
     lab_power_on(&lab, 1);
     assert_true(lab_run_until_healthy(&lab, 0, 10000));

@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_15",
+    [MESSAGE_STATUS] = "message_status_16",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -101,7 +101,8 @@ a_status(void)
                        .depth = 62,
                        .readers_lsn = 63,
                        .expects_lapse = true,
-                       .awaits_turn = true};
+                       .awaits_turn = true,
+                       .has_lost_wal = true};
 
     s.pg = (struct pg_facts){.run = PG_RUN_STARTING,
                              .data = PG_DATA_STANDBY,
@@ -139,6 +140,8 @@ a_status(void)
                              .data_beside = "/srv/18/docker",
                              .lacks = "hstore.so",
                              .n_warnings = 85,
+                             .is_reading_wal = true,
+                             .reset_lsn = 86,
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -256,6 +259,8 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.data_beside[0] = 0;
             m.status.pg.lacks[0] = 0;
             m.status.pg.n_warnings = 0;
+            m.status.pg.is_reading_wal = m.status.has_lost_wal = false;
+            m.status.pg.reset_lsn = 0;
             m.status.mile_offer = (struct mile_offer){0};
             m.status.mile_order = (struct mile_order){0};
             m.status.mile_taken = (struct mile_taken){0};
@@ -273,7 +278,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 15; form++) {
+    for (unsigned form = 2; form <= 16; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];

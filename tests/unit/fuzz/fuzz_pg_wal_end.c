@@ -45,6 +45,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     REQUIRE(end == 0 || (end > RECORD_LSN && end % 8 == 0 && end < FIRST_LSN + len + SEGMENT_BYTES),
             "the end is that of a record which is there");
+    uint64_t torn_lsn;
+    const uint64_t recoverable = pg_wal_recoverable_end(&pages, RECORD_LSN, &torn_lsn);
+
+    REQUIRE(recoverable >= RECORD_LSN && recoverable < FIRST_LSN + len + SEGMENT_BYTES,
+            "a recovery ends in the WAL which is there");
     fuzz_was_read = end != 0;
     return 0;
 }

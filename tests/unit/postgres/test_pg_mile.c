@@ -186,6 +186,28 @@ what_an_earlier_use_of_the_file_has_left_is_not_wal(void **unused)
 }
 
 static void
+a_recovery_ends_at_a_bad_page_of_any_segment(void **unused)
+{
+    const struct pg_wal_pages pages = {NULL, read_page, SEGMENT};
+    uint64_t torn_lsn;
+
+    (void)unused;
+    wal_writer_add(&w, 3 * PAGE, false);
+    const uint64_t whole = w.lsn;
+
+    wal_writer_add(&w, 5 * PAGE, false);
+    wal_writer_add(&w, SEGMENT, false);
+    wal_writer_add(&w, 100, false);
+    assert_int_equal(pg_wal_recoverable_end(&pages, CHECKPOINT, &torn_lsn), w.lsn);
+    memset(bytes + 6 * PAGE, 0, PAGE);
+    assert_int_equal(end_of(0), w.lsn);
+    assert_int_equal(pg_wal_recoverable_end(&pages, CHECKPOINT, &torn_lsn), whole);
+    assert_int_equal(torn_lsn, FIRST + 6 * PAGE);
+    memset(bytes, 0, PAGE);
+    assert_int_equal(pg_wal_recoverable_end(&pages, CHECKPOINT, &torn_lsn), CHECKPOINT);
+}
+
+static void
 a_switch_ends_its_segment_and_a_crash_voids_a_record(void **unused)
 {
     (void)unused;
@@ -326,6 +348,7 @@ main(void)
         TEST(the_end_is_found_from_wherever_the_wal_is_known_to_be_flushed),
         TEST(a_torn_last_record_is_cut),
         TEST(what_an_earlier_use_of_the_file_has_left_is_not_wal),
+        TEST(a_recovery_ends_at_a_bad_page_of_any_segment),
         TEST(a_switch_ends_its_segment_and_a_crash_voids_a_record),
         TEST(pieces_complete_a_standby_over_segments_that_it_lacks),
         TEST(a_piece_of_another_history_or_a_late_one_changes_nothing),

@@ -1,0 +1,250 @@
+/*
+ * A start in place continues the timeline. If the disk has lost WAL, the server would write other
+ * records at positions that standbys have, and no history file would show that fork. So the holder
+ * starts in place only if no member has more. Otherwise the holder gives its reign back, and the
+ * election finds the best copy and begins a new timeline.
+ */
+#include "agent/core/wal/rules_whole.h"
+
+#include <string.h>
+
+#include "agent/core/lease/rules_vacate.h"
+#include "agent/core/replication/candidate.h"
+#include "agent/core/replication/copies.h"
+#include "agent/core/replication/rejoin.h"
+#include "agent/core/replication/rules_sync.h"
+#include "agent/core/view/effects.h"
+#include "agent/core/view/server.h"
+#include "agent/core/wal/rules_mile.h"
+#include "store/state/upgrade.h"
+#include "store/state/voters.h"
+
+#define HEARD_MS 2000    /* a member that runs has sent its status by then */
+#define REPLAY_MS 15000  /* for a standby that is heard to find the end of its WAL */
+#define READING_MS 60000 /* for the own WAL to be read, where HA_START_TIMEOUT_MS is not set */
+
+/* The own WAL. A crash may have torn a last record, of which standbys have the first pages. */
+struct own_wal {
+    uint64_t end_lsn;
+    uint64_t torn_lsn;
+};
+
+static bool
+lies_beyond(struct own_wal own, uint64_t lsn)
+{
+    return lsn > own.end_lsn &&
+           (pg_lsn_ends_record(lsn) || lsn - lsn % PG_LSN_PAGE_BYTES > own.torn_lsn);
+}
+
+/* Data that ran as a primary on another member's timeline have WAL of their own making. */
+static bool
+has_more(const struct core *core, const struct candidate *c, struct own_wal own)
+{
+    const struct state *s = &core->state;
+    const struct pg_facts *pg = &c->status->pg;
+
+    if (pg->data != PG_DATA_STANDBY || (pg->run != PG_RUN_UP && pg->was_primary) ||
+        rejoin_timeline(s, pg) != s->timeline || pg->lineage != s->lineage) {
+        return false;
+    }
+    return lies_beyond(own, rejoin_lsn(pg)) ||
+           (pg->run == PG_RUN_UP && pg->replay_lsn > own.end_lsn);
+}
+
+struct others {
+    bool has_more;
+    bool has_data;
+    bool is_booting;                /* none is heard that has run for longer than the boot grace */
+    const struct candidate *silent; /* one that is not heard, or NULL */
+    const struct candidate *slow;   /* one that does not know the end of its WAL yet, or NULL */
+};
+
+static struct others
+ask_others(const struct core *core, struct candidate all[HA_MEMBER_SLOTS], struct own_wal own)
+{
+    const size_t n = candidates_list_all(core, all);
+    struct others o = {.is_booting = true};
+
+    for (const struct candidate *c = all; c < all + n; c++) {
+        if (c->member->id == core->durable.id) {
+            continue;
+        }
+        o.is_booting &= !c->is_fresh || c->status->uptime_ms < core->config.boot_grace_ms;
+        if (!kind_has_database(c->member->kind)) {
+            continue;
+        }
+        if (!c->is_fresh) {
+            o.silent = c;
+            continue;
+        }
+        o.slow = copies_shows_its_wal(core, c) ? o.slow : c;
+        o.has_more |= has_more(core, c, own);
+        o.has_data |= rejoin_timeline(&core->state, &c->status->pg) != 0;
+    }
+    return o;
+}
+
+static void
+note_lack(struct core *core, struct effect_list *fx, const char *why)
+{
+    if (core->whole.lacking_reign != core->state.opened_reign) {
+        core->whole.lacking_reign = core->state.opened_reign;
+        effect_log_rule(fx, "wal_lost", RULE_PRIMARY_LOST_WAL, why);
+    }
+}
+
+/* True if the own WAL is known to be less than this member wrote. */
+static bool
+judge(struct core *core, struct effect_list *fx, const struct others *o, struct own_wal own)
+{
+    if (rejoin_was_reset(&core->state, &core->pg)) {
+        note_lack(core, fx, "pg_resetwal has run on its data");
+    } else if (own.end_lsn != 0 && o->has_more) {
+        note_lack(core, fx, "a standby has more");
+    } else if (own.end_lsn != 0 && lies_beyond(own, core->state.position.written_lsn)) {
+        note_lack(core, fx, "it had reported more");
+    }
+    return core->whole.lacking_reign == core->state.opened_reign;
+}
+
+/* Without a reign nothing more is read than the last mile and a start as a standby read anyway. */
+static struct own_wal
+wal_without_reign(const struct core *core)
+{
+    const struct pg_facts *pg = &core->pg;
+    const bool is_at_end = pg->run == PG_RUN_UP && pg->is_in_recovery && !pg->is_reading_wal &&
+                           pg->sysid == core->state.sysid && pg->lineage == core->state.lineage;
+
+    return (struct own_wal){is_at_end ? pg->lsn : core->mile.offer.end_lsn, UINT64_MAX};
+}
+
+void
+whole_watch(struct core *core, struct effect_list *fx)
+{
+    const struct state *s = &core->state;
+    struct candidate all[HA_MEMBER_SLOTS];
+
+    if (core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery) {
+        core->whole = (struct whole){.has_served = true};
+        return;
+    }
+    const struct reign_row *row = state_timeline(s, s->timeline);
+
+    if (row == NULL || strcmp(row->holder_address, core->config.address) != 0 ||
+        core_is_holder(core) || core_self(core) == NULL || s->site.follows_from != 0 ||
+        upgrade_is_live(s)) {
+        return;
+    }
+    const struct own_wal own =
+        core->whole.has_served ? (struct own_wal){0} : wal_without_reign(core);
+    const struct others o = ask_others(core, all, own);
+
+    (void)judge(core, fx, &o, own);
+}
+
+/* The log has this very stop, and nothing that was written after it. */
+static bool
+is_stop_on_record(const struct core *core)
+{
+    const struct position *p = &core->state.position;
+
+    return core->pg.is_shut_down && sync_has_spoken(core) &&
+           p->required_lsn == core->pg.checkpoint_lsn + 1 && p->written_lsn == p->required_lsn;
+}
+
+/* Only then is nothing but some seconds lost by giving the reign back. */
+static bool
+would_be_elected(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return core->raft.leader != 0 && !s->is_paused && !core->status.is_nofailover &&
+           (s->declaration.failover == FAILOVER_AUTO ||
+            strcmp(s->declaration.primary, core->config.address) == 0);
+}
+
+/* The member whose word is still waited for, or NULL. */
+static const struct candidate *
+awaited(const struct core *core, const struct others *o)
+{
+    const int64_t grace_ms = o->is_booting ? core->config.boot_grace_ms : 0;
+    const int64_t running_ms = mono_sub(core->now, core->started_at);
+
+    if (o->silent != NULL && (running_ms < HEARD_MS || running_ms < grace_ms)) {
+        return o->silent;
+    }
+    return mono_sub(core->now, core->whole.since) < REPLAY_MS ? o->slow : NULL;
+}
+
+/* WAL that takes so long to read is better read once, by the recovery of a standby. */
+static bool
+is_reading_too_long(const struct core *core)
+{
+    const int64_t most_ms = core->config.start_ms != 0 ? core->config.start_ms : READING_MS;
+
+    return mono_sub(core->now, core->whole.since) >= most_ms;
+}
+
+/* Where pg_wal cannot be read at all, PostgreSQL does not start, and says why. */
+static bool
+compare(struct core *core, struct effect_list *fx)
+{
+    const struct mile_verified *read = mile_verify(core, fx);
+    const struct own_wal own =
+        read == NULL ? (struct own_wal){0} : (struct own_wal){read->end_lsn, read->torn_lsn};
+    struct candidate all[HA_MEMBER_SLOTS];
+    const struct others o = ask_others(core, all, own);
+    const bool is_unsure = read == NULL || o.silent != NULL || o.slow != NULL;
+
+    if (read == NULL && !is_reading_too_long(core)) {
+        core_explain(core, fx, RULE_COMPARING_WAL, "its own disk");
+        return false;
+    }
+    if (judge(core, fx, &o, own)) {
+        if (is_unsure || o.has_more || (o.has_data && rejoin_was_reset(&core->state, &core->pg))) {
+            vacate_begin(core, fx, 0, "its data lack WAL that it has written");
+            return false;
+        }
+        return true; /* no member has what is missing */
+    }
+    if (!is_unsure || (read != NULL && (own.end_lsn == 0 || is_stop_on_record(core)))) {
+        return true;
+    }
+    if (awaited(core, &o) != NULL) {
+        core_explain(core, fx, RULE_COMPARING_WAL, awaited(core, &o)->member->address);
+        return false;
+    }
+    if (would_be_elected(core)) {
+        vacate_begin(core, fx, 0, "it cannot compare its WAL with every member's");
+        return false;
+    }
+    return true;
+}
+
+/* While the agent runs, the machine keeps what its server wrote. A reset can come at any time. */
+bool
+whole_is_proven(const struct core *core)
+{
+    return upgrade_is_live(&core->state) ||
+           core->whole.passed_checkpoint_lsn == core->pg.checkpoint_lsn ||
+           (core->whole.has_served && !rejoin_was_reset(&core->state, &core->pg));
+}
+
+bool
+whole_allows_start(struct core *core, struct effect_list *fx)
+{
+    struct whole *w = &core->whole;
+
+    if (whole_is_proven(core)) {
+        return true;
+    }
+    if (w->since.ms == 0) {
+        w->since = core->now;
+    }
+    if (!compare(core, fx)) {
+        return false;
+    }
+    w->passed_checkpoint_lsn = core->pg.checkpoint_lsn;
+    w->since = (struct mono){0};
+    return true;
+}

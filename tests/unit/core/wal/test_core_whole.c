@@ -1,0 +1,208 @@
+/*
+ * Goal:   while one member has a commit, no loss of WAL on the primary's disk destroys it, and no
+ *         timeline gets two histories.
+ * Method: real cores on virtual time (tests/lib/corelab.h), under the simulator's oracle. The
+ *         primary loses power, and comes back with less WAL or with reset WAL.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "agent/core/io/rules.h"
+#include "tests/lib/corelab.h"
+
+#define LONG_MS 90000
+#define LOST_BYTES 0x2000
+
+enum fault { FAULT_NONE, FAULT_LOST_END, FAULT_RESET };
+
+static struct lab lab;
+
+static void
+begin(unsigned n, uint8_t failover, uint8_t sync)
+{
+    assert_int_equal(lab.violations, 0);
+    lab_init(&lab, n, 0, failover);
+    for (unsigned i = 0; i < n; i++) {
+        lab.nodes[i].config.declaration.sync = sync;
+        lab.nodes[i].config.mile_bytes = SIM_MILE_ALL;
+        lab.nodes[i].config.mile_ms = 2000;
+        lab.nodes[i].config.on_stop = ON_STOP_STOP;
+        lab_power_on(&lab, i);
+    }
+    lab_run(&lab, 20000);
+    assert_int_equal(lab_primary(&lab), 0);
+}
+
+/* Returns the newest commit, which every standby that streams has. */
+static struct sim_place
+fail_primary(enum fault fault)
+{
+    struct sim_node *primary = &lab.nodes[0];
+
+    primary->pg.sync.is_closed = true;
+    lab_run(&lab, 500);
+    const struct sim_place last = {primary->pg.branch, primary->pg.lsn};
+
+    lab_power_off(&lab, 0);
+    if (fault == FAULT_RESET) {
+        postgres_reset_wal(primary, LOST_BYTES);
+    } else if (fault != FAULT_NONE) {
+        postgres_lose_wal(primary, LOST_BYTES);
+    }
+    return last;
+}
+
+/* No server takes a write without that commit. */
+static void
+run_until_served(struct sim_place commit)
+{
+    for (unsigned ms = 0; lab_primary(&lab) < 0; ms += 10) {
+        assert_in_range(ms, 0, LONG_MS);
+        lab_run(&lab, 10);
+    }
+    assert_false(commits_lacks(&lab.nodes[lab_primary(&lab)], commit));
+}
+
+static void
+lose_and_return(uint8_t failover, uint8_t sync, enum fault fault, bool do_all_lose_power)
+{
+    begin(3, failover, sync);
+    const struct sim_place last = fail_primary(fault);
+
+    for (unsigned i = 1; do_all_lose_power && i < 3; i++) {
+        lab_power_off(&lab, i);
+        lab_power_on(&lab, i);
+    }
+    lab_power_on(&lab, 0);
+    run_until_served(last);
+    assert_true(lab_run_until_healthy(&lab, failover == FAILOVER_DECLARED ? 0 : -1, LONG_MS));
+    for (unsigned i = 0; i < 3; i++) {
+        assert_false(commits_lacks(&lab.nodes[i], last));
+    }
+}
+
+static void
+the_best_copy_wins_without_an_operator(void **unused)
+{
+    static const uint8_t SYNCS[] = {SYNC_OFF, SYNC_ON, SYNC_QUORUM, SYNC_STRICT};
+
+    (void)unused;
+    for (unsigned i = 0; i < HA_COUNT_OF(SYNCS) * 8; i++) {
+        lose_and_return((i & 1) != 0 ? FAILOVER_AUTO : FAILOVER_DECLARED,
+                        SYNCS[i / 8],
+                        (i & 2) != 0 ? FAULT_RESET : FAULT_LOST_END,
+                        (i & 4) != 0);
+    }
+}
+
+static void
+a_whole_primary_keeps_its_reign(void **unused)
+{
+    (void)unused;
+    lose_and_return(FAILOVER_DECLARED, SYNC_QUORUM, FAULT_NONE, true);
+    assert_int_equal(lab.nodes[0].core.state.reign, 1);
+}
+
+static void
+without_the_word_of_a_member_a_new_timeline_begins(void **unused)
+{
+    (void)unused;
+    begin(3, FAILOVER_DECLARED, SYNC_OFF);
+    lab_power_off(&lab, 2);
+    const struct sim_place last = fail_primary(FAULT_NONE);
+
+    lab_power_on(&lab, 0);
+    run_until_served(last);
+    assert_int_equal(lab_primary(&lab), 0);
+    assert_true(lab.sim->branches[lab.nodes[0].pg.branch].timeline > 1);
+}
+
+static void
+an_orderly_stop_on_record_vouches_for_the_data_once(void **unused)
+{
+    (void)unused;
+    begin(3, FAILOVER_DECLARED, SYNC_OFF);
+    const struct position *position = &lab.nodes[1].core.state.position;
+
+    lab_stop(&lab, 0);
+    lab_run(&lab, 10000);
+    assert_false(lab.nodes[0].is_on);
+    lab_power_on(&lab, 0);
+    assert_true(lab_run_until_healthy(&lab, 0, LONG_MS));
+    lab_run(&lab, 3000);
+    assert_in_range(position->required_lsn, 1, position->written_lsn - 1);
+
+    lab_power_off(&lab, 2);
+    lab_stop(&lab, 0);
+    lab_run(&lab, 60000);
+    assert_false(lab.nodes[0].is_on);
+    lab_power_on(&lab, 0);
+    assert_true(lab_run_until_healthy(&lab, 0, LONG_MS));
+    assert_int_equal(lab.nodes[0].core.state.reign, 1);
+}
+
+/* The absent standby may be the only one that has confirmed the newest commits. */
+static void
+a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member(void **unused)
+{
+    (void)unused;
+    for (unsigned is_quorum = 0; is_quorum < 2; is_quorum++) {
+        begin(3, is_quorum ? FAILOVER_AUTO : FAILOVER_DECLARED, is_quorum ? SYNC_QUORUM : SYNC_OFF);
+        const struct sim_place last = fail_primary(FAULT_LOST_END);
+
+        lab_power_off(&lab, 2);
+        lab_power_on(&lab, 0);
+        lab_run(&lab, LONG_MS);
+        assert_int_equal(lab_primary(&lab), -1);
+        assert_int_equal(lab.nodes[lab_leader(&lab)].core.governor_rule,
+                         is_quorum ? RULE_COMMITS_UNACCOUNTED : RULE_NEEDS_CONSENT);
+        lab_power_on(&lab, 2);
+        run_until_served(last);
+    }
+}
+
+static void
+of_two_members_the_primary_waits_for_a_standby_that_boots_later(void **unused)
+{
+    (void)unused;
+    begin(2, FAILOVER_DECLARED, SYNC_OFF);
+    const struct sim_place last = fail_primary(FAULT_LOST_END);
+
+    lab_power_off(&lab, 1);
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 10000);
+    assert_int_equal(lab_primary(&lab), -1);
+    lab_power_on(&lab, 1);
+    run_until_served(last);
+}
+
+static int
+tear_down(void **unused)
+{
+    const bool is_clean = lab.violations == 0;
+
+    (void)unused;
+    lab.violations = 0;
+    return is_clean ? 0 : -1;
+}
+
+#define TEST(name) cmocka_unit_test_teardown(name, tear_down)
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_best_copy_wins_without_an_operator),
+        TEST(a_whole_primary_keeps_its_reign),
+        TEST(without_the_word_of_a_member_a_new_timeline_begins),
+        TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
+        TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
+        TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
