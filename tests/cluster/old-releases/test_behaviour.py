@@ -53,8 +53,8 @@ def observe(lab):
     return seen
 
 
-@pytest.mark.parametrize("commit", [release.COMMIT, pytest.param(release.LEVEL_5,
-                                                                 marks=pytest.mark.full)])
+@pytest.mark.parametrize("commit", [
+    release.LEVEL_6, pytest.param(release.LEVEL_5, marks=pytest.mark.full)])
 def test_clients_see_the_same_after_an_update(place, commit):
     checkout = release.tree(commit)
     lab = gateways.GatewayLab(

@@ -16,7 +16,7 @@ import yaml
 import release
 from harness import ROOT, Missing, stretch
 
-RELEASES = (release.FIRST, release.LEVEL_5, release.COMMIT)
+RELEASES = (release.FIRST, release.LEVEL_5, release.LEVEL_6)
 ENV_PY = "STACK='inv'\nPOSTGRES_PRIMARY_NODE='node2'\nPORT_DATABASE='5433'\nFQDN='example.org'\n"
 # Examples that need files or nodes which are not here, or are not of a hawser.env.
 ELSEWHERE = re.compile(r"\w+_(FILE|DIR|IPS|SCRIPTS|HOOKS|NODE)$|VIP_|POSTGRES_HOST$|HA_LISTEN")
@@ -124,13 +124,13 @@ def compare(commit, tree, lines, env_py=""):
 @pytest.fixture
 def tree(commit, tmp_path):
     """From 0.2.0 on, the script needs a program of its release."""
-    if commit == release.COMMIT:
+    if commit in (release.LEVEL_6, release.COMMIT):
         return pathlib.Path(release.tree(commit))
     release.export(commit, tmp_path, "deploy", "docs")
     return tmp_path
 
 
-@pytest.mark.parametrize("commit", [release.COMMIT, *(
+@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_6, *(
     pytest.param(commit, marks=pytest.mark.full) for commit in RELEASES[:2])])
 def test_the_shipped_file_gives_the_stack_of_its_release(commit, tree):
     compare(commit, tree, {})

@@ -10,7 +10,7 @@ QUIET_S = 7  # longer than hapool waits for the agents
 
 
 def test_gateways_of_either_release_follow_agents_of_either(place):
-    checkout = release.tree()
+    checkout = release.tree(release.LEVEL_6)
     lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=6000, failover="auto",
                               env={"HA_SYNC": "on"})
     place.labs.append(lab)

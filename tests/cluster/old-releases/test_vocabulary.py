@@ -35,7 +35,7 @@ def change_to(lab, checkout):
     lab.wait_healthy(120)
 
 
-@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_5])
+@pytest.mark.parametrize("commit", [release.LEVEL_6, release.LEVEL_5])
 def test_only_what_the_release_knows_is_declared_before_the_level_rises(place, commit):
     checkout = release.tree(commit)
     lab = place.cluster(nodes=1, start=False)
@@ -44,7 +44,7 @@ def test_only_what_the_release_knows_is_declared_before_the_level_rises(place, c
     lab.start()
     clusters.wait_settled(lab)
     mixed.hactl_does(lab, "level", "hold")
-    word = "True" if commit == release.COMMIT else "true"
+    word = "True" if commit == release.LEVEL_6 else "true"
     mixed.hactl_does(lab, "tags", "set", name, f"noloadbalance={word}")
     of_release = refusals(lab, settings())
 
