@@ -171,6 +171,7 @@ struct pg_facts {
     bool fails_gateways;   /* their roles or their lookup cannot be put right */
     uint8_t logins;        /* enum pg_logins */
     uint8_t obstacle;      /* enum pg_obstacle */
+    uint64_t redo_lsn;     /* while stopped: where its recovery would begin */
     uint64_t lingers_lsn;  /* its shutdown checkpoint, while it does not end after it; else 0 */
     char refused[PG_PENDING_MAX]; /* settings of ALTER SYSTEM with which it did not start */
     char pending[PG_PENDING_MAX]; /* the setting that runs with another value than configured */

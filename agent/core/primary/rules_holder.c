@@ -65,7 +65,8 @@ foreign_to_reign(const struct core *core)
 }
 
 /* Data that were a primary's start read-write only under a lease, on the timeline of this reign,
- * with all their WAL, and with a synchronous set that the log has confirmed since this agent started. */
+ * with all their WAL, and with a synchronous set that the log has confirmed since this agent
+ * started. */
 static void
 start_as_primary(struct core *core, struct effect_list *fx)
 {

@@ -135,9 +135,8 @@ mile_verify(struct core *core, struct effect_list *fx)
     }
     if (m->job == MILE_JOB_NONE) {
         m->verified = (struct mile_verified){.checkpoint_lsn = core->pg.checkpoint_lsn};
-        begin_job(core,
-                  fx,
-                  (struct mile_job){.kind = MILE_JOB_VERIFY, .from_lsn = core->pg.checkpoint_lsn});
+        begin_job(
+            core, fx, (struct mile_job){.kind = MILE_JOB_VERIFY, .from_lsn = core->pg.redo_lsn});
     }
     return NULL;
 }

@@ -47,6 +47,7 @@ take_control(struct postgres *pg, const struct pg_control *control)
     f.is_shut_down = control->is_shut_down;
     f.control_timeline = control->timeline;
     f.checkpoint_lsn = control->checkpoint_lsn;
+    f.redo_lsn = control->redo_lsn != 0 ? control->redo_lsn : control->checkpoint_lsn;
     f.min_recovery_lsn = control->min_recovery_lsn;
     f.was_primary = control->was_primary && !pg_file_has_backup_label(pg->config.pgdata);
     pg_history_read(pg->config.pgdata, control->timeline, &f);

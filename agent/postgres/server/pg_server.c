@@ -212,7 +212,7 @@ spawn(struct postgres *pg, struct err *err)
 static int
 write_upstream(struct postgres *pg, struct err *err)
 {
-    pg->settings.awaits_wal_end = false;
+    pg_settings_await_wal_end(pg, false);
     pg_settings_follow(pg, pg->op.from);
     pg_report_upstream(pg, pg->settings.follow);
     return pg_settings_write(pg, err);
@@ -347,7 +347,7 @@ finish_at_wal_end(struct postgres *pg, bool is_at_end)
     struct err err = {0};
 
     if (awaits != pg->settings.awaits_wal_end) {
-        pg->settings.awaits_wal_end = awaits;
+        pg_settings_await_wal_end(pg, awaits);
         if (pg_settings_write(pg, &err) != HA_OK) {
             pg_log(pg, LOG_LEVEL_WARN, "settings_failed", "%s", err.text);
         }

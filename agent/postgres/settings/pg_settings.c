@@ -32,6 +32,12 @@ pg_settings_has_failover_slots(const struct postgres *pg)
 }
 
 void
+pg_settings_await_wal_end(struct postgres *pg, bool is_awaited)
+{
+    pg->settings.awaits_wal_end = is_awaited;
+}
+
+void
 pg_settings_follow(struct postgres *pg, const char *upstream)
 {
     memset(pg->settings.follow, 0, sizeof pg->settings.follow);

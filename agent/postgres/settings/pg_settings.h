@@ -38,4 +38,7 @@ bool pg_settings_has_failover_slots(const struct postgres *pg);
 /* Writes the file, and has a running server read it. A failure is logged. */
 void pg_settings_renew(struct postgres *pg);
 
+/* From the next write on, replay rests for long where the WAL ends, or briefly again. */
+void pg_settings_await_wal_end(struct postgres *pg, bool is_awaited);
+
 #endif

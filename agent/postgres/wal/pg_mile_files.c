@@ -11,7 +11,6 @@
 
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_limits.h"
-#include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/wal/pg_wal.h"
 #include "agent/postgres/wal/pg_wal_end.h"
 #include "base/require.h"
@@ -125,14 +124,11 @@ verify(struct wal *w)
 {
     const struct pg_wal_pages pages = {w, read_page, w->segment_bytes};
     struct mile_result *result = &w->work->result;
-    struct pg_control control;
-    const uint64_t redo_lsn =
-        pg_control_read(w->work->pgdata, &control) ? control.redo_lsn : w->work->job.from_lsn;
 
     if (check_sizes(w) != HA_OK) {
         return HA_EVERSION;
     }
-    result->end_lsn = pg_wal_recoverable_end(&pages, redo_lsn, &result->torn_lsn);
+    result->end_lsn = pg_wal_recoverable_end(&pages, w->work->job.from_lsn, &result->torn_lsn);
     return HA_OK;
 }
 

@@ -240,7 +240,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->has_old = pg->has_old;
     f->is_shut_down = pg->is_shut_down;
     f->control_timeline = branch_of(n)->timeline;
-    f->checkpoint_lsn = pg->checkpoint_lsn;
+    f->checkpoint_lsn = f->redo_lsn = pg->checkpoint_lsn;
     f->reset_lsn = pg->reset_lsn;
     f->min_recovery_lsn = pg->data == PG_DATA_STANDBY ? pg->lsn : 0;
     settings_facts(n, f);
