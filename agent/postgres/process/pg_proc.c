@@ -15,7 +15,8 @@
 #include "base/system/small_file.h"
 #include "base/system/span.h"
 
-#define TITLE "postgres: " /* of each process that knows what it is for */
+#define TITLE "postgres: "   /* of each process that knows what it is for */
+#define SENDER_TITLE_MAX 128 /* cluster_name comes before the kind of process */
 #define ORPHAN_LOOKS_MAX 100
 
 static bool
@@ -213,4 +214,19 @@ void
 pg_proc_end_strangers(pid_t root, int depth)
 {
     (void)visit_below(root, depth, end_if_untitled);
+}
+
+static bool
+reload_if_sender(pid_t pid)
+{
+    char title[SENDER_TITLE_MAX];
+
+    (void)small_file_read(title, sizeof title, "/proc/%d/cmdline", (int)pid);
+    return strstr(title, ": walsender ") != NULL && kill(pid, SIGHUP) == 0;
+}
+
+void
+pg_proc_reload_senders(pid_t root, int depth)
+{
+    (void)visit_below(root, depth, reload_if_sender);
 }

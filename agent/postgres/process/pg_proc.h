@@ -37,4 +37,7 @@ bool pg_proc_hold(pid_t root, int depth);
 /* Ends those of them whose client has connected and not said who it is. */
 void pg_proc_end_strangers(pid_t root, int depth);
 
+/* Has the WAL senders among them read the settings again. */
+void pg_proc_reload_senders(pid_t root, int depth);
+
 #endif

@@ -16,14 +16,17 @@
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_proc.h"
+#include "agent/postgres/settings/pg_settings.h"
 
 #define COMMAND_MS 1500
-#define LOOK_MS 5      /* clients wait, and those that try again hold the postmaster up */
-#define LINGER_MS 1000 /* a receiver that is no member has this long for the last WAL */
+#define LOOK_MS 5       /* clients wait, and those that try again hold the postmaster up */
+#define LINGER_MS 1000  /* a receiver that is no member has this long for the last WAL */
+#define SENDERS_MS 1000 /* most stops are over by then */
 
 struct pg_stop {
     uint64_t cut_ms;     /* when the rest of a clean stop was given up */
     uint64_t written_ms; /* when the shutdown checkpoint was seen */
+    uint64_t senders_ms; /* when the WAL senders get a short time limit; UINT64_MAX = they have */
 };
 
 /* How far the postmaster's children are below the agent's child. */
@@ -47,10 +50,25 @@ linger(struct postgres *pg)
     }
 }
 
+/* The shutdown checkpoint waits for each consumer to confirm its changes, and a silent one would
+ * get the server killed. A postmaster that shuts down passes no reload on. */
+static void
+hurry_senders(struct postgres *pg)
+{
+    if (uv_now(pg->config.loop) < pg->stop->senders_ms || pg->postmaster.child == NULL) {
+        return;
+    }
+    pg->stop->senders_ms = UINT64_MAX;
+    if (pg_settings_shorten_senders(pg)) {
+        pg_proc_reload_senders(pg_child_pid(pg->postmaster.child), depth_of_backends(pg));
+    }
+}
+
 static void
 look(struct postgres *pg)
 {
     if (pg_control_read_shutdown(pg->config.pgdata) == 0) {
+        hurry_senders(pg);
         pg_op_step_after(pg, LOOK_MS, look);
     } else {
         pg->stop->written_ms = uv_now(pg->config.loop);
@@ -68,6 +86,7 @@ pg_stop_begin(struct postgres *pg, struct err *err)
         pg_parts_stop(pg);
         pg_report_run(pg, PG_RUN_STOPPING);
         pg_child_signal(pg->postmaster.child, SIGINT);
+        pg->stop->senders_ms = uv_now(pg->config.loop) + SENDERS_MS;
         pg_op_step_after(pg, LOOK_MS, look);
     }
     return HA_OK;

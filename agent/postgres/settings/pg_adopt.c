@@ -42,7 +42,6 @@ static const char *const NAMES[] = {"shared_preload_libraries",
                                     "cron.use_background_workers",
                                     "wal_keep_size",
                                     "max_slot_wal_keep_size",
-                                    "wal_sender_timeout",
                                     "authentication_timeout"};
 
 struct reading {

@@ -192,8 +192,7 @@ pg_settings_write(struct postgres *pg, struct err *err)
                 "# Written by the agent; changes are lost. Use hactl settings.\n"
                 "wal_level = %s\n"
                 "wal_keep_size = 512MB\n"
-                "max_slot_wal_keep_size = %d\n"
-                "wal_sender_timeout = 10s\n",
+                "max_slot_wal_keep_size = %d\n",
                 pg->adopted->is_logical ? "logical" : "replica",
                 pg->settings.slot_keep_mb == 0 ? -1 : (int)pg->settings.slot_keep_mb);
     pg->settings.is_for_standby = is_standby(pg);
@@ -259,6 +258,20 @@ pg_settings_renew(struct postgres *pg)
         return;
     }
     pg_postmaster_reload(pg);
+}
+
+/* The file is not written anew, because the parts have already forgotten this server. */
+bool
+pg_settings_shorten_senders(const struct postgres *pg)
+{
+    struct pg_text line = {0};
+
+    pg_text_add(&line, PG_SHORT_SENDER_TIMEOUT);
+    const bool is_done = pg_user_conf_get(pg->user_conf, "wal_sender_timeout") == NULL &&
+                         pg_file_append_line(pg, pg->paths.settings, &line);
+
+    pg_text_free(&line);
+    return is_done;
 }
 
 void

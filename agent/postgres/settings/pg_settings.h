@@ -29,6 +29,10 @@ void pg_settings_site(struct postgres *pg, bool is_following);
 /* Defaults, then pg->user_conf, then what the agent owns; and the passfile for the upstream. */
 int pg_settings_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
+/* For a server that stops: gives every WAL sender a short time limit, until the file is written
+ * again. False if the operator has set one, or the file cannot be changed. */
+bool pg_settings_shorten_senders(const struct postgres *pg);
+
 /* After a promotion, takes the settings of a standby out of force. */
 void pg_settings_on_look(struct postgres *pg);
 
