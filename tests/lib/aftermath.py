@@ -41,6 +41,7 @@ STATE = """SELECT jsonb_build_object(
    SELECT count(DISTINCT substr(name, 9)) * max(size) FROM pg_ls_waldir() WHERE length(name) = 24
     AND substr(name, 9) COLLATE "C" <= substr(pg_walfile_name(lsn), 9)) END,
  'lsn', lsn - '0/0',
+ 'since_redo', (SELECT lsn - redo_lsn FROM pg_control_checkpoint()),
  'slots', ARRAY(SELECT jsonb_build_object('name', slot_name, 'active', active, 'xmin', xmin,
    'bytes', coalesce(lsn - restart_lsn, 0)) FROM pg_replication_slots
    WHERE slot_name ~ '^hawser_[0-9_]+$'),
@@ -105,10 +106,12 @@ class Inspection:
     def leftovers(self, n):
         state, primary = self.states[n], self.states[self.primary]
         others = {"hawser_" + o.ip.replace(".", "_") for o in self.sessions if o is not n}
+        for_rewind = {"hawser_" + self.primary.ip.replace(".", "_"): state["since_redo"]}
         for slot in state["slots"]:
+            bound = state["wal_bound"] + for_rewind.get(slot["name"], 0)
             if slot["name"] not in others:
                 yield f"the slot {slot['name']} of no member"
-            elif slot["bytes"] > state["wal_bound"] and not primary["keeps_wal"]:
+            elif slot["bytes"] > bound and not primary["keeps_wal"]:
                 yield f"{slot['bytes']} bytes of WAL in {slot['name']}"
         if (state["old_wal"] or 0) > state["wal_bound"] and not state["keeps_wal"]:
             self.ask(n, "CHECKPOINT; SELECT 1")

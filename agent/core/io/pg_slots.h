@@ -28,6 +28,7 @@ struct pg_slots {
         uint64_t lsn; /* it has the cluster's WAL up to here; 0 = not known to be up and heard of */
         bool is_elsewhere; /* it is cascaded, and streams from another server than this one */
         bool is_reader;    /* it is never promoted */
+        bool is_writer;    /* it began the cluster's timeline, and may have to be rewound */
     } at[HA_MEMBERS_MAX];
     char expelled[HA_EXPELLED_MAX][HA_ADDRESS_MAX]; /* what streams to them is ended; "" = none */
 };

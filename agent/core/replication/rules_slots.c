@@ -162,6 +162,8 @@ slots_step(struct core *core, struct effect_list *fx)
         memcpy(wish.at[wish.n].address, m->address, HA_ADDRESS_MAX);
         wish.at[wish.n].lsn = slot_position(core, m, p);
         wish.at[wish.n].is_reader = m->kind == MEMBER_READER;
+        wish.at[wish.n].is_writer =
+            !state_is_following(&core->state) && m->id == state_timeline_writer(&core->state);
         wish.at[wish.n].is_elsewhere = streams_elsewhere(core, p);
         if (m->id == core->state.holder && core->config.upstream[0] != 0) {
             memcpy(wish.primary, m->address, sizeof wish.primary);

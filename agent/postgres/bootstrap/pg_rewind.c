@@ -32,6 +32,7 @@
 
 #define CHECKPOINT_WAIT_MS 60000
 #define CHECKPOINT_PAUSE_MS 200
+#define KEEP_ALL_WAL "--wal_keep_size=2097151MB" /* the most that a 32-bit server takes */
 
 static const char CHECKPOINT_SQL[] =
     "SELECT timeline_id, pg_catalog.concat('x', pg_catalog.left("
@@ -80,7 +81,8 @@ write_settings(struct pg_job *job, void *data)
     return pg_settings_write(job->pg, &job->err);
 }
 
-/* Nobody can connect to it: no socket, no commit. The settings that keep WAL are in its files. */
+/* Nobody can connect to it: no socket, no commit. Its checkpoints must recycle nothing, because
+ * pg_rewind reads back to the last checkpoint before the fork. */
 static int
 recover_from_crash(struct pg_job *job)
 {
@@ -94,6 +96,7 @@ recover_from_crash(struct pg_job *job)
                                 pg->config.pgdata,
                                 pg->conf_files.config_option,
                                 pg->conf_files.data_option,
+                                KEEP_ALL_WAL,
                                 "template1",
                                 NULL};
 
@@ -172,7 +175,7 @@ pg_rewind(struct pg_job *job)
     /* Until here nothing was touched. */
     TRY(pg_swap_tidy(job));
     TRY(pg_source_identify(job, pg->facts.sysid, &source));
-    TRY(pg_diverged_keep(job, &source)); /* before crash recovery, which recycles WAL */
+    TRY(pg_diverged_keep(job, &source)); /* before crash recovery, which writes WAL */
     TRY(wait_for_checkpoint(job));
     REQUIRE(source.is_diverged_kept, "diverged commits are kept before crash recovery or a rewind");
     if (!pg->facts.is_shut_down) {

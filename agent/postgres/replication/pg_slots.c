@@ -54,6 +54,10 @@
 #define SLOT_IS_MEMBERS "slot_name" SQL_MATCHES "'^hawser_'"
 #define SLOT_IS_AMONG "slot_name" SQL_EQ "ANY (ARRAY[''" /* more names follow, then "])" */
 
+/* A row of that list for the primary. After a rewind it replays from the last common checkpoint. */
+#define SLOT_OF_WRITER \
+    ",('%s',least('%s', (SELECT redo_lsn FROM pg_catalog.pg_control_checkpoint())))"
+
 /* A condition follows. */
 #define SLOTS_DROP \
     "SELECT slot_name, pg_catalog.pg_drop_replication_slot(slot_name)" \
@@ -169,7 +173,7 @@ add_wish(const struct postgres *pg, bool is_only_elsewhere, struct pg_text *valu
         }
         pg_slot_name(wish->at[i].address, name);
         lsn_format(kept < wish->at[i].lsn ? kept : wish->at[i].lsn, lsn);
-        pg_text_add(values, ",('%s','%s')", name, lsn);
+        pg_text_add(values, wish->at[i].is_writer ? SLOT_OF_WRITER : ",('%s','%s')", name, lsn);
     }
     pg_text_add(values, ") v(n, l)");
 }

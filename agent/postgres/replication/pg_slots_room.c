@@ -130,11 +130,26 @@ untouchable_lsn(const struct slots_room *room, const struct pg_answer *answer)
     return lsn;
 }
 
+/* The primary lacks none of the WAL that its slot on a standby keeps for a rewind. */
+static bool
+is_writer(const struct pg_slots *wish, const char *address)
+{
+    for (uint32_t i = 0; i < wish->n; i++) {
+        if (strcmp(wish->at[i].address, address) == 0) {
+            return wish->at[i].is_writer;
+        }
+    }
+    return false;
+}
+
 static void
 note_given_up(struct slots_room *room, const char *address, uint64_t held, uint64_t lsn)
 {
     size_t place = 0;
 
+    if (is_writer(room->wish, address)) {
+        return;
+    }
     for (size_t i = 0; i < HA_MEMBERS_MAX; i++) {
         if (strcmp(room->given_up[i].address, address) == 0) {
             return;
