@@ -93,6 +93,7 @@ FILES_ON_THIS_MACHINE = {"scenarios_source", "cases_s3"}
 # Tests of other suites that run in the Debian 13.
 ON_DEBIAN_13 = {
     "rejoin a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy",
+    "rejoin a_restart_of_the_declared_primary_loses_no_slot_for_failover",
     "rejoin a_subscriber_goes_on_after_switchover_and_failover",
     "settings common_extensions_work_after_a_failover",
     "trixie test_it_has_the_versions_of_the_default_image",

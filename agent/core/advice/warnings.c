@@ -7,6 +7,7 @@
 #include "agent/core/io/rules.h"
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/membership/rules_double.h"
+#include "agent/core/replication/rules_slots.h"
 #include "base/manual.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
@@ -116,6 +117,27 @@ warn_of_undeployed_move(const struct warning_sink *sink, const struct picture_me
          "it was deployed as the primary, and %s was declared since; the next deployment can move "
          "the primary back",
          s->declaration.primary);
+}
+
+static void
+warn_of_uncopied_slots(const struct warning_sink *sink, const struct picture_member *m)
+{
+    const struct picture *p = sink->picture;
+    const struct declaration *d = &p->core->state.declaration;
+
+    if (p->leader == NULL || p->leader == m || !m->is_fresh ||
+        strcmp(m->address, d->primary) != 0 || d->failover != FAILOVER_DECLARED ||
+        m->status.pg.n_slots_uncopied == PG_SLOTS_UNCHECKED ||
+        slots_count_lost(&p->leader->status, &m->status) == 0) {
+        return;
+    }
+    warn(sink,
+         ABOUT(m,
+               .rule = RULE_SWITCHOVER_WAITS,
+               .to_do = "Keep the slot's consumer running; hactl plan names the slot.",
+               .see = MANUAL_LINK("the-role-does-not-return-to-the-declared-primary")),
+         "it has no usable copy of a slot yet, so the role does not return to it (rule %d)",
+         RULE_SWITCHOVER_WAITS);
 }
 
 /* What a silent member has kept is still there, so its last status counts. */
@@ -333,6 +355,7 @@ core_warnings(const struct warning_sink *sink)
         warn_of_double(sink, m);
         warn_of_undeployed_move(sink, m);
         warn_of_diverged(sink, m);
+        warn_of_uncopied_slots(sink, m);
         if (m->is_fresh && m->status.pg.lost_slots.n > 0) {
             warn(sink,
                  ABOUT(m, .rule = RULE_SLOTS_LOST),

@@ -96,6 +96,8 @@ struct pg_unarchived {
     uint32_t timeline; /* of the first such history file */
 };
 
+#define PG_SLOTS_UNCHECKED UINT8_MAX /* it has not compared the slots since its start */
+
 #define PG_PENDING_MAX 64
 #define PG_REFUSAL_MAX 69 /* what the text of its rule has room for */
 

@@ -8,6 +8,7 @@
 
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
+#include "agent/core/replication/rules_slots.h"
 #include "agent/core/view/tags.h"
 #include "base/require.h"
 #include "store/state/admission.h"
@@ -234,6 +235,7 @@ enum criterion {
     BY_ATTEMPTS,    /* what kept a member from opening its reign may do so again */
     BY_CLOSE,       /* a switchover to this standby can begin now */
     BY_OWN_FILES,   /* it has all extensions and libraries that the primary has */
+    BY_SLOTS,       /* no later switchover brings a lost slot back */
     BY_FILES,       /* the same, and also those that the primary lacks */
     BY_BACKLOG,     /* fetching the last records is faster than replaying a backlog */
     BY_DATA,        /* the timeline of its data, also while its server is stopped */
@@ -251,7 +253,7 @@ static const uint8_t ORDERS[][CRITERIA_MAX] = {
     [OCCASION_MOST_WAL]   = {BY_WAL, BY_HEALTH, BY_FILES, BY_DECLARED, BY_PRIORITY},
     [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_FILES, BY_BACKLOG,
                              BY_WAL, BY_HEALTH, BY_DECLARED, BY_PRIORITY},
-    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_OWN_FILES, BY_DECLARED, BY_FILES,
+    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_OWN_FILES, BY_SLOTS, BY_DECLARED, BY_FILES,
                              BY_PRIORITY, BY_WAL},
     [OCCASION_READER]     = {BY_WAL},
     [OCCASION_ANY_DATA]   = {BY_DATA, BY_LISTED, BY_WAL, BY_DECLARED, BY_PRIORITY},
@@ -283,6 +285,10 @@ score(const struct ranking *r, enum criterion by, const struct candidate *c)
         return candidate_why_not_close(r->core, r->holder, c) == NULL;
     case BY_OWN_FILES:
         return c->lack != LACK_OWN;
+    case BY_SLOTS:
+        return r->holder == NULL || !r->holder->is_fresh
+                   ? 0
+                   : -(int64_t)slots_count_lost(r->holder->status, c->status);
     case BY_FILES:
         return -(int64_t)c->lack;
     case BY_BACKLOG:

@@ -88,6 +88,12 @@ slots_of_readers_lsn(const struct core *core)
     return least;
 }
 
+unsigned
+slots_count_lost(const struct status *primary, const struct status *standby)
+{
+    return primary->pg.has_only_member_slots ? 0 : standby->pg.n_slots_uncopied;
+}
+
 /* A standby hears no reader: their slots follow the last of them, as the holder says. */
 static uint64_t
 slot_position(const struct core *core, const struct member *m, const struct peer_view *p)

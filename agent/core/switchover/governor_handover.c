@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/core/replication/rules_slots.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "base/require.h"
@@ -117,6 +118,20 @@ gives_way(const struct core *core, const struct candidate *holder, const struct 
            (s->generation == s->acted_generation || candidate_is_long_gone(core, d));
 }
 
+/* Nobody has asked for the return of the declared primary, so it must cost no slot. A member's
+ * changed environment is a new declaration too, but no word of a person. */
+static const char *
+why_slots_wait(const struct core *core, const struct candidate *holder, const struct candidate *to)
+{
+    const struct state *s = &core->state;
+    const bool is_asked =
+        s->generation != s->acted_generation && state_member_at(s, s->declared_by) == NULL;
+
+    return is_asked || !holder->is_listed || slots_count_lost(holder->status, to->status) == 0
+               ? NULL
+               : "it has no usable copy of a slot yet";
+}
+
 /* The holder lives. Is it the one that is wanted? */
 void
 governor_keep_or_hand_over(struct core *core,
@@ -180,6 +195,7 @@ governor_keep_or_hand_over(struct core *core,
                            : to->unfit != NULL ? to->unfit
                                                : candidate_why_not_close(core, holder, to);
 
+    obstacle = obstacle != NULL ? obstacle : why_slots_wait(core, holder, to);
     if (obstacle != NULL) {
         governor_explain(core, fx, RULE_SWITCHOVER_WAITS, to->member->address, obstacle);
         return;

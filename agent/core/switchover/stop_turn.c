@@ -1,5 +1,6 @@
 #include "agent/core/switchover/stop_turn.h"
 
+#include "agent/core/replication/rules_slots.h"
 #include "base/level.h"
 #include "store/state/voters.h"
 
@@ -18,6 +19,7 @@ struct others {
     unsigned n_staying;    /* they would be here and vote after this member has gone */
     unsigned n_expected;   /* they answer, or may soon again */
     unsigned n_successors; /* they stay, and could take over */
+    unsigned n_with_slots; /* those of them that would lose no slot of this member */
     unsigned n_hoped;      /* they are expected, and may take over when they stream */
     unsigned n_untold;     /* they answer, and were not told to stop */
     unsigned n_waiting;    /* they were told to stop, and wait for their turn */
@@ -62,7 +64,10 @@ count(const struct core *core, const struct member *m, struct others *others)
     others->n_staying += stays;
     others->n_expected += is_expected;
     if (m->id != core->state.holder && m->kind == MEMBER_DATABASE) {
-        others->n_successors += stays && could_take_over(&p->status);
+        const bool is_successor = stays && could_take_over(&p->status);
+
+        others->n_successors += is_successor;
+        others->n_with_slots += is_successor && slots_count_lost(&core->status, &p->status) == 0;
         others->n_hoped += is_expected && !(is_heard && p->status.is_nofailover);
     }
 }
@@ -104,6 +109,9 @@ why_needed(const struct core *core, const struct others *others)
         }
         if (lacks_successors(others, 1U + s->sync_count)) {
             return "too few standbys stream for a switchover";
+        }
+        if (others->n_successors > 0 && others->n_with_slots == 0) {
+            return "no standby has a usable copy of each slot yet";
         }
         return others->n_hoped == 1 ? await_more_signals(core, others) : NULL;
     }

@@ -100,6 +100,7 @@ pg_report_started(struct postgres *pg, bool is_standby)
     pg->facts.has_unread_wal = is_standby && pg->settings.delay_ms != 0;
     pg->facts.replay = PG_REPLAY_RUNS;
     pg->facts.lacks_snapshot = false;
+    pg->facts.n_slots_uncopied = is_standby ? PG_SLOTS_UNCHECKED : 0;
     pg_report_run(pg, PG_RUN_STARTING);
 }
 

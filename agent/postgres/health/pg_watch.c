@@ -208,6 +208,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     f.has_only_member_slots = p->has_only_member_slots != 0;
     f.slots_sum = (uint32_t)p->slots_sum;
     memcpy(f.logical_slots, last->logical_slots, sizeof f.logical_slots);
+    f.n_slots_uncopied = f.is_in_recovery ? f.n_slots_uncopied : 0;
     last->n_member_slots = p->n_member_slots;
     last->segment_bytes = p->segment_bytes;
     last->archives_as_primary = p->archives_as_primary != 0;

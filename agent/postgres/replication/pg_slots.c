@@ -18,6 +18,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/replication/pg_feedback.h"
@@ -272,6 +273,7 @@ take_users(const struct pg_answer *answer, struct user_slot list[USER_SLOTS_MAX]
         memset(u, 0, sizeof *u);
         (void)snprintf(u->name, sizeof u->name, "%s", pg_answer_get(answer, i, 1));
         u->is_logical = strcmp(pg_answer_get(answer, i, 2), "logical") == 0;
+        u->is_failover = strcmp(pg_answer_get(answer, i, 4), "true") == 0;
         (void)pg_lsn_parse(pg_answer_get(answer, i, 3), &u->lsn);
         n++;
     }
@@ -338,6 +340,19 @@ on_own_users(void *data, const struct pg_answer *answer)
     pg_session_reset(s->users);
 }
 
+static void
+report_uncopied(struct postgres *pg, unsigned n)
+{
+    struct pg_facts f;
+
+    if (pg->facts.is_in_recovery && pg->facts.n_slots_uncopied != n) {
+        memcpy(&f, &pg->facts, sizeof f);
+        f.n_slots_uncopied = (uint8_t)n;
+        pg_report_take(pg, &f);
+        pg_report_tell(pg);
+    }
+}
+
 /* The copy of a slot for failover is temporary at first, and loses its WAL if it is invalidated. */
 static void
 on_copies(void *data, const struct pg_answer *answer)
@@ -349,14 +364,17 @@ on_copies(void *data, const struct pg_answer *answer)
     if (answer->rc == HA_OK) {
         const size_t n = take_users(answer, list);
         char *names = begin_names(pg);
+        unsigned n_uncopied = 0;
 
-        for (size_t i = 0; i < s->known.n; i++) {
-            const struct user_slot *copy = user_slot_find(list, n, s->known.at[i].name);
+        for (const struct user_slot *k = s->known.at; k < s->known.at + s->known.n; k++) {
+            const struct user_slot *copy = user_slot_find(list, n, k->name);
 
-            if (s->known.at[i].is_logical && (copy == NULL || copy->lsn == 0)) {
-                pg_user_conf_list_name(names, sizeof pg->look.logical_slots, s->known.at[i].name);
+            if (k->is_logical && (copy == NULL || copy->lsn == 0)) {
+                pg_user_conf_list_name(names, sizeof pg->look.logical_slots, k->name);
+                n_uncopied += k->is_failover && k->lsn != 0 ? 1U : 0U;
             }
         }
+        report_uncopied(pg, n_uncopied);
     }
     pg_session_reset(s->users);
 }
@@ -392,6 +410,9 @@ on_mirrored(void *data, const struct pg_answer *answer)
         pg->slots->is_check_due = pg->look.logical_slots[0] != '\0';
         for (size_t i = 0; i < pg->slots->n_next; i++) {
             pg->slots->is_check_due |= pg->slots->next[i].is_logical;
+        }
+        if (!pg->slots->is_check_due) {
+            report_uncopied(pg, 0); /* the physical ones have just been made */
         }
         known_slots_set(pg, &pg->slots->known, pg->slots->next, pg->slots->n_next, false);
     }
@@ -555,6 +576,7 @@ users_care(struct postgres *pg)
     }
     if (s->known.n == 0 && pg->facts.has_only_member_slots &&
         (!pg->facts.is_in_recovery || s->wish.is_nothing_to_copy)) {
+        report_uncopied(pg, 0);
         return;
     }
     const uint32_t primary_sum = pg->facts.is_in_recovery ? s->wish.slots_sum : pg->facts.slots_sum;

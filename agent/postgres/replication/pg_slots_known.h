@@ -17,7 +17,8 @@ struct postgres;
 struct user_slot {
     char name[PG_SLOT_NAME_MAX];
     bool is_logical;
-    uint64_t lsn; /* 0 = it reserves nothing */
+    bool is_failover; /* PostgreSQL copies it to the standbys; not in the file */
+    uint64_t lsn;     /* 0 = it reserves nothing */
 };
 
 struct known_slots {

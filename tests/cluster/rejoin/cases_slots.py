@@ -308,3 +308,36 @@ def a_subscriber_goes_on_after_switchover_and_failover(run):
         check_fed(lab, feed)
     finally:
         feed.stop()
+
+
+def advance_until(primary, what, condition):
+    """As a consumer of the slot `feed` does."""
+    def advance():
+        primary.sql("SELECT txid_current()", "SELECT pg_log_standby_snapshot()",
+                    "SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())", check=False)
+        return condition()
+    wait_for(what, advance, 120, every=0.5)
+
+
+@scenario
+def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
+    """The first standby by rank has no copy. The consumer rests while the primary comes back."""
+    if labs.PG_MAJOR < 17:
+        raise Skip("PostgreSQL copies logical slots to standbys from 17 on")
+    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    n1, n2, n3 = lab.nodes
+    n2.sql("ALTER SYSTEM SET sync_replication_slots = off", "SELECT pg_reload_conf()")
+    n1.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput', failover => true)")
+    advance_until(n1, "the copy", lambda: copied(n3) and
+                  "feed" in lab.hactl("plan", n2.name).stdout and
+                  "feed" not in lab.hactl("plan", n3.name).stdout)
+    n1.stop_agent()
+    check(lab.wait_successor(n1) is n3, "the successor is the standby without the slot")
+    n3.sql("SELECT txid_current()")
+    n1.start()
+    wait_for("the status to say why the role stays", lambda: (
+        "no usable copy of a slot" in lab.hactl("status").stdout), every=0.3,
+        saw=lambda: lab.hactl("status").stdout)
+    advance_until(n3, "the role to return", n1.is_writable)
+    n1.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
+    check(n1.metric("hawser_slots_lost") == 0, "a slot is called lost")

@@ -20,6 +20,7 @@ of_running(const struct sim_node *n, struct pg_facts *f)
         return;
     }
     f->lacks_snapshot = n->ails[AIL_NO_SNAPSHOT];
+    f->n_slots_uncopied = n->n_slots_uncopied;
     f->misses_wal |= n->ails[AIL_WAL_REMOVED] && f->upstream[0] != '\0';
     if (f->replay == PG_REPLAY_RUNS && (n->ails[AIL_REPLAY_BLOCKED] || n->ails[AIL_DELAYED])) {
         f->replay = n->ails[AIL_DELAYED] ? PG_REPLAY_DELAYED : PG_REPLAY_BLOCKED;

@@ -302,6 +302,7 @@ struct sim_node {
     bool is_aside;        /* and so it counts as nofailover */
     int64_t booted_at;
     bool ails[AIL_COUNT];
+    uint8_t n_slots_uncopied;  /* as a standby; only unit tests set it */
     struct sim_least deployed; /* as its environment says, */
     struct sim_least declared; /* the document that it knows, */
     struct sim_least altered;  /* and ALTER SYSTEM */

@@ -117,6 +117,51 @@ every_record_is_handed_over(void **state)
 }
 
 static void
+stop_in_turn(unsigned i)
+{
+    agent_give(&lab.nodes[i], &(struct event){.type = EVENT_STOP, .stop.takes_turn = true});
+}
+
+static void
+a_stop_and_the_return_wait_for_copies_of_slots_but_a_person_does_not(void **state)
+{
+    (void)state;
+    begin(FAILOVER_DECLARED);
+    for (unsigned i = 0; i < 3; i++) {
+        lab.nodes[i].n_slots_uncopied = 1;
+    }
+    lab_run(&lab, 3000);
+    stop_in_turn(0);
+    lab_run(&lab, 20000);
+    assert_int_equal(lab_primary(&lab), 0);
+    lab.nodes[2].n_slots_uncopied = 0;
+    lab_run(&lab, 10000);
+    assert_int_equal(lab_primary(&lab), 2);
+
+    lab_power_on(&lab, 0);
+    assert_false(lab_run_until_healthy(&lab, 0, 120000));
+    lab.nodes[0].n_slots_uncopied = 0;
+    assert_true(lab_run_until_healthy(&lab, 0, 20000));
+    lab_request_declare(&lab, 0, 1);
+    assert_true(lab_run_until_healthy(&lab, 1, 20000));
+    end();
+}
+
+static void
+a_copy_of_a_slot_that_never_comes_does_not_prevent_the_handover(void **state)
+{
+    (void)state;
+    begin(FAILOVER_AUTO);
+    lab.nodes[1].n_slots_uncopied = lab.nodes[2].n_slots_uncopied = 1;
+    lab_run(&lab, 3000);
+    stop_in_turn(0);
+    lab_run(&lab, 70000);
+    assert_false(lab.nodes[0].is_on);
+    assert_string_equal(lab.nodes[1].core.state.history[1].why, "handover");
+    end();
+}
+
+static void
 on_stop_stop_keeps_the_reign(void **state)
 {
     (void)state;
@@ -297,6 +342,8 @@ main(void)
         cmocka_unit_test(a_holder_that_cannot_read_the_log_hands_over),
         cmocka_unit_test(a_rolling_restart_costs_less_than_a_second_each),
         cmocka_unit_test(every_record_is_handed_over),
+        cmocka_unit_test(a_stop_and_the_return_wait_for_copies_of_slots_but_a_person_does_not),
+        cmocka_unit_test(a_copy_of_a_slot_that_never_comes_does_not_prevent_the_handover),
         cmocka_unit_test(on_stop_stop_keeps_the_reign),
         cmocka_unit_test(all_told_to_end_at_once_end_and_come_back),
         cmocka_unit_test(without_a_successor_it_stops_at_once_and_serves_again),
