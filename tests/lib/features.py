@@ -92,6 +92,7 @@ ON_BOTH_SYSTEMS = {
 FILES_ON_THIS_MACHINE = {"scenarios_source", "cases_s3"}
 # Tests of other suites that run in the Debian 13.
 ON_DEBIAN_13 = {
+    "rejoin a_connected_standby_holds_back_a_failover_slot_within_its_bound",
     "rejoin a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy",
     "rejoin a_restart_of_the_declared_primary_loses_no_slot_for_failover",
     "rejoin a_subscriber_goes_on_after_switchover_and_failover",

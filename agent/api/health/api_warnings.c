@@ -200,7 +200,7 @@ add_counter(json_t *list, const char *code, const char *noun, const struct outlo
 }
 
 static void
-add_slot(json_t *list, const struct outlook_wal *slot)
+add_slot(json_t *list, const struct picture *p, const struct outlook_wal *slot)
 {
     if (!slot->is_warned) {
         return;
@@ -214,7 +214,16 @@ add_slot(json_t *list, const struct outlook_wal *slot)
         "the replication slot %s keeps %s of WAL",
         slot->name,
         size_of(slot->bytes).text);
-    advise_on_slot(w, slot->name, slot->is_active);
+    const struct picture_member *standby = member_of_slot(p, slot->waits_for);
+
+    if (standby != NULL) {
+        say(w,
+            "do",
+            "Its consumer waits for the standby %s, which lags: repair or stop that standby.",
+            standby->name);
+    } else {
+        advise_on_slot(w, slot->name, slot->is_active);
+    }
 }
 
 static void
@@ -294,7 +303,7 @@ api_warnings_json(const struct picture *p)
     add_counter(list, "xid_wraparound", "transaction", &outlook->server.xids);
     add_counter(list, "multixact_wraparound", "multixact", &outlook->server.multixacts);
     for (size_t i = 0; i < outlook->server.n_slots; i++) {
-        add_slot(list, &outlook->server.slots[i]);
+        add_slot(list, p, &outlook->server.slots[i]);
     }
     add_unarchived(list, &outlook->server);
     for (size_t i = 0; i < outlook->n_disks; i++) {

@@ -88,6 +88,7 @@ struct outlook_counter {
 /* WAL that a user's slot keeps, or that is not archived. */
 struct outlook_wal {
     char name[OUTLOOK_NAME_MAX];
+    char waits_for[OUTLOOK_NAME_MAX]; /* the slot of a standby that holds it back; "" = none */
     uint64_t bytes;
     uint64_t large_s; /* for how long it has been too much */
     bool is_large;

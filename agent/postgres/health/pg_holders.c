@@ -7,7 +7,8 @@
 #include "agent/postgres/sql/pg_sql.h"
 #include "base/text.h"
 
-/* The columns of every row. DETAIL is a holder's xid, or a counter's freeze_max_age. */
+/* The columns of every row. DETAIL is a holder's xid, a counter's freeze_max_age, or the slot that
+ * a slot waits for. */
 enum column { KIND, AMOUNT, DETAIL, SECONDS, NAME, DATABASE, IS_ACTIVE };
 
 /* clang-format off */
@@ -37,6 +38,17 @@ enum column { KIND, AMOUNT, DETAIL, SECONDS, NAME, DATABASE, IS_ACTIVE };
     " (SELECT FROM pg_catalog.pg_stat_progress_vacuum p WHERE p.pid" SQL_EQ "a.pid)" \
     " ORDER BY 2 DESC, turn, xact_start LIMIT 1)"
 
+/* A failover slot gives its consumer only what the named standbys have. One of them is to blame if
+ * its lag makes up most of the WAL that the slot `s` keeps. Before PostgreSQL 17 this is NULL. */
+#define KEPT(slot) \
+    "pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), " slot ".restart_lsn)"
+#define AWAITED_STANDBY \
+    "(SELECT m.slot_name" TEXT " FROM pg_catalog.pg_replication_slots m WHERE s.active" \
+    " AND pg_catalog.jsonb_extract_path_text(pg_catalog.to_jsonb(s), 'failover')::boolean" \
+    " AND (m.slot_name" TEXT SQL_EQ "ANY (pg_catalog.string_to_array(" \
+    "  pg_catalog.current_setting('synchronized_standby_slots', true), ',')))" \
+    " AND ((" KEPT("m") SQL_OP("*") "2)" SQL_GT KEPT("s") ") ORDER BY m.restart_lsn LIMIT 1)"
+
 /* A standby's slots and prepared transactions are copies, which the primary names. */
 static const char OF_STANDBY[] =
     COUNTERS SESSION("pg_catalog.current_setting('hot_standby_feedback')::boolean");
@@ -59,9 +71,8 @@ static const char OF_PRIMARY[] =
     " WHERE l.plugin IS NOT NULL AND " SQL_SLOT_IS_VALID ") THEN s.catalog_xmin END)) v (x)"
     " WHERE " SQL_SLOT_IS_VALID
 
-    " UNION ALL (SELECT 'slot_wal',"
-    " pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), restart_lsn)::bigint, '', 0,"
-    " slot_name" TEXT ", '', active FROM pg_catalog.pg_replication_slots"
+    " UNION ALL (SELECT 'slot_wal', " KEPT("s") "::bigint, " AWAITED_STANDBY ", 0,"
+    " slot_name" TEXT ", '', active FROM pg_catalog.pg_replication_slots s"
     " WHERE restart_lsn IS NOT NULL AND " SQL_SLOT_IS_VALID
     " AND NOT temporary AND NOT " IS_MEMBERS " ORDER BY 2 DESC)"
 
@@ -125,6 +136,7 @@ read_wal(const struct pg_answer *answer, int row, struct outlook_wal *out)
     out->bytes = number(answer, row, AMOUNT);
     out->is_active = pg_answer_get(answer, row, IS_ACTIVE)[0] == 't';
     copy_if_plain(out->name, sizeof out->name, pg_answer_get(answer, row, NAME));
+    copy_if_plain(out->waits_for, sizeof out->waits_for, pg_answer_get(answer, row, DETAIL));
 }
 
 void

@@ -12,6 +12,8 @@
  *   - who is named has been attached, and had all that was written until the look before;
  *   - who is neither attached nor heard of for ABSENT_MS is named no more. It is not named less at
  *     once, for a standby that restarts would be the one that lacks what a subscriber has;
+ *   - who lags by half of the WAL that its slot may hold is named no more. The failover slots would
+ *     else hold the same WAL, and no bound for members applies to them;
  *   - a slot that is gone is named no more;
  *   - before a planned stop nobody is named: a logical walsender that waits for an absent standby
  *     holds up the shutdown, and a server that shuts down reads no settings. Who follows gets all
@@ -21,6 +23,7 @@
 #include "agent/postgres/replication/pg_logical.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/postgres/common/pg_context.h"
@@ -28,6 +31,7 @@
 #include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/replication/pg_slots.h"
+#include "agent/postgres/replication/pg_slots_room.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -55,16 +59,17 @@ struct pg_logical_control {
 };
 
 /* clang-format off */
-/* Flush position; whether there is a slot to wait for; then each member's slot. */
+/* Flush position; whether there is a slot to wait for; each member's slot; the cap on slots. */
 static const char LOOK[] =
     "SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN NULL"
     "  ELSE pg_catalog.pg_current_wal_flush_lsn() END,"
     " EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE failover), s.slot_name, s.active,"
-    " s.restart_lsn FROM (VALUES (1)) one LEFT JOIN pg_catalog.pg_replication_slots s"
+    " s.restart_lsn, pg_catalog.pg_size_bytes(pg_catalog.current_setting('max_slot_wal_keep_size'))"
+    " FROM (VALUES (1)) one LEFT JOIN pg_catalog.pg_replication_slots s"
     " ON s.slot_type" SQL_EQ "'physical' AND s.slot_name" SQL_MATCHES "'^hawser_'";
 /* clang-format on */
 
-enum column { COL_WRITTEN = 0, COL_IS_WANTED, COL_NAME, COL_ACTIVE, COL_RESTART };
+enum column { COL_WRITTEN = 0, COL_IS_WANTED, COL_NAME, COL_ACTIVE, COL_RESTART, COL_CAP };
 
 /* Defaults: without the feedback the worker does not run, and would say so again and again. */
 void
@@ -149,6 +154,16 @@ row_of(const struct pg_answer *answer, const char *name)
     return -1;
 }
 
+/* Beyond an operator's max_slot_wal_keep_size, PostgreSQL would end the failover slots. */
+static uint64_t
+most_lag_bytes(const struct postgres *pg, const struct pg_answer *answer)
+{
+    const long long cap = strtoll(pg_answer_get(answer, 0, COL_CAP), NULL, 10);
+    const uint64_t room = slots_room_bytes(pg);
+
+    return (cap > 0 && (uint64_t)cap < room ? (uint64_t)cap : room) / 2;
+}
+
 /* Whether it is to be named from now on. */
 static bool
 judge(struct postgres *pg, struct standby *s, const struct pg_answer *answer, int row)
@@ -161,6 +176,9 @@ judge(struct postgres *pg, struct standby *s, const struct pg_answer *answer, in
         return false;
     }
     (void)pg_lsn_parse(pg_answer_get(answer, row, COL_RESTART), &has);
+    if (l->written > has && l->written - has > most_lag_bytes(pg, answer)) {
+        return false;
+    }
     if (pg_answer_get(answer, row, COL_ACTIVE)[0] == 't' && pg_slots_is_heard(pg, s->name)) {
         s->seen_at_ms = now;
         return s->is_named || (l->written != 0 && has >= l->written);

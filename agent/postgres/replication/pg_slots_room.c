@@ -74,6 +74,14 @@ free_bytes(const struct postgres *pg)
     return statvfs(path, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : UINT64_MAX;
 }
 
+uint64_t
+slots_room_bytes(const struct postgres *pg)
+{
+    const uint64_t most = least(KEEP_MAX, free_bytes(pg));
+
+    return most > KEEP_MIN ? most : KEEP_MIN;
+}
+
 /* An operator's max_slot_wal_keep_size replaces KEEP_MAX. Within wal_keep_size there is nothing to
  * gain. */
 static uint64_t
@@ -294,7 +302,7 @@ is_due(const struct slots_room *room)
     const uint64_t held = bytes_since(pg, room->oldest_lsn);
 
     return held > KEEP_MIN && bytes_since(pg, room->asked_lsn) >= STEP_BYTES &&
-           held > least(KEEP_MAX, free_bytes(pg));
+           held > slots_room_bytes(pg);
 }
 
 void

@@ -23,6 +23,9 @@ struct slots_room {
     } given_up[HA_MEMBERS_MAX];
 };
 
+/* How much WAL a member's slot may hold now, unless the operator's settings allow more. */
+uint64_t slots_room_bytes(const struct postgres *pg);
+
 /* With a server that is up. */
 void slots_room_care(struct slots_room *room);
 

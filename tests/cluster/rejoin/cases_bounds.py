@@ -141,3 +141,39 @@ def an_invalidated_slot_holds_nothing_and_is_not_blamed(run):
     with mock.patch.dict(os.environ, lab.secrets_env("superuser")):
         said = lab.hactl("doctor").stdout
     check("dead (keeps 0 bytes of WAL)" in said, said)
+
+
+@only_full
+def a_connected_standby_holds_back_a_failover_slot_within_its_bound(run):
+    """The status blames the standby, and not the consumer that waits for it."""
+    if clusters.labs.PG_MAJOR < 17:
+        raise Skip("PostgreSQL has failover slots from 17 on")
+    lab = on_a_disk_that_has_filled(run, "|wal_level=logical")
+    n1, _, n3 = lab.nodes
+    n1.sql("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding', failover => true)")
+    lab.client_popen(f"{clusters.labs.BIN}/pg_recvlogical", "-h", n1.ip, "-U", lab.user, "-d",
+                     "postgres", "-S", "cdc", "--start", "-s1", "-F1", "-f", f"{lab.dir}/changes")
+
+    def is_awaited():
+        return n3.ip.replace(".", "_") in n1.sql("SHOW synchronized_standby_slots")
+
+    def wait_consumed():
+        lsn = n1.sql("SELECT pg_current_wal_lsn()")
+        wait_for("the slot to advance", lambda: n1.sql(
+            "SELECT pg_log_standby_snapshot()", f"SELECT restart_lsn >= '{lsn}'"
+            " FROM pg_replication_slots WHERE slot_name = 'cdc'").endswith("t"), every=0.5)
+    wait_for("the standby to be waited for", is_awaited)
+    wait_consumed()
+    receiver = n3.process("walreceiver")
+    receiver.kill(signal.SIGSTOP)
+    write_segments(n1, 7)
+    wait_for("the status to blame the standby", lambda: (
+        f"waits for the standby {n3.name}" in lab.hactl("status").stdout), 120, every=1,
+        saw=lambda: lab.hactl("status").stdout)
+    write_segments(n1, 4)
+    wait_for("decoding to go on without the standby", lambda: not is_awaited())
+    for _ in range(3):
+        wait_consumed()
+        write_segments(n1, 2)
+    wait_announced(lab, n3)
+    receiver.kill(signal.SIGCONT)
