@@ -5,6 +5,7 @@
 #include "agent/core/advice/advice.h"
 #include "agent/core/advice/warnings.h"
 #include "agent/core/replication/candidate.h"
+#include "agent/core/replication/rules_slots.h"
 
 json_t *
 api_advice_json(const struct picture *p)
@@ -111,6 +112,7 @@ api_ranks_put(json_t *member, const struct core *core, uint64_t id)
     struct candidate list[HA_MEMBER_SLOTS];
     const size_t n = candidates_list_successors(core, list);
     const struct candidate *c = candidate_find(list, n, id);
+    const struct candidate *holder = candidate_find(list, n, core->state.holder);
     const unsigned failover = candidate_rank(
         core, list, n, core->state.sysid == 0 ? OCCASION_ANY_DATA : OCCASION_FAILOVER, c);
     const unsigned switchover = candidate_rank(core, list, n, OCCASION_SWITCHOVER, c);
@@ -120,5 +122,9 @@ api_ranks_put(json_t *member, const struct core *core, uint64_t id)
     }
     if (switchover != 0) {
         put_int(member, "switchover_rank", switchover);
+    }
+    if (switchover != 0 && holder != NULL && holder->is_fresh &&
+        slots_count_lost(holder->status, c->status) != 0) {
+        put_bool(member, "may_lack_slots", true);
     }
 }

@@ -169,6 +169,8 @@ verb_switchover(struct context *c)
     }
     if (status == EXIT_YES && !move.is_there && change_asks(c)) {
         status = confirm(&ch, &move);
+    } else if (status == EXIT_YES && !move.is_there && !move.loses_commits) {
+        (void)fputs(move.risk, c->err);
     }
     if (status != EXIT_YES) {
         return status;

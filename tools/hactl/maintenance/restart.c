@@ -9,7 +9,7 @@
  * restarted before and after it.
  *
  * Where the role may stay with any member, the primary is restarted by a switchover, so that its
- * clients do not wait for a server to start (decision 25).
+ * clients do not wait for a server to start (decision 25), unless that would lose something.
  */
 #include <string.h>
 
@@ -295,7 +295,15 @@ static enum exit_status
 restart_member(struct rolling *r, const json_t *m)
 {
     const json_t *successor = is_primary(r->picture, m) ? find_successor(r, m) : NULL;
+    const struct context *c = r->ch.context;
+    const char *risk = picture_text(r->picture, "at_risk");
 
+    if (successor != NULL && (risk[0] != 0 || picture_bool(successor, "may_lack_slots"))) {
+        (void)fprintf(c->options.is_json ? c->err : c->out,
+                      "The primary keeps its role, because a switchover could lose %s\n",
+                      risk[0] != 0 ? risk : "replication slots");
+        successor = NULL;
+    }
     return successor != NULL ? restart_by_switchover(r, m, successor) : restart_in_place(r, m);
 }
 
