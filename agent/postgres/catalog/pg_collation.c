@@ -23,6 +23,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/sql/pg_query.h"
+#include "agent/postgres/sql/pg_way.h"
 #include "base/memory.h"
 #include "base/text.h"
 
@@ -188,6 +189,13 @@ on_files(void *data, const struct pg_answer *answer)
     } else if (answer->rc == HA_OK) {
         (void)json_object_set_new_nocheck(
             c->missing, database, json_string_nocheck(pg_answer_get(answer, 0, 0)));
+    } else if (answer->login_fault == PG_LOGIN_LOCALE) {
+        char locale[PG_PENDING_MAX];
+
+        (void)snprintf(locale, sizeof locale, "the locale of database %.30s", database);
+        (void)json_object_set_new_nocheck(c->missing, database, json_string_nocheck(locale));
+        enter_next(pg);
+        return;
     }
     if ((answer->rc != HA_OK && answer->rc != HA_EREFUSED) ||
         pg_session_ask(c->session, c->sql, TIMEOUT_MS, on_collations, pg) != HA_OK) {

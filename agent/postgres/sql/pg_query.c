@@ -144,6 +144,9 @@ session_fail(struct pg_session *s, int rc, const char *text)
 
     copy_line(answer.text, sizeof answer.text, text);
     s->was_refused = s->phase == PHASE_CONNECTING;
+    if (s->was_refused && s->conn != NULL) {
+        answer.login_fault = (uint8_t)pg_way_fault(PQerrorMessage(s->conn));
+    }
     session_drop(s);
     if (s->done != NULL) {
         session_answer(s, &answer, NULL);

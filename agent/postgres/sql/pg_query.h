@@ -58,6 +58,7 @@ struct pg_answer {
     int n_rows;
     int version;     /* PG_VERSION_NUM of the server, 0 when it was not reached */
     uint8_t detours; /* enum pg_detour: those that this connection took, or tried */
+    uint8_t login_fault; /* enum pg_login_fault */
     void *result;
 };
 

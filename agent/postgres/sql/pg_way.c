@@ -1,8 +1,11 @@
 #include "agent/postgres/sql/pg_way.h"
 
+#include <stdbool.h>
 #include <string.h>
 
 #include "base/err.h"
+
+#define LOCATION "\nLOCATION:  "
 
 static const struct {
     const char *sign;
@@ -17,6 +20,42 @@ static const struct {
     {"InitializeSessionUserId", PG_DETOUR_ROLE},
     {"CheckMyDatabase", PG_DETOUR_DATABASE}, /* the same for the database's */
 };
+
+/* These set the locale of a database up. A missing locale has no SQLSTATE of its own. */
+static const char *const LOCALE_FUNCTIONS[] = {
+    "report_newlocale_failure,", "make_icu_collator,", "pg_ucol_open,"};
+
+static bool
+begins_with(const char *text, const char *beginning)
+{
+    return strncmp(text, beginning, strlen(beginning)) == 0;
+}
+
+/* The owner of a database chooses its name, which the message may quote. So only the first state
+ * and the last location count. */
+enum pg_login_fault
+pg_way_fault(const char *text)
+{
+    const char *state = strstr(text, ":  ");
+    const char *function = "";
+
+    if (state == NULL) {
+        return PG_LOGIN_OTHER;
+    }
+    state += strlen(":  ");
+    for (const char *at = text; (at = strstr(at, LOCATION)) != NULL; at++) {
+        function = at + strlen(LOCATION);
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(LOCALE_FUNCTIONS); i++) {
+        if (begins_with(function, LOCALE_FUNCTIONS[i])) {
+            return PG_LOGIN_LOCALE;
+        }
+    }
+    if (begins_with(state, "XX000: ") && begins_with(function, "CheckMyDatabase,")) {
+        return PG_LOGIN_LOCALE;
+    }
+    return PG_LOGIN_OTHER;
+}
 
 uint8_t
 pg_way_around(const char *text)

@@ -23,4 +23,13 @@
  * PQERRORS_VERBOSE, the only form that has the SQLSTATE; the server's language does not matter. */
 uint8_t pg_way_around(const char *text);
 
+/* Why a server lets no session into one database. */
+enum pg_login_fault {
+    PG_LOGIN_OTHER = 0,
+    PG_LOGIN_LOCALE, /* this machine lacks the database's locale */
+};
+
+/* From libpq's verbose message about a connection that has failed. */
+enum pg_login_fault pg_way_fault(const char *text);
+
 #endif

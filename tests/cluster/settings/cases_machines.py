@@ -89,6 +89,32 @@ def a_member_that_lacks_files_is_named_and_chosen_last(run):
     check(whole.sql("SELECT h -> 'a' FROM t") == "1", "its WAL was not fetched")
 
 
+@scenario
+def a_member_that_lacks_the_locale_of_a_database_is_named_and_chosen_last(run):
+    """Until it has the locale. A copy would not help, so its data are not called damaged."""
+    lab = run.cluster(start=False)
+    primary, lacking, whole = lab.nodes
+
+    def install(node):
+        shutil.copytree("/usr/lib/locale/C.utf8", f"{node.dir}/locale/xx_XX.utf8")
+    for node in lab.nodes:
+        hide(node, "/usr/lib/locale")
+    install(primary)
+    install(whole)
+    lab.start()
+    clusters.wait_settled(lab)
+    primary.sql("CREATE DATABASE laden TEMPLATE template0 LOCALE 'xx_XX.utf8'",
+                "CREATE TABLE news AS SELECT generate_series(1, 10000)")  # standbys look after WAL
+    wait_status(run, "it lacks the locale of database laden")
+    check(lacking.metric("hawser_installation_incomplete") == 1, "the metric does not say it")
+    check((lacking.http("/replica")[0], whole.http("/replica")[0]) == (503, 200), "its readers")
+    ranks = {m["name"]: m.get("switchover_rank") for m in lacking.status()["members"]}
+    check(ranks[whole.name] == 1, f"the ranks are {ranks}")
+    check(lacking.status()["alerts"] == [], "there is an alert")
+    install(lacking)
+    wait_for("the standby to get reads", lambda: lacking.http("/replica")[0] == 200, 90)
+
+
 @only_full
 def a_standby_with_a_full_tablespace_is_not_called_ready(run):
     """Until there is room again."""
