@@ -18,6 +18,14 @@ enum note_kind {
     NOTE_RECEIVER = 'R', /* the message with which a WAL receiver ends */
     NOTE_FATAL = 'F',    /* the same of a process that the server cannot run without */
     NOTE_KILLED = 'K',   /* the postmaster says that a signal has ended a process */
+
+    /* Hints of damage. The text is the OID of the session's database, a blank, and the message. */
+    NOTE_PAGE = 'P',        /* a page is invalid, or cannot be read */
+    NOTE_PAGE_IN_USE = 'U', /* a file cannot be opened, or a page must not be empty */
+    NOTE_PAGE_NEEDED = 'N', /* something points to a page beyond the end of its relation */
+    NOTE_INDEX = 'I',       /* an index has an empty page */
+    NOTE_CHECKSUM = 'C',    /* some page has a wrong checksum; a function may catch the error */
+    NOTE_LOGIN = 'D',       /* a session cannot begin in its database */
 };
 
 #endif

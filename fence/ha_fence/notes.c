@@ -1,5 +1,6 @@
 #include "fence/ha_fence/notes.h"
 
+#include "fence/ha_fence/hints.h"
 #include "postgres.h"
 
 #include <fcntl.h>
@@ -54,6 +55,7 @@ static void
 note_report(ErrorData *report)
 {
     const char *message = report->message != NULL ? report->message : "";
+    enum note_kind hint;
 
     if (report->elevel >= FATAL && MyBackendType == B_WAL_RECEIVER) {
         send_note(NOTE_RECEIVER, message);
@@ -63,6 +65,12 @@ note_report(ErrorData *report)
         send_note(NOTE_TLS_KEPT, "");
     } else if (postmaster_says(report, "%s (PID %d) was terminated by signal %d: %s")) {
         send_note(NOTE_KILLED, message);
+    }
+    if (fence_hint_of(report, &hint)) {
+        char text[NOTE_MAX];
+
+        snprintf(text, sizeof text, "%u %s", MyDatabaseId, message);
+        send_note(hint, text);
     }
     if (prev_emit_log != NULL) {
         prev_emit_log(report);

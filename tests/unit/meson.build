@@ -117,6 +117,7 @@ unit_tests = {
   'postgres/pg_pins': [pg_dep],
   'postgres/pg_place': [pg_dep],
   'postgres/pg_record': [pg_dep],
+  'postgres/pg_suspect': [pg_dep],
   'postgres/pg_scram': [pg_dep],
   # With directories that cannot be read; 64 is its name where files may be large.
   'postgres/pg_swap': [pg_dep, declare_dependency(link_args: '-Wl,--wrap=readdir64,--wrap=unlinkat,--wrap=rename')],

@@ -25,6 +25,7 @@
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
+#include "agent/postgres/health/pg_damage.h"
 #include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -327,6 +328,7 @@ install(struct pg_job *job, const struct clone *clone)
     TRY(pg_owned_adapt(pg, clone->data, err));
     pg_tblspc_forget(clone->side); /* the copy has links of its own by now */
     TRY(pg_swap_mark_whole(pg, err));
+    pg_damage_forget(job);
     return pg_swap_tidy(job);
 }
 

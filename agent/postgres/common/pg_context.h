@@ -35,6 +35,7 @@ enum pg_job_kind {
     PG_JOB_SURVEY,
     PG_JOB_UPGRADE,
     PG_JOB_PREWARM,
+    PG_JOB_VERIFY, /* reads data that may be damaged */
     PG_JOB_KINDS,
 };
 
@@ -151,6 +152,7 @@ struct postgres {
     struct pg_canary *canary;           /* pg_canary.c */
     struct pg_outlook *outlook;         /* pg_outlook.c */
     struct pg_collation *collation;     /* pg_collation.c */
+    struct pg_damage *damage;           /* pg_damage.c */
     struct pg_work *work;               /* pg_work.c */
     struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */

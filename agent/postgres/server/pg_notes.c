@@ -6,6 +6,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
+#include "agent/postgres/health/pg_damage.h"
 #include "agent/postgres/log/pg_record.h"
 #include "agent/postgres/server/pg_pipe.h"
 #include "fence/note_layout.h"
@@ -60,6 +61,7 @@ on_note(void *data, const char *line)
         (void)snprintf(notes->last_killed, sizeof notes->last_killed, "%s", text);
         break;
     default:
+        pg_damage_take_note(pg, line);
         break;
     }
 }

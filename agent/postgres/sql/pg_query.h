@@ -56,8 +56,8 @@ struct pg_answer {
     char sqlstate[6];
     char text[512]; /* what the server or libpq said, one line; "" when all is well */
     int n_rows;
-    int version;     /* PG_VERSION_NUM of the server, 0 when it was not reached */
-    uint8_t detours; /* enum pg_detour: those that this connection took, or tried */
+    int version;         /* PG_VERSION_NUM of the server, 0 when it was not reached */
+    uint8_t detours;     /* enum pg_detour: those that this connection took, or tried */
     uint8_t login_fault; /* enum pg_login_fault */
     void *result;
 };

@@ -54,6 +54,11 @@ pg_way_fault(const char *text)
     if (begins_with(state, "XX000: ") && begins_with(function, "CheckMyDatabase,")) {
         return PG_LOGIN_LOCALE;
     }
+    /* A file that the server may not read has the state of a missing privilege. */
+    if (begins_with(state, "XX") || begins_with(state, "58") || begins_with(state, "3D000: ") ||
+        begins_with(function, "ValidatePgVersion,") || begins_with(function, "mdopenfork,")) {
+        return PG_LOGIN_DATA;
+    }
     return PG_LOGIN_OTHER;
 }
 
@@ -65,5 +70,5 @@ pg_way_around(const char *text)
             return (uint8_t)REFUSALS[i].detour;
         }
     }
-    return 0;
+    return pg_way_fault(text) == PG_LOGIN_DATA ? PG_DETOUR_DATABASE : 0;
 }

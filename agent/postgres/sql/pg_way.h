@@ -27,6 +27,7 @@ uint8_t pg_way_around(const char *text);
 enum pg_login_fault {
     PG_LOGIN_OTHER = 0,
     PG_LOGIN_LOCALE, /* this machine lacks the database's locale */
+    PG_LOGIN_DATA,   /* its files are damaged or missing; or there is no such database */
 };
 
 /* From libpq's verbose message about a connection that has failed. */

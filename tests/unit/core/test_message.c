@@ -143,6 +143,7 @@ a_status(void)
                              .is_reading_wal = true,
                              .reset_lsn = 86,
                              .n_slots_uncopied = 87,
+                             .damage = "invalid block 3 of base/5/16384",
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -262,6 +263,8 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.is_reading_wal = m.status.has_lost_wal = false;
             m.status.pg.reset_lsn = 0;
             m.status.pg.n_warnings = m.status.pg.n_slots_uncopied = 0;
+            m.status.pg.n_warnings = 0;
+            m.status.pg.damage[0] = 0;
             m.status.mile_offer = (struct mile_offer){0};
             m.status.mile_order = (struct mile_order){0};
             m.status.mile_taken = (struct mile_taken){0};
