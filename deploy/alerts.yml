@@ -349,6 +349,14 @@ groups:
           summary: "{{ $labels.instance }} cannot run the whole database"
           description: "hactl status names what it lacks."
 
+      - alert: HawserDataDamaged
+        expr: hawser_data_damaged == 1
+        labels: {severity: critical}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-has-damaged-data"
+          summary: "{{ $labels.instance }} has damaged data"
+          description: "hactl status names the place, and the command that repairs it (rule 880)."
+
       - alert: HawserDiskFills
         expr: hawser_warnings{code="disk_fills"} > 0
         for: 2m

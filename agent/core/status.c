@@ -10,6 +10,7 @@
 #include "agent/core/membership/rules_declare.h"
 #include "agent/core/replication/rules_slots.h"
 #include "agent/core/standby/cascade.h"
+#include "agent/core/view/damage.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/promise.h"
 #include "agent/core/view/readers.h"
@@ -209,6 +210,7 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->pg.is_reading_wal != st->pg.is_reading_wal ||
            old->has_lost_wal != st->has_lost_wal ||
            strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
+           damage_is_known(&old->pg) != damage_is_known(&st->pg) ||
            (core->is_watched &&
             (old->pg.lsn != st->pg.lsn || old->pg.replay_lsn != st->pg.replay_lsn));
 }

@@ -38,6 +38,8 @@ static const struct {
     [HAPPENED_PROMOTION_VETOED] = {"promotion_vetoed", LOG_LEVEL_ERROR},
     [HAPPENED_DIVERGED] = {"diverged", LOG_LEVEL_WARN},
     [HAPPENED_SLOT_LOST] = {"slot_lost", LOG_LEVEL_ERROR},
+    [HAPPENED_DATA_DAMAGED] = {"data_damaged", LOG_LEVEL_ERROR},
+    [HAPPENED_DATA_REPAIRED] = {"data_repaired", LOG_LEVEL_INFO},
     [HAPPENED_PRE_PROMOTE] = {"pre_promote", LOG_LEVEL_INFO},
 };
 

@@ -45,6 +45,8 @@ enum cluster_event_kind {
     HAPPENED_PROMOTION_VETOED,
     HAPPENED_DIVERGED,
     HAPPENED_SLOT_LOST,
+    HAPPENED_DATA_DAMAGED,
+    HAPPENED_DATA_REPAIRED,
     HAPPENED_PRE_PROMOTE, /* a question to one hook; it is not recorded */
     HAPPENED_KIND_COUNT,
 };

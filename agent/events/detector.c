@@ -492,6 +492,28 @@ watch_archiver(const struct look *l)
     }
 }
 
+/* Damage that outlasts a restart of the agent is reported again. */
+static void
+watch_data(const struct look *l)
+{
+    struct detector *d = l->d;
+    const char *damage = l->core->pg.damage;
+    const char *name = l->core->config.name;
+
+    d->soundness.was_good = true; /* no time is allowed for a start */
+    if (weigh(&d->soundness, l->core, damage[0] == 0, 0) == SAME) {
+        return;
+    }
+    struct cluster_event e = event_of(l, &d->soundness, HAPPENED_DATA_DAMAGED, name);
+
+    if (damage[0] != 0) {
+        e.rule = RULE_DATA_DAMAGED;
+        report(d, &e, "%s has damaged data: %s", name, damage);
+    } else {
+        report(d, &e, "no damage is known in the data of %s any more", name);
+    }
+}
+
 /* What cannot be judged at present stays as it was: a member that is cut off must not report the
  * others as lost, and without a primary neither readiness nor the guarantee means anything. */
 static void
@@ -503,6 +525,7 @@ watch_conditions(const struct look *l)
 
     watch_majority(l, has_majority);
     watch_archiver(l);
+    watch_data(l);
     if (has_majority) {
         for (size_t i = 0; i < l->roster.n; i++) {
             watch_member(l, &l->roster.at[i]);

@@ -50,6 +50,7 @@ struct detector {
     struct detector_condition guarantee;
     struct detector_condition readiness;
     struct detector_condition archiver;
+    struct detector_condition soundness;
     struct mono looked_at;
     unsigned n_looks;
 };

@@ -32,6 +32,8 @@ TESTS = {
     "rejoin": ["rejoin each_rung_of_the_ladder"],
     "a primary that has lost WAL": [
         "rejoin a_primary_that_lost_the_end_of_its_wal_fetches_it_before_it_writes"],
+    "damaged data": [
+        "rejoin a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over"],
     "diverged commits": [
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
     "replication slots": ["rejoin slots_outlive_a_switchover"],

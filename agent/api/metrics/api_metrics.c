@@ -436,6 +436,10 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   "hawser_installation_incomplete",
                   "1 if this server lacks a library, an extension, a collation or room.",
                   core->pg.lacks[0] != 0);
+    metrics_gauge(page,
+                  "hawser_data_damaged",
+                  "1 if a page, a file or a database of this member was read and found damaged.",
+                  core->pg.damage[0] != 0);
     add_diverged(page, &core->pg.diverged);
     metrics_gauge(page,
                   "hawser_slots_lost",

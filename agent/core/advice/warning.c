@@ -87,6 +87,8 @@ static const struct entry {
     {RULE_STANDBY_SORTS_OTHERWISE, WARNING, MANUAL_LINK("collation-version-differs")},
     {RULE_PRIMARY_LACKS, WARNING, MANUAL_LINK("a-member-lacks-something")},
     {RULE_STANDBY_LACKS, WARNING, MANUAL_LINK("a-member-lacks-something")},
+    {RULE_DATA_DAMAGED, QUIET, MANUAL_LINK("a-member-has-damaged-data")},
+    {RULE_DAMAGED_STEPS_DOWN, NOTICE, MANUAL_LINK("a-member-has-damaged-data")},
     {RULE_AWAITS_REGISTRATION, QUIET, MANUAL_LINK("members-do-not-find-each-other")},
     {RULE_FOUNDERS_MISSING, QUIET, MANUAL_LINK("members-do-not-find-each-other")},
     {RULE_FOUNDERS_DISAGREE, QUIET, MANUAL_LINK("members-do-not-find-each-other")},

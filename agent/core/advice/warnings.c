@@ -8,6 +8,8 @@
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/membership/rules_double.h"
 #include "agent/core/replication/rules_slots.h"
+#include "agent/core/replication/sound.h"
+#include "agent/core/view/damage.h"
 #include "base/manual.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
@@ -295,6 +297,34 @@ warn_of_long_leases(const struct warning_sink *sink)
     }
 }
 
+/* An alert has no place for what to do, so its sentence ends with that. */
+static void
+alert_of_damage(const struct warning_sink *sink, const struct picture_member *m)
+{
+    const struct picture *p = sink->picture;
+    const struct picture_member *head = p->leader != NULL ? p->leader : p->standby_leader;
+    const struct member *to = sound_successor(p->core, false);
+    char repair[WARNING_TEXT_MAX] = "it can be repaired when a sound member is the primary";
+
+    if (head != NULL && !damage_is_known(&head->status.pg)) {
+        (void)snprintf(repair, sizeof repair, "type: hactl reinit %s", m->name);
+    } else if (head == m && to != NULL) {
+        (void)snprintf(repair,
+                       sizeof repair,
+                       "type: hactl switchover %s, and then: hactl reinit %s",
+                       to->name[0] != 0 ? to->name : to->address,
+                       m->name);
+    } else if (head != NULL && !damage_spares_a_member(p->core)) {
+        (void)snprintf(repair, sizeof repair, "no member is sound, so nothing is replaced");
+    }
+    warn(sink,
+         ABOUT(m, .rule = RULE_DATA_DAMAGED, .title = "Damaged"),
+         "damaged data (rule %d): %s; %s",
+         RULE_DATA_DAMAGED,
+         m->status.pg.damage,
+         repair);
+}
+
 static void
 alert(const struct warning_sink *sink, const struct picture_member *m)
 {
@@ -311,6 +341,9 @@ alert(const struct warning_sink *sink, const struct picture_member *m)
              ABOUT(m, .rule = RULE_PRIMARY_LOST_WAL, .title = "WAL lost"),
              "its data lack WAL that it wrote as the primary; check its disk (rule %d)",
              RULE_PRIMARY_LOST_WAL);
+    }
+    if (damage_is_known(&st->pg)) {
+        alert_of_damage(sink, m);
     }
     if (st->is_state_disk_low) {
         warn(sink,

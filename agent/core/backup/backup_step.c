@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/view/damage.h"
 #include "base/crc32c.h"
 #include "base/level.h"
 #include "base/reason.h"
@@ -31,7 +32,7 @@ is_fit_standby(const struct picture *p, const struct picture_member *m)
 
     return m->is_fresh && !m->is_leader && st->pg.is_streaming && st->level_highest >= LEVEL_LIFE &&
            st->pg.timeline == p->core->state.timeline && st->delay_ms == 0 && !st->is_leaving &&
-           !st->pg.lacks_snapshot;
+           !st->pg.lacks_snapshot && !damage_is_known(&st->pg);
 }
 
 bool

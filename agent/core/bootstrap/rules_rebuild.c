@@ -13,7 +13,9 @@
 #include "agent/core/bootstrap/rules_survey.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rejoin.h"
+#include "agent/core/replication/sound.h"
 #include "agent/core/site/site.h"
+#include "agent/core/view/damage.h"
 #include "agent/core/view/durable.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/machine.h"
@@ -248,7 +250,8 @@ static bool
 may_copy_from(const struct core *core, const struct candidate *c)
 {
     return c->member->id != core->durable.id && candidate_can_send(core, c) &&
-           c->status->pg.is_streaming && c->status->delay_ms == 0;
+           c->status->pg.is_streaming && c->status->delay_ms == 0 &&
+           !damage_is_known(&c->status->pg);
 }
 
 static bool
@@ -267,7 +270,7 @@ is_any_tagged(const struct core *core)
 static bool
 wants_a_replica(const struct core *core)
 {
-    return (core->config.clone_from[0] != 0 || is_any_tagged(core)) &&
+    return (core->config.clone_from[0] != 0 || is_any_tagged(core) || damage_is_at_holder(core)) &&
            !core_is_standby_leader(core) &&
            (core->state.sync_set & sync_bit(&core->state, core->durable.id)) == 0;
 }
@@ -285,7 +288,7 @@ static const char *
 source(const struct core *core, const char *primary)
 {
     const char *wanted = core->config.clone_from;
-    const bool is_any = strcmp(wanted, "replica") == 0;
+    const bool is_any = strcmp(wanted, "replica") == 0 || damage_is_at_holder(core);
     struct candidate list[HA_MEMBER_SLOTS];
     const size_t n = wants_a_replica(core) && is_up_to_date(core) ? candidates_list(core, list) : 0;
 
@@ -297,6 +300,12 @@ source(const struct core *core, const char *primary)
         }
     }
     return primary;
+}
+
+static bool
+lacks_sound_source(const struct core *core, uint8_t rung)
+{
+    return sound_bars_holder(core, rung) && (rung == REBUILD_REWIND || source(core, NULL) == NULL);
 }
 
 /* Just after a start a member knows the primary, but not yet the newest log entries or the standbys
@@ -336,6 +345,9 @@ rebuild_on_request(struct core *core, struct effect_list *fx, uint64_t token)
 
     if (refusal(core, &err) != HA_OK) {
         effect_reply(fx, token, &err);
+    } else if (lacks_sound_source(core, REBUILD_COPY)) {
+        (void)reason_refuse(&err, REASON_CANNOT_COPY, "the primary has damaged data");
+        effect_reply(fx, token, &err);
     } else {
         const struct member *holder = state_member(&core->state, core->state.holder);
         const char *primary = core_is_standby_leader(core) ? site_source(core) : holder->address;
@@ -353,8 +365,10 @@ rebuild_is_put_off(const struct core *core)
         !rebuild_sees_primary(core) && mono_sub(core->now, core->started_at) >= SOURCE_MS;
     const bool has_failed =
         core->rebuild.failures != 0 && !mono_reached(core->now, core->rebuild.after);
+    const bool is_barred = lacks_sound_source(core, REBUILD_COPY) && is_up_to_date(core);
 
-    return !core->durable.must_copy && (is_alone || has_failed || survey_has_refused(core));
+    return !core->durable.must_copy &&
+           (is_alone || has_failed || is_barred || survey_has_refused(core));
 }
 
 /* What became due by itself does so again, if it still cannot stream. */
@@ -406,6 +420,8 @@ rebuild_step(
             "INV-7: a rebuild is for the stopped data of a standby");
     if (primary == NULL || !rebuild_sees_primary(core)) {
         core_explain(core, fx, RULE_NO_SOURCE, "a primary", why);
+    } else if (lacks_sound_source(core, rung)) {
+        core_explain(core, fx, RULE_NO_SOURCE, "a sound primary", why);
     } else if (rung == REBUILD_COPY && waits_for_source(core, primary)) {
         core_explain(core, fx, RULE_NO_SOURCE, "a standby (HA_CLONE_FROM)", why);
     } else if (!survey_allows(core, fx, rung == REBUILD_COPY ? source(core, primary) : primary)) {

@@ -24,6 +24,7 @@
 #include "agent/core/site/site.h"
 #include "agent/core/switchover/governor_handover.h"
 #include "agent/core/upgrade/governor_level.h"
+#include "agent/core/view/damage.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/tags.h"
@@ -124,7 +125,8 @@ proven_successor(const struct core *core, const struct candidate *list, size_t n
         return to;
     }
     if (d != NULL && d->unfit == NULL && d->status->pg.replay_lsn > s->final_lsn &&
-        (d->lack != LACK_OWN || s->declaration.failover != FAILOVER_AUTO)) {
+        ((d->lack != LACK_OWN && !damage_is_known(&d->status->pg)) ||
+         s->declaration.failover != FAILOVER_AUTO)) {
         return d;
     }
     return s->declaration.failover == FAILOVER_AUTO

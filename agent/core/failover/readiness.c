@@ -8,6 +8,7 @@
 #include "agent/core/failover/plan.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/candidate.h"
+#include "agent/core/view/damage.h"
 #include "agent/core/view/tags.h"
 #include "base/require.h"
 #include "store/state/sync.h"
@@ -139,6 +140,9 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
         }
         n_followers += c != to && c->is_fresh && !c->status->is_nosync &&
                        candidate_why_held_up(&c->status->pg) == NULL;
+    }
+    if (damage_is_known(&to->status->pg)) {
+        return "the best standby has damaged data";
     }
     if (to->lack == LACK_OWN) {
         return "the best standby cannot run the whole database";

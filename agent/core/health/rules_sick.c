@@ -11,7 +11,9 @@
 #include <string.h>
 
 #include "agent/core/io/health.h"
+#include "agent/core/replication/sound.h"
 #include "agent/core/replication/successor.h"
+#include "agent/core/view/damage.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/server.h"
 #include "base/require.h"
@@ -86,6 +88,16 @@ reason_to_stay(const struct core *core)
     return core_has_successor(core) ? NULL : "nobody can take over";
 }
 
+/* Damaged data serve on until a sound standby can take over without a loss. A switchover that has
+ * begun goes on, even if that standby lags for a moment. */
+static bool
+leaves_for_damage(const struct core *core)
+{
+    return damage_is_known(&core->pg) && core->state.declaration.failover == FAILOVER_AUTO &&
+           !core->state.is_paused && core_fails_over_on_crash(core) &&
+           sound_successor(core, core->state.handover == 0) != NULL;
+}
+
 /* One that can still stop cleanly hands over and loses nothing. One that cannot is killed, and
  * another takes over when no process of it is left. */
 bool
@@ -101,7 +113,11 @@ sick_holder_step(struct core *core, struct effect_list *fx)
         return true;
     }
     if (!is_sick(core->sick.verdict)) {
-        return false;
+        core->sick.is_leaving = leaves_for_damage(core);
+        if (core->sick.is_leaving) {
+            core_explain(core, fx, RULE_DAMAGED_STEPS_DOWN);
+        }
+        return core->sick.is_leaving;
     }
     health_why(&core->health, core->sick.verdict, core->now, why, sizeof why);
     if (stays != NULL || !is_reason_to_leave(core->sick.verdict)) {

@@ -9,6 +9,7 @@
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/rules_slots.h"
+#include "agent/core/view/damage.h"
 #include "agent/core/view/tags.h"
 #include "base/require.h"
 #include "store/state/admission.h"
@@ -176,6 +177,9 @@ candidate_why_not_close(const struct core *core,
     if (c->status->health > HEALTH_WELL) {
         return "it is sick";
     }
+    if (damage_is_known(&c->status->pg) && damage_spares_a_member(core)) {
+        return "its data are damaged";
+    }
     const bool is_close =
         holder != NULL && holder->is_fresh &&
         holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag_or_default(core);
@@ -234,6 +238,7 @@ enum criterion {
     BY_REQUIRED,    /* HA_FAILOVER=declared appoints only the declared primary */
     BY_ATTEMPTS,    /* what kept a member from opening its reign may do so again */
     BY_CLOSE,       /* a switchover to this standby can begin now */
+    BY_SOUND,       /* no damage is known in its data; its WAL is as good as any */
     BY_OWN_FILES,   /* it has all extensions and libraries that the primary has */
     BY_SLOTS,       /* no later switchover brings a lost slot back */
     BY_FILES,       /* the same, and also those that the primary lacks */
@@ -245,18 +250,18 @@ enum criterion {
     BY_PRIORITY,
 };
 
-#define CRITERIA_MAX 10
+#define CRITERIA_MAX 11
 
 /* Each criterion decides only where those before it tie. candidate.h has the reasons. */
 /* clang-format off */
 static const uint8_t ORDERS[][CRITERIA_MAX] = {
-    [OCCASION_MOST_WAL]   = {BY_WAL, BY_HEALTH, BY_FILES, BY_DECLARED, BY_PRIORITY},
-    [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_FILES, BY_BACKLOG,
+    [OCCASION_MOST_WAL]   = {BY_WAL, BY_SOUND, BY_HEALTH, BY_FILES, BY_DECLARED, BY_PRIORITY},
+    [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_SOUND, BY_FILES, BY_BACKLOG,
                              BY_WAL, BY_HEALTH, BY_DECLARED, BY_PRIORITY},
-    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_OWN_FILES, BY_SLOTS, BY_DECLARED, BY_FILES,
-                             BY_PRIORITY, BY_WAL},
-    [OCCASION_READER]     = {BY_WAL},
-    [OCCASION_ANY_DATA]   = {BY_DATA, BY_LISTED, BY_WAL, BY_DECLARED, BY_PRIORITY},
+    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_SOUND, BY_OWN_FILES, BY_SLOTS, BY_DECLARED,
+                             BY_FILES, BY_PRIORITY, BY_WAL},
+    [OCCASION_READER]     = {BY_WAL, BY_SOUND},
+    [OCCASION_ANY_DATA]   = {BY_DATA, BY_LISTED, BY_WAL, BY_SOUND, BY_DECLARED, BY_PRIORITY},
 };
 /* clang-format on */
 
@@ -283,6 +288,8 @@ score(const struct ranking *r, enum criterion by, const struct candidate *c)
         return -(int64_t)count_attempts(s, c);
     case BY_CLOSE:
         return candidate_why_not_close(r->core, r->holder, c) == NULL;
+    case BY_SOUND:
+        return !damage_is_known(pg);
     case BY_OWN_FILES:
         return c->lack != LACK_OWN;
     case BY_SLOTS:

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "agent/core/view/damage.h"
+
 bool
 tags_stand_aside(const struct core_config *config)
 {
@@ -28,11 +30,13 @@ tags_say(const struct core *core, struct status *status)
     const struct core_config *config = &core->config;
     /* As tags, so that earlier versions and the gateways also pass this server over. */
     const bool is_closed = core->pg.rejects_clients;
+    const bool is_damaged =
+        damage_is_known(&core->pg) && core->pg.is_in_recovery && damage_spares_a_member(core);
 
     status->is_nofailover = config->is_nofailover || tags_stand_aside(config) || is_closed;
     status->is_nosync = config->is_nosync || tags_stand_aside(config);
     status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0 || is_closed ||
-                               pg_reads_fail(core->pg.reads) ||
+                               pg_reads_fail(core->pg.reads) || is_damaged ||
                                tags_lack(core, &core->pg) == LACK_OWN;
     status->is_clonefrom = config->is_clonefrom;
     status->is_cascaded = config->upstream[0] != 0;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/view/damage.h"
 #include "store/state/voters.h"
 #include "tests/lib/sim/sim.h"
 
@@ -213,7 +214,8 @@ check_clone(struct sim_node *n, const char *from)
         return;
     }
     if (!s->is_opened || s->is_vacant || holder == NULL ||
-        (strcmp(holder->address, from) != 0 && (source == NULL || !source->config.is_clonefrom)) ||
+        (strcmp(holder->address, from) != 0 &&
+         (source == NULL || !(source->config.is_clonefrom || damage_is_at_holder(&n->core)))) ||
         s->holder == n->core.durable.id || s->reign >= SIM_REIGNS_MAX ||
         !sim->has_served[s->reign] || n->pg.run != PG_RUN_STOPPED || n->pg.sysid != s->sysid) {
         sim_violation(sim, n, "data are copied over without the conditions of the interlock");

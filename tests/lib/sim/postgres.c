@@ -238,6 +238,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->was_primary = pg->data == PG_DATA_PRIMARY && !pg->is_in_recovery;
     f->is_fresh_copy = pg->is_fresh_copy;
     f->has_old = pg->has_old;
+    f->damage[0] = pg->has_bad_page ? '?' : '\0';
     f->is_shut_down = pg->is_shut_down;
     f->control_timeline = branch_of(n)->timeline;
     f->checkpoint_lsn = f->redo_lsn = pg->checkpoint_lsn;

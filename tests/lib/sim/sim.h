@@ -171,6 +171,7 @@ struct sim_pg {
     char upstream[HA_ADDRESS_MAX];
     bool is_fresh_copy;
     bool has_old;
+    bool has_bad_page; /* that its agent has confirmed; only unit tests set it */
     int32_t exit_status;
     uint8_t op;
     char op_from[HA_ADDRESS_MAX];

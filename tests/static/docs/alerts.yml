@@ -343,6 +343,21 @@ tests:
               summary: "a cannot run the whole database"
               description: "hactl status names what it lacks."
 
+  - name: one member has damaged data
+    interval: 15s
+    input_series:
+      - {series: 'hawser_data_damaged{scope="s",instance="a"}', values: '0 1+0x8'}
+      - {series: 'hawser_data_damaged{scope="s",instance="b"}', values: '0+0x9'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserDataDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#a-member-has-damaged-data"
+              summary: "a has damaged data"
+              description: "hactl status names the place, and the command that repairs it (rule 880)."
+
   - name: one member has another C library
     interval: 15s
     input_series:

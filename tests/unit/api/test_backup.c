@@ -126,6 +126,21 @@ a_job_moves_only_with_its_runner_or_its_reign(void **state)
 }
 
 static void
+a_job_leaves_a_standby_with_damaged_data(void **state)
+{
+    (void)state;
+    assert_int_equal(backup_ask(&record, BACKUP_FULL, NULL), HA_OK);
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_FULL);
+    assert_false(runs_on_primary());
+    me.is_runner_lost = true;
+    for (size_t i = 0; i < core.n_peers; i++) {
+        core.peers[i].status.pg.damage[0] = '?';
+    }
+    (void)lead(4 * HOUR_S);
+    assert_true(runs_on_primary());
+}
+
+static void
 failures_are_repeated_by_the_primary_and_then_after_growing_pauses(void **state)
 {
     int64_t at_s = 2 * DAY_S;
@@ -189,6 +204,7 @@ main(void)
         cmocka_unit_test_setup(each_night_has_one_backup_and_each_week_a_full_one,
                                after_first_backup),
         cmocka_unit_test_setup(a_job_moves_only_with_its_runner_or_its_reign, after_first_backup),
+        cmocka_unit_test_setup(a_job_leaves_a_standby_with_damaged_data, after_first_backup),
         cmocka_unit_test_setup(failures_are_repeated_by_the_primary_and_then_after_growing_pauses,
                                after_first_backup),
         cmocka_unit_test_setup(a_backup_of_damaged_pages_is_reported_and_not_repeated,

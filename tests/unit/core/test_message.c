@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_16",
+    [MESSAGE_STATUS] = "message_status_17",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -263,7 +263,6 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.is_reading_wal = m.status.has_lost_wal = false;
             m.status.pg.reset_lsn = 0;
             m.status.pg.n_warnings = m.status.pg.n_slots_uncopied = 0;
-            m.status.pg.n_warnings = 0;
             m.status.pg.damage[0] = 0;
             m.status.mile_offer = (struct mile_offer){0};
             m.status.mile_order = (struct mile_order){0};
@@ -282,7 +281,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 16; form++) {
+    for (unsigned form = 2; form <= 17; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];
