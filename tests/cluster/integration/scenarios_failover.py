@@ -229,11 +229,15 @@ def the_status_says_how_to_have_a_primary_again(run):
     w.wait_acks(labs.boottime_ns())
     n1.start()
     wait_settled(lab)
+
+    def drift():
+        """The power failure may have left commits behind, which n1 then keeps."""
+        return [d for d in second.status()["drift"] if not d.get("is_diverged")]
     labs.wait_for("the environments to be the only drift", lambda: [
-        (d["name"], d["do"].rpartition(": ")[2]) for d in second.status()["drift"]
-    ] == [(n1.name, f"hactl declare {second.ip}")], 30)
+        (d["name"], d["do"].rpartition(": ")[2]) for d in drift()
+    ] == [(n1.name, f"hactl declare {second.ip}")], 30, saw=drift)
     lab.hactl("declare", second.ip, check=True)
-    labs.wait_for("that advice to end it", lambda: not second.status()["drift"], 30)
+    labs.wait_for("that advice to end it", lambda: not drift(), 30, saw=drift)
     control = f"{second.pgdata}/global/pg_control"
     server = second.postmaster()  # a checkpoint without that file ends it, too
     os.rename(control, f"{control}.away")
