@@ -423,10 +423,19 @@ def an_image_is_rolled_out_with_hand_over(stack, note, _is_full):
     wait_gateways(stack, stack.wait_primary())
 
 
+def use_auto(stack):
+    """A slice of the suite may lack the scenario that has turned it on."""
+    if stack.failover != "auto":
+        stack.wait_ready()
+        update(stack, "--env-add", "HA_FAILOVER=auto")
+        wait_update(stack, "completed")
+        stack.failover = "auto"
+
+
 @scenario
 def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full):
     """auto: the best standby takes over by itself. A gateway is lost too, and the other follows."""
-    check(stack.failover == "auto", "the scenario before left the cluster under auto")
+    use_auto(stack)
     wait_gateways(stack, stack.wait_ready())
     old, third = sorted(stack.gateway_nodes(), key=lambda n: n is not stack.wait_primary())
     if old is not stack.wait_primary():
@@ -456,6 +465,7 @@ def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full
 @scenario
 def a_node_that_is_cut_off_is_no_second_primary_and_finds_back(stack, note, _is_full):
     """The primary's node is cut off: it stops within its lease; Swarm restarts a healthy task."""
+    use_auto(stack)
     old = stack.wait_ready()
     writers = stack.write()
     writers.wait_acks(labs.boottime_ns(), old.ip)
