@@ -114,8 +114,9 @@ wal_without_reign(const struct core *core)
     const struct pg_facts *pg = &core->pg;
     const bool is_at_end = pg->run == PG_RUN_UP && pg->is_in_recovery && !pg->is_reading_wal &&
                            pg->sysid == core->state.sysid && pg->lineage == core->state.lineage;
+    const uint64_t end_lsn = is_at_end ? pg->lsn : core->mile.offer.end_lsn;
 
-    return (struct own_wal){is_at_end ? pg->lsn : core->mile.offer.end_lsn, UINT64_MAX};
+    return (struct own_wal){core->whole.has_served ? 0 : end_lsn, UINT64_MAX};
 }
 
 void
@@ -135,8 +136,7 @@ whole_watch(struct core *core, struct effect_list *fx)
         upgrade_is_live(s)) {
         return;
     }
-    const struct own_wal own =
-        core->whole.has_served ? (struct own_wal){0} : wal_without_reign(core);
+    const struct own_wal own = wal_without_reign(core);
     const struct others o = ask_others(core, all, own);
 
     (void)judge(core, fx, &o, own);
@@ -190,8 +190,8 @@ static bool
 compare(struct core *core, struct effect_list *fx)
 {
     const struct mile_verified *read = mile_verify(core, fx);
-    const struct own_wal own =
-        read == NULL ? (struct own_wal){0} : (struct own_wal){read->end_lsn, read->torn_lsn};
+    const struct own_wal own = {read == NULL ? 0 : read->end_lsn,
+                                read == NULL ? 0 : read->torn_lsn};
     struct candidate all[HA_MEMBER_SLOTS];
     const struct others o = ask_others(core, all, own);
     const bool is_unsure = read == NULL || o.silent != NULL || o.slow != NULL;
