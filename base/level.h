@@ -28,7 +28,8 @@
 #define LEVEL_LARGE 6       /* the document holds 4,096 entries instead of 512 */
 #define LEVEL_CONSENT 7     /* who agreed to a loss is on record: store/state/consent.h */
 #define LEVEL_SHORT_LEASE 7 /* members are patient with a slow holder of a short lease */
-#define LEVEL_CURRENT 7     /* the highest that is not made up */
+#define LEVEL_ORIGIN 8      /* the level from which a cluster came is on record: state_origin() */
+#define LEVEL_CURRENT 8     /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
 #define LEVEL_HIGHEST (LEVEL_CURRENT + 1)

@@ -273,6 +273,9 @@ apply_level(struct state *s, const struct command *c)
         !all_speak(s, c->to_level)) {
         return HA_EREFUSED;
     }
+    if (s->level < LEVEL_ORIGIN && c->to_level >= LEVEL_ORIGIN) {
+        s->came_from = s->level;
+    }
     s->level = c->to_level;
     s->level_wish = LEVEL_WISH_AUTO;
     return HA_OK;

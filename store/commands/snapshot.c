@@ -217,6 +217,10 @@ later_level_fields(struct codec io,
     if (s->level >= LEVEL_CONSENT) {
         consent_fields(io, s);
     }
+    if (s->level >= LEVEL_ORIGIN) {
+        codec_u8(io, &s->came_from);
+        (void)codec_check(io, s->came_from < LEVEL_ORIGIN);
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_u64(io, &s->next_said);

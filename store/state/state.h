@@ -176,6 +176,7 @@ struct state {
     uint64_t era;        /* grows when an operator's force cuts the history off; 0 = never */
     uint8_t level;       /* in force: of all that members write to each other; 0 until founded */
     uint8_t level_wish;  /* enum level_wish */
+    uint8_t came_from;   /* level 8: the level before that one; 0 = founded at 8 or later */
 
     struct declaration declaration; /* the wish in force */
     uint64_t generation;            /* of the declaration, grows by one with every change */
@@ -246,6 +247,16 @@ void state_init(struct state *state);
 
 /* The level whose form new commands, snapshots and files have: the lowest before the founding. */
 uint8_t state_level(const struct state *state);
+
+/* Defaults that a later release has changed stay as they were for the clusters that it updates. */
+enum origin {
+    ORIGIN_UNKNOWN = 0,  /* no cluster is founded, or this member has not heard of it yet */
+    ORIGIN_BEFORE_0_3_0, /* updated from 0.2.0 or an earlier release, without a stay at 0.3.0 */
+    ORIGIN_0_3_0,
+    ORIGIN_NEW, /* founded by 0.4.0 or a later release */
+};
+
+enum origin state_origin(const struct state *state);
 
 /* It registered with the first release, whose agents nobody hears, and with no later one yet. */
 bool member_awaits_update(const struct state *state, const struct member *member);

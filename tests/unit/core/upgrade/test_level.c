@@ -113,6 +113,45 @@ a_release_does_not_outlast_its_update(void **unused)
     assert_int_equal(core.state.level_wish, LEVEL_WISH_AUTO);
 }
 
+static void
+a_cluster_remembers_the_release_that_it_came_from(void **unused)
+{
+    static const struct {
+        uint8_t levels[3];
+        enum origin origin;
+    } ways[] = {
+        {{LEVEL_POSITION}, ORIGIN_BEFORE_0_3_0},
+        {{LEVEL_POSITION, LEVEL_ORIGIN}, ORIGIN_BEFORE_0_3_0},
+        {{LEVEL_POSITION, LEVEL_CONSENT, LEVEL_ORIGIN}, ORIGIN_0_3_0},
+        {{LEVEL_CONSENT}, ORIGIN_0_3_0},
+        {{LEVEL_ORIGIN}, ORIGIN_NEW},
+    };
+    static uint8_t bytes[SNAPSHOT_BYTES_MAX];
+    static struct state back;
+
+    (void)unused;
+    for (size_t w = 0; w < sizeof ways / sizeof ways[0]; w++) {
+        scene_healthy(&core, N2);
+        core.state.level = ways[w].levels[0];
+        for (unsigned i = N1; i <= W; i++) {
+            assert_int_equal(register_with(i, NEXT), HA_OK);
+        }
+        for (size_t k = 1; k < 3 && ways[w].levels[k] != 0; k++) {
+            assert_int_equal(apply(COMMAND_LEVEL, ways[w].levels[k]), HA_OK);
+        }
+        const size_t len = snapshot_encode(&core.state, bytes, sizeof bytes);
+
+        assert_int_equal(snapshot_decode(&back, bytes, len), HA_OK);
+        assert_int_equal(state_origin(&back), ways[w].origin);
+        if (core.state.level == LEVEL_ORIGIN) {
+            assert_int_equal(apply(COMMAND_LEVEL, NEXT), HA_OK);
+            assert_int_equal(state_origin(&core.state), ways[w].origin);
+        }
+    }
+    state_init(&back);
+    assert_int_equal(state_origin(&back), ORIGIN_UNKNOWN);
+}
+
 /* Both are in the replicated state: a version that computes others has a different one. */
 static void
 digests_and_ids_are_those_of_level_1(void **unused)
@@ -297,6 +336,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_level_waits_for_the_last_member),
         cmocka_unit_test(a_member_may_go_back_until_then),
+        cmocka_unit_test(a_cluster_remembers_the_release_that_it_came_from),
         cmocka_unit_test(an_operator_keeps_the_way_back_open),
         cmocka_unit_test(a_release_does_not_outlast_its_update),
         cmocka_unit_test(digests_and_ids_are_those_of_level_1),
