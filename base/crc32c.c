@@ -1,43 +1,26 @@
 #include "base/crc32c.h"
 
-/* The table of the reflected polynomial 0x82f63b78 is linear: the entry of a byte is that of its
- * low half XOR that of its high half. */
-static const uint32_t LOW[16] = {
-    0x00000000,
-    0xf26b8303,
-    0xe13b70f7,
-    0x1350f3f4,
-    0xc79a971f,
-    0x35f1141c,
-    0x26a1e7e8,
-    0xd4ca64eb,
-    0x8ad958cf,
-    0x78b2dbcc,
-    0x6be22838,
-    0x9989ab3b,
-    0x4d43cfd0,
-    0xbf284cd3,
-    0xac78bf27,
-    0x5e133c24,
-};
-static const uint32_t HIGH[16] = {
-    0x00000000,
-    0x105ec76f,
-    0x20bd8ede,
-    0x30e349b1,
-    0x417b1dbc,
-    0x5125dad3,
-    0x61c69362,
-    0x7198540d,
-    0x82f63b78,
-    0x92a8fc17,
-    0xa24bb5a6,
-    0xb21572c9,
-    0xc38d26c4,
-    0xd3d3e1ab,
-    0xe330a81a,
-    0xf36e6f75,
-};
+#define POLYNOMIAL 0x82f63b78U /* reflected */
+#define SLICES 8
+
+/* Row k has the effect of a byte that k more bytes follow. A primary reads all its WAL since the
+ * last checkpoint before it starts, so eight bytes are taken at a time. */
+static uint32_t table[SLICES][256];
+
+__attribute__((constructor)) static void
+fill_table(void)
+{
+    for (uint32_t byte = 0; byte < 256; byte++) {
+        uint32_t crc = byte;
+
+        for (int bit = 0; bit < 8 * SLICES; bit++) {
+            crc = crc >> 1 ^ ((crc & 1) != 0 ? POLYNOMIAL : 0);
+            if (bit % 8 == 7) {
+                table[bit / 8][byte] = crc;
+            }
+        }
+    }
+}
 
 uint32_t
 crc32c(uint32_t crc, const void *data, size_t len)
@@ -45,9 +28,13 @@ crc32c(uint32_t crc, const void *data, size_t len)
     const uint8_t *at = data;
 
     crc = ~crc;
-    for (size_t i = 0; i < len; i++) {
-        crc ^= at[i];
-        crc = LOW[crc & 15] ^ HIGH[crc >> 4 & 15] ^ (crc >> 8);
+    for (; len >= SLICES; len -= SLICES, at += SLICES) {
+        crc = table[7][at[0] ^ (crc & 0xff)] ^ table[6][at[1] ^ (crc >> 8 & 0xff)] ^
+              table[5][at[2] ^ (crc >> 16 & 0xff)] ^ table[4][at[3] ^ crc >> 24] ^ table[3][at[4]] ^
+              table[2][at[5]] ^ table[1][at[6]] ^ table[0][at[7]];
+    }
+    for (; len > 0; len--, at++) {
+        crc = table[0][*at ^ (crc & 0xff)] ^ crc >> 8;
     }
     return ~crc;
 }
