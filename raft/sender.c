@@ -249,6 +249,14 @@ subject_of(const struct state *s, const struct command *c, uint64_t proposer)
     }
 }
 
+/* A holder begins its own next reign, and gives up nothing by that. */
+static bool
+is_renewal(const struct state *s, const struct command *c, uint64_t proposer)
+{
+    return state_may_renew(s, proposer) && c->appoint.holder == proposer &&
+           c->appoint.reign == s->reign + 1 && c->appoint.consent == CONSENT_NONE;
+}
+
 const char *
 sender_proposal_fault(const struct raft_node *node,
                       uint64_t id,
@@ -259,8 +267,8 @@ sender_proposal_fault(const struct raft_node *node,
     const uint8_t type = command->type;
 
     /* Who is forced leads, alone. Of a group that is well a recovery would leave one member. */
-    if (type == COMMAND_RECOVER || type == COMMAND_APPOINT || type == COMMAND_LEVEL ||
-        type == COMMAND_MEMBER_ADD || type == COMMAND_MEMBER_REMOVE ||
+    if (type == COMMAND_RECOVER || (type == COMMAND_APPOINT && !is_renewal(s, command, id)) ||
+        type == COMMAND_LEVEL || type == COMMAND_MEMBER_ADD || type == COMMAND_MEMBER_REMOVE ||
         type == COMMAND_MEMBER_REPLACE || type == COMMAND_MEMBER_TURN) {
         return "a command that only the leader gives";
     }

@@ -28,6 +28,7 @@
 #include "agent/core/membership/rules_restored.h"
 #include "agent/core/primary/rules_holder.h"
 #include "agent/core/replication/copies.h"
+#include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/rules_postgres.h"
 #include "agent/core/site/rules_site.h"
@@ -43,8 +44,10 @@
 #include "agent/core/view/promise.h"
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/server.h"
+#include "agent/core/wal/rules_digest.h"
 #include "agent/core/wal/rules_mile.h"
 #include "agent/core/wal/rules_position.h"
+#include "agent/core/wal/rules_unasked.h"
 #include "agent/core/wal/rules_whole.h"
 #include "base/require.h"
 
@@ -81,7 +84,8 @@ core_init(struct core *core,
         core->rebuild.machine = (struct machine){.state = REBUILD_DUE, .since = now};
         (void)snprintf(core->rebuild.why,
                        sizeof core->rebuild.why,
-                       "its history was abandoned by a forced recovery");
+                       durable->parted_lsn != 0 ? REBUILD_WHY_PARTED
+                                                : "its history was abandoned by a forced recovery");
     }
     promise_init(&core->promise, durable, now);
     lease_reset(&core->lease, 0);
@@ -469,6 +473,9 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         rules_declare(core, fx);
         admission_step(core, fx);
         copies_watch(core);
+        max_lag_watch(core);
+        unasked_watch(core, fx);
+        digest_watch(core, fx);
         whole_watch(core, fx);
         governor_step(core, fx);
         rules_consent(core, fx);

@@ -92,8 +92,10 @@ core_lib = static_library('core',
   'view/tags.c',
   'view/view.c',
   'wal/governor_mile.c',
+  'wal/rules_digest.c',
   'wal/rules_mile.c',
   'wal/rules_position.c',
+  'wal/rules_unasked.c',
   'wal/rules_whole.c',
   dependencies: [gateway_plan_dep, store_dep])
 core_dep = declare_dependency(link_with: core_lib, dependencies: [gateway_plan_dep, store_dep])

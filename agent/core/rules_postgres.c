@@ -26,6 +26,7 @@
 #include "agent/core/view/readers.h"
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_mile.h"
+#include "agent/core/wal/rules_whole.h"
 #include "base/err.h"
 
 void
@@ -89,6 +90,7 @@ postgres_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc, 
     case PG_OP_START_PRIMARY:
     case PG_OP_START_STANDBY:
         server_note_start(core, rc, text);
+        whole_on_started(core, rc);
         break;
     case PG_OP_PROMOTE:
         if (rc != HA_OK && core_is_holder(core)) {

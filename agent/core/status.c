@@ -15,6 +15,7 @@
 #include "agent/core/view/promise.h"
 #include "agent/core/view/readers.h"
 #include "agent/core/view/tags.h"
+#include "agent/core/wal/rules_digest.h"
 #include "base/beat.h"
 #include "base/next_level.h"
 #include "base/require.h"
@@ -103,6 +104,22 @@ vacated_lsn(const struct core *core)
     return core->vacate.final_lsn;
 }
 
+/* A note stands until the disk has its end: a restart would bring it back. */
+static void
+fill_comparison(const struct core *core, struct status *st)
+{
+    const struct state *s = &core->state;
+    const struct durable *d = core->durable.unasked != 0 ? &core->durable : &core->durable_saved;
+
+    st->has_lost_wal = s->opened_reign != 0 && core->whole.lacking_reign == s->opened_reign;
+    st->heard_reign = core->heard.reign;
+    st->heard_lsn = core->heard.lsn;
+    st->wal_digest = digest_said(core);
+    st->unasked = core->durable.unasked | core->durable_saved.unasked;
+    st->unasked_lsn = d->unasked_lsn;
+    st->answered_lsn = core->unasked.answered_lsn;
+}
+
 static void
 fill(const struct core *core, struct status *st)
 {
@@ -154,7 +171,7 @@ fill(const struct core *core, struct status *st)
     st->level = s->level;
     st->is_quiet = mono_before(core->now, core->promise.quiet_until);
     st->vacated_lsn = vacated_lsn(core);
-    st->has_lost_wal = s->opened_reign != 0 && core->whole.lacking_reign == s->opened_reign;
+    fill_comparison(core, st);
     st->mile_offer = core->mile.offer;
     if (st->mile_offer.reign == 0) { /* what it would offer */
         st->mile_offer.most_bytes = core->config.mile_bytes;
@@ -188,6 +205,13 @@ is_mile_news(const struct status *old, const struct status *st)
            old->mile_taken.failed_reign != st->mile_taken.failed_reign;
 }
 
+static bool
+is_comparison_news(const struct status *old, const struct status *st)
+{
+    return old->has_lost_wal != st->has_lost_wal || old->wal_digest.lsn != st->wal_digest.lsn ||
+           old->unasked != st->unasked || old->answered_lsn != st->answered_lsn;
+}
+
 /* True when somebody may be waiting for the difference. */
 static bool
 is_news(const struct core *core, const struct status *old, const struct status *st)
@@ -207,8 +231,7 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->pg.prepares_gateways != st->pg.prepares_gateways ||
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||
            old->pg.replay != st->pg.replay || old->pg.reads != st->pg.reads ||
-           old->pg.is_reading_wal != st->pg.is_reading_wal ||
-           old->has_lost_wal != st->has_lost_wal ||
+           old->pg.is_reading_wal != st->pg.is_reading_wal || is_comparison_news(old, st) ||
            strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
            damage_is_known(&old->pg) != damage_is_known(&st->pg) ||
            (core->is_watched &&

@@ -395,8 +395,9 @@ apply_appoint(struct state *s, const struct command *c)
 {
     struct member *m = member_entry(s, c->appoint.holder);
 
-    if (s->cluster_id == 0 || s->is_paused || c->appoint.reign != s->reign + 1 || m == NULL ||
-        !member_is_current(m) || m->kind != MEMBER_DATABASE) {
+    if (s->cluster_id == 0 || (s->is_paused && !state_may_renew(s, c->appoint.holder)) ||
+        c->appoint.reign != s->reign + 1 || m == NULL || !member_is_current(m) ||
+        m->kind != MEMBER_DATABASE) {
         return HA_EREFUSED;
     }
     if (c->appoint.epoch != s->sync_epoch) {

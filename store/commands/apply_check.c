@@ -171,7 +171,7 @@ check_appointed(const struct state *a, const struct state *b)
     const struct member *holder = state_member(b, b->holder);
 
     ENSURE(holder != NULL && member_is_current(holder), "a member on its way out holds no reign");
-    ENSURE(!a->is_paused, "while a cluster is paused nobody is appointed");
+    ENSURE(!a->is_paused || b->holder == a->holder, "a paused cluster gets no other holder");
     ENSURE(!b->is_vacant && !b->is_opened, "a reign begins with neither a lease nor a timeline");
     ENSURE(b->acted_generation == b->generation, "an appointment answers the newest declaration");
     ENSURE(b->history[b->n_history - 1].holder == b->holder, "INV-2: history names the holder");

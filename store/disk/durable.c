@@ -48,6 +48,11 @@ durable_fields(struct codec io, struct durable *d)
         codec_text(io, d->dead[i], sizeof d->dead[i]);
     }
     codec_u64(io, &d->boots);
+    if (d->level >= LEVEL_UNASKED) {
+        codec_u64(io, &d->unasked);
+        codec_u64(io, &d->unasked_lsn);
+        codec_u64(io, &d->parted_lsn);
+    }
 #ifdef HA_TEST_NEXT_LEVEL /* the made-up level has one field more */
     if (d->level > LEVEL_CURRENT) {
         uint64_t inverse = ~d->nonce;

@@ -52,6 +52,11 @@ struct durable {
     uint32_t n_dead;    /* whom the operator named */
     char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
 
+    /* From level 8 on: WAL that differs within one timeline (agent/core/wal/rules_unasked.h). */
+    uint64_t unasked;     /* members without whose word this one went on; bit i = members[i] */
+    uint64_t unasked_lsn; /* from there */
+    uint64_t parted_lsn;  /* with must_copy: the own WAL is not the cluster's from there on */
+
     uint64_t boots; /* starts of this agent: the upper half of every seq and proposal counter */
 };
 

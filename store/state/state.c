@@ -343,6 +343,15 @@ state_timeline_writer(const struct state *state)
 }
 
 bool
+state_may_renew(const struct state *state, uint64_t id)
+{
+    const struct member *m = state_member(state, id);
+
+    return state->level >= LEVEL_UNASKED && id == state->holder && !state->is_vacant && m != NULL &&
+           member_is_current(m) && m->kind == MEMBER_DATABASE;
+}
+
+bool
 state_is_accepting(const struct state *state)
 {
     return state->holder == 0 && state->opened_reign != 0 && !state->is_opened;

@@ -307,6 +307,9 @@ reign_left_bytes(const struct reign_row *row)
                : 0;
 }
 
+/* From level 8 on, a holder may appoint itself again, also while the cluster is paused. */
+bool state_may_renew(const struct state *state, uint64_t id);
+
 /* The newest reign is that of an `accept`: nobody was appointed since. */
 bool state_is_accepting(const struct state *state);
 

@@ -77,6 +77,23 @@ rebuild_make_due(struct core *core, struct effect_list *fx, const char *why)
     (void)snprintf(core->rebuild.why, sizeof core->rebuild.why, "%s", why);
 }
 
+void
+rebuild_part(struct core *core, struct effect_list *fx, uint64_t lsn, const char *why)
+{
+    if (core->durable.parted_lsn == 0) {
+        effect_log_rule(fx, "parted", RULE_WAL_PARTED, why);
+        durable_part(core, lsn);
+        rebuild_make_due(core, fx, REBUILD_WHY_PARTED);
+    }
+}
+
+bool
+rebuild_has_run_by_hand(const struct core *core)
+{
+    return rejoin_was_started_by_hand(&core->state, &core->pg, core->config.address) ||
+           (core->durable.parted_lsn != 0 && core->pg.data == PG_DATA_PRIMARY);
+}
+
 static void
 is_over(struct core *core, struct effect_list *fx)
 {

@@ -12,6 +12,14 @@ extern const struct machine_table REBUILD_MACHINE;
 void rebuild_make_due(struct core *core, struct effect_list *fx, const char *why);
 void rebuild_is_needless(struct core *core, struct effect_list *fx);
 
+#define REBUILD_WHY_PARTED "its WAL differs from the cluster's within one timeline"
+
+/* No history file shows that fork, which lies at `lsn` at the latest. The data never run again. */
+void rebuild_part(struct core *core, struct effect_list *fx, uint64_t lsn, const char *why);
+
+/* The stopped data were a primary's while no agent ran them. */
+bool rebuild_has_run_by_hand(const struct core *core);
+
 /* The primary serves and this standby does not stream from it; if that lasts a copy is due. */
 void rebuild_note_stream(struct core *core, struct effect_list *fx, bool is_cut_off);
 

@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #include "agent/core/io/health.h"
+#include "agent/core/io/mile_facts.h"
 #include "agent/core/io/pg_facts.h"
 #include "base/death.h"
 #include "base/err.h"
@@ -98,6 +99,8 @@ struct status {
     struct mile_offer mile_offer;
     struct mile_order mile_order;
     struct mile_taken mile_taken;
+
+    struct wal_digest wal_digest;
 };
 
 /* "I belong to no cluster, or am out of touch with mine. What do you know of one, and of me?" */

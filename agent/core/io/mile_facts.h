@@ -26,14 +26,17 @@ enum mile_job_kind {
     MILE_JOB_READ,    /* a piece, which is synced first */
     MILE_JOB_WRITE,   /* a piece, into the WAL of a running standby, synced */
     MILE_JOB_VERIFY,  /* how far a recovery would get */
+    MILE_JOB_DIGEST,  /* of the last records before a position */
 };
 
 struct mile_job {
     uint8_t kind; /* enum mile_job_kind */
     uint32_t timeline;
+    uint32_t later_timeline; /* DIGEST: its first segment may be the only file with that place */
     /* MEASURE, VERIFY: a record begins here. READ, WRITE: the standby has the WAL up to here. */
     uint64_t from_lsn;
-    /* MEASURE: all up to here was flushed, or 0. READ: no further. WRITE: where the piece ends. */
+    /* MEASURE: all up to here was flushed, or 0. READ: no further. WRITE: where the piece ends.
+     * DIGEST: the position. */
     uint64_t to_lsn;
     bool is_last; /* WRITE: recovery is woken afterwards */
     const uint8_t
@@ -47,6 +50,15 @@ struct mile_result {
     uint64_t torn_lsn;    /* VERIFY: pages of a torn last record reach up to here */
     const uint8_t *bytes; /* READ */
     uint32_t len;
+    uint32_t crc; /* DIGEST: 0 = the records cannot be read */
+};
+
+/* Equal WAL has equal digests at a position. */
+struct wal_digest {
+    uint64_t lsn; /* 0 = there is none */
+    uint32_t timeline;
+    uint32_t crc;     /* 0 = the records cannot be read */
+    bool is_question; /* in a status: the others are to answer with theirs */
 };
 
 #endif

@@ -71,6 +71,14 @@ vacate_begin(struct core *core, struct effect_list *fx, uint64_t final_lsn, cons
     lease_revoke(core, fx);
 }
 
+void
+vacate_renew(struct core *core, struct effect_list *fx, uint64_t end_lsn, const char *why)
+{
+    vacate_begin(core, fx, 0, why);
+    core->vacate.renewed_reign = core->state.reign + 1;
+    core->vacate.renewed_lsn = end_lsn;
+}
+
 /* The lease of a reign that follows has never opened the fence (INV-13), so the standby may go on
  * running. Without a release the first primary would wait for a whole lease. */
 void
@@ -134,6 +142,21 @@ release_followed(struct core *core, struct effect_list *fx)
     }
 }
 
+/* The holder has all that it had before, so no gate is passed. */
+static void
+propose_renewal(struct core *core, struct effect_list *fx)
+{
+    struct command c = {.type = COMMAND_APPOINT};
+
+    c.appoint.reign = core->vacate.renewed_reign;
+    c.appoint.holder = core->durable.id;
+    c.appoint.epoch = core->state.sync_epoch;
+    c.appoint.wall_ms = core->wall_ms;
+    c.appoint.lsn = core->vacate.renewed_lsn;
+    (void)snprintf(c.appoint.why, sizeof c.appoint.why, "%s", core->vacate.why);
+    (void)effect_propose(core, fx, &c);
+}
+
 void
 rules_vacate(struct core *core, struct effect_list *fx)
 {
@@ -151,6 +174,10 @@ rules_vacate(struct core *core, struct effect_list *fx)
     if (core->vacate.machine.state != VACATE_LOG) {
         send_release(core, fx, s->reign);
         move(core, fx, VACATE_LOG);
+    }
+    if (core->vacate.renewed_reign == s->reign + 1 && state_may_renew(s, core->durable.id)) {
+        propose_renewal(core, fx);
+        return;
     }
     struct command c = {.type = COMMAND_VACATE};
 

@@ -12,6 +12,9 @@ extern const struct machine_table VACATE_MACHINE;
  * record is, or 0 when that is not known. */
 void vacate_begin(struct core *core, struct effect_list *fx, uint64_t final_lsn, const char *why);
 
+/* The same, and it appoints itself again, with WAL up to `end_lsn`: for a new timeline. */
+void vacate_renew(struct core *core, struct effect_list *fx, uint64_t end_lsn, const char *why);
+
 /* Before `next` becomes the state: a promotion ends the standby leader's reign. */
 void vacate_on_state(struct core *core, struct effect_list *fx, const struct state *next);
 

@@ -151,6 +151,16 @@ is_half_promoted(const struct core *core)
            s->opened_reign != 0 && pg->control_timeline <= s->timeline;
 }
 
+/* It has appointed itself again, and begins the new timeline as any standby does. */
+static bool
+is_renewing(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return core->vacate.renewed_reign == s->reign && !s->is_opened &&
+           core->pg.data == PG_DATA_PRIMARY && core->pg.control_timeline == s->timeline;
+}
+
 /* A server that cannot start keeps its reign under `declared`, until another is declared: a planned
  * switchover would wait for it. */
 bool
@@ -226,7 +236,8 @@ holder_stopped(struct core *core, struct effect_list *fx)
     if (position_gives_way(core, fx)) {
         return;
     }
-    switch (is_half_promoted(core) ? PG_DATA_STANDBY : (enum pg_data)core->pg.data) {
+    switch (is_half_promoted(core) || is_renewing(core) ? PG_DATA_STANDBY
+                                                        : (enum pg_data)core->pg.data) {
     case PG_DATA_EMPTY:
         if (core->state.sysid == 0) {
             found_data(core, fx);

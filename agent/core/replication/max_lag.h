@@ -13,4 +13,11 @@ uint64_t max_lag_written_lsn(const struct core *core);
 /* In bytes, for decisions that need a limit even where HA_MAX_LAG sets none. */
 uint64_t max_lag_or_default(const struct core *core);
 
+/* Notes the primary's position, which outlasts that primary's next status. */
+void max_lag_watch(struct core *core);
+
+/* The highest position that a member has heard from the primary of the newest reign, or 0. The
+ * members in `without` (bit i = members[i]) do not count. */
+uint64_t max_lag_heard_lsn(const struct core *core, uint64_t without);
+
 #endif

@@ -322,12 +322,18 @@ leases_alone(const struct core *core)
     return lease_renew_quorum((unsigned)state_count_voters(&core->state)) <= 1;
 }
 
+bool
+sync_lets_start_alone(const struct core *core)
+{
+    return !is_synchronous(core) && leases_alone(core);
+}
+
 /* What this member remembers of the log from before its start may be older than the record that it
  * has itself made, and may not even know that commits are to wait. */
 bool
 sync_is_ready(struct core *core, struct effect_list *fx)
 {
-    if (!sync_has_spoken(core) && (is_synchronous(core) || !leases_alone(core))) {
+    if (!sync_has_spoken(core) && !sync_lets_start_alone(core)) {
         speak(core, fx);
         return false;
     }

@@ -29,4 +29,7 @@ bool sync_is_frozen(const struct core *core);
  * been applied here. */
 bool sync_has_spoken(const struct core *core);
 
+/* The primary of this cluster may start again without a word with the log. */
+bool sync_lets_start_alone(const struct core *core);
+
 #endif

@@ -22,6 +22,8 @@
 #include "agent/core/view/readers.h"
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_mile.h"
+#include "agent/core/wal/rules_unasked.h"
+#include "agent/core/wal/rules_whole.h"
 #include "base/require.h"
 
 #define DIVERGED "it has WAL that is not in the cluster's history"
@@ -130,12 +132,15 @@ standby_stopped(struct core *core, struct effect_list *fx)
         if (rebuild_is_due(core)) {
             rebuild_put_off(core, fx);
         }
+        if (!whole_allows_standby(core, fx)) {
+            break;
+        }
         if (core->server.start_failures >= START_FAILURES_MAX) {
             core_explain(core, fx, RULE_STANDBY_DOES_NOT_START, core->server.start_why);
         } else {
             core_explain(core, fx, RULE_STARTING_STANDBY, why);
         }
-        start(core, fx, from == NULL ? "" : from);
+        start(core, fx, from == NULL || unasked_bars_stream(core) ? "" : from);
         break;
     case REJOIN_REWIND:
         rebuild_step(core, fx, rejoin_rung_next(core), from, why);
@@ -401,6 +406,11 @@ follow(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_NO_PRIMARY);
         return;
     }
+    if (unasked_bars_stream(core)) {
+        rebuild_note_stream(core, fx, false);
+        core_explain(core, fx, RULE_AWAITS_PRIMARYS_AGENT);
+        return;
+    }
     const char *source = core_is_standby_leader(core) ? from : cascade_source(core, from);
 
     if (strcmp(core->pg.upstream, source) != 0) {
@@ -450,6 +460,26 @@ must_stop(struct core *core, struct effect_list *fx)
     return true;
 }
 
+/* Forks may lie on one timeline, where neither end of a stream can tell: it would say that it has
+ * what it has not, and commits would be acknowledged because of it. */
+static bool
+leaves_other_history(struct core *core, struct effect_list *fx)
+{
+    if (core->pg.upstream[0] != 0 && mile_has_diverged(core)) {
+        core_explain(core, fx, RULE_DISCONNECTING, core->pg.upstream, DIVERGED);
+        (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
+    } else if (core->durable.parted_lsn != 0) {
+        core_explain(core, fx, RULE_STOPS_FOR_REBUILD, REBUILD_WHY_PARTED);
+        (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
+    } else if (core->pg.upstream[0] != 0 && unasked_bars_stream(core)) {
+        core_explain(core, fx, RULE_AWAITS_PRIMARYS_AGENT);
+        (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
+    } else {
+        return false;
+    }
+    return true;
+}
+
 static void
 standby_up(struct core *core, struct effect_list *fx)
 {
@@ -466,11 +496,7 @@ standby_up(struct core *core, struct effect_list *fx)
         effect_pg_kill(core, fx, "its data directory is gone");
         return;
     }
-    /* Forks may lie on one timeline, where neither end of a stream can tell: it would say that it
-     * has what it has not, and commits would be acknowledged because of it. */
-    if (core->pg.upstream[0] != 0 && mile_has_diverged(core)) {
-        core_explain(core, fx, RULE_DISCONNECTING, core->pg.upstream, DIVERGED);
-        (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
+    if (leaves_other_history(core, fx)) {
         return;
     }
     if (upstream(core) != NULL && rebuild_sees_primary(core) && must_stop(core, fx)) {
@@ -522,7 +548,11 @@ standby_watch_start(struct core *core, struct effect_list *fx)
         core_explain(
             core, fx, RULE_STANDBY_WAITS, "PostgreSQL needs WAL from a primary before it opens");
     }
-    if (from != NULL && strcmp(from, core->standby.started_from) != 0) {
+    if (core->durable.parted_lsn != 0) {
+        effect_pg_kill(core, fx, REBUILD_WHY_PARTED);
+    } else if (unasked_bars_stream(core)) {
+        return;
+    } else if (from != NULL && strcmp(from, core->standby.started_from) != 0) {
         effect_pg_kill(core, fx, "it waits for WAL, and another member is the primary now");
     } else if (core->pg.misses_wal && rebuild_sees_primary(core) && !rebuild_is_put_off(core)) {
         rebuild_make_due(core, fx, WAL_REMOVED);

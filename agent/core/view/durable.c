@@ -80,6 +80,7 @@ durable_forget(struct core *core)
     d->joined = 0;
     d->is_bootstrapped = false;
     d->founded = 0;
+    d->unasked = d->unasked_lsn = 0;
     d->n_founders = 0;
     memset(d->founders, 0, sizeof d->founders);
 }
@@ -157,6 +158,21 @@ void
 durable_set_must_copy(struct core *core, bool must_copy)
 {
     core->durable.must_copy = must_copy;
+    core->durable.parted_lsn = must_copy ? core->durable.parted_lsn : 0;
+}
+
+void
+durable_part(struct core *core, uint64_t lsn)
+{
+    core->durable.must_copy = true;
+    core->durable.parted_lsn = lsn;
+}
+
+void
+durable_set_unasked(struct core *core, uint64_t members, uint64_t lsn)
+{
+    core->durable.unasked = members;
+    core->durable.unasked_lsn = lsn;
 }
 
 void

@@ -40,6 +40,11 @@ void durable_recovered(struct core *core);
 /* Its data lived on in a history that was cut off: only a base backup makes them the cluster's. */
 void durable_set_must_copy(struct core *core, bool must_copy);
 
+/* The same for data whose WAL differs from the cluster's, at the latest from `lsn` on. */
+void durable_part(struct core *core, uint64_t lsn);
+
+void durable_set_unasked(struct core *core, uint64_t members, uint64_t lsn);
+
 /* Writes the record when it differs from the disk's, one write at a time. */
 void durable_persist(struct core *core, struct effect_list *fx);
 

@@ -121,6 +121,8 @@ struct vacate {
     uint64_t final_lsn;
     struct mono begun_at; /* when a reign was last given back; 0 = never */
     char why[HA_WHY_MAX];
+    uint64_t renewed_reign;  /* this member appoints itself for that reign, */
+    uint64_t renewed_lsn;    /* with so much WAL */
     uint64_t followed_reign; /* ended by a promotion; its release waits for the disk. 0 = none */
 };
 
@@ -333,6 +335,8 @@ struct mile {
     struct mile_job measure; /* until it has begun */
     char asker[HA_ADDRESS_MAX];
     struct mile_verified verified;
+    struct wal_digest digest; /* that was asked for last, */
+    bool has_digest;          /* and has been read */
 
     struct mile_taken taken;
     uint32_t taken_timeline;
@@ -362,7 +366,11 @@ struct copy {
 
 struct position_part {
     struct mono proposed_at;
-    uint64_t behind;       /* the standbys that were away or lagged then; bit i = members[i] */
+    uint64_t behind;     /* the standbys that were away or lagged then; bit i = members[i] */
+    uint64_t first_lsn;  /* of this run of the primary; 0 = it does not run */
+    uint64_t sample_lsn; /* its position a moment ago, */
+    struct mono sample_at;
+    bool is_one_late;      /* and whether a standby lacked the sample before that one */
     uint64_t replay_reign; /* under which replay was seen, */
     uint64_t replay_lsn;   /* at this position, */
     struct mono replayed_at;
@@ -373,8 +381,27 @@ struct position_part {
 struct whole {
     bool has_served;                /* as a primary, since this agent started */
     struct mono since;              /* the comparison began then; 0 = none is under way */
-    uint64_t passed_checkpoint_lsn; /* of the data that may be started in place */
+    uint64_t passed_checkpoint_lsn; /* of the data that may be started, until a start fails */
     uint64_t lacking_reign;         /* the opened reign of which WAL is missing */
+    bool has_other_records;         /* and other WAL stands in its place */
+};
+
+/* The question about the content of the own WAL. */
+struct digest_part {
+    uint64_t checkpoint_lsn; /* of the stopped data that it is about */
+    uint64_t asked_lsn;      /* 0 = there is none */
+    struct mono asked_at;
+};
+
+struct unasked_part {
+    struct mono noticed_at; /* from then on a member that hears this one knows its note */
+    uint64_t answered_lsn;  /* of another member's note */
+};
+
+/* The position that a primary has reported last. */
+struct heard {
+    uint64_t reign;
+    uint64_t lsn;
 };
 
 /* What the log refused, until something else of that kind is said. */

@@ -165,6 +165,9 @@ struct core {
     struct copy copies[HA_MEMBER_SLOTS];
     struct position_part position; /* rules_position.c */
     struct whole whole;            /* rules_whole.c */
+    struct digest_part digest;     /* rules_digest.c */
+    struct unasked_part unasked;   /* rules_unasked.c */
+    struct heard heard;            /* max_lag.c */
     struct consent_part consent;   /* rules_consent.c */
     struct accept_part accept;     /* rules_accept.c */
     struct gateways_view gateways; /* rules_gateway.c */

@@ -31,7 +31,7 @@ begin_job(struct core *core, struct effect_list *fx, struct mile_job job)
     core->mile.job = job.kind;
     core->mile.job_at = core->now;
     core->mile.is_job_void = false;
-    job.timeline = core->state.timeline;
+    job.timeline = job.timeline != 0 ? job.timeline : core->state.timeline;
     effect_push(fx, EFFECT_PG_MILE)->pg_mile = job;
 }
 
@@ -52,6 +52,13 @@ is_converting(const struct core *core)
     return core->upgrade.disk.stage >= STAGE_CONVERTING || core->upgrade.job == JOB_CONVERT;
 }
 
+/* Its files bear the names of the cluster's, and have other records. */
+static bool
+is_own_history(const struct core *core)
+{
+    return rejoin_was_reset(&core->state, &core->pg) || core->durable.parted_lsn != 0;
+}
+
 /* Its server wrote the newest recorded timeline, and no process of it is left. */
 static bool
 is_offer_due(const struct core *core)
@@ -62,8 +69,7 @@ is_offer_due(const struct core *core)
            core->pg.data == PG_DATA_PRIMARY && core->pg.was_primary && core->mile.dead.reign == 0 &&
            core->config.mile_bytes != 0 && s->site.follows_from == 0 && !is_converting(core) &&
            core->durable.id != 0 && state_timeline_writer(s) == core->durable.id &&
-           is_on_newest_timeline(core, core->pg.control_timeline) &&
-           !rejoin_was_reset(s, &core->pg);
+           is_on_newest_timeline(core, core->pg.control_timeline) && !is_own_history(core);
 }
 
 /* As a standby the server adds nothing to its timeline, and its files stay what they are. */
@@ -83,7 +89,7 @@ offer_step(struct core *core, struct effect_list *fx)
     const struct state *s = &core->state;
     struct mile *m = &core->mile;
 
-    if (m->dead.reign != 0 && (!is_wal_untouched(core) || rejoin_was_reset(s, &core->pg))) {
+    if (m->dead.reign != 0 && (!is_wal_untouched(core) || is_own_history(core))) {
         m->dead = (struct mile_offer){0};
         m->offer = m->dead;
         m->is_job_void = m->is_job_void || m->job != MILE_JOB_WRITE;
@@ -135,10 +141,47 @@ mile_verify(struct core *core, struct effect_list *fx)
     }
     if (m->job == MILE_JOB_NONE) {
         m->verified = (struct mile_verified){.checkpoint_lsn = core->pg.checkpoint_lsn};
-        begin_job(
-            core, fx, (struct mile_job){.kind = MILE_JOB_VERIFY, .from_lsn = core->pg.redo_lsn});
+        begin_job(core,
+                  fx,
+                  (struct mile_job){.kind = MILE_JOB_VERIFY,
+                                    .timeline = core->pg.control_timeline,
+                                    .from_lsn = core->pg.redo_lsn});
     }
     return NULL;
+}
+
+void
+mile_forget_verified(struct core *core)
+{
+    core->mile.verified = (struct mile_verified){0};
+}
+
+const struct wal_digest *
+mile_digest(struct core *core, struct effect_list *fx, uint32_t timeline, uint64_t lsn)
+{
+    struct mile *m = &core->mile;
+
+    if (m->digest.lsn == lsn && m->digest.timeline == timeline) {
+        return m->has_digest ? &m->digest : NULL;
+    }
+    if (m->job == MILE_JOB_NONE) {
+        m->digest = (struct wal_digest){.lsn = lsn, .timeline = timeline};
+        m->has_digest = false;
+        begin_job(core,
+                  fx,
+                  (struct mile_job){.kind = MILE_JOB_DIGEST,
+                                    .timeline = timeline,
+                                    .later_timeline = core->pg.timeline,
+                                    .to_lsn = lsn});
+    }
+    return NULL;
+}
+
+void
+mile_forget_digest(struct core *core)
+{
+    core->mile.digest = (struct wal_digest){0};
+    core->mile.has_digest = false;
 }
 
 /* A witness has no right to the data. A question that finds a job under way is asked again. */
@@ -401,6 +444,9 @@ mile_on_result(struct core *core, struct effect_list *fx, const struct mile_resu
         core->mile.verified.end_lsn = result->rc == HA_OK ? result->end_lsn : 0;
         core->mile.verified.torn_lsn = result->torn_lsn;
         core->mile.verified.is_done = true;
+    } else if (core->mile.job == MILE_JOB_DIGEST) {
+        core->mile.digest.crc = result->rc == HA_OK ? result->crc : 0;
+        core->mile.has_digest = core->mile.digest.lsn != 0;
     }
     core->mile.job = MILE_JOB_NONE;
     if (job == MILE_JOB_MEASURE) {

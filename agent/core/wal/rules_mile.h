@@ -30,5 +30,11 @@ bool mile_has_diverged(const struct core *core);
 /* Has the WAL of the own stopped primary read, from where its recovery would begin. NULL until that
  * is done. */
 const struct mile_verified *mile_verify(struct core *core, struct effect_list *fx);
+void mile_forget_verified(struct core *core);
+
+/* Of the own WAL at that place. NULL while it is read. */
+const struct wal_digest *
+mile_digest(struct core *core, struct effect_list *fx, uint32_t timeline, uint64_t lsn);
+void mile_forget_digest(struct core *core);
 
 #endif

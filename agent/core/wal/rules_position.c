@@ -11,6 +11,7 @@
 #include "store/state/voters.h"
 
 #define EVERY_MS 1000
+#define SAMPLE_MS 1500 /* a standby at rest has reported a position by then */
 #define STEP_BYTES_MAX (1U << 20)
 #define AT_END_MS 1000 /* recovery looks into pg_wal again several times meanwhile */
 #define STILL_MS 5000
@@ -112,6 +113,29 @@ writes_alone(const struct core *core)
     return has_standby;
 }
 
+/* A synchronous commit that one standby lacks rests on the primary's disk and one other member. */
+static bool
+is_one_late(struct core *core)
+{
+    const struct state *s = &core->state;
+    struct position_part *p = &core->position;
+
+    if (mono_sub(core->now, p->sample_at) < SAMPLE_MS) {
+        return p->is_one_late;
+    }
+    p->is_one_late = false;
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        if (s->sync_count != 0 && is_voting_standby(core, m)) {
+            const struct peer_view *peer = core_peer(core, m->id);
+
+            p->is_one_late |= !peer_is_fresh(core, peer) || peer->status.pg.lsn < p->sample_lsn;
+        }
+    }
+    p->sample_lsn = core->pg.lsn;
+    p->sample_at = core->now;
+    return p->is_one_late;
+}
+
 /* While all standbys keep up, any of them is within HA_MAX_LAG, and the log is left alone. What the
  * primary writes alone is the loss that an operator may be shown, so all of that is recorded. */
 static void
@@ -122,15 +146,20 @@ record_as_primary(struct core *core, struct effect_list *fx)
     const uint64_t step = eighth < STEP_BYTES_MAX ? eighth : STEP_BYTES_MAX;
     const uint64_t set = behind(core);
     struct position_part *p = &core->position;
+    const bool is_exposed = is_one_late(core) || writes_alone(core);
 
     p->behind &= set;
+    p->first_lsn = p->first_lsn != 0 ? p->first_lsn : core->pg.lsn;
     if (core->pg.lsn <= written || mono_sub(core->now, p->proposed_at) < EVERY_MS ||
         (written != 0 && mono_sub(core->now, core->reign_seen_at) < EVERY_MS)) {
         return;
     }
-    /* The record of an orderly stop vouches for data only until they have been started again. */
-    if (written <= core->state.position.required_lsn || set != p->behind ||
-        (set != 0 && core->pg.lsn - written >= step) || writes_alone(core)) {
+    /* Each run leaves a trace, which shows that a copy of the stopped data before it is old. */
+    const bool is_first = written <= core->state.position.required_lsn ||
+                          (written <= p->first_lsn && core->pg.lsn > p->first_lsn);
+
+    if (is_first || set != p->behind || (set != 0 && core->pg.lsn - written >= step) ||
+        is_exposed) {
         propose(core, fx, core->pg.lsn, false);
         p->behind = p->proposed_at.ms == core->now.ms ? set : p->behind;
     }
@@ -139,6 +168,9 @@ record_as_primary(struct core *core, struct effect_list *fx)
 void
 rules_position(struct core *core, struct effect_list *fx)
 {
+    if (core->pg.run != PG_RUN_UP || core->pg.is_in_recovery) {
+        core->position.first_lsn = 0;
+    }
     if (core->is_exiting || !may_record(core)) {
         return;
     }

@@ -1,21 +1,27 @@
 /*
  * A start in place continues the timeline. If the disk has lost WAL, the server would write other
  * records at positions that standbys have, and no history file would show that fork. So the holder
- * starts in place only if no member has more. Otherwise the holder gives its reign back, and the
- * election finds the best copy and begins a new timeline.
+ * starts in place only if no member has more, or other records. Otherwise the holder gives its reign
+ * back, and the election finds the best copy and begins a new timeline.
  */
 #include "agent/core/wal/rules_whole.h"
 
 #include <string.h>
 
+#include "agent/core/bootstrap/rules_rebuild.h"
 #include "agent/core/lease/rules_vacate.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/copies.h"
+#include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/server.h"
+#include "agent/core/wal/rules_digest.h"
 #include "agent/core/wal/rules_mile.h"
+#include "agent/core/wal/rules_unasked.h"
+#include "base/level.h"
+#include "store/state/sync.h"
 #include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
@@ -57,6 +63,9 @@ struct others {
     bool is_booting;                /* none is heard that has run for longer than the boot grace */
     const struct candidate *silent; /* one that is not heard, or NULL */
     const struct candidate *slow;   /* one that does not know the end of its WAL yet, or NULL */
+    uint64_t unasked;               /* all those; bit i = members[i] */
+    size_t n_heard;
+    const struct candidate *heard[HA_MEMBER_SLOTS];
 };
 
 static struct others
@@ -73,11 +82,19 @@ ask_others(const struct core *core, struct candidate all[HA_MEMBER_SLOTS], struc
         if (!kind_has_database(c->member->kind)) {
             continue;
         }
-        if (!c->is_fresh) {
+        const uint64_t bit = sync_bit(&core->state, c->member->id);
+
+        /* The WAL of a member that has not answered an earlier start may be of another history. */
+        if (!c->is_fresh || (core->durable.unasked & bit) != 0) {
             o.silent = c;
+            o.unasked |= bit;
             continue;
         }
-        o.slow = copies_shows_its_wal(core, c) ? o.slow : c;
+        if (!copies_shows_its_wal(core, c)) {
+            o.slow = c;
+            o.unasked |= bit;
+        }
+        o.heard[o.n_heard++] = c;
         o.has_more |= has_more(core, c, own);
         o.has_data |= rejoin_timeline(&core->state, &c->status->pg) != 0;
     }
@@ -93,16 +110,32 @@ note_lack(struct core *core, struct effect_list *fx, const char *why)
     }
 }
 
+/* The last mile is measured from the last segment on, and so sees behind a damaged record. */
+static const char *
+why_short(const struct core *core, const struct others *o, struct own_wal own)
+{
+    if (o->has_more) {
+        return "a standby has more";
+    }
+    if (lies_beyond(own, core->state.position.written_lsn) ||
+        lies_beyond(own, max_lag_heard_lsn(core, core->durable.unasked))) {
+        return "it had reported more";
+    }
+    return core->mile.offer.end_lsn > own.end_lsn ? "a record is damaged" : NULL;
+}
+
 /* True if the own WAL is known to be less than this member wrote. */
 static bool
 judge(struct core *core, struct effect_list *fx, const struct others *o, struct own_wal own)
 {
     if (rejoin_was_reset(&core->state, &core->pg)) {
         note_lack(core, fx, "pg_resetwal has run on its data");
-    } else if (own.end_lsn != 0 && o->has_more) {
-        note_lack(core, fx, "a standby has more");
-    } else if (own.end_lsn != 0 && lies_beyond(own, core->state.position.written_lsn)) {
-        note_lack(core, fx, "it had reported more");
+        core->whole.has_other_records = true;
+    } else if (core->durable.parted_lsn != 0) {
+        note_lack(core, fx, "they have other records than a standby");
+        core->whole.has_other_records = true;
+    } else if (own.end_lsn != 0 && why_short(core, o, own) != NULL) {
+        note_lack(core, fx, why_short(core, o, own));
     }
     return core->whole.lacking_reign == core->state.opened_reign;
 }
@@ -152,13 +185,20 @@ is_stop_on_record(const struct core *core)
            p->required_lsn == core->pg.checkpoint_lsn + 1 && p->written_lsn == p->required_lsn;
 }
 
-/* Only then is nothing but some seconds lost by giving the reign back. */
+/* Any later run would have raised the position. A new timeline would empty the unlogged tables. */
+static bool
+is_last_stop(const struct core *core)
+{
+    return core->pg.is_shut_down && sync_has_spoken(core) && core->state.level >= LEVEL_POSITION;
+}
+
+/* An election also waits for a member that is still starting. */
 static bool
 would_be_elected(const struct core *core)
 {
     const struct state *s = &core->state;
 
-    return core->raft.leader != 0 && !s->is_paused && !core->status.is_nofailover &&
+    return !s->is_paused && !core->status.is_nofailover &&
            (s->declaration.failover == FAILOVER_AUTO ||
             strcmp(s->declaration.primary, core->config.address) == 0);
 }
@@ -185,6 +225,52 @@ is_reading_too_long(const struct core *core)
     return mono_sub(core->now, core->whole.since) >= most_ms;
 }
 
+/* Why earlier starts have failed matters more. Always false. */
+static bool
+wait_for(struct core *core, struct effect_list *fx, const char *what)
+{
+    if (core->server.start_failures < START_FAILURES_MAX) {
+        core_explain(core, fx, RULE_COMPARING_WAL, what);
+    }
+    return false;
+}
+
+/* False while answers are awaited. Data with other records are noted as parted. */
+static bool
+compare_content(struct core *core, struct effect_list *fx, const struct others *o, uint64_t end_lsn)
+{
+    if (rejoin_was_reset(&core->state, &core->pg) || core->durable.parted_lsn != 0) {
+        return true;
+    }
+    const enum digest_verdict verdict = digest_compare(core, fx, o->heard, o->n_heard, end_lsn);
+
+    if (verdict == DIGEST_DIFFERS) {
+        rebuild_part(core, fx, core->digest.asked_lsn, "it has run without its agent");
+    }
+    return verdict != DIGEST_PENDING || wait_for(core, fx, "the other members");
+}
+
+/* A member that was not asked may have more. Its commits must come to lie behind a fork. */
+static bool
+go_on_without(struct core *core, struct effect_list *fx, const struct others *o, uint64_t end_lsn)
+{
+    static const char WHY[] = "it cannot compare its WAL with every member's";
+
+    if (core->raft.leader == 0) {
+        return (sync_lets_start_alone(core) &&
+                (end_lsn == 0 || unasked_note(core, o->unasked, end_lsn))) ||
+               wait_for(core, fx, "the log");
+    }
+    if (would_be_elected(core)) {
+        vacate_begin(core, fx, 0, WHY);
+    } else if (state_may_renew(&core->state, core->durable.id)) {
+        vacate_renew(core, fx, end_lsn, WHY);
+    } else {
+        return true; /* during an update from an earlier release */
+    }
+    return false;
+}
+
 /* Where pg_wal cannot be read at all, PostgreSQL does not start, and says why. */
 static bool
 compare(struct core *core, struct effect_list *fx)
@@ -194,31 +280,29 @@ compare(struct core *core, struct effect_list *fx)
                                 read == NULL ? 0 : read->torn_lsn};
     struct candidate all[HA_MEMBER_SLOTS];
     const struct others o = ask_others(core, all, own);
-    const bool is_unsure = read == NULL || o.silent != NULL || o.slow != NULL;
 
     if (read == NULL && !is_reading_too_long(core)) {
-        core_explain(core, fx, RULE_COMPARING_WAL, "its own disk");
-        return false;
+        return wait_for(core, fx, "its own disk");
     }
-    if (judge(core, fx, &o, own)) {
-        if (is_unsure || o.has_more || (o.has_data && rejoin_was_reset(&core->state, &core->pg))) {
-            vacate_begin(core, fx, 0, "its data lack WAL that it has written");
-            return false;
-        }
-        return true; /* no member has what is missing */
-    }
-    if (!is_unsure || (read != NULL && (own.end_lsn == 0 || is_stop_on_record(core)))) {
+    if (!judge(core, fx, &o, own) && read != NULL &&
+        (own.end_lsn == 0 || is_stop_on_record(core))) {
         return true;
     }
     if (awaited(core, &o) != NULL) {
-        core_explain(core, fx, RULE_COMPARING_WAL, awaited(core, &o)->member->address);
+        return wait_for(core, fx, awaited(core, &o)->member->address);
+    }
+    if (!compare_content(core, fx, &o, own.end_lsn)) {
         return false;
     }
-    if (would_be_elected(core)) {
-        vacate_begin(core, fx, 0, "it cannot compare its WAL with every member's");
+    if (judge(core, fx, &o, own)) {
+        if (o.unasked == 0 && !o.has_data && core->durable.parted_lsn == 0) {
+            return true; /* these data are the only ones */
+        }
+        vacate_begin(core, fx, 0, "its data lack WAL that it has written");
         return false;
     }
-    return true;
+    return (read != NULL && (o.unasked == 0 || is_last_stop(core))) ||
+           go_on_without(core, fx, &o, own.end_lsn);
 }
 
 /* While the agent runs, the machine keeps what its server wrote. A reset can come at any time. */
@@ -247,4 +331,70 @@ whole_allows_start(struct core *core, struct effect_list *fx)
     w->passed_checkpoint_lsn = core->pg.checkpoint_lsn;
     w->since = (struct mono){0};
     return true;
+}
+
+static bool
+is_accepted(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return state_is_accepting(s) &&
+           strcmp(s->history[s->n_history - 1].holder_address, core->config.address) == 0;
+}
+
+/* Nobody knows how much of the others' WAL on this timeline the accepted data have. */
+static bool
+part_the_others(struct core *core)
+{
+    const struct state *s = &core->state;
+    uint64_t others = 0;
+
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        if (m->id != 0 && m->id != core->durable.id && kind_has_database(m->kind)) {
+            others |= sync_bit(s, m->id);
+        }
+    }
+    core->whole.has_other_records = others != 0 && !unasked_note(core, others, s->fork_lsn + 1);
+    return !core->whole.has_other_records;
+}
+
+/* An election would take such data for the best copy, and a stream would not fit them. */
+bool
+whole_allows_standby(struct core *core, struct effect_list *fx)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+
+    if (core->pg.data != PG_DATA_PRIMARY || whole_is_proven(core)) {
+        return true;
+    }
+    if (is_accepted(core)) {
+        return !core->whole.has_other_records || part_the_others(core);
+    }
+    if (core->whole.since.ms == 0) {
+        core->whole.since = core->now;
+    }
+    const struct mile_verified *read = mile_verify(core, fx);
+    const struct others o = ask_others(core, all, (struct own_wal){UINT64_MAX, UINT64_MAX});
+    const bool is_early = mono_sub(core->now, core->started_at) < HEARD_MS;
+
+    if (is_reading_too_long(core)) {
+        return true;
+    }
+    if (read == NULL) {
+        return wait_for(core, fx, "its own disk");
+    }
+    if (!rebuild_sees_primary(core) && (is_early || o.slow != NULL) && awaited(core, &o) != NULL) {
+        return wait_for(core, fx, awaited(core, &o)->member->address);
+    }
+    return compare_content(core, fx, &o, read->end_lsn) && core->durable.parted_lsn == 0;
+}
+
+void
+whole_on_started(struct core *core, int rc)
+{
+    core->whole.since = (struct mono){0};
+    if (rc != HA_OK) {
+        core->whole.passed_checkpoint_lsn = 0;
+        mile_forget_verified(core);
+    }
 }

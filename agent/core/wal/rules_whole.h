@@ -14,6 +14,13 @@ void whole_watch(struct core *core, struct effect_list *fx);
  * comparison lasts, and when the holder has given the reign back. */
 bool whole_allows_start(struct core *core, struct effect_list *fx);
 
+/* Before data that were a primary's are started as a standby. False while the comparison lasts,
+ * and when they must be replaced. */
+bool whole_allows_standby(struct core *core, struct effect_list *fx);
+
+/* An operator may change the data of a server that has failed to start. */
+void whole_on_started(struct core *core, int rc);
+
 /* The stopped data are known to have all WAL that this member wrote. */
 bool whole_is_proven(const struct core *core);
 

@@ -133,6 +133,21 @@ verify(struct wal *w)
 }
 
 static int
+digest(struct wal *w)
+{
+    const struct pg_wal_pages pages = {w, read_page, w->segment_bytes};
+    struct mile_job *job = &w->work->job;
+    struct mile_result *result = &w->work->result;
+
+    result->crc = pg_wal_digest(&pages, job->to_lsn, &result->end_lsn);
+    if (result->crc == 0 && job->later_timeline > job->timeline) {
+        job->timeline = job->later_timeline;
+        result->crc = pg_wal_digest(&pages, job->to_lsn, &result->end_lsn);
+    }
+    return HA_OK;
+}
+
+static int
 measure(struct wal *w)
 {
     const struct mile_job *job = &w->work->job;
@@ -267,6 +282,7 @@ pg_mile_files_run(struct pg_mile_work *work)
         ENSURE(w.segment_bytes >= PG_WAL_SEGMENT_MIN, "an open pg_wal has a size of segments");
         rc = work->job.kind == MILE_JOB_MEASURE  ? measure(&w)
              : work->job.kind == MILE_JOB_VERIFY ? verify(&w)
+             : work->job.kind == MILE_JOB_DIGEST ? digest(&w)
              : work->job.kind == MILE_JOB_READ   ? read_piece(&w)
                                                  : write_piece(&w);
     }
@@ -276,5 +292,6 @@ pg_mile_files_run(struct pg_mile_work *work)
     if (w.dir != NULL) {
         (void)closedir(w.dir);
     }
+    work->segment_bytes = w.segment_bytes;
     work->result.rc = rc;
 }

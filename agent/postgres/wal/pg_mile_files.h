@@ -23,7 +23,8 @@ struct pg_mile_work {
     struct mile_job job;
     uint8_t *piece; /* READ: room for MILE_PIECE_MAX bytes */
     struct mile_result result;
-    struct err err; /* says why result.rc is not HA_OK */
+    uint32_t segment_bytes; /* as it was found; 0 = pg_wal has no segment */
+    struct err err;         /* says why result.rc is not HA_OK */
 };
 
 void pg_mile_files_run(struct pg_mile_work *work);

@@ -41,6 +41,7 @@ struct reader {
     uint8_t page[PAGE];
     uint64_t at;                /* the next byte */
     uint64_t previous_lsn;      /* of the last whole record; 0 = none was read */
+    uint32_t digest;            /* of all whole records so far */
     uint8_t first[FIRST_BYTES]; /* of the last record, behind its header */
 };
 
@@ -154,6 +155,7 @@ read_record(struct reader *r)
         return TORN;
     }
     r->previous_lsn = lsn;
+    r->digest = crc32c(r->digest, &header.crc, sizeof header.crc);
     r->at = aligned(r->at);
     if (header.manager == 0 && (header.info & INFO_MASK) == INFO_SWITCH) {
         const uint32_t segment = r->pages->segment_bytes;
@@ -224,6 +226,50 @@ pg_wal_recoverable_end(const struct pg_wal_pages *pages, uint64_t redo_lsn, uint
     }
     *torn_lsn = r.at - r.at % PAGE;
     return end_lsn;
+}
+
+/* After a switch the rest of a segment has no pages. */
+static uint64_t
+last_page(struct reader *r, uint64_t first_lsn, uint64_t lsn)
+{
+    uint64_t low = first_lsn / PAGE;
+    uint64_t high = lsn / PAGE;
+
+    if (load(r, lsn)) {
+        return high * PAGE;
+    }
+    while (high - low > 1) {
+        const uint64_t middle = low + (high - low) / 2;
+
+        *(load(r, middle * PAGE) ? &low : &high) = middle;
+    }
+    return low * PAGE;
+}
+
+/* Where the reading begins depends on the content alone, and on no other segment. */
+uint32_t
+pg_wal_digest(const struct pg_wal_pages *pages, uint64_t lsn, uint64_t *end_lsn)
+{
+    struct reader r = {.pages = pages};
+    const uint64_t first_lsn = (lsn - 1) - (lsn - 1) % pages->segment_bytes;
+
+    if (lsn <= pages->segment_bytes || !load(&r, first_lsn)) {
+        return 0;
+    }
+    const uint64_t page_end_lsn = last_page(&r, first_lsn, lsn - 1) + PAGE;
+
+    r.at = last_beginning(&r, first_lsn - 1, page_end_lsn < lsn ? page_end_lsn : lsn);
+    if (r.at < first_lsn) {
+        return 0;
+    }
+    for (enum outcome o = REPLACED; o != WHOLE || r.at < lsn;) {
+        o = read_record(&r);
+        if (o == TORN) {
+            return 0;
+        }
+    }
+    *end_lsn = r.at;
+    return crc32c(r.digest, &r.at, sizeof r.at) | 1;
 }
 
 /* The first record of initdb follows no other either, and lies in segment 1. */

@@ -42,6 +42,12 @@ uint64_t pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint6
 uint64_t
 pg_wal_recoverable_end(const struct pg_wal_pages *pages, uint64_t redo_lsn, uint64_t *torn_lsn);
 
+/*
+ * Of the last records up to the first one that ends at `lsn` or later; *end_lsn is that end. Equal
+ * WAL gives equal digests. 0 if those records are not whole, so that damage is no difference.
+ */
+uint32_t pg_wal_digest(const struct pg_wal_pages *pages, uint64_t lsn, uint64_t *end_lsn);
+
 /* Of the first page of a segment: the position of its first record, if pg_resetwal wrote that. */
 uint64_t pg_wal_begins_anew(const uint8_t page[PG_WAL_PAGE_BYTES]);
 

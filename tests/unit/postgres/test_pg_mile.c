@@ -81,12 +81,13 @@ store(const char *pgdata, uint64_t end_lsn)
 static struct pg_mile_work
 work_of(const char *pgdata, uint8_t kind, uint64_t from_lsn, uint64_t to_lsn)
 {
-    return (struct pg_mile_work){.pgdata = pgdata,
-                                 .uid = getuid(),
-                                 .gid = getgid(),
-                                 .asked_ns = uv_hrtime(),
-                                 .job = {kind, 2, from_lsn, to_lsn, false, NULL, 0},
-                                 .piece = piece};
+    return (struct pg_mile_work){
+        .pgdata = pgdata,
+        .uid = getuid(),
+        .gid = getgid(),
+        .asked_ns = uv_hrtime(),
+        .job = {.kind = kind, .timeline = 2, .from_lsn = from_lsn, .to_lsn = to_lsn},
+        .piece = piece};
 }
 
 static uint64_t
@@ -227,6 +228,55 @@ a_switch_ends_its_segment_and_a_crash_voids_a_record(void **unused)
     assert_int_equal(end_of(0), w.lsn);
 }
 
+static uint32_t
+digest_at(uint64_t lsn)
+{
+    uint64_t end_lsn;
+
+    return pg_wal_digest(&(struct pg_wal_pages){NULL, read_page, SEGMENT}, lsn, &end_lsn);
+}
+
+static void
+a_digest_depends_on_the_records_before_its_position_alone(void **unused)
+{
+    (void)unused;
+    for (uint32_t len = PAGE - 200; len < PAGE - 100; len += 4) {
+        begin_wal();
+        wal_writer_add(&w, len, false);
+        wal_writer_add(&w, 50, false);
+        const uint64_t end = w.lsn;
+        const uint32_t digest = digest_at(end);
+
+        assert_int_not_equal(digest, 0);
+        assert_int_equal(digest_at(end + 8), 0);
+        wal_writer_add(&w, 3 * PAGE, false);
+        assert_int_equal(digest_at(end), digest);
+
+        begin_wal();
+        wal_writer_add(&w, len - 32, false);
+        wal_writer_add(&w, 82, false);
+        wal_writer_add(&w, 50, false);
+        assert_int_not_equal(digest_at(end), 0);
+        assert_int_not_equal(digest_at(end), digest);
+    }
+}
+
+static void
+a_damaged_record_has_no_digest_and_a_switch_has_one(void **unused)
+{
+    (void)unused;
+    wal_writer_add(&w, 5 * PAGE, false);
+    wal_writer_add(&w, 100, false);
+    const uint64_t end = w.lsn;
+
+    wal_writer_add(&w, 24, true);
+    assert_int_not_equal(digest_at(FIRST + SEGMENT), 0);
+    assert_int_not_equal(digest_at(FIRST + SEGMENT), digest_at(end));
+    bytes[end - FIRST - 20] ^= 1;
+    assert_int_equal(digest_at(end), 0);
+    assert_int_equal(digest_at(FIRST + SEGMENT), 0);
+}
+
 static void
 pieces_complete_a_standby_over_segments_that_it_lacks(void **unused)
 {
@@ -350,6 +400,8 @@ main(void)
         TEST(what_an_earlier_use_of_the_file_has_left_is_not_wal),
         TEST(a_recovery_ends_at_a_bad_page_of_any_segment),
         TEST(a_switch_ends_its_segment_and_a_crash_voids_a_record),
+        TEST(a_digest_depends_on_the_records_before_its_position_alone),
+        TEST(a_damaged_record_has_no_digest_and_a_switch_has_one),
         TEST(pieces_complete_a_standby_over_segments_that_it_lacks),
         TEST(a_piece_of_another_history_or_a_late_one_changes_nothing),
         TEST(no_piece_is_written_behind_a_hole),

@@ -122,6 +122,26 @@ without_the_word_of_a_member_a_new_timeline_begins(void **unused)
 }
 
 static void
+a_paused_holder_appoints_itself_for_a_new_timeline(void **unused)
+{
+    (void)unused;
+    begin(3, FAILOVER_DECLARED, SYNC_OFF);
+    agent_give(
+        &lab.nodes[1],
+        &(struct event){.type = EVENT_REQUEST, .request = {.type = REQUEST_PAUSE, .token = 1}});
+    lab_run(&lab, 1000);
+    lab_power_off(&lab, 2);
+    const struct sim_place last = fail_primary(FAULT_NONE);
+
+    lab_power_on(&lab, 0);
+    run_until_served(last);
+    assert_int_equal(lab_primary(&lab), 0);
+    assert_int_equal(lab_leader(&lab), 1);
+    assert_true(lab.nodes[0].core.state.is_paused);
+    assert_true(lab.sim->branches[lab.nodes[0].pg.branch].timeline > 1);
+}
+
+static void
 an_orderly_stop_on_record_vouches_for_the_data_once(void **unused)
 {
     (void)unused;
@@ -199,6 +219,7 @@ main(void)
         TEST(the_best_copy_wins_without_an_operator),
         TEST(a_whole_primary_keeps_its_reign),
         TEST(without_the_word_of_a_member_a_new_timeline_begins),
+        TEST(a_paused_holder_appoints_itself_for_a_new_timeline),
         TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
         TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
