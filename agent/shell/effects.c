@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/replication/rejoin.h"
+#include "agent/core/bootstrap/rules_rebuild.h"
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/view/readers.h"
 #include "agent/log/log.h"
@@ -208,10 +208,8 @@ run_pg(struct agent *agent, const struct effect *e)
         pg_diverged_set_urgent(agent->postgres,
                                primary != NULL &&
                                    primary->status.n_sync < agent->core.state.sync_count);
-        pg_diverged_set_started_by_hand(agent->postgres,
-                                        rejoin_was_started_by_hand(&agent->core.state,
-                                                                   &agent->core.pg,
-                                                                   agent->core.config.address));
+        pg_diverged_set_started_by_hand(agent->postgres, rebuild_has_run_by_hand(&agent->core));
+        pg_diverged_set_fork(agent->postgres, agent->core.durable.parted_lsn);
     }
     if (agent->postgres != NULL && e->pg.op == PG_OP_PROMOTE) {
         rc = promotion_begin(agent, e->pg.timeline, e->pg.next);

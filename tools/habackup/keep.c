@@ -461,9 +461,14 @@ keep_diverged(const struct task *task, struct err *said)
                         .wants_data = strcmp(mode, "wal") != 0,
                         .is_urgent = strcmp(mode, "urgent") == 0};
     uint64_t most_lsn = UINT64_MAX;
+    uint64_t seen_lsn = UINT64_MAX;
     int rc = strcmp(task->arguments[1], "by-hand") == 0 ? find_start_by_hand(task, &most_lsn, said)
                                                         : HA_OK;
 
+    if (rc == HA_OK && !pg_lsn_parse(task->arguments[2], &seen_lsn)) {
+        rc = err_set(said, HA_EINVAL, "%s is no position in the WAL", task->arguments[2]);
+    }
+    most_lsn = seen_lsn < most_lsn ? seen_lsn : most_lsn;
     rc = rc == HA_OK ? fork_find(task, most_lsn, &k.fork, said) : rc;
     if (rc == HA_OK && k.fork.n_segments > 0) {
         rc = count(&k, said);

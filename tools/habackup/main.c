@@ -248,7 +248,7 @@ static const struct verb {
     {"restore", 0, false, restore_primary, true},
     {"clone", 0, false, restore_standby, true},
     {"diverged-archive", 0, true, diverged_archive, true},
-    {"diverged-keep", 2, false, keep_diverged, false},
+    {"diverged-keep", 3, false, keep_diverged, false},
     {"diverged-show", 1, false, diverged_show, false},
     {"diverged-discard", 1, false, diverged_discard, false},
     {"diverged-open", 1, true, diverged_open, false},

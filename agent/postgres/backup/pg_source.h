@@ -18,6 +18,7 @@ struct pg_source {
     unsigned timeline;
     const char *lsn;
     bool is_diverged_kept; /* the commits here that its history lacks: see pg_diverged.h */
+    bool has_other_wal;    /* within a timeline, where pg_rewind sees no fork */
 };
 
 /*

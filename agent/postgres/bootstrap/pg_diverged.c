@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/postgres/backup/pg_source.h"
+#include "agent/postgres/bootstrap/pg_shared.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
@@ -17,6 +18,7 @@
 #include "agent/postgres/replication/pg_slots.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/lsn.h"
 #include "base/path.h"
 
 #define WAITING_DIR "diverged-waiting" /* tools/habackup/cases.h */
@@ -26,6 +28,7 @@
 struct pg_diverged {
     bool was_started_by_hand;
     bool is_urgent;
+    uint64_t fork_lsn; /* the data have left the cluster's history by then; 0 = not known */
 };
 
 static void
@@ -183,6 +186,7 @@ run_habackup(struct pg_job *job,
     const char *file = pg_job_format(job, "%s/source.history", c->run_dir);
     char said[HA_ERR_TEXT_MAX] = "habackup was killed while it kept diverged commits";
     char cases[PATH_MAX_HERE];
+    char fork[LSN_TEXT_MAX];
     struct pg_text text = {0};
     /* clang-format off */
     const char *const argv[] = {
@@ -192,9 +196,10 @@ run_habackup(struct pg_job *job,
         "--timeline", pg_job_format(job, "%u", source->timeline), "--history", file,
         "--limit", pg_job_format(job, "%llu", (unsigned long long)c->diverged_max),
         "--lsn", source->lsn, "diverged-keep", mode_argument(pg, how->is_urgent),
-        how->was_started_by_hand ? "by-hand" : "by-history", NULL};
+        how->was_started_by_hand ? "by-hand" : "by-history", fork, NULL};
     /* clang-format on */
 
+    lsn_format(how->fork_lsn, fork);
     cases_path(pg, cases);
     make_directory(pg, cases);
     pg_text_add(&text, "%s", history);
@@ -227,18 +232,23 @@ pg_diverged_keep(struct pg_job *job, struct pg_source *source)
     const struct postgres *pg = job->pg;
     const char *history = "";
     struct pg_diverged how;
+    uint64_t seen_lsn;
 
     TRY(pg_job_on_loop(job, begin_keeping, &how));
-    if (pg->config.diverged == PG_DIVERGED_OFF || pg_side_is_empty(pg->config.pgdata)) {
+    if (pg_side_is_empty(pg->config.pgdata)) {
         source->is_diverged_kept = true;
         return HA_OK;
     }
     TRY(pg_diverged_check(pg, &job->err));
     if (source->timeline != 1) {
         TRY(pg_source_ask(job, pg_job_format(job, "TIMELINE_HISTORY %u", source->timeline)));
-        history = pg_answer_get(&job->answer, 0, 1);
+        history = pg_job_format(job, "%s", pg_answer_get(&job->answer, 0, 1));
     }
-    TRY(run_habackup(job, source, &how, history));
+    TRY(pg_shared_find_fork(job, source, history, &seen_lsn));
+    how.fork_lsn = how.fork_lsn != 0 && how.fork_lsn < seen_lsn ? how.fork_lsn : seen_lsn;
+    if (pg->config.diverged != PG_DIVERGED_OFF) {
+        TRY(run_habackup(job, source, &how, history));
+    }
     source->is_diverged_kept = true;
     return HA_OK;
 }
@@ -247,6 +257,12 @@ void
 pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_hand)
 {
     pg->diverged->was_started_by_hand = was_started_by_hand;
+}
+
+void
+pg_diverged_set_fork(struct postgres *pg, uint64_t lsn)
+{
+    pg->diverged->fork_lsn = lsn;
 }
 
 void

@@ -24,6 +24,9 @@ struct postgres;
 /* Before a rewind or a copy: the data were a primary's on a timeline of another member. */
 void pg_diverged_set_started_by_hand(struct postgres *pg, bool was_started_by_hand);
 
+/* Before a rewind or a copy: the data have left the cluster's WAL by `lsn`; 0 = not known. */
+void pg_diverged_set_fork(struct postgres *pg, uint64_t lsn);
+
 /* Before a rewind or a copy: the primary's commits wait until this member streams. */
 void pg_diverged_set_urgent(struct postgres *pg, bool is_urgent);
 

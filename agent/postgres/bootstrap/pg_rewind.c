@@ -176,6 +176,10 @@ pg_rewind(struct pg_job *job)
     TRY(pg_swap_tidy(job));
     TRY(pg_source_identify(job, pg->facts.sysid, &source));
     TRY(pg_diverged_keep(job, &source)); /* before crash recovery, which writes WAL */
+    if (source.has_other_wal) {
+        return err_set(
+            err, HA_EFAILED, "these data have left %s's WAL within a timeline", job->from);
+    }
     TRY(wait_for_checkpoint(job));
     REQUIRE(source.is_diverged_kept, "diverged commits are kept before crash recovery or a rewind");
     if (!pg->facts.is_shut_down) {

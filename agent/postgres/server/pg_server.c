@@ -26,6 +26,7 @@
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/replication/pg_logical.h"
 #include "agent/postgres/server/pg_notes.h"
 #include "agent/postgres/settings/pg_adopt.h"
@@ -260,6 +261,48 @@ has_control_changed(const struct postgres *pg)
            control.checkpoint_lsn != pg->facts.checkpoint_lsn;
 }
 
+/* pg_resetwal leaves wal_level=minimal in the control file, with which no standby starts. */
+static bool
+is_just_reset(const struct postgres *pg)
+{
+    return pg->facts.data == PG_DATA_PRIMARY && pg->facts.reset_lsn != 0 &&
+           pg->facts.reset_lsn == pg->facts.checkpoint_lsn;
+}
+
+static void
+on_wal_level_written(struct postgres *pg, int status)
+{
+    if (pg_op_check_canceled(pg)) {
+        return;
+    }
+    if (status != 0) {
+        pg_op_finish(pg, HA_EFAILED, "reset data do not start: %s", pg->tool.output);
+    } else {
+        pg_data_look(pg, start_again);
+    }
+}
+
+/* Nobody can connect to a server in single-user mode, so it needs no lease. */
+static int
+write_wal_level(struct postgres *pg, struct err *err)
+{
+    char program[PG_PATH_MAX + 16];
+    const char *const argv[] = {program,
+                                "--single",
+                                "-D",
+                                pg->config.pgdata,
+                                pg->conf_files.config_option,
+                                pg->conf_files.data_option,
+                                "template1",
+                                NULL};
+
+    (void)snprintf(program, sizeof program, "%s/postgres", pg->paths.bin_dir);
+    TRY(write_upstream(pg, err));
+    TRY(pg_owned_adapt(pg, pg->config.pgdata, err));
+    pg_postmaster_remove_stale_pid_file(pg);
+    return pg_tool_capture(pg, argv, on_wal_level_written, err);
+}
+
 int
 pg_server_start(struct postgres *pg, struct err *err)
 {
@@ -289,6 +332,9 @@ pg_server_start(struct postgres *pg, struct err *err)
     TRY(pg_dirs_check_above(pg, err));
     TRY(pg_dirs_check_leftovers(pg, is_standby, err));
     TRY(pg_owned_prepare(pg, err));
+    if (is_standby && is_just_reset(pg)) {
+        return write_wal_level(pg, err);
+    }
     if (is_standby) {
         TRY(pg_file_write_standby_signal(pg, pg->config.pgdata, err));
         pg_report_data(pg, PG_DATA_STANDBY);
