@@ -31,7 +31,8 @@ TESTS = {
     "fresh reads": ["integration reads_on_a_standby_see_every_acknowledged_commit"],
     "rejoin": ["rejoin each_rung_of_the_ladder"],
     "a primary that has lost WAL": [
-        "rejoin a_primary_that_lost_the_end_of_its_wal_fetches_it_before_it_writes"],
+        "rejoin a_primary_that_lost_the_end_of_its_wal_fetches_it_before_it_writes",
+        "rejoin of_two_members_the_absent_one_keeps_what_the_primary_has_lost"],
     "damaged data": [
         "rejoin a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over"],
     "diverged commits": [

@@ -106,6 +106,14 @@ struct sim *drills_new(uint64_t seed);
 /* False when something broke. Else all machines are on their way back. */
 bool drills_run(struct sim *sim);
 
+/* ---- storage.c ---- */
+
+struct sim *storage_new(uint64_t seed);
+/* False when something broke. Else all machines are on their way back. */
+bool storage_run(struct sim *sim);
+/* When the cluster is whole again, or waits for an operator. */
+void storage_judge(struct sim *sim, bool has_needed_operator);
+
 /* ---- meddler.c ---- */
 
 /* One verb, setting, tag or deployment that is no consent. No agent may be frozen. */

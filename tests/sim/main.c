@@ -10,6 +10,7 @@
  *   sim --sites ...                           of a cluster that follows another, and changes roles
  *   sim --duties ...                          with scheduled switchovers, restarts and backups
  *   sim --drills ...                          of three machines, where commits are at stake
+ *   sim --storage ...                         in which one member's disk goes back in time
  *   sim --short-lease ...                     any of these, with HA_SHORT_LEASE_MS=500
  */
 #include <errno.h>
@@ -48,6 +49,7 @@ struct options {
     bool has_site;
     bool has_duties;
     bool is_drill;
+    bool has_bad_storage;
     bool has_short_lease;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
@@ -150,19 +152,38 @@ settle(struct sim *sim, struct result *r)
                   why);
 }
 
+static struct sim *
+world_of(const struct options *o, uint64_t seed)
+{
+    const bool has_readers = o->has_readers || (o->has_commands && seed / 10 % 2 != 0);
+
+    if (o->has_bad_storage) {
+        return storage_new(seed);
+    }
+    return o->is_drill ? drills_new(seed)
+                       : sim_new(seed, o->faults_ms, o->is_mixed, has_readers, o->has_site);
+}
+
+/* False when something broke. */
+static bool
+run_faults(const struct options *o, struct sim *sim, int64_t end)
+{
+    if (o->has_bad_storage) {
+        return storage_run(sim);
+    }
+    return o->is_drill ? drills_run(sim) : o->has_site ? site_run(sim, end) : sim_run(sim, end);
+}
+
 static void
 run_one(const struct options *o, uint64_t seed, struct result *r)
 {
-    const bool has_readers = o->has_readers || (o->has_commands && seed / 10 % 2 != 0);
-    struct sim *sim = o->is_drill
-                          ? drills_new(seed)
-                          : sim_new(seed, o->faults_ms, o->is_mixed, has_readers, o->has_site);
+    struct sim *sim = world_of(o, seed);
     int64_t end = 0;
 
     if (o->has_commands) {
         listing_plan(sim);
     }
-    if (!o->has_site) {
+    if (!o->has_site && !o->has_bad_storage) {
         outsider_start(sim);
     }
     for (unsigned i = 0; o->has_short_lease && i < sim->n; i++) {
@@ -191,9 +212,12 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
     if (o->has_duties) {
         duties_start(sim);
     }
-    if (o->is_drill ? drills_run(sim) : o->has_site ? site_run(sim, end) : sim_run(sim, end)) {
+    if (run_faults(o, sim, end)) {
         faults_end(sim);
         settle(sim, r);
+        if (o->has_bad_storage) {
+            storage_judge(sim, r->is_helped || r->is_waiting);
+        }
         if (o->has_duties && !sim->is_broken && !r->is_waiting) {
             duties_finish(sim);
         }
@@ -323,13 +347,14 @@ run_many(const struct options *o, struct result *r)
                    r->broken,
                    seed,
                    o->faults_ms,
-                   o->is_mixed       ? " --mixed"
-                   : o->has_readers  ? " --readers"
-                   : o->has_commands ? " --members"
-                   : o->has_site     ? " --sites"
-                   : o->has_duties   ? " --duties"
-                   : o->is_drill     ? " --drills"
-                                     : "",
+                   o->is_mixed          ? " --mixed"
+                   : o->has_readers     ? " --readers"
+                   : o->has_commands    ? " --members"
+                   : o->has_site        ? " --sites"
+                   : o->has_duties      ? " --duties"
+                   : o->is_drill        ? " --drills"
+                   : o->has_bad_storage ? " --storage"
+                                        : "",
                    o->has_short_lease ? " --short-lease" : "");
             (void)fflush(stdout);
         }
@@ -423,6 +448,8 @@ parse(struct options *o, int argc, char **argv)
             o->has_duties = true;
         } else if (strcmp(argv[i], "--drills") == 0) {
             o->is_drill = true;
+        } else if (strcmp(argv[i], "--storage") == 0) {
+            o->has_bad_storage = true;
         } else if (strcmp(argv[i], "--short-lease") == 0) {
             o->has_short_lease = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {

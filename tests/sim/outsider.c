@@ -246,7 +246,11 @@ on_end(struct sim_node *n)
 void
 outsider_start(struct sim *sim)
 {
-    static const struct sim_observer OBSERVER = {on_boot, on_event, on_end, on_promoted, on_ack};
+    static const struct sim_observer OBSERVER = {.on_boot = on_boot,
+                                                 .on_event = on_event,
+                                                 .on_end = on_end,
+                                                 .on_promoted = on_promoted,
+                                                 .on_ack = on_ack};
 
     seen.ledger = ledger_new();
     sim->observer = &OBSERVER;

@@ -11,8 +11,9 @@ def test_computing_some_histories(seeds, record_property):
 
 
 @pytest.mark.default
-def test_computing_some_drills(record_property):
-    programs.run_counting(record_property, "build/tests/sim/sim", "--drills", "--seeds", "1..60",
+@pytest.mark.parametrize("world", ["--drills", "--storage"])
+def test_computing_some_drills(world, record_property):
+    programs.run_counting(record_property, "build/tests/sim/sim", world, "--seeds", "1..60",
                           "--quiet")
 
 

@@ -1,22 +1,18 @@
 """A primary whose storage has lost WAL never replaces the complete copies of its standbys."""
 import glob
-import json
 import os
 import shutil
 
+from baddisk import (CUT_STREAM, ENV, MEND_STREAM, cases, next_page, put_back, reset_wal,
+                     take_snapshot, zero)
 from clusters import labs, wait_settled
 from harness import check, only_full, scenario, wait_for
-from rejoinlab import BIN, Since, as_postgres, by_hand, cluster, wait_replayed
-
-PAGE = 8192
-ENV = {"HA_LOG_LEVEL": "info", "POSTGRES_INITDB_ARGS": "--wal-segsize=1"}
-CUT_STREAM = ("add table inet lag; add chain inet lag c { type filter hook input priority 0; }; "
-              "add rule inet lag c tcp sport 5432 drop")
+from rejoinlab import Since, by_hand, check_same, cluster, fail_over, wait_replayed
 
 
-def shop(run, failover="declared", **env):
+def shop(run, failover="declared", nodes=3, **env):
     """-> a cluster with 100 orders before the last checkpoint, and its primary"""
-    lab = cluster(run, failover=failover, env={**ENV, **env})
+    lab = cluster(run, nodes=nodes, failover=failover, env={**ENV, **env})
     primary = lab.wait_primary()
     primary.sql("CREATE TABLE orders (note text)")
     order(primary, 100)
@@ -34,24 +30,6 @@ def count(node):
     return None if said is None else int(said)
 
 
-def next_page(primary):
-    """-> the file and the offset of a page that the next hundred orders will fill"""
-    name, offset = primary.sql(
-        f"SELECT * FROM pg_walfile_name_offset(pg_current_wal_insert_lsn() + {PAGE})").split("|")
-    return f"{primary.pgdata}/pg_wal/{name}", int(offset) // PAGE * PAGE
-
-
-def zero(place, pages=None):
-    """Those pages, or all WAL from there on."""
-    path, offset = place
-    for later in glob.glob(f"{os.path.dirname(path)}/{'?' * 24}"):
-        if pages is None and later > path:
-            os.remove(later)
-    with open(path, "r+b") as f:
-        f.seek(offset)
-        f.write(bytes(PAGE * pages if pages else os.path.getsize(path) - offset))
-
-
 def wait_all_have(lab, orders, primary=None):
     """No server takes writes with fewer, at any moment."""
     def condition():
@@ -62,10 +40,6 @@ def wait_all_have(lab, orders, primary=None):
                 check(has in (None, orders), f"{n.name} takes writes with {has} of {orders} orders")
         return (primary or lab.primary()).is_writable() and all(count(n) == orders for n in on)
     wait_for(f"every member to have {orders} orders", condition, 120, every=0.2)
-
-
-def cases(lab):
-    return json.loads(lab.hactl("diverged", "--json").stdout or "[]")
 
 
 def timeline(node):
@@ -82,7 +56,7 @@ def loses_wal(run, pages, everybody=False, **env):
     off = lab.nodes if everybody else [n1]
     for n in off:
         n.power_off()
-    zero(place, pages)
+    zero(n1, place, pages)
     logs = [Since(n) for n in lab.nodes]
     for n in off:
         n.start()
@@ -104,12 +78,6 @@ def a_bad_page_before_the_last_segment_is_found(run):
 @only_full
 def lost_wal_is_found_after_all_machines_lost_power(run):
     loses_wal(run, None, everybody=True, failover="auto", HA_SYNC="quorum")
-
-
-def reset_wal(node, pgdata):
-    node.power_on()
-    os.remove(f"{pgdata}/postmaster.pid")
-    as_postgres(node, f"{BIN}/pg_resetwal", "-f", pgdata)
 
 
 @only_full
@@ -185,28 +153,230 @@ def a_restored_primary_is_rebuilt_if_the_standbys_have_removed_its_wal(run):
     restored(run, until_removed)
 
 
+def lose_what_only_the_last_member_has(lab, n1, behind=()):
+    """500 orders. All machines lose their power, so nobody remembers how far the WAL reached."""
+    wait_replayed(lab)
+    for n in behind:
+        n.exec("nft", CUT_STREAM)
+    place = next_page(n1)
+    order(n1, 500)
+    wait_for("the orders on the last member", lambda: count(lab.nodes[-1]) == 600)
+    for n in lab.nodes:
+        n.power_off()
+    zero(n1, place)
+    for n in behind:
+        n.power_on()
+        n.exec("nft", MEND_STREAM)
+    for n in lab.nodes[:-1]:
+        n.start()
+
+
+def check_kept(lab, node, commits):
+    kept = wait_for("a case", lambda: cases(lab), 120)
+    check([(c["node"], c["commits"]) for c in kept] == [(node.name, commits)], f"kept is {kept}")
+
+
+def absent_member_has_more(run, is_paused):
+    lab, n1 = shop(run, HA_BOOT_GRACE_MS="3000")
+    if is_paused:
+        lab.hactl("pause", check=True)
+    lose_what_only_the_last_member_has(lab, n1, behind=[lab.nodes[1]])
+    wait_for("a primary with a new timeline", lambda: n1.is_writable() and timeline(n1) > 1, 120)
+    order(n1, 900)
+    lab.nodes[2].start()
+    check_kept(lab, lab.nodes[2], 5)
+    wait_all_have(lab, 1000, n1)
+
+
 @only_full
 def commits_that_only_an_absent_member_has_are_kept(run):
     """Nobody can know that the primary has lost them, so it goes on with a new timeline."""
-    lab, n1 = shop(run)
-    _, n2, n3 = lab.nodes
-    wait_replayed(lab)
-    n2.stop_agent()
-    n2.exec("nft", CUT_STREAM)
-    n2.start()
-    wait_for("n2 to run without a stream", lambda: count(n2) == 100)
+    absent_member_has_more(run, is_paused=False)
+
+
+@only_full
+def a_paused_cluster_begins_a_new_timeline_too(run):
+    absent_member_has_more(run, is_paused=True)
+
+
+@scenario
+def of_two_members_the_absent_one_keeps_what_the_primary_has_lost(run):
+    """The primary cannot begin a timeline alone, and writes over those positions."""
+    lab, n1 = shop(run, nodes=2, HA_BOOT_GRACE_MS="3000",
+                   POSTGRESQL_CONF="wal_keep_size=0|max_slot_wal_keep_size=0|max_wal_size=2MB|"
+                   "min_wal_size=2MB")
+    lose_what_only_the_last_member_has(lab, n1)
+    lab.wait_primary(n1)
+    order(n1, 900)
+    n1.sql(*["SELECT pg_switch_wal()", "CHECKPOINT"] * 3)  # no WAL is left to compare
+    n1.power_off()
+    n1.start()
+    lab.wait_primary(n1)
+    lab.nodes[1].start()
+    check_kept(lab, lab.nodes[1], 5)
+    wait_all_have(lab, 1000, n1)
+
+
+@only_full
+def of_two_members_one_that_is_cut_off_takes_no_other_wal(run):
+    lab, n1 = shop(run, nodes=2, HA_BOOT_GRACE_MS="3000")
+    n2 = lab.nodes[1]
     place = next_page(n1)
     order(n1, 500)
-    wait_for("the orders on n3", lambda: count(n3) == 600)
+    wait_replayed(lab)
+    log = Since(n2)
+    n1.power_off()
+    log.wait("rule=843")
+    lab.cut(n2)
+    zero(n1, place)
+    n1.start()
+    lab.wait_primary(n1)
+    order(n1, 900)
+    lab.heal()
+    check_kept(lab, n2, 5)
+    wait_all_have(lab, 1000, n1)
+
+
+@only_full
+def of_two_members_a_standby_with_less_streams_on(run):
+    lab, n1 = shop(run, nodes=2, HA_BOOT_GRACE_MS="3000")
+    wait_replayed(lab)
+    for n in reversed(lab.nodes):
+        n.power_off()
+    n1.start()
+    lab.wait_primary(n1)
+    order(n1, 900)
+    log = Since(lab.nodes[1])
+    lab.nodes[1].start()
+    wait_all_have(lab, 1000, n1)
+    check(not log.said("ev=clone") and not cases(lab), "a part of the primary's WAL was replaced")
+
+
+def wait_heard(node, primary):
+    written = primary.sql("SELECT pg_current_wal_flush_lsn()")
+    wait_for(f"{node.name} to hear of {written}", lambda: any(
+        primary.sql(f"SELECT '{m['lsn']}' >= '{written}'::pg_lsn") == "t"
+        for m in node.status()["members"] if m["address"] == primary.ip))
+
+
+@only_full
+def synchronous_commits_wait_for_the_member_that_has_them(run):
+    lab, n1 = shop(run, failover="auto", HA_SYNC="quorum")
+    _, n2, n3 = lab.nodes
+    wait_replayed(lab)
+    n2.exec("nft", CUT_STREAM)
+    place = next_page(n1)
+    order(n1, 900)
+    wait_heard(lab.nodes[1], n1)
     n3.power_off()
     n1.power_off()
-    zero(place)
-    n2.exec("nft", "delete table inet lag")
+    zero(n1, place)
+    n2.exec("nft", MEND_STREAM)
     n1.start()
-    wait_for("a primary with a new timeline", lambda: timeline(n1) > 1, 120)
+    wait_for("the loss to be known", lambda: n1.metric("hawser_wal_lost") == 1)
+    wait_for("the wait for n3", lambda: n3.name in lab.hactl("status").stdout and count(n1))
+    check(not lab.writable(), "writes go on without commits that were acknowledged")
     n3.start()
+    wait_all_have(lab, 1000)
+
+
+@only_full
+def wal_that_no_member_has_is_given_up_only_with_consent(run):
+    lab, n1 = shop(run)
+    wait_replayed(lab)
+    for n in lab.nodes[1:]:
+        n.exec("nft", CUT_STREAM)
+    place = next_page(n1)
+    order(n1, 900)
+    wait_heard(lab.nodes[1], n1)
+    n1.power_off()
+    zero(n1, place)
+    for n in lab.nodes[1:]:
+        n.exec("nft", MEND_STREAM)
+    n1.start()
+    wait_for("the status to ask", lambda: count(n1) == 100 and f"hactl switchover {n1.name}"
+             in lab.hactl("status").stdout, 120)
+    check(not lab.writable(), "writes go on without consent")
+    lab.hactl("switchover", n1.name, check=True)
+    wait_all_have(lab, 100, n1)
+
+
+def write_on_old_data(node):
+    """More WAL than the standbys have, so that no position shows what is missing."""
+    put_back(node, "pgdata")
+    node.power_on()
+    with by_hand(node) as sql:
+        sql("CREATE TABLE by_hand AS SELECT generate_series(1, 50000)")
+
+
+@only_full
+def old_data_that_were_started_by_hand_replace_nothing(run):
+    lab, n1 = shop(run)
+    take_snapshot(n1)
+    order(n1, 900)
+    wait_replayed(lab)
+    n1.power_off()
+    write_on_old_data(n1)
+    n1.start()
+    wait_all_have(lab, 1000, n1)
+    check_kept(lab, n1, 1)
+    check_same(lab)
+
+
+@only_full
+def a_fork_that_no_history_file_shows_is_not_rewound(run):
+    """pg_rewind would keep what the data have before the failover's fork."""
+    lab, n1 = shop(run, failover="auto")
+    take_snapshot(n1)
+    order(n1, 900)
+    n1.sql("CHECKPOINT")
+    wait_replayed(lab)
+    fail_over(lab, n1)
+    put_back(n1, "pgdata")
+    n1.power_on()
+    with by_hand(n1) as sql:
+        sql("CREATE TABLE by_hand AS SELECT 1")
+        sql("CHECKPOINT")
+        sql("BEGIN; CREATE TABLE filler AS SELECT generate_series(1, 50000); ROLLBACK")
+    log = Since(n1)
+    n1.start()
+    log.check_copied("within a timeline")
+    wait_all_have(lab, 1000)
+    check_kept(lab, n1, 1)
+    check_same(lab)
+
+
+@only_full
+def reset_data_can_be_accepted_and_an_absent_copy_is_kept(run):
+    lab, n1 = shop(run, HA_BOOT_GRACE_MS="3000")
+    wait_replayed(lab)
+    for n in lab.nodes:
+        n.power_off()
+    shutil.rmtree(lab.nodes[1].pgdata)
+    reset_wal(n1, n1.pgdata)
+    for n in lab.nodes[:2]:
+        n.start()
+    wait_for("the loss to be known", lambda: n1.metric("hawser_wal_lost") == 1, 120)
+    wait_for("the accept", lambda: lab.hactl("accept", n1.name, "--force").returncode == 0, 120)
+    wait_all_have(lab, 100, n1)
+    lab.nodes[2].start()
     kept = wait_for("a case", lambda: cases(lab), 120)
-    check([(c["node"], c["commits"]) for c in kept] == [(n3.name, 5)], f"kept is {kept}")
+    check(kept[0]["node"] == "n3" and kept[0]["commits"] > 0, f"kept is {kept}")
+    wait_all_have(lab, 100, n1)
+
+
+@only_full
+def a_clean_stop_that_the_log_has_missed_keeps_unlogged_rows(run):
+    lab, n1 = shop(run, HA_BOOT_GRACE_MS="3000")
+    n1.sql("CREATE UNLOGGED TABLE cache AS SELECT 1")
+    for n in lab.nodes[1:]:
+        n.stop_agent()
+    n1.stop_agent()
+    lab.nodes[2].power_off()
+    for n in lab.nodes[:2]:
+        n.start()
+    wait_all_have(lab, 100, n1)
+    check(n1.sql("SELECT count(*) FROM cache") == "1", "an orderly stop emptied an unlogged table")
 
 
 @only_full

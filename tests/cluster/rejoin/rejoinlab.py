@@ -33,9 +33,10 @@ def wait_idle(node):
 
 
 def cluster(run, **more):
-    """A new cluster that can bear a fault."""
+    """A new cluster that can bear a fault, unless it has only two members."""
     lab = run.cluster(**more)
-    wait_ready(lab)
+    if len(lab.nodes) != 2:
+        wait_ready(lab)
     return lab
 
 

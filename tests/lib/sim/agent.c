@@ -235,9 +235,7 @@ agent_give(struct sim_node *n, struct event *event)
     if (!n->is_on || n->is_ending) {
         return;
     }
-    if (sim->observer != NULL) {
-        sim->observer->on_event(n, event);
-    }
+    SIM_OBSERVE(sim, on_event, n, event);
     versions_enter(n);
     event->now = mono_ms(sim_local_ms(n));
     event->wall_ms = (uint64_t)(sim->now / SIM_MS) + 1000;
@@ -471,9 +469,7 @@ agent_die(struct sim_node *n, bool with_power)
     if (!n->is_on) {
         return;
     }
-    if (sim->observer != NULL) {
-        sim->observer->on_end(n);
-    }
+    SIM_OBSERVE(sim, on_end, n);
     versions_enter(n);
     sim_trace(sim, n, with_power ? "the power goes" : "the agent ends");
     if (with_power && !fs_mem_is_off(n->disk)) {
@@ -621,9 +617,7 @@ agent_boot(struct sim_node *n)
               (unsigned long long)durable.boots,
               (unsigned long long)n->core.state.reign,
               n->config.declaration.primary);
-    if (n->sim->observer != NULL) {
-        n->sim->observer->on_boot(n);
-    }
+    SIM_OBSERVE(n->sim, on_boot, n);
     upgrade_on_boot(n);
     on_look(n);
 }

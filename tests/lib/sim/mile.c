@@ -34,8 +34,9 @@ mile_begin_job(struct sim_node *n, const struct mile_job *job)
         if (n->pg.upstream[0] != 0 || n->pg.op != PG_OP_NONE) {
             sim_violation(sim, n, "takes the last mile while something else may write its WAL");
         }
-    } else if (n->pg.op == PG_OP_START_PRIMARY ||
-               (n->pg.run == PG_RUN_UP && !n->pg.is_in_recovery && n->core.pg.run == PG_RUN_UP)) {
+    } else if (job->kind != MILE_JOB_DIGEST &&
+               (n->pg.op == PG_OP_START_PRIMARY ||
+                (n->pg.run == PG_RUN_UP && !n->pg.is_in_recovery && n->core.pg.run == PG_RUN_UP))) {
         sim_violation(sim, n, "reads the last mile of a server whose WAL can grow");
     }
     if (!n->mile.hangs) {
@@ -49,7 +50,7 @@ read_piece(struct sim_node *n, struct mile_result *out, uint8_t bytes[SIM_PIECE_
     const struct mile_job *job = &n->mile.job;
     const uint64_t lsn = job->from_lsn - job->from_lsn % PAGE_BYTES - PAGE_BYTES;
 
-    if (job->to_lsn > n->pg.lsn) {
+    if (job->to_lsn > (n->pg.bad_wal_lsn != 0 ? n->pg.bad_wal_lsn : n->pg.lsn)) {
         return HA_EIO;
     }
     out->end_lsn = job->to_lsn - lsn > SIM_PIECE_BYTES ? lsn + SIM_PIECE_BYTES : job->to_lsn;
@@ -82,6 +83,18 @@ write_piece(struct sim_node *n, struct mile_result *out)
     return HA_OK;
 }
 
+/* The history that has written the record before that position. */
+static uint32_t
+digest_at(const struct sim_node *n, uint64_t lsn)
+{
+    int b = n->pg.branch;
+
+    while (n->sim->branches[b].parent >= 0 && n->sim->branches[b].fork >= lsn) {
+        b = n->sim->branches[b].parent;
+    }
+    return n->pg.data == PG_DATA_EMPTY || lsn > n->pg.lsn ? 0 : (uint32_t)b + 1;
+}
+
 void
 mile_end_job(struct sim_node *n)
 {
@@ -90,7 +103,10 @@ mile_end_job(struct sim_node *n)
     struct event e = {.type = EVENT_MILE, .mile.rc = HA_EIO};
 
     if (job->kind == MILE_JOB_VERIFY) {
-        e.mile = (struct mile_result){.end_lsn = n->pg.lsn};
+        e.mile =
+            (struct mile_result){.end_lsn = n->pg.bad_wal_lsn != 0 ? n->pg.bad_wal_lsn : n->pg.lsn};
+    } else if (job->kind == MILE_JOB_DIGEST) {
+        e.mile = (struct mile_result){.crc = digest_at(n, job->to_lsn)};
     } else if (n->mile.fails == job->kind || (!n->sim->is_calm && sim_below(n->sim, 20) == 0)) {
         sim_trace(n->sim, n, "job %u of the last mile fails", job->kind);
     } else if (job->kind == MILE_JOB_WRITE) {
@@ -130,7 +146,7 @@ mile_check_promoted(struct sim_node *n, const struct reign_row *row)
     const uint64_t before = n->core.state.opened_reign;
 
     if (row->mile.end_lsn != 0 && n->pg.lsn >= row->mile.end_lsn &&
-        sim->last_ack[before].lsn != 0 &&
+        sim->last_ack[before].lsn != 0 && !sim->commits.has_bad_storage &&
         !postgres_is_prefix(sim,
                             n->pg.branch,
                             n->pg.lsn,

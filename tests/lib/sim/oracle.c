@@ -354,9 +354,7 @@ oracle_on_ack(struct sim_node *n, uint64_t lsn)
     sim->acked_node = n->self;
     sim->last_ack[reign].branch = n->pg.branch;
     sim->last_ack[reign].lsn = lsn;
-    if (sim->observer != NULL) {
-        sim->observer->on_ack(n, lsn);
-    }
+    SIM_OBSERVE(sim, on_ack, n, lsn);
     commits_on_ack(n, lsn);
     if (sim->record.sync_count != 0) {
         sim->sync_ack.branch = n->pg.branch;
@@ -375,7 +373,7 @@ check_synchronous(struct sim_node *n, const struct state *s)
     const struct sim *sim = n->sim;
 
     if (sim->acked_reign <= s->reign && sim->sync_count_of[s->reign] != 0 &&
-        sim->sync_ack.lsn != 0 &&
+        sim->sync_ack.lsn != 0 && !sim->commits.has_bad_storage &&
         !postgres_is_prefix(
             sim, n->pg.branch, n->pg.lsn, sim->sync_ack.branch, sim->sync_ack.lsn)) {
         sim_violation(n->sim, n, "INV-9: is promoted without a write that was acknowledged");
@@ -391,9 +389,7 @@ oracle_on_promoted(struct sim_node *n)
     const struct reign_row *row = state_reign(s, s->reign);
     const uint64_t before = s->reign - 1;
 
-    if (sim->observer != NULL) {
-        sim->observer->on_promoted(n);
-    }
+    SIM_OBSERVE(sim, on_promoted, n);
     if (!n->is_on || is_left_out(n) || row == NULL || s->reign == 0 ||
         s->holder != n->core.durable.id) {
         return;

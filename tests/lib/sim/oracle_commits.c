@@ -96,7 +96,8 @@ is_reachable(const struct sim_node *governor, const struct sim_node *n)
            sim->now - sim->commits.disturbed_at >= HEARD_US &&
            (n->pg.data == PG_DATA_PRIMARY || n->pg.data == PG_DATA_STANDBY) &&
            !n->ails[AIL_UNREADABLE] && n->core.server.start_failures == 0 && !n->is_kill_stuck &&
-           !n->pg.has_unread_wal && !n->pg.is_fresh_copy;
+           !n->pg.has_unread_wal && !n->pg.is_fresh_copy && n->pg.bad_wal_lsn == 0 &&
+           n->pg.reset_lsn == 0 && n->core.durable.parted_lsn == 0;
 }
 
 /* With HA_LAST_MILE an operator limits what a failover takes from a primary that has crashed. */

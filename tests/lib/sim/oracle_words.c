@@ -32,7 +32,7 @@ is_judged(const struct sim_node *n)
     return s->era == sim->era && s->site.changes == 0 && !state_is_following(s) &&
            s->reign == sim->record.reign && s->sync_epoch == sim->record.sync_epoch &&
            s->opened_reign >= sim->commits.opened_reign && !sim->has_hidden_pauses &&
-           last_commit(sim, s).lsn != 0;
+           !sim->commits.has_bad_storage && last_commit(sim, s).lsn != 0;
 }
 
 static void
@@ -170,7 +170,7 @@ words_on_state(struct sim_node *n, const struct state *s)
     const struct sim_node *holder = sim_node_at(sim, m->address);
 
     c->opened_reign = s->reign;
-    if (c->accepted_reign < c->promised_reign && s->site.changes == 0 &&
+    if (c->accepted_reign < c->promised_reign && !c->has_bad_storage && s->site.changes == 0 &&
         holder->pg.sysid == s->sysid && holder->pg.data == PG_DATA_PRIMARY &&
         commits_lacks(holder, c->promised)) {
         sim_violation(

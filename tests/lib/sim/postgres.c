@@ -149,6 +149,40 @@ postgres_reset_wal(struct sim_node *n, uint64_t lost_bytes)
     write_wal(n, SIM_RECORD_BYTES);
 }
 
+void
+postgres_restore(struct sim_node *n, const struct sim_pg *then)
+{
+    struct sim_pg *pg = &n->pg;
+
+    REQUIRE(pg->run == PG_RUN_STOPPED, "data are put back under no server");
+    pg->data = then->data;
+    pg->branch = then->branch;
+    pg->lsn = then->lsn;
+    pg->given = then->given;
+    pg->checkpoint_lsn = then->checkpoint_lsn;
+    pg->is_shut_down = then->is_shut_down;
+    pg->is_in_recovery = then->is_in_recovery;
+}
+
+void
+postgres_run_by_hand(struct sim_node *n, uint64_t bytes)
+{
+    write_wal(n, bytes);
+    n->pg.checkpoint_lsn = n->pg.lsn;
+    n->pg.is_shut_down = true;
+    write_wal(n, SIM_RECORD_BYTES);
+}
+
+bool
+postgres_shows_fork(const struct sim_node *n, const struct sim_node *source, struct sim_place at)
+{
+    const uint32_t timeline = n->sim->branches[at.branch].timeline;
+    const uint64_t parted_lsn = n->core.durable.parted_lsn;
+
+    return !looks_like_prefix(n->sim, source->pg.branch, UINT64_MAX, timeline, at.lsn) ||
+           (parted_lsn != 0 && at.lsn > parted_lsn);
+}
+
 /* What the history file of that timeline says. */
 static uint64_t
 lineage_of(const struct sim *sim, int b)
@@ -318,6 +352,15 @@ postgres_hang(struct sim_node *n)
     }
 }
 
+static void
+end_at_bad_page(struct sim_node *n)
+{
+    if (n->pg.bad_wal_lsn != 0) {
+        postgres_lose_wal(n, n->pg.lsn - n->pg.bad_wal_lsn);
+        n->pg.bad_wal_lsn = 0;
+    }
+}
+
 /* Where two copies do not fit, the old one goes first. */
 static void
 make_room(struct sim_node *n)
@@ -358,7 +401,11 @@ postgres_begin_op(struct sim_node *n, uint8_t op, const char *from)
     if (pg->data == PG_DATA_TORN && (op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY)) {
         sim_violation(n->sim, n, "starts a half-rewound data directory");
     }
+    if ((op == PG_OP_CLONE || op == PG_OP_REWIND) && sim_node_at(n->sim, from) != NULL) {
+        SIM_OBSERVE(n->sim, on_replace, n, sim_node_at(n->sim, from));
+    }
     if (op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY) {
+        end_at_bad_page(n);
         pg->run = PG_RUN_STARTING;
         pg->is_streaming = false;
         memset(pg->upstream, 0, sizeof pg->upstream);
@@ -456,7 +503,7 @@ take_data(struct sim_pg *pg, const struct sim_node *from)
     pg->sysid = from->pg.sysid;
     pg->branch = from->pg.branch;
     pg->lsn = from->pg.lsn;
-    pg->given.lsn = pg->reset_lsn = 0;
+    pg->given.lsn = pg->reset_lsn = pg->bad_wal_lsn = 0;
     pg->checkpoint_lsn = from->pg.lsn;
     pg->is_shut_down = false;
     pg->is_in_recovery = true;

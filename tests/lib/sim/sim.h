@@ -164,14 +164,15 @@ struct sim_pg {
     int branch;
     uint64_t lsn;
     uint64_t checkpoint_lsn;
-    uint64_t reset_lsn; /* of the record that pg_resetwal wrote */
+    uint64_t reset_lsn;   /* of the record that pg_resetwal wrote */
+    uint64_t bad_wal_lsn; /* the next recovery ends there; 0 = all pages are good */
     bool is_shut_down;
     bool is_in_recovery;
     bool is_streaming;
     char upstream[HA_ADDRESS_MAX];
     bool is_fresh_copy;
     bool has_old;
-    bool has_bad_page; /* that its agent has confirmed; only unit tests set it */
+    bool has_bad_page; /* that its agent has confirmed */
     int32_t exit_status;
     uint8_t op;
     char op_from[HA_ADDRESS_MAX];
@@ -412,16 +413,25 @@ struct sim_commits {
     uint64_t promised_reign;
     const char *promised_by; /* in these words */
     bool has_lost_wal;       /* a member has lost WAL that it had synced */
+    bool has_bad_storage;    /* so that only the ledger of tests/sim/storage.c knows what is owed */
 };
 
-/* Is told of each of these just before the agent acts on it. */
+/* Is told of each of these just before the agent acts on it. Any may be NULL. */
 struct sim_observer {
     void (*on_boot)(struct sim_node *n);
     void (*on_event)(struct sim_node *n, const struct event *e);
     void (*on_end)(struct sim_node *n);
     void (*on_promoted)(struct sim_node *n);
     void (*on_ack)(struct sim_node *n, uint64_t lsn);
+    void (*on_replace)(struct sim_node *n, const struct sim_node *source);
 };
+
+#define SIM_OBSERVE(sim, what, ...)                                                                \
+    do {                                                                                           \
+        if ((sim)->observer != NULL && (sim)->observer->what != NULL) {                            \
+            (sim)->observer->what(__VA_ARGS__);                                                    \
+        }                                                                                          \
+    } while (0)
 
 struct sim {
     uint64_t seed;
@@ -597,6 +607,13 @@ void postgres_lose_data(struct sim_node *n);
 /* The disk of a stopped server loses the end of its WAL; after that, pg_resetwal may run. */
 void postgres_lose_wal(struct sim_node *n, uint64_t bytes);
 void postgres_reset_wal(struct sim_node *n, uint64_t lost_bytes);
+/* A stopped server gets the data that it had then. */
+void postgres_restore(struct sim_node *n, const struct sim_pg *then);
+/* A stopped primary is started without its agent, writes, and is stopped. */
+void postgres_run_by_hand(struct sim_node *n, uint64_t bytes);
+/* Without a look at the WAL, it can be told that the source's history lacks this place of `n`. */
+bool
+postgres_shows_fork(const struct sim_node *n, const struct sim_node *source, struct sim_place at);
 void postgres_begin_op(struct sim_node *n, uint8_t op, const char *from);
 /* The operation that runs ends in so long instead. */
 void postgres_end_op_in(struct sim_node *n, int64_t after);
