@@ -70,6 +70,10 @@ check_choice(struct sim_node *n, const struct state *before, const struct reign_
         strcmp(row->why, "planned shutdown of the primary") == 0) {
         return;
     }
+    if (strcmp(row->why, "it cannot compare its WAL with every member's") == 0 &&
+        row->holder == before->holder) {
+        return; /* the only server that could acknowledge stays the same */
+    }
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         heard += (alive >> i & 1) != 0 && let_go(n->sim, &before->members[i], before->sync_epoch);
     }

@@ -74,6 +74,11 @@ record(uint8_t level)
     d.n_dead = 1;
     (void)snprintf(d.dead[0], HA_ADDRESS_MAX, "10.0.0.2");
     d.boots = 25;
+    if (level >= LEVEL_UNASKED) {
+        d.unasked = 27;
+        d.unasked_lsn = 28;
+        d.parted_lsn = 29;
+    }
     return d;
 }
 
@@ -85,6 +90,7 @@ state_of(struct state *s, uint8_t level)
     state_init(s);
     assert_int_equal(apply_command(s, &c), HA_OK);
     s->level = level;
+    s->came_from = level >= LEVEL_ORIGIN ? LEVEL_POSITION : 0;
     if (level >= LEVEL_VERIFIED) {
         memset(s->members[1].key.bytes, 26, HA_KEY_BYTES);
         SET_TEXT(s->expelled[1], "10.0.0.9");

@@ -94,6 +94,7 @@ hand_over(void)
     begin();
     core.pg.data = PG_DATA_PRIMARY;
     core.pg.control_timeline = core.state.timeline;
+    core.whole.has_served = true;
     assert_true(is_given_back());
 }
 
