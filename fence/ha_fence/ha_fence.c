@@ -139,6 +139,7 @@ _PG_init(void)
     fence_init_admission();
     fence_init_pooling();
     fence_init_refusals();
+    fence_init_senders();
     fence_init_logins(); /* before the output: it is out of the way again when that begins */
     if (!fence_is_off) {
         fence_init_commit();

@@ -112,6 +112,9 @@ void fence_init_commit(void);
 /* owned.c: ALTER SYSTEM for what the agent manages. */
 void fence_init_owned(void);
 
+/* senders.c: the time limit of a member's WAL sender. */
+void fence_init_senders(void);
+
 /* worker.c: the background workers. One ends a server without a lease, and tells the pulse. */
 void fence_init_worker(void);
 

@@ -103,23 +103,46 @@ add_setting(StringInfo list, const struct config_generic *setting)
     }
 }
 
+/* For the caller to pfree(). */
+static struct config_generic **
+all_settings(int *n)
+{
+#if PG_VERSION_NUM >= 160000
+    return get_guc_variables(n);
+#else
+    *n = GetNumConfigOptions();
+    const size_t size = *n * sizeof(struct config_generic *);
+
+    return memcpy(palloc(size), get_guc_variables(), size);
+#endif
+}
+
 static void
 add_all(StringInfo list)
 {
-#if PG_VERSION_NUM >= 160000
     int n = 0;
-    struct config_generic **settings = get_guc_variables(&n);
-#else
-    const int n = GetNumConfigOptions();
-    struct config_generic **settings = get_guc_variables();
-#endif
+    struct config_generic **settings = all_settings(&n);
 
     for (int i = 0; i < n; i++) {
         add_setting(list, settings[i]);
     }
-#if PG_VERSION_NUM >= 160000
     pfree(settings);
-#endif
+}
+
+const char *
+fence_settings_file(const char *name)
+{
+    int n = 0;
+    struct config_generic **settings = all_settings(&n);
+    const char *file = NULL;
+
+    for (int i = 0; i < n; i++) {
+        if (strcmp(settings[i]->name, name) == 0 && settings[i]->source == PGC_S_FILE) {
+            file = settings[i]->sourcefile;
+        }
+    }
+    pfree(settings);
+    return file;
 }
 
 void

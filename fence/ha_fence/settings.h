@@ -9,4 +9,7 @@ struct pulse;
 /* Writes the list if there was a reload since the last call, and names it in the beat. */
 void fence_settings_tell(int page_fd, struct pulse *p);
 
+/* The file that has given this process its value of a setting; NULL if no file has. */
+const char *fence_settings_file(const char *name);
+
 #endif

@@ -9,7 +9,6 @@
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/process/pg_job.h"
-#include "agent/postgres/settings/pg_conninfo.h"
 #include "agent/postgres/sql/pg_pins.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
@@ -114,7 +113,7 @@ add_conninfo(struct pg_job *job, void *data)
     const struct postgres *pg = job->pg;
     struct pg_text *info = data;
     char pins[PG_PINS_MAX];
-    char options[PG_PINS_MAX + 64];
+    char options[PG_PINS_MAX + 32];
 
     pg_text_add(info, "host=");
     pg_text_add_conninfo(info, job->from);
@@ -124,11 +123,7 @@ add_conninfo(struct pg_job *job, void *data)
     pg_text_add_conninfo(info, pg->paths.clone_passfile);
     pg_pins_text(false, pg->facts.version, pins);
     /* Only a warning tells what a base backup leaves out. */
-    (void)snprintf(options,
-                   sizeof options,
-                   "%s -c client_min_messages=warning %s",
-                   pins,
-                   pg_conninfo_member_options(pg));
+    (void)snprintf(options, sizeof options, "%s -c client_min_messages=warning", pins);
     pg_text_add(info, " options=");
     pg_text_add_conninfo(info, options);
     /* Not the standby's own name: a copy that is being made confirms WAL, and would be counted

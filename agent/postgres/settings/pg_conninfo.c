@@ -4,23 +4,12 @@
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_slot_name.h"
-#include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 
 bool
 pg_conninfo_is_of_other_site(const struct postgres *pg)
 {
     return pg_reach_is_other_site(pg, pg->settings.follow);
-}
-
-/* The sender of a lost member keeps that member's slot busy, and counts as connected. The server's
- * own setting would also end a consumer of changes that works on a large transaction. */
-const char *
-pg_conninfo_member_options(const struct postgres *pg)
-{
-    return pg_user_conf_get(pg->user_conf, "wal_sender_timeout") == NULL
-               ? "-c " PG_SHORT_SENDER_TIMEOUT
-               : "";
 }
 
 void
@@ -38,9 +27,8 @@ pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_te
     pg_text_add_conninfo(&info, pg->paths.follow_passfile);
     pg_text_add(&info,
                 " application_name=%s connect_timeout=3 keepalives=1 keepalives_idle=2"
-                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=5000 options='%s'%s",
+                " keepalives_interval=1 keepalives_count=3 tcp_user_timeout=5000%s",
                 name,
-                pg_conninfo_member_options(pg),
                 /* For the worker that copies failover slots; the WAL receiver needs none. */
                 has_failover_slots ? " dbname=postgres" : "");
     pg_tls_add_conninfo(pg, pg->settings.follow, &info);

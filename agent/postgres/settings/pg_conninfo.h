@@ -6,16 +6,11 @@
 
 #include <stdbool.h>
 
-#define PG_SHORT_SENDER_TIMEOUT "wal_sender_timeout=10s"
-
 struct pg_text;
 struct postgres;
 
 /* Adds both settings, for the member that is followed. They name the passfile, never a password. */
 void pg_conninfo_add(const struct postgres *pg, bool has_failover_slots, struct pg_text *text);
-
-/* For `options` of a member's connection: its time limit, or "" if the operator declares one. */
-const char *pg_conninfo_member_options(const struct postgres *pg);
 
 /* The server that this one is told to follow is no member, but at the other site. */
 bool pg_conninfo_is_of_other_site(const struct postgres *pg);

@@ -266,7 +266,7 @@ pg_settings_shorten_senders(const struct postgres *pg)
 {
     struct pg_text line = {0};
 
-    pg_text_add(&line, PG_SHORT_SENDER_TIMEOUT);
+    pg_text_add(&line, "wal_sender_timeout = 10s");
     const bool is_done = pg_user_conf_get(pg->user_conf, "wal_sender_timeout") == NULL &&
                          pg_file_append_line(pg, pg->paths.settings, &line);
 

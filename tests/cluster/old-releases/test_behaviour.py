@@ -18,7 +18,6 @@ SETTINGS = "SELECT name, setting FROM pg_settings WHERE name !~ '^(ha_fence|haws
 # CHANGELOG.md has the reason of each under "Before you update".
 ANNOUNCED = {"max_slot_wal_keep_size", "max_standby_streaming_delay", "max_standby_archive_delay"}
 ANNOUNCED |= {"authentication_timeout"}  # a longer limit refuses nobody who got in before
-ANNOUNCED |= {"wal_sender_timeout"}
 ANNOUNCED_FOR_PRIMARY = {"wal_receiver_timeout", "wal_retrieve_retry_interval"}
 SESSIONS = 2
 

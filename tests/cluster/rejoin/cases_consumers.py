@@ -8,7 +8,7 @@ from rejoinlab import Since
 
 @scenario
 def only_members_have_the_short_time_of_a_wal_sender(run):
-    """Also beside a value in postgresql.conf. A declared value counts for everybody."""
+    """Also beside a value in postgresql.conf. A declared or altered value counts for everybody."""
     lab = run.cluster(nodes=2, env={"HA_SYNC": "off"})
     n1, n2 = lab.nodes
 
@@ -23,11 +23,16 @@ def only_members_have_the_short_time_of_a_wal_sender(run):
                         " dbname=postgres replication=database"))
         wait_for(f"the senders to have {wanted}", lambda: times() == wanted, saw=times)
     wait_times("10s", "1min")
+    check(n1.sql("SHOW wal_sender_timeout") == "10s", "a session sees another value than in 0.3.0")
     with open(f"{n1.pgdata}/postgresql.conf", "a") as f:
         f.write("wal_sender_timeout = 5min\n")
     n1.sql("SELECT pg_reload_conf()")
     wait_times("10s", "5min")
-    lab.hactl("settings", "set", "wal_sender_timeout=2min", check=True)
+    lab.hactl("settings", "set", "wal_sender_timeout=3min", "--on", n1.name, check=True)
+    wait_times("3min", "3min")
+    lab.hactl("settings", "unset", "wal_sender_timeout", "--on", n1.name, check=True)
+    wait_times("10s", "5min")
+    n1.sql("ALTER SYSTEM SET wal_sender_timeout = '2min'", "SELECT pg_reload_conf()")
     wait_times("2min", "2min")
 
 
