@@ -331,7 +331,7 @@ groups:
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-replication-slot-is-lost"
           summary: "{{ $labels.instance }} has lost a replication slot"
-          description: "Its consumer gets no changes. hactl status names the slot (rule 745)."
+          description: "Its consumer gets no changes. hactl status names the slot (rule 745 or 860)."
 
       - alert: HawserCollationDiffers
         expr: hawser_collation_differs == 1

@@ -6,7 +6,9 @@
 #include "base/reason.h"
 #include "base/require.h"
 
-/* What has become valid since level 5, the first that a release with the document had. */
+/* What has become valid since level 5, the first that a release with the document had.
+ * hawser.give_up_slots has no row: earlier releases ignore it, and a server that a slot has stopped
+ * cannot wait for a level. */
 static const struct {
     const char *name;
     const char *value; /* in its canonical spelling; NULL = any */

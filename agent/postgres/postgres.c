@@ -488,6 +488,12 @@ postgres_set_slots(struct postgres *pg, const struct pg_slots *wish)
 }
 
 void
+postgres_set_origin(struct postgres *pg, enum origin origin)
+{
+    pg_settings_origin(pg, origin);
+}
+
+void
 postgres_set_site(struct postgres *pg, const struct site_wish *wish)
 {
     pg_site_set(pg, wish);

@@ -100,6 +100,9 @@ void postgres_watch(struct postgres *pg, bool is_watched);
 /* Which members' replication slots are kept; before the first call none is made or dropped. */
 void postgres_set_slots(struct postgres *pg, const struct pg_slots *wish);
 
+/* The release that the cluster came from, whose defaults stay. */
+void postgres_set_origin(struct postgres *pg, enum origin origin);
+
 /* How it replays as a standby: at once in a running server, and at each start. */
 void postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 

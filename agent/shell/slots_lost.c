@@ -13,16 +13,21 @@ agent_slots_lost_follow(struct agent *agent)
     if (lost->n_news <= agent->n_slot_losses) {
         return;
     }
+    const uint16_t rule = lost->is_newest_given_up ? RULE_SLOTS_GIVEN_UP : RULE_SLOTS_LOST;
     struct cluster_event e = {.kind = HAPPENED_SLOT_LOST,
-                              .rule = RULE_SLOTS_LOST,
+                              .rule = rule,
                               .reign = core->state.reign,
                               .wall_ms = core->wall_ms,
                               .is_announced_here = true};
 
     agent->n_slot_losses = lost->n_news;
     (void)snprintf(e.subject, sizeof e.subject, "%s", core->config.name);
-    (void)snprintf(
-        e.text, sizeof e.text, "%s has lost the replication slots %s", e.subject, lost->newest);
-    log_write_rule(LOG_LEVEL_ERROR, RULE_SLOTS_LOST, "slots", "consumers must be set up again");
+    (void)snprintf(e.text,
+                   sizeof e.text,
+                   "%s has %s the replication slots %s",
+                   e.subject,
+                   lost->is_newest_given_up ? "given up" : "lost",
+                   lost->newest);
+    log_write_rule(LOG_LEVEL_ERROR, rule, "slots", "consumers must be set up again");
     journal_add(agent, &e);
 }

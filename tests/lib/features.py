@@ -38,6 +38,7 @@ TESTS = {
     "diverged commits": [
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
     "replication slots": ["rejoin slots_outlive_a_switchover"],
+    "a forgotten slot": ["rejoin a_forgotten_slot_is_given_up_before_the_disk_is_full"],
     "settings": ["settings a_change_reaches_every_server_by_reload",
                  "settings a_change_has_a_version_and_can_be_reverted"],
     "import of settings": ["settings one_command_imports_each_configuration_of_patroni"],
@@ -96,6 +97,7 @@ FILES_ON_THIS_MACHINE = {"scenarios_source", "cases_s3"}
 # Tests of other suites that run in the Debian 13.
 ON_DEBIAN_13 = {
     "rejoin a_connected_standby_holds_back_a_failover_slot_within_its_bound",
+    "rejoin a_standby_gives_up_its_copy_of_a_slot_for_failover",
     "rejoin a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy",
     "rejoin a_restart_of_the_declared_primary_loses_no_slot_for_failover",
     "rejoin a_subscriber_goes_on_after_switchover_and_failover",

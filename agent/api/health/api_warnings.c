@@ -216,6 +216,11 @@ add_slot(json_t *list, const struct picture *p, const struct outlook_wal *slot)
         size_of(slot->bytes).text);
     const struct picture_member *standby = member_of_slot(p, slot->waits_for);
 
+    say(w,
+        "do",
+        p->view->outlook->server.gives_up_slots
+            ? "The slot is given up just before the disk is full. "
+            : "The slot can fill the disk, unless you set hawser.give_up_slots=on. ");
     if (standby != NULL) {
         say(w,
             "do",

@@ -34,6 +34,7 @@ static const struct {
     [ACTION_ACCEPT] = {"accept", "accept"},
     [ACTION_FORCE] = {"force", "failover"},
     [ACTION_SYNC_ON] = {"sync_on", "settings set HA_SYNC=on"},
+    [ACTION_GIVE_UP_SLOTS] = {"give_up_slots", ADVICE_GIVE_UP_SLOTS},
 };
 
 /* What the advice is made from. */
@@ -262,6 +263,20 @@ advise_holder(const struct facts *f, bool is_restoring)
     return f->out->n_steps > 0;
 }
 
+/* A standby has copies of the slots, so the disk of a successor would be as full. */
+static bool
+advise_full_disk(const struct facts *f)
+{
+    const struct picture_member *h = f->holder;
+
+    if (h == NULL || !h->is_fresh || h->status.pg.filling_slots[0] == 0) {
+        return false;
+    }
+    STEP(f, ACTION_REPAIR, h->address, "Enlarge the disk of %s", h->address);
+    type(f, ", or type: ", ACTION_GIVE_UP_SLOTS, NULL);
+    return true;
+}
+
 /* The cluster has no data of its own yet: another primary would begin with empty ones. */
 static void
 advise_first(const struct facts *f)
@@ -421,7 +436,7 @@ advise_outage(const struct facts *f, bool is_restoring)
             s->declaration.failover != FAILOVER_AUTO) {
             type(f, AND_THEN, ACTION_SWITCHOVER, f->successor->member->address);
         }
-    } else if (!advise_holder(f, is_restoring)) {
+    } else if (!advise_full_disk(f) && !advise_holder(f, is_restoring)) {
         advise_by_rule(f);
     }
     if (out->n_steps == 0) {
@@ -511,6 +526,8 @@ weigh(const struct facts *f)
     if (last->action == ACTION_FORCE) {
         risk = "At risk with --force: commits that only the missing members have, and two "
                "primaries if they still run";
+    } else if (last->action == ACTION_GIVE_UP_SLOTS) {
+        risk = "At risk with that setting: the slots, whose consumers must be set up again";
     } else if (out->problem == PROBLEM_COMMITS_WAIT) {
         risk = "At risk with HA_SYNC=on: new commits are on fewer servers, or on the primary "
                "alone, until the standbys are back";

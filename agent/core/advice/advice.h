@@ -14,6 +14,7 @@
 
 #define ADVICE_STEPS_MAX 4
 #define ADVICE_TEXT_MAX 640
+#define ADVICE_GIVE_UP_SLOTS "settings set hawser.give_up_slots=on"
 
 enum advice_problem {
     PROBLEM_NONE = 0,
@@ -41,6 +42,7 @@ enum advice_action {
     ACTION_ACCEPT,
     ACTION_FORCE, /* a failover that names the absent members dead */
     ACTION_SYNC_ON,
+    ACTION_GIVE_UP_SLOTS,
     ACTION_COUNT,
 };
 

@@ -106,6 +106,8 @@ static const struct entry {
     {RULE_DIVERGED_KEPT, QUIET, MANUAL_LINK("commits-are-not-in-the-clusters-history")},
     {RULE_DIVERGED_UNSAVED, QUIET, MANUAL_LINK("commits-are-not-in-the-clusters-history")},
     {RULE_SLOTS_LOST, QUIET, MANUAL_LINK("a-replication-slot-is-lost")},
+    {RULE_SLOTS_GIVEN_UP, QUIET, MANUAL_LINK("a-replication-slot-has-filled-the-disk")},
+    {RULE_SLOTS_FILL_DISK, QUIET, MANUAL_LINK("a-replication-slot-has-filled-the-disk")},
     {RULE_BACKUP_FAILS, QUIET, MANUAL_LINK("a-backup-fails-or-is-overdue")},
     {RULE_BACKUP_OVERDUE, QUIET, MANUAL_LINK("a-backup-fails-or-is-overdue")},
     {RULE_BACKUPS_DAMAGED, QUIET, MANUAL_LINK("a-backup-fails-or-is-overdue")},

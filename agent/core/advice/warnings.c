@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/advice/advice.h"
 #include "agent/core/advice/warnings_membership.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/lease/short_lease.h"
@@ -140,6 +141,23 @@ warn_of_uncopied_slots(const struct warning_sink *sink, const struct picture_mem
                .see = MANUAL_LINK("the-role-does-not-return-to-the-declared-primary")),
          "it has no usable copy of a slot yet, so the role does not return to it (rule %d)",
          RULE_SWITCHOVER_WAITS);
+}
+
+static void
+warn_of_lost_slots(const struct warning_sink *sink, const struct picture_member *m)
+{
+    const struct pg_lost_slots *lost = &m->status.pg.lost_slots;
+    const uint16_t rule = lost->are_given_up ? RULE_SLOTS_GIVEN_UP : RULE_SLOTS_LOST;
+
+    if (m->is_fresh && lost->n > 0) {
+        warn(sink,
+             ABOUT(m, .rule = rule),
+             lost->are_given_up
+                 ? "it has given up the replication slots %s to save its disk (rule %u)"
+                 : "it has lost the replication slots %s (rule %u)",
+             lost->names,
+             (unsigned)rule);
+    }
 }
 
 /* What a silent member has kept is still there, so its last status counts. */
@@ -345,6 +363,14 @@ alert(const struct warning_sink *sink, const struct picture_member *m)
     if (damage_is_known(&st->pg)) {
         alert_of_damage(sink, m);
     }
+    if (st->pg.filling_slots[0] != 0) {
+        warn(sink,
+             ABOUT(m, .rule = RULE_SLOTS_FILL_DISK, .title = "Disk full"),
+             "WAL for the slots %s keeps it from starting (rule %d); enlarge the disk, or type: "
+             "hactl " ADVICE_GIVE_UP_SLOTS,
+             st->pg.filling_slots,
+             RULE_SLOTS_FILL_DISK);
+    }
     if (st->is_state_disk_low) {
         warn(sink,
              ABOUT(m, .rule = RULE_STATE_DISK_LOW, .title = "State disk low"),
@@ -389,13 +415,7 @@ core_warnings(const struct warning_sink *sink)
         warn_of_undeployed_move(sink, m);
         warn_of_diverged(sink, m);
         warn_of_uncopied_slots(sink, m);
-        if (m->is_fresh && m->status.pg.lost_slots.n > 0) {
-            warn(sink,
-                 ABOUT(m, .rule = RULE_SLOTS_LOST),
-                 "it has lost the replication slots %s (rule %d)",
-                 m->status.pg.lost_slots.names,
-                 RULE_SLOTS_LOST);
-        }
+        warn_of_lost_slots(sink, m);
         if (m->is_fresh && !warn_of_lost_state(sink, m)) {
             warn_of_declaration(sink, m, generation);
             warn_of_server(sink, m);

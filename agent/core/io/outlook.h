@@ -105,6 +105,7 @@ struct outlook_server {
     struct outlook_counter multixacts;
     struct outlook_wal slots[OUTLOOK_SLOTS_MAX]; /* the largest */
     size_t n_slots;
+    bool gives_up_slots; /* just before they fill the disk */
     struct outlook_wal unarchived;
     uint64_t unarchived_s;   /* the age of its oldest file */
     uint64_t archive_left_s; /* until it fills the disk; 0 = not known */

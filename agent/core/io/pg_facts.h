@@ -139,9 +139,11 @@ struct pg_diverged_facts {
 struct pg_lost_slots {
     uint32_t n;
     char names[PG_PENDING_MAX];
+    bool are_given_up; /* all of them, to save the disk */
     /* Not sent: how often this run of the agent has found some, and the last ones. */
     uint32_t n_news;
     char newest[PG_PENDING_MAX];
+    bool is_newest_given_up;
 };
 
 struct pg_facts {

@@ -11,6 +11,7 @@
 #include "agent/postgres/health/pg_forecast.h"
 #include "agent/postgres/health/pg_holders.h"
 #include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/sql/pg_query.h"
 
 #define TICK_MS 10000
@@ -68,6 +69,7 @@ on_answer(void *data, const struct pg_answer *answer)
         struct outlook_server measured = {.at_s = now_s(pg), .is_primary = o->is_primary};
 
         pg_holders_read(answer, &measured);
+        measured.gives_up_slots = pg_settings_gives_up_slots(pg);
         pg_forecast_take_server(&o->known, &measured);
         report(pg);
     }

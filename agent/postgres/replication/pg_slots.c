@@ -22,8 +22,10 @@
 #include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/replication/pg_feedback.h"
+#include "agent/postgres/replication/pg_slots_drop.h"
 #include "agent/postgres/replication/pg_slots_known.h"
 #include "agent/postgres/replication/pg_slots_lost.h"
+#include "agent/postgres/replication/pg_slots_rescue.h"
 #include "agent/postgres/replication/pg_slots_room.h"
 #include "agent/postgres/settings/pg_conninfo.h"
 #include "agent/postgres/settings/pg_settings.h"
@@ -129,6 +131,7 @@ struct pg_slots_control {
     struct known_slots known;
     struct lost_slots lost;
     struct slots_room room;
+    struct slots_drop drop;
     struct feedback feedback;
     size_t n_next; /* what is known once this standby's slots are like that */
     struct user_slot next[USER_SLOTS_MAX];
@@ -486,6 +489,14 @@ drop_leftovers(struct postgres *pg, uint64_t now)
     pg_text_free(&sql);
 }
 
+/* A new copy would lack the WAL that its consumer needs, and would fill the disk again. */
+static bool
+stays_given_up(const struct postgres *pg, const struct user_slot *slot)
+{
+    return lost_slots_was_given_up(&pg->slots->lost, slot->name) && slot->lsn != 0 &&
+           slot->lsn + REST_BYTES < pg->facts.replay_lsn;
+}
+
 static void
 mirror(struct postgres *pg, const struct user_slot *list, size_t n)
 {
@@ -496,7 +507,7 @@ mirror(struct postgres *pg, const struct user_slot *list, size_t n)
 
     pg_text_add(&values, SLOTS_VALUES);
     for (size_t i = 0; i < n; i++) {
-        if (list[i].is_logical) {
+        if (list[i].is_logical || stays_given_up(pg, &list[i])) {
             continue;
         }
         pg_text_add(&values, ",('%s',", list[i].name);
@@ -607,6 +618,7 @@ pg_slots_on_look(struct postgres *pg)
         members_care(pg);
         if (pg->slots->is_told) {
             slots_room_care(&pg->slots->room);
+            slots_drop_care(&pg->slots->drop);
             feedback_care(&pg->slots->feedback, pg->slots->wish.ttl_ms);
         }
         users_care(pg);
@@ -622,6 +634,7 @@ pg_slots_stop(struct postgres *pg)
     s->leftovers_at_ms = 0;
     s->room.oldest_lsn = s->room.asked_lsn = 0;
     pg_settings_cap_slots(pg, 0);
+    pg_settings_cap_user_slots(pg, 0);
     pg_settings_suspend_feedback(pg, false);
     s->was_in_recovery = s->is_check_due = false;
     pg_session_close(s->upstream);
@@ -644,6 +657,12 @@ pg_slots_set(struct postgres *pg, const struct pg_slots *wish)
     if (!is_same) {
         s->care_at_ms = s->rests_until_ms = 0;
     }
+}
+
+int
+pg_slots_before_start(struct postgres *pg, struct err *err)
+{
+    return slots_rescue(pg, &pg->slots->lost, err);
 }
 
 void
@@ -686,7 +705,8 @@ pg_slots_close(struct postgres *pg)
     pg_session_close(s->own);
     pg_session_close(s->users);
     pg_session_close(s->upstream);
-    s->own = s->users = s->upstream = NULL;
+    pg_session_close(s->drop.session);
+    s->own = s->users = s->upstream = s->drop.session = NULL;
 }
 
 void
@@ -698,5 +718,8 @@ pg_slots_open(struct postgres *pg)
     s->users = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
     s->room = (struct slots_room){.pg = pg, .session = s->own, .wish = &s->wish};
     s->feedback = (struct feedback){.pg = pg, .session = s->own};
+    s->drop = (struct slots_drop){.pg = pg, .lost = &s->lost};
+    s->drop.session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
     pg->slots = s;
+    slots_rescue_open(pg);
 }

@@ -7,11 +7,14 @@
 #include <stdbool.h>
 
 #include "agent/core/io/pg_slots.h"
+#include "base/err.h"
 
 struct postgres;
 
 void pg_slots_set(struct postgres *pg, const struct pg_slots *wish);
 void pg_slots_set_following(struct postgres *pg, bool is_following);
+/* See slots_rescue(). */
+int pg_slots_before_start(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 /* A rewind or a copy begins: the slots that only this server has will be lost. */
 void pg_slots_before_replacing(struct postgres *pg);
 /* The voter of that slot is heard of, and up in the history that the cluster follows. */

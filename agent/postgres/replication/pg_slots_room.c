@@ -10,13 +10,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
 #include "agent/postgres/backup/pg_archive.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/common/pg_slot_name.h"
+#include "agent/postgres/replication/pg_surplus.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -63,21 +63,10 @@ bytes_since(const struct postgres *pg, uint64_t lsn)
     return position(pg) - least(position(pg), lsn);
 }
 
-/* A disk that does not tell is no reason to give anything up. */
-static uint64_t
-free_bytes(const struct postgres *pg)
-{
-    char path[PG_PATH_MAX + 8];
-    struct statvfs fs;
-
-    (void)snprintf(path, sizeof path, "%s/pg_wal", pg->config.pgdata);
-    return statvfs(path, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : UINT64_MAX;
-}
-
 uint64_t
 slots_room_bytes(const struct postgres *pg)
 {
-    const uint64_t most = least(KEEP_MAX, free_bytes(pg));
+    const uint64_t most = least(KEEP_MAX, surplus_free_bytes(pg));
 
     return most > KEEP_MIN ? most : KEEP_MIN;
 }
@@ -91,7 +80,7 @@ limit_bytes(const struct postgres *pg, const struct pg_answer *answer)
     const bool is_operators =
         pg_user_conf_get(pg->user_conf, "max_slot_wal_keep_size") != NULL ||
         (pg->settings.slot_keep_mb == 0 && pg_answer_get(answer, 0, COL_SLOT_KEEP_MB)[0] != '-');
-    const uint64_t most = least(free_bytes(pg), is_operators ? UINT64_MAX : KEEP_MAX);
+    const uint64_t most = least(surplus_free_bytes(pg), is_operators ? UINT64_MAX : KEEP_MAX);
     const uint64_t anyway = kept > KEEP_MIN ? kept + STEP_BYTES : KEEP_MIN;
 
     return most > anyway ? most : anyway;
@@ -172,7 +161,7 @@ note_given_up(struct slots_room *room, const char *address, uint64_t held, uint6
            "%llu MB of WAL are no longer kept for %s; %llu MB of the disk are free",
            (unsigned long long)(held >> 20),
            address,
-           (unsigned long long)(free_bytes(room->pg) >> 20));
+           (unsigned long long)(surplus_free_bytes(room->pg) >> 20));
 }
 
 static void

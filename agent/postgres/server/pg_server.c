@@ -28,6 +28,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/replication/pg_logical.h"
+#include "agent/postgres/replication/pg_slots.h"
 #include "agent/postgres/server/pg_notes.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_declared.h"
@@ -326,6 +327,7 @@ pg_server_start(struct postgres *pg, struct err *err)
         pg_data_look(pg, on_changed_data_seen);
         return HA_OK;
     }
+    TRY(pg_slots_before_start(pg, err));
     pg_dirs_close_data(pg);
     pg_refused_put_back(pg);
     TRY(pg_dirs_prepare(pg, err));

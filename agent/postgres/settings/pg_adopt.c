@@ -14,6 +14,7 @@
 
 #define FILES_MAX 100 /* ends a file that includes itself */
 #define CONNECTIONS_DEFAULT 100
+#define MAX_WAL_DEFAULT "1GB"
 #define BLANKS " \t\r"
 
 enum {
@@ -27,7 +28,10 @@ enum {
     CERTIFICATE,
     CRON_HOST,
     CRON_WORKERS,
-    FIRST_REPLACED
+    MAX_WAL,
+    WAL_KEEP,
+    SLOT_KEEP,
+    FIRST_REPLACED = WAL_KEEP
 };
 
 static const char *const NAMES[] = {"shared_preload_libraries",
@@ -40,6 +44,7 @@ static const char *const NAMES[] = {"shared_preload_libraries",
                                     "ssl_cert_file",
                                     "cron.host",
                                     "cron.use_background_workers",
+                                    "max_wal_size",
                                     "wal_keep_size",
                                     "max_slot_wal_keep_size",
                                     "authentication_timeout"};
@@ -201,6 +206,47 @@ read_connections(struct postgres *pg, const struct reading *files)
     reading_free(&altered);
 }
 
+/* Of a setting that counts megabytes. */
+static uint64_t
+bytes_of(const char *value)
+{
+    static const char PREFIXES[] = "BkMGT";
+    char *unit;
+    const double n = strtod(value, &unit);
+
+    unit += strspn(unit, BLANKS);
+    const char *prefix = strchr(PREFIXES, *unit == '\0' ? 'M' : *unit);
+    const double bytes = prefix == NULL ? 0 : n * (double)(1ULL << (10 * (prefix - PREFIXES)));
+
+    return bytes > 0 && bytes < (double)INT64_MAX ? (uint64_t)bytes : 0;
+}
+
+void
+pg_adopt_read_wal(struct postgres *pg)
+{
+    static const struct reading REPLACED = {0};
+    struct reading files = {.skipped = pg->paths.settings};
+    struct reading altered = {.skipped = pg->paths.settings};
+    struct pg_size sized;
+
+    read_file(&files, pg->config.pgdata, "postgresql.conf");
+    read_file(&altered, pg->config.pgdata, "postgresql.auto.conf");
+    const char *keep = configured(pg, &REPLACED, &altered, WAL_KEEP);
+    const char *most = configured(pg, &files, &altered, MAX_WAL);
+
+    if (altered.values[MAX_WAL].len == 0 &&
+        pg_sizes_get(pg, &pg->adopted->sizes, NAMES[MAX_WAL], &sized) && sized.value[0] != '\0') {
+        most = sized.value;
+    }
+    pg->adopted->wal = (struct pg_wal_terms){
+        .keep_bytes = bytes_of(keep[0] != '\0' ? keep : PG_WAL_KEEP_DEFAULT),
+        .max_bytes = bytes_of(most[0] != '\0' ? most : MAX_WAL_DEFAULT),
+        .has_slot_limit = configured(pg, &REPLACED, &altered, SLOT_KEEP)[0] != '\0',
+    };
+    reading_free(&files);
+    reading_free(&altered);
+}
+
 /* postgresql.auto.conf outranks the agent's file by itself. */
 void
 pg_adopt_read(struct postgres *pg)
@@ -216,6 +262,7 @@ pg_adopt_read(struct postgres *pg)
     };
     pg_sizes_measure(pg, &pg->adopted->sizes);
     read_connections(pg, &r);
+    pg_adopt_read_wal(pg);
     if (r.values[CERTIFICATE].len != 0) {
         pg_log(pg,
                LOG_LEVEL_WARN,

@@ -19,6 +19,15 @@
 struct pg_text;
 struct postgres;
 
+#define PG_WAL_KEEP_DEFAULT "512MB"
+
+/* As the server has them, from whichever source. */
+struct pg_wal_terms {
+    uint64_t keep_bytes; /* wal_keep_size */
+    uint64_t max_bytes;  /* max_wal_size */
+    bool has_slot_limit; /* an operator has given max_slot_wal_keep_size */
+};
+
 struct pg_adopted {
     bool is_logical; /* wal_level */
     unsigned long max_wal_senders;
@@ -27,10 +36,14 @@ struct pg_adopted {
     bool has_reserve;        /* one of them, or a file, says how many connections are reserved */
     bool needs_cron_workers; /* pg_cron is loaded, and nobody says how its jobs connect */
     struct pg_sizes sizes;
+    struct pg_wal_terms wal;
 };
 
 /* Before a start. Warns of settings that the agent's defaults replace. */
 void pg_adopt_read(struct postgres *pg);
+
+/* Reads `wal` alone again, which a reload can change. */
+void pg_adopt_read_wal(struct postgres *pg);
 
 /* Adds the list for shared_preload_libraries: ha_fence, those of POSTGRESQL_CONF, of the files. */
 void pg_adopt_add_libraries(const struct postgres *pg, struct pg_text *out);

@@ -294,6 +294,7 @@ pg_running_on_look(struct postgres *pg)
     /* This reads files: not for each of the agent's own reloads. */
     if (has_new_sources || (has_new_list && !had_list)) {
         r->has_other_libraries = has_other_libraries(pg);
+        pg_adopt_read_wal(pg);
     }
     if (has_new_list || has_new_sources || repeat_unread(pg)) {
         tell(pg);

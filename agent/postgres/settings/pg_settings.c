@@ -13,6 +13,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_conninfo.h"
+#include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_fallback.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_user_conf.h"
@@ -67,6 +68,45 @@ void
 pg_settings_cap_slots(struct postgres *pg, unsigned keep_mb)
 {
     pg->settings.slot_keep_mb = keep_mb;
+}
+
+void
+pg_settings_cap_user_slots(struct postgres *pg, unsigned keep_mb)
+{
+    pg->settings.user_keep_mb = keep_mb;
+}
+
+void
+pg_settings_origin(struct postgres *pg, enum origin origin)
+{
+    pg->settings.origin = (uint8_t)origin;
+}
+
+/* 0.3.0 promised to keep slots. A max_slot_wal_keep_size of the operator's has always been the only
+ * limit, even if it is -1. Settings that are being judged may be about to say `off`. */
+bool
+pg_settings_gives_up_slots(const struct postgres *pg)
+{
+    const char *declared = pg_user_conf_get(pg->user_conf, PG_USER_CONF_GIVE_UP_SLOTS);
+
+    if (pg->settings.origin == ORIGIN_UNKNOWN || pg->declared->is_judging) {
+        return false;
+    }
+    return declared != NULL
+               ? !pg_user_conf_is_off(declared)
+               : pg->settings.origin != ORIGIN_0_3_0 && !pg->adopted->wal.has_slot_limit;
+}
+
+static int
+slot_keep_mb(const struct postgres *pg)
+{
+    const unsigned members = pg->settings.slot_keep_mb;
+    const unsigned users = pg->settings.user_keep_mb;
+
+    if (users != 0 && (members == 0 || users < members)) {
+        return (int)users;
+    }
+    return members == 0 ? -1 : (int)members;
 }
 
 void
@@ -191,10 +231,10 @@ pg_settings_write(struct postgres *pg, struct err *err)
     pg_text_add(&text,
                 "# Written by the agent; changes are lost. Use hactl settings.\n"
                 "wal_level = %s\n"
-                "wal_keep_size = 512MB\n"
+                "wal_keep_size = " PG_WAL_KEEP_DEFAULT "\n"
                 "max_slot_wal_keep_size = %d\n",
                 pg->adopted->is_logical ? "logical" : "replica",
-                pg->settings.slot_keep_mb == 0 ? -1 : (int)pg->settings.slot_keep_mb);
+                slot_keep_mb(pg));
     pg->settings.is_for_standby = is_standby(pg);
     if (pg->settings.is_for_standby) {
         pg_text_add(&text, "wal_receiver_timeout = 5s\n");

@@ -21,7 +21,13 @@ void pg_settings_follow(struct postgres *pg, const char *upstream);
 void pg_settings_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 void pg_settings_reads(struct postgres *pg, const struct pg_reads_wish *wish);
 void pg_settings_cap_slots(struct postgres *pg, unsigned keep_mb);
+void pg_settings_cap_user_slots(struct postgres *pg, unsigned keep_mb);
 void pg_settings_suspend_feedback(struct postgres *pg, bool is_suspended);
+
+void pg_settings_origin(struct postgres *pg, enum origin origin);
+
+/* Whether a user's slot is given up before it fills the disk. */
+bool pg_settings_gives_up_slots(const struct postgres *pg);
 
 /* Whether this cluster follows another site. */
 void pg_settings_site(struct postgres *pg, bool is_following);

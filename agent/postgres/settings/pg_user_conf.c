@@ -179,8 +179,9 @@ pg_user_conf_fault(const char *name, const char *value)
         strcasecmp(value, "logical") != 0) {
         return "only replica and logical are allowed";
     }
-    if (strcmp(name, PG_USER_CONF_SIZING) == 0 && strcasecmp(value, "on") != 0 &&
-        strcasecmp(value, "true") != 0 && !pg_user_conf_is_off(value)) {
+    if ((strcmp(name, PG_USER_CONF_SIZING) == 0 || strcmp(name, PG_USER_CONF_GIVE_UP_SLOTS) == 0) &&
+        strcasecmp(value, "on") != 0 && strcasecmp(value, "true") != 0 &&
+        !pg_user_conf_is_off(value)) {
         return "only on and off are allowed";
     }
     if (strcmp(name, PG_USER_CONF_PERCENT) == 0 && pg_user_conf_percent(value) == 0) {

@@ -23,6 +23,8 @@
 /* Read by the agent; see pg_sizes.h. */
 #define PG_USER_CONF_SIZING "hawser.sizing"
 #define PG_USER_CONF_PERCENT "hawser.machine_percent"
+/* Read by the agent; see pg_settings_gives_up_slots(). */
+#define PG_USER_CONF_GIVE_UP_SLOTS "hawser.give_up_slots"
 
 struct pg_text;
 

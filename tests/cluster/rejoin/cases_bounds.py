@@ -92,7 +92,7 @@ def wait_announced(lab, member):
 
 @only_full
 def an_absent_members_wal_is_given_up_but_not_a_users(run):
-    lab = on_a_disk_that_has_filled(run)
+    lab = on_a_disk_that_has_filled(run, "|hawser.give_up_slots=off")
     n1, _, n3 = lab.nodes
     n1.sql("SELECT pg_create_physical_replication_slot('mine', true)")
     mine = "SELECT restart_lsn FROM pg_replication_slots WHERE slot_name = 'mine'"

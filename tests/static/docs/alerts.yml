@@ -326,7 +326,7 @@ tests:
             exp_annotations:
               runbook_url: "troubleshooting.html#a-replication-slot-is-lost"
               summary: "a has lost a replication slot"
-              description: "Its consumer gets no changes. hactl status names the slot (rule 745)."
+              description: "Its consumer gets no changes. hactl status names the slot (rule 745 or 860)."
 
   - name: one member lacks an extension
     interval: 15s

@@ -62,11 +62,14 @@ AUDIT = {
     "on the loop while no server runs: small files that must be durable before a start": """
         postgres/settings/pg_machine.c statvfs
         postgres/wal/pg_wal_reset.c opendir
+        postgres/replication/pg_slots_rescue.c fsync posix_fallocate statvfs
         postgres/wal/pg_history.c pg_file_write
         postgres/settings/pg_owned.c pg_file_write
         postgres/server/pg_server.c pg_file_write_standby_signal""",
     "on the loop: the kernel's counters, about once a second": """
-        postgres/replication/pg_slots_room.c statvfs""",
+        postgres/replication/pg_surplus.c statvfs""",
+    "on the loop, while a disk is nearly full: the names in pg_wal, once a second": """
+        postgres/replication/pg_surplus.c fdopendir""",
     "on the loop of a standby, after its stream broke at a fork: up to a segment": """
         postgres/wal/pg_fork.c fdatasync""",
     "on the loop: a few entries are read; whole trees go in the pool or in a job": """

@@ -135,7 +135,8 @@ a_status(void)
                              .diverged = {.n_cases = 81, .n_unsaved = 82, .n_commits = 83},
                              .logical_slots = "orders",
                              .has_unlogged_rows = true,
-                             .lost_slots = {.n = 84, .names = "feed"},
+                             .lost_slots = {.n = 84, .names = "feed", .are_given_up = true},
+                             .filling_slots = "forgotten",
                              .reads = PG_READS_REFUSED,
                              .data_beside = "/srv/18/docker",
                              .lacks = "hstore.so",
@@ -263,7 +264,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.is_reading_wal = m.status.has_lost_wal = false;
             m.status.pg.reset_lsn = 0;
             m.status.pg.n_warnings = m.status.pg.n_slots_uncopied = 0;
-            m.status.pg.damage[0] = 0;
+            m.status.pg.damage[0] = m.status.pg.filling_slots[0] = 0;
             m.status.mile_offer = (struct mile_offer){0};
             m.status.mile_order = (struct mile_order){0};
             m.status.mile_taken = (struct mile_taken){0};
