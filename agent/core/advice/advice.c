@@ -334,6 +334,7 @@ advise_by_rule(const struct facts *f)
     case RULE_NOT_A_MEMBER:
     case RULE_PRIMARY_LOST:
     case RULE_DECLARED_UNFIT:
+    case RULE_AWAITS_SLOTS:
     case RULE_NO_STANDBY_FIT:
     case RULE_ONLY_READER_FIT:
     case RULE_LAGS_TOO_MUCH:

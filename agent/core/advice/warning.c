@@ -25,6 +25,7 @@ static const struct entry {
     {RULE_DATA_OUTSIDE_PGDATA, QUIET, MANUAL_LINK("there-is-no-primary")},
     {RULE_NOT_A_MEMBER, QUIET, MANUAL_LINK("there-is-no-primary")},
     {RULE_PRIMARY_LOST, QUIET, MANUAL_LINK("there-is-no-primary")},
+    {RULE_AWAITS_SLOTS, QUIET, MANUAL_LINK("there-is-no-primary")},
     {RULE_DECLARED_UNFIT, QUIET, MANUAL_LINK("there-is-no-primary")},
     {RULE_NO_STANDBY_FIT, QUIET, MANUAL_LINK("there-is-no-primary")},
     {RULE_COMMITS_UNACCOUNTED, QUIET, MANUAL_LINK("there-is-no-primary")},

@@ -114,7 +114,8 @@ proven_successor(const struct core *core, const struct candidate *list, size_t n
 {
     const struct state *s = &core->state;
     const struct candidate *d = candidate_declared(core, list, n);
-    const struct candidate *to = candidate_find(list, n, s->handover);
+    const struct candidate *to =
+        governor_awaits_return(core, list, n) ? NULL : candidate_find(list, n, s->handover);
 
     /* Of a reign whose timeline is not on record nobody can have the writes: a position on the
      * timeline before proves nothing. */
@@ -433,6 +434,10 @@ governor_fail_over(struct core *core, struct effect_list *fx)
             "a failover ends a reign of a cluster that is not paused");
     if (proven != NULL) {
         appoint(core, fx, proven, why_planned(s));
+        return;
+    }
+    if (governor_awaits_return(core, list, n)) {
+        governor_explain(core, fx, RULE_AWAITS_SLOTS, s->declaration.primary);
         return;
     }
     if (s->is_vacant && s->final_lsn != 0 &&

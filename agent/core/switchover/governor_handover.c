@@ -2,10 +2,14 @@
 
 #include <string.h>
 
+#include "agent/core/failover/loss.h"
 #include "agent/core/replication/rules_slots.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "base/require.h"
+#include "store/state/voters.h"
+
+#define RETURN_MS 120000 /* the text of RULE_AWAITS_SLOTS has it too */
 
 static void
 hand_over(struct core *core, struct effect_list *fx, uint64_t to, const char *address)
@@ -201,6 +205,39 @@ governor_keep_or_hand_over(struct core *core,
         return;
     }
     begin(core, fx, list, n, to);
+}
+
+/* Without a majority of its own, the successor could not take over after the wait. */
+static bool
+can_wait(const struct core *core, const struct candidate *list, size_t n)
+{
+    unsigned n_staying = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        n_staying +=
+            list[i].is_fresh && member_votes(list[i].member) && !list[i].status->is_stopping;
+    }
+    return n_staying >= core_majority(core);
+}
+
+/* A logical slot cannot follow the role, and is not safe behind a successor's vacuum. So a primary
+ * that would get the role back anyway has the time of a reboot to resume it with its slots. */
+bool
+governor_awaits_return(const struct core *core, const struct candidate *list, size_t n)
+{
+    const struct state *s = &core->state;
+    const struct candidate *d = candidate_declared(core, list, n);
+    const struct candidate *to = candidate_find(list, n, s->handover);
+    struct loss loss;
+
+    if (!s->is_vacant || to == NULL || d == NULL || d->member->id != s->holder ||
+        s->declaration.failover != FAILOVER_DECLARED || core->config.on_return == ON_RETURN_NEVER ||
+        state_is_demoting(s) || mono_sub(core->now, core->vacant_seen_at) >= RETURN_MS ||
+        !can_wait(core, list, n)) {
+        return false;
+    }
+    loss_judge(core, to, true, &loss);
+    return loss.slots[0] != 0;
 }
 
 /* A release is final, so the holder's last status counts however old it is. */

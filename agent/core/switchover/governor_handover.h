@@ -15,6 +15,9 @@ void governor_keep_or_hand_over(struct core *core,
                                 const struct candidate *list,
                                 size_t n);
 
+/* The declared primary has handed over for a stop, and its successor must not take over yet. */
+bool governor_awaits_return(const struct core *core, const struct candidate *list, size_t n);
+
 /* Records the switchover and the vacancy for a holder that has stopped and cannot use the log. True
  * while it does so: nothing else is decided then. */
 bool governor_take_vacancy(struct core *core,

@@ -7,6 +7,7 @@
 
 #include "agent/core/lease/rules_vacate.h"
 #include "agent/core/replication/successor.h"
+#include "agent/core/switchover/governor_handover.h"
 #include "agent/core/switchover/rules_handover.h"
 #include "agent/core/switchover/rules_hold.h"
 #include "agent/core/switchover/stop_turn.h"
@@ -203,6 +204,16 @@ give_back(struct core *core, struct effect_list *fx)
     }
 }
 
+/* The successor waits for this agent's next start, and so do clients. */
+static bool
+is_return_awaited(const struct core *core)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+
+    return governor_awaits_return(core, list, n);
+}
+
 /* The log has the vacancy, and, where somebody can take over, that one has opened its reign. */
 static void
 await_successor(struct core *core, struct effect_list *fx)
@@ -222,7 +233,8 @@ await_successor(struct core *core, struct effect_list *fx)
         mono_sub(core->now, core->vacate.begun_at) < MILE_MS) {
         machine_excuse(&core->stop.machine, mono_sub(core->now, core->stop.machine.since));
     }
-    if ((s->reign > core->stop.vacated && s->is_opened) || !core_has_successor(core)) {
+    if ((s->reign > core->stop.vacated && s->is_opened) || !core_has_successor(core) ||
+        is_return_awaited(core)) {
         move(core, fx, STOP_END);
     } else {
         core_explain(core, fx, RULE_STOP_AWAITS_SUCCESSOR);

@@ -298,7 +298,18 @@ begin_names(struct postgres *pg)
     return memset(names, 0, sizeof pg->look.logical_slots);
 }
 
-/* PostgreSQL copies only those with `failover` to the standbys. */
+/* Sooner than by the next look. */
+static void
+take_names(struct postgres *pg)
+{
+    struct pg_facts f;
+
+    memcpy(&f, &pg->facts, sizeof f);
+    memcpy(f.logical_slots, pg->look.logical_slots, sizeof f.logical_slots);
+    pg_report_take(pg, &f);
+}
+
+/* PostgreSQL copies only those with `failover` to the standbys. An invalid one is lost already. */
 static void
 name_logical(struct postgres *pg, const struct pg_answer *answer)
 {
@@ -306,11 +317,29 @@ name_logical(struct postgres *pg, const struct pg_answer *answer)
 
     for (int i = 0; i < answer->n_rows; i++) {
         if (strcmp(pg_answer_get(answer, i, 2), "logical") == 0 &&
+            pg_answer_get(answer, i, 3)[0] != '\0' &&
             strcmp(pg_answer_get(answer, i, 4), "true") != 0) {
             pg_user_conf_list_name(
                 names, sizeof pg->look.logical_slots, pg_answer_get(answer, i, 1));
         }
     }
+}
+
+/* A primary whose agent has restarted still names its logical slots, so that a successor which had
+ * not heard of them yet goes on waiting for it. */
+static void
+name_remembered(struct postgres *pg)
+{
+    struct known_slots known = {0};
+    char *names = begin_names(pg);
+
+    known_slots_load(pg, &known);
+    for (size_t i = 0; known.is_own && i < known.n; i++) {
+        if (known.at[i].is_logical) {
+            pg_user_conf_list_name(names, sizeof pg->look.logical_slots, known.at[i].name);
+        }
+    }
+    take_names(pg);
 }
 
 /* Of the primary itself: after a promotion the logical ones that did not come along are named. */
@@ -372,9 +401,9 @@ on_copies(void *data, const struct pg_answer *answer)
         for (const struct user_slot *k = s->known.at; k < s->known.at + s->known.n; k++) {
             const struct user_slot *copy = user_slot_find(list, n, k->name);
 
-            if (k->is_logical && (copy == NULL || copy->lsn == 0)) {
+            if (k->is_logical && k->lsn != 0 && (copy == NULL || copy->lsn == 0)) {
                 pg_user_conf_list_name(names, sizeof pg->look.logical_slots, k->name);
-                n_uncopied += k->is_failover && k->lsn != 0 ? 1U : 0U;
+                n_uncopied += k->is_failover ? 1U : 0U;
             }
         }
         report_uncopied(pg, n_uncopied);
@@ -717,6 +746,7 @@ pg_slots_open(struct postgres *pg)
     s->own = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
     s->users = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
     s->room = (struct slots_room){.pg = pg, .session = s->own, .wish = &s->wish};
+    name_remembered(pg);
     s->feedback = (struct feedback){.pg = pg, .session = s->own};
     s->drop = (struct slots_drop){.pg = pg, .lost = &s->lost};
     s->drop.session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);

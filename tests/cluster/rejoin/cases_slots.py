@@ -341,3 +341,27 @@ def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
     advance_until(n3, "the role to return", n1.is_writable)
     n1.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
     check(n1.metric("hawser_slots_lost") == 0, "a slot is called lost")
+
+
+@scenario
+def a_logical_slot_outlives_a_restart_of_the_declared_primary(run):
+    """If the primary stays away, an operator need not wait for it."""
+    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    n1, n2, _ = lab.nodes
+    n1.sql("CREATE TABLE t (i int)",
+           "SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')",
+           "INSERT INTO t VALUES (1)")
+    wait_for("the slot to be known", lambda: "cdc" in n1.status().get("at_risk", ""))
+    n1.stop_agent()
+    n1.start()
+    lab.wait_primary(n1).sql("INSERT INTO t VALUES (2)")
+    lab.wait_healthy()
+    changes = n1.sql("SELECT data FROM pg_logical_slot_get_changes('cdc', NULL, NULL)")
+    check("i[integer]:1" in changes and "i[integer]:2" in changes, changes)
+    check(all(n.metric("hawser_slots_lost") == 0 for n in lab.nodes), "a slot is called lost")
+    n1.stop_agent()
+    wait_for("the status to say what writes wait for", lambda: all(
+        text in lab.hactl("status").stdout for text in ("logical slots", "hactl switchover")),
+        every=0.3, saw=lambda: lab.hactl("status").stdout)
+    lab.hactl("switchover", n2.ip, check=True)
+    check(n2.sql("SELECT count(*) FROM t") == "2", "a row is lost")

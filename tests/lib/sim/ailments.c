@@ -21,6 +21,7 @@ of_running(const struct sim_node *n, struct pg_facts *f)
     }
     f->lacks_snapshot = n->ails[AIL_NO_SNAPSHOT];
     f->n_slots_uncopied = n->n_slots_uncopied;
+    f->logical_slots[0] = n->knows_logical_slot ? 's' : '\0';
     f->misses_wal |= n->ails[AIL_WAL_REMOVED] && f->upstream[0] != '\0';
     if (f->replay == PG_REPLAY_RUNS && (n->ails[AIL_REPLAY_BLOCKED] || n->ails[AIL_DELAYED])) {
         f->replay = n->ails[AIL_DELAYED] ? PG_REPLAY_DELAYED : PG_REPLAY_BLOCKED;

@@ -305,6 +305,7 @@ struct sim_node {
     int64_t booted_at;
     bool ails[AIL_COUNT];
     uint8_t n_slots_uncopied;  /* as a standby; only unit tests set it */
+    bool knows_logical_slot;   /* the same: of its primary, and without a copy */
     struct sim_least deployed; /* as its environment says, */
     struct sim_least declared; /* the document that it knows, */
     struct sim_least altered;  /* and ALTER SYSTEM */

@@ -162,6 +162,38 @@ a_copy_of_a_slot_that_never_comes_does_not_prevent_the_handover(void **state)
 }
 
 static void
+stop_with_a_logical_slot(uint8_t failover)
+{
+    begin(failover);
+    lab.nodes[1].knows_logical_slot = lab.nodes[2].knows_logical_slot = true;
+    lab_run(&lab, 3000);
+    stop_in_turn(0);
+    lab_run(&lab, 60000);
+    assert_false(lab.nodes[0].is_on);
+}
+
+static void
+a_logical_slot_holds_the_role_for_the_declared_primary_for_a_while(void **state)
+{
+    (void)state;
+    stop_with_a_logical_slot(FAILOVER_DECLARED);
+    lab_power_on(&lab, 0);
+    assert_true(lab_run_until_healthy(&lab, 0, 20000));
+    assert_int_equal(lab.nodes[1].core.state.reign, 2);
+    end();
+
+    stop_with_a_logical_slot(FAILOVER_DECLARED);
+    assert_int_equal(lab_primary(&lab), -1);
+    lab_run(&lab, 70000);
+    assert_true(lab_primary(&lab) > 0);
+    end();
+
+    stop_with_a_logical_slot(FAILOVER_AUTO);
+    assert_true(lab_primary(&lab) > 0);
+    end();
+}
+
+static void
 on_stop_stop_keeps_the_reign(void **state)
 {
     (void)state;
@@ -344,6 +376,7 @@ main(void)
         cmocka_unit_test(every_record_is_handed_over),
         cmocka_unit_test(a_stop_and_the_return_wait_for_copies_of_slots_but_a_person_does_not),
         cmocka_unit_test(a_copy_of_a_slot_that_never_comes_does_not_prevent_the_handover),
+        cmocka_unit_test(a_logical_slot_holds_the_role_for_the_declared_primary_for_a_while),
         cmocka_unit_test(on_stop_stop_keeps_the_reign),
         cmocka_unit_test(all_told_to_end_at_once_end_and_come_back),
         cmocka_unit_test(without_a_successor_it_stops_at_once_and_serves_again),
