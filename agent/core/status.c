@@ -232,6 +232,8 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->pg.is_streaming != st->pg.is_streaming || old->pg.timeline != st->pg.timeline ||
            old->pg.replay != st->pg.replay || old->pg.reads != st->pg.reads ||
            old->pg.is_reading_wal != st->pg.is_reading_wal || is_comparison_news(old, st) ||
+           old->pg.has_unlogged_rows != st->pg.has_unlogged_rows ||
+           strcmp(old->pg.logical_slots, st->pg.logical_slots) != 0 ||
            strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
            damage_is_known(&old->pg) != damage_is_known(&st->pg) ||
            (core->is_watched &&

@@ -507,6 +507,21 @@ postgres_watch(struct postgres *pg, bool is_watched)
 }
 
 void
+postgres_look_afresh(struct postgres *pg)
+{
+    pg_slots_look_afresh(pg);
+    pg_unlogged_look_afresh(pg);
+}
+
+bool
+postgres_is_looking(struct postgres *pg)
+{
+    const bool is_at_slots = pg_slots_is_looking(pg);
+
+    return pg_unlogged_is_looking(pg) || is_at_slots;
+}
+
+void
 postgres_discard(struct postgres *pg)
 {
     pg_swap_discard(pg);

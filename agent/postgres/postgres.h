@@ -116,6 +116,10 @@ void postgres_tune(struct postgres *pg, const struct postgres_config *config);
 /* Whether the other site is asked for its primary, and whether this cluster follows it. */
 void postgres_set_site(struct postgres *pg, const struct site_wish *wish);
 
+/* For the facts of what a switchover would lose. The look goes on with each question about it. */
+void postgres_look_afresh(struct postgres *pg);
+bool postgres_is_looking(struct postgres *pg);
+
 /* The data stream: what they replaced is not needed any more. */
 void postgres_discard(struct postgres *pg);
 

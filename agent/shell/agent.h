@@ -141,6 +141,15 @@ struct agent_watchers {
     struct mono sent_at;
 };
 
+/* at_risk.c */
+struct agent_at_risk {
+    uv_timer_t timer;
+    uint64_t until_ms;
+    bool has_looked;
+    size_t n;
+    struct http_ticket tickets[AGENT_REPLIES_MAX];
+};
+
 struct agent {
     uv_loop_t loop;
     struct config config;
@@ -174,6 +183,7 @@ struct agent {
     struct log_limit bad_message;
     struct agent_streams streams;
     struct agent_watchers watchers;
+    struct agent_at_risk at_risk;
     struct agent_journal *journal; /* journal.c */
     struct hooks *hooks;           /* NULL on a witness */
     struct agent_promotion promotion;

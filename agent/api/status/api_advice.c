@@ -4,6 +4,7 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/core/advice/advice.h"
 #include "agent/core/advice/warnings.h"
+#include "agent/core/failover/loss.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rules_slots.h"
 
@@ -121,7 +122,13 @@ api_ranks_put(json_t *member, const struct core *core, uint64_t id)
         put_int(member, "failover_rank", failover);
     }
     if (switchover != 0) {
+        struct loss loss;
+
         put_int(member, "switchover_rank", switchover);
+        loss_judge(core, c, true, &loss);
+        if (loss.text[0] != 0 && !state_is_following(&core->state)) {
+            put_text(member, "at_risk", loss.text);
+        }
     }
     if (switchover != 0 && holder != NULL && holder->is_fresh &&
         slots_count_lost(holder->status, c->status) != 0) {

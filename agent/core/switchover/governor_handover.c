@@ -11,7 +11,8 @@
 
 #define RETURN_MS 120000 /* the text of RULE_AWAITS_SLOTS has it too */
 
-static void
+/* False while an earlier proposal is under way. */
+static bool
 hand_over(struct core *core, struct effect_list *fx, uint64_t to, const char *address)
 {
     struct command c = {.type = COMMAND_HANDOVER};
@@ -20,13 +21,15 @@ hand_over(struct core *core, struct effect_list *fx, uint64_t to, const char *ad
             "a switchover begins under an opened reign, one at a time");
     c.handover.reign = core->state.reign;
     c.handover.to = to;
-    if (effect_propose(core, fx, &c)) {
-        if (to != 0) {
-            governor_explain(core, fx, RULE_SWITCHOVER_BEGINS, address);
-        } else {
-            governor_explain(core, fx, RULE_SWITCHOVER_CANCELED, address);
-        }
+    if (!effect_propose(core, fx, &c)) {
+        return false;
     }
+    if (to != 0) {
+        governor_explain(core, fx, RULE_SWITCHOVER_BEGINS, address);
+    } else {
+        governor_explain(core, fx, RULE_SWITCHOVER_CANCELED, address);
+    }
+    return true;
 }
 
 /* In a rolling update the others were started a moment ago. The successor would have no lease until
@@ -44,6 +47,18 @@ is_too_quiet(const struct core *core, const struct candidate *list, size_t n)
     return n_quiet != 0 && n_here - n_quiet < core_majority(core);
 }
 
+/* Nobody reads hactl's words at a scheduled switchover, or at one for a stop. */
+static void
+log_loss(const struct core *core, struct effect_list *fx, const struct candidate *to)
+{
+    struct loss loss;
+
+    loss_judge(core, to, true, &loss);
+    if (loss.text[0] != 0) {
+        effect_log(fx, LOG_LEVEL_WARN, 0, "at_risk", "in this switchover: %s", loss.text);
+    }
+}
+
 static void
 begin(struct core *core,
       struct effect_list *fx,
@@ -54,8 +69,8 @@ begin(struct core *core,
     if (is_too_quiet(core, list, n)) {
         governor_explain(
             core, fx, RULE_SWITCHOVER_WAITS, to->member->address, "members have just restarted");
-    } else {
-        hand_over(core, fx, to->member->id, to->member->address);
+    } else if (hand_over(core, fx, to->member->id, to->member->address)) {
+        log_loss(core, fx, to);
     }
 }
 
@@ -165,7 +180,7 @@ governor_keep_or_hand_over(struct core *core,
     if (s->handover != 0) {
         to = candidate_find(list, n, s->handover);
         if (to != d && !(to != NULL && to->is_listed && gives_way(core, holder, d))) {
-            hand_over(core, fx, 0, d->member->address);
+            (void)hand_over(core, fx, 0, d->member->address);
         }
         return;
     }
@@ -262,7 +277,7 @@ governor_take_vacancy(struct core *core,
         return false;
     }
     if (s->handover == 0) {
-        hand_over(core, fx, to->member->id, to->member->address);
+        (void)hand_over(core, fx, to->member->id, to->member->address);
         return true;
     }
     c.vacate.reign = s->reign;

@@ -128,6 +128,7 @@ struct pg_slots_control {
     bool was_in_recovery;
     bool is_following; /* the cluster has no primary: its standby leader has the users' slots */
     bool is_check_due; /* a standby: which of the logical slots it has a copy of */
+    bool is_look_due;  /* somebody waits for a question that begins from now on */
     struct known_slots known;
     struct lost_slots lost;
     struct slots_room room;
@@ -591,6 +592,27 @@ upstream_open(struct postgres *pg)
 }
 
 static void
+check_copies(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+
+    if (s->is_check_due && !pg_session_is_busy(s->users)) {
+        s->is_check_due = false;
+        (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_copies, pg);
+    }
+}
+
+static void
+ask_users(struct postgres *pg)
+{
+    if (!pg->facts.is_in_recovery) {
+        (void)pg_session_ask(pg->slots->users, SLOTS_OF_USERS, TIMEOUT_MS, on_own_users, pg);
+    } else if (pg->facts.is_streaming && pg->settings.follow[0] != '\0') {
+        (void)pg_session_ask(upstream_open(pg), SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
+    }
+}
+
+static void
 users_care(struct postgres *pg)
 {
     struct pg_slots_control *s = pg->slots;
@@ -607,10 +629,7 @@ users_care(struct postgres *pg)
     s->was_in_recovery = pg->facts.is_in_recovery;
     lost_slots_care(pg, &s->lost, &s->known);
     drop_leftovers(pg, now);
-    if (s->is_check_due && !pg_session_is_busy(s->users)) {
-        s->is_check_due = false;
-        (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_copies, pg);
-    }
+    check_copies(pg);
     if (now < s->users_at_ms || pg_session_is_busy(s->users) || pg->look.is_refused) {
         return;
     }
@@ -633,11 +652,35 @@ users_care(struct postgres *pg)
     s->primary_sum = primary_sum;
     s->own_sum = pg->facts.slots_sum;
     s->users_at_ms = now + USERS_MS;
-    if (!pg->facts.is_in_recovery) {
-        (void)pg_session_ask(s->users, SLOTS_OF_USERS, TIMEOUT_MS, on_own_users, pg);
-    } else if (pg->settings.follow[0] != '\0') {
-        (void)pg_session_ask(upstream_open(pg), SLOTS_OF_USERS, TIMEOUT_MS, on_upstream_users, pg);
+    ask_users(pg);
+}
+
+void
+pg_slots_look_afresh(struct postgres *pg)
+{
+    pg->slots->is_look_due = true;
+}
+
+bool
+pg_slots_is_looking(struct postgres *pg)
+{
+    struct pg_slots_control *s = pg->slots;
+
+    if (pg->facts.run != PG_RUN_UP || !s->known.is_loaded || pg->look.is_refused) {
+        return false;
     }
+    check_copies(pg);
+    if (pg_session_is_busy(s->users) || (s->upstream != NULL && pg_session_is_busy(s->upstream))) {
+        return true;
+    }
+    if (s->is_look_due) {
+        s->is_look_due = false;
+        ask_users(pg);
+        return true;
+    }
+    take_names(pg);
+    pg_report_tell(pg);
+    return false;
 }
 
 void

@@ -20,6 +20,10 @@ void pg_slots_before_replacing(struct postgres *pg);
 /* The voter of that slot is heard of, and up in the history that the cluster follows. */
 bool pg_slots_is_heard(const struct postgres *pg, const char *name);
 
+/* See postgres_look_afresh(). */
+void pg_slots_look_afresh(struct postgres *pg);
+bool pg_slots_is_looking(struct postgres *pg);
+
 /* As a part: see pg_parts.h. */
 void pg_slots_open(struct postgres *pg);
 void pg_slots_on_look(struct postgres *pg);

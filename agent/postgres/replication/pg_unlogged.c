@@ -15,7 +15,7 @@
 
 struct pg_unlogged {
     struct pg_task task;
-    uint64_t at_ms;   /* of the next job */
+    uint64_t at_ms;   /* of the next job; 0 = at once */
     bool is_found;    /* the job's, while it runs, */
     uint64_t took_ns; /* and this */
 };
@@ -84,7 +84,7 @@ job_done(struct postgres *pg)
 {
     struct pg_unlogged *u = pg->unlogged;
 
-    u->at_ms += u->took_ns * REST_FACTOR / 1000000;
+    u->at_ms += u->at_ms == 0 ? 0 : u->took_ns * REST_FACTOR / 1000000;
     report(pg, u->is_found);
 }
 
@@ -100,6 +100,22 @@ pg_unlogged_on_look(struct postgres *pg)
         u->at_ms = now + EVERY_MS;
         pg_task_start(pg, &u->task);
     }
+}
+
+void
+pg_unlogged_look_afresh(struct postgres *pg)
+{
+    pg->unlogged->at_ms = 0;
+}
+
+bool
+pg_unlogged_is_looking(struct postgres *pg)
+{
+    if (pg->facts.run != PG_RUN_UP || pg->facts.is_in_recovery) {
+        return false;
+    }
+    pg_unlogged_on_look(pg);
+    return pg_task_is_running(&pg->unlogged->task);
 }
 
 void

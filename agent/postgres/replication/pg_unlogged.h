@@ -7,7 +7,13 @@
 #ifndef HA_POSTGRES_PG_UNLOGGED_H
 #define HA_POSTGRES_PG_UNLOGGED_H
 
+#include <stdbool.h>
+
 struct postgres;
+
+/* See postgres_look_afresh(). */
+void pg_unlogged_look_afresh(struct postgres *pg);
+bool pg_unlogged_is_looking(struct postgres *pg);
 
 /* As a part: see pg_parts.h. */
 void pg_unlogged_open(struct postgres *pg);

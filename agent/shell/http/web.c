@@ -22,6 +22,7 @@
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup.h"
+#include "agent/shell/failover/at_risk.h"
 #include "agent/shell/failover/diverged.h"
 #include "agent/shell/http/access.h"
 #include "agent/shell/http/audit.h"

@@ -365,3 +365,27 @@ def a_logical_slot_outlives_a_restart_of_the_declared_primary(run):
         every=0.3, saw=lambda: lab.hactl("status").stdout)
     lab.hactl("switchover", n2.ip, check=True)
     check(n2.sql("SELECT count(*) FROM t") == "2", "a row is lost")
+
+
+@scenario
+def each_command_that_hands_over_names_what_was_made_a_moment_ago(run):
+    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    n1, n2, _ = lab.nodes
+
+    def check_says(text, *words):
+        done = lab.hactl(*words, check=True, seconds=120)
+        check(text in done.stdout + done.stderr, f"hactl {words}: {done.stdout}{done.stderr}")
+    for _ in range(2):
+        n1.sql("CREATE UNLOGGED TABLE cache AS SELECT 1")
+        check_says("At risk: the rows of unlogged tables", "plan", n2.name)
+        n1.sql("DROP TABLE cache", "CHECKPOINT")
+        check_says("At risk: nothing", "plan", n2.name)
+    n1.sql("SELECT pg_create_logical_replication_slot('first', 'pgoutput')")
+    check_says("slots first,", "switchover", n2.name, "--scheduled", "2099-01-01T00:00:00Z")
+    lab.hactl("flush", "switchover", check=True)
+    n1.sql("SELECT pg_create_logical_replication_slot('second', 'pgoutput')")
+    check_says("slots first, second,", "switchover", n2.name)
+    lab.wait_healthy()
+    check(any("ev=at_risk" in n.log_text() for n in lab.nodes), "no log names the loss")
+    n2.sql("CREATE UNLOGGED TABLE cache AS SELECT 1")
+    check_says("the rows of unlogged tables", "declare", n1.ip)

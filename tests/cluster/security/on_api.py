@@ -27,6 +27,7 @@ ROUTES = {
     "GET /hawser/document": {"observer", *OPERATORS},
     "GET /hawser/document/history": {"observer", *OPERATORS},
     "POST /hawser/document": OPERATORS,
+    "GET /hawser/at-risk": {"observer", *OPERATORS},
     "POST /hawser/plan": {"observer", *OPERATORS},
 }
 RELOAD = ("POST", "/hawser/reload")

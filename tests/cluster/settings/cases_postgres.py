@@ -252,16 +252,12 @@ def a_library_is_loaded_and_an_interrupted_command_goes_on(run):
 def a_primary_is_restarted_in_place_where_a_switchover_would_lose_rows(run):
     lab = run.cluster(failover="auto")
     primary, standby = lab.wait_primary(), standbys(lab)[0]
-    primary.sql("CREATE UNLOGGED TABLE cache AS SELECT 1")
-    wait_for("all agents to know the table", lambda: all(
-        "at_risk" in n.status() for n in lab.nodes), 120, saw=standby.status)
     lab.hactl("settings", "set", "max_connections=120", check=True)
+    primary.sql("CREATE UNLOGGED TABLE cache AS SELECT 1")
     said = lab.hactl("restart", "--pending", check=True, seconds=300).stdout
     check("could lose the rows of unlogged tables" in said, said)
     check(lab.wait_primary().sql("SELECT count(*) FROM cache", "SHOW max_connections").split()
           == ["1", "120"], "the row is lost, or the primary was not restarted")
-    wait_for("all agents to know the table again", lambda: all(
-        "at_risk" in n.status() for n in lab.nodes), 120, saw=standby.status)
     said = lab.hactl("switchover", standby.ip, check=True, seconds=120).stderr
     check("At risk: the rows of unlogged tables" in said, f"a switchover says: {said}")
 

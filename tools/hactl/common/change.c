@@ -10,6 +10,7 @@
 
 #include "agent/core/io/rules.h"
 #include "base/level.h"
+#include "tools/hactl/common/risk.h"
 #include "tools/hactl/common/stranger.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
@@ -232,6 +233,18 @@ const json_t *
 change_look(struct change *ch, struct answers *answers, bool is_patient)
 {
     return look(ch, answers, is_patient, true);
+}
+
+const json_t *
+change_look_afresh(struct change *ch, struct answers *answers)
+{
+    const json_t *best = change_look(ch, answers, false);
+
+    if (best == NULL || !risk_look_afresh(ch->context, answers)) {
+        return best;
+    }
+    answers_free(answers);
+    return change_look(ch, answers, false);
 }
 
 /* A failover that was decided at the same moment counted as the answer to the declaration. */
@@ -488,6 +501,21 @@ hears_primary(const struct change *ch, const struct answers *majority)
     return is_heard;
 }
 
+/* A line that says what the switchover to `to` would lose; "" = nothing. */
+static void
+word_risk(struct change *ch, const char *to, char *out, size_t size)
+{
+    struct answers answers;
+    const json_t *best = change_look_afresh(ch, &answers);
+
+    if (best != NULL) {
+        const char *risk = risk_text(best, picture_member(best, to));
+
+        (void)snprintf(out, size, risk[0] == 0 ? "%s" : "At risk: %s\n", risk);
+        answers_free(&answers);
+    }
+}
+
 enum exit_status
 change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
 {
@@ -496,6 +524,7 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     const json_t *best;
     char primary[64];
     char done[512] = "";
+    char risk[400] = "";
     int64_t generation;
     const char *planned = getenv("HACTL_PLANNED");
     enum exit_status status = change_init(&ch, c);
@@ -511,7 +540,12 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     change_resolve(best, c->options.words[0], primary);
     generation = picture_int(best, "declaration.generation");
     ch.is_planned = (planned != NULL && planned[0] != 0) || hears_primary(&ch, &answers);
+    const bool moves = picture_head(best)[0] != 0 && strcmp(picture_head(best), primary) != 0;
+
     answers_free(&answers);
+    if (moves && ch.is_planned) {
+        word_risk(&ch, primary, risk, sizeof risk);
+    }
     while ((status = post_declaration(&ch, primary, c->options.is_forced)) != EXIT_YES &&
            c->options.is_waiting && has_time(&ch) &&
            (status == EXIT_UNREACHABLE || is_young(&ch))) {
@@ -520,6 +554,7 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     if (status == EXIT_YES) {
         const bool is_news = tell_declaration(&ch, primary, generation, done, sizeof done);
 
+        (void)fputs(is_news ? risk : "", c->err);
         status = then(&ch);
         if (status != EXIT_YES) {
             return status;
@@ -591,7 +626,7 @@ void
 change_say_risk(struct change *ch)
 {
     struct answers answers;
-    const json_t *best = change_asks(ch->context) ? change_look(ch, &answers, false) : NULL;
+    const json_t *best = change_asks(ch->context) ? change_look_afresh(ch, &answers) : NULL;
 
     if (best == NULL) {
         return;

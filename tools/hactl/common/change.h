@@ -79,6 +79,9 @@ void change_url_of(const struct change *ch,
                    const char *address,
                    char url[HACTL_URL_MAX]);
 
+/* change_look(), after the agents have looked afresh at what a switchover would lose. */
+const json_t *change_look_afresh(struct change *ch, struct answers *answers);
+
 /* Before the question of an act that may move the primary: what that would lose, if anything. */
 void change_say_risk(struct change *ch);
 

@@ -66,7 +66,7 @@ verb_plan(struct context *c)
     if (status != EXIT_YES) {
         return status;
     }
-    picture = change_look(&ch, &answers, false);
+    picture = change_look_afresh(&ch, &answers);
     if (picture == NULL) {
         return change_report(&ch, EXIT_UNREACHABLE, "");
     }

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "tools/hactl/common/risk.h"
 #include "tools/hactl/maintenance/schedule.h"
 #include "tools/hactl/membership/members.h"
 #include "tools/hactl/status/advice.h"
@@ -98,7 +99,7 @@ static enum exit_status
 look(struct change *ch, struct move *move)
 {
     struct answers answers;
-    const json_t *best = change_look(ch, &answers, false);
+    const json_t *best = change_look_afresh(ch, &answers);
 
     if (best == NULL) {
         return change_report(ch, EXIT_UNREACHABLE, "");
@@ -110,7 +111,7 @@ look(struct change *ch, struct move *move)
     move->role =
         strcmp(picture_text(best, "site.role"), "standby") == 0 ? "standby leader" : "primary";
     const bool is_good = choose(ch, best, move) && is_allowed(ch, best, move);
-    const char *risk = picture_text(best, "at_risk");
+    const char *risk = risk_text(best, picture_member(best, move->to));
 
     (void)snprintf(move->risk, sizeof move->risk, risk[0] == 0 ? "%s" : "At risk: %s\n", risk);
     move->loses_commits = json_object_get(best, "at_risk_bytes") != NULL;
@@ -165,6 +166,7 @@ verb_switchover(struct context *c)
     if (status == EXIT_YES && c->options.at_s != 0) {
         const bool is_guarded = c->options.leader != NULL || !move.is_named;
 
+        (void)fputs(change_asks(c) ? "" : move.risk, c->err);
         return schedule_switchover(&ch, is_guarded ? move.from : "", move.to);
     }
     if (status == EXIT_YES && !move.is_there && change_asks(c)) {

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "tools/hactl/common/risk.h"
 #include "tools/hactl/maintenance/node.h"
 #include "tools/hactl/maintenance/schedule.h"
 #include "tools/hactl/verbs.h"
@@ -291,20 +292,37 @@ restart_by_switchover(struct rolling *r, const json_t *primary, const json_t *su
     return status;
 }
 
+/* True, and said, if the switchover could lose something. */
+static bool
+is_switchover_costly(struct rolling *r, const char *to)
+{
+    const struct context *c = r->ch.context;
+    struct answers answers;
+    const json_t *fresh = change_look_afresh(&r->ch, &answers);
+    const json_t *picture = fresh != NULL ? fresh : r->picture;
+    const json_t *successor = picture_member(picture, to);
+    const char *risk = risk_text(picture, successor);
+    const bool is_costly = risk[0] != 0 || picture_bool(successor, "may_lack_slots");
+
+    if (is_costly) {
+        (void)fprintf(c->options.is_json ? c->err : c->out,
+                      "The primary keeps its role, because a switchover could lose %s\n",
+                      risk[0] != 0 ? risk : "replication slots");
+    }
+    if (fresh != NULL) {
+        answers_free(&answers);
+    }
+    return is_costly;
+}
+
 static enum exit_status
 restart_member(struct rolling *r, const json_t *m)
 {
     const json_t *successor = is_primary(r->picture, m) ? find_successor(r, m) : NULL;
-    const struct context *c = r->ch.context;
-    const char *risk = picture_text(r->picture, "at_risk");
 
-    if (successor != NULL && (risk[0] != 0 || picture_bool(successor, "may_lack_slots"))) {
-        (void)fprintf(c->options.is_json ? c->err : c->out,
-                      "The primary keeps its role, because a switchover could lose %s\n",
-                      risk[0] != 0 ? risk : "replication slots");
-        successor = NULL;
-    }
-    return successor != NULL ? restart_by_switchover(r, m, successor) : restart_in_place(r, m);
+    return successor != NULL && !is_switchover_costly(r, picture_text(successor, "address"))
+               ? restart_by_switchover(r, m, successor)
+               : restart_in_place(r, m);
 }
 
 /* --- the order --- */
