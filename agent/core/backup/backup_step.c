@@ -188,8 +188,10 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
     job->begun_s = now_s;
     job->reign = (int64_t)s->reign;
     job->sysid = (int64_t)s->sysid;
+    /* A primary with damaged data runs only a job that no sound standby can run. */
+    const bool prefers_primary = me->plan->is_primary_only && !damage_is_known(&p->core->pg);
     const bool needs_primary =
-        job->kind == BACKUP_INIT || job->needs_primary != 0 || me->plan->is_primary_only;
+        job->kind == BACKUP_INIT || job->needs_primary != 0 || prefers_primary;
 
     backup_text_copy(job->runner,
                      sizeof job->runner,

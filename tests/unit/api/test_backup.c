@@ -141,6 +141,17 @@ a_job_leaves_a_standby_with_damaged_data(void **state)
 }
 
 static void
+a_damaged_primary_leaves_its_job_to_a_sound_standby(void **state)
+{
+    (void)state;
+    me.plan = &(struct backup_plan){.is_primary_only = true};
+    core.pg.damage[0] = '?';
+    assert_int_equal(backup_ask(&record, BACKUP_FULL, NULL), HA_OK);
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_FULL);
+    assert_false(runs_on_primary());
+}
+
+static void
 failures_are_repeated_by_the_primary_and_then_after_growing_pauses(void **state)
 {
     int64_t at_s = 2 * DAY_S;
@@ -205,6 +216,8 @@ main(void)
                                after_first_backup),
         cmocka_unit_test_setup(a_job_moves_only_with_its_runner_or_its_reign, after_first_backup),
         cmocka_unit_test_setup(a_job_leaves_a_standby_with_damaged_data, after_first_backup),
+        cmocka_unit_test_setup(a_damaged_primary_leaves_its_job_to_a_sound_standby,
+                               after_first_backup),
         cmocka_unit_test_setup(failures_are_repeated_by_the_primary_and_then_after_growing_pauses,
                                after_first_backup),
         cmocka_unit_test_setup(a_backup_of_damaged_pages_is_reported_and_not_repeated,
