@@ -7,6 +7,7 @@
 #include "agent/core/failover/governor.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/replication/candidate.h"
+#include "agent/core/view/damage.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/tags.h"
@@ -140,6 +141,15 @@ let_standbys_act(struct core *copy)
 
 /* ---- what follows from a decision ---- */
 
+static void
+add_risk(struct loss *loss, const char *what, const char *detail)
+{
+    const size_t len = strlen(loss->text);
+
+    (void)snprintf(
+        loss->text + len, sizeof loss->text - len, "%s%s: %s", len == 0 ? "" : "; ", what, detail);
+}
+
 /* `to` is the member that takes over. */
 static void
 note_risk(const struct core *copy, const struct member *to, struct plan *plan)
@@ -154,13 +164,10 @@ note_risk(const struct core *copy, const struct member *to, struct plan *plan)
                plan->kind != PLAN_FAILOVER && plan->from[0] != 0,
                &loss);
     if (c != NULL && c->lack == LACK_OWN) {
-        const size_t len = strlen(loss.text);
-
-        (void)snprintf(loss.text + len,
-                       sizeof loss.text - len,
-                       "%squeries that need what the successor lacks: %s",
-                       len == 0 ? "" : "; ",
-                       c->status->pg.lacks);
+        add_risk(&loss, "queries that need what the successor lacks", c->status->pg.lacks);
+    }
+    if (c != NULL && c->is_fresh && damage_is_known(&c->status->pg)) {
+        add_risk(&loss, "queries that meet the successor's damaged data", c->status->pg.damage);
     }
     if (loss.text[0] != 0) {
         memcpy(plan->risk, loss.text, sizeof plan->risk);
