@@ -32,6 +32,7 @@ static const char *const VOLATILE_FUNCTIONS[] = {
     "pg_current_wal_flush_lsn",
     "pg_current_wal_insert_lsn",
     "pg_is_in_recovery",
+    "pg_last_wal_replay_lsn",
     "pg_ls_dir",
     "pg_read_binary_file",
     "pg_stat_file",
