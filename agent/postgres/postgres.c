@@ -38,6 +38,7 @@
 #include "agent/postgres/health/pg_probe_host.h"
 #include "agent/postgres/health/pg_recovery.h"
 #include "agent/postgres/health/pg_restore.h"
+#include "agent/postgres/health/pg_scrub.h"
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_job.h"
@@ -167,6 +168,7 @@ static const struct pg_part PARTS[] = {
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop},
     {.init = pg_collation_init, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
     {.open = pg_damage_open, .on_look = pg_damage_on_look, .yields_to_clients = true, .stop = pg_damage_stop},
+    {.open = pg_scrub_open, .start = pg_scrub_start, .on_look = pg_scrub_on_look, .stop = pg_scrub_stop},
     {.open = pg_unlogged_open, .on_look = pg_unlogged_on_look, .yields_to_clients = true},
     {.open = pg_prewarm_open, .start = pg_prewarm_start, .on_look = pg_prewarm_on_look, .stop = pg_prewarm_stop},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close},

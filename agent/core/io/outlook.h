@@ -107,8 +107,10 @@ struct outlook_server {
     size_t n_slots;
     bool gives_up_slots; /* just before they fill the disk */
     struct outlook_wal unarchived;
-    uint64_t unarchived_s;   /* the age of its oldest file */
-    uint64_t archive_left_s; /* until it fills the disk; 0 = not known */
+    uint64_t unarchived_s;          /* the age of its oldest file */
+    uint64_t archive_left_s;        /* until it fills the disk; 0 = not known */
+    uint32_t bad_checksum_database; /* the OID of the last one that had a wrong checksum, or 0 */
+    uint64_t bad_checksum_ago_s;
 };
 
 struct outlook {

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/core/io/scrub_facts.h"
 #include "store/state/state.h"
 
 enum pg_run {
@@ -163,6 +164,7 @@ struct pg_facts {
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
     struct pg_diverged_facts diverged; /* also while stopped */
+    struct scrub_facts scrub;          /* also while stopped */
 
     /* Of the own server only; the status message has no place for them: */
     uint64_t work;         /* grows while the processes of an operation do something */

@@ -26,6 +26,7 @@
 #include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
 #include "agent/postgres/health/pg_damage.h"
+#include "agent/postgres/health/pg_scrub.h"
 #include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/sql/pg_query.h"
@@ -358,15 +359,24 @@ pg_clone(struct pg_job *job)
     TRY(choose_places(job, &clone));
 
     /* The only data here make room only after a trial, where the source can make one. */
-    TRY(make_room(job, &clone, pg->facts.version >= BLACKHOLE_SINCE ? &needs_data : NULL));
+    const bool keeps_data = pg->facts.scrub.keeps_data;
+    const bool can_try = pg->facts.version >= BLACKHOLE_SINCE;
+
+    TRY(make_room(job, &clone, keeps_data || can_try ? &needs_data : NULL));
+    if (needs_data && keeps_data) {
+        return err_set(&job->err,
+                       HA_ENOSPC,
+                       "no room for a copy next to the damaged data; hactl reinit removes them");
+    }
     if (needs_data) {
         TRY(try_base_backup(job));
         TRY(make_room(job, &clone, NULL));
     }
 
     REQUIRE(strcmp(clone.data, pg->config.pgdata) != 0, "a copy is made in a side directory");
+    pg_scrub_forget(job);
     /* A backup has tablespaces at another member's paths, where this one's old data may lie. */
-    if (clone.n_maps == 0 && clone.wal[0] == '\0' && pg_backup_claim_clone(job)) {
+    if (clone.n_maps == 0 && clone.wal[0] == '\0' && !keeps_data && pg_backup_claim_clone(job)) {
         TRY(pg_backup_clone(job, clone.data, &clone.source));
     } else {
         TRY(take_base_backup(job, &clone));

@@ -36,6 +36,7 @@ enum pg_job_kind {
     PG_JOB_UPGRADE,
     PG_JOB_PREWARM,
     PG_JOB_VERIFY, /* reads data that may be damaged */
+    PG_JOB_SCRUB,
     PG_JOB_KINDS,
 };
 
@@ -155,6 +156,7 @@ struct postgres {
     struct pg_outlook *outlook;         /* pg_outlook.c */
     struct pg_collation *collation;     /* pg_collation.c */
     struct pg_damage *damage;           /* pg_damage.c */
+    struct pg_scrub *scrub;             /* pg_scrub.c */
     struct pg_work *work;               /* pg_work.c */
     struct pg_recovery *recovery;       /* pg_recovery.c */
     struct pg_refused *refused;         /* pg_refused.c */

@@ -11,6 +11,7 @@
 
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/health/pg_sweep.h"
 #include "agent/postgres/health/pg_verify.h"
 #include "base/text.h"
 
@@ -18,6 +19,7 @@
 #define RECHECK_MS 5000
 #define TRIES_MAX 6          /* of a hint that can be neither confirmed nor refuted */
 #define SWEEP_REST_MS 600000 /* after a sweep in vain, whose hint may come again and again */
+#define SAME_HINT_MS 2000    /* between a note and the time that the statistics give for it */
 
 struct place {
     struct pg_suspect suspect;
@@ -42,6 +44,7 @@ struct pg_damage {
     uint64_t free_at_ms; /* no job begins earlier */
     uint64_t recheck_at_ms;
     uint64_t sweep_at_ms;
+    uint64_t hinted_at_ms; /* of a wrong checksum, last; at first the start of the agent */
 };
 
 static void
@@ -122,6 +125,22 @@ drop(struct pg_damage *d, size_t i)
     memmove(&d->places[i], &d->places[i + 1], (d->n - i) * sizeof d->places[0]);
 }
 
+void
+pg_damage_confirm(struct postgres *pg,
+                  const struct pg_suspect *suspect,
+                  const struct pg_finding *found)
+{
+    pg_log(pg,
+           LOG_LEVEL_ERROR,
+           "damage_found",
+           "%s%s%s",
+           found->text,
+           found->relation[0] == '\0' ? "" : ", which belongs to ",
+           found->relation);
+    add(pg->damage, suspect, found->text);
+    publish(pg);
+}
+
 /* --- the jobs --- */
 
 static int
@@ -144,7 +163,7 @@ run_errand(struct pg_job *job)
     struct errand e;
 
     TRY(pg_job_on_loop(job, fetch_errand, &e));
-    TRY(e.sweep.database != 0 ? pg_verify_sweep(job, &e.sweep, &e.suspect)
+    TRY(e.sweep.database != 0 ? pg_sweep_on(job, &e.sweep, &e.suspect)
                               : pg_verify_suspect(job, &e.suspect, &e.finding));
     return pg_job_on_loop(job, return_errand, &e);
 }
@@ -180,16 +199,8 @@ on_judged(struct postgres *pg, int rc, const char *text)
         drop(d, d->judged);
         publish(pg);
     } else if (rc == HA_OK && found->text[0] != '\0') {
-        pg_log(pg,
-               LOG_LEVEL_ERROR,
-               "damage_found",
-               "%s%s%s",
-               found->text,
-               found->relation[0] == '\0' ? "" : ", which belongs to ",
-               found->relation);
         drop(d, d->judged);
-        add(d, &d->errand.suspect, found->text);
-        publish(pg);
+        pg_damage_confirm(pg, &d->errand.suspect, found);
     } else if (rc == HA_OK || gives_up(pg, &p->n_tries, text)) {
         drop(d, d->judged);
     }
@@ -244,20 +255,40 @@ pg_damage_on_look(struct postgres *pg)
     }
 }
 
+static void
+suspect_database(struct postgres *pg, uint32_t database)
+{
+    struct pg_damage *d = pg->damage;
+
+    d->hinted_at_ms = uv_now(pg->config.loop);
+    if (d->sweep.database == 0) {
+        d->sweep = (struct pg_sweep){.database = database};
+        d->n_sweep_tries = 0;
+    }
+}
+
 void
 pg_damage_take_note(struct postgres *pg, const char *note)
 {
-    struct pg_damage *d = pg->damage;
     struct pg_suspect suspect;
 
     if (!pg_suspect_parse(note, &suspect)) {
         return;
     }
     if (suspect.kind != NOTE_CHECKSUM) {
-        add(d, &suspect, "");
-    } else if (d->sweep.database == 0) {
-        d->sweep = (struct pg_sweep){.database = suspect.database};
-        d->n_sweep_tries = 0;
+        add(pg->damage, &suspect, "");
+    } else {
+        suspect_database(pg, suspect.database);
+    }
+}
+
+void
+pg_damage_take_statistics(struct postgres *pg, uint32_t database, uint64_t ago_s)
+{
+    const uint64_t since_hint_ms = uv_now(pg->config.loop) - pg->damage->hinted_at_ms;
+
+    if (database != 0 && ago_s * 1000 + SAME_HINT_MS < since_hint_ms) {
+        suspect_database(pg, database);
     }
 }
 
@@ -296,6 +327,7 @@ pg_damage_open(struct postgres *pg)
     char *line;
 
     pg->damage = pg_parts_new_state(pg, sizeof *pg->damage);
+    pg->damage->hinted_at_ms = uv_now(pg->config.loop);
     path_of(pg, path);
     if (pg_file_read(path, &text, NULL) != HA_OK) {
         return;

@@ -49,12 +49,20 @@ enum column { KIND, AMOUNT, DETAIL, SECONDS, NAME, DATABASE, IS_ACTIVE };
     "  pg_catalog.current_setting('synchronized_standby_slots', true), ',')))" \
     " AND ((" KEPT("m") SQL_OP("*") "2)" SQL_GT KEPT("s") ") ORDER BY m.restart_lsn LIMIT 1)"
 
+/* The shared catalogs count under the OID 0, and can be read in any database. */
+#define BAD_CHECKSUM \
+    " UNION ALL (SELECT 'checksum', d.oid::bigint, '', " SINCE("checksum_last_failure") "," \
+    " '', '', false FROM pg_catalog.pg_stat_database s, pg_catalog.pg_database d" \
+    " WHERE checksum_last_failure IS NOT NULL" \
+    " AND (d.datname" SQL_EQ "coalesce(s.datname, pg_catalog.current_database()))" \
+    " ORDER BY 4 LIMIT 1)"
+
 /* A standby's slots and prepared transactions are copies, which the primary names. */
 static const char OF_STANDBY[] =
-    COUNTERS SESSION("pg_catalog.current_setting('hot_standby_feedback')::boolean");
+    COUNTERS BAD_CHECKSUM SESSION("pg_catalog.current_setting('hot_standby_feedback')::boolean");
 
 static const char OF_PRIMARY[] =
-    COUNTERS SESSION("true")
+    COUNTERS BAD_CHECKSUM SESSION("true")
 
     " UNION ALL (SELECT 'prepared', pg_catalog.age(transaction), transaction" TEXT ", "
     SINCE("prepared") ", gid, database" TEXT ", false FROM pg_catalog.pg_prepared_xacts"
@@ -161,6 +169,9 @@ pg_holders_read(const struct pg_answer *answer, struct outlook_server *out)
         } else if (strcmp(kind, "unarchived") == 0) {
             read_wal(answer, row, &out->unarchived);
             out->unarchived_s = number(answer, row, SECONDS);
+        } else if (strcmp(kind, "checksum") == 0) {
+            out->bad_checksum_database = (uint32_t)number(answer, row, AMOUNT);
+            out->bad_checksum_ago_s = number(answer, row, SECONDS);
         }
     }
 }

@@ -7,6 +7,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/common/pg_task.h"
+#include "agent/postgres/health/pg_damage.h"
 #include "agent/postgres/health/pg_disks.h"
 #include "agent/postgres/health/pg_forecast.h"
 #include "agent/postgres/health/pg_holders.h"
@@ -70,6 +71,7 @@ on_answer(void *data, const struct pg_answer *answer)
 
         pg_holders_read(answer, &measured);
         measured.gives_up_slots = pg_settings_gives_up_slots(pg);
+        pg_damage_take_statistics(pg, measured.bad_checksum_database, measured.bad_checksum_ago_s);
         pg_forecast_take_server(&o->known, &measured);
         report(pg);
     }

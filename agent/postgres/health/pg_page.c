@@ -62,3 +62,12 @@ pg_page_judge(const uint8_t page[PG_PAGE_BYTES], uint32_t block, bool has_checks
     return has_checksums && h.checksum != checksum_of(page, block) ? PG_PAGE_INVALID
                                                                    : PG_PAGE_VALID;
 }
+
+uint64_t
+pg_page_lsn(const uint8_t page[PG_PAGE_BYTES])
+{
+    struct header h;
+
+    memcpy(&h, page, sizeof h);
+    return (uint64_t)h.lsn[0] << 32 | h.lsn[1];
+}

@@ -21,4 +21,7 @@ enum pg_page {
 /* `block` counts from the beginning of the relation. */
 enum pg_page pg_page_judge(const uint8_t page[PG_PAGE_BYTES], uint32_t block, bool has_checksums);
 
+/* Where the WAL record ends that last changed the page. */
+uint64_t pg_page_lsn(const uint8_t page[PG_PAGE_BYTES]);
+
 #endif

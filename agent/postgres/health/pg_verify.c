@@ -14,19 +14,13 @@
 
 #define QUESTION_MS 60000 /* a disk tries a bad sector for long */
 #define AGAIN_MS 500      /* a write that a read has met is complete by then */
-#define RUN_PAGES 32      /* of one read; the server reports a run of pages by its first */
-#define SWEEP_RUNS 40
-#define SWEEP_PAUSE_MS 25 /* after each run: 10 MB a second at most */
 #define NAME_BYTES (4 * 63 + 1)
 
 /* clang-format off */
 
-#define NO_WAITING "SET lock_timeout = '1s';"
-#define IS_LOGGED " relpersistence" SQL_EQ "'p'"
-
 /* A limit of -2 marks a database that is half dropped. */
 #define DATABASE_SQL                                                                               \
-    NO_WAITING "SELECT datname, datallowconn FROM pg_catalog.pg_database WHERE oid" SQL_EQ "'%u'"  \
+    PG_NO_WAITING "SELECT datname, datallowconn FROM pg_catalog.pg_database WHERE oid" SQL_EQ "'%u'"  \
     " AND datconnlimit" SQL_NE "-2"
 
 /* A server that was built with other sizes answers no row. */
@@ -37,28 +31,15 @@
     " AND pg_catalog.current_setting('segment_size')" SQL_EQ "'1GB'"
 
 #define OWNER_SQL                                                                                  \
-    NO_WAITING "SELECT relname FROM pg_catalog.pg_class WHERE" IS_LOGGED " AND oid" SQL_EQ         \
+    PG_NO_WAITING "SELECT relname FROM pg_catalog.pg_class WHERE" PG_IS_LOGGED " AND oid" SQL_EQ       \
     "pg_catalog.pg_filenode_relation('%u', '%u')"                                                  \
     " AND pg_catalog.pg_relation_filepath(oid)" SQL_EQ "'%s'"
 
 #define INDEXES_SQL                                                                                \
-    NO_WAITING "SELECT pg_catalog.pg_relation_filepath(oid) FROM pg_catalog.pg_class WHERE"        \
+    PG_NO_WAITING "SELECT pg_catalog.pg_relation_filepath(oid) FROM pg_catalog.pg_class WHERE"        \
     " relkind" SQL_EQ "'i' AND relname" SQL_EQ
 
-#define NEXT_SQL                                                                                   \
-    NO_WAITING "SELECT pg_catalog.pg_relation_filepath(oid), oid FROM pg_catalog.pg_class WHERE"   \
-    IS_LOGGED " AND oid" SQL_OP(">=") "'%u' AND pg_catalog.pg_relation_filepath(oid) IS NOT NULL"  \
-    " ORDER BY oid LIMIT 1"
-
 /* clang-format on */
-
-/* What one read has shown. */
-struct reading {
-    const char *fault; /* a constant, to which the block and the path are added; NULL = none */
-    uint32_t block;    /* of the fault, or else the one after those that were read */
-    uint32_t sum;      /* of an invalid page */
-    bool is_at_end;
-};
 
 struct database {
     char name[NAME_BYTES];
@@ -75,8 +56,8 @@ connect_to(struct pg_job *job, void *name)
     return HA_OK;
 }
 
-static int
-enter(struct pg_job *job, const char *database)
+int
+pg_verify_enter(struct pg_job *job, const char *database)
 {
     return pg_job_on_loop(job, connect_to, pg_job_format(job, "%s", database));
 }
@@ -88,8 +69,8 @@ check_answer(struct pg_job *job)
                                    : err_set(&job->err, job->answer.rc, "%s", job->answer.text);
 }
 
-static int
-ask(struct pg_job *job, const char *sql)
+int
+pg_verify_ask(struct pg_job *job, const char *sql)
 {
     TRY(pg_job_ask(job, sql, QUESTION_MS));
     return check_answer(job);
@@ -108,9 +89,9 @@ static int
 find_database(struct pg_job *job, uint32_t oid, struct database *out)
 {
     *out = (struct database){.name = PG_ANY_DATABASE, .is_there = true, .is_open = true};
-    TRY(enter(job, PG_ANY_DATABASE));
+    TRY(pg_verify_enter(job, PG_ANY_DATABASE));
     if (oid != 0) {
-        TRY(ask(job, pg_job_format(job, DATABASE_SQL, oid)));
+        TRY(pg_verify_ask(job, pg_job_format(job, DATABASE_SQL, oid)));
         (void)text_copy(out->name, sizeof out->name, pg_answer_get(&job->answer, 0, 0));
         out->is_there = job->answer.n_rows == 1;
         out->is_open = strcmp(pg_answer_get(&job->answer, 0, 1), "t") == 0;
@@ -118,17 +99,28 @@ find_database(struct pg_job *job, uint32_t oid, struct database *out)
     return HA_OK;
 }
 
+int
+pg_verify_enter_database(struct pg_job *job, uint32_t oid, bool *is_open)
+{
+    struct database db;
+
+    TRY(find_database(job, oid, &db));
+    *is_open = db.is_open;
+    return db.is_open ? pg_verify_enter(job, db.name) : HA_OK;
+}
+
 /* --- pages --- */
 
+/* Without a branch, because a scrub decodes all data. */
 static unsigned
 digit_of(char c)
 {
-    return (unsigned)(c <= '9' ? c - '0' : c - 'a' + 10);
+    return ((unsigned)c & 15) + 9 * ((unsigned)c >> 6);
 }
 
 /* Only the first page is the one that the server has asked for. */
 static void
-judge_pages(const char *hex, bool has_checksums, const struct pg_suspect *s, struct reading *r)
+judge_pages(const char *hex, bool has_checksums, const struct pg_suspect *s, struct pg_reading *r)
 {
     const size_t n_pages = strlen(hex) / 2 / PG_PAGE_BYTES;
     uint8_t page[PG_PAGE_BYTES];
@@ -146,21 +138,26 @@ judge_pages(const char *hex, bool has_checksums, const struct pg_suspect *s, str
             (verdict == PG_PAGE_ZERO && i == 0 && s->kind != NOTE_PAGE)) {
             r->fault = verdict == PG_PAGE_ZERO ? "empty block" : "invalid block";
             r->sum = crc32c(0, page, sizeof page);
+            r->blank &= (UINT32_C(1) << i) - 1;
             return;
+        }
+        if (verdict == PG_PAGE_VALID) {
+            r->blank &= ~(UINT32_C(1) << i);
+            r->lsns[i] = pg_page_lsn(page);
         }
     }
 }
 
-/* A run of pages from the suspect's block on, within one file. */
-static int
-read_run(struct pg_job *job, const struct pg_suspect *s, struct reading *r)
+int
+pg_verify_read(struct pg_job *job, const struct pg_suspect *s, struct pg_reading *r)
 {
     const uint32_t segment = s->block / PG_SEGMENT_PAGES;
     const uint32_t first = s->block % PG_SEGMENT_PAGES;
-    const uint32_t n = PG_SEGMENT_PAGES - first < RUN_PAGES ? PG_SEGMENT_PAGES - first : RUN_PAGES;
+    const uint32_t n =
+        PG_SEGMENT_PAGES - first < PG_RUN_PAGES ? PG_SEGMENT_PAGES - first : PG_RUN_PAGES;
     const char *suffix = segment == 0 ? "" : pg_job_format(job, ".%u", segment);
 
-    *r = (struct reading){.block = s->block};
+    *r = (struct pg_reading){.block = s->block};
     TRY(pg_job_ask(
         job,
         pg_job_format(job, READ_SQL, s->name, suffix, first * PG_PAGE_BYTES, n * PG_PAGE_BYTES),
@@ -177,6 +174,7 @@ read_run(struct pg_job *job, const struct pg_suspect *s, struct reading *r)
     const char *hex = pg_answer_get(&job->answer, 0, 0);
     const bool is_missing = strcmp(hex, "missing") == 0;
 
+    r->blank = UINT32_MAX >> (32 - n);
     judge_pages(is_missing ? "" : hex, strcmp(pg_answer_get(&job->answer, 0, 1), "on") == 0, s, r);
     if (is_missing && segment == 0) { /* a further file is there only if the relation is so long */
         r->fault = "missing block";
@@ -193,13 +191,13 @@ read_run(struct pg_job *job, const struct pg_suspect *s, struct reading *r)
 static int
 look_at_relation(struct pg_job *job,
                  const struct pg_suspect *s,
-                 struct reading *r,
+                 struct pg_reading *r,
                  struct pg_finding *out)
 {
     struct database db;
 
-    TRY(enter(job, PG_ANY_DATABASE));
-    TRY(read_run(job, s, r));
+    TRY(pg_verify_enter(job, PG_ANY_DATABASE));
+    TRY(pg_verify_read(job, s, r));
     if (r->fault == NULL) {
         return HA_OK;
     }
@@ -207,7 +205,7 @@ look_at_relation(struct pg_job *job,
     bool is_in_use = db.is_there;
 
     if (db.is_open) {
-        TRY(enter(job, db.name));
+        TRY(pg_verify_enter(job, db.name));
         TRY(pg_job_ask(
             job, pg_job_format(job, OWNER_SQL, s->tablespace, s->filenode, s->name), QUESTION_MS));
         if (!is_refused_for_data(&job->answer)) {
@@ -236,7 +234,7 @@ look_at_login(struct pg_job *job, const struct pg_suspect *s, struct pg_finding 
     if (!db.is_open) {
         return HA_OK;
     }
-    TRY(enter(job, db.name));
+    TRY(pg_verify_enter(job, db.name));
     TRY(pg_job_ask(job, "SELECT", QUESTION_MS));
     if (job->answer.login_fault == PG_LOGIN_DATA) {
         (void)snprintf(out->text, sizeof out->text, "database %.30s cannot be entered", db.name);
@@ -246,15 +244,16 @@ look_at_login(struct pg_job *job, const struct pg_suspect *s, struct pg_finding 
 }
 
 static int
-look(struct pg_job *job, const struct pg_suspect *s, struct reading *r, struct pg_finding *out)
+look(struct pg_job *job, const struct pg_suspect *s, struct pg_reading *r, struct pg_finding *out)
 {
-    *r = (struct reading){0};
+    *r = (struct pg_reading){0};
     *out = (struct pg_finding){0};
     return s->kind == NOTE_LOGIN ? look_at_login(job, s, out) : look_at_relation(job, s, r, out);
 }
 
-static bool
-suspect_at(struct pg_job *job, char kind, const char *path, uint32_t block, struct pg_suspect *out)
+bool
+pg_verify_name(
+    struct pg_job *job, char kind, const char *path, uint32_t block, struct pg_suspect *out)
 {
     return pg_suspect_parse(pg_job_format(job, "%c0 %u %s", kind, block, path), out);
 }
@@ -271,19 +270,19 @@ find_index(struct pg_job *job, struct pg_suspect *s)
     if (!db.is_open) {
         return HA_OK;
     }
-    TRY(enter(job, db.name));
+    TRY(pg_verify_enter(job, db.name));
     pg_text_add(&sql, INDEXES_SQL);
     pg_text_add_literal(&sql, s->name);
-    int rc = ask(job, sql.data);
+    int rc = pg_verify_ask(job, sql.data);
 
     pg_text_free(&sql);
     pg_answer_copy(&paths, &job->answer);
     for (int i = 0; rc == HA_OK && i < paths.n_rows && s->kind == NOTE_INDEX; i++) {
         struct pg_suspect index;
-        struct reading r = {0};
+        struct pg_reading r = {0};
 
-        if (suspect_at(job, NOTE_PAGE_IN_USE, pg_answer_get(&paths, i, 0), s->block, &index)) {
-            rc = read_run(job, &index, &r);
+        if (pg_verify_name(job, NOTE_PAGE_IN_USE, pg_answer_get(&paths, i, 0), s->block, &index)) {
+            rc = pg_verify_read(job, &index, &r);
         }
         if (r.fault != NULL) {
             *s = index;
@@ -296,8 +295,8 @@ find_index(struct pg_job *job, struct pg_suspect *s)
 int
 pg_verify_suspect(struct pg_job *job, struct pg_suspect *suspect, struct pg_finding *out)
 {
-    struct reading first;
-    struct reading second;
+    struct pg_reading first;
+    struct pg_reading second;
 
     *out = (struct pg_finding){0};
     if (suspect->kind == NOTE_INDEX) {
@@ -318,50 +317,5 @@ pg_verify_suspect(struct pg_job *job, struct pg_suspect *suspect, struct pg_find
     /* The texts are cut, and go into JSON; users choose the names in them. */
     text_make_printable(out->text);
     text_make_printable(out->relation);
-    return HA_OK;
-}
-
-/* --- a whole database --- */
-
-int
-pg_verify_sweep(struct pg_job *job, struct pg_sweep *sweep, struct pg_suspect *found)
-{
-    struct database db;
-
-    *found = (struct pg_suspect){0};
-    TRY(find_database(job, sweep->database, &db));
-    TRY(enter(job, db.name));
-    for (unsigned n = 0; n < SWEEP_RUNS; n++) {
-        struct pg_suspect place;
-        struct reading r = {.is_at_end = true};
-
-        if (db.is_open) {
-            TRY(ask(job, pg_job_format(job, NEXT_SQL, sweep->relation)));
-        }
-        if (!db.is_open || job->answer.n_rows == 0) {
-            sweep->database = 0;
-            break;
-        }
-        const uint32_t oid = (uint32_t)strtoul(pg_answer_get(&job->answer, 0, 1), NULL, 10);
-        const uint32_t block = oid == sweep->relation ? sweep->block : 0;
-
-        if (suspect_at(job, NOTE_PAGE, pg_answer_get(&job->answer, 0, 0), block, &place)) {
-            TRY(read_run(job, &place, &r));
-        }
-        /* After a fault that is no invalid page, each further block would show the same. */
-        const bool is_done = r.is_at_end || (r.fault != NULL && r.sum == 0);
-
-        sweep->database = is_done && oid == UINT32_MAX ? 0 : sweep->database;
-        sweep->relation = oid + is_done;
-        sweep->block = is_done ? 0 : r.block + (r.fault != NULL);
-        if (r.fault != NULL) {
-            *found = place;
-            found->block = r.block;
-        }
-        if (r.fault != NULL || sweep->database == 0) {
-            break;
-        }
-        TRY(pg_job_pause(job, r.is_at_end && r.block - block < RUN_PAGES / 4 ? 0 : SWEEP_PAUSE_MS));
-    }
     return HA_OK;
 }

@@ -13,6 +13,7 @@
 
 #include "agent/postgres/health/pg_suspect.h"
 #include "agent/postgres/process/pg_job.h"
+#include "agent/postgres/sql/pg_sql.h"
 
 struct pg_finding {
     char text[PG_PENDING_MAX]; /* what is damaged, for people; "" = the place reads well */
@@ -24,16 +25,36 @@ int pg_verify_suspect(struct pg_job *job,
                       struct pg_suspect *suspect,
                       struct pg_finding *out) HA_MUST_CHECK;
 
-/* How far a database was read. All zero but for the database is the beginning. */
-struct pg_sweep {
-    uint32_t database; /* its OID; 0 = it was read to its end, or is gone */
-    uint32_t relation;
-    uint32_t block;
+/* --- its steps, for those who look for suspects --- */
+
+#define PG_RUN_PAGES 32 /* of one read; the server reports a run of pages by its first */
+#define PG_NO_WAITING "SET lock_timeout = '1s';"
+#define PG_IS_LOGGED " relpersistence" SQL_EQ "'p'"
+
+/* What one read has shown. */
+struct pg_reading {
+    const char *fault; /* a constant, to which the block and the path are added; NULL = none */
+    uint32_t block;    /* of the fault, or else the one after those that were read */
+    uint32_t sum;      /* of an invalid page */
+    bool is_at_end;
+    uint32_t blank;              /* bit i: page i of the run is all zeroes, or beyond the end */
+    uint64_t lsns[PG_RUN_PAGES]; /* of the valid pages; 0 for the others */
 };
 
-/* Reads on slowly, for about a second. It stops at a place that pg_verify_suspect() should judge;
- * otherwise the kind of `found` is 0. */
+/* Reads a run of pages from the suspect's block on, within one file, in the job's session. */
 int
-pg_verify_sweep(struct pg_job *job, struct pg_sweep *sweep, struct pg_suspect *found) HA_MUST_CHECK;
+pg_verify_read(struct pg_job *job, const struct pg_suspect *s, struct pg_reading *r) HA_MUST_CHECK;
+
+/* False if `path` is not that of a relation. */
+bool pg_verify_name(
+    struct pg_job *job, char kind, const char *path, uint32_t block, struct pg_suspect *out);
+
+/* Moves the job's session into a database of the own server: by its name or PG_ANY_DATABASE, or by
+ * its OID. A database that is gone or closed is not entered. */
+int pg_verify_enter(struct pg_job *job, const char *database) HA_MUST_CHECK;
+int pg_verify_enter_database(struct pg_job *job, uint32_t oid, bool *is_open) HA_MUST_CHECK;
+
+/* HA_OK only with a good job->answer. */
+int pg_verify_ask(struct pg_job *job, const char *sql) HA_MUST_CHECK;
 
 #endif
