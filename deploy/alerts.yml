@@ -357,6 +357,14 @@ groups:
           summary: "{{ $labels.instance }} has damaged data"
           description: "hactl status names the place, and the command that repairs it (rule 880)."
 
+      - alert: HawserScrubFailed
+        expr: hawser_scrub_failed == 1
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-scrub-was-given-up"
+          summary: "{{ $labels.instance }} cannot check its data for damage"
+          description: "hactl scrub says why (rule 883)."
+
       - alert: HawserDiskFills
         expr: hawser_warnings{code="disk_fills"} > 0
         for: 2m

@@ -198,6 +198,15 @@ read_clone_from(struct config *out, struct err *err)
     return config_parse_address("HA_CLONE_FROM", value, core->clone_from, err);
 }
 
+/* The default depends on the cluster's origin, which only the core knows. */
+static int
+read_scrub_every(struct config *out, struct err *err)
+{
+    (void)err;
+    out->core.has_scrub_every = config_env("HA_SCRUB_EVERY") != NULL;
+    return HA_OK;
+}
+
 static int
 check_sync_count(struct config *out, struct err *err)
 {

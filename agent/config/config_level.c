@@ -24,6 +24,8 @@ static const struct {
     {"HA_SHORT_LEASE_MS", NULL, DOCUMENT_AGENT, 7},
     {"hawser.machine_percent", NULL, DOCUMENT_POSTGRES, 7},
     {"hawser.sizing", NULL, DOCUMENT_POSTGRES, 7},
+    {"HA_HEAL", NULL, DOCUMENT_AGENT, 8},
+    {"HA_SCRUB_EVERY", NULL, DOCUMENT_AGENT, 8},
 };
 
 static uint8_t

@@ -10,6 +10,8 @@
 #include "agent/core/failover/rules_accept.h"
 #include "agent/core/failover/rules_consent.h"
 #include "agent/core/gateway/rules_gateway.h"
+#include "agent/core/health/rules_heal.h"
+#include "agent/core/health/rules_scrub.h"
 #include "agent/core/health/rules_sick.h"
 #include "agent/core/health/rules_state_disk.h"
 #include "agent/core/io/health.h"
@@ -298,6 +300,14 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
     }
     if (event->request.type == REQUEST_REINIT) {
         rebuild_on_request(core, fx, event->request.token);
+        return;
+    }
+    if (event->request.type == REQUEST_SCRUB || event->request.type == REQUEST_SCRUB_CANCEL) {
+        scrub_on_request(core, fx, event);
+        return;
+    }
+    if (event->request.type == REQUEST_ACCEPT_DAMAGE) {
+        heal_on_accept(core, fx, event->request.token);
         return;
     }
     if (event->request.type == REQUEST_RECOVER) {

@@ -9,6 +9,8 @@
 
 #include "agent/core/bootstrap/rules_rebuild.h"
 #include "agent/core/bootstrap/rules_survey.h"
+#include "agent/core/health/rules_heal.h"
+#include "agent/core/health/rules_scrub.h"
 #include "agent/core/health/rules_sick.h"
 #include "agent/core/lease/rules_ending.h"
 #include "agent/core/primary/rules_holder.h"
@@ -211,6 +213,8 @@ rules_postgres(struct core *core, struct effect_list *fx)
         reads_step(core, fx);
         slots_step(core, fx);
         site_watch(core, fx);
+        heal_step(core, fx);
+        scrub_step(core, fx);
     }
     restart_step(core, fx);
     if (ending_step(core, fx)) {

@@ -121,6 +121,16 @@ fill_comparison(const struct core *core, struct status *st)
 }
 
 static void
+fill_damage(const struct core *core, struct status *st)
+{
+    st->scrub_need = core->scrub.need;
+    st->is_scrubbing = core->scrub.told.order == SCRUB_RUN;
+    st->scrub_turn = core->scrub.turn;
+    st->heal = core->heal.phase;
+    st->is_damage_accepted = damage_is_accepted(core);
+}
+
+static void
 fill(const struct core *core, struct status *st)
 {
     const struct state *s = &core->state;
@@ -179,6 +189,7 @@ fill(const struct core *core, struct status *st)
     }
     st->mile_order = core->mile_wait.order;
     st->mile_taken = core->mile.taken;
+    fill_damage(core, st);
 }
 
 /* What is never news, and so is needed only in a status that is sent. */
@@ -212,6 +223,15 @@ is_comparison_news(const struct status *old, const struct status *st)
            old->unasked != st->unasked || old->answered_lsn != st->answered_lsn;
 }
 
+static bool
+is_damage_news(const struct status *old, const struct status *st)
+{
+    return damage_is_known(&old->pg) != damage_is_known(&st->pg) ||
+           old->scrub_need != st->scrub_need || old->is_scrubbing != st->is_scrubbing ||
+           old->scrub_turn != st->scrub_turn || old->heal != st->heal ||
+           old->is_damage_accepted != st->is_damage_accepted;
+}
+
 /* True when somebody may be waiting for the difference. */
 static bool
 is_news(const struct core *core, const struct status *old, const struct status *st)
@@ -234,8 +254,7 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->pg.is_reading_wal != st->pg.is_reading_wal || is_comparison_news(old, st) ||
            old->pg.has_unlogged_rows != st->pg.has_unlogged_rows ||
            strcmp(old->pg.logical_slots, st->pg.logical_slots) != 0 ||
-           strcmp(old->pg.upstream, st->pg.upstream) != 0 ||
-           damage_is_known(&old->pg) != damage_is_known(&st->pg) ||
+           strcmp(old->pg.upstream, st->pg.upstream) != 0 || is_damage_news(old, st) ||
            (core->is_watched &&
             (old->pg.lsn != st->pg.lsn || old->pg.replay_lsn != st->pg.replay_lsn));
 }

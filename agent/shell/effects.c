@@ -11,6 +11,7 @@
 #include "agent/log/log.h"
 #include "agent/postgres/bootstrap/pg_diverged.h"
 #include "agent/postgres/common/pg_slot_name.h"
+#include "agent/postgres/health/pg_scrub.h"
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/postgres/wal/pg_mile.h"
@@ -303,6 +304,14 @@ run_pg_mile(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_pg_scrub(struct agent *agent, const struct effect *e)
+{
+    if (agent->postgres != NULL) {
+        pg_scrub_set_wish(agent->postgres, &e->pg_scrub);
+    }
+}
+
+static void
 run_pg_discard(struct agent *agent, const struct effect *e)
 {
     (void)e;
@@ -505,6 +514,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_READS] = run_pg_reads,
     [EFFECT_PG_SITE] = run_pg_site,
     [EFFECT_PG_MILE] = run_pg_mile,
+    [EFFECT_PG_SCRUB] = run_pg_scrub,
     [EFFECT_PG_DISCARD] = run_pg_discard,
     [EFFECT_PG_BALLAST] = run_pg_ballast,
     [EFFECT_PG_CUT_STOP] = run_pg_cut_stop,

@@ -42,6 +42,7 @@ unit_tests = {
   'core/gateway/gateway': [core_dep],
   'core/gateway/gateway_plan': [gateway_plan_dep],
   'core/health/core_damage': [corelab_dep],
+  'core/health/core_heal': [corelab_dep],
   'core/health/core_sick': [corelab_dep],
   'core/health/core_stuck': [corelab_dep],
   'core/health/health': [core_dep],

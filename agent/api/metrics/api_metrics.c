@@ -6,6 +6,7 @@
 
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/health/api_outlook.h"
+#include "agent/api/health/api_scrub.h"
 #include "agent/api/metrics/api_figures.h"
 #include "agent/api/metrics_page.h"
 #include "agent/api/patroni/patroni_metrics.h"
@@ -440,6 +441,7 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   "hawser_data_damaged",
                   "1 if a page, a file or a database of this member was read and found damaged.",
                   core->pg.damage[0] != 0);
+    api_scrub_put_metrics(page, p);
     add_diverged(page, &core->pg.diverged);
     metrics_gauge(page,
                   "hawser_slots_lost",

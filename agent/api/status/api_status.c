@@ -13,6 +13,7 @@
 #include "agent/api/gateway/api_gateways.h"
 #include "agent/api/gateway/api_hold.h"
 #include "agent/api/health/api_outlook.h"
+#include "agent/api/health/api_scrub.h"
 #include "agent/api/replication/api_reads.h"
 #include "agent/api/replication/api_sync.h"
 #include "agent/api/schedule/schedule_pages.h"
@@ -365,6 +366,7 @@ member_json(const struct picture *p, const struct picture_member *m)
         put_postgres(o, m);
         put_rows(o, st, PART_HEALTH);
         api_settings_put(o, &st->pg.settings);
+        api_scrub_put(o, p, m);
     }
     put_diverged(o, st);
     put_if_true(o, "has_local_warnings", st->pg.n_warnings > 0);

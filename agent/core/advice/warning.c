@@ -90,6 +90,7 @@ static const struct entry {
     {RULE_STANDBY_LACKS, WARNING, MANUAL_LINK("a-member-lacks-something")},
     {RULE_DATA_DAMAGED, QUIET, MANUAL_LINK("a-member-has-damaged-data")},
     {RULE_DAMAGED_STEPS_DOWN, NOTICE, MANUAL_LINK("a-member-has-damaged-data")},
+    {RULE_SCRUB_FAILED, QUIET, MANUAL_LINK("a-scrub-was-given-up")},
     {RULE_AWAITS_REGISTRATION, QUIET, MANUAL_LINK("members-do-not-find-each-other")},
     {RULE_FOUNDERS_MISSING, QUIET, MANUAL_LINK("members-do-not-find-each-other")},
     {RULE_FOUNDERS_DISAGREE, QUIET, MANUAL_LINK("members-do-not-find-each-other")},

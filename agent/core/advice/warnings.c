@@ -315,6 +315,27 @@ warn_of_long_leases(const struct warning_sink *sink)
     }
 }
 
+/* For a damaged standby of a sound primary. */
+static void
+say_healing(const struct picture_member *m, char out[WARNING_TEXT_MAX])
+{
+    const uint8_t phase = m->status.heal;
+
+    if (phase == HEAL_AWAITS_SOURCE) {
+        (void)snprintf(out, WARNING_TEXT_MAX, "it is rebuilt when the primary has passed a scrub");
+    } else if (phase == HEAL_COPIES) {
+        (void)snprintf(out, WARNING_TEXT_MAX, "it is being rebuilt");
+    } else {
+        (void)snprintf(out,
+                       WARNING_TEXT_MAX,
+                       "%stype: hactl reinit %s",
+                       phase == HEAL_NOT_SPARED ? "commits depend on it; to rebuild it anyway, "
+                       : phase == HEAL_FAILED   ? "a rebuild has not cured it; see its log, then "
+                                                : "",
+                       m->name);
+    }
+}
+
 /* An alert has no place for what to do, so its sentence ends with that. */
 static void
 alert_of_damage(const struct warning_sink *sink, const struct picture_member *m)
@@ -325,7 +346,12 @@ alert_of_damage(const struct warning_sink *sink, const struct picture_member *m)
     char repair[WARNING_TEXT_MAX] = "it can be repaired when a sound member is the primary";
 
     if (head != NULL && !damage_is_known(&head->status.pg)) {
-        (void)snprintf(repair, sizeof repair, "type: hactl reinit %s", m->name);
+        say_healing(m, repair);
+    } else if (head == m && to != NULL && damage_is_healed(p->core)) {
+        (void)snprintf(repair,
+                       sizeof repair,
+                       "type: hactl switchover %s",
+                       to->name[0] != 0 ? to->name : to->address);
     } else if (head == m && to != NULL) {
         (void)snprintf(repair,
                        sizeof repair,
@@ -416,6 +442,13 @@ core_warnings(const struct warning_sink *sink)
         warn_of_diverged(sink, m);
         warn_of_uncopied_slots(sink, m);
         warn_of_lost_slots(sink, m);
+        if (m->is_fresh && m->status.pg.scrub.failure[0] != 0) {
+            warn(sink,
+                 ABOUT(m, .rule = RULE_SCRUB_FAILED),
+                 "its scrub was given up (rule %d): %s",
+                 RULE_SCRUB_FAILED,
+                 m->status.pg.scrub.failure);
+        }
         if (m->is_fresh && !warn_of_lost_state(sink, m)) {
             warn_of_declaration(sink, m, generation);
             warn_of_server(sink, m);

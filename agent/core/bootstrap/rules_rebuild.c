@@ -287,7 +287,9 @@ is_any_tagged(const struct core *core)
 static bool
 wants_a_replica(const struct core *core)
 {
-    return (core->config.clone_from[0] != 0 || is_any_tagged(core) || damage_is_at_holder(core)) &&
+    const bool is_preferred = core->config.clone_from[0] != 0 || is_any_tagged(core);
+
+    return ((is_preferred && !sound_guards_data(core)) || damage_is_at_holder(core)) &&
            !core_is_standby_leader(core) &&
            (core->state.sync_set & sync_bit(&core->state, core->durable.id)) == 0;
 }
@@ -392,7 +394,7 @@ rebuild_is_put_off(const struct core *core)
 void
 rebuild_put_off(struct core *core, struct effect_list *fx)
 {
-    if (!core->rebuild.is_wished && !core->durable.must_copy) {
+    if (!core->rebuild.is_wished && !core->durable.must_copy && !core->heal.is_due) {
         is_over(core, fx);
     }
 }
@@ -508,7 +510,7 @@ rebuild_end(struct core *core, struct effect_list *fx)
         return;
     } else if (!is_on_record(core, REBUILD_CLEAR)) {
         (void)put_on_record(core, fx, REBUILD_CLEAR);
-    } else if (mono_reached(core->now, core->rebuild.discard_after)) {
+    } else if (mono_reached(core->now, core->rebuild.discard_after) && !sound_keeps_old(core)) {
         REQUIRE(core->pg.is_streaming, "INV-7: old data go when the new ones stream");
         core->rebuild.discard_after = mono_add(core->now, PAUSE_MS);
         effect_log_rule(fx,

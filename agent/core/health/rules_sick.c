@@ -93,8 +93,9 @@ reason_to_stay(const struct core *core)
 static bool
 leaves_for_damage(const struct core *core)
 {
-    return damage_is_known(&core->pg) && core->state.declaration.failover == FAILOVER_AUTO &&
-           !core->state.is_paused && core_fails_over_on_crash(core) &&
+    return damage_is_known(&core->pg) && damage_is_healed(core) && !damage_is_accepted(core) &&
+           core->state.declaration.failover == FAILOVER_AUTO && !core->state.is_paused &&
+           core_fails_over_on_crash(core) &&
            sound_successor(core, core->state.handover == 0) != NULL;
 }
 

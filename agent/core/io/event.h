@@ -69,6 +69,9 @@ enum request_type {
     REQUEST_DOCUMENT, /* the next version of the document, judged already */
     REQUEST_DEMOTE,   /* this cluster is to follow the other site */
     REQUEST_PROMOTE,
+    REQUEST_SCRUB, /* of this member's data */
+    REQUEST_SCRUB_CANCEL,
+    REQUEST_ACCEPT_DAMAGE, /* this member may become the primary in spite of its damage */
     REQUEST_TYPE_COUNT,
 };
 

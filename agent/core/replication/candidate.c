@@ -177,8 +177,8 @@ candidate_why_not_close(const struct core *core,
     if (c->status->health > HEALTH_WELL) {
         return "it is sick";
     }
-    if (damage_is_known(&c->status->pg) && damage_spares_a_member(core)) {
-        return "its data are damaged";
+    if (damage_bars_switchover(core, c->status)) {
+        return "damaged data; needs switchover --force";
     }
     const bool is_close =
         holder != NULL && holder->is_fresh &&

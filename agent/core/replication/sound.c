@@ -29,3 +29,15 @@ sound_bars_holder(const struct core *core, uint8_t rung)
     return damage_is_at_holder(core) &&
            ((rung == REBUILD_COPY && has_data) || sound_successor(core, false) != NULL);
 }
+
+bool
+sound_guards_data(const struct core *core)
+{
+    return damage_is_known(&core->pg) && damage_is_healed(core) && !core->rebuild.is_wished;
+}
+
+bool
+sound_keeps_old(const struct core *core)
+{
+    return core->pg.has_old && core->pg.scrub.is_unproven && damage_is_healed(core);
+}

@@ -24,3 +24,23 @@ damage_is_at_holder(const struct core *core)
 
     return peer_is_fresh(core, holder) && damage_is_known(&holder->status.pg);
 }
+
+bool
+damage_bars_switchover(const struct core *core, const struct status *status)
+{
+    return damage_is_known(&status->pg) && !status->is_damage_accepted &&
+           damage_spares_a_member(core);
+}
+
+bool
+damage_is_accepted(const struct core *core)
+{
+    return mono_before(core->now, core->heal.accepted_until);
+}
+
+bool
+damage_is_healed(const struct core *core)
+{
+    return core->config.heal == HEAL_SETTING_DEFAULT ? state_origin(&core->state) == ORIGIN_NEW
+                                                     : core->config.heal == HEAL_SETTING_ON;
+}

@@ -21,4 +21,13 @@ bool damage_spares_a_member(const struct core *core);
 /* The holder is another member, is heard, and has damaged data. */
 bool damage_is_at_holder(const struct core *core);
 
+/* No switchover goes to the member with that status, because its data are damaged. */
+bool damage_bars_switchover(const struct core *core, const struct status *status);
+
+/* An operator wants this member as the primary in spite of its damage. */
+bool damage_is_accepted(const struct core *core);
+
+/* HA_HEAL is on, by the setting or by its default. */
+bool damage_is_healed(const struct core *core);
+
 #endif

@@ -259,6 +259,29 @@ struct sick {
     bool was_disk_low; /* when PostgreSQL ended */
 };
 
+struct scrub {
+    struct scrub_wish told; /* as agent/postgres was told last */
+    uint8_t need;           /* enum scrub_need */
+    uint64_t turn;          /* of the holder: the member that may scrub; 0 = none */
+    bool is_asked;          /* by an operator */
+    uint32_t n_ended;       /* as the facts had it last */
+    struct mono rests_until;
+    struct mono canceled_until; /* the schedule begins no scrub until then */
+};
+
+/* What becomes of this member's damaged data. */
+struct heal {
+    uint8_t phase;           /* enum heal_phase */
+    bool is_due;             /* the rebuild that is due is the healing's */
+    uint32_t failures;       /* of rebuilds, when that one became due */
+    struct mono retry_at;    /* after a copy that has failed */
+    uint64_t reign;          /* whose holder the next three are about; 0 = none */
+    uint64_t source_scrub_s; /* the holder's last pass, as seen last */
+    struct mono passed_at;   /* when a newer pass was seen; 0 = none since the damage was found */
+    uint64_t lsn;            /* of this member at that moment */
+    struct mono accepted_until;
+};
+
 struct ending {
     struct mono since; /* PostgreSQL shall end, and not by a clean stop; 0 = it need not */
     bool is_stuck;     /* for longer than a lease: none is asked for either */

@@ -48,6 +48,13 @@ enum on_return {
     ON_RETURN_COUNT,
 };
 
+/* HA_HEAL. */
+enum heal_setting {
+    HEAL_SETTING_DEFAULT = 0, /* on in a new cluster, off in one that was updated */
+    HEAL_SETTING_ON,
+    HEAL_SETTING_OFF,
+};
+
 struct core_config {
     char address[HA_ADDRESS_MAX];   /* own, as the environment lists it */
     char name[HA_NAME_MAX];         /* own host name */
@@ -84,10 +91,13 @@ struct core_config {
     char upstream[HA_ADDRESS_MAX]; /* the standby that it streams from; "" = the primary */
     /* Members whose declared tags keep commits from waiting for them, heard or not; "" = none. */
     char nosync[HA_MEMBERS_MAX][HA_ADDRESS_MAX];
-    struct pins pins;     /* as the document has them, */
-    bool has_pins;        /* if that is known */
-    uint32_t slot_ttl_ms; /* HA_SLOT_TTL: who is away for longer has no slot; 0 = no bound */
-    bool is_rewind_off;   /* HA_REWIND=off: always a copy */
+    struct pins pins;       /* as the document has them, */
+    bool has_pins;          /* if that is known */
+    uint32_t slot_ttl_ms;   /* HA_SLOT_TTL: who is away for longer has no slot; 0 = no bound */
+    bool is_rewind_off;     /* HA_REWIND=off: always a copy */
+    uint8_t heal;           /* enum heal_setting */
+    bool has_scrub_every;   /* HA_SCRUB_EVERY is set, */
+    uint32_t scrub_every_s; /* to this; 0 = only on request */
     char clone_from[HA_ADDRESS_MAX]; /* HA_CLONE_FROM: "" = the primary, "replica" = any */
     uint64_t random;                 /* for the id of a cluster that this member founds; never 0 */
     struct death_seal seal;          /* of this run's death certificate */
@@ -177,6 +187,8 @@ struct core {
     struct server server;
     struct health health; /* health.c */
     struct sick sick;
+    struct scrub scrub;
+    struct heal heal;
     struct ending ending;
     struct holder holder;
     struct handover handover;

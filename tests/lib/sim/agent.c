@@ -162,6 +162,9 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_PG_MILE:
         mile_begin_job(n, &e->pg_mile);
         break;
+    case EFFECT_PG_SCRUB:
+        scrub_tell(n, &e->pg_scrub);
+        break;
     case EFFECT_PG_DISCARD:
         postgres_discard(n);
         break;
@@ -265,6 +268,7 @@ give_facts(struct sim_node *n)
 {
     struct event e = {.type = EVENT_PG_FACTS};
 
+    scrub_go_on(n);
     postgres_facts(n, &e.pg);
     agent_give(n, &e);
 }

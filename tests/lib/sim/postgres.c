@@ -273,6 +273,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->is_fresh_copy = pg->is_fresh_copy;
     f->has_old = pg->has_old;
     f->damage[0] = pg->has_bad_page ? '?' : '\0';
+    f->scrub = pg->scrub.facts;
     f->is_shut_down = pg->is_shut_down;
     f->control_timeline = branch_of(n)->timeline;
     f->checkpoint_lsn = f->redo_lsn = pg->checkpoint_lsn;
@@ -528,6 +529,7 @@ end_clone(struct sim_node *n)
     }
     n->ails[AIL_WAL_REMOVED] = false;
     pg->has_old = pg->data != PG_DATA_EMPTY;
+    scrub_on_copy(n, from);
     take_data(pg, from);
     return HA_OK;
 }

@@ -157,6 +157,14 @@ enum sim_ailment {
     AIL_COUNT,
 };
 
+struct sim_scrub {
+    struct scrub_wish wish;
+    struct scrub_facts facts;
+    int64_t ends_at;
+    bool has_unread_bad_page; /* only a scrub finds it */
+    bool hangs;
+};
+
 struct sim_pg {
     uint8_t run;  /* enum pg_run */
     uint8_t data; /* enum pg_data: EMPTY, PRIMARY, STANDBY, TORN */
@@ -173,6 +181,7 @@ struct sim_pg {
     bool is_fresh_copy;
     bool has_old;
     bool has_bad_page; /* that its agent has confirmed */
+    struct sim_scrub scrub;
     int32_t exit_status;
     uint8_t op;
     char op_from[HA_ADDRESS_MAX];
@@ -693,6 +702,13 @@ void mile_check_offer(struct sim_node *n, const struct mile_offer *offer);
 void ailments_facts(const struct sim_node *n, struct pg_facts *facts);
 /* Nobody can stream or copy from it. */
 bool ailments_refuse_senders(const struct sim_node *n);
+
+/* ---- scrub.c ---- */
+
+void scrub_tell(struct sim_node *n, const struct scrub_wish *wish);
+/* With each look at the server. */
+void scrub_go_on(struct sim_node *n);
+void scrub_on_copy(struct sim_node *n, const struct sim_node *from);
 
 /* ---- poolers.c ---- */
 

@@ -358,6 +358,21 @@ tests:
               summary: "a has damaged data"
               description: "hactl status names the place, and the command that repairs it (rule 880)."
 
+  - name: one member has given up its scrub
+    interval: 15s
+    input_series:
+      - {series: 'hawser_scrub_failed{scope="s",instance="a"}', values: '0 1+0x8'}
+      - {series: 'hawser_scrub_failed{scope="s",instance="b"}', values: '0+0x9'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HawserScrubFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, instance: a}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#a-scrub-was-given-up"
+              summary: "a cannot check its data for damage"
+              description: "hactl scrub says why (rule 883)."
+
   - name: one member has another C library
     interval: 15s
     input_series:

@@ -145,6 +145,7 @@ a_status(void)
                              .reset_lsn = 86,
                              .n_slots_uncopied = 87,
                              .damage = "invalid block 3 of base/5/16384",
+                             .scrub = {88, 89, 90, true, true, "it lags"},
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -154,6 +155,10 @@ a_status(void)
     s.mile_offer = (struct mile_offer){70, 71, 72, 73, 74, true};
     s.mile_order = (struct mile_order){75, 76};
     s.mile_taken = (struct mile_taken){77, 78, 79};
+    s.scrub_need = SCRUB_NEED_HEALING;
+    s.scrub_turn = 91;
+    s.heal = HEAL_FAILED;
+    s.is_scrubbing = s.is_damage_accepted = true;
     return s;
 }
 
@@ -265,6 +270,9 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.reset_lsn = 0;
             m.status.pg.n_warnings = m.status.pg.n_slots_uncopied = 0;
             m.status.pg.damage[0] = m.status.pg.filling_slots[0] = 0;
+            m.status.pg.scrub = (struct scrub_facts){0};
+            m.status.scrub_turn = m.status.scrub_need = m.status.heal = 0;
+            m.status.is_scrubbing = m.status.is_damage_accepted = false;
             m.status.mile_offer = (struct mile_offer){0};
             m.status.mile_order = (struct mile_order){0};
             m.status.mile_taken = (struct mile_taken){0};

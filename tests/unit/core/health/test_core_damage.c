@@ -7,21 +7,24 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "agent/core/bootstrap/rules_rebuild.h"
+#include "agent/core/failover/plan.h"
 #include "agent/core/failover/readiness.h"
 #include "tests/lib/corelab.h"
 
 static struct lab lab;
 
-/* `damaged` has a bit for each member. */
+/* `damaged` has a bit for each member. No scrub ends here, so no standby is healed. */
 static void
 begin(uint8_t failover, unsigned damaged)
 {
     lab_init(&lab, 3, 0, failover);
     for (unsigned i = 0; i < 3; i++) {
+        lab.nodes[i].pg.scrub.hangs = true;
         lab_power_on(&lab, i);
     }
     assert_true(lab_run_until_healthy(&lab, 0, 20000));
@@ -122,6 +125,25 @@ the_declared_primary_gets_its_role_only_when_it_is_sound(void **state)
 }
 
 static void
+an_operator_can_insist_on_a_damaged_primary(void **state)
+{
+    struct event request = {.type = EVENT_REQUEST, .request.type = REQUEST_DECLARE};
+    static struct plan plan;
+
+    (void)state;
+    begin(FAILOVER_AUTO, 2);
+    memcpy(request.request.primary, lab_address(&lab, 1), HA_ADDRESS_MAX);
+    assert_int_equal(core_plan(&lab.nodes[lab_leader(&lab)].core, &request, &plan), HA_OK);
+    assert_int_equal(plan.kind, PLAN_WAITS);
+    assert_non_null(strstr(plan.risk, "damaged data"));
+
+    lab_request(&lab, 1, REQUEST_ACCEPT_DAMAGE);
+    lab_request_declare(&lab, 0, 1);
+    assert_settled(1, 2);
+    assert_settled(1, 2);
+}
+
+static void
 a_copy_comes_from_a_sound_member(void **state)
 {
     (void)state;
@@ -196,6 +218,7 @@ main(void)
         cmocka_unit_test(where_all_are_damaged_all_serve_and_none_is_replaced),
         cmocka_unit_test(a_damaged_standby_takes_over_only_as_the_last_one),
         cmocka_unit_test(the_declared_primary_gets_its_role_only_when_it_is_sound),
+        cmocka_unit_test(an_operator_can_insist_on_a_damaged_primary),
         cmocka_unit_test(a_copy_comes_from_a_sound_member),
         cmocka_unit_test(a_damaged_primary_is_copied_only_by_an_empty_member),
         cmocka_unit_test(a_standby_whose_copy_is_due_serves_on_until_its_source_is_sound),
