@@ -183,7 +183,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	wait until it accepts writes. A primary that hands over loses no commit. If the primary is
 	lost or hactl cannot reach it, this command agrees to a failover, which can lose the
 	newest commits unless HA\_SYNC protects them; hactl plan shows what is at risk. With
-	*--at*, schedule a switchover, which never becomes a failover.
+	*--at*, schedule a switchover, which never becomes a failover. A member with damaged data
+	takes over only with *--force*.
 
 	*--candidate* NODE
 		the member that takes over
@@ -521,6 +522,23 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		*--timeout* is given); a restart and a switchover always wait
 
 	Example: hactl reinit n3 *--wait*
+
+*scrub* [start|cancel] [NODE...]
+	Show when each member's data last passed a scrub, and how far a running one is. Exit 1 if
+	a member is damaged, or its scrub was given up.
+
+	scrub start: Have these members, or all, read their data through, one at a time. With
+	*--wait*, show the progress and then the result.
+
+	scrub cancel: End their scrubs, unless a healing needs them. HA\_SCRUB\_EVERY then begins
+	none for a day.
+
+	*--wait*
+		wait until it has taken effect: the declared primary accepts writes, all agents that
+		answer know of a pause, or the new data stream (for as long as that takes, unless
+		*--timeout* is given); a restart and a switchover always wait
+
+	Example: hactl scrub start *--wait*
 
 *backup*
 	Make a backup into the repository of HA\_BACKUP now, and wait for its end. Without

@@ -18,6 +18,7 @@ struct move {
     bool is_named;  /* the candidate is the operator's choice */
     bool is_there;  /* it is the primary, and declared */
     bool loses_commits;
+    char damage[80];    /* that keeps the candidate from taking over; "" = none does */
     int64_t lost_bytes; /* of WAL, at least */
     int64_t reign;
 };
@@ -62,6 +63,11 @@ choose(struct change *ch, const json_t *picture, struct move *move)
     }
     (void)snprintf(move->to, sizeof move->to, "%s", picture_text(m, "address"));
     (void)snprintf(move->to_name, sizeof move->to_name, "%s", picture_word(m, "name"));
+    (void)snprintf(move->damage,
+                   sizeof move->damage,
+                   "%s",
+                   has_primary && picture_bool(m, "is_barred_by_damage") ? picture_text(m, "damage")
+                                                                         : "");
     if (picture_bool(m, "is_reader") && !members_lists_voter(picture, move->to)) {
         return refuse(ch,
                       move->to,
@@ -83,6 +89,14 @@ is_allowed(struct change *ch, const json_t *picture, const struct move *move)
     }
     if (picture_bool(picture, "is_paused")) {
         return refuse(ch, "", "the cluster is paused: hactl resume first");
+    }
+    if (move->damage[0] != 0 && strcmp(move->from, move->to) != 0 && o->at_s == 0 &&
+        !(o->is_forced && move->is_named)) {
+        change_note(ch,
+                    "%s has damaged data (%s); to move there anyway, name it and add --force",
+                    move->to_name,
+                    move->damage);
+        return false;
     }
     /* Its declaration would wait, and move the primary whenever the majority is back. */
     if (strcmp(o->verb, "failover") == 0 && picture_text(picture, "raft.leader")[0] == 0) {
@@ -154,6 +168,23 @@ confirm(struct change *ch, struct move *move)
     return status;
 }
 
+/* The candidate's own agent takes the operator's word, and passes it on in its status. */
+static enum exit_status
+accept_damage(struct change *ch, const struct move *move)
+{
+    struct context *c = ch->context;
+    const struct agents all = c->agents;
+    char address[64];
+
+    (void)fprintf(c->err, "hactl: warning: %s has damaged data: %s\n", move->to_name, move->damage);
+    const enum exit_status status = change_speak_to(ch, move->to, address)
+                                        ? change_post(ch, "/hawser/accept-damage", NULL)
+                                        : EXIT_UNREACHABLE;
+
+    c->agents = all;
+    return status;
+}
+
 enum exit_status
 verb_switchover(struct context *c)
 {
@@ -181,7 +212,8 @@ verb_switchover(struct context *c)
         (void)snprintf(done, sizeof done, "%s is the %s already", move.to, move.role);
         return change_report(&ch, EXIT_YES, done);
     }
-    status = change_switch_over(&ch, move.to, move.reign);
+    status = move.damage[0] != 0 ? accept_damage(&ch, &move) : EXIT_YES;
+    status = status == EXIT_YES ? change_switch_over(&ch, move.to, move.reign) : status;
     (void)snprintf(done,
                    sizeof done,
                    "%s is the %s, after %.2f s",
