@@ -34,7 +34,8 @@ TESTS = {
         "rejoin a_primary_that_lost_the_end_of_its_wal_fetches_it_before_it_writes",
         "rejoin of_two_members_the_absent_one_keeps_what_the_primary_has_lost"],
     "damaged data": [
-        "rejoin a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over"],
+        "rejoin a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over",
+        "rejoin a_scrub_finds_a_page_of_zeroes_and_the_standby_is_healed"],
     "diverged commits": [
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
     "replication slots": ["rejoin slots_outlive_a_switchover"],

@@ -5,7 +5,7 @@ import re
 import subprocess
 
 import clusters
-from harness import check, scenario, wait_for
+from harness import check, let_pass, scenario, wait_for
 
 PAGE = 8192
 ROWS = 5000
@@ -91,7 +91,8 @@ def count(node, table="orders"):
 @scenario
 def a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over(run):
     """Also after its restart. It has the most WAL, which the sound standby fetches."""
-    lab = run.cluster(failover="auto", env={"HA_SYNC": "off", "HA_BOOT_GRACE_MS": "2000"})
+    lab = run.cluster(failover="auto",
+                      env={"HA_SYNC": "off", "HA_BOOT_GRACE_MS": "2000", "HA_HEAL": "off"})
     primary, damaged, sound = lab.nodes
     fill(lab, "orders")
     empty_buffers(lab, damaged)
@@ -124,20 +125,20 @@ def a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over(run):
 
 @scenario
 def a_damaged_primary_hands_over_under_auto_until_all_are_damaged(run):
-    """Then the last one serves on, and no data are replaced."""
+    """The successor's scrub finds its own damage. It serves on, and no data are replaced."""
     lab = run.cluster(nodes=2, witnesses=1, failover="auto")
     first, second = lab.databases
     fill(lab, "orders", "items")
     empty_buffers(lab, second, first)
     writers = run.writers(lab, threads=2)
+    rot(second, "items")
     rot(first, "orders")
     check(count(first) is None, "the damage has no effect")
     lab.wait_primary(second)
     check(count(second) == str(ROWS), "the successor lacks rows")
 
     lab.wait_healthy()
-    rot(second, "items")
-    stumble(second, "SELECT count(*) FROM items")
+    wait_damage(second, 1)
     wait_status(lab, f"Damaged: {first.name}: .*no member is sound.*Damaged: {second.name}")
     done = lab.hactl("reinit", first.name)
     check(done.returncode != 0 and "damaged" in done.stdout + done.stderr, f"{done}")
@@ -151,7 +152,7 @@ def a_damaged_primary_hands_over_under_auto_until_all_are_damaged(run):
 @scenario
 def a_damaged_primary_is_not_copied_and_the_offered_commands_repair_it(run):
     """A base backup meets the damage. Under `declared` the primary keeps its role meanwhile."""
-    lab = run.cluster(env={"HA_SYNC": "off"})
+    lab = run.cluster(env={"HA_SYNC": "off", "HA_HEAL": "off"})
     primary, sound, other = lab.nodes
     fill(lab, "orders")
     rot(primary, "orders")
@@ -255,3 +256,34 @@ def an_error_of_an_application_or_in_an_unlogged_table_marks_no_member(run):
     found = re.findall(r"ev=damage_found .*", node.log_text())
     items = node.sql("SELECT pg_relation_filepath('items')")
     check(all(items in line for line in found), f"{found}")
+
+
+@scenario
+def a_switchover_to_a_damaged_member_needs_force_and_then_lasts(run):
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", env={"HA_SYNC": "quorum"})
+    primary, damaged = lab.databases
+    fill(lab, "orders")
+    empty_buffers(lab, damaged)
+    rot(damaged, "orders")
+    stumble(damaged, "SELECT count(*) FROM orders")
+    wait_status(lab, f"commits depend on it.*hactl reinit {damaged.name}")
+    plan = lab.hactl("plan", damaged.name)
+    check("successor's damaged data" in " ".join(plan.stdout.split()), f"{plan}")
+    done = lab.hactl("switchover", damaged.name)
+    check(done.returncode == 4 and "--force" in done.stderr, f"{done}")
+    hactl(lab, "switchover", damaged.name, "--force")
+    wait_for("the old primary to stream", primary.is_streaming)
+    let_pass(5)
+    check(lab.primary() is damaged, "the role has gone back")
+
+
+@scenario
+def a_wrong_checksum_that_is_not_logged_is_found_by_the_statistics(run):
+    lab = run.cluster(nodes=1, env={"POSTGRESQL_CONF": "log_min_messages=panic"})
+    node = lab.nodes[0]
+    fill(lab, "orders")
+    empty_buffers(lab, node)
+    rot(node, "orders")
+    let_pass(3)
+    node.sql("DO $$BEGIN PERFORM count(*) FROM orders; EXCEPTION WHEN OTHERS THEN NULL; END$$")
+    wait_damage(node, 1)
