@@ -1,9 +1,11 @@
 """Seeded faults of one member's storage, for each policy and each HA_SYNC. Every batch that some
-other member had is afterwards on all members, or kept as a diverged commit. Nobody types anything.
+other member had is afterwards on all members, or kept as a diverged commit. Nobody types anything,
+but for a bad data page under `declared` or with two databases: then the command of the status.
 
 A scenario deals one fault, and ten with --full. HAWSER_SEED chooses others."""
 import os
 import random
+import re
 import time
 
 import baddisk
@@ -13,7 +15,8 @@ from rejoinlab import by_hand, cluster
 
 ROWS = 100  # of a batch, which is one commit and more than two pages of WAL
 BATCHES = f"SELECT batch FROM orders GROUP BY 1 HAVING count(DISTINCT i) = {ROWS} ORDER BY 1"
-OF_ANY_MEMBER = ["lost end", "bad WAL page", "old data", "old state", "old machine"]
+OF_ANY_MEMBER = ["lost end", "bad WAL page", "old data", "old state", "old machine",
+                 "bad data page"]
 OF_A_PRIMARY = ["reset", "old data by hand"]
 ALONE_S = 25  # a cluster that may go on without the absent member has done so by then
 
@@ -24,7 +27,8 @@ class Shop:
         self.lab = cluster(run, **shape)
         self.is_synchronous = shape["env"]["HA_SYNC"] != "off"
         self.lab.wait_primary().sql("CREATE TABLE orders (batch int, i int, note text)")
-        self.last, self.owed = 0, set()
+        self.last = 0
+        self.owed = self.order(self.lab.primary(), 2)
 
     def order(self, primary, n, seconds=60):
         """-> the batches that were acknowledged"""
@@ -46,9 +50,12 @@ class Shop:
             wait_for(f"{n.name} to have the batches {sorted(batches)}",
                      lambda n=n: batches <= (self.batches(n) or set()), 180, every=0.3)
 
-    def deal(self, victim, fault, place):
+    def deal(self, victim, fault, place, table):
         if fault in ("lost end", "bad WAL page"):
             baddisk.zero(victim, place, 1 if fault == "bad WAL page" else None)
+        elif fault == "bad data page":
+            with open(f"{victim.pgdata}/{table}", "r+b") as f:
+                os.pwrite(f.fileno(), b"\xa5" * 512, 4096)
         elif fault == "reset":
             baddisk.reset_wal(victim, victim.pgdata)
         else:
@@ -86,7 +93,8 @@ class Shop:
         lab = self.lab
         primary = wait_settled(lab, 240)
         victim, fault, away, late, off = self.draw(primary)
-        primary.sql("CHECKPOINT")
+        table = primary.sql("VACUUM FREEZE orders", "CHECKPOINT",
+                            "SELECT pg_relation_filepath('orders')")
         baddisk.take_snapshot(victim)
         wait_for("the same primary", lambda: wait_settled(lab) is primary)
         for n in late:
@@ -96,7 +104,7 @@ class Shop:
         self.wait_have([n for n in lab.databases if n not in late], at_stake)
         for n in off:
             n.power_off()
-        self.deal(victim, fault, place)
+        self.deal(victim, fault, place, table)
         for n in late:
             n.power_on()
             n.exec("nft", baddisk.MEND_STREAM)
@@ -106,7 +114,17 @@ class Shop:
         self.owed |= self.write_if_possible() if away else at_stake
         for n in away:
             n.start()
+        if fault == "bad data page":
+            wait_for("the healing", lambda: self.is_healed(victim), 300, every=1)
         self.judge(at_stake, fault)
+
+    def is_healed(self, victim):
+        """The query is the hint. Replay may have mended the page by chance."""
+        lab = self.lab
+        offer = re.search(r"type: hactl (\w+ \w+)", " ".join(lab.hactl("status").stdout.split()))
+        if offer and (lab.failover == "declared" or len(lab.databases) == 2):
+            self.run.note(f"  typed: hactl {offer[1]} -> {lab.hactl(*offer[1].split()).returncode}")
+        return self.batches(victim) is not None and victim.metric("hawser_data_damaged") == 0
 
     def judge(self, at_stake, fault):
         lab = self.lab

@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_17",
+    [MESSAGE_STATUS] = "message_status_18",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -155,6 +155,12 @@ a_status(void)
     s.mile_offer = (struct mile_offer){70, 71, 72, 73, 74, true};
     s.mile_order = (struct mile_order){75, 76};
     s.mile_taken = (struct mile_taken){77, 78, 79};
+    s.heard_reign = 92;
+    s.heard_lsn = 93;
+    s.wal_digest = (struct wal_digest){94, 95, 96, true};
+    s.unasked = 97;
+    s.unasked_lsn = 98;
+    s.answered_lsn = 99;
     s.scrub_need = SCRUB_NEED_HEALING;
     s.scrub_turn = 91;
     s.heal = HEAL_FAILED;
@@ -273,6 +279,9 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.scrub = (struct scrub_facts){0};
             m.status.scrub_turn = m.status.scrub_need = m.status.heal = 0;
             m.status.is_scrubbing = m.status.is_damage_accepted = false;
+            m.status.heard_reign = m.status.heard_lsn = 0;
+            m.status.wal_digest = (struct wal_digest){0};
+            m.status.unasked = m.status.unasked_lsn = m.status.answered_lsn = 0;
             m.status.mile_offer = (struct mile_offer){0};
             m.status.mile_order = (struct mile_order){0};
             m.status.mile_taken = (struct mile_taken){0};
@@ -290,7 +299,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 17; form++) {
+    for (unsigned form = 2; form <= 18; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];
