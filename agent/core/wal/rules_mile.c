@@ -131,6 +131,7 @@ on_measured(struct core *core, struct effect_list *fx, const struct mile_result 
     m->offer.end_lsn = m->offer.reign != 0 ? result->end_lsn : 0;
 }
 
+/* Until the first checkpoint after a promotion, the redo point lies in another timeline's files. */
 const struct mile_verified *
 mile_verify(struct core *core, struct effect_list *fx)
 {
@@ -145,7 +146,7 @@ mile_verify(struct core *core, struct effect_list *fx)
                   fx,
                   (struct mile_job){.kind = MILE_JOB_VERIFY,
                                     .timeline = core->pg.control_timeline,
-                                    .from_lsn = core->pg.redo_lsn});
+                                    .from_lsn = greater(core->pg.redo_lsn, core->pg.fork_lsn)});
     }
     return NULL;
 }

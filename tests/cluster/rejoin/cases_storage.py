@@ -64,7 +64,8 @@ class Shop:
         if fault == "old data by hand":
             victim.power_on()
             with by_hand(victim) as sql:
-                sql("CREATE TABLE by_hand AS SELECT generate_series(1, 50000)")
+                sql("SET synchronous_commit = local;"
+                    " CREATE TABLE by_hand AS SELECT generate_series(1, 50000)")
 
     def write_if_possible(self):
         """-> the batches that a cluster acknowledges which does not wait for its absent member"""
@@ -121,7 +122,8 @@ class Shop:
     def is_healed(self, victim):
         """The query is the hint. Replay may have mended the page by chance."""
         lab = self.lab
-        offer = re.search(r"type: hactl (\w+ \w+)", " ".join(lab.hactl("status").stdout.split()))
+        offer = re.search(r"type: hactl ((switchover|reinit) [\w.]*\w)",
+                          " ".join(lab.hactl("status").stdout.split()))
         if offer and (lab.failover == "declared" or len(lab.databases) == 2):
             self.run.note(f"  typed: hactl {offer[1]} -> {lab.hactl(*offer[1].split()).returncode}")
         return self.batches(victim) is not None and victim.metric("hawser_data_damaged") == 0
@@ -151,7 +153,7 @@ def add(failover, sync, nodes=3, witnesses=0):
                     witnesses=witnesses, failover=failover, env={**baddisk.ENV, "HA_SYNC": sync})
         for _ in range(10 if run.is_full else 1):
             shop.round()
-    faults.__name__ = f"one_bad_disk_of_{nodes - witnesses}_under_{failover}_and_{sync}"
+    faults.__name__ = f"one_bad_disk_of_{nodes}_under_{failover}_and_{sync}"
     scenario(faults)
 
 
@@ -159,4 +161,4 @@ for policy in ("declared", "auto"):
     for mode in ("off", "on", "quorum", "strict"):
         add(policy, mode)
 add("declared", "off", nodes=2)
-add("auto", "on", witnesses=1)
+add("auto", "on", nodes=2, witnesses=1)

@@ -83,6 +83,19 @@ write_piece(struct sim_node *n, struct mile_result *out)
     return HA_OK;
 }
 
+/* Only the files of one timeline are read. */
+static uint64_t
+recoverable_end(const struct sim_node *n, uint64_t from_lsn)
+{
+    struct pg_facts facts;
+
+    postgres_facts(n, &facts);
+    if (from_lsn < facts.fork_lsn) {
+        return from_lsn;
+    }
+    return n->pg.bad_wal_lsn != 0 ? n->pg.bad_wal_lsn : n->pg.lsn;
+}
+
 /* The history that has written the record before that position. */
 static uint32_t
 digest_at(const struct sim_node *n, uint64_t lsn)
@@ -103,8 +116,7 @@ mile_end_job(struct sim_node *n)
     struct event e = {.type = EVENT_MILE, .mile.rc = HA_EIO};
 
     if (job->kind == MILE_JOB_VERIFY) {
-        e.mile =
-            (struct mile_result){.end_lsn = n->pg.bad_wal_lsn != 0 ? n->pg.bad_wal_lsn : n->pg.lsn};
+        e.mile = (struct mile_result){.end_lsn = recoverable_end(n, job->from_lsn)};
     } else if (job->kind == MILE_JOB_DIGEST) {
         e.mile = (struct mile_result){.crc = digest_at(n, job->to_lsn)};
     } else if (n->mile.fails == job->kind || (!n->sim->is_calm && sim_below(n->sim, 20) == 0)) {

@@ -108,6 +108,22 @@ a_whole_primary_keeps_its_reign(void **unused)
 }
 
 static void
+a_crash_before_the_first_checkpoint_of_a_timeline_is_no_loss(void **unused)
+{
+    (void)unused;
+    begin(3, FAILOVER_DECLARED, SYNC_OFF);
+    lab_request_declare(&lab, 0, 1);
+    assert_true(lab_run_until_healthy(&lab, 1, LONG_MS));
+    const uint64_t reign = lab.nodes[1].core.state.reign;
+
+    lab_power_off(&lab, 1);
+    lab.nodes[1].pg.checkpoint_lsn = lab.nodes[1].core.state.fork_lsn - LOST_BYTES;
+    lab_power_on(&lab, 1);
+    assert_true(lab_run_until_healthy(&lab, 1, LONG_MS));
+    assert_int_equal(lab.nodes[1].core.state.reign, reign);
+}
+
+static void
 without_the_word_of_a_member_a_new_timeline_begins(void **unused)
 {
     (void)unused;
@@ -218,6 +234,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_best_copy_wins_without_an_operator),
         TEST(a_whole_primary_keeps_its_reign),
+        TEST(a_crash_before_the_first_checkpoint_of_a_timeline_is_no_loss),
         TEST(without_the_word_of_a_member_a_new_timeline_begins),
         TEST(a_paused_holder_appoints_itself_for_a_new_timeline),
         TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
