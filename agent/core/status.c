@@ -83,7 +83,7 @@ expects_lapse(const struct core *core)
 static bool
 is_leaving(const struct core *core)
 {
-    if (core->sick.is_leaving || core->stop.follows_shutdown) {
+    if (core->sick.is_leaving || core->stop.follows_shutdown || core->restored.since.ms != 0) {
         return true;
     }
     return core_is_stopping(core) && !core->stop.leads_shutdown &&

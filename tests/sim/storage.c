@@ -43,6 +43,8 @@ static struct {
     bool was_within_reach[SIM_COMMITS_MAX];
     bool is_kept[SIM_COMMITS_MAX];
     bool is_paused;
+    bool was_primary;    /* the victim */
+    bool has_whole_copy; /* another member had all of the victim's WAL */
 } ledger;
 
 static void
@@ -142,7 +144,10 @@ note_copies(const struct sim_node *victim)
     const struct sim *sim = victim->sim;
 
     ledger.n_commits = sim->commits.n;
+    ledger.was_primary = victim->pg.data == PG_DATA_PRIMARY;
     for (const struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
+        ledger.has_whole_copy |=
+            n != victim && !commits_lacks(n, (struct sim_place){victim->pg.branch, victim->pg.lsn});
         for (unsigned i = 0; n != victim && i < ledger.n_commits; i++) {
             ledger.was_elsewhere[i] |= has(n, i);
             ledger.was_within_reach[i] |= has(n, i) && !n->is_gone;
@@ -220,13 +225,15 @@ storage_judge(struct sim *sim, bool has_needed_operator)
 {
     const struct declaration *d = &sim->declaration;
     const bool is_quorum = d->sync == SYNC_QUORUM;
+    const bool is_lossless = ledger.has_whole_copy || (is_quorum && d->failover == FAILOVER_AUTO);
 
-    if (has_needed_operator && is_quorum && d->failover == FAILOVER_AUTO && !ledger.is_paused) {
-        sim_violation(sim, NULL, "one bad disk needs an operator under auto and quorum");
+    if (has_needed_operator && is_lossless && !ledger.is_paused) {
+        sim_violation(sim, NULL, "one bad disk needs an operator, although nothing is lost");
     }
     for (unsigned i = 0; i < ledger.n_commits && !sim->is_broken; i++) {
-        const bool is_owed = ledger.was_within_reach[i] ||
-                             (ledger.was_elsewhere[i] && is_quorum && i < ledger.n_reported);
+        const bool is_owed =
+            ledger.was_within_reach[i] ||
+            (ledger.was_elsewhere[i] && is_quorum && ledger.was_primary && i < ledger.n_reported);
 
         if (ledger.was_elsewhere[i] && !is_anywhere(sim, i)) {
             sim_violation(sim, NULL, "S2: one bad disk has destroyed commit %u", i);

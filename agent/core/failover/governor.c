@@ -228,7 +228,8 @@ needs_stand_in(const struct core *core, const struct candidate *d)
 {
     return d != NULL && d->is_fresh && d->status->has_lost_wal &&
            (rejoin_was_reset(&core->state, &d->status->pg) || d->status->pg.misses_wal ||
-            d->status->rule == RULE_STANDBY_DOES_NOT_START || d->status->rule == RULE_NO_SOURCE);
+            d->is_behind || d->status->rule == RULE_STANDBY_DOES_NOT_START ||
+            d->status->rule == RULE_NO_SOURCE);
 }
 
 /* HA_FAILOVER=declared appoints the declared primary, or the member that stands in for it. */

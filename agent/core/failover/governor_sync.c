@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "agent/core/replication/candidate.h"
+#include "agent/core/replication/copies.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/view/effects.h"
 #include "base/require.h"
@@ -120,6 +121,12 @@ governor_is_sure(struct core *core,
         is_owner_heard |= c->member->id == owner(s) && !c->status->has_lost_wal;
         if (*most == NULL || candidate_has_more(&c->status->pg, &(*most)->status->pg)) {
             *most = c;
+        }
+    }
+    /* The word of a standby does not count while WAL is missing that it once had. */
+    for (const struct candidate *c = list; *most != NULL && c < list + n; c++) {
+        if (copies_replayed_lsn(core, c) > (*most)->status->pg.lsn) {
+            heard &= ~sync_bit(s, c->member->id);
         }
     }
     /* What those confirmed of older timelines lies before the fork. */

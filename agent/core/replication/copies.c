@@ -3,6 +3,7 @@
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/wal/governor_mile.h"
+#include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
 #define SETTLED_MS 1000 /* a status that comes so much later shows a position of afterwards */
@@ -17,6 +18,28 @@ fresh_status(const struct core *core, uint64_t id)
         return core->status_at.ms != 0 ? &core->status : NULL;
     }
     return peer_is_fresh(core, p) && p->status.id == id ? &p->status : NULL;
+}
+
+static void
+note_replay(struct core *core, size_t slot, const struct status *st)
+{
+    const struct state *s = &core->state;
+    struct replayed *r = &core->replayed[slot];
+
+    if (r->id != s->members[slot].id || r->reign != s->opened_reign || state_is_accepting(s) ||
+        s->members[slot].rebuild != 0 || upgrade_is_live(s)) {
+        *r = (struct replayed){.id = s->members[slot].id, .reign = s->opened_reign};
+    } else if (st != NULL && st->pg.run == PG_RUN_UP && st->pg.is_in_recovery &&
+               st->pg.sysid == s->sysid && st->pg.timeline == s->timeline &&
+               st->pg.lineage == s->lineage && st->pg.replay_lsn > r->lsn) {
+        r->lsn = st->pg.replay_lsn;
+    }
+}
+
+uint64_t
+copies_replayed_lsn(const struct core *core, const struct candidate *c)
+{
+    return core->replayed[c->member - core->state.members].lsn;
 }
 
 /* A standby that has taken no WAL since some moment has no more than the primary had after it. So a
@@ -34,6 +57,7 @@ copies_watch(struct core *core)
         const struct status *st = id == 0 ? NULL : fresh_status(core, id);
         struct copy *copy = &core->copies[i];
 
+        note_replay(core, i, st);
         if (st == NULL || id != copy->id || id == s->holder || copy->reign != s->opened_reign ||
             (st->pg.run == PG_RUN_UP && st->pg.has_receiver)) {
             *copy = (struct copy){.id = id, .reign = s->opened_reign, .idle_since = core->now};

@@ -387,6 +387,13 @@ struct copy {
     uint64_t most_lsn; /* it has no more than this; 0 = not known */
 };
 
+/* How far a standby has ever said that it has replayed the timeline of that reign. */
+struct replayed {
+    uint64_t id;
+    uint64_t reign;
+    uint64_t lsn;
+};
+
 struct position_part {
     struct mono proposed_at;
     uint64_t behind;     /* the standbys that were away or lagged then; bit i = members[i] */

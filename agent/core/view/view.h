@@ -173,14 +173,15 @@ struct core {
     struct mile mile;
     struct mile_wait mile_wait; /* governor_mile.c */
     struct copy copies[HA_MEMBER_SLOTS];
-    struct position_part position; /* rules_position.c */
-    struct whole whole;            /* rules_whole.c */
-    struct digest_part digest;     /* rules_digest.c */
-    struct unasked_part unasked;   /* rules_unasked.c */
-    struct heard heard;            /* max_lag.c */
-    struct consent_part consent;   /* rules_consent.c */
-    struct accept_part accept;     /* rules_accept.c */
-    struct gateways_view gateways; /* rules_gateway.c */
+    struct replayed replayed[HA_MEMBER_SLOTS]; /* copies.c */
+    struct position_part position;             /* rules_position.c */
+    struct whole whole;                        /* rules_whole.c */
+    struct digest_part digest;                 /* rules_digest.c */
+    struct unasked_part unasked;               /* rules_unasked.c */
+    struct heard heard;                        /* max_lag.c */
+    struct consent_part consent;               /* rules_consent.c */
+    struct accept_part accept;                 /* rules_accept.c */
+    struct gateways_view gateways;             /* rules_gateway.c */
 
     struct pg_facts pg; /* rules_postgres.c */
     bool is_watched;    /* rules_postgres.c */

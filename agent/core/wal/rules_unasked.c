@@ -124,6 +124,7 @@ unasked_bars_stream(const struct core *core)
     if (noted_lsn(core) != 0) {
         return true;
     }
-    return !core->pg.is_streaming && !peer_is_fresh(core, core_peer(core, s->holder)) &&
-           state_count_voters(s) == 2 && sync_lets_start_alone(core);
+    return !core->pg.is_streaming && !s->is_vacant && s->holder != core->durable.id &&
+           !peer_is_fresh(core, core_peer(core, s->holder)) && state_count_voters(s) == 2 &&
+           sync_lets_start_alone(core);
 }

@@ -124,6 +124,17 @@ why_short(const struct core *core, const struct others *o, struct own_wal own)
     return core->mile.offer.end_lsn > own.end_lsn ? "a record is damaged" : NULL;
 }
 
+/* A replay may begin on an older timeline, so only its end counts. */
+static bool
+is_of_older_timeline(const struct core *core)
+{
+    const struct pg_facts *pg = &core->pg;
+    const uint32_t timeline = rejoin_timeline(&core->state, pg);
+
+    return timeline != 0 && timeline < core->state.timeline &&
+           (pg->run == PG_RUN_STOPPED || (pg->run == PG_RUN_UP && !pg->is_reading_wal));
+}
+
 /* True if the own WAL is known to be less than this member wrote. */
 static bool
 judge(struct core *core, struct effect_list *fx, const struct others *o, struct own_wal own)
@@ -134,6 +145,8 @@ judge(struct core *core, struct effect_list *fx, const struct others *o, struct 
     } else if (core->durable.parted_lsn != 0) {
         note_lack(core, fx, "they have other records than a standby");
         core->whole.has_other_records = true;
+    } else if (is_of_older_timeline(core)) {
+        note_lack(core, fx, "they are of an older timeline");
     } else if (own.end_lsn != 0 && why_short(core, o, own) != NULL) {
         note_lack(core, fx, why_short(core, o, own));
     }
@@ -261,9 +274,11 @@ go_on_without(struct core *core, struct effect_list *fx, const struct others *o,
                 (end_lsn == 0 || unasked_note(core, o->unasked, end_lsn))) ||
                wait_for(core, fx, "the log");
     }
-    if (would_be_elected(core)) {
+    const bool may_renew = state_may_renew(&core->state, core->durable.id);
+
+    if (would_be_elected(core) && (o->slow != NULL || !may_renew)) {
         vacate_begin(core, fx, 0, WHY);
-    } else if (state_may_renew(&core->state, core->durable.id)) {
+    } else if (may_renew) {
         vacate_renew(core, fx, end_lsn, WHY);
     } else {
         return true; /* during an update from an earlier release */

@@ -9,7 +9,7 @@ import re
 import time
 
 import baddisk
-from clusters import wait_settled
+from clusters import labs, wait_settled
 from harness import check, scenario, wait_for
 from rejoinlab import by_hand, cluster
 
@@ -85,19 +85,27 @@ class Shop:
         late = [n for n in others if n not in (primary, *away)][:1] * (
             draw.random() < 0.4 and len(others) > 1)
         off = self.lab.nodes if draw.random() < 0.3 else [victim, *away]
-        self.run.note(f"{fault} on {victim.name}; primary: {primary.name}" + "".join(
-            f"; {what}: {' '.join(n.name for n in nodes)}"
-            for what, nodes in (("off", off), ("away", away), ("late", late)) if nodes))
         return victim, fault, away, late, off
 
-    def round(self):
-        lab = self.lab
-        primary = wait_settled(lab, 240)
+    def prepare(self):
+        """-> None if the snapshot has taken so long that another member is the primary"""
+        primary = wait_settled(self.lab, 240)
         victim, fault, away, late, off = self.draw(primary)
         table = primary.sql("VACUUM FREEZE orders", "CHECKPOINT",
                             "SELECT pg_relation_filepath('orders')")
-        baddisk.take_snapshot(victim)
-        wait_for("the same primary", lambda: wait_settled(lab) is primary)
+        if fault.startswith("old"):
+            baddisk.take_snapshot(victim)
+            labs.let_pass(1)
+        if wait_settled(self.lab, 240) is not primary:
+            return None
+        self.run.note(f"{fault} on {victim.name}; primary: {primary.name}" + "".join(
+            f"; {what}: {' '.join(n.name for n in nodes)}"
+            for what, nodes in (("off", off), ("away", away), ("late", late)) if nodes))
+        return primary, table, victim, fault, away, late, off
+
+    def round(self):
+        lab = self.lab
+        primary, table, victim, fault, away, late, off = wait_for("a plan", self.prepare, 600)
         for n in late:
             n.exec("nft", baddisk.CUT_STREAM)
         place = baddisk.next_page(primary)

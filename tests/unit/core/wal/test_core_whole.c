@@ -202,6 +202,28 @@ a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member(void **unused)
 }
 
 static void
+a_standby_that_has_lost_wal_does_not_answer_for_the_primary(void **unused)
+{
+    (void)unused;
+    begin(3, FAILOVER_AUTO, SYNC_QUORUM);
+    const unsigned leader = (unsigned)lab_leader(&lab);
+
+    lab.nodes[leader].is_stream_cut = true;
+    lab_run(&lab, 5000);
+    const struct sim_place last = fail_primary(FAULT_NONE);
+
+    lab_power_off(&lab, 3 - leader);
+    postgres_lose_wal(&lab.nodes[3 - leader], LOST_BYTES);
+    lab_power_on(&lab, 3 - leader);
+    lab_run(&lab, LONG_MS);
+    assert_int_equal(lab_leader(&lab), leader);
+    assert_int_equal(lab.nodes[leader].core.governor_rule, RULE_COMMITS_UNACCOUNTED);
+    lab.nodes[leader].is_stream_cut = false;
+    lab_power_on(&lab, 0);
+    run_until_served(last);
+}
+
+static void
 of_two_members_the_primary_waits_for_a_standby_that_boots_later(void **unused)
 {
     (void)unused;
@@ -239,6 +261,7 @@ main(void)
         TEST(a_paused_holder_appoints_itself_for_a_new_timeline),
         TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
         TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
+        TEST(a_standby_that_has_lost_wal_does_not_answer_for_the_primary),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
     };
 
