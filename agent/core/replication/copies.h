@@ -12,7 +12,7 @@
 /* In each step, on every member: any of them may lead Raft when the primary is lost. */
 void copies_watch(struct core *core);
 
-/* The most that this agent has heard `c` replay of the newest timeline. Its disk may have lost it. */
+/* The most that this agent has heard `c` replay of the newest timeline. A disk may lose it. */
 uint64_t copies_replayed_lsn(const struct core *core, const struct candidate *c);
 
 /* Of `all`, the running standby with the most WAL if that is more than `to` has; else `to`. */

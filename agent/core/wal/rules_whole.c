@@ -1,8 +1,8 @@
 /*
  * A start in place continues the timeline. If the disk has lost WAL, the server would write other
  * records at positions that standbys have, and no history file would show that fork. So the holder
- * starts in place only if no member has more, or other records. Otherwise the holder gives its reign
- * back, and the election finds the best copy and begins a new timeline.
+ * starts in place only if no member has more, or other records. Otherwise the holder gives its
+ * reign back, and the election finds the best copy and begins a new timeline.
  */
 #include "agent/core/wal/rules_whole.h"
 

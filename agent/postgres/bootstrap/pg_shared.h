@@ -18,7 +18,8 @@ struct pg_source;
 
 /*
  * `history` is the source's history file. Own WAL from *lsn on is not the source's; before that,
- * only a history file can show a fork. The job's session takes replication commands before, and SQL afterwards.
+ * only a history file can show a fork. The job's session takes replication commands before, and
+ * SQL afterwards.
  */
 int pg_shared_find_fork(struct pg_job *job,
                         struct pg_source *source,

@@ -128,6 +128,7 @@ the_old_primary_starts_when_the_new_one_is_open_or_late(void **state)
     core.pg.data = PG_DATA_PRIMARY;
     core.pg.is_shut_down = false;
     core.pg.control_timeline = core.state.timeline;
+    core.whole.has_served = true;
     vacate_begin(&core, &fx, 0, "PostgreSQL ended on the primary");
     assert_false(is_started());
     core.now = mono_add(core.now, 1000);
