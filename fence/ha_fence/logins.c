@@ -26,18 +26,21 @@
 #include "libpq/libpq.h"
 #include "miscadmin.h"
 #include "postmaster/postmaster.h"
+#include "replication/syncrep.h"
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/replicator.h"
 
 #define AUTHENTICATION_REQUEST 'R'
 #define ADDRESS_CLASSES 1024 /* addresses are told apart by a hash */
 #define SPARE_PLACES 4       /* for logins that have their place, and are not noted yet */
 #define LEAST_WAITING 2      /* so many may wait however full the server is */
 #define ENDED_BY_EACH 2      /* more than one, so that a crowd shrinks */
+#define STANDBY_PLACES 2     /* a rewind needs one for pg_rewind and one for the agent */
 #define SILENT_S 15          /* then the postmaster gets the connection, and times it out */
 #define LISTENERS_BELOW 256  /* the postmaster opens few files before its sockets */
 
@@ -192,6 +195,28 @@ watch_putmessage(char type, const char *body, size_t len)
     return core->putmessage(type, body, len);
 }
 
+/*
+ * A commit that waits keeps its connection, and a standby needs one to be rewound or copied. So the
+ * replication role may take any place, and while commits wait for standbys, other clients leave the
+ * last ones free. PostgreSQL looks at its reserve after this hook, in this process alone.
+ */
+static void
+keep_places_for_standbys(const Port *port)
+{
+    if (fence_is_replicator()) {
+#if PG_VERSION_NUM >= 160000
+        SuperuserReservedConnections = ReservedConnections = 0;
+#else
+        ReservedBackends = 0;
+#endif
+    } else if (port->raddr.addr.ss_family != AF_UNIX && SyncRepStandbyNames[0] != '\0' &&
+               !has_free_connections(STANDBY_PLACES)) {
+        ereport(FATAL,
+                (errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+                 errmsg("remaining connection slots are reserved for synchronous standbys")));
+    }
+}
+
 static void
 logins_authentication(Port *port, int status)
 {
@@ -201,6 +226,9 @@ logins_authentication(Port *port, int status)
     }
     if (prev_authentication != NULL) {
         prev_authentication(port, status);
+    }
+    if (status == STATUS_OK && !am_walsender) {
+        keep_places_for_standbys(port);
     }
 }
 
