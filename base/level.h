@@ -30,6 +30,8 @@
 #define LEVEL_SHORT_LEASE 7 /* members are patient with a slow holder of a short lease */
 #define LEVEL_ORIGIN 8      /* the level from which a cluster came is on record: state_origin() */
 #define LEVEL_UNASKED 8     /* a primary that could not ask a member tells it where it went on */
+#define LEVEL_NEVER_ALONE 8 /* the log knows that a holder has acknowledged nothing alone */
+#define LEVEL_LINKS 8       /* a status says whom its sender hears */
 #define LEVEL_CURRENT 8     /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL

@@ -148,7 +148,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#sick-stuck-or-writes-fail"
-          summary: "the server of {{ $labels.instance }} hangs, or its disk is full or failing"
+          summary: "the server of {{ $labels.instance }} hangs or is unreachable, or its disk is full or failing"
           description: "hactl status says which."
 
       - alert: HawserGatewayWrong

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/advice/standstill.h"
 #include "agent/core/bootstrap/rules_found.h"
 #include "agent/core/bootstrap/rules_rebuild.h"
 #include "agent/core/check.h"
@@ -21,6 +22,7 @@
 #include "agent/core/lease/rules_vacate.h"
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/machines.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/membership/rules_admission.h"
 #include "agent/core/membership/rules_declare.h"
 #include "agent/core/membership/rules_double.h"
@@ -468,6 +470,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
     core->wall_ms = event->wall_ms;
     take_event(core, event, fx);
     /* The order matters: docs/internals/architecture.md, "One step". */
+    links_watch(core);
     rules_health(core, fx);
     rules_fence(core, fx);
     rules_ending(core, fx);
@@ -498,6 +501,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
     rules_fence(core, fx);
     rules_status(core, fx);
     rules_gateway(core, fx); /* behind the own status, which it looks at as at the others' */
+    standstill_watch(core);
     durable_persist(core, fx);
     check_core(core, fx);
 }

@@ -6,7 +6,9 @@
 
 #include <string.h>
 
+#include "agent/core/health/unreachable.h"
 #include "agent/core/lease/short_lease.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/membership/rules_declare.h"
 #include "agent/core/replication/rules_slots.h"
 #include "agent/core/standby/cascade.h"
@@ -131,6 +133,26 @@ fill_damage(const struct core *core, struct status *st)
 }
 
 static void
+fill_reach(const struct core *core, struct status *st)
+{
+    const struct state *s = &core->state;
+    const struct status *heir = core->unreachable.is_so ? unreachable_find_heir(core, NULL) : NULL;
+    const bool is_copy_cut_off =
+        core->survey.is_source_silent && core->survey.machine.state != SURVEY_NONE;
+
+    st->hears = core->links.hears;
+    st->linked = core->links.linked;
+    st->cannot_connect =
+        core->pg.run == PG_RUN_STOPPED ? is_copy_cut_off : core->pg.stream_refusal[0] != 0;
+    st->heir = heir == NULL ? 0 : heir->id;
+    st->was_unreachable = mono_before(core->now, core->unreachable.doubted_until);
+    st->stands_back = s->is_vacant
+                          ? core->sick.unreachable_reign == s->reign &&
+                                mono_before(core->now, core->sick.stands_back_until)
+                          : s->sync_count != 0 && !core_has_lease(core) && links_are_too_few(core);
+}
+
+static void
 fill(const struct core *core, struct status *st)
 {
     const struct state *s = &core->state;
@@ -190,6 +212,7 @@ fill(const struct core *core, struct status *st)
     st->mile_order = core->mile_wait.order;
     st->mile_taken = core->mile.taken;
     fill_damage(core, st);
+    fill_reach(core, st);
 }
 
 /* What is never news, and so is needed only in a status that is sent. */
@@ -237,6 +260,7 @@ static bool
 is_news(const struct core *core, const struct status *old, const struct status *st)
 {
     return old->reign != st->reign || old->is_leaving != st->is_leaving ||
+           old->hears != st->hears || old->stands_back != st->stands_back ||
            old->awaits_turn != st->awaits_turn || old->is_stopping != st->is_stopping ||
            old->is_closed != st->is_closed || old->health != st->health ||
            old->lapsed_reign != st->lapsed_reign || old->frozen_reign != st->frozen_reign ||

@@ -414,6 +414,7 @@ apply_appoint(struct state *s, const struct command *c)
     s->handover = 0;
     s->final_lsn = 0;
     s->acted_generation = s->generation;
+    s->is_never_alone = s->level >= LEVEL_NEVER_ALONE;
     m->rebuild = 0;
     m->rebuild_rung = REBUILD_NONE;
     history_add(s, c, m);
@@ -712,6 +713,8 @@ apply_command(struct state *state, const struct command *command)
     rc = apply_one(state, command);
     if (rc == HA_OK) {
         consent_note_settings(state);
+        state->is_never_alone &=
+            state->declaration.sync == SYNC_QUORUM || state->declaration.sync == SYNC_STRICT;
     }
     apply_trim_slots(state);
     check_applied(&before, command, state, rc);

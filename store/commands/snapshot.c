@@ -220,6 +220,7 @@ later_level_fields(struct codec io,
     if (s->level >= LEVEL_ORIGIN) {
         codec_u8(io, &s->came_from);
         (void)codec_check(io, s->came_from < LEVEL_ORIGIN);
+        codec_bool(io, &s->is_never_alone);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {

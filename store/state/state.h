@@ -207,6 +207,8 @@ struct state {
     uint64_t sync_set; /* bit i = members[i] */
     uint8_t sync_count;
     uint8_t sync_lost;
+    /* Level 8: HA_SYNC has been quorum or strict ever since the newest reign was appointed. */
+    bool is_never_alone;
     uint64_t sync_epoch; /* grows with every change of them and with every reign */
 
     /* The newest opened reign: which timeline the cluster's data are on. */

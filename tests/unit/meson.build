@@ -75,6 +75,7 @@ unit_tests = {
   'core/upgrade/level': [core_dep],
   'core/wal/core_mile': [corelab_dep],
   'core/wal/core_whole': [corelab_dep],
+  'core/health/core_partial': [corelab_dep],
   'events/audit': [audit_dep, fs_mem_dep],
   'events/detector': [corelab_dep, events_dep],
   # The tests of the lease bring a clock of their own.

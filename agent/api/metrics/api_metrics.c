@@ -15,7 +15,9 @@
 #include "agent/api/site/api_site.h"
 #include "agent/api/status/api_advice.h"
 #include "agent/api/upgrade/api_upgrade.h"
+#include "agent/core/advice/standstill.h"
 #include "agent/core/lease/short_lease.h"
+#include "agent/core/membership/links.h"
 #include "store/state/admission.h"
 #include "store/state/sync.h"
 
@@ -285,10 +287,11 @@ put_health(struct metrics_page *page, const struct api_view *view)
     const struct core *core = view->core;
     const struct status *st = &core->status;
 
-    metrics_gauge(page,
-                  "hawser_sick",
-                  "1 if PostgreSQL hangs, or its disk is nearly full, read-only or gone.",
-                  st->health != HEALTH_WELL && st->health != HEALTH_UNKNOWN);
+    metrics_gauge(
+        page,
+        "hawser_sick",
+        "1 if PostgreSQL hangs or is unreachable, or its disk is nearly full, read-only or gone.",
+        st->health != HEALTH_WELL && st->health != HEALTH_UNKNOWN);
     metrics_gauge(page,
                   "hawser_stuck_processes",
                   "Processes of PostgreSQL that are stopped or blocked.",
@@ -323,6 +326,24 @@ put_health(struct metrics_page *page, const struct api_view *view)
                       "Free space on the disk of HA_STATE_DIR.",
                       core->state_disk.free_bytes);
     }
+}
+
+static void
+put_progress(struct metrics_page *page, const struct core *core)
+{
+    uint64_t n_broken = 0;
+
+    for (size_t i = 0; i < state_slots(&core->state); i++) {
+        n_broken += sync_size(links_broken_to(core, i));
+    }
+    metrics_gauge(page,
+                  "hawser_broken_links",
+                  "Directions in which one running voter does not hear another.",
+                  n_broken);
+    metrics_seconds(page,
+                    "hawser_writes_stalled_seconds",
+                    "How long writes have waited without any progress.",
+                    (uint64_t)standstill_ms(core) * 1000);
 }
 
 /* Only Raft's leader asks Pgpool-II. */
@@ -612,6 +633,7 @@ api_metrics_text(const struct picture *p)
     put_replication(&page, p);
     api_site_put_metrics(&page, p);
     put_health(&page, view);
+    put_progress(&page, view->core);
     api_outlook_put_metrics(&page, p);
     put_problems(&page, p);
     put_hooks(&page, &view->hooks);

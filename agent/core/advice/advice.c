@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/advice/standstill.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/rejoin.h"
@@ -21,6 +22,7 @@ static const struct {
     const char *verb; /* of hactl */
 } ACTIONS[ACTION_COUNT] = {
     [ACTION_START] = {"start", NULL},
+    [ACTION_STOP] = {"stop", NULL},
     [ACTION_WAIT] = {"wait", NULL},
     [ACTION_REPAIR] = {"repair", NULL},
     [ACTION_UPDATE] = {"update", NULL},
@@ -125,6 +127,31 @@ type(const struct facts *f, const char *lead, enum advice_action action, const c
     SAY(out->command, "%s%s", is_chained ? AND_THEN : "", line);
 }
 
+static bool
+is_stalled(const struct facts *f)
+{
+    return standstill_ms(f->core) >= STANDSTILL_MS;
+}
+
+/* A wait that should end by itself has a deadline. After it, `member` is where to look. */
+static void
+wait_or_repair(const struct facts *f, const char *member, const char *text)
+{
+    const uint64_t since_s = (f->core->wall_ms - (uint64_t)standstill_ms(f->core)) / 1000;
+    const char *lead = f->out->n_steps == 0 ? "Read" : "; read";
+
+    if (!is_stalled(f)) {
+        STEP(f, ACTION_WAIT, NULL, "%s", text);
+        return;
+    }
+    SAY(f->out->why,
+        "; no progress since %02u:%02u:%02u UTC",
+        (unsigned)(since_s / 3600 % 24),
+        (unsigned)(since_s / 60 % 60),
+        (unsigned)(since_s % 60));
+    STEP(f, ACTION_REPAIR, member, "%s the log of %s, and restart its agent", lead, member);
+}
+
 /* From here, a machine that is off looks like one that is cut off. */
 static void
 start_absent(const struct facts *f)
@@ -145,10 +172,28 @@ offer_force(const struct facts *f, const char *member)
 static void
 offer_accept(const struct facts *f, const char *lead, const struct candidate *to)
 {
-    if (to == NULL) {
-        to = first_for(f, OCCASION_ANY_DATA);
+    struct candidate willing[HA_MEMBER_SLOTS];
+    size_t n = 0;
+
+    /* `accept` refuses a member whose tags keep it from taking over. */
+    for (const struct candidate *c = f->list; c < f->list + f->n; c++) {
+        if (c->is_fresh && !c->status->is_nofailover &&
+            rejoin_timeline(&f->core->state, &c->status->pg) != 0) {
+            willing[n++] = *c;
+        }
     }
-    if (to != NULL) {
+    if (to == NULL || (to->is_fresh && to->status->is_nofailover)) {
+        to = n != 0 ? candidate_first(f->core, willing, n, OCCASION_ANY_DATA)
+                    : first_for(f, OCCASION_ANY_DATA);
+    }
+    if (to != NULL && to->is_fresh && to->status->is_nofailover) {
+        STEP(f,
+             ACTION_REPAIR,
+             to->member->address,
+             "%s the tags that keep %s from taking over (hactl tags), and ask again",
+             f->out->n_steps == 0 ? "Remove" : "; or remove",
+             to->member->address);
+    } else if (to != NULL) {
         type(f, lead, ACTION_ACCEPT, to->member->address);
     }
 }
@@ -218,6 +263,21 @@ advise_move(const struct facts *f)
     }
 }
 
+/* Where nobody else is known to hold things up, Raft's leader does. */
+static const char *
+awaited_address(const struct facts *f)
+{
+    const struct member *leader = state_member(&f->core->state, f->core->raft.leader);
+
+    if (f->named != NULL) {
+        return f->named->member->address;
+    }
+    if (f->is_holder_here) {
+        return f->holder->address;
+    }
+    return leader != NULL ? leader->address : f->core->config.address;
+}
+
 /* The named member has, or may have, more WAL than the successor. */
 static void
 advise_better_copy(const struct facts *f)
@@ -225,7 +285,7 @@ advise_better_copy(const struct facts *f)
     const struct candidate *fetcher = candidate_find(f->list, f->n, f->core->governor.fetch_member);
 
     if (f->rule == RULE_AWAITS_COPY || f->named == NULL) {
-        STEP(f, ACTION_WAIT, NULL, "It goes on by itself");
+        wait_or_repair(f, awaited_address(f), "It goes on by itself");
     } else {
         const char *address = f->named->member->address;
 
@@ -351,11 +411,18 @@ advise_by_rule(const struct facts *f)
     if (f->core->state.cluster_id == 0) {
         start_absent(f);
     } else if (f->is_holder_here && f->successor != NULL) {
-        STEP(f, ACTION_WAIT, NULL, "It goes on by itself");
-        type(f, "; if it does not, type: ", ACTION_SWITCHOVER, f->successor->member->address);
+        wait_or_repair(f, f->holder->address, "It goes on by itself");
+        type(f,
+             is_stalled(f) ? ", or type: " : "; if it does not, type: ",
+             ACTION_SWITCHOVER,
+             f->successor->member->address);
     } else if (f->is_holder_here || f->core->raft.is_ready || f->core->raft.leader == 0) {
         /* Otherwise only Raft's leader knows whether the wait ends by itself. */
-        STEP(f, ACTION_WAIT, NULL, "It goes on by itself; hactl explain shows details");
+        wait_or_repair(f, awaited_address(f), "It goes on by itself; hactl explain shows details");
+        if (is_stalled(f)) {
+            STEP(
+                f, ACTION_EXPLAIN, NULL, "; to see what each agent waits for, type: hactl explain");
+        }
     }
 }
 
@@ -465,6 +532,36 @@ advise_sick(const struct facts *f, const struct picture_member *head)
     }
 }
 
+static void
+advise_unreachable(const struct facts *f, const struct picture_member *holder)
+{
+    const struct status *st = &holder->status;
+    const struct candidate *to = candidate_find(f->list, f->n, st->heir);
+
+    f->out->problem = st->is_closed                    ? PROBLEM_NO_PRIMARY
+                      : st->sync == SYNC_PHASE_WAITING ? PROBLEM_COMMITS_WAIT
+                                                       : PROBLEM_PRIMARY_UNREACHABLE;
+    SAY(f->out->why, "no standby gets WAL from %s, the primary", holder->address);
+    STEP(f, ACTION_REPAIR, holder->address, "Open PostgreSQL's port between the members");
+    if (to == NULL) {
+        STEP(f,
+             ACTION_STOP,
+             holder->address,
+             "; only if that is impossible, stop the agent on %s, and ask again",
+             holder->address);
+        SAY(f->out->risk, "At risk in a failover: what only that server has");
+        return;
+    }
+    if (f->core->state.is_paused) {
+        type(f, ", or type: ", ACTION_RESUME, NULL);
+    }
+    type(f,
+         f->core->state.is_paused ? AND_THEN : ", or type: ",
+         ACTION_SWITCHOVER,
+         to->member->address);
+    SAY(f->out->risk, "At risk in a switchover: no acknowledged commit");
+}
+
 /* A standby that answers, and confirms no commit; NULL if there is none. */
 static const struct picture_member *
 find_idle_standby(const struct picture *p)
@@ -508,7 +605,7 @@ advise_commits(const struct facts *f, const struct picture_member *primary)
     } else if (mode != SYNC_ON) {
         type(f, ", or type: ", ACTION_SYNC_ON, NULL);
     } else {
-        STEP(f, ACTION_WAIT, NULL, "; commits go on by themselves within seconds");
+        wait_or_repair(f, primary->address, "; commits go on by themselves within seconds");
     }
 }
 
@@ -635,6 +732,10 @@ core_advise(const struct picture *p, bool is_restoring, struct advice *out)
                   ? candidate_find(f.list, f.n, p->core->governor_member)
                   : NULL;
     f.successor = find_successor(&f, founders);
+    if (p->leader != NULL && p->leader->status.health == HEALTH_UNREACHABLE) {
+        advise_unreachable(&f, p->leader);
+        return;
+    }
     if (head == NULL) {
         advise_outage(&f, is_restoring);
     } else if (health_bars_writes(head->status.health)) {
@@ -660,6 +761,7 @@ advice_problem_code(enum advice_problem problem)
         [PROBLEM_NO_MAJORITY] = "no_majority",
         [PROBLEM_NO_PRIMARY] = "no_primary",
         [PROBLEM_PRIMARY_SICK] = "primary_sick",
+        [PROBLEM_PRIMARY_UNREACHABLE] = "primary_unreachable",
         [PROBLEM_COMMITS_WAIT] = "commits_wait",
         [PROBLEM_MEMBERS_ABSENT] = "members_absent",
     };

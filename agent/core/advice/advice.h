@@ -21,6 +21,7 @@ enum advice_problem {
     PROBLEM_NO_MAJORITY, /* and no primary */
     PROBLEM_NO_PRIMARY,
     PROBLEM_PRIMARY_SICK,
+    PROBLEM_PRIMARY_UNREACHABLE, /* for standbys; commits do not wait for them */
     PROBLEM_COMMITS_WAIT,
     PROBLEM_MEMBERS_ABSENT, /* while the primary takes writes */
     PROBLEM_COUNT,
@@ -28,6 +29,7 @@ enum advice_problem {
 
 enum advice_action {
     ACTION_START, /* the absent members */
+    ACTION_STOP,  /* that member's agent */
     ACTION_WAIT,
     ACTION_REPAIR, /* what `why` names */
     ACTION_UPDATE,

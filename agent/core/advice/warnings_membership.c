@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "agent/core/io/rules.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/membership/succession.h"
 #include "base/manual.h"
 #include "store/state/admission.h"
@@ -144,6 +145,27 @@ add_last_steps(const struct warning_sink *sink)
 }
 
 static void
+add_broken_links(const struct warning_sink *sink)
+{
+    const struct core *core = sink->picture->core;
+    const struct state *s = &core->state;
+
+    for (size_t to = 0; to < state_slots(s); to++) {
+        for (size_t from = 0; from < state_slots(s); from++) {
+            if ((links_broken_to(core, to) >> from & 1) != 0) {
+                warn(sink,
+                     (struct warning){.code = "link_broken",
+                                      .address = s->members[to].address,
+                                      .to_do = "Check the network and the firewalls between them.",
+                                      .see = MANUAL_LINK("a-link-or-a-port-is-closed")},
+                     "it does not hear %s, although both run",
+                     s->members[from].address);
+            }
+        }
+    }
+}
+
+static void
 add_refused(const struct warning_sink *sink)
 {
     const struct core *core = sink->picture->core;
@@ -197,4 +219,5 @@ warnings_of_membership(const struct warning_sink *sink)
     }
     add_last_steps(sink);
     add_refused(sink);
+    add_broken_links(sink);
 }

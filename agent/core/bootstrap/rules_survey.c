@@ -97,6 +97,7 @@ survey_note_obstacle(struct core *core, int rc, const char *text)
 
     core->survey.obstacle_rule =
         rc == HA_EREFUSED || rc == HA_ENOSPC ? RULE_CANNOT_COPY : RULE_COPY_FAILED;
+    core->survey.is_source_silent = rc == HA_EUNREACHABLE || rc == HA_ETIMEOUT;
     memset(core->survey.obstacle, 0, sizeof core->survey.obstacle);
     (void)snprintf(core->survey.obstacle, sizeof core->survey.obstacle, "%.*s", (int)len, text);
 }

@@ -13,6 +13,7 @@
 #include "agent/core/bootstrap/governor_first.h"
 #include "agent/core/bootstrap/rules_rebuild.h"
 #include "agent/core/failover/gate.h"
+#include "agent/core/failover/governor_leader.h"
 #include "agent/core/failover/governor_sync.h"
 #include "agent/core/failover/governor_timeline.h"
 #include "agent/core/failover/loss.h"
@@ -40,8 +41,6 @@
 #define PROOF_PATIENCE_MS 1000    /* for a standby to report the last record of a planned stop */
 #define DEMOTED_PATIENCE_MS 15000 /* the same where no client waits: the old primary has it */
 #define HANDOVERS_OFF_MAX 7       /* that count: the longest pause is about ten minutes */
-#define TRANSFER_EVERY_MS 5000
-#define LEASE_FIRST_MS 1000
 
 static void
 freeze(struct core *core)
@@ -486,55 +485,6 @@ awaits_update(struct core *core, struct effect_list *fx, const struct candidate 
     return true;
 }
 
-/* ---- Raft's own leader ---- */
-
-static bool
-is_voting_member(const struct core *core, uint64_t id)
-{
-    const struct member *m = state_member(&core->state, id);
-
-    return m != NULL && member_votes(m);
-}
-
-/* Losing the primary should cost no election, nor should the end of an agent. One that was removed
- * cannot take itself out of Raft: another must lead for that. Never one that is leaving: its
- * successor would wait for an election to hear that its reign is open. */
-static void
-move_leadership(struct core *core, struct effect_list *fx)
-{
-    const bool is_removed = !is_voting_member(core, core->durable.id);
-    /* A switchover that finds Raft without a leader is called off. And the first lease of a reign
-     * would wait for the disks behind the votes. */
-    const bool is_due = (core_is_holder(core) && core->state.handover == 0 &&
-                         mono_sub(core->now, core->reign_seen_at) >= LEASE_FIRST_MS) ||
-                        core_is_stopping(core);
-    /* A state's index may count barriers behind its last command, and then no other reaches it. */
-    const bool is_overdue =
-        is_removed && mono_sub(core->now, core->leader_since) >= TRANSFER_EVERY_MS;
-    struct effect *e;
-
-    if (!(is_removed || (is_due && core_majority(core) >= 2)) || core->raft.is_changing ||
-        mono_sub(core->now, core->governor.transfer_at) < TRANSFER_EVERY_MS ||
-        mono_sub(core->now, core->leader_since) < STATUS_FRESH_MS) {
-        return;
-    }
-    for (uint32_t i = 0; i < core->raft.n_servers; i++) {
-        const uint64_t id = core->raft.servers[i].id;
-        const struct peer_view *p = core_peer(core, id);
-
-        if (id != core->durable.id && core->raft.servers[i].is_voter &&
-            is_voting_member(core, id) && peer_is_fresh(core, p) && p->status.id == id &&
-            !p->status.is_leaving &&
-            p->status.raft_applied >= (is_overdue ? 1 : core->state_index)) {
-            core->governor.transfer_at = core->now;
-            e = effect_push(fx, EFFECT_RAFT_TRANSFER);
-            e->raft_server.id = id;
-            (void)snprintf(e->raft_server.address, HA_ADDRESS_MAX, "%s", p->address);
-            return;
-        }
-    }
-}
-
 /* At a level that the other founders speak: without them there may be no majority. */
 static void
 found_cluster(struct core *core, struct effect_list *fx)
@@ -573,8 +523,8 @@ governor_step(struct core *core, struct effect_list *fx)
         found_cluster(core, fx);
         return;
     }
-    move_leadership(core, fx);
-    if (!is_voting_member(core, core->durable.id)) {
+    governor_leader_step(core, fx);
+    if (!governor_leader_votes(core)) {
         thaw(core);
         governor_explain(core, fx, RULE_LEADER_REMOVED);
         return;

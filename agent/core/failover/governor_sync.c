@@ -91,6 +91,36 @@ governor_needs_no_word(const struct core *core)
     return s->sync_count == 0 || sync_size(here) >= sync_heard_needed(s);
 }
 
+/* The record may rely on a new holder alone, until a standby has caught up with it. If every commit
+ * has waited for a standby and none has reached its timeline, it has acknowledged nothing. Then
+ * what it was appointed with is enough. */
+static bool
+has_holder_acknowledged_nothing(const struct core *core,
+                                const struct candidate *list,
+                                size_t n,
+                                const struct candidate *most)
+{
+    const struct state *s = &core->state;
+    unsigned n_unheard = 0;
+
+    for (const struct candidate *c = list; c < list + n; c++) {
+        n_unheard += c->member->kind == MEMBER_DATABASE && c->member->id != s->holder &&
+                     !is_heard(core, c) && !has_confirmed_nothing(core, c);
+    }
+    /* Once its timeline is given up, it is the one member that cannot be heard. */
+    if (!s->is_never_alone || n_unheard > (state_is_accepting(s) ? 1U : 0U)) {
+        return false;
+    }
+    if (s->holder == 0) {
+        return state_is_accepting(s);
+    }
+    if (s->is_opened) {
+        return most->is_behind && rejoin_shared_lsn(s, &most->status->pg) >= s->fork_lsn;
+    }
+    return most->status->pg.timeline == s->timeline && s->position.appointed_lsn != 0 &&
+           most->status->pg.lsn >= s->position.appointed_lsn;
+}
+
 /* So many of the recorded set must be heard that one of them has any acknowledged write (INV-9); or
  * the last holder itself, which has them all unless its disk has lost some. */
 bool
@@ -134,7 +164,8 @@ governor_is_sure(struct core *core,
         (*most)->status->pg.lineage == s->lineage && (*most)->status->pg.lsn >= s->fork_lsn) {
         heard |= diverged;
     }
-    if (*most != NULL && (is_owner_heard || sync_size(heard) >= needed)) {
+    if (*most != NULL && (is_owner_heard || sync_size(heard) >= needed ||
+                          has_holder_acknowledged_nothing(core, list, n, *most))) {
         return true;
     }
     governor_explain(core,

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/health/unreachable.h"
 #include "agent/core/io/health.h"
 #include "agent/core/replication/sound.h"
 #include "agent/core/replication/successor.h"
@@ -17,6 +18,8 @@
 #include "agent/core/view/effects.h"
 #include "agent/core/view/server.h"
 #include "base/require.h"
+
+#define STANDS_BACK_MS 30000 /* the governor waits 10 s before it goes back to an older timeline */
 
 static bool
 is_sick(uint8_t verdict)
@@ -41,6 +44,13 @@ rules_health(struct core *core, struct effect_list *fx)
         health_reset(&core->health);
     }
     core->sick.verdict = (uint8_t)health_judge(&core->health, core->config.sick_ms, core->now);
+    if (unreachable_judge(core) && !is_reason_to_leave(core->sick.verdict)) {
+        core->sick.verdict = HEALTH_UNREACHABLE;
+    }
+    if (core->state.reign != core->sick.unreachable_reign &&
+        (core->pg.is_streaming || core->sync.seen.n != 0)) {
+        core->sick.unreachable_reign = 0;
+    }
     if (core->sick.verdict == before || (!is_sick(before) && !is_sick(core->sick.verdict))) {
         return;
     }
@@ -66,12 +76,52 @@ is_in_the_way(const struct core *core)
            core_has_successor(core);
 }
 
+/* An operator wants a standby as the primary that cannot stream from this one. */
+static bool
+is_heir_declared(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return s->generation != s->acted_generation &&
+           unreachable_find_heir(core, s->declaration.primary) != NULL;
+}
+
+static const struct status *
+find_heir(const struct core *core)
+{
+    return unreachable_find_heir(core,
+                                 is_heir_declared(core) ? core->state.declaration.primary : NULL);
+}
+
+/* Its server may well have clients, so it goes only where that loses no commit. An election
+ * that has come back to it would again. */
+static const char *
+reason_to_stay_unreachable(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    if (s->is_paused) {
+        return "the cluster is paused";
+    }
+    if (!is_heir_declared(core) &&
+        (s->declaration.failover != FAILOVER_AUTO || !core_fails_over_on_crash(core))) {
+        return "the policy allows no automatic failover";
+    }
+    if (!is_heir_declared(core) && core->sick.unreachable_reign != 0) {
+        return "nobody can take over";
+    }
+    return find_heir(core) != NULL ? NULL : "a failover would lose commits";
+}
+
 /* Why the holder stays in spite of it, or NULL. */
 static const char *
 reason_to_stay(const struct core *core)
 {
     if (core->sick.verdict == HEALTH_DISK_SILENT) {
         return "it still commits";
+    }
+    if (core->sick.verdict == HEALTH_UNREACHABLE) {
+        return reason_to_stay_unreachable(core);
     }
     if (is_in_the_way(core)) {
         return NULL;
@@ -133,6 +183,11 @@ sick_holder_step(struct core *core, struct effect_list *fx)
     core_explain(core, fx, RULE_SICK_KILLED, why);
     effect_pg_kill(core, fx, core->why);
     core->sick.is_killed = true;
+    if (core->sick.verdict == HEALTH_UNREACHABLE) {
+        core->sick.unreachable_reign = core->state.reign;
+        core->sick.stands_back_until =
+            mono_add(core->now, core->state.sync_count != 0 ? STANDS_BACK_MS : 0);
+    }
     return true;
 }
 

@@ -140,6 +140,7 @@ health_text(uint8_t verdict)
         [HEALTH_HUNG] = "hung",
         [HEALTH_DISK_LOW] = "disk low",
         [HEALTH_DISK_SILENT] = "disk silent",
+        [HEALTH_UNREACHABLE] = "unreachable",
         [HEALTH_UNCLEAR] = "unclear: its newer version says more than this one knows",
     };
 
@@ -183,6 +184,9 @@ health_why(const struct health *h, uint8_t verdict, struct mono now, char *out, 
         break;
     case HEALTH_DISK_SILENT:
         (void)snprintf(out, size, "its file system does not answer");
+        break;
+    case HEALTH_UNREACHABLE:
+        (void)snprintf(out, size, "no standby gets its WAL");
         break;
     case HEALTH_UNKNOWN:
     case HEALTH_WELL:

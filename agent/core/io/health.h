@@ -34,6 +34,7 @@ enum health_verdict {
     HEALTH_HUNG,        /* no commit, or no new session, or a stopped postmaster */
     HEALTH_DISK_LOW,    /* it would soon end by itself, and badly */
     HEALTH_DISK_SILENT, /* the file system does not answer */
+    HEALTH_UNREACHABLE, /* a primary that standbys cannot stream from: unreachable.h judges that */
     HEALTH_UNCLEAR,     /* what a later version says: not well, as far as is known; never sent */
     HEALTH_COUNT,
 };

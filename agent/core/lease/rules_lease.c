@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/core/lease/short_lease.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/view/durable.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/lease.h"
@@ -148,6 +149,10 @@ asks(const struct core *core)
     /* If the server cannot be killed, let the lease expire: another member may take over then. */
     if (core->is_exiting || core->ending.is_stuck ||
         (core->server.is_killing && core->sick.is_killed)) {
+        return false;
+    }
+    /* Members whose grants never arrive would keep their promises for as long as it asks. */
+    if (!core_has_lease(core) && links_are_too_few(core)) {
         return false;
     }
     /* Never again under members older than those it leased under before. */

@@ -163,6 +163,9 @@ rules_vacate(struct core *core, struct effect_list *fx)
     const struct state *s = &core->state;
 
     release_followed(core, fx);
+    if (s->is_vacant && core->vacate.machine.state == VACATE_LOG) {
+        move(core, fx, VACATE_NONE); /* the election may take longer, through no fault of the log */
+    }
     if (core->durable.id == 0 || s->reign == 0 || s->holder != core->durable.id || s->is_vacant ||
         core->durable_saved.released_reign < s->reign) {
         return;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/advice/standstill.h"
 #include "agent/core/failover/governor_sync.h"
 #include "agent/core/health/rules_sick.h"
 #include "agent/core/lease/rules_vacate.h"
@@ -180,6 +181,16 @@ may_give_up_promoted(const struct core *core)
     return holder_may_give_up(core) && (core->state.is_opened || governor_needs_no_word(core));
 }
 
+/* The status has offered a switchover because nothing moves, and an operator has typed it. */
+static bool
+is_displaced(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return standstill_ms(core) >= STANDSTILL_MS && s->generation != s->acted_generation &&
+           strcmp(s->declaration.primary, core->config.address) != 0;
+}
+
 /* What it waits for will not come: a promotion whose replay has paused for want of a setting. And a
  * start that lasts is not waited for, not even with progress, where somebody else may serve. */
 void
@@ -196,7 +207,8 @@ holder_watch_operation(struct core *core, struct effect_list *fx)
     } else if (op == PG_OP_PROMOTE && !core->pg.is_in_recovery && position_forked_short(core)) {
         effect_pg_kill(core, fx, SHORT_FORK); /* a promotion ends with an open fence */
     } else if ((op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY) &&
-               mono_sub(core->now, core->server.op_at) >= most && may_give_up_promoted(core)) {
+               (mono_sub(core->now, core->server.op_at) >= most || is_displaced(core)) &&
+               may_give_up_promoted(core)) {
         server_give_up(core, fx);
     }
 }
@@ -250,7 +262,9 @@ holder_stopped(struct core *core, struct effect_list *fx)
             /* Under a rule that waits for an operator, nobody would wait for its WAL. */
             core_explain(core, fx, RULE_PRIMARY_ENDED);
             vacate_begin(core, fx, 0, "PostgreSQL ended on the primary");
-        } else if (core->server.start_failures >= START_FAILURES_MAX &&
+        } else if (core->sick.unreachable_reign == core->state.reign) {
+            vacate_begin(core, fx, 0, "no standby can stream from it");
+        } else if ((core->server.start_failures >= START_FAILURES_MAX || is_displaced(core)) &&
                    may_give_up_promoted(core)) {
             vacate_begin(core, fx, 0, "PostgreSQL does not start");
         } else {

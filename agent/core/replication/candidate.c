@@ -89,6 +89,7 @@ list_members(const struct core *core, struct candidate out[HA_MEMBER_SLOTS], boo
             c->status = p == NULL ? NULL : &p->status;
             c->is_fresh = p != NULL && peer_is_fresh(core, p) && p->status.id == m->id;
         }
+        c->is_fresh = c->is_fresh && !c->status->stands_back;
         c->unfit = unfit(core, c);
         c->lack = (uint8_t)(c->is_fresh ? tags_lack(core, &c->status->pg) : LACK_NONE);
         c->is_behind =
@@ -245,21 +246,23 @@ enum criterion {
     BY_BACKLOG,     /* fetching the last records is faster than replaying a backlog */
     BY_DATA,        /* the timeline of its data, also while its server is stopped */
     BY_WAL,
-    BY_HEALTH, /* such as a disk that is nearly full, or what only a later version knows */
+    BY_HEALTH,    /* such as a disk that is nearly full, or what only a later version knows */
+    BY_REACHABLE, /* standbys could stream from it when it was last the primary */
     BY_DECLARED,
     BY_PRIORITY,
 };
 
-#define CRITERIA_MAX 11
+#define CRITERIA_MAX 12
 
 /* Each criterion decides only where those before it tie. candidate.h has the reasons. */
 /* clang-format off */
 static const uint8_t ORDERS[][CRITERIA_MAX] = {
-    [OCCASION_MOST_WAL]   = {BY_WAL, BY_SOUND, BY_HEALTH, BY_FILES, BY_DECLARED, BY_PRIORITY},
+    [OCCASION_MOST_WAL]   = {BY_WAL, BY_SOUND, BY_HEALTH, BY_REACHABLE, BY_FILES, BY_DECLARED,
+                             BY_PRIORITY},
     [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_SOUND, BY_FILES, BY_BACKLOG,
-                             BY_WAL, BY_HEALTH, BY_DECLARED, BY_PRIORITY},
-    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_SOUND, BY_OWN_FILES, BY_SLOTS, BY_DECLARED,
-                             BY_FILES, BY_PRIORITY, BY_WAL},
+                             BY_WAL, BY_HEALTH, BY_REACHABLE, BY_DECLARED, BY_PRIORITY},
+    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_SOUND, BY_OWN_FILES, BY_SLOTS, BY_REACHABLE,
+                             BY_DECLARED, BY_FILES, BY_PRIORITY, BY_WAL},
     [OCCASION_READER]     = {BY_WAL, BY_SOUND},
     [OCCASION_ANY_DATA]   = {BY_DATA, BY_LISTED, BY_WAL, BY_SOUND, BY_DECLARED, BY_PRIORITY},
 };
@@ -304,6 +307,8 @@ score(const struct ranking *r, enum criterion by, const struct candidate *c)
         return s->sysid == 0 ? pg->control_timeline : rejoin_timeline(s, pg);
     case BY_HEALTH:
         return c->status->health <= HEALTH_WELL;
+    case BY_REACHABLE:
+        return !c->status->was_unreachable;
     case BY_DECLARED:
         return is_declared;
     case BY_PRIORITY:

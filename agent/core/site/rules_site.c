@@ -365,11 +365,16 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
     char amount[96] = "an unknown amount";
 
     lsn_format(own, lsn);
-    if (site->primary_at.ms != 0) {
+    if (site->primary_at.ms != 0 && site->primary_lsn <= own) {
+        (void)snprintf(amount,
+                       sizeof amount,
+                       "an unknown amount; its primary last answered %lld s ago",
+                       (long long)(mono_sub(core->now, site->primary_at) / 1000));
+    } else if (site->primary_at.ms != 0) {
         (void)snprintf(amount,
                        sizeof amount,
                        "at least %llu bytes of WAL; its primary last answered %lld s ago",
-                       (unsigned long long)(site->primary_lsn > own ? site->primary_lsn - own : 0),
+                       (unsigned long long)(site->primary_lsn - own),
                        (long long)(mono_sub(core->now, site->primary_at) / 1000));
     }
     (void)snprintf(text,

@@ -174,6 +174,7 @@ struct survey {
     uint64_t token;            /* of the operator who waits for it; 0 = nobody */
     char obstacle[HA_WHY_MAX]; /* why the data could not be replaced lately; "" = nothing known */
     uint16_t obstacle_rule;
+    bool is_source_silent; /* that obstacle is a connection that failed */
 };
 
 /* What runs on PostgreSQL, and how its starts went. */
@@ -257,6 +258,43 @@ struct sick {
     bool is_leaving;   /* a holder that asks to be relieved */
     bool is_killed;    /* until it is gone, no lease is asked for */
     bool was_disk_low; /* when PostgreSQL ended */
+    /* The reign that it ends because it is unreachable, until standbys follow anybody again. */
+    uint64_t unreachable_reign;
+    struct mono stands_back_until; /* status.stands_back */
+};
+
+struct unreachable {
+    bool is_so;
+    struct mono doubted_until; /* status.was_unreachable */
+    struct mono fed_at;        /* when a member last got WAL or data from this primary */
+    struct {
+        uint64_t sum;      /* of its positions */
+        struct mono since; /* it could stream, and has stood still */
+    } standbys[HA_MEMBER_SLOTS];
+};
+
+/* In each set, bit i = members[i]. */
+struct links {
+    uint64_t hears;
+    uint64_t linked;
+    struct mono too_few_since; /* for a lease; {0} = there are enough */
+    struct {
+        uint64_t unheard; /* by that member, of those that this one hears */
+        struct mono since;
+    } to[HA_MEMBER_SLOTS];
+};
+
+struct leadership {
+    struct mono transfer_at;
+    struct mono outdone_since; /* another voter has had better links since then */
+};
+
+struct standstill {
+    struct mono since; /* {0} = writes work */
+    struct furthest {
+        uint64_t wal;
+        uint64_t copied;
+    } of[HA_MEMBER_SLOTS];
 };
 
 struct scrub {
@@ -479,8 +517,7 @@ struct governor {
     uint64_t fetch_lsn;
     uint64_t fetched_lsn; /* how far the successor is, and since when */
     struct mono fetched_at;
-    bool is_surplus_given_up; /* what a member has beyond the guarantee did not arrive */
-    struct mono transfer_at;
+    bool is_surplus_given_up;   /* what a member has beyond the guarantee did not arrive */
     struct mono handover_after; /* a pause after one that was called off */
     uint32_t n_handovers_off;   /* in a row, */
     uint64_t off_reign;         /* under this reign */

@@ -169,7 +169,10 @@ struct core {
     struct vacate vacate;
     struct proposer proposer;
     struct recover recover;
+    struct links links;
     struct governor governor;
+    struct leadership leadership; /* governor_leader.c */
+    struct standstill standstill;
     struct mile mile;
     struct mile_wait mile_wait; /* governor_mile.c */
     struct copy copies[HA_MEMBER_SLOTS];
@@ -188,6 +191,7 @@ struct core {
     struct server server;
     struct health health; /* health.c */
     struct sick sick;
+    struct unreachable unreachable;
     struct scrub scrub;
     struct heal heal;
     struct ending ending;

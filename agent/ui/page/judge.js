@@ -20,6 +20,7 @@ const PROBLEMS = {
     no_majority: ["Writes wait", "there-is-no-primary"],
     no_primary: ["Writes wait", "there-is-no-primary"],
     commits_wait: ["Commits wait", "commits-wait"],
+    primary_unreachable: ["The primary is cut off", "a-link-or-a-port-is-closed"],
     primary_sick: ["Writes fail", "sick-stuck-or-writes-fail"],
 };
 

@@ -45,7 +45,7 @@ death_send(struct sim_node *n)
     n->is_killed = false;
     sim_trace(sim, n, "the guardian sends the death certificate");
     for (const struct sim_node *to = sim->nodes; to < sim->nodes + sim->n; to++) {
-        if (sim_is_linked(sim, n->self, to->self) && sim_below(sim, 4) != 0) {
+        if (sim_reaches_agent(sim, n->self, to->self) && sim_below(sim, 4) != 0) {
             show(n, to, sim_between(sim, 200, sim->delay_max));
         }
         show(n, to, sim_between(sim, 0, REPLAY_US));

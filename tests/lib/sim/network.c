@@ -45,7 +45,8 @@ network_send(
     struct sim_event e = {.kind = kind, .type = type, .from = from->self, .len = len};
     const bool is_lease = is_of_lease(kind, type);
 
-    if (peer == NULL || peer == from || !peer->is_on || sim->cut[from->self][peer->self] != 0 ||
+    if (peer == NULL || peer == from || !peer->is_on ||
+        !sim_reaches_agent(sim, from->self, peer->self) ||
         sim_below(sim, 100) < sim->lose_percent) {
         return;
     }
@@ -70,8 +71,8 @@ network_probe_host(struct sim_node *n, const char *address)
     struct sim *sim = n->sim;
     const struct sim_node *peer = sim_node_at(sim, address);
     const bool answers = peer != NULL && peer->is_on && sim->now >= peer->node_frozen_until &&
-                         sim_is_linked(sim, n->self, peer->self) &&
-                         sim_is_linked(sim, peer->self, n->self);
+                         sim_reaches_agent(sim, n->self, peer->self) &&
+                         sim->cut[peer->self][n->self] == 0;
 
     agent_push(n, SIM_HOST_PROBED, 0, answers ? HA_OK : HA_EUNREACHABLE);
 }
@@ -82,7 +83,7 @@ env_send(struct raft_env *env, const char *to, uint8_t type, const void *body, s
     struct sim_node *n = env->impl;
     const struct sim_node *peer = sim_node_at(n->sim, to);
 
-    if (peer == NULL || !peer->is_on || n->sim->cut[n->self][peer->self] != 0) {
+    if (peer == NULL || !peer->is_on || !sim_reaches_agent(n->sim, n->self, peer->self)) {
         return sim_below(n->sim, 2) == 0; /* a cut is noticed now and then */
     }
     network_send(n, to, SIM_RAFT_MESSAGE, type, body, len);

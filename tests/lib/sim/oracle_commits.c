@@ -46,7 +46,7 @@ static bool
 is_disturbed(const struct sim *sim, const struct sim_node *n)
 {
     for (unsigned k = 0; k < sim->n; k++) {
-        if (sim->cut[n->self][k] != 0) {
+        if (!sim_reaches_agent(sim, n->self, k) || sim->is_postgres_shut[n->self][k]) {
             return true;
         }
     }

@@ -55,6 +55,19 @@ let_go(struct sim *sim, const struct member *m, uint64_t epoch)
     return n == NULL || n->saved.frozen_epoch >= epoch;
 }
 
+/* A primary whose commits always wait finishes none when all other databases have let go. */
+static bool
+is_one_alone_left(struct sim *sim, const struct state *s)
+{
+    unsigned n_left = 0;
+
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        n_left +=
+            member_is_current(m) && m->kind == MEMBER_DATABASE && !let_go(sim, m, s->sync_epoch);
+    }
+    return s->is_never_alone && n_left <= 1;
+}
+
 /* Who is appointed without a plan rests on members that let go, by their disks, in this epoch. */
 static void
 check_choice(struct sim_node *n, const struct state *before, const struct reign_row *row)
@@ -77,7 +90,7 @@ check_choice(struct sim_node *n, const struct state *before, const struct reign_
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         heard += (alive >> i & 1) != 0 && let_go(n->sim, &before->members[i], before->sync_epoch);
     }
-    if (heard < sync_heard_needed(before) &&
+    if (heard < sync_heard_needed(before) && !is_one_alone_left(n->sim, before) &&
         (owner == NULL || !let_go(n->sim, owner, before->sync_epoch))) {
         sim_violation(n->sim,
                       n,

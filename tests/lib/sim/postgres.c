@@ -2,6 +2,7 @@
  * PostgreSQL as facts. Data are a position in a tree of histories, so that two servers that wrote
  * different things under one timeline's number are not taken for the same.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/replication/successor.h"
@@ -231,6 +232,18 @@ end_at_damage(struct sim_node *n)
     n->pg.is_damaged = false;
 }
 
+/* In half of the worlds that chance makes, a stream that is cut is refused, too. */
+static bool
+is_stream_refused(const struct sim_node *n)
+{
+    struct sim *sim = n->sim;
+    const struct sim_node *up = sim_node_at(sim, n->pg.upstream);
+
+    return n->pg.run == PG_RUN_UP && n->pg.is_in_recovery && !n->pg.is_streaming && up != NULL &&
+           (sim->is_postgres_shut[n->self][up->self] ||
+            (n->is_stream_cut && !sim->is_staged && sim->seed % 2 != 0));
+}
+
 void
 postgres_facts(const struct sim_node *n, struct pg_facts *f)
 {
@@ -249,6 +262,9 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->is_in_recovery = pg->is_in_recovery;
     f->is_streaming = pg->is_streaming;
     f->has_receiver = pg->is_streaming;
+    if (is_stream_refused(n)) {
+        (void)snprintf(f->stream_refusal, sizeof f->stream_refusal, "connection refused");
+    }
     memcpy(f->upstream, pg->upstream, sizeof f->upstream);
     f->timeline = branch_of(n)->timeline;
     f->lsn = pg->lsn;
@@ -379,6 +395,8 @@ postgres_begin_op(struct sim_node *n, uint8_t op, const char *from)
 
     if (op == PG_OP_SURVEY) { /* beside any other */
         const bool is_refused = !n->sim->is_calm && sim_below(n->sim, 10) == 0;
+        const struct sim_node *source = sim_node_at(n->sim, from);
+        const bool is_shut = source != NULL && n->sim->is_postgres_shut[n->self][source->self];
 
         sim_events_push(
             &n->sim->events,
@@ -387,7 +405,9 @@ postgres_begin_op(struct sim_node *n, uint8_t op, const char *from)
                                .node = n->self,
                                .type = op,
                                .life = n->life,
-                               .rc = is_refused ? HA_EREFUSED : HA_OK});
+                               .rc = is_shut      ? HA_EUNREACHABLE
+                                     : is_refused ? HA_EREFUSED
+                                                  : HA_OK});
         return;
     }
     if (pg->op == PG_OP_CHECKPOINT && op == PG_OP_STOP_FAST) { /* overtaken */
@@ -522,9 +542,9 @@ end_clone(struct sim_node *n)
     const struct sim_node *from = sim_node_at(sim, n->pg.op_from);
     struct sim_pg *pg = &n->pg;
 
-    if (from == NULL || !sim_is_linked(sim, n->self, from->self) ||
-        !sim_is_linked(sim, from->self, n->self) || from->pg.run != PG_RUN_UP ||
-        sim_below(sim, 20) == 0 || n->ails[AIL_COPIES_FAIL] || ailments_refuse_senders(from)) {
+    if (from == NULL || !sim_reaches_postgres(sim, n->self, from->self) ||
+        from->pg.run != PG_RUN_UP || sim_below(sim, 20) == 0 || n->ails[AIL_COPIES_FAIL] ||
+        ailments_refuse_senders(from)) {
         return HA_EFAILED;
     }
     n->ails[AIL_WAL_REMOVED] = false;
@@ -542,9 +562,9 @@ end_rewind(struct sim_node *n)
     const struct sim_node *from = sim_node_at(sim, n->pg.op_from);
     struct sim_pg *pg = &n->pg;
 
-    if (from == NULL || !sim_is_linked(sim, n->self, from->self) ||
-        !sim_is_linked(sim, from->self, n->self) || from->pg.run != PG_RUN_UP ||
-        from->pg.is_in_recovery || sim_below(sim, 5) == 0 || n->ails[AIL_COPIES_FAIL]) {
+    if (from == NULL || !sim_reaches_postgres(sim, n->self, from->self) ||
+        from->pg.run != PG_RUN_UP || from->pg.is_in_recovery || sim_below(sim, 5) == 0 ||
+        n->ails[AIL_COPIES_FAIL]) {
         if (sim_below(sim, 2) == 0) {
             pg->data = PG_DATA_TORN;
         }
@@ -627,8 +647,8 @@ end_stop(struct sim_node *n)
         struct sim_node *o = &sim->nodes[k];
 
         if (o != n && o->pg.run == PG_RUN_UP && o->pg.is_streaming &&
-            strcmp(o->pg.upstream, n->address) == 0 && sim_is_linked(sim, n->self, k) &&
-            sim_is_linked(sim, k, n->self) && o->node_frozen_until <= sim->now &&
+            strcmp(o->pg.upstream, n->address) == 0 && sim_reaches_postgres(sim, k, n->self) &&
+            o->node_frozen_until <= sim->now &&
             postgres_is_prefix(sim, pg->branch, pg->lsn, o->pg.branch, o->pg.lsn)) {
             o->pg.branch = pg->branch;
             o->pg.lsn = pg->lsn;
@@ -815,8 +835,8 @@ pull_once(struct sim_node *n)
     pg->is_streaming =
         up != NULL && up != n && !n->is_stream_cut && !is_in_lapse(up) &&
         !n->ails[AIL_WAL_REMOVED] && !ailments_refuse_senders(up) &&
-        sim_is_linked(sim, n->self, up->self) && sim_is_linked(sim, up->self, n->self) &&
-        up->pg.sysid == sysid && up->node_frozen_until <= sim->now &&
+        sim_reaches_postgres(sim, n->self, up->self) && up->pg.sysid == sysid &&
+        up->node_frozen_until <= sim->now &&
         (up->pg.run == PG_RUN_UP || up->pg.run == PG_RUN_STOPPING) &&
         looks_like_prefix(sim, up->pg.branch, up->pg.lsn, branch_of(n)->timeline, pg->lsn);
     if (pg->is_streaming) {

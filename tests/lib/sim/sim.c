@@ -27,9 +27,16 @@ sim_true_at(const struct sim_node *n, int64_t local_ms)
 
 /* Both are there and the way is open; a frozen machine's kernel holds what comes. */
 bool
-sim_is_linked(const struct sim *sim, unsigned from, unsigned to)
+sim_reaches_agent(const struct sim *sim, unsigned from, unsigned to)
 {
-    return sim->cut[from][to] == 0;
+    return sim->cut[from][to] == 0 && !sim->is_agent_shut[from][to];
+}
+
+/* A session needs both directions. */
+bool
+sim_reaches_postgres(const struct sim *sim, unsigned from, unsigned to)
+{
+    return sim->cut[from][to] == 0 && sim->cut[to][from] == 0 && !sim->is_postgres_shut[from][to];
 }
 
 struct sim_node *

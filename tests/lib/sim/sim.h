@@ -414,6 +414,7 @@ struct sim_commits {
     int64_t looked_at;
     int64_t disturbed_at;    /* when a link, a process or a disk was last impaired */
     int64_t all_down_at;     /* and when no agent ran */
+    int64_t cuts_stay_since; /* nothing but links and ports has been impaired since; or 0 */
     uint64_t accepted_reign; /* the newest that an accept or a force began */
     struct sim_place owed;   /* the newest commit that the last member to be appointed had */
     uint64_t owed_by;
@@ -471,6 +472,9 @@ struct sim {
     unsigned double_percent;
     int64_t delay_max;                          /* us */
     unsigned cut[SIM_NODES_MAX][SIM_NODES_MAX]; /* how many faults cut from -> to */
+    /* A firewall between them drops what goes to one port. */
+    bool is_agent_shut[SIM_NODES_MAX][SIM_NODES_MAX];
+    bool is_postgres_shut[SIM_NODES_MAX][SIM_NODES_MAX];
 
     void (*on_fault)(struct sim *sim, const struct sim_event *e);
     void (*on_reply)(struct sim_node *n, const struct effect *e); /* may be NULL */
@@ -555,7 +559,8 @@ bool sim_run(struct sim *sim, int64_t until);
 int64_t sim_local_ms(const struct sim_node *n);
 /* When that node's clock shows it; at least one microsecond from now. */
 int64_t sim_true_at(const struct sim_node *n, int64_t local_ms);
-bool sim_is_linked(const struct sim *sim, unsigned from, unsigned to);
+bool sim_reaches_agent(const struct sim *sim, unsigned from, unsigned to);
+bool sim_reaches_postgres(const struct sim *sim, unsigned from, unsigned to);
 struct sim_node *sim_node_at(struct sim *sim, const char *address);
 void sim_trace(const struct sim *sim, const struct sim_node *n, const char *fmt, ...)
     HA_PRINTF(3, 4);

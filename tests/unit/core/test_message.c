@@ -165,6 +165,10 @@ a_status(void)
     s.scrub_turn = 91;
     s.heal = HEAL_FAILED;
     s.is_scrubbing = s.is_damage_accepted = true;
+    s.hears = 92;
+    s.linked = 93;
+    s.heir = 94;
+    s.cannot_connect = s.was_unreachable = s.stands_back = true;
     return s;
 }
 
@@ -279,6 +283,8 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.scrub = (struct scrub_facts){0};
             m.status.scrub_turn = m.status.scrub_need = m.status.heal = 0;
             m.status.is_scrubbing = m.status.is_damage_accepted = false;
+            m.status.hears = m.status.linked = m.status.heir = 0;
+            m.status.cannot_connect = m.status.was_unreachable = m.status.stands_back = false;
             m.status.heard_reign = m.status.heard_lsn = 0;
             m.status.wal_digest = (struct wal_digest){0};
             m.status.unasked = m.status.unasked_lsn = m.status.answered_lsn = 0;

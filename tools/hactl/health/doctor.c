@@ -123,6 +123,10 @@ check_primary(struct doctor *d)
         find(d, PROBLEM, "commits wait: %s. %s. %s", advice.why, advice.cost, advice.act);
         return;
     }
+    if (strcmp(advice.code, "primary_unreachable") == 0) {
+        find(d, PROBLEM, "%s. %s", advice.why, advice.act);
+        return;
+    }
     find(d,
          OK,
          "%s (%s) since %s (%s)",

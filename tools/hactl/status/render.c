@@ -577,6 +577,12 @@ render_history(const json_t *page, FILE *to)
                        why,
                        (long long)picture_int(r, "carried_bytes"),
                        (long long)picture_int(r, "left_bytes"));
+        } else if (picture_text(r, "consent")[0] != 0 && picture_int(r, "lost_bytes") == 0) {
+            table_cell(&t,
+                       4,
+                       "%s (consent by %s, for an unknown amount)",
+                       why,
+                       picture_word(r, "consent"));
         } else if (picture_text(r, "consent")[0] != 0) {
             table_cell(&t,
                        4,

@@ -171,6 +171,10 @@ print_readiness(const struct context *c, const json_t *best, const struct advice
         print_outage(c, best, "Commits wait", advice, c->out);
         (void)fputs(MANUAL_LINE("commits-wait"), c->out);
     }
+    if (strcmp(advice->code, "primary_unreachable") == 0) {
+        print_outage(c, best, "The primary is cut off", advice, c->out);
+        (void)fputs(MANUAL_LINE("a-link-or-a-port-is-closed"), c->out);
+    }
     if (!is_bad && !picture_bool(readiness, "is_ready")) {
         (void)fputs("Whether a failover would work: ?\n", c->out);
         return;

@@ -94,7 +94,8 @@ is_useless(const json_t *m)
 static bool
 is_useful(const json_t *m)
 {
-    static const char *const texts[] = {"unknown", "well", "read-only", "disk low", "disk silent"};
+    static const char *const texts[] = {
+        "unknown", "well", "read-only", "disk low", "disk silent", "unreachable"};
     bool is_it = false;
 
     for (size_t i = 0; i < HA_COUNT_OF(texts); i++) {

@@ -1,0 +1,91 @@
+#include "agent/core/membership/links.h"
+
+#include "base/level.h"
+#include "store/state/sync.h"
+#include "store/state/voters.h"
+
+#define SILENT_MS 2000  /* eight beats, so that a busy machine keeps its links */
+#define TOO_FEW_MS 1000 /* after a start or a stall, the others are heard by then */
+#define BROKEN_MS 10000 /* a member that returns is dialled again by then */
+
+static bool
+tells_links(const struct core *core, const struct status *status)
+{
+    return status->level_highest >= LEVEL_LINKS && status->hears != 0 &&
+           status->members_generation == core->state.members_generation;
+}
+
+static const struct status *
+heard_status(const struct core *core, const struct member *m)
+{
+    const struct peer_view *p = member_votes(m) ? core_peer(core, m->id) : NULL;
+
+    return p != NULL && p->is_heard && !p->is_dead && p->status.id == m->id &&
+                   mono_sub(core->now, p->heard_at) <= SILENT_MS
+               ? &p->status
+               : NULL;
+}
+
+static unsigned
+links_needed(const struct core *core)
+{
+    const unsigned n = (unsigned)state_count_voters(&core->state);
+
+    return core->durable.opened_reign == core->state.reign ? lease_renew_quorum(n)
+                                                           : lease_open_quorum(n);
+}
+
+void
+links_watch(struct core *core)
+{
+    const struct state *s = &core->state;
+    const size_t n = state_slots(s);
+    const uint64_t own = sync_bit(s, core->durable.id);
+    struct links *links = &core->links;
+    uint64_t hears_of[HA_MEMBER_SLOTS];
+
+    links->hears = links->linked = own;
+    for (size_t i = 0; i < n; i++) {
+        const struct status *st = own >> i == 1 ? NULL : heard_status(core, &s->members[i]);
+
+        hears_of[i] = st != NULL && tells_links(core, st) ? st->hears : UINT64_MAX;
+        links->hears |= (uint64_t)(st != NULL) << i;
+        links->linked |= (uint64_t)(st != NULL && (hears_of[i] & own) != 0) << i;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const uint64_t unheard =
+            own == 0 || !member_votes(core_self(core)) ? 0 : links->hears & ~hears_of[i];
+
+        if ((unheard & ~links->to[i].unheard) != 0) {
+            links->to[i].since = core->now;
+        }
+        links->to[i].unheard = unheard;
+    }
+    if (!core_is_holder(core) || sync_size(links->linked) >= links_needed(core)) {
+        links->too_few_since = (struct mono){0};
+    } else if (links->too_few_since.ms == 0) {
+        links->too_few_since = core->now;
+    }
+}
+
+uint64_t
+links_of(const struct core *core, const struct status *status)
+{
+    return tells_links(core, status) ? status->linked : core->links.linked;
+}
+
+bool
+links_are_too_few(const struct core *core)
+{
+    const struct mono since = core->links.too_few_since;
+
+    return since.ms != 0 && mono_sub(core->now, since) >= TOO_FEW_MS;
+}
+
+uint64_t
+links_broken_to(const struct core *core, size_t slot)
+{
+    const struct links *links = &core->links;
+
+    return mono_sub(core->now, links->to[slot].since) >= BROKEN_MS ? links->to[slot].unheard : 0;
+}

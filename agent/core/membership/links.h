@@ -1,0 +1,28 @@
+/*
+ * links.h - which voters reach each other.
+ *
+ * Each voter says whom it hears. A link works if both of its ends hear the other one. A member of
+ * an earlier release, or with other members, cannot say so, and is taken to hear everybody.
+ *
+ * Pure.
+ */
+#ifndef HA_CORE_LINKS_H
+#define HA_CORE_LINKS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "agent/core/view/view.h"
+
+void links_watch(struct core *core);
+
+/* The voters that `status` says it has links with, its sender among them; bit i = members[i]. */
+uint64_t links_of(const struct core *core, const struct status *status);
+
+/* For some time this member has had too few links to be granted a lease. */
+bool links_are_too_few(const struct core *core);
+
+/* Of the voters that this member hears, and itself: those that members[slot] has long not heard. */
+uint64_t links_broken_to(const struct core *core, size_t slot);
+
+#endif

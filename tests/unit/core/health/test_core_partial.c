@@ -1,0 +1,282 @@
+/*
+ * Goal:   writes return although a link or a port stays closed, and a wait has a deadline.
+ * Method: real cores on virtual time (tests/lib/corelab.h), under the simulator's oracle.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "agent/core/advice/advice.h"
+#include "agent/core/advice/standstill.h"
+#include "agent/core/io/rules.h"
+#include "tests/lib/corelab.h"
+
+#define SICK_MS 10000
+#define GAP_MS (SICK_MS + 3 * 2000)
+
+static struct lab lab;
+
+static void
+begin(unsigned n_witnesses, uint8_t failover, uint8_t sync)
+{
+    assert_int_equal(lab.violations, 0);
+    lab_init(&lab, 3, n_witnesses, failover);
+    for (unsigned i = 0; i < 3; i++) {
+        lab.nodes[i].config.declaration.sync = sync;
+        lab.nodes[i].config.mile_bytes = SIM_MILE_ALL;
+        lab.nodes[i].config.mile_ms = 2000;
+        lab.nodes[i].config.sick_ms = SICK_MS;
+        lab_power_on(&lab, i);
+    }
+    lab_run(&lab, 20000);
+    assert_int_equal(lab_primary(&lab), 0);
+}
+
+static void
+cut_link(int a, int b)
+{
+    lab.sim->cut[a][b] = lab.sim->cut[b][a] = 1;
+}
+
+static void
+close_port(bool shut[SIM_NODES_MAX][SIM_NODES_MAX], unsigned of)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        shut[i][of] = i != of;
+    }
+}
+
+/* The member that acknowledges a write now, or -1. */
+static int
+writer(void)
+{
+    const uint64_t before = lab.sim->n_acks;
+
+    if (lab_primary(&lab) >= 0) {
+        postgres_write(&lab.nodes[lab_primary(&lab)], 1);
+    }
+    lab_run(&lab, 500);
+    return lab.sim->n_acks != before ? lab.sim->acked_node : -1;
+}
+
+static struct advice *
+advice_of(int node)
+{
+    static struct picture picture;
+    static struct advice advice;
+    const struct core *core = &lab.nodes[node].core;
+
+    picture_of_core(&picture, core, core->now, core->wall_ms);
+    core_advise(&picture, false, &advice);
+    return &advice;
+}
+
+static void
+a_primary_that_cannot_reach_the_leader_starts_again(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_DECLARED, SYNC_OFF);
+    const int leader = lab_leader(&lab);
+
+    cut_link(0, leader);
+    lab_run(&lab, 5000);
+    assert_int_equal(lab_leader(&lab), 3 - leader);
+    lab_power_off(&lab, 0);
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 10000);
+    assert_int_equal(writer(), 0);
+}
+
+static void
+a_primary_that_alone_reaches_all_keeps_the_leadership(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_AUTO, SYNC_QUORUM);
+    cut_link(1, 2);
+    lab_run(&lab, 5000);
+    const uint64_t term = lab.nodes[0].core.raft.term;
+
+    lab_run(&lab, 30000);
+    assert_int_equal(lab_leader(&lab), 0);
+    assert_int_equal(lab.nodes[0].core.raft.term, term);
+    lab.sim->cut[1][2] = lab.sim->cut[2][1] = 0;
+    lab_run(&lab, 5000);
+    assert_in_range(lab_leader(&lab), 1, 2);
+}
+
+static void
+a_primary_that_hears_nobody_lets_the_promises_run_out(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_AUTO, SYNC_QUORUM);
+    close_port(lab.sim->is_agent_shut, 0);
+    lab_run(&lab, 8000);
+    assert_in_range(writer(), 1, 2);
+}
+
+static void
+an_unreachable_primary_gives_way_with_all_its_commits(void **state)
+{
+    (void)state;
+    for (unsigned sync = SYNC_OFF; sync <= SYNC_STRICT; sync++) {
+        begin(sync % 2, FAILOVER_AUTO, (uint8_t)sync);
+        close_port(lab.sim->is_postgres_shut, 0);
+        lab_run(&lab, SICK_MS / 2);
+        (void)writer();
+        assert_int_equal(lab_primary(&lab), 0);
+        const struct sim_place last = lab.sim->commits.acked[lab.sim->commits.n - 1];
+
+        lab_run(&lab, GAP_MS - SICK_MS / 2);
+        assert_in_range(writer(), 1, 2);
+        assert_false(commits_lacks(&lab.nodes[lab_primary(&lab)], last));
+    }
+}
+
+static void
+one_standby_that_streams_is_enough(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_AUTO, SYNC_QUORUM);
+    lab.sim->is_postgres_shut[1][0] = true;
+    lab_run(&lab, 3 * SICK_MS);
+    assert_int_equal(writer(), 0);
+    assert_int_equal(lab.nodes[0].core.state.reign, 1);
+}
+
+static void
+without_the_last_mile_it_stays(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_AUTO, SYNC_OFF);
+    lab.nodes[0].core.config.mile_bytes = 0;
+    close_port(lab.sim->is_postgres_shut, 0);
+    lab_run(&lab, 3 * SICK_MS);
+    assert_int_equal(lab.nodes[0].core.state.reign, 1);
+    assert_int_equal(advice_of(1)->problem, PROBLEM_PRIMARY_UNREACHABLE);
+    assert_int_equal(advice_of(1)->steps[1].action, ACTION_STOP);
+}
+
+static void
+under_declared_the_offered_switchover_works(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_DECLARED, SYNC_QUORUM);
+    close_port(lab.sim->is_postgres_shut, 0);
+    lab_run(&lab, 3 * SICK_MS);
+    assert_int_equal(lab_primary(&lab), 0);
+    assert_int_equal(advice_of(2)->problem, PROBLEM_COMMITS_WAIT);
+    assert_string_equal(advice_of(2)->command, "hactl switchover 10.0.0.2");
+    lab_request_declare(&lab, 2, 1);
+    lab_run(&lab, 5000);
+    assert_int_equal(writer(), 1);
+}
+
+/* The record of the synchronous standbys still relies on the successor. */
+static void
+lose_a_successor_that_nobody_has_followed(uint8_t sync)
+{
+    begin(0, FAILOVER_AUTO, sync);
+    close_port(lab.sim->is_postgres_shut, 1);
+    lab_power_off(&lab, 0);
+    while (lab.nodes[2].core.state.opened_reign != 2) {
+        lab_run(&lab, 10);
+    }
+    assert_int_equal(lab_primary(&lab), 1);
+    lab_power_off(&lab, 1);
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 40000);
+}
+
+static void
+a_successor_that_has_acknowledged_nothing_is_not_waited_for(void **state)
+{
+    (void)state;
+    lose_a_successor_that_nobody_has_followed(SYNC_QUORUM);
+    assert_true(writer() == 0 || writer() == 2);
+    lose_a_successor_that_nobody_has_followed(SYNC_ON); /* it may have committed alone */
+    assert_int_equal(writer(), -1);
+    assert_int_equal(lab.nodes[lab_leader(&lab)].core.governor_rule, RULE_COMMITS_UNACCOUNTED);
+}
+
+static void
+a_successor_with_a_closed_port_stands_back(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_AUTO, SYNC_QUORUM);
+    close_port(lab.sim->is_postgres_shut, 1);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 5000);
+    assert_int_equal(lab_primary(&lab), 1);
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 30000);
+    assert_true(writer() == 0 || writer() == 2);
+}
+
+static void
+a_wait_without_progress_says_so(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_DECLARED, SYNC_OFF);
+    lab.nodes[0].core.config.start_ms = 10 * STANDSTILL_MS;
+    postgres_hang(&lab.nodes[0]);
+    lab_crash_postgres(&lab, 0);
+    lab_run(&lab, STANDSTILL_MS / 2);
+    assert_int_equal(advice_of(lab_leader(&lab))->steps[0].action, ACTION_WAIT);
+    lab_run(&lab, STANDSTILL_MS / 2 + 5000);
+    const struct advice *advice = advice_of(lab_leader(&lab));
+
+    assert_int_equal(advice->steps[0].action, ACTION_REPAIR);
+    assert_string_equal(advice->steps[0].member, lab_address(&lab, 0));
+    assert_non_null(strstr(advice->why, "no progress since"));
+    assert_string_equal(advice->command, "hactl switchover 10.0.0.2");
+    lab_request_declare(&lab, 1, 1);
+    lab_run(&lab, 10000);
+    assert_int_equal(writer(), 1);
+    assert_int_equal(standstill_ms(&lab.nodes[1].core), 0);
+    assert_int_equal(lab.violations, 0);
+}
+
+/* Only the standby that may not take over is here. */
+static void
+no_accept_is_offered_that_tags_would_refuse(void **state)
+{
+    (void)state;
+    begin(1, FAILOVER_AUTO, SYNC_QUORUM);
+    lab.nodes[1].config.is_nofailover = true;
+    agent_give_tags(&lab.nodes[1]);
+    lab_run(&lab, 1000);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 30000);
+    struct core *governor = &lab.nodes[lab_leader(&lab)].core;
+
+    governor->governor_rule = RULE_COMMITS_UNACCOUNTED;
+    const struct advice *advice = advice_of(lab_leader(&lab));
+
+    assert_string_equal(advice->command, "");
+    assert_int_equal(advice->steps[advice->n_steps - 1].action, ACTION_REPAIR);
+    assert_string_equal(advice->steps[advice->n_steps - 1].member, lab_address(&lab, 1));
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_primary_that_cannot_reach_the_leader_starts_again),
+        cmocka_unit_test(a_primary_that_alone_reaches_all_keeps_the_leadership),
+        cmocka_unit_test(a_primary_that_hears_nobody_lets_the_promises_run_out),
+        cmocka_unit_test(an_unreachable_primary_gives_way_with_all_its_commits),
+        cmocka_unit_test(one_standby_that_streams_is_enough),
+        cmocka_unit_test(without_the_last_mile_it_stays),
+        cmocka_unit_test(under_declared_the_offered_switchover_works),
+        cmocka_unit_test(a_successor_that_has_acknowledged_nothing_is_not_waited_for),
+        cmocka_unit_test(a_successor_with_a_closed_port_stands_back),
+        cmocka_unit_test(no_accept_is_offered_that_tags_would_refuse),
+        cmocka_unit_test(a_wait_without_progress_says_so),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
