@@ -23,6 +23,9 @@ TESTS = {
     "an orderly stop ahead of the standby": [
         "integration a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary"],
     "restart of the whole cluster": ["integration the_whole_cluster_restarts"],
+    "a broken link": [
+        "integration a_broken_link_is_named_and_moves_the_leadership"],
+    "a closed port": ["integration a_primary_with_a_closed_port_gives_way_and_loses_nothing"],
     "replacing a member": ["integration a_lost_state_directory_is_replaced"],
     "the fence": ["fence each_kind_of_work_is_refused_and_leaves_nothing",
                   "fence no_ack_after_expiry_when_the_agent_is_stopped",

@@ -114,6 +114,12 @@ bool storage_run(struct sim *sim);
 /* When the cluster is whole again, or waits for an operator. */
 void storage_judge(struct sim *sim, bool has_needed_operator);
 
+/* ---- partial.c ---- */
+
+struct sim *partial_new(uint64_t seed);
+/* False when something broke. Else all links are whole, and all machines are on their way back. */
+bool partial_run(struct sim *sim);
+
 /* ---- meddler.c ---- */
 
 /* One verb, setting, tag or deployment that is no consent. No agent may be frozen. */
@@ -142,6 +148,8 @@ struct person {
 };
 
 void operator_switch_over(struct sim_node *at, const struct sim_node *to);
+/* Types the first command that the status of Raft's leader offers, if there is one. */
+void operator_type_advice(struct sim *sim);
 /* Reads the status. Returns a rule that has asked for a person for 30 s, or 0; with `may_act` it
  * has done what that rule says. */
 uint16_t operator_look(struct sim *sim, struct person *person, bool may_act);

@@ -11,6 +11,7 @@
  *   sim --duties ...                          with scheduled switchovers, restarts and backups
  *   sim --drills ...                          of three machines, where commits are at stake
  *   sim --storage ...                         in which one member's disk goes back in time
+ *   sim --partial ...                         with faults of links and ports that stay
  *   sim --short-lease ...                     any of these, with HA_SHORT_LEASE_MS=500
  */
 #include <errno.h>
@@ -50,6 +51,7 @@ struct options {
     bool has_duties;
     bool is_drill;
     bool has_bad_storage;
+    bool is_partial;
     bool has_short_lease;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
@@ -160,6 +162,9 @@ world_of(const struct options *o, uint64_t seed)
     if (o->has_bad_storage) {
         return storage_new(seed);
     }
+    if (o->is_partial) {
+        return partial_new(seed);
+    }
     return o->is_drill ? drills_new(seed)
                        : sim_new(seed, o->faults_ms, o->is_mixed, has_readers, o->has_site);
 }
@@ -170,6 +175,9 @@ run_faults(const struct options *o, struct sim *sim, int64_t end)
 {
     if (o->has_bad_storage) {
         return storage_run(sim);
+    }
+    if (o->is_partial) {
+        return partial_run(sim);
     }
     return o->is_drill ? drills_run(sim) : o->has_site ? site_run(sim, end) : sim_run(sim, end);
 }
@@ -352,6 +360,7 @@ run_many(const struct options *o, struct result *r)
                    : o->has_commands    ? " --members"
                    : o->has_site        ? " --sites"
                    : o->has_duties      ? " --duties"
+                   : o->is_partial      ? " --partial"
                    : o->is_drill        ? " --drills"
                    : o->has_bad_storage ? " --storage"
                                         : "",
@@ -446,6 +455,8 @@ parse(struct options *o, int argc, char **argv)
             o->has_site = true;
         } else if (strcmp(argv[i], "--duties") == 0) {
             o->has_duties = true;
+        } else if (strcmp(argv[i], "--partial") == 0) {
+            o->is_partial = true;
         } else if (strcmp(argv[i], "--drills") == 0) {
             o->is_drill = true;
         } else if (strcmp(argv[i], "--storage") == 0) {

@@ -173,6 +173,8 @@ take_step(const struct person *person, struct sim_node *governor, const struct a
         if (!lasting_bring_back(sim) || sim->seed % 4 == 1) {
             faults_declare_reader(sim, member);
         }
+    } else if (step->action == ACTION_STOP) {
+        lasting_lose(member);
     } else if (member == NULL || step->action == ACTION_REPAIR) {
         return false;
     } else if (person->has_only_hactl && !sim->is_member[member->self]) {
@@ -223,6 +225,24 @@ help_cluster(const struct person *person, struct sim_node *governor, uint16_t ru
         faults_list_again(governor->sim, reader);
     } else if (advises(rule, "`hactl tags`")) {
         remove_tags(governor->sim);
+    }
+}
+
+void
+operator_type_advice(struct sim *sim)
+{
+    static struct picture picture;
+    const struct person person = {.has_only_hactl = true};
+    struct sim_node *governor = find_governor(sim);
+    struct advice advice;
+
+    if (governor == NULL) {
+        return;
+    }
+    picture_of_core(&picture, &governor->core, governor->core.now, governor->core.wall_ms);
+    core_advise(&picture, false, &advice);
+    sim_trace(sim, governor, "the status says: %s; type: %s", advice.why, advice.command);
+    for (size_t i = 0; i < advice.n_steps && !take_step(&person, governor, &advice.steps[i]); i++) {
     }
 }
 

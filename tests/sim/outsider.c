@@ -44,7 +44,11 @@ is_calm(const struct sim *sim)
             n_on += n->is_on;
         }
     }
-    return sim->commits.disturbed_at < since && seen.changed_at < since && 2 * n_on > n_voters;
+    const int64_t cut_at = sim->commits.cuts_stay_since;
+
+    /* A cut that stays is no excuse: a primary with a lease is heard by a majority. */
+    return (sim->commits.disturbed_at < since || (cut_at != 0 && cut_at < since)) &&
+           seen.changed_at < since && 2 * n_on > n_voters;
 }
 
 /* ---- what clients see ---- */

@@ -33,6 +33,7 @@ class Drills(trial.Trial):
         self.n_witnesses = 1 - seed // 20 % 2
         self.dice = random.Random(seed)
         self.env["HA_RETURN"] = "never"
+        self.env["HA_SICK_MS"] = "600000"  # the standbys fall behind because their streams are cut
 
     @property
     def command(self):

@@ -9,7 +9,8 @@ from clusters import labs
 from rejoinlab import BIN, as_postgres
 
 PAGE = 8192
-ENV = {"HA_LOG_LEVEL": "info", "POSTGRES_INITDB_ARGS": "--wal-segsize=1"}
+# A primary whose only stream is cut must not give way before its disk fails.
+ENV = {"HA_LOG_LEVEL": "info", "POSTGRES_INITDB_ARGS": "--wal-segsize=1", "HA_SICK_MS": "600000"}
 CUT_STREAM = ("add table inet lag; add chain inet lag c { type filter hook input priority 0; }; "
               "add rule inet lag c tcp sport 5432 drop")
 MEND_STREAM = "delete table inet lag"
