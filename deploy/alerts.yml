@@ -97,7 +97,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-setting-is-refused"
-          summary: "the agent of {{ $labels.instance }} keeps its former settings"
+          summary: "the agent of {{ $labels.instance }} leaves out a setting"
           description: "hactl status says why."
 
       - alert: HawserNothingGuaranteed

@@ -97,7 +97,7 @@ struct api_view {
     struct api_copy backup_copy;       /* of the job that runs on this member */
     struct api_declared declared;
     struct api_hooks hooks;
-    const char *settings_problem; /* why the agent keeps its former settings; NULL = it does not */
+    const char *settings_problem;    /* why the agent leaves out a setting; NULL = it does not */
     const struct document *document; /* for the tags and /config; may be NULL */
     const struct outlook *outlook;   /* NULL on a witness */
 };

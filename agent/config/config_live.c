@@ -7,6 +7,7 @@
 
 #include "agent/config/config_internal.h"
 #include "agent/config/config_tags.h"
+#include "agent/config/spelling.h"
 #include "base/envfile.h"
 #include "base/memory.h"
 #include "base/system/small_file.h"
@@ -14,11 +15,19 @@
 #include "store/state/pins.h"
 
 #define FILE_BYTES_MAX 65536
+#define DECLARED_MAX 64 /* more than there are variables that can change */
+
+/* The document's value of a variable at one place. */
+struct declared {
+    const struct config_variable *variable;
+    const char *value;
+    bool is_left_out;
+};
 
 struct sources {
     const struct config_file *file;
-    const struct document *doc;
-    struct document_place place;
+    size_t n;
+    struct declared declared[DECLARED_MAX]; /* those for the whole cluster first */
 };
 
 /* The row of a variable that can change, or NULL and why not. */
@@ -159,23 +168,115 @@ config_live_read_file(const char *path, struct config_file *out, struct err *err
 
 /* ---- what holds ---- */
 
+static void
+add_declared(struct sources *to,
+             enum config_live kind,
+             const struct document *doc,
+             struct document_place place)
+{
+    for (const struct config_variable *v = CONFIG_VARIABLES; doc != NULL && v->name != NULL; v++) {
+        const char *value =
+            v->live == kind ? document_value(doc, DOCUMENT_AGENT, place, v->name) : NULL;
+
+        if (value != NULL) {
+            REQUIRE(to->n < DECLARED_MAX, "there is room for every variable that can change");
+            to->declared[to->n++] = (struct declared){.variable = v, .value = value};
+        }
+    }
+}
+
+static struct sources
+sources_at(const struct config_file *file, const struct document *doc, struct document_place place)
+{
+    struct sources all = {.file = file};
+
+    add_declared(&all, LIVE_CLUSTER, doc, place);
+    add_declared(&all, LIVE_NODE, doc, place);
+    add_declared(&all, LIVE_TAG, doc, place);
+    return all;
+}
+
 static const char *
 declared(const struct sources *from, const char *name)
 {
-    return from->doc == NULL ? NULL : document_value(from->doc, DOCUMENT_AGENT, from->place, name);
+    for (const struct declared *d = from->declared; d < from->declared + from->n; d++) {
+        if (!d->is_left_out && strcmp(d->variable->name, name) == 0) {
+            return d->value;
+        }
+    }
+    return NULL;
 }
 
 static const char *
 look_up(const void *data, const struct config_variable *v)
 {
     const struct sources *from = data;
-    const char *value = v->live == LIVE_NEVER ? NULL : declared(from, v->name);
+    const char *value = declared(from, v->name);
     const char *sync = strcmp(v->name, "HA_SYNC_COUNT") == 0 ? declared(from, "HA_SYNC") : NULL;
 
     if (value == NULL && sync != NULL && strcmp(sync, "off") == 0) {
         return ""; /* the environment's count went with the environment's mode */
     }
     return value != NULL ? value : file_value(from->file, v->name);
+}
+
+static int
+read_rows(const struct config *running,
+          const struct sources *from,
+          struct config *out,
+          struct err *err)
+{
+    memset(out, 0, sizeof *out);
+    out->core = running->core;
+    out->is_fence_off = running->is_fence_off;
+    config_env_overlay(look_up, from);
+    const int rc = config_read_rows(ROWS_LIVE, out, err);
+
+    config_env_overlay(NULL, NULL);
+    return rc;
+}
+
+/* Pins hold for the whole cluster, so no conflict on this member takes one away. False for a value
+ * that this program cannot read. */
+static bool
+read_pins(const struct sources *from, struct config *out)
+{
+    uint8_t mask = 0;
+    bool is_read = true;
+
+    config_env_overlay(look_up, from);
+    for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
+        if (declared(from, pin_variable(pin)) != NULL) {
+            mask |= PIN_BIT(pin);
+            is_read &= config_read_value(pin_variable(pin), out, NULL) == HA_OK;
+        }
+    }
+    config_env_overlay(NULL, NULL);
+    out->core.pins = pins_take(&out->core.declaration, mask);
+    return is_read;
+}
+
+/* Takes the declared values one by one, as long as one more fits. Some fit only after another. */
+static int
+read_what_fits(const struct config *running, struct sources from, struct config *out)
+{
+    struct declared *const end = from.declared + from.n;
+    bool has_grown = true;
+
+    for (struct declared *d = from.declared; d < end; d++) {
+        d->is_left_out = true;
+    }
+    while (has_grown) {
+        has_grown = false;
+        for (struct declared *d = from.declared; d < end; d++) {
+            if (d->is_left_out) {
+                d->is_left_out = false;
+                d->is_left_out = read_rows(running, &from, out, NULL) != HA_OK;
+                has_grown |= !d->is_left_out;
+            }
+        }
+    }
+    return read_rows(running, &from, out, NULL);
 }
 
 int
@@ -186,23 +287,30 @@ config_live_read(const struct config *running,
                  struct config *out,
                  struct err *err)
 {
-    const struct sources from = {file, doc, place};
-    uint8_t mask = 0;
-    int rc;
+    const struct sources from = sources_at(file, doc, place);
+    const int rc = read_rows(running, &from, out, err);
 
-    memset(out, 0, sizeof *out);
-    out->core = running->core;
-    out->is_fence_off = running->is_fence_off;
-    config_env_overlay(look_up, &from);
-    rc = config_read_rows(ROWS_LIVE, out, err);
-    config_env_overlay(NULL, NULL);
-    for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
-        mask |= declared(&from, pin_variable(pin)) != NULL ? PIN_BIT(pin) : 0;
-    }
-    out->core.pins = pins_take(&out->core.declaration, mask);
-    out->core.has_pins = doc != NULL;
+    out->core.has_pins = read_pins(&from, out) && doc != NULL;
     out->core.declaration = running->core.declaration;
     return rc;
+}
+
+bool
+config_live_salvage(const struct config *running,
+                    const struct document *doc,
+                    struct document_place place,
+                    struct config *out)
+{
+    const struct sources from = sources_at(&running->file, doc, place);
+    const char *reads = declared(&from, "HA_STANDBY_READS");
+    const int rc = read_what_fits(running, from, out);
+
+    /* The core takes a standby out of the read address if it cannot give these. */
+    out->core.has_fresh_reads |=
+        reads != NULL && strcmp(spelling_canonical("HA_STANDBY_READS", reads), "fresh") == 0;
+    out->core.has_pins = read_pins(&from, out) && doc != NULL;
+    out->core.declaration = running->core.declaration;
+    return rc == HA_OK;
 }
 
 void

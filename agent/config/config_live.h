@@ -30,6 +30,15 @@ int config_live_read(const struct config *running,
                      struct config *out,
                      struct err *err) HA_MUST_CHECK;
 
+/*
+ * For when config_live_read() has failed with the file in force: the same, but without the declared
+ * values that conflict. False if the environment and the file conflict even so.
+ */
+bool config_live_salvage(const struct config *running,
+                         const struct document *doc,
+                         struct document_place place,
+                         struct config *out);
+
 /* Copies the fields of the variables of one kind. */
 void config_live_copy(enum config_live kind, const struct config *from, struct config *to);
 

@@ -448,7 +448,7 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   core->pg.archiver_waiting);
     metrics_gauge(page,
                   "hawser_agent_settings_refused",
-                  "1 if the agent keeps its former settings, because the new ones are wrong here.",
+                  "1 if the agent leaves out a setting, because it is wrong here.",
                   p->view->settings_problem != NULL);
     metrics_gauge(page,
                   "hawser_collation_differs",

@@ -81,14 +81,15 @@ tuning_tell_core(struct agent *agent)
 
 /* The tags count whatever becomes of the settings: a delay must not be lost to a wrong one. */
 static int
-take(struct agent *agent, const struct config_file *file, struct err *err)
+take(struct agent *agent, struct err *err)
 {
     static struct config next;
+    const struct config *c = &agent->config;
     const struct document *doc = agent_document(agent);
-    const int rc =
-        config_live_read(&agent->config, file, doc, agent_document_place(agent), &next, err);
+    const struct document_place place = agent_document_place(agent);
+    const int rc = config_live_read(c, &c->file, doc, place, &next, err);
 
-    if (rc == HA_OK) {
+    if (rc == HA_OK || config_live_salvage(c, doc, place, &next)) {
         put_in_force(agent, &next);
     } else {
         keep_settings(agent, &next);
@@ -120,7 +121,7 @@ tuning_follow(struct agent *agent, const struct document *doc, struct document_p
 
     (void)doc;
     (void)place;
-    report(agent->tuning.problem, take(agent, &agent->config.file, &err), &err);
+    report(agent->tuning.problem, take(agent, &err), &err);
 }
 
 static void
@@ -132,25 +133,29 @@ read_in_pool(void *data)
     t->rc = config_live_read_file(agent->config.settings_path, &t->file, &t->err);
 }
 
+/* A file that is wrong is refused as a whole, and the former one stays in force. */
 static void
 on_read(void *data)
 {
+    static struct config tried;
     struct agent *agent = data;
     struct agent_tuning *t = &agent->tuning;
 
     if (agent->is_ending) {
         return;
     }
+    const struct document *doc = agent_document(agent);
+    const struct document_place place = agent_document_place(agent);
+
     if (t->rc == HA_OK) {
-        t->rc = take(agent, &t->file, &t->err);
+        t->rc = config_live_read(&agent->config, &t->file, doc, place, &tried, &t->err);
         if (t->rc != HA_OK) {
             err_prefix(&t->err, "HA_SETTINGS_FILE=%s", agent->config.settings_path);
-            tuning_follow(agent, agent_document(agent), agent_document_place(agent));
         }
     }
     if (t->rc == HA_OK) {
         agent->config.file = t->file;
-        t->problem[0] = 0;
+        tuning_follow(agent, doc, place);
         log_write(LOG_LEVEL_INFO, "agent_settings", "HA_SETTINGS_FILE was read again");
     }
     report(t->file_problem, t->rc, &t->err);

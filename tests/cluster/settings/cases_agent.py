@@ -102,7 +102,7 @@ def sighup_reads_the_settings_file_and_a_wrong_one_changes_nothing(run):
         write(text)
         node.kill_agent(signal.SIGHUP)
         wait_priority(wanted)
-    check("keeps its former" not in lab.hactl("status").stdout, "the fault is gone")
+    check("leaves out a setting" not in lab.hactl("status").stdout, "the fault is gone")
     node.env.pop("HA_SETTINGS_FILE")
 
 

@@ -696,7 +696,7 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: c}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-setting-is-refused"
-              summary: "the agent of c keeps its former settings"
+              summary: "the agent of c leaves out a setting"
               description: "hactl status says why."
       - {eval_time: 9m, alertname: HawserStandbyDoesNotStream}
       - {eval_time: 9m, alertname: HawserStandbyLags}

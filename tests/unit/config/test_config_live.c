@@ -237,6 +237,31 @@ the_document_wins_over_the_file_and_that_over_the_environment(void **unused)
 }
 
 static void
+a_conflict_drops_only_the_value_that_conflicts(void **unused)
+{
+    (void)unused;
+    declare("all/HA_LEASE_MS=30000 all/HA_SHORT_LEASE_MS=500 all/HA_STANDBY_READS=fresh "
+            "all/HA_PAUSE_MS=0 all/HA_PAUSE=go all/HA_KEEP_OLD=3 all/HA_SYNC=quorum");
+    running.core.lapse_ms = 20000;
+    assert_int_equal(setenv("HA_PAUSE", "call-off", 1), 0);
+    assert_int_equal(config_live_read(&running, &running.file, &doc, STANDBY_B, &got, &err),
+                     HA_EINVAL);
+    assert_true(config_live_salvage(&running, &doc, STANDBY_B, &got));
+    assert_int_equal(got.core.short_lease_ms, 0);
+    assert_true(got.core.has_fresh_reads);
+    assert_int_equal(got.core.pause_ms, 0);
+    assert_int_equal(got.keep_old, 3);
+
+    /* The cluster's lease stays, also where the environment's short lease conflicts with it. */
+    assert_int_equal(setenv("HA_SHORT_LEASE_MS", "600", 1), 0);
+    assert_true(config_live_salvage(&running, &doc, STANDBY_B, &got));
+    assert_int_equal(clearenv(), 0);
+    assert_true(got.core.has_pins);
+    assert_int_equal(got.core.pins.lease_ms, 30000);
+    assert_int_equal(got.core.pins.sync, SYNC_QUORUM);
+}
+
+static void
 a_wrong_file_is_refused_with_its_line(void **unused)
 {
     static const char *const ROWS[][2] = {
@@ -294,6 +319,7 @@ main(void)
         cmocka_unit_test(fresh_reads_cannot_be_declared_without_the_fence),
         cmocka_unit_test(a_new_setting_waits_for_its_level_and_a_stored_one_hinders_nothing),
         cmocka_unit_test(the_document_wins_over_the_file_and_that_over_the_environment),
+        cmocka_unit_test(a_conflict_drops_only_the_value_that_conflicts),
         cmocka_unit_test(a_wrong_file_is_refused_with_its_line),
         cmocka_unit_test(labels_are_judged_before_a_deployment),
     };

@@ -87,7 +87,7 @@ render_settings_problems(const struct answers *answers, FILE *to)
 
         if (problem[0] != 0) {
             (void)fprintf(to,
-                          "Agent: %s keeps its former settings: %s (rule %d)\n",
+                          "Agent: %s leaves out a setting: %s (rule %d)\n",
                           picture_word(page, "agent.node"),
                           problem,
                           RULE_SETTINGS_REFUSED);
