@@ -32,6 +32,7 @@
 #define LEVEL_UNASKED 8     /* a primary that could not ask a member tells it where it went on */
 #define LEVEL_NEVER_ALONE 8 /* the log knows that a holder has acknowledged nothing alone */
 #define LEVEL_LINKS 8       /* a status says whom its sender hears */
+#define LEVEL_ENVIRONMENT 8 /* each environment's settings are on record: environment.h */
 #define LEVEL_CURRENT 8     /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL

@@ -13,6 +13,7 @@
 #include "store/commands/apply_upgrade.h"
 #include "store/document/document.h"
 #include "store/state/admission.h"
+#include "store/state/environment.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/position.h"
@@ -128,6 +129,70 @@ apply_declare(struct state *s, const struct command *c)
                         is_job ? "hactl declare" : c->declare.declarer);
     }
     s->declaration = d;
+    return HA_OK;
+}
+
+/* The declaration, without the pins, after news from that member's environment. It may have a
+ * fault. A higher number says that a person means the whole file. */
+static struct declaration
+with_environment(const struct state *s, const struct member *m, const struct command *c)
+{
+    const struct declaration *file = &c->declare.declaration;
+    const uint8_t set = PINS_ALL & (uint8_t)~c->declare.unset;
+    const bool is_edited = m->declared != listing_digest(s, file);
+    const bool is_numbered = is_edited && file->number > s->declaration.number;
+    const struct pins news =
+        pins_take(file, is_numbered ? set : environment_news(s, m, file, c->declare.unset));
+    struct declaration d = pins_deployed(s);
+
+    if (is_edited && !s->is_listed) {
+        listing_copy(&d, file);
+        memcpy(d.primary, file->primary, sizeof d.primary);
+    }
+    d.number = is_numbered ? file->number : d.number;
+    pins_lay_over(&news, &d);
+    if (declaration_fault(&d) != NULL && (set & PIN_BIT(PIN_SYNC)) != 0) {
+        const struct pins own = pins_take(file, PINS_OF_SYNC);
+
+        pins_lay_over(&own, &d); /* its members are too few for the cluster's values */
+    }
+    return d;
+}
+
+static bool
+is_of_environment(const struct state *s, const struct command *c)
+{
+    return s->level >= LEVEL_ENVIRONMENT && c->declare.declarer[0] != 0;
+}
+
+/* A member's declaration from level 8 on. It is never a consent. */
+static int
+apply_environment(struct state *s, const struct command *c)
+{
+    const struct member *speaker = state_member_at(s, c->declare.declarer);
+    const struct declaration *file = &c->declare.declaration;
+
+    if (speaker == NULL || declaration_fault(file) != NULL) {
+        return HA_EREFUSED;
+    }
+    struct member *m = &s->members[speaker - s->members];
+    const uint64_t digest = listing_digest(s, file);
+    const bool is_only_for_the_record = m->declared == digest && !environment_is_known(m);
+
+    if (!is_only_for_the_record && !is_old_news(s, file, m->declared == 0)) {
+        struct declaration d = with_environment(s, m, c);
+
+        if (declaration_fault(&d) != NULL) {
+            return HA_EREFUSED;
+        }
+        pins_hold(s, &d);
+        if (!declaration_equals(&d, &s->declaration)) {
+            next_generation(s, strcmp(d.primary, s->declaration.primary) != 0, m->address);
+        }
+        s->declaration = d;
+    }
+    m->declared = digest;
+    environment_record(s, m, file, c->declare.unset);
     return HA_OK;
 }
 
@@ -624,7 +689,7 @@ apply_one(struct state *s, const struct command *c)
     case COMMAND_REGISTER:
         return apply_register(s, c);
     case COMMAND_DECLARE:
-        return apply_declare(s, c);
+        return is_of_environment(s, c) ? apply_environment(s, c) : apply_declare(s, c);
     case COMMAND_LIST:
         return apply_list(s, c);
     case COMMAND_MEMBER_ADD:

@@ -41,8 +41,9 @@ consent_end(struct state *s)
     }
 }
 
-/* A member that restarts for a new setting or image repeats the primary of its file. That may move
- * the declared primary back after a switchover, but nobody has chosen anything by it. */
+/* A deployment for a new setting or image repeats the primary of its file. That may move the
+ * declared primary back after a switchover, but nobody has chosen anything by it. The declaration
+ * of a member gets here only at level 7. */
 void
 consent_on_declaration(struct state *s, const struct command *c, bool is_first_job)
 {

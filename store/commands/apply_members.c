@@ -187,7 +187,8 @@ apply_member_replace(struct state *s, const struct command *c)
     ENSURE(fresh != NULL, "there is one slot more than members");
     memcpy(fresh->name, m->name, sizeof fresh->name);
     fresh->nonce = c->members.nonce;
-    fresh->declared = m->declared;
+    /* Without a digest its first words are no news: a new installation takes what is declared. */
+    fresh->declared = s->level >= LEVEL_ENVIRONMENT ? 0 : m->declared;
     member_leave(s, m);
     settle_if_reader(s, m->kind);
     return HA_OK;

@@ -36,6 +36,10 @@ declare_fields(struct codec io, struct command *c)
         codec_bool(io, &c->declare.is_planned);
         codec_text(io, c->declare.who, sizeof c->declare.who);
     }
+    if (c->level >= LEVEL_ENVIRONMENT) {
+        codec_u8(io, &c->declare.unset);
+        (void)codec_check(io, c->declare.unset <= PINS_ALL);
+    }
 }
 
 static void

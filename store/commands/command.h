@@ -82,6 +82,7 @@ struct command {
             bool is_anew;    /* of the job alone: a person means it, said before or not */
             bool is_planned; /* level 7: meant for a primary that hands over, so no consent */
             char who[CONSENT_WHO_MAX]; /* level 7: the sender of the request */
+            uint8_t unset; /* level 8: PIN_BIT()s of the variables that the member leaves out */
         } declare;
         struct {
             uint64_t generation; /* of the declaration that a person changes; 0 = the deploy job */

@@ -172,6 +172,19 @@ consent_fields(struct codec io, struct state *s)
     }
 }
 
+static void
+environment_fields(struct codec io, struct state *s)
+{
+    for (size_t i = 0; i < state_slots(s) && i < HA_MEMBER_SLOTS; i++) {
+        pins_fields(io, &s->members[i].settings);
+        codec_u8(io, &s->members[i].unset);
+        (void)codec_check(io, s->members[i].unset <= PINS_ALL);
+    }
+    for (size_t i = 0; i < HA_GIVEN_UP_MAX; i++) {
+        pins_fields(io, &s->given_up[i]);
+    }
+}
+
 /* What later levels brought, in their order. */
 static void
 later_level_fields(struct codec io,
@@ -221,6 +234,9 @@ later_level_fields(struct codec io,
         codec_u8(io, &s->came_from);
         (void)codec_check(io, s->came_from < LEVEL_ORIGIN);
         codec_bool(io, &s->is_never_alone);
+    }
+    if (s->level >= LEVEL_ENVIRONMENT) {
+        environment_fields(io, s);
     }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {

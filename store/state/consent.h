@@ -56,7 +56,7 @@ struct consent_record {
     uint64_t since_lsn;
 
     char deployed_primary[HA_ADDRESS_MAX];  /* the one that a deployment named last */
-    char restarted_primary[HA_ADDRESS_MAX]; /* the same, of the members' environments alone */
+    char restarted_primary[HA_ADDRESS_MAX]; /* level 7 only: of the members' environments */
     char used_by[CONSENT_WHO_MAX]; /* who gave the consent that the newest appointment used */
 };
 

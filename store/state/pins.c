@@ -2,9 +2,6 @@
 
 #include "base/require.h"
 
-#define ALL (PIN_BIT(PIN_COUNT) - 1)
-#define OF_SYNC (PIN_BIT(PIN_SYNC) | PIN_BIT(PIN_SYNC_COUNT))
-
 const char *
 pin_variable(unsigned pin)
 {
@@ -29,7 +26,7 @@ has(uint8_t mask, enum pin pin)
 struct pins
 pins_take(const struct declaration *d, uint8_t mask)
 {
-    return (struct pins){.mask = mask & ALL,
+    return (struct pins){.mask = mask & PINS_ALL,
                          .lease_ms = has(mask, PIN_LEASE) ? d->lease_ms : 0,
                          .max_lag = has(mask, PIN_MAX_LAG) ? d->max_lag : 0,
                          .failover = has(mask, PIN_FAILOVER) ? d->failover : 0,
@@ -45,6 +42,15 @@ copy_into(const struct pins *pins, uint8_t mask, struct declaration *d)
     d->failover = has(mask, PIN_FAILOVER) ? pins->failover : d->failover;
     d->sync = has(mask, PIN_SYNC) ? pins->sync : d->sync;
     d->sync_count = has(mask, PIN_SYNC_COUNT) ? pins->sync_count : d->sync_count;
+}
+
+struct pins
+pins_part(const struct pins *pins, uint8_t mask)
+{
+    struct declaration d = {0};
+
+    copy_into(pins, pins->mask, &d);
+    return pins_take(&d, pins->mask & mask);
 }
 
 void
@@ -77,10 +83,10 @@ pins_hold(struct state *s, struct declaration *d)
 {
     struct declaration pinned = *d;
 
-    s->deployed = pins_take(d, s->pins.mask == 0 ? 0 : ALL);
+    s->deployed = pins_take(d, s->pins.mask == 0 ? 0 : PINS_ALL);
     pins_lay_over(&s->pins, &pinned);
     if (declaration_fault(&pinned) != NULL) {
-        copy_into(&s->deployed, OF_SYNC, &pinned);
+        copy_into(&s->deployed, PINS_OF_SYNC, &pinned);
     }
     if (declaration_fault(&pinned) == NULL) {
         *d = pinned;
@@ -90,16 +96,13 @@ pins_hold(struct state *s, struct declaration *d)
 void
 pins_fields(struct codec io, struct pins *pins)
 {
-    struct declaration d = {0};
-
     codec_u8(io, &pins->mask);
     codec_u32(io, &pins->lease_ms);
     codec_u64(io, &pins->max_lag);
     codec_u8(io, &pins->failover);
     codec_u8(io, &pins->sync);
     codec_u8(io, &pins->sync_count);
-    copy_into(pins, pins->mask, &d);
-    const struct pins taken = pins_take(&d, pins->mask);
+    const struct pins taken = pins_part(pins, PINS_ALL);
 
     (void)codec_check(io, io.from == NULL || pins_equal(&taken, pins));
 }

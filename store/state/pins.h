@@ -12,11 +12,16 @@
 #include "base/codec_field.h"
 #include "store/state/state.h"
 
+#define PINS_OF_SYNC (PIN_BIT(PIN_SYNC) | PIN_BIT(PIN_SYNC_COUNT))
+
 /* "HA_LEASE_MS", ... */
 const char *pin_variable(unsigned pin);
 
 /* Those settings of a declaration that `mask` names. */
 struct pins pins_take(const struct declaration *d, uint8_t mask);
+
+/* Those of `pins` that `mask` names. */
+struct pins pins_part(const struct pins *pins, uint8_t mask);
 
 /* Gives a declaration the pinned values. The result may have a fault. */
 void pins_lay_over(const struct pins *pins, struct declaration *d);

@@ -26,6 +26,7 @@
 #define HA_WHY_MAX 80                        /* why a reign began, with its NUL */
 #define HA_HISTORY_MAX 64                    /* reigns that are remembered */
 #define HA_EXPELLED_MAX 16                   /* addresses that are expelled at one time */
+#define HA_GIVEN_UP_MAX 8                    /* edits whose former values are remembered */
 #define HA_KEY_BYTES 32
 #define HA_LEASE_MS_MIN 500
 #define HA_LEASE_MS_MAX 60000
@@ -92,6 +93,7 @@ struct declaration {
 /* The settings of a declaration that an operator can pin: see pins.h. */
 enum pin { PIN_LEASE = 0, PIN_MAX_LAG, PIN_FAILOVER, PIN_SYNC, PIN_SYNC_COUNT, PIN_COUNT };
 #define PIN_BIT(pin) ((uint8_t)(1U << (pin)))
+#define PINS_ALL ((uint8_t)(PIN_BIT(PIN_COUNT) - 1))
 
 /* Values as in struct declaration; those that `mask` does not name are 0. */
 struct pins {
@@ -131,6 +133,8 @@ struct member {
     char address[HA_ADDRESS_MAX];
     char name[HA_NAME_MAX]; /* host name, "" until it registered */
     struct member_key key;  /* who speaks under this id must have it; from level 2 on */
+    struct pins settings;   /* level 8: all five, as its environment read last; environment.h */
+    uint8_t unset;          /* and the PIN_BIT()s of those that were only defaults */
 };
 
 /* What an appointment knew of the WAL of the primary before; from level 5 on. */
@@ -227,6 +231,7 @@ struct state {
     uint64_t document_version; /* of the document, which lies beside the state: document.h */
     struct pins pins;
     struct pins deployed; /* while any is pinned: all five, as an environment declared them last */
+    struct pins given_up[HA_GIVEN_UP_MAX]; /* level 8: by environments, the newest first */
 
     struct upgrade_record upgrade; /* from level 4 on: upgrade.h */
     struct site_role site;         /* from level 4 on */
