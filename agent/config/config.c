@@ -11,6 +11,7 @@
 #include "base/envfile.h"
 #include "base/names.h"
 #include "base/system/address.h"
+#include "store/state/pins.h"
 #include "store/state/sync.h"
 #include "trust/secrets/key.h"
 
@@ -135,6 +136,7 @@ settle_last_mile(struct config *out, struct err *err)
 static int
 check_reads(struct config *out, struct err *err)
 {
+    out->core.is_reads_unset = config_env("HA_STANDBY_READS") == NULL;
     if (out->core.has_fresh_reads && out->is_fence_off) {
         return err_set(err,
                        HA_EINVAL,
@@ -399,6 +401,17 @@ check_sync(const struct declaration *d, struct err *err)
     return HA_OK;
 }
 
+/* What the core needs of the environment itself, whatever is declared later. */
+static void
+note_environment(struct config *out)
+{
+    for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
+        out->core.unset |= config_env(pin_variable(pin)) == NULL ? PIN_BIT(pin) : 0;
+    }
+    out->core.is_fresh_by_env = out->core.has_fresh_reads;
+    out->core.is_unfenced = out->is_fence_off;
+}
+
 static int
 read_all(struct config *out, struct err *err)
 {
@@ -409,6 +422,7 @@ read_all(struct config *out, struct err *err)
         (rc = check_sync(&out->core.declaration, err)) != HA_OK) {
         return rc;
     }
+    note_environment(out);
     const char *fault = declaration_fault(&out->core.declaration);
     return fault == NULL ? HA_OK : err_set(err, HA_EINVAL, "the environment: %s", fault);
 }

@@ -20,7 +20,7 @@ enum config_to {
     TO_WITNESS = 4,
     TO_PGPOOL = 8,
     TO_PGBOUNCER = 16,
-    /* What a witness lacks of the declaration, it declares to be the default for the cluster. */
+    /* The founders, witnesses among them, must agree on the whole declaration. */
     TO_AGENTS = TO_DATABASE | TO_WITNESS,
     TO_ALL = TO_AGENTS | TO_PGPOOL | TO_PGBOUNCER,
 };

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/api/api_json.h"
+#include "agent/core/view/tags.h"
 #include "base/level.h"
 
 void
@@ -45,7 +46,7 @@ exception_of(const struct picture_member *m)
 static const char *
 why_stale(const struct core *core)
 {
-    if (!core->config.has_fresh_reads) {
+    if (!tags_want_fresh_reads(core)) {
         return "HA_STANDBY_READS=any";
     }
     if (state_is_following(&core->state)) {
@@ -76,7 +77,7 @@ api_reads_json(const struct picture *p)
                 text + len, sizeof text - len, "; %s %s", p->members[i].address, exception);
         }
     }
-    put_text(o, "mode", p->core->config.has_fresh_reads ? "fresh" : "any");
+    put_text(o, "mode", tags_want_fresh_reads(p->core) ? "fresh" : "any");
     put_bool(o, "is_in_force", why == NULL);
     put_text(o, "guarantee", text);
     return o;

@@ -12,8 +12,8 @@
 #include "agent/core/replication/sound.h"
 #include "agent/core/view/damage.h"
 #include "base/manual.h"
+#include "store/state/environment.h"
 #include "store/state/listing.h"
-#include "store/state/pins.h"
 #include "store/state/voters.h"
 
 #define DEPLOYMENT_LINK MANUAL_LINK("the-deployment-differs-from-the-cluster")
@@ -76,7 +76,7 @@ was_deployed_as_primary(const struct state *s, const struct picture_member *m)
     struct declaration said = {0};
 
     if (!has_job) {
-        said = pins_deployed(s);
+        said = environment_expected(s, state_member(s, m->id));
     }
     memset(said.primary, 0, sizeof said.primary);
     (void)snprintf(said.primary, sizeof said.primary, "%s", m->address);
@@ -214,7 +214,8 @@ warn_of_declaration(const struct warning_sink *sink,
 {
     const struct core *core = sink->picture->core;
     const struct state *s = &core->state;
-    const struct declaration deployed = pins_deployed(s); /* a pin is no drift */
+    /* Neither a pin nor a variable that is not set is a drift. */
+    const struct declaration deployed = environment_expected(s, state_member(s, m->id));
 
     if (m->is_self && !declaration_fits_level(&core->config.declaration, s->level)) {
         warn(sink,

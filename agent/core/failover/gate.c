@@ -11,7 +11,7 @@
 #include "base/level.h"
 
 /* During an update from an older release the log cannot record a consent yet. A declaration of
- * `to` that no appointment has answered stands in for one. */
+ * `to` that no appointment has answered stands in for one, unless it is a member's own. */
 static uint8_t
 consent_below_level_7(const struct core *core)
 {
@@ -24,9 +24,11 @@ consent_below_level_7(const struct core *core)
     if (s->generation == s->acted_generation) {
         return CONSENT_NONE;
     }
-    return s->holder == 0            ? CONSENT_FORCE
-           : s->generation > lost_at ? CONSENT_COMMAND
-                                     : CONSENT_NONE;
+    if (s->holder == 0) {
+        return CONSENT_FORCE;
+    }
+    return s->generation > lost_at && state_member_at(s, s->declared_by) == NULL ? CONSENT_COMMAND
+                                                                                 : CONSENT_NONE;
 }
 
 /* After an accept the cluster goes on from the data of the accepted member. Where that member is

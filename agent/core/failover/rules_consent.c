@@ -31,8 +31,8 @@ takes_writes(const struct core *core, const struct status *st)
            core_suits_holder(core, &st->pg) && !health_bars_writes(st->health);
 }
 
-bool
-consent_hears_primary(const struct core *core)
+static bool
+hears_primary(const struct core *core)
 {
     const struct peer_view *p = core_peer(core, core->state.holder);
 
@@ -50,7 +50,7 @@ serving_primary(const struct core *core)
 {
     const struct peer_view *p = core_peer(core, core->state.holder);
 
-    if (!consent_hears_primary(core)) {
+    if (!hears_primary(core)) {
         return NULL;
     }
     if (core_has_lease(core)) {

@@ -10,9 +10,6 @@
 /* Writes wait in this step, and going on would lose at least so much WAL. */
 void consent_show(struct core *core, uint64_t bytes);
 
-/* Whether the primary took writes when this agent last heard of that server. */
-bool consent_hears_primary(const struct core *core);
-
 /* After the governor, whose appointment goes first. */
 void rules_consent(struct core *core, struct effect_list *fx);
 

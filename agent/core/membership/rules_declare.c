@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/failover/rules_consent.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "base/level.h"
+#include "store/state/environment.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/voters.h"
@@ -52,28 +52,52 @@ declare_digest(struct core *core)
     return core->environment.digest;
 }
 
+/* Why the level in force cannot take this environment as it is meant, or RULE_NONE. */
+static uint16_t
+level_objection(const struct core *core, const struct member *self)
+{
+    const struct state *s = &core->state;
+
+    if (!declaration_fits_level(&core->config.declaration, s->level)) {
+        return RULE_READERS_NEED_LEVEL;
+    }
+    return s->level < LEVEL_ENVIRONMENT && self->declared != 0 &&
+                   environment_would_reset(s, &core->config.declaration, core->config.unset)
+               ? RULE_DEFAULTS_NEED_LEVEL
+               : RULE_NONE;
+}
+
 /* Only what differs from what this member declared last is news: a node that comes back with an
  * old environment that it spoke before changes nothing. */
 static void
 propose_declaration(struct core *core, struct effect_list *fx, const struct member *self)
 {
-    if (self->declared == declare_digest(core)) {
+    const bool is_changed = self->declared != declare_digest(core);
+    const bool is_on_record = core->state.level < LEVEL_ENVIRONMENT ||
+                              (environment_is_known(self) && self->unset == core->config.unset);
+
+    if (!is_changed && is_on_record) {
         return;
     }
-    if (!declaration_fits_level(&core->config.declaration, core->state.level)) {
-        if (!core->environment.is_held_back) {
-            core->environment.is_held_back = true;
+    const uint16_t objection = level_objection(core, self);
+
+    if (objection != RULE_NONE) {
+        if (!core->environment.is_held_back && objection == RULE_READERS_NEED_LEVEL) {
             effect_log_rule(fx, "declare", RULE_READERS_NEED_LEVEL, core->state.level);
+        } else if (!core->environment.is_held_back) {
+            effect_log_rule(fx, "declare", RULE_DEFAULTS_NEED_LEVEL, core->state.level);
         }
+        core->environment.is_held_back = true;
         return;
     }
     struct command c = {.type = COMMAND_DECLARE};
 
     memcpy(c.declare.declarer, core->config.address, sizeof c.declare.declarer);
     c.declare.declaration = core->config.declaration;
-    /* The environment is older than this process, and so than any status that has arrived. */
-    c.declare.is_planned = consent_hears_primary(core);
-    if (effect_propose(core, fx, &c) && !(core->state.is_listed && self->declared == 0)) {
+    c.declare.unset = core->config.unset;
+    c.declare.is_planned = true; /* nobody knows how long before the loss the file was edited */
+    if (effect_propose(core, fx, &c) && is_changed &&
+        !(core->state.is_listed && self->declared == 0)) {
         effect_log_rule(fx, "declare", RULE_ENVIRONMENT_CHANGED, c.declare.declaration.primary);
     }
 }

@@ -4,6 +4,7 @@
 
 #include "agent/core/replication/candidate.h"
 #include "agent/core/view/effects.h"
+#include "agent/core/view/tags.h"
 #include "base/level.h"
 #include "base/text.h"
 #include "store/state/voters.h"
@@ -55,8 +56,9 @@ is_cut_off(const struct core *core)
 static bool
 is_in_force(const struct core *core)
 {
-    return core->config.has_fresh_reads && core->state.level >= LEVEL_POSITION &&
-           core->config.delay_ms == 0 && !state_is_following(&core->state);
+    return tags_want_fresh_reads(core) && !core->config.is_unfenced &&
+           core->state.level >= LEVEL_POSITION && core->config.delay_ms == 0 &&
+           !state_is_following(&core->state);
 }
 
 void

@@ -24,6 +24,15 @@ tags_lack(const struct core *core, const struct pg_facts *pg)
     return strcmp(pg->lacks, of_primary) == 0 ? LACK_SHARED : LACK_OWN;
 }
 
+bool
+tags_want_fresh_reads(const struct core *core)
+{
+    const struct peer_view *holder =
+        core->config.is_reads_unset ? core_peer(core, core->state.holder) : NULL;
+
+    return core->config.has_fresh_reads || (holder != NULL && holder->status.is_fresh_by_env);
+}
+
 void
 tags_say(const struct core *core, struct status *status)
 {
@@ -32,11 +41,13 @@ tags_say(const struct core *core, struct status *status)
     const bool is_closed = core->pg.rejects_clients;
     const bool is_damaged =
         damage_is_known(&core->pg) && core->pg.is_in_recovery && damage_spares_a_member(core);
+    const bool is_stale =
+        config->is_unfenced && !core_is_holder(core) && tags_want_fresh_reads(core);
 
     status->is_nofailover = config->is_nofailover || tags_stand_aside(config) || is_closed;
     status->is_nosync = config->is_nosync || tags_stand_aside(config);
     status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0 || is_closed ||
-                               pg_reads_fail(core->pg.reads) || is_damaged ||
+                               pg_reads_fail(core->pg.reads) || is_damaged || is_stale ||
                                tags_lack(core, &core->pg) == LACK_OWN;
     status->is_clonefrom = config->is_clonefrom;
     status->is_cascaded = config->upstream[0] != 0;

@@ -32,4 +32,7 @@ enum lack {
 
 enum lack tags_lack(const struct core *core, const struct pg_facts *pg);
 
+/* By HA_STANDBY_READS. A member that has no value for it goes by the primary's environment. */
+bool tags_want_fresh_reads(const struct core *core);
+
 #endif

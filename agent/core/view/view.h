@@ -60,6 +60,7 @@ struct core_config {
     char name[HA_NAME_MAX];         /* own host name */
     uint8_t kind;                   /* MEMBER_WITNESS, or MEMBER_DATABASE with a vote or without */
     struct declaration declaration; /* of the environment, sorted and without fault */
+    uint8_t unset;                  /* PIN_BIT()s of its settings that are only defaults */
     uint8_t on_crash;               /* enum on_crash */
     uint8_t on_stop;                /* enum on_stop */
     uint8_t on_busy;                /* enum on_busy */
@@ -87,6 +88,9 @@ struct core_config {
     bool is_clonefrom;      /* base backups are taken from this standby rather than the primary */
     uint32_t delay_ms;      /* as a standby it replays each commit so much later */
     bool has_fresh_reads;   /* HA_STANDBY_READS */
+    bool is_reads_unset;    /* that variable has no value from any source */
+    bool is_fresh_by_env;   /* the environment has it as `fresh` */
+    bool is_unfenced;       /* HA_FENCE=off */
     uint32_t reads_wait_ms; /* HA_STANDBY_READS_WAIT_MS */
     char upstream[HA_ADDRESS_MAX]; /* the standby that it streams from; "" = the primary */
     /* Members whose declared tags keep commits from waiting for them, heard or not; "" = none. */

@@ -218,7 +218,7 @@ a_command_that_waited_for_a_majority_is_no_consent(void **unused)
 }
 
 static void
-a_deployment_consents_only_by_naming_another_primary(void **unused)
+a_deployment_consents_by_its_job_and_never_by_a_boot(void **unused)
 {
     (void)unused;
     begin(3, 1, SHIPPED);
@@ -226,6 +226,8 @@ a_deployment_consents_only_by_naming_another_primary(void **unused)
     lab_power_off(&lab, N1);
     assert_waits(RULE_PRIMARY_LOST);
     deploy(N2, SHIPPED);
+    assert_waits(RULE_NEEDS_CONSENT);
+    lab_request_declare(&lab, N2, N2);
     (void)assert_takes_over(N2, CONSENT_DEPLOYMENT);
 
     for (unsigned is_by_job = 0; is_by_job < 2; is_by_job++) {
@@ -352,7 +354,7 @@ main(void)
         TEST(an_environment_from_before_the_loss_is_no_consent),
         TEST(a_person_need_not_wait_for_the_lease_but_a_schedule_is_no_person),
         TEST(a_command_that_waited_for_a_majority_is_no_consent),
-        TEST(a_deployment_consents_only_by_naming_another_primary),
+        TEST(a_deployment_consents_by_its_job_and_never_by_a_boot),
         TEST(commits_keep_the_limits_under_which_they_were_made),
         TEST(a_looser_setting_counts_for_the_commits_after_it),
         TEST(a_consent_does_not_cover_a_loss_that_has_grown),

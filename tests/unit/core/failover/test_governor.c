@@ -129,6 +129,7 @@ static const struct row ROWS[] = {
     {"lost, another was declared before", lost_and_n3_was_declared_before, 249, 0, 0, "10.0.0.3 may lack"},
     {"lost at level 6, another was declared before", lost_and_n3_was_declared_before_at_level_6, 249, 0, 0, "10.0.0.3"},
     {"lost at level 6, another is declared", lost_and_n3_is_declared_at_level_6, 250, COMMAND_APPOINT, N3, ""},
+    {"lost at level 6, a boot declares another", lost_and_a_boot_declares_n3_at_level_6, 249, 0, 0, "10.0.0.3"},
     {"lost, and less was agreed to", lost_and_less_was_agreed_to, 251, 0, 0, "16777217 bytes now; the consent was for 100"},
     {"lost, and nobody knows how far it was", lost_without_a_position, 245, 0, 0, "10.0.0.2 lags by an unknown"},
     {"lost, another is starting", lost_and_n3_is_starting, 243, 0, 0, "10.0.0.3 may have more"},

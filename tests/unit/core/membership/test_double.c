@@ -16,6 +16,7 @@
 
 #include "agent/core/membership/rules_double.h"
 #include "base/level.h"
+#include "store/state/pins.h"
 #include "tests/unit/core/governor_scenes.h"
 
 #define ELSEWHERE "10.0.0.14"
@@ -59,6 +60,7 @@ begin(void)
     core.durable.promised_ms = 60000;
     core.durable_saved = core.durable;
     core.state.members[N2].declared = declaration_digest(&core.config.declaration);
+    core.state.members[N2].settings = pins_take(&core.config.declaration, PINS_ALL);
     core.is_raft_started = true;
     now_ms = SCENE_NOW_MS;
     memset(&seen, 0, sizeof seen);

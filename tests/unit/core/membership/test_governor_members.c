@@ -20,6 +20,7 @@
 #include "agent/core/membership/rules_removed.h"
 #include "agent/core/replication/sync_wish.h"
 #include "agent/core/view/proposer.h"
+#include "store/state/pins.h"
 #include "store/state/sync.h"
 #include "tests/unit/core/governor_scenes.h"
 #include "tests/unit/core/governor_scenes_members.h"
@@ -47,6 +48,7 @@ begin(unsigned self)
     core.durable.cluster_id = core.state.cluster_id;
     core.durable_saved = core.durable;
     core.state.members[self].declared = declaration_digest(&core.config.declaration);
+    core.state.members[self].settings = pins_take(&core.config.declaration, PINS_ALL);
     core.is_raft_started = true;
     core.led_at = core.now;
     fx.n = 0;
@@ -603,6 +605,23 @@ a_member_declares_what_differs_from_its_last_words_once(void **state)
 }
 
 static void
+below_level_8_an_environment_is_no_consent_and_its_defaults_wait(void **state)
+{
+    (void)state;
+    begin(N3);
+    core.state.level = LEVEL_CONSENT;
+    core.state.declaration.sync = SYNC_QUORUM;
+    core.config.declaration.lease_ms = 3000;
+    core.config.unset = PIN_BIT(PIN_SYNC);
+    rules_declare(&core, &fx);
+    assert_proposes(0, NULL);
+    assert_int_equal(the(EFFECT_LOG)->log.rule, RULE_DEFAULTS_NEED_LEVEL);
+    core.state.declaration.sync = SYNC_OFF;
+    rules_declare(&core, &fx);
+    assert_true(the(EFFECT_PROPOSE)->propose.declare.is_planned);
+}
+
+static void
 nothing_is_said_without_a_leader_a_membership_or_on_the_way_out(void **state)
 {
     (void)state;
@@ -827,6 +846,7 @@ main(void)
         cmocka_unit_test(a_leader_that_was_removed_hands_raft_to_a_member),
         cmocka_unit_test(no_holder_is_replaced_while_promises_to_it_run),
         cmocka_unit_test(a_member_declares_what_differs_from_its_last_words_once),
+        cmocka_unit_test(below_level_8_an_environment_is_no_consent_and_its_defaults_wait),
         cmocka_unit_test(nothing_is_said_without_a_leader_a_membership_or_on_the_way_out),
         cmocka_unit_test(a_member_registers_its_name_and_never_over_another_directory),
         cmocka_unit_test(a_person_is_heard_before_the_environment),

@@ -288,7 +288,7 @@ a_holder_that_remembers_nothing_of_it_asks_the_log(void **unused)
         const uint64_t index = lab.nodes[0].core.state_index;
 
         ask(0, UPGRADE_STEP_BEGIN, is_done ? UPGRADE_GOAL_ALL : UPGRADE_GOAL_HOLD);
-        run(15000);
+        run(2000); /* before Raft's first snapshot, which would have the outcome */
         lab_power_off(&lab, 0);
         lab_cut(&lab, 0, true);
         assert_int_equal(state_cache_save(fs_mem_fs(lab.nodes[0].disk), SIM_DIR, &old, index),
