@@ -212,8 +212,9 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 *declare* PRIMARY
 	Declare another primary (an address, or a member's name). Repeating the last declaration
-	changes nothing, so every deployment may run this command. With *--wait*, wait until the
-	primary accepts writes.
+	moves no primary that serves, so every deployment may run this command. If none serves, it
+	lets the declared one take over, even with a loss. With *--wait*, wait until the primary
+	accepts writes.
 
 	*--wait*
 		wait until it has taken effect: the declared primary accepts writes, all agents that
@@ -854,9 +855,9 @@ All verbs take these. A verb refuses any other option that is not listed with it
 	_hactl_, the one that starts a node again (its address follows), and the service of
 	systemd that runs the agents (docker). Only the printed advice uses them.
 
-*HACTL_PLANNED*
-	If it is not empty, *declare* is no consent to lose commits. _deploy/hawser_ sets it
-	when it has seen the primary serve.
+*HACTL_PLANNED*, *HACTL_CONSENT_UNTIL*
+	_deploy/hawser_ sets them for its job. *declare* is no consent to lose commits if the
+	first is not empty, or after the Unix time in the second.
 
 Installed from Debian's package, hactl also gets the variables of
 _/etc/hawser/hawser.env_, and the secrets that the caller may read: *hawser-node*(8).

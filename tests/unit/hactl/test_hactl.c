@@ -386,6 +386,51 @@ a_caller_that_counts_on_the_primary_gives_no_consent(void **state)
     assert_non_null(strstr(agents[0].posted[2], "\"planned\":true"));
 }
 
+/* Agent i has the declaration of n2, which no appointment has answered. */
+static void
+show_declared(size_t i, const char *golden)
+{
+    show(&agents[i], golden);
+    json_t *declaration = json_object_get(agents[i].status, "declaration");
+
+    assert_int_equal(json_object_set_new(declaration, "primary", json_string("10.0.0.2")), 0);
+    assert_int_equal(json_object_set_new(declaration, "generation", json_integer(4)), 0);
+    agents[i].is_deaf = true;
+}
+
+static void
+a_person_consents_by_repeating_a_declaration_and_a_job_does_not(void **state)
+{
+    struct said said;
+
+    (void)state;
+    show_declared(0, "status_primary_lost.json");
+    show_declared(1, "status_primary_lost.json");
+    ASK(&said, "declare", "n2", "--number", "0");
+    (void)setenv("HACTL_CONSENT_UNTIL", "1", 1);
+    ASK(&said, "declare", "n2", "--number", "0");
+    (void)unsetenv("HACTL_CONSENT_UNTIL");
+    assert_int_equal(agents[0].n_posts, 2);
+    assert_null(strstr(agents[0].posted[0], "planned"));
+    assert_non_null(strstr(agents[0].posted[1], "\"planned\":true"));
+    ASK(&said, "declare", "n2");
+    assert_string_equal(agents[0].posted[3],
+                        "/hawser/declare {\"primary\":\"10.0.0.2\",\"anew\":true}");
+}
+
+static void
+a_primary_that_is_cut_off_does_not_end_the_wait_for_its_successor(void **state)
+{
+    struct said said;
+
+    (void)state;
+    show(&agents[0], "status_healthy.json");
+    show_declared(1, "status_primary_lost.json");
+    agents[0].is_deaf = true;
+    ASK(&said, "declare", "n2", "--wait", "--timeout", "0.2");
+    check_status(&said, EXIT_NO);
+}
+
 static void
 waiting_has_an_end(void **state)
 {
@@ -683,6 +728,8 @@ main(int argc, char **argv)
         cmocka_unit_test(switchover_goes_to_the_successor_of_the_agents),
         cmocka_unit_test(switchover_means_it_though_it_was_said_before),
         cmocka_unit_test(a_caller_that_counts_on_the_primary_gives_no_consent),
+        cmocka_unit_test(a_person_consents_by_repeating_a_declaration_and_a_job_does_not),
+        cmocka_unit_test(a_primary_that_is_cut_off_does_not_end_the_wait_for_its_successor),
         cmocka_unit_test(waiting_has_an_end),
         cmocka_unit_test(every_verb_speaks_json),
         cmocka_unit_test(addresses_for_clients),

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agent/core/io/rules.h"
@@ -18,6 +19,7 @@
 #define TIMEOUT_MS 60000
 #define LOOK_AGAIN_MS 50
 #define ALL_AGAIN_MS 500
+#define APPLIED_MS 200 /* a follower answers a request a moment before it applies it */
 
 enum exit_status
 change_init(struct change *ch, struct context *c)
@@ -451,20 +453,51 @@ add_way_back(const struct options *o, const json_t *picture, const char *to, cha
     }
 }
 
+/* The best picture may be that of a primary which is cut off, and has missed a declaration. */
+static const json_t *
+newest_declaration(const struct answers *answers, const json_t *best)
+{
+    const json_t *newest = best;
+
+    for (size_t i = 0; best != NULL && i < answers->n; i++) {
+        const json_t *other = answers->at[i].json;
+
+        if (strcmp(picture_text(other, "cluster_id"), picture_text(best, "cluster_id")) == 0 &&
+            picture_int(other, "reign.reign") == picture_int(best, "reign.reign") &&
+            picture_int(other, "declaration.generation") >
+                picture_int(newest, "declaration.generation")) {
+            newest = other;
+        }
+    }
+    return newest;
+}
+
+static bool
+is_declared(const json_t *picture, const char *primary)
+{
+    return strcmp(picture_text(picture, "declaration.primary"), primary) == 0;
+}
+
 /* What is in force after our words, as a sentence. False when they were no news. */
 static bool
 tell_declaration(struct change *ch, const char *wanted, int64_t generation, char *out, size_t size)
 {
     struct answers answers;
-    const json_t *best = look(ch, &answers, false, false);
+    const json_t *best = newest_declaration(&answers, look(ch, &answers, false, false));
     bool is_news;
 
+    /* The majority that has answered first may not be the one that has taken the declaration. */
+    if (best != NULL && !is_declared(best, wanted)) {
+        answers_free(&answers);
+        client_sleep_ms(APPLIED_MS);
+        best = newest_declaration(&answers, look(ch, &answers, false, true));
+    }
     (void)snprintf(out, size, "declared: %s", wanted);
     if (best == NULL) {
         return true;
     }
     is_news = picture_int(best, "declaration.generation") != generation;
-    if (strcmp(picture_text(best, "declaration.primary"), wanted) != 0) {
+    if (!is_declared(best, wanted)) {
         (void)snprintf(out,
                        size,
                        "no change: this declaration was recorded before, or its number is lower "
@@ -516,6 +549,55 @@ word_risk(struct change *ch, const char *to, char *out, size_t size)
     }
 }
 
+/* Swarm runs a stack's job again on each node that returns, so a repetition is nobody's act. Every
+ * release's job passes --number, which is 0 unless HA_DECLARATION is used. */
+static bool
+is_stacks_job(const struct options *o)
+{
+    return getenv("HACTL_PLANNED") != NULL || (o->has_number && o->number == 0);
+}
+
+/* The deployment began beside a serving primary, or has ended before this task of its job. */
+static bool
+is_without_consent(void)
+{
+    const char *planned = getenv("HACTL_PLANNED");
+    const char *until = getenv("HACTL_CONSENT_UNTIL");
+
+    return (planned != NULL && planned[0] != 0) ||
+           (until != NULL && until[0] != 0 && time(NULL) > strtoll(until, NULL, 10));
+}
+
+/* A person names the declared primary again, and it has not taken over. */
+static bool
+repeats_open_wish(const struct options *o, const json_t *picture, const char *primary)
+{
+    const bool is_outdated =
+        o->number != 0 && o->number < (uint64_t)picture_int(picture, "declaration.number");
+    const bool is_answered = picture_int(picture, "declaration.acted_generation") ==
+                             picture_int(picture, "declaration.generation");
+
+    return !is_stacks_job(o) && !is_outdated && is_declared(picture, primary) &&
+           picture_int(picture, "reign.reign") != 0 &&
+           strcmp(picture_text(picture, "reign.holder"), primary) != 0 &&
+           (!is_answered || picture_head(picture)[0] == 0);
+}
+
+static enum exit_status
+post_patiently(struct change *ch, const char *primary, bool is_anew)
+{
+    for (;;) {
+        ch->is_planned |= is_without_consent();
+        const enum exit_status status = post_declaration(ch, primary, is_anew);
+
+        if (status == EXIT_YES || !ch->context->options.is_waiting || !has_time(ch) ||
+            (status != EXIT_UNREACHABLE && !is_young(ch))) {
+            return status;
+        }
+        client_sleep_ms(10 * LOOK_AGAIN_MS);
+    }
+}
+
 enum exit_status
 change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
 {
@@ -526,7 +608,6 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     char done[512] = "";
     char risk[400] = "";
     int64_t generation;
-    const char *planned = getenv("HACTL_PLANNED");
     enum exit_status status = change_init(&ch, c);
 
     if (status != EXIT_YES) {
@@ -538,18 +619,21 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
         return change_report(&ch, EXIT_UNREACHABLE, "");
     }
     change_resolve(best, c->options.words[0], primary);
-    generation = picture_int(best, "declaration.generation");
-    ch.is_planned = (planned != NULL && planned[0] != 0) || hears_primary(&ch, &answers);
+    const json_t *newest = newest_declaration(&answers, best);
+    const bool is_repeated = repeats_open_wish(&c->options, newest, primary);
+
+    generation = picture_int(newest, "declaration.generation");
+    ch.is_planned = is_without_consent() || hears_primary(&ch, &answers);
     const bool moves = picture_head(best)[0] != 0 && strcmp(picture_head(best), primary) != 0;
 
     answers_free(&answers);
     if (moves && ch.is_planned) {
         word_risk(&ch, primary, risk, sizeof risk);
     }
-    while ((status = post_declaration(&ch, primary, c->options.is_forced)) != EXIT_YES &&
-           c->options.is_waiting && has_time(&ch) &&
-           (status == EXIT_UNREACHABLE || is_young(&ch))) {
-        client_sleep_ms(10 * LOOK_AGAIN_MS);
+    status = post_patiently(&ch, primary, c->options.is_forced);
+    /* The log takes no repetition for a consent. Only the first request has --number. */
+    if (status == EXIT_YES && is_repeated && !ch.is_planned && !c->options.is_forced) {
+        status = post_patiently(&ch, primary, true);
     }
     if (status == EXIT_YES) {
         const bool is_news = tell_declaration(&ch, primary, generation, done, sizeof done);
@@ -559,7 +643,9 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
         if (status != EXIT_YES) {
             return status;
         }
-        status = c->options.is_waiting ? change_wait_open(&ch, primary, !is_news) : EXIT_YES;
+        if (c->options.is_waiting) {
+            status = change_wait_open(&ch, primary, !is_news && !is_repeated);
+        }
     }
     return change_report(&ch, status, done);
 }
