@@ -18,6 +18,7 @@ services:
       HA_NODE_LABELS: ${HA_NODE_LABELS:-}
       HA_MEMBERS: ${HA_MEMBERS:-}
       HACTL_PLANNED: ${HACTL_PLANNED:-}
+      HACTL_CONSENT_UNTIL: ${HACTL_CONSENT_UNTIL:-}
       HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:
