@@ -19,6 +19,9 @@ TESTS = {
     "failover from a hung server": ["integration postmaster_stopped"],
     "failover from a full disk": ["integration disk_full"],
     "failover by declaration": ["integration declared_policy_promotes_nobody_by_itself"],
+    "a boot decides nothing": [
+        "integration an_edited_file_is_no_consent_and_a_repeated_declaration_is_one",
+        "integration a_minimal_file_takes_the_policy_of_the_cluster"],
     "synchronous replication": ["integration sync_on_primary_dies"],
     "an orderly stop ahead of the standby": [
         "integration a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary"],

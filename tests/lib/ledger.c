@@ -111,7 +111,7 @@ void
 ledger_typed(struct ledger *ledger, const char *command, unsigned member, const char *printed)
 {
     static const char *const CONSENTS[] = {
-        "accept --force", "failover --force", "recover", "switchover", "deploy PRIMARY_IP"};
+        "accept --force", "failover --force", "recover", "switchover"};
     struct consent *consent = &ledger->consents[member];
 
     if (printed[0] == 0 || strstr(printed, "nothing") == printed ||

@@ -40,8 +40,8 @@ void ledger_acknowledged(struct ledger *ledger, const struct ledger_commit *comm
 /* That member was told to stop, and has ended in order, with no fault meanwhile. */
 void ledger_stopped(struct ledger *ledger, unsigned member);
 
-/* `command` is what follows "hactl", less the member; a deployment with another primary is "deploy
- * PRIMARY_IP". `printed` is what Hawser had said of its cost. */
+/* `command` is what follows "hactl", less the member. `printed` is what Hawser had said of its
+ * cost. */
 void ledger_typed(struct ledger *ledger, const char *command, unsigned member, const char *printed);
 
 /* That member has become the primary, and `has_row` reads its table. Returns NULL, or a sentence

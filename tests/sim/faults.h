@@ -120,6 +120,12 @@ struct sim *partial_new(uint64_t seed);
 /* False when something broke. Else all links are whole, and all machines are on their way back. */
 bool partial_run(struct sim *sim);
 
+/* ---- environments.c ---- */
+
+struct sim *environments_new(uint64_t seed);
+/* False when something broke. Else all machines are on their way back. */
+bool environments_run(struct sim *sim);
+
 /* ---- meddler.c ---- */
 
 /* One verb, setting, tag or deployment that is no consent. No agent may be frozen. */

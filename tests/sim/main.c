@@ -12,6 +12,7 @@
  *   sim --drills ...                          of three machines, where commits are at stake
  *   sim --storage ...                         in which one member's disk goes back in time
  *   sim --partial ...                         with faults of links and ports that stay
+ *   sim --environments ...                    in which members boot with old or minimal files
  *   sim --short-lease ...                     any of these, with HA_SHORT_LEASE_MS=500
  */
 #include <errno.h>
@@ -52,6 +53,7 @@ struct options {
     bool is_drill;
     bool has_bad_storage;
     bool is_partial;
+    bool has_own_files;
     bool has_short_lease;
     unsigned stop_after;
     bool without[SIM_PLAN_MAX];
@@ -165,6 +167,9 @@ world_of(const struct options *o, uint64_t seed)
     if (o->is_partial) {
         return partial_new(seed);
     }
+    if (o->has_own_files) {
+        return environments_new(seed);
+    }
     return o->is_drill ? drills_new(seed)
                        : sim_new(seed, o->faults_ms, o->is_mixed, has_readers, o->has_site);
 }
@@ -178,6 +183,9 @@ run_faults(const struct options *o, struct sim *sim, int64_t end)
     }
     if (o->is_partial) {
         return partial_run(sim);
+    }
+    if (o->has_own_files) {
+        return environments_run(sim);
     }
     return o->is_drill ? drills_run(sim) : o->has_site ? site_run(sim, end) : sim_run(sim, end);
 }
@@ -363,6 +371,7 @@ run_many(const struct options *o, struct result *r)
                    : o->is_partial      ? " --partial"
                    : o->is_drill        ? " --drills"
                    : o->has_bad_storage ? " --storage"
+                   : o->has_own_files   ? " --environments"
                                         : "",
                    o->has_short_lease ? " --short-lease" : "");
             (void)fflush(stdout);
@@ -461,6 +470,8 @@ parse(struct options *o, int argc, char **argv)
             o->is_drill = true;
         } else if (strcmp(argv[i], "--storage") == 0) {
             o->has_bad_storage = true;
+        } else if (strcmp(argv[i], "--environments") == 0) {
+            o->has_own_files = true;
         } else if (strcmp(argv[i], "--short-lease") == 0) {
             o->has_short_lease = true;
         } else if (strcmp(argv[i], "--quiet") == 0) {

@@ -25,8 +25,7 @@ static struct {
     uint64_t shown_era;
     bool is_synchronous;
     const char *naming[SIM_NODES_MAX]; /* a command for that member, still on its way */
-    char primary_ip[SIM_NODES_MAX][HA_ADDRESS_MAX];
-    int64_t changed_at; /* an agent started or ended */
+    int64_t changed_at;                /* an agent started or ended */
     int64_t killed_at;
     int64_t signalled_at[SIM_NODES_MAX]; /* SIGTERM, in calm times; else 0 */
 } seen;
@@ -168,7 +167,7 @@ note_request(struct sim_node *n, const struct event *e)
     }
 }
 
-/* A deployment takes its time, and so may a command: either one counts when the status shows it. */
+/* A command may take its time, and counts when the status shows it. */
 static void
 note_settings(struct sim *sim, const struct state *s, uint64_t index)
 {
@@ -223,13 +222,7 @@ on_event(struct sim_node *n, const struct event *e)
 static void
 on_boot(struct sim_node *n)
 {
-    const char *primary = n->config.declaration.primary;
-
     seen.changed_at = n->sim->now;
-    if (strcmp(seen.primary_ip[n->self], primary) != 0) {
-        seen.naming[sim_node_at(n->sim, primary)->self] = "deploy PRIMARY_IP";
-        memcpy(seen.primary_ip[n->self], primary, HA_ADDRESS_MAX);
-    }
 }
 
 static void

@@ -570,7 +570,8 @@ agent_boot(struct sim_node *n)
     int rc;
 
     REQUIRE(remembered != NULL, "there is memory for a test");
-    if (n->sim->is_member[n->self] && !n->is_gone) { /* others keep the environment they had */
+    /* The others keep the environment that they had. */
+    if (n->sim->is_member[n->self] && !n->is_gone && !n->has_own_file) {
         n->config.declaration = n->sim->declaration;
     }
     if (n->is_on || n->is_gone || !n->is_wanted || n->config.declaration.n_members == 0) {

@@ -308,6 +308,7 @@ struct sim_node {
     bool is_disk_low;     /* of its PostgreSQL */
     bool has_canary;      /* else a test says what is observed of its server */
     bool is_gone;         /* off until the cluster has a primary without it */
+    bool has_own_file;    /* a boot does not get the world's declaration */
     int64_t start_us;     /* its next start as a standby takes so much longer */
     bool is_vetoing;      /* its pre_promote hook says no, */
     bool is_aside;        /* and so it counts as nofailover */
