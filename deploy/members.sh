@@ -30,7 +30,7 @@ sorted() {
 changes_declaration() {
     local name
     for name in HA_FAILOVER HA_LEASE_MS HA_MAX_LAG HA_SYNC HA_SYNC_COUNT; do
-        [ "${running[$name]:-}" = "${!name:-}" ] || return 0
+        [ "${running[$name]:-}" = "${!name:-${preset[$name]:-}}" ] || return 0
     done
     return 1
 }

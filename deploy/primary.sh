@@ -99,8 +99,8 @@ tell_cluster() {
     local name key wanted
     for name in FAILOVER SYNC; do
         key=declaration.${name,,} name=HA_$name
-        wanted=${!name:-}
-        [[ -z $wanted || ${seen[$key]:-${wanted,,}} = "${wanted,,}" ]] ||
+        wanted=${!name:-${preset[$name]:-}}
+        [ "${seen[$key]:-${wanted,,}}" = "${wanted,,}" ] ||
             say "note: $(with_line "$name=$wanted"), but the cluster has ${seen[$key]}. If that outlasts the update," \
                 "a setting overrides the file: hactl settings unset $name" >&2
     done

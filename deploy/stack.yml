@@ -40,10 +40,10 @@ services:
       HA_SERVER_ENV: ${HA_SERVER_ENV:-}
       HA_LOCAL_AUTH: ${HA_LOCAL_AUTH:-}
       HA_POSTGRES_LOG: ${HA_POSTGRES_LOG:-}
-      HA_FAILOVER: ${HA_FAILOVER:-}
-      HA_LEASE_MS: ${HA_LEASE_MS:-}
+      HA_FAILOVER: ${HA_FAILOVER:-declared}
+      HA_LEASE_MS: ${HA_LEASE_MS:-2000}
       HA_SHORT_LEASE_MS: ${HA_SHORT_LEASE_MS:-}
-      HA_MAX_LAG: ${HA_MAX_LAG:-}
+      HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
       HA_LAST_MILE: ${HA_LAST_MILE:-}
       HA_LAST_MILE_MS: ${HA_LAST_MILE_MS:-}
       HA_STANDBY_READS: ${HA_STANDBY_READS:-}
@@ -68,7 +68,7 @@ services:
       HA_SLOT_TTL: ${HA_SLOT_TTL:-}
       HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
       HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
-      HA_SYNC: ${HA_SYNC:-}
+      HA_SYNC: ${HA_SYNC:-off}
       HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
       HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
       HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret

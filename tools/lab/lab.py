@@ -32,7 +32,7 @@ PSQL_NO_SESSION = 2  # its exit status when there was no session, or it broke
 BIN = os.path.dirname(PSQL)
 PG_MAJOR = int(BIN.split("/")[-2]) if BIN else 0  # what an agent finds here, too
 DATABASE, WITNESS = shipped.environment("database"), shipped.environment("witness")
-FAILOVER, LEASE_MS = DATABASE["HA_FAILOVER"], int(DATABASE.get("HA_LEASE_MS", 2000))
+FAILOVER, LEASE_MS = DATABASE["HA_FAILOVER"], int(DATABASE["HA_LEASE_MS"])
 PF_EXITING = 4  # among the flags of /proc/PID/stat
 
 # Each secret's variable, and its file, which is named as in deploy/stack.yml.

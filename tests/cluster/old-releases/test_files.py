@@ -24,9 +24,6 @@ ELSEWHERE = re.compile(r"\w+_(FILE|DIR|IPS|SCRIPTS|HOOKS|NODE)$|VIP_|POSTGRES_HO
 APART = ("STANDBY_OF", "HA_SOURCE_", "HA_RESTORE_")
 S3 = {"PGBACKREST_REPO1_S3_ENDPOINT": "s3.example.org", "PGBACKREST_REPO1_S3_REGION": "eu"}
 UNUSED = {("pgpool", "HA_PEER_PORT", "7420")}  # a gateway is no peer
-# The agents' own defaults. In the stack they would undo what the cluster has.
-DEFAULTS = {"HA_FAILOVER": "declared", "HA_LEASE_MS": "2000", "HA_MAX_LAG": "16MB",
-            "HA_SYNC": "off"}
 
 
 def assignments(text, before=" *"):
@@ -117,8 +114,6 @@ def compare(commit, tree, lines, env_py=""):
                 let_run(old, "inv" if env_py else lines["STACK"], place)
             new = resolved(render(ROOT, place, [*words, "--print"]))
             lost = set(facts(old)) - set(facts(new)) - UNUSED
-            lost -= {(service, *pair) for service in ("database", "witness")
-                     for pair in DEFAULTS.items() if pair[0] not in lines}
             if lines.get("PGPOOL_DEPLOY_MODE") != "global":
                 lost -= {("pgpool", "PGPOOL_NUM_INIT_CHILDREN", "32")}  # a single gateway has 40
             assert not lost, f"{lost} with {lines}; the stack runs: {is_running}"

@@ -18,8 +18,8 @@ def cluster(leader, silent=None, **more):
 
 
 def a_repeated_file_brings_its_primary_back_by_a_switchover():
-    got, said = hawser_on_a_swarm(f"{TWO}HA_FAILOVER=declared\n", "deploy", **RUNNING,
-                                  JSON=cluster(2), AFTER=cluster(2), MOVED=cluster(1))
+    got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), AFTER=cluster(2),
+                                  MOVED=cluster(1))
     yield from (f"there is no {wanted!r}: {got}: {said[-900:]}" for wanted in (
         SWITCHOVER, "primary 192.0.2.11, replicas 192.0.2.12, failover auto\n", "planned: 1",
         "hactl settings unset HA_FAILOVER", "the primary accepts writes")
