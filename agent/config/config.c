@@ -408,6 +408,10 @@ note_environment(struct config *out)
     for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
         out->core.unset |= config_env(pin_variable(pin)) == NULL ? PIN_BIT(pin) : 0;
     }
+    /* A mode without a count asks for the safe count, and no value says that. */
+    if ((out->core.unset & PIN_BIT(PIN_SYNC)) == 0) {
+        out->core.unset &= (uint8_t)~PINS_OF_SYNC;
+    }
     out->core.is_fresh_by_env = out->core.has_fresh_reads;
     out->core.is_unfenced = out->is_fence_off;
 }
