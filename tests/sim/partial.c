@@ -175,16 +175,20 @@ heal_a_majority(struct sim *sim)
     heal(sim, members);
 }
 
-/* A port that is closed to all members is closed to clients too. */
+/* A port that is closed to all members is closed to clients too. Only a standby that the primary
+ * hears can report that. */
 static bool
 is_open_to_clients(const struct sim *sim, unsigned i)
 {
+    bool is_reported = false;
+
     for (unsigned k = 0; k < sim->n; k++) {
         if (k != i && !sim->is_postgres_shut[k][i]) {
             return true;
         }
+        is_reported |= k != i && is_database(sim, k) && sim_reaches_agent(sim, k, i);
     }
-    return false;
+    return !is_reported;
 }
 
 /* Under such a policy no fault of the network needs a person. */
