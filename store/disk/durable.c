@@ -141,16 +141,13 @@ durable_load(struct fs *fs, const char *dir, struct durable *out, struct err *er
 }
 
 int
-durable_discard_rest(struct fs *fs, const char *dir, const struct durable *record, struct err *err)
+durable_discard_log(struct fs *fs, const char *dir, struct err *err)
 {
     static const char *const NAMES[] = {
         LOG_FILE_NAME, LOG_SNAPSHOT_NAME, LOG_VOTE_NAME, "state", DOCUMENT_FILE_NAME};
     char path[FS_PATH_MAX];
     int rc = HA_OK;
 
-    if (record->id != 0 || record->cluster_id == 0) {
-        return HA_OK;
-    }
     for (size_t i = 0; rc == HA_OK && i < HA_COUNT_OF(NAMES); i++) {
         rc = fs_path(path, dir, NAMES[i], err);
         if (rc == HA_OK) {
@@ -159,6 +156,12 @@ durable_discard_rest(struct fs *fs, const char *dir, const struct durable *recor
         }
     }
     return rc == HA_OK ? fs->sync_dir(fs, dir, err) : rc;
+}
+
+int
+durable_discard_rest(struct fs *fs, const char *dir, const struct durable *record, struct err *err)
+{
+    return record->id != 0 || record->cluster_id == 0 ? HA_OK : durable_discard_log(fs, dir, err);
 }
 
 int

@@ -53,4 +53,7 @@ int durable_discard_rest(struct fs *fs,
                          const struct durable *record,
                          struct err *err) HA_MUST_CHECK;
 
+/* The same for any record. */
+int durable_discard_log(struct fs *fs, const char *dir, struct err *err) HA_MUST_CHECK;
+
 #endif

@@ -147,6 +147,7 @@ unit_tests = {
   'store/history': [store_dep, golden_dep, declare_dependency(sources: 'fuzz/story.c')],
   'store/lock': [store_disk_dep],
   'store/members': [store_dep],
+  'store/move': [store_dep],
   'store/snapshot': [store_dep],
   'store/state_check': [store_dep],
   'store/store_log': [log_script_dep, fs_mem_dep],
