@@ -111,7 +111,7 @@ find_server(const struct raft_node *node, uint64_t id)
 }
 
 /*
- * An id belongs to one address for ever. One that is not in the configuration is heard only while
+ * An id has one address while Raft runs. One that is not in the configuration is heard only while
  * that has no leader: a member that was away learns from such a sender who belongs to the group
  * now, and its vote may be the one that the group needs. A member without any configuration has
  * nothing to compare.
