@@ -21,6 +21,12 @@
 
 /* ---- what a type cannot say ---- */
 
+static int
+read_cluster_id(struct config *out, struct err *err)
+{
+    return config_parse_cluster_id("HA_CLUSTER_ID", out->cluster_id, &out->core.cluster_id, err);
+}
+
 /* The stack passes STACK and not a default for HA_SCOPE, which an earlier image would refuse. */
 static int
 read_scope(struct config *out, struct err *err)

@@ -146,6 +146,9 @@ struct config {
     char settings_path[CONFIG_PATH_MAX]; /* HA_SETTINGS_FILE; "" = none */
     struct config_file file;
 
+    char cluster_id[HA_NAME_MAX];       /* HA_CLUSTER_ID, as it was typed */
+    char cluster_file[CONFIG_PATH_MAX]; /* "" = none */
+
     char state_dir[CONFIG_PATH_MAX];
     char run_dir[CONFIG_PATH_MAX];
     uint8_t log_level;  /* enum log_level */

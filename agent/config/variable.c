@@ -236,3 +236,19 @@ variable_find(const struct config_variable *table, const char *name, size_t len)
     }
     return NULL;
 }
+
+int
+config_parse_cluster_id(const char *name, const char *value, uint64_t *out, struct err *err)
+{
+    const size_t len = strspn(value, "0123456789abcdefABCDEF");
+
+    *out = strtoull(value, NULL, 16);
+    if (value[0] == 0 || (len == 16 && value[len] == 0 && *out != 0)) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "%s=%.40s: allowed: the 16 digits of `Cluster ID` in hactl status --verbose",
+                   name,
+                   value);
+}

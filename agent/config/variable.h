@@ -125,6 +125,10 @@ int config_parse_number(const char *name,
 /* "0", or a number with s, min, h or d. False for anything else, and beyond `max_s`. */
 bool config_parse_seconds(const char *value, uint32_t max_s, uint32_t *out_s);
 
+/* A cluster's ID, as hactl status --verbose shows it; "" gives 0. */
+int config_parse_cluster_id(const char *name, const char *value, uint64_t *out, struct err *err)
+    HA_MUST_CHECK;
+
 /* One of the words in `choices`, which has ", " between them; its index. */
 int config_parse_choice(const char *name,
                         const char *value,

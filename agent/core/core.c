@@ -23,6 +23,7 @@
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/machines.h"
 #include "agent/core/membership/links.h"
+#include "agent/core/membership/other_cluster.h"
 #include "agent/core/membership/rules_admission.h"
 #include "agent/core/membership/rules_declare.h"
 #include "agent/core/membership/rules_double.h"
@@ -257,6 +258,7 @@ on_message(struct core *core, struct effect_list *fx, const struct event *event)
     const struct message *m = event->message.message;
     const char *from = event->message.from;
 
+    other_cluster_on_message(core, fx, event);
     if (admission_refuses(core, fx, event) || double_speaks(core, fx, event)) {
         return;
     }

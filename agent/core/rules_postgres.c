@@ -232,7 +232,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
         return;
     }
     if (core_self(core) == NULL) {
-        if (core->durable.id != 0) {
+        if (core->durable.id != 0 && !core->config.awaits_move) {
             core_explain(core, fx, RULE_MEMBERS_UNKNOWN);
         }
         return;

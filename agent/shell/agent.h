@@ -164,12 +164,16 @@ struct agent {
     struct consensus *consensus;
     struct effect raft_again; /* how it is started when the one before is closed */
     struct postgres *postgres;
-    struct agent_document *document; /* document.c */
-    struct agent_edit *edit;         /* document_edit.c; NULL = none is under way */
-    struct agent_schedule *schedule; /* schedule.c */
-    struct agent_diverged *diverged; /* diverged.c */
-    uint32_t n_slot_losses;          /* that were announced */
-    struct agent_backup *backup;     /* backup.c */
+    struct agent_document *document;  /* document.c */
+    struct agent_edit *edit;          /* document_edit.c; NULL = none is under way */
+    struct agent_schedule *schedule;  /* schedule.c */
+    struct agent_diverged *diverged;  /* diverged.c */
+    struct raft_offline *waiting_log; /* move_disk.c; NULL unless the core awaits a move */
+    bool restarts_for_move;           /* move_http.c */
+    struct offload cluster_file_work; /* cluster_file.c, */
+    uint64_t cluster_file_id;         /* and what it writes; 0 = nothing yet */
+    uint32_t n_slot_losses;           /* that were announced */
+    struct agent_backup *backup;      /* backup.c */
     struct api_cache pages;
     struct api_figures figures;
     struct gateways *gateways; /* NULL without PGPOOL_HOSTS */

@@ -8,6 +8,7 @@
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/membership/certificates.h"
+#include "agent/shell/membership/cluster_file.h"
 #include "agent/shell/membership/death.h"
 #include "agent/shell/settings/document.h"
 #include "raft/node.h"
@@ -55,7 +56,7 @@ admits(void *data, const char *address)
 {
     const struct agent *agent = data;
 
-    return guides_may_call(&agent->core, address);
+    return !agent->core.config.awaits_move && guides_may_call(&agent->core, address);
 }
 
 /* Nothing else from an unlisted caller reaches the core or Raft. */
@@ -155,6 +156,7 @@ on_state(void *data, const struct state *state, uint64_t index)
     agent_certificates_follow_level(agent, state); /* before the step connects to anybody */
     agent_event(agent, &e);
     agent_remember_state(agent, state, index);
+    cluster_file_follow(agent);
     agent_document_follow(agent);
     agent->n_shunned = admission_count_expelled(state) > 0 ? SIZE_MAX : 0; /* to be counted */
     agent_follow_members(agent);

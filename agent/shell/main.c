@@ -24,8 +24,10 @@
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/membership/certificates.h"
+#include "agent/shell/membership/cluster_file.h"
 #include "agent/shell/membership/death.h"
 #include "agent/shell/membership/link.h"
+#include "agent/shell/membership/move_disk.h"
 #include "agent/shell/membership/self.h"
 #include "agent/shell/membership/self_search.h"
 #include "agent/shell/place.h"
@@ -227,7 +229,15 @@ start_core(struct agent *agent, struct err *err)
     int rc = load_memory(agent, &durable, err);
 
     if (rc == HA_OK) {
-        rc = state_cache_load(fs_posix(), agent->config.state_dir, &remembered, &index, err);
+        rc = cluster_file_load(&agent->config, &durable, err);
+    }
+    if (rc == HA_OK) {
+        rc = move_at_start(agent, &durable, err);
+    }
+    if (rc == HA_OK) {
+        rc = agent->config.core.awaits_move
+                 ? HA_ENOTFOUND
+                 : state_cache_load(fs_posix(), agent->config.state_dir, &remembered, &index, err);
     }
     if (rc == HA_EVERSION) {
         agent->exit_status = AGENT_EXIT_LEVEL;
@@ -458,10 +468,10 @@ health(void)
 
 /* Reads what a start would read of the state directory, and writes nothing. */
 static int
-check_state(const struct config *config, struct err *err)
+check_state(struct config *config, struct err *err)
 {
     static struct state remembered;
-    struct durable durable;
+    struct durable durable = {0};
     uint64_t index;
     int rc = first_release_check(fs_posix(), config->state_dir, err);
 
@@ -470,6 +480,9 @@ check_state(const struct config *config, struct err *err)
     }
     rc = durable_load(fs_posix(), config->state_dir, &durable, err);
     if (rc == HA_OK || rc == HA_ENOTFOUND) {
+        rc = cluster_file_load(config, &durable, err);
+    }
+    if (rc == HA_OK) {
         rc = state_cache_load(fs_posix(), config->state_dir, &remembered, &index, err);
     }
     return rc == HA_ENOTFOUND ? HA_OK : rc;
@@ -595,5 +608,5 @@ main(int argc, char **argv)
     audit_close(&agent);
     config_wipe(&agent.config);
     log_stop();
-    return agent.is_again ? begin_again(&agent, argv) : status;
+    return agent.is_again || agent.restarts_for_move ? begin_again(&agent, argv) : status;
 }

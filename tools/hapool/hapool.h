@@ -33,6 +33,7 @@ struct hapool_config {
     /* By Pgpool's number. Those of the environment are sorted; who joined later stands behind. */
     char nodes[HAPOOL_NODES_MAX][HAPOOL_ADDRESS_MAX];
     unsigned n_nodes;
+    char cluster_id[HAPOOL_NAME_MAX]; /* HA_CLUSTER_ID, in the agents' spelling; "" = not set */
     uint16_t port_database;
     uint16_t port_http;        /* of the agents */
     struct secrets secrets;    /* those that the driver wants */
@@ -102,6 +103,7 @@ struct hapool_fact {
     bool has_left[HAPOOL_NODES_MAX];     /* it is no member, so the agents say nothing of it */
     bool is_unheard[HAPOOL_NODES_MAX];   /* this gateway has not reached its agent for some time */
     uint64_t drain_id[HAPOOL_NODES_MAX]; /* its agent asks for its readers to leave; 0 = no */
+    uint32_t foreign;                    /* a bit for each node that is another cluster's */
     uint64_t led_term;                   /* of who leads Raft and said so; 0 = nobody did */
     uint8_t reach;                       /* enum hapool_reach, by its word */
     uint64_t level;                      /* in force */

@@ -18,6 +18,7 @@
 #include "agent/core/advice/standstill.h"
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/membership/links.h"
+#include "agent/core/membership/other_cluster.h"
 #include "store/state/admission.h"
 #include "store/state/sync.h"
 
@@ -578,10 +579,26 @@ put_admission(struct metrics_page *page, const struct core *core)
 {
     const struct declaration *d = &core->state.declaration;
     size_t n = 0;
+    size_t n_foreign = 0;
 
     for (size_t i = 0; i < d->n_members; i++) {
         n += admission_is_expelled(&core->state, d->members[i].address);
     }
+    for (size_t i = 0; i < core->n_peers; i++) {
+        n_foreign += other_cluster_is_at(core, &core->peers[i]);
+    }
+    metrics_gauge(page,
+                  "hawser_other_cluster_agents",
+                  "Agents of another cluster that speak to this one.",
+                  n_foreign);
+    metrics_gauge(page,
+                  "hawser_awaits_cluster",
+                  "1 while this node is empty, and waits for the cluster that it has had.",
+                  core->rule == RULE_AWAITS_OWN_CLUSTER);
+    metrics_gauge(page,
+                  "hawser_awaits_move",
+                  "1 while this agent waits for hactl members move.",
+                  core->config.awaits_move);
     metrics_gauge(page, "hawser_members_expelled", "Declared addresses that are expelled.", n);
     metrics_counter(page,
                     "hawser_false_claims_total",

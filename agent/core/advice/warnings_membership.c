@@ -5,6 +5,7 @@
 
 #include "agent/core/io/rules.h"
 #include "agent/core/membership/links.h"
+#include "agent/core/membership/other_cluster.h"
 #include "agent/core/membership/succession.h"
 #include "base/manual.h"
 #include "store/state/admission.h"
@@ -191,12 +192,46 @@ add_refused(const struct warning_sink *sink)
     }
 }
 
+/* These agents have no cluster, so no other member tells of them. Of a move, hactl tells once. */
+static void
+add_own_wait(const struct warning_sink *sink)
+{
+    const struct core *core = sink->picture->core;
+
+    if (core->rule == RULE_AWAITS_MOVE || core->rule == RULE_AWAITS_OWN_CLUSTER) {
+        warn(sink,
+             (struct warning){.address = core->config.address,
+                              .rule = core->rule,
+                              .flag = core->config.awaits_move ? NULL : "is_local"},
+             "%s",
+             core->why);
+    }
+}
+
+static void
+add_other_clusters(const struct warning_sink *sink)
+{
+    const struct core *core = sink->picture->core;
+
+    for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
+        if (other_cluster_is_at(core, p)) {
+            warn(sink,
+                 (struct warning){
+                     .code = "other_cluster", .address = p->address, .rule = RULE_OTHER_CLUSTER},
+                 "it belongs to another cluster, %016llx",
+                 (unsigned long long)p->other_cluster);
+        }
+    }
+}
+
 void
 warnings_of_membership(const struct warning_sink *sink)
 {
     const struct picture *p = sink->picture;
     const struct state *s = &p->core->state;
 
+    add_other_clusters(sink);
+    add_own_wait(sink);
     for (size_t i = 0; s->cluster_id != 0 && i < s->declaration.n_members; i++) {
         const char *address = s->declaration.members[i].address;
         const struct picture_member *m = picture_member_at(p, address);

@@ -36,6 +36,13 @@ known_at(const struct state *s, const char *address)
     return m;
 }
 
+/* The deployment has had a cluster, and nothing shows that an operator has removed it. */
+static bool
+is_bound(const struct core *core)
+{
+    return core->config.cluster_id != 0 && !core->config.may_start_over;
+}
+
 /* While Raft counts on its vote, it must not forget that it has one. */
 static bool
 may_be_server(const struct core *core, uint64_t id)
@@ -62,7 +69,8 @@ found_on_probe(struct core *core,
     m.probe_answer.cluster_id = core->state.cluster_id;
     m.probe_answer.nonce = core->durable.nonce;
     m.probe_answer.digest = declaration_digest(&core->config.declaration);
-    m.probe_answer.is_empty = core->durable.id == 0 && core->durable.cluster_id == 0;
+    m.probe_answer.is_empty =
+        core->durable.id == 0 && core->durable.cluster_id == 0 && !is_bound(core);
     m.probe_answer.is_bootstrapped = core->durable.is_bootstrapped;
     m.probe_answer.founded = core->durable.founded;
     m.probe_answer.your_nonce = core_founder_nonce(core, from);
@@ -127,12 +135,14 @@ is_too_old(struct core *core, struct effect_list *fx)
 static bool
 join_if_registered(struct core *core, struct effect_list *fx)
 {
+    const uint64_t own = is_bound(core) ? core->config.cluster_id : core->durable.cluster_id;
+
     for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
 
         if (found_has_answered(core, p) && p->answer.cluster_id != 0 &&
-            (core->durable.cluster_id == 0 || core->durable.cluster_id == p->answer.cluster_id) &&
-            p->answer.era >= core->durable.era && p->answer.your_nonce == core->durable.nonce) {
+            (own == 0 || own == p->answer.cluster_id) && p->answer.era >= core->durable.era &&
+            p->answer.your_nonce == core->durable.nonce) {
             /* It forgets the promises of another era, so they must have run out. */
             if (p->answer.era == core->durable.era ||
                 (mono_reached(core->now, core->promise.quiet_until) && !core->is_persisting)) {
@@ -202,13 +212,36 @@ find_claimant(const struct core *core)
     return NULL;
 }
 
+/* A peer of the cluster that the deployment remembers. */
+static const struct peer_view *
+find_own_cluster(const struct core *core)
+{
+    for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
+        if (found_has_answered(core, p) && p->answer.cluster_id == core->config.cluster_id) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+static void
+explain_own_cluster(struct core *core, struct effect_list *fx)
+{
+    core_explain(core, fx, RULE_AWAITS_OWN_CLUSTER, (unsigned long long)core->config.cluster_id);
+}
+
 static bool
 may_found(struct core *core, struct effect_list *fx)
 {
     const struct peer_view *claimant = find_claimant(core);
+    const struct peer_view *own = find_own_cluster(core);
 
     if (core->durable.cluster_id != 0) { /* its data are a cluster's that lives elsewhere */
         core_explain(core, fx, RULE_AWAITS_DECLARATION);
+    } else if (is_bound(core) && own != NULL) {
+        core_explain(core, fx, RULE_AWAITS_REGISTRATION, own->address);
+    } else if (is_bound(core)) {
+        explain_own_cluster(core, fx);
     } else if (core->config.is_joining) {
         core_explain(core, fx, RULE_ONLY_JOINS);
     } else if (core_is_reader(core)) {
@@ -243,6 +276,24 @@ may_be_first(struct core *core, struct effect_list *fx, const struct durable *fo
         return false;
     }
     return true;
+}
+
+/* A remembered cluster is gone only when all members are empty: a silent one may have its data.
+ * `apart` is a peer that is not empty, or NULL. */
+static bool
+awaits_remembered(struct core *core,
+                  struct effect_list *fx,
+                  const struct peer_view *apart,
+                  unsigned n_empty)
+{
+    const bool does = core->config.cluster_id != 0 &&
+                      n_empty < core->config.declaration.n_members &&
+                      (apart == NULL || apart->answer.cluster_id == 0);
+
+    if (does) {
+        explain_own_cluster(core, fx);
+    }
+    return does;
 }
 
 /* Founds when a majority of the declared voters is empty and declares the same. */
@@ -285,6 +336,9 @@ found_if_majority(struct core *core, struct effect_list *fx)
         n_empty++;
         memcpy(founded.founders[founded.n_founders].address, p->address, sizeof p->address);
         founded.founders[founded.n_founders++].nonce = p->answer.nonce;
+    }
+    if (awaits_remembered(core, fx, apart, n_empty + n_readers + n_other)) {
+        return;
     }
     if (apart != NULL && !is_counted) {
         explain_apart(core, fx, apart);
@@ -345,6 +399,10 @@ found_start_raft(struct core *core, struct effect_list *fx)
 void
 rules_found(struct core *core, struct effect_list *fx)
 {
+    if (core->config.awaits_move) {
+        core_explain(core, fx, RULE_AWAITS_MOVE);
+        return;
+    }
     if (core->durable.id == 0 && !core->is_forgetting) {
         if (mono_sub(core->now, core->status_at) >= STATUS_EVERY_MS || core->status_at.ms == 0) {
             found_ask(core, fx, "");

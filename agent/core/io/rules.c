@@ -52,6 +52,8 @@ rule_waits_for_operator(uint16_t rule)
         RULE_LOG_TAKES_NOTHING,
         RULE_RECOVERY_HANGS,
         RULE_TOO_OLD,
+        RULE_AWAITS_MOVE,
+        RULE_AWAITS_OWN_CLUSTER,
         RULE_FOUNDER_UNREADABLE,
         RULE_DATA_ELSEWHERE,
         RULE_DATA_OUTSIDE_PGDATA,

@@ -102,6 +102,17 @@ peer_note_unknown(struct core *core, const char *address)
 }
 
 void
+peer_note_other_cluster(struct core *core, const char *address, uint64_t cluster_id)
+{
+    struct peer_view *p = core_peer_at(core, address);
+
+    if (p != NULL) {
+        p->other_cluster = cluster_id;
+        p->other_cluster_at = core->now;
+    }
+}
+
+void
 peer_note_death(struct core *core, const char *address)
 {
     struct peer_view *p = core_peer_at(core, address);

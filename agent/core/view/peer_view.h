@@ -33,6 +33,8 @@ struct peer_view {
     uint64_t nonce;       /* of the member itself, as it spoke last, and from where */
     struct mono spoke_at;
     char source[HA_ADDRESS_MAX];
+    uint64_t other_cluster; /* that the agent there has named last, and when: other_cluster.h */
+    struct mono other_cluster_at;
     /* Another agent that calls itself by this address: rules_double.c. */
     struct {
         bool is_sure; /* the member spoke again after it */
@@ -53,6 +55,9 @@ void peer_note_status(struct core *core, const char *address, const struct statu
 void peer_note_probe(struct core *core, const char *address, const struct probe *probe);
 void peer_note_answer(struct core *core, const char *address, const struct probe_answer *answer);
 void peer_note_unknown(struct core *core, const char *address);
+
+/* The agent there belongs to that cluster, which is not this member's. */
+void peer_note_other_cluster(struct core *core, const char *address, uint64_t cluster_id);
 
 /* The agent there is proven dead. */
 void peer_note_death(struct core *core, const char *address);

@@ -79,6 +79,9 @@ struct core_config {
     uint64_t majors;         /* bit N: it can start again with the programs of PostgreSQL N */
     struct member_key key;   /* own */
     bool is_joining;         /* HA_JOIN: it founds no cluster */
+    uint64_t cluster_id;     /* that the deployment remembers; 0 = none */
+    bool may_start_over;     /* that cluster counts as gone when all members are empty */
+    bool awaits_move;        /* no state was loaded, and nobody is heard: hactl members move */
     bool is_standby_of;      /* STANDBY_OF: a cluster without data begins by following */
     bool has_other_site;     /* that, or HA_OTHER_SITE, has addresses */
     bool is_nofailover;

@@ -30,6 +30,7 @@
 #include "agent/shell/http/watch.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/membership/certificates.h"
+#include "agent/shell/membership/move_http.h"
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings/declared.h"
 #include "agent/shell/settings/document.h"

@@ -15,7 +15,9 @@ agent_identity_load(struct agent *agent, uint64_t nonce, struct err *err)
         rc = err_set(err, HA_EFAILED, "OpenSSL cannot make an Ed25519 key");
     }
     key_wipe(key, sizeof key);
-    return rc == HA_OK ? identity_keep_address(c->state_dir, c->core.address, err) : rc;
+    return rc == HA_OK && !c->core.awaits_move
+               ? identity_keep_address(c->state_dir, c->core.address, err)
+               : rc;
 }
 
 int

@@ -58,6 +58,9 @@ agent_follow_members(struct agent *agent)
     const char *addresses[HA_COUNT_OF(agent->members)];
     size_t n_databases = 0;
 
+    if (agent->core.config.awaits_move) {
+        return; /* the link stays silent, and takes no call */
+    }
     agent->n_members = 0;
     /* Those that are on their way out too: until that is settled a reign is opened with their word
      * as well. And those that are declared: they ask before they are members. */

@@ -7,6 +7,7 @@
 #include "agent/shell/membership/identity.h"
 #include "agent/shell/membership/self.h"
 #include "base/system/clock.h"
+#include "store/disk/durable.h"
 
 #define WAIT_SAID_MS 15000 /* "it waits" is said so often */
 #define WHY_LOOKING "this agent looks for its own address among the listed ones"
@@ -52,6 +53,18 @@ check_published(const struct config *config, size_t index, const char *why, stru
     return HA_OK;
 }
 
+/* Such a member may take another address without being fooled by a relay: it serves nothing there
+ * until an operator has confirmed the move. */
+static bool
+is_recorded(const struct config *config, const char *address)
+{
+    static struct state state;
+    uint64_t index;
+
+    return state_cache_load(fs_posix(), config->state_dir, &state, &index, NULL) == HA_OK &&
+           state_member_at(&state, address) != NULL;
+}
+
 /* Who this is, asked once; others are told `why` meanwhile. */
 static int
 ask_self_once(const struct config *config,
@@ -63,17 +76,21 @@ ask_self_once(const struct config *config,
 {
     char kept[HA_ADDRESS_MAX];
     int rc = identity_read_address(config->state_dir, kept, err);
-    const struct self_question question = {.listen = config->listen,
-                                           .port = config->port_http,
-                                           .port_http = config->port_http,
-                                           .addresses = addresses,
-                                           .n = n,
-                                           .kept = kept[0] != 0 ? kept : NULL,
-                                           .why = why};
+    struct self_question question = {.listen = config->listen,
+                                     .port = config->port_http,
+                                     .port_http = config->port_http,
+                                     .addresses = addresses,
+                                     .n = n,
+                                     .kept = kept[0] != 0 ? kept : NULL,
+                                     .why = why};
     char listed[HA_MEMBERS_MAX * HA_ADDRESS_MAX] = "";
 
     if (rc == HA_OK) {
         rc = self_ask(&question, index, err);
+    }
+    if (rc == HA_EREFUSED && question.kept != NULL && is_recorded(config, kept)) {
+        question.kept = NULL;
+        rc = self_ask(&question, index, NULL) == HA_OK ? HA_OK : rc;
     }
     if (rc == HA_EREFUSED) {
         const struct err found = *err;

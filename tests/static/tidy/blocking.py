@@ -38,6 +38,8 @@ AUDIT = {
         config/config_passed.c opendir
         shell/settings/document.c document_file_save
         shell/membership/identity.c fs_replace
+        shell/membership/cluster_file.c small_file_replace statvfs
+        shell/membership/move_disk.c document_file_save durable_save state_cache_save
         shell/main.c durable_save
         shell/memory.c durable_save state_cache_save statvfs
         shell/own_dir.c opendir""",
@@ -66,6 +68,8 @@ AUDIT = {
         postgres/wal/pg_history.c pg_file_write
         postgres/settings/pg_owned.c pg_file_write
         postgres/server/pg_server.c pg_file_write_standby_signal""",
+    "on the loop of an agent that serves nothing, or stops next": """
+        shell/membership/move_disk.c fs_replace""",
     "on the loop: the kernel's counters, about once a second": """
         postgres/replication/pg_surplus.c statvfs""",
     "on the loop, while a disk is nearly full: the names in pg_wal, once a second": """

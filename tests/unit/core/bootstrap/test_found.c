@@ -116,12 +116,46 @@ after_a_restart_with_another_list_it_writes_no_first_configuration(void **state)
     assert_false(fx.at[0].raft_start.is_bootstrap);
 }
 
+static void
+a_node_that_remembers_a_cluster_founds_none_and_joins_no_other(void **state)
+{
+    (void)state;
+    begin();
+    core.config.cluster_id = 77;
+    assert_false(founds());
+    assert_int_equal(core.rule, RULE_AWAITS_OWN_CLUSTER);
+    fx.n = 0;
+    found_on_probe(&core, &fx, SCENE_IPS[N2], &(struct probe){.nonce = 101});
+    assert_false(fx.at[0].send.message.probe_answer.is_empty); /* nobody counts it as a founder */
+    *answer_of(N1) = (struct probe_answer){.cluster_id = 78, .your_id = 5, .your_nonce = 102};
+    assert_false(founds());
+    assert_int_equal(core.durable.id, 0);
+    answer_of(N1)->cluster_id = 77;
+    assert_false(founds());
+    assert_int_equal(core.durable.id, 5);
+}
+
+static void
+an_emptied_node_starts_over_only_with_all_members(void **state)
+{
+    (void)state;
+    begin();
+    core.config.cluster_id = 77;
+    core.config.may_start_over = true;
+    assert_false(founds());
+    assert_int_equal(core.rule, RULE_AWAITS_OWN_CLUSTER);
+    *answer_of(3) = *answer_of(N2); /* the witness */
+    assert_true(founds());
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_was_counted_founds_as_well),
         cmocka_unit_test(who_was_counted_under_another_list_waits_and_says_so),
+        cmocka_unit_test(a_node_that_remembers_a_cluster_founds_none_and_joins_no_other),
+        cmocka_unit_test(an_emptied_node_starts_over_only_with_all_members),
         cmocka_unit_test(a_founder_with_another_list_is_no_fellow),
         cmocka_unit_test(after_a_restart_with_another_list_it_writes_no_first_configuration),
     };
